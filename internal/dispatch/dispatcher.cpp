@@ -23,6 +23,7 @@ struct Dispatcher::State {
   // What the plan wants to read, if the source has it.
   std::optional<ReadRequest> readable() const;
   void act();
+  void report_backlog();
   void poke() {
     dirty = true;
     wake.notify_all();
@@ -40,6 +41,8 @@ struct Dispatcher::State {
   std::string read_error;
   std::map<std::string, std::string> gone_errors;  // topic -> why nobody can say what became of it
   Nanos read_again{0};                             // after an error
+  Nanos report_again{0};
+  bool reported_any = false;  // the source believes that records wait
   Event wake;
   Event idle;
   TaskGroup tasks;  // last: its destructor asserts that no task is left
@@ -73,6 +76,12 @@ Task<void> Dispatcher::stop() {
 PlanStats Dispatcher::stats() const {
   if (!state_->plan) return PlanStats{};
   return state_->plan->stats();
+}
+
+std::uint64_t Dispatcher::unsettled() const {
+  const PlanStats known = stats();
+  const RecordSource& source = state_->source;
+  return known.unsettled + source.durable_end().minus(std::max(known.next, source.checkpoint()));
 }
 
 std::string Dispatcher::trouble() const {
@@ -164,6 +173,18 @@ void Dispatcher::State::act() {
     tasks.spawn("dispatch confirm", confirm(std::move(question)));
   }
   source.advance_checkpoint(plan->checkpoint());
+  report_backlog();
+}
+
+// Needs no timer: while records wait, a retry or the end of a call comes. That none is left is told
+// at once, for then nothing comes.
+void Dispatcher::State::report_backlog() {
+  const Nanos now = env.clock.mono();
+  const bool any = plan->stats().unsettled != 0;
+  if (any ? now < report_again : !reported_any) return;
+  reported_any = any;
+  report_again = now + o.backlog_interval;
+  source.set_backlog(plan->backlog(now));
 }
 
 Task<void> Dispatcher::State::send(Send next) {

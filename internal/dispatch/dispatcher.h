@@ -19,6 +19,7 @@ struct Options {
   PlanOptions plan;
   Nanos deadline = std::chrono::seconds(10);   // an answer counts only this long after sending
   Nanos stop_grace = std::chrono::seconds(2);  // stop() lets batches in flight finish this long
+  Nanos backlog_interval = std::chrono::seconds(1);  // between reports to the source, at least
   std::size_t read_records_max = 16384;
   std::uint64_t read_bytes_max = 8u << 20;
 };
@@ -36,6 +37,8 @@ class Dispatcher {
   Task<void> stop();
 
   PlanStats stats() const;
+  // Durable records that are not known to be settled. REQUIRES: the source is open.
+  std::uint64_t unsettled() const;
   // For /readyz: empty, or what keeps records from being handed over right now.
   std::string trouble() const;
 

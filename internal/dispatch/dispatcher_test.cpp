@@ -19,16 +19,17 @@ class MemorySource final : public RecordSource {
   Sequence checkpoint() const override { return checkpoint_; }
   Sequence durable_end() const override { return Sequence(records_.size() + 1); }
   Event& changed() override { return changed_; }
-  Task<Result<std::vector<DurableRecord>>> read(Sequence from, std::size_t records_max,
-                                                std::uint64_t bytes_max) override {
+  Task<Result<WalRange>> read(Sequence from, std::size_t records_max,
+                              std::uint64_t bytes_max) override {
     ++reads;
     if (!error.empty()) co_return Error(Errc::data_loss, error);
     std::vector<DurableRecord> out;
     for (auto s = from; s < durable_end() && out.size() < records_max; s = s.next()) {
       out.push_back(records_[s.value() - 1]);
     }
-    co_return out;
+    co_return WalRange{from, from.plus(out.size()), std::move(out)};
   }
+  void set_backlog(Backlog) override {}
   void advance_checkpoint(Sequence checkpoint) override { checkpoint_ = checkpoint; }
 
   void add(std::uint32_t partition, std::uint64_t count = 1) {

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
+
 #include "internal/dispatch/dispatcher.h"
 #include "internal/dispatch/world_for_test.h"
 #include "internal/ingress/ingress.h"
@@ -83,7 +85,7 @@ struct Node {
 
 struct Totals {
   std::uint64_t accepted = 0, rerouted = 0, known = 0, duplicates = 0, boots = 0, exits = 0,
-                torn = 0;
+                torn = 0, compactions = 0;
 };
 
 class Scenario {
@@ -104,6 +106,9 @@ class Scenario {
     settings_.dispatch.plan.loaded_bytes_max = rng_.range(200, 10'000);
     settings_.dispatch.plan.grace = std::chrono::milliseconds(rng_.below(3000));
     settings_.dispatch.read_records_max = rng_.range(1, 50);
+    settings_.dispatch.backlog_interval = std::chrono::milliseconds(rng_.range(10, 500));
+    // Without reroutes records get stuck, and the WAL is compacted around them.
+    if (rng_.below(2) == 0) settings_.dispatch.plan.grace = 1h;
     settings_.dispatch.deadline = 2s;
     settings_.loss = rng_.below(3) == 0 ? 0 : rng_.range(3, 30);
   }
@@ -124,12 +129,15 @@ class Scenario {
     disk.faults.eio_write = rng_.below(3) == 0 ? 5000 : 0;
     disk.faults.short_write = rng_.below(3) == 0 ? 100'000 : 0;
     if (rng_.below(3) != 0) machine_.kill_at_disk_call(rng_.range(1, 400));
+    std::uint64_t compactions = 0;
     for (std::uint64_t n = rng_.range(1, 10); n > 0; --n) {
       sim_.run_for(std::chrono::milliseconds(rng_.below(700)));
+      if (machine_.up()) compactions = machine_.component<Node>().in.stats().compactions;
       disturb();
       if (lying_) disk.faults.lying_sync = sim::kAlways;
     }
     disk.faults.lying_sync = disk.faults.eio_sync = disk.faults.eio_write = 0;
+    compactions_ += compactions;
     totals_exits_ += machine_.last_exit().has_value() ? 1 : 0;
     machine_.kill(rng_.below(2) == 0 ? sim::Machine::Kill::power_cut
                                      : sim::Machine::Kill::process_exit);
@@ -216,6 +224,7 @@ class Scenario {
     totals.rerouted += world_.rerouted.size();
     totals.known += world_.known;
     totals.boots += static_cast<std::uint64_t>(machine_.boots());
+    totals.compactions += compactions_;
     totals.exits += totals_exits_;
     totals.torn += machine_.disk().stats.torn + machine_.disk().stats.dropped;
   }
@@ -232,22 +241,117 @@ class Scenario {
   TestWorld world_;
   Produced produced_;
   Settings settings_;
+  std::uint64_t compactions_ = 0;
   std::uint64_t totals_exits_ = 0;
   std::string violation_;
 };
 
 TEST(HandoffSim, CrashesLossAndRefusals_KeepThePromise) {
   Totals totals;
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     ASSERT_EQ(Scenario(seed, false)(totals), "") << "seed " << seed;
   }
   std::cout << "accepted " << totals.accepted << ", rerouted " << totals.rerouted << ", recognised "
             << totals.known << ", duplicates " << totals.duplicates << ", boots " << totals.boots
-            << ", exits " << totals.exits << ", lost or torn writes " << totals.torn << "\n";
-  for (std::uint64_t n : {totals.rerouted, totals.known, totals.torn, totals.duplicates}) {
+            << ", exits " << totals.exits << ", lost or torn writes " << totals.torn
+            << ", compactions " << totals.compactions << "\n";
+  for (std::uint64_t n :
+       {totals.rerouted, totals.known, totals.torn, totals.duplicates, totals.compactions}) {
     EXPECT_GT(n, 10u);
   }
   EXPECT_GT(totals.exits, 2u);
+}
+
+// Partition 0 takes nothing and nothing is rerouted; partition 1 is well.
+class StuckPartition : public testing::Test {
+ protected:
+  StuckPartition() {
+    settings.ingress.directory = "/data/ingress";
+    settings.ingress.max_backlog_bytes = 256 << 10;
+    settings.ingress.preallocate_bytes = 4096;
+    settings.ingress.memory_bytes_max = 10'000;
+    settings.dispatch.plan.loaded_records_max = 100;
+    settings.dispatch.plan.grace = 100h;
+    settings.producers = 0;
+    world.partitions[0].refuses = true;
+    boot();
+  }
+  void TearDown() override { machine.kill(sim::Machine::Kill::process_exit); }
+
+  void boot() {
+    machine.boot(
+        [this](Env& env) { return std::make_shared<Node>(env, sim, world, produced, settings); });
+    ASSERT_TRUE(sim.run_until([&] { return machine.up() && node().in.is_open(); }, 1min));
+  }
+  Node& node() { return machine.component<Node>(); }
+
+  // Why the record was refused, or nothing. Takes 20 ms at least.
+  std::string produce(std::uint32_t partition) {
+    const std::string payload = cat(++produced.next, std::string(200, '.'));
+    std::optional<std::string> refusal;
+    const Message m{Incarnation(1), "t", PartitionId(partition), "k", UnixMillis(0), payload};
+    node().tasks.spawn("produce", accept(node().in, std::make_shared<const Message>(m), refusal));
+    while (!refusal) sim.run_for(20ms);
+    if (refusal->empty()) accepted[partition].push_back(payload);
+    return *refusal;
+  }
+  static Task<void> accept(ingress::Ingress& in, MessagePtr m, std::optional<std::string>& out) {
+    const auto result = co_await in.accept(std::move(m));
+    out = result ? "" : result.error().text();
+  }
+
+  void expect_all_once_and_in_order_when_it_is_back() {
+    world.partitions[0].refuses = false;
+    ASSERT_TRUE(
+        sim.run_until([&] { return node().in.checkpoint() == node().in.durable_end(); }, 1min));
+    for (std::size_t p = 0; p < accepted.size(); ++p) {
+      std::vector<std::string> stored;
+      for (const auto& record : world.partitions[p].log) stored.push_back(record.payload);
+      EXPECT_EQ(stored, accepted[p]) << "partition " << p;
+    }
+  }
+
+  TestWorld world{2};
+  Produced produced;
+  Settings settings;
+  std::array<std::vector<std::string>, 2> accepted;
+  sim::Sim sim{1};
+  sim::SimNet net{sim};
+  sim::Machine machine{sim, net, 0, "n0"};
+};
+
+TEST_F(StuckPartition, Trap45_FewRecords_KeepNothingOfOthersOnTheDisk) {
+  for (int n = 0; n < 6000; ++n) {  // six times what the WAL may hold
+    ASSERT_EQ(produce(n % 500 == 0 ? 0 : 1), "") << n;
+    ASSERT_LT(node().in.stats().segments, 12u);
+    if (n % 2000 != 999) continue;
+    machine.kill(sim::Machine::Kill::power_cut);
+    boot();
+  }
+  EXPECT_EQ(node().in.checkpoint(), Sequence(1));
+  EXPECT_EQ(node().dispatcher.unsettled(), 12u);
+  EXPECT_LT(machine.disk().used_bytes(), 128u << 10);
+  expect_all_once_and_in_order_when_it_is_back();
+}
+
+TEST_F(StuckPartition, Trap45_ManyRecords_AreRefusedWhileOthersAreTaken) {
+  std::string refusal;
+  for (int n = 0; n < 3000; ++n) {
+    refusal = produce(0);
+    ASSERT_EQ(produce(1), "") << n;
+  }
+  EXPECT_THAT(refusal, testing::HasSubstr("partition t/0 takes no records"));
+  EXPECT_GT(accepted[0].size(), 480u);  // half of the WAL
+  expect_all_once_and_in_order_when_it_is_back();
+  EXPECT_EQ(produce(0), "");
+}
+
+TEST_F(StuckPartition, CompactionThatFails_IsTriedAgain) {
+  machine.disk().fail_call(sim::FsCall::pwrite, 1, false, 5, "00001.wal.tmp");
+  for (int n = 0; n < 3000; ++n) ASSERT_EQ(produce(n == 0 ? 0 : 1), "") << n;
+  EXPECT_EQ(machine.disk().stats.scripted, 1u);
+  EXPECT_LT(machine.disk().seen_bytes("/data/ingress/00000000000000000001.wal")->size(), 400u);
+  expect_all_once_and_in_order_when_it_is_back();
 }
 
 // A disk that says yes to a sync and stores nothing is a node that answers, and hands over, before

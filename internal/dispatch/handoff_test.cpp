@@ -29,11 +29,12 @@ struct Faults {
 struct WalDefects {
   bool answer_before_sync = false;
   bool dispatch_before_sync = false;
+  bool compact_too_much = false;  // the first record that waits for each home, too
 };
 
 struct Reach {
   std::uint64_t accepted = 0, committed = 0, rerouted = 0, known = 0, duplicates = 0, late = 0,
-                crashes = 0, reloads = 0, discarded = 0, unconfirmed = 0, replays = 0;
+                crashes = 0, reloads = 0, discarded = 0, unconfirmed = 0, replays = 0, left_out = 0;
 };
 
 struct Record {
@@ -41,7 +42,8 @@ struct Record {
   MessagePtr message;
   std::uint64_t id = 0;
   bool durable = false;
-  bool answered = false;  // 202
+  bool answered = false;   // 202
+  bool compacted = false;  // away
 };
 
 struct Partition {
@@ -72,8 +74,8 @@ class World final : public Routing {
     options_.batch_records_max = rng_.range(1, 6);
     options_.batch_bytes_max = rng_.range(40, 400);
     options_.in_flight_max = rng_.range(1, 8);
-    options_.unsettled_max = rng_.range(4, 200);
-    options_.window_max = rng_.range(8, 400);
+    options_.loaded_records_max = rng_.range(4, 200);
+    options_.slow_after = std::chrono::milliseconds(rng_.range(8, 400));
     options_.loaded_bytes_max = rng_.range(100, 4000);
     options_.retry = rng_.below(2) == 0 ? 1s : 100ms;
     options_.retry_max = 3s;
@@ -168,7 +170,7 @@ class World final : public Routing {
         return;
       case 8:
         persisted_ = plan_->checkpoint();
-        return;
+        return compact();
       case 9:
         if (faults_.crashes) crash();
         return;
@@ -217,19 +219,34 @@ class World final : public Routing {
     });
   }
 
+  // Some stretch of the WAL forgets what the plan calls settled.
+  void compact() {
+    Backlog backlog = plan_->backlog(now_);
+    if (wal_defects_.compact_too_much) {
+      for (auto& [home, waiting] : backlog.homes) waiting.from = waiting.from.next();
+    }
+    for (std::size_t i = rng_.below(wal_.size() + 1); i < wal_.size(); ++i) {
+      if (backlog.settled(Sequence(i + 1), *wal_[i].message)) wal_[i].compacted = true;
+    }
+  }
+
   void read() {
     auto request = plan_->read_next();
     if (!request) return;
     if (request->from < plan_->stats().next) ++reach.reloads;
-    std::vector<DurableRecord> records;
-    for (Sequence s = request->from; s < end() && records.size() < request->records_max;
-         s = s.next()) {
-      const Record& r = at(s);
+    WalRange range{request->from, request->from, {}};
+    const Sequence until = std::min(end(), range.from.plus(1 + range.from.value() % 7));
+    for (; range.end < until && range.records.size() < request->records_max;
+         range.end = range.end.next()) {
+      const Record& r = at(range.end);
       if (!r.durable && !wal_defects_.dispatch_before_sync) break;
-      records.push_back({r.origin, s, r.message});
-      if (records.size() >= 1 + request->from.value() % 7) break;
+      if (r.compacted) {
+        ++reach.left_out;
+      } else {
+        range.records.push_back({r.origin, range.end, r.message});
+      }
     }
-    plan_->offer(records);
+    plan_->offer(range);
   }
 
   void dispatch() {
@@ -257,7 +274,7 @@ class World final : public Routing {
     const PlanDefects& d = options_.defects;
     const bool planted = d.ignore_home_settling || d.forget_settled_ahead ||
                          d.checkpoint_past_unsettled || d.mix_origins ||
-                         wal_defects_.dispatch_before_sync;
+                         wal_defects_.dispatch_before_sync || wal_defects_.compact_too_much;
     if (!planted) plan_->check_invariants();
   }
 
@@ -473,6 +490,7 @@ TEST(Handoff_AnyFaults, EveryRecord_AtLeastOnceAndOnceUnlessRerouted) {
     all.discarded += r.discarded;
     all.unconfirmed += r.unconfirmed;
     all.replays += r.replays;
+    all.left_out += r.left_out;
   }
   std::cout << "accepted " << all.accepted << ", committed at home " << all.committed
             << ", rerouted " << all.rerouted << ", recognised " << all.known << ", duplicates "
@@ -481,7 +499,7 @@ TEST(Handoff_AnyFaults, EveryRecord_AtLeastOnceAndOnceUnlessRerouted) {
             << all.discarded << ", unconfirmed " << all.unconfirmed << "\n";
   // The rare paths were visited.
   for (std::uint64_t n : {all.rerouted, all.known, all.duplicates, all.late, all.crashes,
-                          all.reloads, all.discarded, all.unconfirmed, all.replays}) {
+                          all.reloads, all.discarded, all.unconfirmed, all.replays, all.left_out}) {
     EXPECT_GT(n, 100u);
   }
 }
@@ -530,6 +548,13 @@ TEST(Handoff_DispatchedBeforeSyncedPlanted, Run_IsCaught) {
   WalDefects defects;
   defects.dispatch_before_sync = true;
   EXPECT_THAT(first_violation(500, Faults{}, {}, defects), testing::HasSubstr("record "));
+}
+
+TEST(Handoff_CompactedTooMuchPlanted, Run_IsCaught) {
+  WalDefects defects;
+  defects.compact_too_much = true;
+  EXPECT_THAT(first_violation(500, Faults{}, {}, defects),
+              testing::AnyOf(testing::HasSubstr("is lost"), testing::HasSubstr("stuck")));
 }
 
 TEST(Handoff_AnsweredBeforeSyncPlanted, Run_IsCaught) {

@@ -10,9 +10,11 @@ namespace {
 
 // Of a home that waits, so many messages stay in memory if they can, so that it starts at once.
 constexpr std::size_t kKeptMessages = 256;
+// What a record takes in a batch beside its key and payload.
+constexpr std::uint64_t kRecordOverheadBytes = 32;
 
 std::uint32_t bytes_of(const Message& m) {
-  return static_cast<std::uint32_t>(m.payload.size() + m.key.size() + 32);
+  return static_cast<std::uint32_t>(m.payload.size() + m.key.size() + kRecordOverheadBytes);
 }
 
 }  // namespace
@@ -24,12 +26,11 @@ std::size_t Plan::KeyHash::operator()(const KeyView& key) const noexcept {
   return static_cast<std::size_t>(h ^ (h >> 29));
 }
 
-Plan::Plan(PlanOptions options, Sequence checkpoint)
-    : options_(options), checkpoint_(checkpoint), next_(checkpoint) {
+Plan::Plan(PlanOptions options, Sequence checkpoint) : options_(options), next_(checkpoint) {
   NARAD_ASSERT(options_.batch_records_max > 0);
   NARAD_ASSERT(options_.in_flight_max > 0);
-  NARAD_ASSERT(options_.unsettled_max > 0);
-  NARAD_ASSERT(options_.window_max > 0);
+  NARAD_ASSERT(options_.loaded_records_max > 0);
+  NARAD_ASSERT(options_.loaded_bytes_max > 0);
 }
 
 // ---- records come in ------------------------------------------------------------------------
@@ -38,67 +39,83 @@ std::optional<ReadRequest> Plan::read_next() const {
   const std::uint64_t room =
       options_.loaded_bytes_max - std::min(options_.loaded_bytes_max, stats_.loaded_bytes);
   if (!reload_.empty()) {
-    Sequence from = reload_.begin()->second;
-    for (const auto& [id, sequence] : reload_) from = std::min(from, sequence);
-    return ReadRequest{from, options_.unsettled_max, std::max<std::uint64_t>(room, 1)};
+    Sequence from = next_;
+    for (std::uint64_t id : reload_) from = std::min(from, slots_.at(id).unread_from);
+    // Most of what is read may be of other homes, and take no room.
+    return ReadRequest{from, options_.loaded_records_max, std::max(room, options_.batch_bytes_max)};
   }
   if (full()) return std::nullopt;
-  return ReadRequest{
-      next_,
-      std::min(options_.unsettled_max - stats_.unsettled, options_.window_max - settled_.size()),
-      room};
+  return ReadRequest{next_, options_.loaded_records_max - loaded_records_, room};
 }
 
 bool Plan::full() const {
-  return stats_.unsettled >= options_.unsettled_max || settled_.size() >= options_.window_max ||
+  return loaded_records_ >= options_.loaded_records_max ||
          stats_.loaded_bytes >= options_.loaded_bytes_max;
 }
 
-void Plan::offer(const std::vector<DurableRecord>& records) {
-  for (const DurableRecord& record : records) {
-    if (record.sequence < next_) {
-      load(record);
-    } else if (!full()) {
-      add(record);
-    } else {
-      break;  // read again once there is room
+void Plan::offer(const WalRange& range) {
+  NARAD_ASSERT(range.from <= next_);
+  auto record = range.records.begin();
+  if (range.from < next_) {
+    for (; record != range.records.end() && record->sequence < next_; ++record) {
+      load(*record, range.from);
+    }
+    // Who would have taken more has nothing more in this range.
+    for (std::uint64_t id : unread_) {
+      Slot& slot = slots_.at(id);
+      if (!loads(slot, range.from)) continue;
+      slot.unread_from = std::max(slot.unread_from, std::min(range.end, next_));
+      update_pin(slot);
     }
   }
-  if (stats_.loaded_bytes >= options_.loaded_bytes_max) give_up_memory();
+  for (; record != range.records.end(); ++record) {
+    if (full()) return;  // read again once there is room
+    add(*record);
+  }
+  next_ = std::max(next_, range.end);
 }
 
 void Plan::add(const DurableRecord& record) {
-  NARAD_ASSERT(record.sequence == next_);
+  NARAD_ASSERT(record.sequence >= next_);
   const Message& m = *record.message;
   Slot& slot = slot_of(KeyView{m.topic, m.incarnation, m.partition});
-  Entry entry{record.sequence, record.origin, bytes_of(m), nullptr};
-  if (slot.loaded == slot.queue.size()) {
-    entry.message = record.message;
-    ++slot.loaded;
-    stats_.loaded_bytes += entry.bytes;
+  const bool had_records = slot.has_records();
+  if (slot.unread == 0) {
+    hold(slot, record);
+  } else {
+    ++slot.unread;
   }
-  const bool was_empty = slot.queue.empty();
-  slot.queue.push_back(std::move(entry));
-  settled_.push_back(0);
-  next_ = next_.next();
+  slot.bytes += bytes_of(m);
+  next_ = record.sequence.next();
   ++stats_.unsettled;
   // Otherwise it is in flight, ready, or waits for something already.
-  if (was_empty && slot.out == 0 && !slot.resting) make_ready(slot);
+  if (!had_records && slot.out == 0 && !slot.resting) make_ready(slot);
 }
 
-// A record read again: wanted only if it is the first of its home whose message was given up.
-void Plan::load(const DurableRecord& record) {
+void Plan::hold(Slot& slot, const DurableRecord& record) {
+  slot.queue.push_back({record.sequence, record.origin, bytes_of(*record.message), record.message});
+  ++loaded_records_;
+  stats_.loaded_bytes += slot.queue.back().bytes;
+  update_pin(slot);
+}
+
+// Whether a home takes its next unread record from a read that began at `read_from`. Once false, it
+// stays so for the rest of that read: no record is passed over.
+bool Plan::loads(const Slot& slot, Sequence read_from) const {
+  if (slot.unread == 0 || slot.unread_from < read_from) return false;
+  return slot.reloading || (!slot.awaits_retry() && !full());
+}
+
+// A record that is read again.
+void Plan::load(const DurableRecord& record, Sequence read_from) {
   const Message& m = *record.message;
   auto it = ids_.find(KeyView{m.topic, m.incarnation, m.partition});
   if (it == ids_.end()) return;
   Slot& slot = slots_.at(it->second);
-  if (slot.loaded == slot.queue.size()) return;
-  Entry& entry = slot.queue[slot.loaded];
-  if (entry.sequence != record.sequence) return;
-  if (slot.loaded != 0 && stats_.loaded_bytes >= options_.loaded_bytes_max) return;
-  entry.message = record.message;
-  ++slot.loaded;
-  stats_.loaded_bytes += entry.bytes;
+  if (!loads(slot, read_from) || record.sequence < slot.unread_from) return;
+  hold(slot, record);
+  slot.unread_from = record.sequence.next();
+  if (--slot.unread == 0) unread_.erase(slot.id);
   if (slot.reloading) {
     slot.reloading = false;
     reload_.erase(slot.id);
@@ -106,19 +123,38 @@ void Plan::load(const DurableRecord& record) {
   }
 }
 
-// Homes that wait give up messages, the newest first; the WAL still has them.
-void Plan::give_up_memory() {
-  for (std::size_t keep : {kKeptMessages, std::size_t{0}}) {
-    for (const auto& [at, id] : timers_) {
-      Slot& slot = slots_.at(id);
-      if (slot.resting) continue;  // for some milliseconds
-      while (slot.loaded > keep && stats_.loaded_bytes > options_.loaded_bytes_max) {
-        Entry& entry = slot.queue[--slot.loaded];
-        entry.message.reset();
-        stats_.loaded_bytes -= entry.bytes;
-      }
+// Homes that do not get on give up messages until half of the memory is free; the WAL has them.
+void Plan::give_up_memory(Nanos now) {
+  const auto tight = [&] {
+    return loaded_records_ > options_.loaded_records_max / 2 ||
+           stats_.loaded_bytes > options_.loaded_bytes_max / 2;
+  };
+  for (const std::size_t kept : {kKeptMessages, std::size_t{0}}) {
+    for (auto& [id, slot] : slots_) {
+      if (!slot.awaits_retry() && slot.waited(now) < options_.slow_after) continue;
+      // One that waits for a lane would lose its turn while it reads.
+      const std::size_t least = std::max<std::size_t>(kept, slot.awaits_retry() ? 0 : 1);
+      while (slot.queue.size() > least && tight()) give_up_last(slot);
     }
   }
+  if (full()) give_up_again_ = now + options_.slow_after;
+}
+
+void Plan::give_up_last(Slot& slot) {
+  if (slot.unread++ == 0) unread_.insert(slot.id);
+  slot.unread_from = slot.queue.back().sequence;
+  --loaded_records_;
+  stats_.loaded_bytes -= slot.queue.back().bytes;
+  slot.queue.pop_back();
+}
+
+void Plan::update_pin(Slot& slot) {
+  std::optional<Sequence> pin;
+  if (slot.has_records()) pin = slot.queue.empty() ? slot.unread_from : slot.queue.front().sequence;
+  if (pin == slot.pin) return;
+  if (slot.pin) pins_.erase(pins_.find(*slot.pin));
+  if (pin) pins_.insert(*pin);
+  slot.pin = pin;
 }
 
 Plan::Slot& Plan::slot_of(const KeyView& key) {
@@ -150,7 +186,7 @@ void Plan::make_ready(Slot& slot) {
 void Plan::rest(Slot& slot, Nanos took, Nanos now) {
   const auto others = static_cast<std::int64_t>(in_flight_.size());
   const Nanos pause = std::min(took * others, options_.rest_max);
-  if (pause <= Nanos(0) || slot.queue.size() >= options_.rest_records_max) return;
+  if (pause <= Nanos(0) || slot.queue.size() + slot.unread >= options_.rest_records_max) return;
   slot.resting = true;
   set_timer(slot, now + pause);
 }
@@ -173,12 +209,15 @@ Actions Plan::next_actions(Nanos now, const Routing& routing) {
     slot.ready = false;
     decide(slot, now, routing, actions);
   }
+  if (full() && now >= give_up_again_) give_up_memory(now);
   return actions;
 }
 
 std::optional<Nanos> Plan::wake_at() const {
-  if (timers_.empty()) return std::nullopt;
-  return timers_.begin()->first;
+  std::optional<Nanos> at;
+  if (!timers_.empty()) at = timers_.begin()->first;
+  if (full()) at = std::min(at.value_or(give_up_again_), give_up_again_);
+  return at;
 }
 
 void Plan::on_routing_changed() {
@@ -186,10 +225,11 @@ void Plan::on_routing_changed() {
 }
 
 void Plan::decide(Slot& slot, Nanos now, const Routing& routing, Actions& actions) {
-  if (slot.queue.empty() || (slot.out != 0 && !options_.defects.ignore_home_settling)) {
+  if (!slot.has_records() || (slot.out != 0 && !options_.defects.ignore_home_settling)) {
     settle_down(slot, now);
     return;
   }
+  if (!slot.waiting_since) slot.waiting_since = now;
   const Route route =
       routing.route(TopicPartition{slot.key.topic, slot.key.partition}, slot.key.incarnation);
   if (!route.topic_known) {
@@ -269,9 +309,9 @@ bool Plan::reroute(Slot& home, const Route& route, Nanos now, const Routing& rou
 
 // True if the first message must be read again before anything can be sent.
 bool Plan::wait_for_message(Slot& slot) {
-  if (slot.loaded != 0) return false;
+  if (!slot.queue.empty()) return false;
   slot.reloading = true;
-  reload_[slot.id] = slot.queue.front().sequence;
+  reload_.insert(slot.id);
   return true;
 }
 
@@ -279,7 +319,7 @@ bool Plan::wait_for_message(Slot& slot) {
 std::vector<Plan::Entry> Plan::take_batch(Slot& home, std::size_t records_max) {
   std::vector<Entry> entries;
   std::uint64_t bytes = 0;
-  while (home.loaded != 0 && entries.size() < records_max) {
+  while (!home.queue.empty() && entries.size() < records_max) {
     Entry& entry = home.queue.front();
     if (!entries.empty()) {
       if (bytes + entry.bytes > options_.batch_bytes_max) break;
@@ -288,9 +328,10 @@ std::vector<Plan::Entry> Plan::take_batch(Slot& home, std::size_t records_max) {
     bytes += entry.bytes;
     entries.push_back(std::move(entry));
     home.queue.pop_front();
-    --home.loaded;
   }
   NARAD_ASSERT(!entries.empty());
+  pins_.insert(entries.front().sequence);
+  update_pin(home);
   return entries;
 }
 
@@ -332,10 +373,11 @@ Turn Plan::on_result(BatchId id, BatchResult result, Nanos now) {
   to.lane = 0;
   --home.out;
   if (batch.probe) --probes_;
+  pins_.erase(pins_.find(batch.entries.front().sequence));
   Turn turn = Turn::none;
   if (result == BatchResult::committed) {
     (&home == &to ? stats_.committed : stats_.rerouted) += batch.entries.size();
-    for (Entry& entry : batch.entries) settle(home, std::move(entry));
+    settle(home, std::move(batch.entries));
     if (to.failing && to.failing->told) turn = Turn::recovered;
     clear_failing(to);
     if (&home == &to) rest(home, now - batch.sent_at, now);
@@ -352,7 +394,7 @@ Turn Plan::on_result(BatchId id, BatchResult result, Nanos now) {
     turn = judge_failure(*to.failing, unexplained, now);
   }
   free_lane(to);
-  if (!home.queue.empty() && !home.resting) make_ready(home);
+  if (home.has_records() && !home.resting) make_ready(home);
   settle_down(to, now);
   if (&home != &to) settle_down(home, now);
   return turn;
@@ -364,64 +406,50 @@ void Plan::on_gone(const std::string& topic, Incarnation incarnation, GoneAnswer
   if (answer != GoneAnswer::gone) return;  // timers ask again
   std::vector<std::uint64_t> ids;
   for (const auto& [id, slot] : slots_) {
+    // Records settle in order: a home with a batch out asks again when that is decided.
+    if (slot.out != 0) continue;
     if (slot.key.incarnation == incarnation && slot.key.topic == topic) ids.push_back(id);
   }
   for (std::uint64_t id : ids) {
     Slot& slot = slots_.at(id);
     // Proof: the leader said, behind a barrier, that this life of the topic has ended for good.
-    for (Entry& entry : std::exchange(slot.queue, {})) {
-      if (!entry.message) stats_.loaded_bytes += entry.bytes;  // as settle() takes it off
-      ++stats_.discarded;
-      settle(slot, std::move(entry));
-    }
-    slot.loaded = 0;
-    slot.reloading = false;
-    reload_.erase(id);
+    discard(slot);
     settle_down(slot, now);
   }
 }
 
-void Plan::settle(Slot& home, Entry entry) {
-  if (options_.defects.forget_settled_ahead && entry.sequence != checkpoint_) {
-    std::vector<Entry> again;
-    again.push_back(std::move(entry));
-    put_back(home, std::move(again));
+void Plan::discard(Slot& slot) {
+  while (!slot.queue.empty()) give_up_last(slot);
+  stats_.discarded += slot.unread;
+  stats_.unsettled -= slot.unread;
+  slot.unread = 0;
+  slot.bytes = 0;
+  slot.waiting_since.reset();
+  slot.reloading = false;
+  reload_.erase(slot.id);
+  unread_.erase(slot.id);
+  update_pin(slot);
+}
+
+void Plan::settle(Slot& home, std::vector<Entry> entries) {
+  if (options_.defects.forget_settled_ahead && checkpoint() < entries.front().sequence) {
+    put_back(home, std::move(entries));
     return;
   }
-  NARAD_ASSERT(entry.sequence >= checkpoint_);
-  std::uint8_t& flag = settled_[entry.sequence.minus(checkpoint_)];
-  NARAD_ASSERT(flag == 0);
-  flag = 1;
-  --stats_.unsettled;
-  stats_.loaded_bytes -= entry.bytes;
-  highest_settled_ = std::max(highest_settled_, entry.sequence);
-  while (!settled_.empty() && settled_.front() != 0) {
-    settled_.pop_front();
-    checkpoint_ = checkpoint_.next();
+  for (const Entry& entry : entries) {
+    home.bytes -= entry.bytes;
+    stats_.loaded_bytes -= entry.bytes;
   }
+  loaded_records_ -= entries.size();
+  stats_.unsettled -= entries.size();
+  highest_settled_ = std::max(highest_settled_, entries.back().sequence);
+  home.waiting_since.reset();
 }
 
 void Plan::put_back(Slot& home, std::vector<Entry> entries) {
-  while (!entries.empty()) {
-    Entry entry = std::move(entries.back());
-    entries.pop_back();
-    if (home.queue.empty() || entry.sequence < home.queue.front().sequence) {
-      home.queue.push_front(std::move(entry));
-      ++home.loaded;
-      continue;
-    }
-    // Only with a planted defect does a home's queue move on while its records are out.
-    auto at = std::lower_bound(home.queue.begin(), home.queue.end(), entry.sequence,
-                               [](const Entry& e, Sequence s) { return e.sequence < s; });
-    const auto index = static_cast<std::size_t>(at - home.queue.begin());
-    if (index <= home.loaded) {
-      ++home.loaded;
-    } else {
-      entry.message.reset();
-      stats_.loaded_bytes -= entry.bytes;
-    }
-    home.queue.insert(at, std::move(entry));
-  }
+  home.queue.insert(home.queue.begin(), std::make_move_iterator(entries.begin()),
+                    std::make_move_iterator(entries.end()));
+  update_pin(home);
 }
 
 void Plan::start_failing(Slot& slot, Nanos since, RaftIndex tried, Nanos next_try) {
@@ -446,12 +474,12 @@ void Plan::free_lane(Slot& slot) {
   for (std::uint64_t id : std::exchange(slot.lane_waiters, {})) {
     if (auto it = slots_.find(id); it != slots_.end()) make_ready(it->second);
   }
-  if (!slot.queue.empty() && slot.out == 0 && !slot.timer && !slot.reloading) make_ready(slot);
+  if (slot.has_records() && slot.out == 0 && !slot.timer && !slot.reloading) make_ready(slot);
 }
 
 // Forgets a slot that nothing is known about; one that fails is remembered for a while.
 void Plan::settle_down(Slot& slot, Nanos now) {
-  if (!slot.queue.empty() || slot.out != 0 || slot.lane != 0 || slot.ready) return;
+  if (slot.has_records() || slot.out != 0 || slot.lane != 0 || slot.ready) return;
   if (!slot.lane_waiters.empty() || slot.resting) return;
   if (slot.failing) {
     const Nanos forget = slot.failing->next_try + options_.forget_failing;
@@ -462,7 +490,6 @@ void Plan::settle_down(Slot& slot, Nanos now) {
     clear_failing(slot);
   }
   set_timer(slot, std::nullopt);
-  reload_.erase(slot.id);
   if (last_slot_ == &slot) last_slot_ = nullptr;
   ids_.erase(ids_.find(view(slot.key)));
   slots_.erase(slot.id);
@@ -471,15 +498,34 @@ void Plan::settle_down(Slot& slot, Nanos now) {
 // ---- looking --------------------------------------------------------------------------------
 
 Sequence Plan::checkpoint() const {
-  if (options_.defects.checkpoint_past_unsettled) {
-    return std::max(checkpoint_, highest_settled_.next());
+  const Sequence lowest = pins_.empty() ? next_ : *pins_.begin();
+  if (options_.defects.checkpoint_past_unsettled) return std::max(lowest, highest_settled_.next());
+  return lowest;
+}
+
+Backlog Plan::backlog(Nanos now) const {
+  Backlog out;
+  out.end = next_;
+  const auto count = [&](const Slot& home, Sequence from, std::uint64_t records) {
+    const Backlog::Home name{home.key.incarnation, home.key.partition, home.key.topic};
+    Backlog::Waiting& waiting = out.homes[name];
+    waiting.from = waiting.records == 0 ? from : std::min(waiting.from, from);
+    waiting.records += records;
+    waiting.bytes = home.bytes - waiting.records * kRecordOverheadBytes;
+    waiting.stalled = home.waited(now) >= options_.stalled_after;
+  };
+  for (const auto& [id, slot] : slots_) {
+    if (slot.pin) count(slot, *slot.pin, slot.queue.size() + slot.unread);
   }
-  return checkpoint_;
+  for (const auto& [id, batch] : in_flight_) {
+    count(slots_.at(batch.home), batch.entries.front().sequence, batch.entries.size());
+  }
+  return out;
 }
 
 PlanStats Plan::stats() const {
   PlanStats out = stats_;
-  out.checkpoint = checkpoint_;
+  out.checkpoint = checkpoint();
   out.next = next_;
   out.in_flight = in_flight_.size();
   out.failing = failing_.size();
@@ -490,7 +536,7 @@ std::string Plan::trouble(Nanos now) const {
   const Slot* worst = nullptr;
   for (std::uint64_t id : failing_) {
     const Slot& slot = slots_.at(id);
-    if (slot.queue.empty() && slot.out == 0) continue;
+    if (!slot.has_records() && slot.out == 0) continue;
     if (worst == nullptr || slot.failing->since < worst->failing->since) worst = &slot;
   }
   if (worst == nullptr || now - worst->failing->since < options_.grace) return {};
@@ -502,8 +548,8 @@ std::string Plan::trouble(Nanos now) const {
 }
 
 void Plan::check_invariants() const {
-  NARAD_ASSERT(next_.minus(checkpoint_) == settled_.size());
-  NARAD_ASSERT(settled_.empty() || settled_.front() == 0);
+  std::multiset<Sequence> pins;
+  std::uint64_t unread = 0;
   std::size_t records = 0;
   std::uint64_t loaded = 0;
   std::size_t ready = 0;
@@ -513,17 +559,20 @@ void Plan::check_invariants() const {
     NARAD_ASSERT(ids_.find(view(slot.key))->second == id);
     check_slot(slot);
     records += slot.queue.size();
-    for (const Entry& entry : slot.queue) loaded += entry.message ? entry.bytes : 0;
+    for (const Entry& entry : slot.queue) loaded += entry.bytes;
+    unread += slot.unread;
+    if (slot.pin) pins.insert(*slot.pin);
     ready += slot.ready ? 1 : 0;
     timers += slot.timer ? 1 : 0;
   }
   for (const auto& [id, batch] : in_flight_) {
     records += batch.entries.size();
+    pins.insert(batch.entries.front().sequence);
     for (const Entry& entry : batch.entries) loaded += entry.bytes;
   }
-  const auto open = std::count(settled_.begin(), settled_.end(), 0);
-  NARAD_ASSERT(records == stats_.unsettled);
-  NARAD_ASSERT(static_cast<std::size_t>(open) == records);
+  NARAD_ASSERT(pins == pins_);
+  NARAD_ASSERT(records == loaded_records_);
+  NARAD_ASSERT(records + unread == stats_.unsettled);
   NARAD_ASSERT(loaded == stats_.loaded_bytes);
   NARAD_ASSERT(ready == ready_.size());
   NARAD_ASSERT(timers == timers_.size());
@@ -532,21 +581,23 @@ void Plan::check_invariants() const {
 }
 
 void Plan::check_slot(const Slot& slot) const {
-  NARAD_ASSERT(slot.loaded <= slot.queue.size());
+  NARAD_ASSERT(slot.pin.has_value() == slot.has_records());
+  NARAD_ASSERT((slot.unread != 0) == unread_.contains(slot.id));
+  NARAD_ASSERT(slot.unread == 0 || (slot.pin <= slot.unread_from && slot.unread_from < next_));
+  NARAD_ASSERT((slot.bytes != 0) == (slot.has_records() || slot.out != 0));
+  NARAD_ASSERT(!slot.reloading || (slot.queue.empty() && slot.unread != 0));
   for (std::size_t i = 0; i < slot.queue.size(); ++i) {
     const Entry& entry = slot.queue[i];
-    NARAD_ASSERT((entry.message != nullptr) == (i < slot.loaded));
     NARAD_ASSERT(i == 0 || slot.queue[i - 1].sequence < entry.sequence);
-    NARAD_ASSERT(entry.sequence >= checkpoint_);
-    NARAD_ASSERT(settled_[entry.sequence.minus(checkpoint_)] == 0);
-    if (!entry.message) continue;
+    NARAD_ASSERT(entry.sequence >= slot.pin);
+    NARAD_ASSERT(slot.unread == 0 || entry.sequence < slot.unread_from);
     NARAD_ASSERT(entry.message->partition == slot.key.partition);
     NARAD_ASSERT(entry.message->incarnation == slot.key.incarnation);
   }
   NARAD_ASSERT(slot.reloading == reload_.contains(slot.id));
   NARAD_ASSERT(!slot.resting || slot.timer);
   NARAD_ASSERT(slot.failing.has_value() == failing_.contains(slot.id));
-  if (slot.queue.empty() || slot.out != 0) return;
+  if (!slot.has_records() || slot.out != 0) return;
   // Something will wake it.
   bool waits = slot.ready || slot.timer || slot.reloading;
   for (const auto& [id, other] : slots_) waits = waits || other.lane_waiters.contains(slot.id);
@@ -564,12 +615,11 @@ void Plan::check_batches() const {
     NARAD_ASSERT(!batch.entries.empty());
     for (std::size_t i = 0; i < batch.entries.size(); ++i) {
       const Entry& entry = batch.entries[i];
-      NARAD_ASSERT(settled_[entry.sequence.minus(checkpoint_)] == 0);
       NARAD_ASSERT(i == 0 || batch.entries[i - 1].sequence < entry.sequence);
       NARAD_ASSERT(entry.origin == batch.entries.front().origin);
     }
     // Home settling: nothing of this home is unsettled below it, and what follows waits.
-    NARAD_ASSERT(home.queue.empty() || batch.entries.back().sequence < home.queue.front().sequence);
+    NARAD_ASSERT(!home.pin || batch.entries.back().sequence < *home.pin);
   }
   NARAD_ASSERT(probes == probes_);
   for (const auto& [id, slot] : slots_) {

@@ -12,6 +12,9 @@
 //   - a batch has one origin.
 // Each partition has one lane: at most one batch is in flight to it, its own or a rerouted one.
 //
+// Memory is bounded whatever waits. When it is full, homes that do not get on give up the end of
+// their queue: of that they keep a count and the place in the WAL from where to read it again.
+//
 // Usage: offer() what read_next() asks for, send what next_actions() says, report with on_result(),
 // call next_actions() again after every input and at wake_at().
 #include <chrono>
@@ -25,7 +28,7 @@
 #include <vector>
 
 #include "internal/dispatch/routing.h"
-#include "internal/model/message.h"
+#include "internal/model/backlog.h"
 
 namespace narad::dispatch {
 
@@ -42,12 +45,14 @@ struct PlanDefects {
 
 struct PlanOptions {
   std::size_t batch_records_max = 16384;
-  std::uint64_t batch_bytes_max = 4u << 20;    // one frame of the partition log, raw
-  std::size_t in_flight_max = 1024;            // batches
-  std::size_t unsettled_max = 1u << 20;        // records known and not settled
-  std::size_t window_max = 1u << 24;           // sequences between checkpoint and newest known
-  std::uint64_t loaded_bytes_max = 64u << 20;  // messages held; failing homes give theirs up first
-  Nanos retry = std::chrono::seconds(1);       // per failing destination
+  std::uint64_t batch_bytes_max = 4u << 20;   // one frame of the partition log, raw
+  std::size_t in_flight_max = 1024;           // batches
+  std::size_t loaded_records_max = 1u << 20;  // messages held
+  std::uint64_t loaded_bytes_max = 64u << 20;
+  // A home of which no record has settled for so long ...
+  Nanos slow_after = std::chrono::milliseconds(250);  // ... gives up memory that others need
+  Nanos stalled_after = std::chrono::seconds(3);      // ... is stalled in backlog()
+  Nanos retry = std::chrono::seconds(1);              // per failing destination
   Nanos retry_max = std::chrono::seconds(30);  // a destination that hangs is tried less often
   Nanos grace = std::chrono::seconds(3);       // of failing, before a live owner's records reroute
   Nanos forget_failing = std::chrono::seconds(60);
@@ -102,7 +107,7 @@ struct PlanStats {
 
 class Plan {
  public:
-  // Everything below `checkpoint` is settled; the first record offered is `checkpoint`.
+  // Everything below `checkpoint` is settled; the first range offered begins there.
   Plan(PlanOptions options, Sequence checkpoint);
   Plan(const Plan&) = delete;
   Plan& operator=(const Plan&) = delete;
@@ -110,8 +115,8 @@ class Plan {
   // What to read next (if there is any such record yet), or nothing: full for now. Either the
   // records behind the newest known, or ones whose messages were given up for want of memory.
   std::optional<ReadRequest> read_next() const;
-  // Records of one read, in sequence order, the first of them the one that read_next() asked for.
-  void offer(const std::vector<DurableRecord>& records);
+  // The answer to one read. REQUIRES: it begins where read_next() said.
+  void offer(const WalRange& range);
 
   Actions next_actions(Nanos now, const Routing& routing);
   // REQUIRES: `id` was sent by next_actions() and not reported before. Says what it changed for the
@@ -125,6 +130,8 @@ class Plan {
 
   // The lowest sequence that is not settled: what the WAL's checkpoint may be.
   Sequence checkpoint() const;
+  // What is not settled, by home. Walks all homes.
+  Backlog backlog(Nanos now) const;
   PlanStats stats() const;
   // "orders/3 fails since …": the worst of the failing destinations, or empty.
   std::string trouble(Nanos now) const;
@@ -136,7 +143,7 @@ class Plan {
     Sequence sequence{0};
     OriginId origin{0};
     std::uint32_t bytes = 0;
-    MessagePtr message;  // null: given up, to be read again
+    MessagePtr message;
   };
   struct Key {
     std::string topic;
@@ -175,16 +182,26 @@ class Plan {
   struct Slot {
     std::uint64_t id = 0;
     Key key;
-    std::deque<Entry> queue;  // ascending; the first `loaded` have their messages
-    std::size_t loaded = 0;
+    std::deque<Entry> queue;  // ascending
+    // Behind the queue, in the WAL alone: all of this home from `unread_from` on, which are so
+    // many.
+    std::uint64_t unread = 0;
+    Sequence unread_from{0};
+    std::uint64_t bytes = 0;             // of all its unsettled records
+    std::optional<Sequence> pin;         // in pins_: nothing that waits is lower
+    std::optional<Nanos> waiting_since;  // for the next of its records to settle
     std::size_t out = 0;     // batches of this home in flight (at most 1, but for a planted defect)
     BatchId lane = 0;        // batch in flight to this partition
     bool ready = false;      // in ready_
-    bool reloading = false;  // in reload_
+    bool reloading = false;  // in reload_: would send, if it had the message
     bool resting = false;    // until its timer rings; also without any records
     std::optional<Nanos> timer;  // in timers_
     std::optional<Failing> failing;
     std::set<std::uint64_t> lane_waiters;  // slots that wait for this lane
+
+    bool has_records() const { return !queue.empty() || unread != 0; }  // not in flight
+    bool awaits_retry() const { return timer && !resting; }
+    Nanos waited(Nanos now) const { return now - waiting_since.value_or(now); }
   };
   struct Batch {
     std::uint64_t home = 0;  // slot ids
@@ -198,8 +215,13 @@ class Plan {
   bool full() const;
   Slot& slot_of(const KeyView& key);
   void add(const DurableRecord& record);
-  void load(const DurableRecord& record);
-  void give_up_memory();
+  void hold(Slot& slot, const DurableRecord& record);
+  void load(const DurableRecord& record, Sequence read_from);
+  bool loads(const Slot& slot, Sequence read_from) const;
+  void give_up_memory(Nanos now);
+  void give_up_last(Slot& slot);
+  void update_pin(Slot& slot);
+  void discard(Slot& slot);
   void make_ready(Slot& slot);
   void rest(Slot& slot, Nanos took, Nanos now);
   void set_timer(Slot& slot, std::optional<Nanos> at);
@@ -212,7 +234,7 @@ class Plan {
             Actions& actions);
   std::vector<Entry> take_batch(Slot& home, std::size_t records_max);
   bool wait_for_message(Slot& slot);
-  void settle(Slot& home, Entry entry);
+  void settle(Slot& home, std::vector<Entry> entries);
   void put_back(Slot& home, std::vector<Entry> entries);
   void start_failing(Slot& slot, Nanos since, RaftIndex tried, Nanos next_try);
   Turn judge_failure(Failing& failing, Nanos unexplained, Nanos now) const;
@@ -223,17 +245,20 @@ class Plan {
   void check_batches() const;
 
   PlanOptions options_;
-  Sequence checkpoint_;
-  Sequence next_;                     // one past the newest record known
-  std::deque<std::uint8_t> settled_;  // flag per sequence in [checkpoint_, next_)
+  Sequence next_;  // one past the newest record known
+  // What holds the checkpoint back: Slot::pin of each home, the first record of each batch.
+  std::multiset<Sequence> pins_;
+  std::size_t loaded_records_ = 0;
+  Nanos give_up_again_{0};  // when homes may have become slow since memory was last looked for
   std::map<std::uint64_t, Slot> slots_;
   std::unordered_map<Key, std::uint64_t, KeyHash, KeyEqual> ids_;  // never iterated
   Slot* last_slot_ = nullptr;                                      // of the last record offered
   std::uint64_t last_id_ = 0;
   std::deque<std::uint64_t> ready_;                   // slots to decide on, first come first served
   std::set<std::pair<Nanos, std::uint64_t>> timers_;  // (when, slot)
-  std::map<std::uint64_t, Sequence> reload_;  // slots whose front message must be read again
-  std::set<std::uint64_t> failing_;           // slots
+  std::set<std::uint64_t> unread_;                    // slots that have such records
+  std::set<std::uint64_t> reload_;                    // those of them that wait for a read
+  std::set<std::uint64_t> failing_;                   // slots
   std::map<BatchId, Batch> in_flight_;
   BatchId last_batch_ = 0;
   std::size_t probes_ = 0;  // batches in flight to failing destinations

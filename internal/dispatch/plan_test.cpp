@@ -47,14 +47,16 @@ class PlanTest : public testing::Test {
       all_.push_back({origin, Sequence(all_.size() + 1), std::move(message)});
       records.push_back(all_.back());
     }
-    plan().offer(records);
+    plan().offer({records.front().sequence, records.back().sequence.next(), records});
     plan().check_invariants();
   }
   void read_again() {
     auto request = plan().read_next();
     ASSERT_TRUE(request);
     const auto from = request->from.value() - 1;
-    plan().offer({all_.begin() + static_cast<std::ptrdiff_t>(from), all_.end()});
+    plan().offer({request->from,
+                  Sequence(all_.size() + 1),
+                  {all_.begin() + static_cast<std::ptrdiff_t>(from), all_.end()}});
     plan().check_invariants();
   }
   std::vector<Send> act(Nanos at) {
@@ -489,8 +491,50 @@ TEST_F(PlanTest, StuckHome_GivesUpItsMessagesAndReadsThemAgain) {
   EXPECT_EQ(plan().checkpoint(), Sequence(81));
 }
 
+TEST_F(PlanTest, StuckHomeWithMoreRecordsThanMemoryHolds_StopsNobody) {
+  options.loaded_records_max = 8;
+  routes.partitions = 1;
+  routes.owners[{"t", PartitionId(0)}] = OwnerState::dead;
+  for (int i = 0; i < 100; ++i) {
+    offer("t", {0});
+    act(0ms);
+    offer("u", {0});
+    done(act(0ms).at(0));
+  }
+  EXPECT_EQ(plan().stats().committed, 100u);
+  EXPECT_EQ(plan().stats().unsettled, 100u);
+}
+
+TEST_F(PlanTest, HangingHomeThatHasFilledTheMemory_GivesItUpBeforeItsCallEnds) {
+  options.loaded_records_max = 8;
+  offer("t", {0});
+  act(0ms);
+  offer("t", {0, 0, 0, 0, 0, 0, 0});
+  act(1ms);
+  EXPECT_FALSE(plan().read_next());
+  ASSERT_EQ(plan().wake_at(), 251ms);
+  act(251ms);
+  offer("u", {0});
+  EXPECT_EQ(act(251ms).size(), 1u);
+}
+
+TEST_F(PlanTest, Backlog_HasWhatWaitsAndWhatIsInFlight) {
+  offer("t", {1, 0, 1, 0});
+  done(act(0ms).at(0));
+  offer("t", {0});
+  const Backlog backlog = plan().backlog(2s);
+  EXPECT_EQ(backlog.end, Sequence(6));
+  ASSERT_EQ(backlog.homes.size(), 1u);
+  const Backlog::Waiting& waiting = backlog.homes.at({kLife, PartitionId(0), "t"});
+  EXPECT_EQ(waiting.from, Sequence(2));
+  EXPECT_EQ(waiting.records, 3u);
+  EXPECT_EQ(waiting.bytes, 33u);
+  EXPECT_FALSE(waiting.stalled);
+  EXPECT_TRUE(plan().backlog(3s).homes.begin()->second.stalled);
+}
+
 TEST_F(PlanTest, LimitsReached_AskForNothingMore) {
-  options.unsettled_max = 2;
+  options.loaded_records_max = 2;
   offer("t", {0, 0, 0});
   EXPECT_EQ(plan().stats().next, Sequence(3));  // the third is read again later
   EXPECT_FALSE(plan().read_next());

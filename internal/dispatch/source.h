@@ -3,9 +3,8 @@
 // with SourceOf<ingress::Ingress>. Lives on the dispatcher's loop and outlives it.
 #include <cstdint>
 #include <utility>
-#include <vector>
 
-#include "internal/model/message.h"
+#include "internal/model/backlog.h"
 #include "pkg/async/event.h"
 #include "pkg/base/result.h"
 
@@ -22,14 +21,16 @@ class RecordSource {
   virtual Sequence durable_end() const = 0;
   // Notified when it opens and when durable_end() grows.
   virtual Event& changed() = 0;
-  // Durable records from `from` on, in sequence order without a gap: at least one if there is any,
-  // otherwise at most `records_max` of about `bytes_max` bytes. REQUIRES: checkpoint() <= from.
+  // Durable records from `from` on: at most `records_max` of about `bytes_max` bytes, and a range
+  // that is not empty if `from` is below durable_end(). REQUIRES: checkpoint() <= from.
   // data_loss: a durable record cannot be read back; nothing behind it may be handed over.
-  virtual Task<Result<std::vector<DurableRecord>>> read(Sequence from, std::size_t records_max,
-                                                        std::uint64_t bytes_max) = 0;
+  virtual Task<Result<WalRange>> read(Sequence from, std::size_t records_max,
+                                      std::uint64_t bytes_max) = 0;
   // Every sequence below `checkpoint` is settled: committed, or discarded with proof. Stored some
   // time later; a crash before that replays from the older one.
   virtual void advance_checkpoint(Sequence checkpoint) = 0;
+  // What is not settled above the checkpoint. The source may forget all other records.
+  virtual void set_backlog(Backlog backlog) = 0;
 };
 
 // Adapts an ingress to the interface. `ingress` outlives it.
@@ -41,11 +42,12 @@ class SourceOf final : public RecordSource {
   Sequence checkpoint() const override { return ingress_.checkpoint(); }
   Sequence durable_end() const override { return ingress_.durable_end(); }
   Event& changed() override { return ingress_.changed(); }
-  Task<Result<std::vector<DurableRecord>>> read(Sequence from, std::size_t records_max,
-                                                std::uint64_t bytes_max) override {
+  Task<Result<WalRange>> read(Sequence from, std::size_t records_max,
+                              std::uint64_t bytes_max) override {
     return ingress_.read(from, records_max, bytes_max);
   }
   void advance_checkpoint(Sequence checkpoint) override { ingress_.advance_checkpoint(checkpoint); }
+  void set_backlog(Backlog backlog) override { ingress_.set_backlog(std::move(backlog)); }
 
  private:
   Ingress& ingress_;

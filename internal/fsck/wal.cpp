@@ -12,8 +12,8 @@ namespace {
 
 using ingress::Frame;
 using ingress::HeaderState;
+using ingress::SegmentHeader;
 
-constexpr std::uint64_t kSegmentFileBytesMax = std::uint64_t{1} << 30;
 constexpr std::size_t kFrameBytesMin = ingress::kFrameHeaderBytes + ingress::kFramePayloadBytesMin;
 constexpr const char* kLaterRelease = "check it with the release that wrote it";
 
@@ -23,14 +23,15 @@ struct Found {
 };
 
 // The next intact frame at or behind `from` whose sequence is possible: not below `expected`, and
-// no further above it than the bytes between could hold.
-std::optional<Found> next_frame(ByteView bytes, std::uint64_t from, OriginId origin,
+// no further above it than the bytes between could hold, or than a compacted segment goes.
+std::optional<Found> next_frame(ByteView bytes, std::uint64_t from, const SegmentHeader& header,
                                 Sequence expected) {
   for (std::uint64_t at = from; at + kFrameBytesMin <= bytes.size(); ++at) {
     const auto sequence = load_le<std::uint64_t>(bytes.data() + at + 8);
     const std::uint64_t between = (at - from) / kFrameBytesMin;
-    if (sequence < expected.value() || sequence - expected.value() > between) continue;
-    if (auto frame = ingress::decode_frame(bytes.subspan(at), origin)) {
+    const bool near = sequence >= expected.value() && sequence - expected.value() <= between;
+    if (header.compacted ? !header.admits(Sequence(sequence), expected) : !near) continue;
+    if (auto frame = ingress::decode_frame(bytes.subspan(at), header.origin)) {
       return Found{at, std::move(*frame)};
     }
   }
@@ -51,6 +52,7 @@ class WalCheck {
         report_stray_name(in_, directory_, name);
       }
     }
+    drop_superseded();
     read_checkpoint();
     judge();
     for (std::size_t n = 0; n < segments_.size(); ++n) check_segment(n);
@@ -58,10 +60,28 @@ class WalCheck {
   }
 
  private:
+  enum class Extent : std::uint8_t { all, some };  // how many of a span of records are lost
   struct Segment {
     Sequence first;
     std::string path;
   };
+
+  void drop_superseded() {
+    std::vector<Sequence> names;
+    names.reserve(segments_.size());
+    for (const Segment& segment : segments_) names.push_back(segment.first);
+    const auto superseded = ingress::find_superseded(in_.fs, directory_, names);
+    if (!superseded) {
+      in_.report.unchecked(directory_, superseded.error());
+      return;
+    }
+    for (const Sequence name : superseded.value()) {
+      const auto segment = std::ranges::find(segments_, name, &Segment::first);
+      in_.report.note(segment->path,
+                      "was compacted into a segment before it; the next start removes it");
+      segments_.erase(segment);
+    }
+  }
 
   void read_checkpoint() {
     const std::string path = join_path(directory_, "checkpoint");
@@ -127,7 +147,7 @@ class WalCheck {
   void check_segment(std::size_t n) {
     const Segment& segment = segments_[n];
     ++in_.report.counters.wal_segments;
-    auto read = read_file(in_.fs, segment.path, kSegmentFileBytesMax);
+    auto read = read_file(in_.fs, segment.path, ingress::kSegmentFileBytesMax);
     if (!read) {
       in_.report.unchecked(segment.path, read.error());
       expected_.reset();
@@ -163,7 +183,7 @@ class WalCheck {
           .bytes = Span{0, ingress::kSegmentHeaderBytes};
     }
     origin_before_ = origin;
-    walk(n, bytes, origin);
+    walk(n, bytes, SegmentHeader{origin, segment.first, header.header.compacted});
   }
 
   // Against the end of the segment before.
@@ -179,31 +199,36 @@ class WalCheck {
   }
 
   // Frames from the start on; where one does not verify, the next that does.
-  void walk(std::size_t n, ByteView bytes, OriginId origin) {
+  void walk(std::size_t n, ByteView bytes, const SegmentHeader& header) {
     const Segment& segment = segments_[n];
     const bool last = n + 1 == segments_.size();
     Sequence expected = segment.first;
     std::uint64_t at = ingress::kSegmentHeaderBytes;
-    while (at < bytes.size()) {
-      const auto frame = ingress::decode_frame(bytes.subspan(at), origin);
-      if (frame && frame->sequence == expected) {
-        count(expected);
-        expected = expected.next();
+    while (at < bytes.size() && !header.ends_at(at)) {
+      const auto frame = ingress::decode_frame(bytes.subspan(at), header.origin);
+      if (frame && header.admits(frame->sequence, expected)) {
+        count(frame->sequence);
+        expected = frame->sequence.next();
         at += frame->bytes;
         continue;
       }
       if (last && cut_at_ && at >= *cut_at_) break;  // said already
-      const auto next = next_frame(bytes, at, origin, expected);
+      const auto next = next_frame(bytes, at, header, expected);
       if (!next) {
-        tail(n, bytes, at, expected);
+        if (!header.compacted) tail(n, bytes, at, expected);
         break;
       }
       lost(segment.path, Span{at, next->at}, {expected.value(), next->frame.sequence.value()},
-           "has bytes that do not verify");
+           "has bytes that do not verify", header.compacted ? Extent::some : Extent::all);
       expected = next->frame.sequence;
       at = next->at;
     }
-    expected_ = expected;
+    expected_ = header.compacted ? header.compacted->end : expected;
+    if (header.compacted && !header.ends_at(at)) {
+      lost(segment.path, Span{at, std::max(at, header.compacted->bytes)},
+           {expected.value(), expected_->value()},
+           "has no intact record behind this point, though it was stored with more", Extent::some);
+    }
   }
 
   // From `at` on there is no frame any more.
@@ -229,7 +254,9 @@ class WalCheck {
     f.bytes = Span{at, end};
   }
 
-  void lost(const std::string& path, std::optional<Span> bytes, Span sequences, std::string what) {
+  void lost(const std::string& path, std::optional<Span> bytes, Span sequences, std::string what,
+            Extent extent = Extent::all) {
+    if (extent == Extent::some) what += " (it is compacted: it held only some of these records)";
     Finding& f = in_.report.problem(path, std::move(what));
     f.bytes = bytes;
     f.sequences = sequences;
@@ -239,7 +266,7 @@ class WalCheck {
     }
     const std::uint64_t from =
         checkpoint_ ? std::max(sequences.from, checkpoint_->lowest.value()) : sequences.from;
-    lost_pending_ += sequences.to - from;
+    if (extent == Extent::all) lost_pending_ += sequences.to - from;
   }
 
   void explain() {

@@ -171,6 +171,35 @@ TEST(CheckWal, CheckpointMissingOrDamaged_IsAProblemThatStartsAnyway) {
   EXPECT_EQ(check(*missing).result(), kClean) << "nothing was handed over then";
 }
 
+// Of the first two segments only the last two records are left; the second has not been removed.
+std::unique_ptr<sim::SimFs> compacted_wal() {
+  auto fs = wal();
+  auto run = ingress::inspect_wal(*fs, kIngress).value().segments;
+  run.resize(2);
+  Backlog backlog;
+  backlog.end = Sequence(run.back().end.value() - 2);
+  EXPECT_EQ(ingress::compact_segments(*fs, {kIngress}, run, backlog).value().segments, 2u);
+  return fs;
+}
+
+TEST(CheckWal, CompactedSegment_LacksNothing) {
+  const Report report = check(*compacted_wal());
+  EXPECT_EQ(report.findings().size(), 1u) << report.text();
+  EXPECT_THAT(report.text(), HasSubstr("was compacted into a segment before it"));
+  EXPECT_LT(report.counters.wal_records, 30u);
+}
+
+TEST(CheckWal, DamageInACompactedSegment_IsFound) {
+  for (const std::size_t frame : {0, 1}) {
+    auto fs = compacted_wal();
+    const Sequence first = ingress::inspect_wal(*fs, kIngress).value().segments.front().first;
+    const SegmentFile segment{ingress::segment_path(kIngress, first), first, 0};
+    ASSERT_TRUE(fs->corrupt(segment.path, frame_at(*fs, segment, frame) + 30, std::byte{1}));
+    EXPECT_TRUE(start_refuses(*fs));
+    EXPECT_THAT(check(*fs).text(), HasSubstr("it held only some of these records"));
+  }
+}
+
 TEST(CheckWal, LaterReleases_AreUnchecked) {
   auto fs = wal();
   const auto all = segments(*fs);

@@ -6,6 +6,7 @@
 #include <deque>
 #include <utility>
 
+#include "internal/ingress/compaction.h"
 #include "internal/ingress/wal.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/assert.h"
@@ -19,6 +20,9 @@ constexpr std::uint64_t kIdleBytesMax = (1u << 20) - (4u << 10);
 // A buffer larger than this is not kept for the next group.
 constexpr std::size_t kSpareBytesMax = 16u << 20;
 constexpr Nanos kGatherMax = std::chrono::milliseconds(10);  // after a sync that hung
+constexpr Nanos kCompactionRetry = std::chrono::seconds(10);
+// So many segments' worth is compacted in one job, for which the dispatcher's reads wait.
+constexpr std::uint64_t kRunSegments = 4;
 
 // Frames back to back. Grows without zeroing what is about to be overwritten.
 class FrameBuffer {
@@ -113,8 +117,11 @@ struct Ingress::Impl {
   Impl(Env& e, Options options)
       : env(e),
         o(std::move(options)),
-        wal{o.directory, o.segment_bytes_max, o.preallocate_bytes, o.disk_reserve_percent},
+        // Only sealed segments can be freed: the newest is a small part of all.
+        wal{o.directory, std::min(o.segment_bytes_max, o.max_backlog_bytes / 16),
+            o.preallocate_bytes, o.disk_reserve_percent},
         open_group(std::make_shared<Group>()),
+        sealed_files(e),
         work(e),
         maintenance(e),
         stopping(e),
@@ -127,6 +134,7 @@ struct Ingress::Impl {
 
   // -- accepting
   std::optional<Error> refusal(std::uint64_t bytes) const;
+  std::optional<Error> refusal_for_home(const Message& message) const;
   bool group_full(std::uint64_t bytes) const;
   Task<std::optional<Error>> admit(std::uint64_t bytes, std::size_t count);
   void stage(const MessagePtr& message, std::size_t bytes);
@@ -139,6 +147,7 @@ struct Ingress::Impl {
   Task<void> probe();
   Task<void> shrink();
   bool absorb(WriterState state);
+  void end_after_failed_sync();
   void group_durable(Group& group, Sequence first);
   void group_failed(Group& group, const Error& error);
   void remember(OriginId origin, Sequence sequence, MessagePtr message);
@@ -150,11 +159,20 @@ struct Ingress::Impl {
   Task<void> open_loop();
   Task<void> maintain_loop();
   Task<void> store_checkpoint();
-  bool deletable() const { return !sealed.empty() && sealed.front().end <= checkpoint; }
+  bool deletable() const {
+    return !superseded.empty() || (!sealed.empty() && sealed.front().end <= checkpoint);
+  }
   bool wants_shrink() const {
     return state == State::open && checkpoint == durable_end && active.bytes > kIdleBytesMax;
   }
   std::uint64_t disk_bytes() const { return sealed_bytes + active.bytes; }
+
+  // -- compacting, reading back
+  bool wants_compaction() const;
+  Task<void> compact();
+  Task<Sequence> compact_run(std::vector<SegmentInfo> run);
+  Task<Result<WalRange>> read_from_disk(Sequence from, std::size_t records_max,
+                                        std::uint64_t bytes_max);
 
   void loop_started() { ++loops; }
   void loop_done() {
@@ -193,6 +211,13 @@ struct Ingress::Impl {
   std::uint64_t accepted_before = 0;
   bool checkpoint_failing = false;
 
+  std::shared_ptr<const Backlog> backlog = std::make_shared<const Backlog>();  // shared with jobs
+  std::uint64_t stalled_bytes = 0;                                             // of it
+  std::vector<Sequence> superseded;  // names of segments that are yet to be removed
+  Nanos compact_again{0};            // after an error
+  bool compaction_failing = false;   // since the last pass without an error
+  Mutex sealed_files;                // none is read while it is replaced
+
   Event work;         // for the write loop
   Event maintenance;  // for the maintain loop
   Event stopping;
@@ -225,6 +250,19 @@ std::optional<Error> Ingress::Impl::refusal(std::uint64_t bytes) const {
                                         " that partitions have not taken yet; retry later"));
   }
   return std::nullopt;
+}
+
+// Partitions that take nothing get half of the WAL. The rest is for the others, and for what is
+// settled and not compacted yet.
+std::optional<Error> Ingress::Impl::refusal_for_home(const Message& message) const {
+  if (stalled_bytes < o.max_backlog_bytes / 2) return std::nullopt;
+  const Backlog::Waiting* waiting = backlog->find(message);
+  if (waiting == nullptr || !waiting->stalled) return std::nullopt;
+  return Error(Errc::unavailable,
+               cat("partition ", to_string(TopicPartition{message.topic, message.partition}),
+                   " takes no records and ", waiting->records,
+                   " wait for it on this node, where such partitions fill half of "
+                   "ingress.max_backlog_bytes; retry later or on another node"));
 }
 
 bool Ingress::Impl::group_full(std::uint64_t bytes) const {
@@ -274,6 +312,10 @@ Result<std::size_t> checked_frame_bytes(const Message& message) {
 Task<Result<Sequence>> Ingress::accept(MessagePtr message) {
   auto self = impl_;
   NARAD_CO_TRY(const std::size_t bytes, checked_frame_bytes(*message));
+  if (auto error = self->refusal_for_home(*message)) {
+    ++self->stats.refused;
+    co_return *error;
+  }
   while (true) {
     if (auto error = self->refusal(bytes)) {
       ++self->stats.refused;
@@ -299,6 +341,10 @@ Task<Result<Sequence>> Ingress::accept_batch(std::vector<MessagePtr> messages) {
   for (std::size_t i = 0; i < messages.size(); ++i) {
     auto size = checked_frame_bytes(*messages[i]);
     if (!size) co_return size.error().with_context(cat("record ", i));
+    if (auto error = self->refusal_for_home(*messages[i])) {
+      self->stats.refused += messages.size();
+      co_return *error;
+    }
     sizes[i] = size.value();
     bytes += size.value();
   }
@@ -386,7 +432,11 @@ bool Ingress::Impl::absorb(WriterState now) {
   }
   if (!now.sealed.empty()) maintenance.notify_all();
   active = now.active;
-  if (now.health != WalWriter::Health::sync_failed) return true;
+  if (now.health == WalWriter::Health::sync_failed) end_after_failed_sync();
+  return !ended;
+}
+
+void Ingress::Impl::end_after_failed_sync() {
   ended = true;
   state = State::closed;
   maintenance.notify_all();
@@ -397,7 +447,6 @@ bool Ingress::Impl::absorb(WriterState now) {
   env.process.exit(kExitSyncFailed,
                    cat("a sync of the ingress WAL in ", o.directory,
                        " failed; acknowledged records are safe. Check the disk, then start again"));
-  return false;
 }
 
 void Ingress::Impl::group_durable(Group& group, Sequence first) {
@@ -543,13 +592,14 @@ Task<void> Ingress::Impl::open_loop() {
 
 Task<void> Ingress::Impl::maintain_loop() {
   while (!closing && !ended) {
-    if (stored == checkpoint && !deletable() && !wants_shrink()) {
+    if (stored == checkpoint && !deletable() && !wants_shrink() && !wants_compaction()) {
       co_await maintenance.wait();
       continue;
     }
     if (stored != checkpoint || deletable()) {
       co_await store_checkpoint();
     }
+    if (wants_compaction()) co_await compact();
     if (wants_shrink() && accepted_before == stats.accepted) {
       shrink_due = true;
       work.notify_all();
@@ -562,7 +612,7 @@ Task<void> Ingress::Impl::maintain_loop() {
 
 Task<void> Ingress::Impl::store_checkpoint() {
   const Sequence lowest = checkpoint;
-  std::vector<Sequence> names;
+  std::vector<Sequence> names = superseded;
   for (const SegmentInfo& segment : sealed) {
     if (segment.end > lowest) break;
     names.push_back(segment.first);
@@ -576,7 +626,7 @@ Task<void> Ingress::Impl::store_checkpoint() {
     Result<void> stored = file->store(Checkpoint{lowest, Sequence(0)});
     if (!stored) return Done{std::move(stored), ok()};
     // Proof: the checkpoint that was just made durable says that all their records were handed
-    // over.
+    // over; for a superseded one, a compacted segment that is durable under its name.
     Result<void> removed = remove_segments(*fs, directory, names);
     return Done{std::move(stored), std::move(removed)};
   };
@@ -584,10 +634,11 @@ Task<void> Ingress::Impl::store_checkpoint() {
   const bool good = done.stored && done.removed;
   if (done.stored) stored = lowest;
   if (good) {
-    for (std::size_t i = 0; i < names.size(); ++i) {
+    for (std::size_t i = superseded.size(); i < names.size(); ++i) {
       sealed_bytes -= sealed.front().bytes;
       sealed.pop_front();
     }
+    superseded.clear();
   } else {
     ++stats.checkpoint_failures;
     const Error& error = done.stored ? done.removed.error() : done.stored.error();
@@ -597,6 +648,84 @@ Task<void> Ingress::Impl::store_checkpoint() {
     }
   }
   checkpoint_failing = !good;
+}
+
+// ---- compacting, reading back ---------------------------------------------------------------
+
+bool Ingress::Impl::wants_compaction() const {
+  if (env.clock.mono() < compact_again) return false;
+  // On a full disk every byte counts.
+  const std::uint64_t gain_min = state == State::refusing ? 0 : 2 * wal.segment_bytes_max;
+  return worth_compacting(sealed, *backlog, gain_min);
+}
+
+// One pass over the segments that are sealed now.
+Task<void> Ingress::Impl::compact() {
+  const Sequence end = active.first;
+  const std::uint64_t compactions = stats.compactions;
+  Sequence from{0};
+  while (from < end && !closing && !ended) {
+    auto run = next_run(sealed, *backlog, std::max(from, checkpoint),
+                        kRunSegments * wal.segment_bytes_max);
+    if (run.empty()) break;
+    from = co_await compact_run(std::move(run));
+    if (deletable() && !ended) co_await store_checkpoint();
+  }
+  if (env.clock.mono() >= compact_again) compaction_failing = false;
+  if (stats.compactions == compactions) co_return;
+  NARAD_LOG_INFO(env.log, "ingress WAL compacted", {"checkpoint", checkpoint},
+                 {"partitions_waiting", backlog->homes.size()}, {"bytes", disk_bytes()});
+}
+
+// Answers where the pass goes on.
+Task<Sequence> Ingress::Impl::compact_run(std::vector<SegmentInfo> run) {
+  const Mutex::Guard guard = co_await sealed_files.lock();
+  auto job = [fs = &env.fs, options = wal, run, known = backlog] {
+    return compact_segments(*fs, options, run, *known);
+  };
+  const Result<Compaction> result = co_await blocking(env, "wal compact", std::move(job));
+  read_position = {};
+  if (!result) {
+    compact_again = env.clock.mono() + kCompactionRetry;
+    if (!std::exchange(compaction_failing, true)) {
+      NARAD_LOG_WARN(env.log, "ingress WAL not compacted; trying again", {"error", result.error()});
+    }
+    co_return run.front().end;
+  }
+  const Compaction& done = result.value();
+  run.resize(done.segments);
+  if (done.sync_failed) {
+    end_after_failed_sync();
+  } else if (done.replacement) {
+    for (const SegmentInfo& segment : run) {
+      sealed_bytes -= segment.bytes;
+      if (segment.first != run.front().first) superseded.push_back(segment.first);
+    }
+    const auto at = std::ranges::find(sealed, run.front().first, &SegmentInfo::first);
+    *at = *done.replacement;
+    sealed_bytes += at->bytes;
+    sealed.erase(at + 1, at + std::ssize(run));
+    ++stats.compactions;
+  }
+  co_return run.back().end;
+}
+
+Task<Result<WalRange>> Ingress::Impl::read_from_disk(Sequence from, std::size_t records_max,
+                                                     std::uint64_t bytes_max) {
+  const Mutex::Guard guard = co_await sealed_files.lock();
+  SegmentInfo segment = active;
+  segment.end = durable_end;
+  const auto holder = std::ranges::upper_bound(sealed, from, {}, &SegmentInfo::end);
+  if (holder != sealed.end()) segment = *holder;
+  ++stats.disk_reads;
+  auto job = [fs = &env.fs, directory = o.directory, segment, from, records_max, bytes_max,
+              position = read_position]() {
+    return read_records(*fs, directory, segment, from, segment.end, records_max, bytes_max,
+                        position);
+  };
+  NARAD_CO_TRY(ReadResult result, co_await blocking(env, "wal read", std::move(job)));
+  read_position = result.next;
+  co_return WalRange{from, result.next.sequence, std::move(result.records)};
 }
 
 // ---- the object -----------------------------------------------------------------------------
@@ -665,42 +794,33 @@ Sequence Ingress::checkpoint() const { return impl_->checkpoint; }
 Sequence Ingress::durable_end() const { return impl_->durable_end; }
 Event& Ingress::changed() { return impl_->changed; }
 
-Task<Result<std::vector<DurableRecord>>> Ingress::read(Sequence from, std::size_t records_max,
-                                                       std::uint64_t bytes_max) {
+Task<Result<WalRange>> Ingress::read(Sequence from, std::size_t records_max,
+                                     std::uint64_t bytes_max) {
   auto self = impl_;
-  std::vector<DurableRecord> out;
+  WalRange out{from, from, {}};
   if (from >= self->durable_end) co_return out;
   NARAD_ASSERT(from >= self->checkpoint);
-  if (!self->recent.empty() && from >= self->recent.front().sequence) {
-    auto it = self->recent.begin() +
-              static_cast<std::ptrdiff_t>(from.minus(self->recent.front().sequence));
-    NARAD_ASSERT(it->sequence == from);
-    std::uint64_t bytes = 0;
-    for (; it != self->recent.end() && out.size() < records_max && bytes < bytes_max; ++it) {
-      bytes += it->message->payload.size() + it->message->key.size();
-      out.push_back(*it);
-    }
-    co_return out;
+  const std::deque<DurableRecord>& recent = self->recent;
+  if (recent.empty() || from < recent.front().sequence) {
+    co_return co_await self->read_from_disk(from, records_max, bytes_max);
   }
-  SegmentInfo segment = self->active;
-  segment.end = self->durable_end;
-  for (const SegmentInfo& s : self->sealed) {
-    if (from < s.end) {
-      segment = s;
-      break;
-    }
+  auto it = recent.begin() + static_cast<std::ptrdiff_t>(from.minus(recent.front().sequence));
+  NARAD_ASSERT(it->sequence == from);
+  std::uint64_t bytes = 0;
+  for (; it != recent.end() && out.records.size() < records_max && bytes < bytes_max; ++it) {
+    bytes += it->message->payload.size() + it->message->key.size();
+    out.records.push_back(*it);
   }
-  NARAD_ASSERT(segment.first <= from);
-  ++self->stats.disk_reads;
-  auto job = [fs = &self->env.fs, directory = self->o.directory, segment, from, records_max,
-              bytes_max, position = self->read_position]() {
-    return read_records(*fs, directory, segment, from, segment.end, records_max, bytes_max,
-                        position);
-  };
-  Result<ReadResult> result = co_await blocking(self->env, "wal read", std::move(job));
-  if (!result) co_return result.error();
-  self->read_position = result.value().next;
-  co_return std::move(result.value().records);
+  out.end = from.plus(out.records.size());
+  co_return out;
+}
+
+void Ingress::set_backlog(Backlog backlog) {
+  Impl& self = *impl_;
+  NARAD_ASSERT(backlog.end <= self.durable_end);
+  self.stalled_bytes = bytes_in_wal(backlog).stalled;
+  self.backlog = std::make_shared<const Backlog>(std::move(backlog));
+  if (self.wants_compaction()) self.maintenance.notify_all();
 }
 
 void Ingress::advance_checkpoint(Sequence checkpoint) {

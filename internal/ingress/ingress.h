@@ -6,6 +6,9 @@
 // that arrive while a sync is in flight share the next one. A crash at any point keeps every record
 // whose accept() had answered success, and may keep ones that had not answered yet.
 //
+// A partition that takes nothing costs the others nothing: settled records behind its own are
+// compacted away (compaction.h), and it is refused before the WAL is full.
+//
 // Errors of the disk (README.md has the table): a failed write or a full disk refuses with
 // `unavailable` until it passes; a failed sync ends the process with kExitSyncFailed.
 #include <algorithm>
@@ -14,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/model/message.h"
+#include "internal/model/backlog.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"
@@ -57,6 +60,7 @@ struct Stats {
   std::uint64_t groups = 0;        // syncs that made records durable
   std::uint64_t disk_reads = 0;    // jobs that read records back from disk
   std::uint64_t shrinks = 0;       // times an idle WAL was cut below 1 MiB
+  std::uint64_t compactions = 0;   // compacted segments written
   std::uint64_t checkpoint_failures = 0;
 };
 
@@ -110,9 +114,9 @@ class Ingress {
   Sequence checkpoint() const;
   Sequence durable_end() const;
   Event& changed();
-  Task<Result<std::vector<DurableRecord>>> read(Sequence from, std::size_t records_max,
-                                                std::uint64_t bytes_max);
+  Task<Result<WalRange>> read(Sequence from, std::size_t records_max, std::uint64_t bytes_max);
   void advance_checkpoint(Sequence checkpoint);
+  void set_backlog(Backlog backlog);
 
  private:
   struct Impl;

@@ -35,7 +35,7 @@ Task<void> consume(Ingress& ingress, std::uint64_t& seen) {
       auto r = co_await ingress.read(at, 50, 1 << 20);
       EXPECT_TRUE(r) << r.error().text();
       if (!r) co_return;
-      for (const DurableRecord& record : r.value()) {
+      for (const DurableRecord& record : r.value().records) {
         EXPECT_EQ(record.sequence, at);
         at = at.next();
         ++seen;

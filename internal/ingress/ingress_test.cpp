@@ -379,8 +379,8 @@ Task<void> read_all(Env& env, Ingress& ingress, std::uint64_t from, std::uint64_
   while (at < Sequence(to)) {
     auto r = co_await ingress.read(at, 7, 1 << 20);
     EXPECT_TRUE(r) << r.error().text();
-    if (!r || r.value().empty()) co_return;
-    for (const DurableRecord& record : r.value()) {
+    if (!r || r.value().records.empty()) co_return;
+    for (const DurableRecord& record : r.value().records) {
       EXPECT_EQ(record.sequence, at);
       EXPECT_EQ(record.message->payload, cat("p", at));
       at = at.next();
@@ -388,7 +388,7 @@ Task<void> read_all(Env& env, Ingress& ingress, std::uint64_t from, std::uint64_
   }
   EXPECT_EQ(at, Sequence(to));
   auto end = co_await ingress.read(Sequence(to), 7, 1 << 20);
-  EXPECT_TRUE(end && end.value().empty());
+  EXPECT_TRUE(end && end.value().records.empty());
 }
 
 Task<void> accept_numbered(Ingress& ingress, std::uint64_t count) {
@@ -428,7 +428,7 @@ TEST_F(IngressTest, RecordsOfEarlierLives_KeepTheirOrigins) {
       auto r = co_await i.read(Sequence(from), 10, 1 << 20);
       EXPECT_TRUE(r);
       if (!r) co_return;
-      for (auto& record : r.value()) origins.insert(record.origin.value());
+      for (auto& record : r.value().records) origins.insert(record.origin.value());
     }
     EXPECT_EQ(origins.size(), 3u);
   });
@@ -577,8 +577,8 @@ Task<void> collect(Env& env, Ingress& ingress, std::set<std::string>& out) {
     auto r = co_await ingress.read(at, 100, 1 << 20);
     EXPECT_TRUE(r);
     if (!r) co_return;
-    for (auto& record : r.value()) EXPECT_TRUE(out.insert(record.message->payload).second);
-    at = at.plus(r.value().size());
+    for (auto& record : r.value().records) EXPECT_TRUE(out.insert(record.message->payload).second);
+    at = r.value().end;
   }
 }
 

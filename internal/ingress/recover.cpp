@@ -9,7 +9,6 @@
 namespace narad::ingress {
 namespace {
 
-constexpr std::uint64_t kSegmentFileBytesMax = std::uint64_t{1} << 30;
 constexpr std::uint64_t kCheckpointFileBytesMax = 1u << 20;
 constexpr std::string_view kCheckpointName = "checkpoint";
 constexpr std::string_view kTemporaryEnd = ".tmp";
@@ -41,6 +40,7 @@ class Inspector {
 
   Result<Inspection> run() {
     NARAD_TRY(list());
+    NARAD_TRY(drop_superseded());
     NARAD_TRY(read_checkpoint());
     NARAD_TRY(drop_handed_over());
     for (std::size_t i = 0; i < named_.size(); ++i) {
@@ -70,6 +70,19 @@ class Inspector {
       }
     }
     return ok();  // 20 digits: the order of names is the order of sequences
+  }
+
+  // Before names are held against the checkpoint: a superseded one does not say where the segment
+  // before it ends.
+  Result<void> drop_superseded() {
+    std::vector<Sequence> names;
+    names.reserve(named_.size());
+    for (const Named& named : named_) names.push_back(named.first);
+    NARAD_TRY(out_.superseded, find_superseded(fs_, directory_, names));
+    std::erase_if(named_, [&](const Named& named) {
+      return std::ranges::binary_search(out_.superseded, named.first);
+    });
+    return ok();
   }
 
   Result<void> read_checkpoint() {
@@ -142,13 +155,18 @@ class Inspector {
       return damaged(directory_, cat(named.name, " begins with record ", header.first,
                                      " where record ", next_, " is due"));
     }
+    if (header.compacted && scan.end != header.compacted->end) {
+      return damaged(directory_, cat("a record at byte ", scan.end_at, " of ", named.name,
+                                     " is damaged or missing; the file was stored durably with ",
+                                     header.compacted->bytes, " bytes"));
+    }
     next_ = scan.end;
     if (last) {
       NARAD_TRY(judge_tail(path, bytes, scan));
     } else {
       NARAD_TRY(judge_middle(named_[i + 1], named, scan));
     }
-    if (scan.frames == 0) {
+    if (scan.end == header.first) {
       if (last) out_.empty = named.first;
       return ok();
     }
@@ -243,6 +261,22 @@ Result<bool> has_wal(FileSystem& fs, const std::string& directory) {
   });
 }
 
+Result<std::vector<Sequence>> find_superseded(FileSystem& fs, const std::string& directory,
+                                              const std::vector<Sequence>& names) {
+  std::vector<Sequence> out;
+  Sequence covered_end{0};
+  for (const Sequence name : names) {
+    if (name < covered_end) {
+      out.push_back(name);
+      continue;
+    }
+    NARAD_TRY(auto file, fs.open(segment_path(directory, name), OpenMode::read));
+    NARAD_TRY(const SegmentHeader header, read_header(*file));
+    if (header.compacted && header.first == name) covered_end = header.compacted->end;
+  }
+  return out;
+}
+
 Result<Inspection> inspect_wal(FileSystem& fs, const std::string& directory) {
   return Inspector(fs, directory).run();
 }
@@ -273,7 +307,10 @@ Result<void> recover_wal(FileSystem& fs, const WalOptions& options, const Inspec
   NARAD_TRY(replace_file(fs, join_path(directory, kCheckpointName), file));
   // Proof: the durable checkpoint says that all their records were handed over; an empty segment
   // has none (inspection found no intact frame, and no sign that there ever was a durable one).
-  std::vector<Sequence> gone = inspection.handed_over;
+  // What stands for a superseded one has verified or was handed over, and its name was synced just
+  // now.
+  std::vector<Sequence> gone = inspection.superseded;
+  gone.insert(gone.end(), inspection.handed_over.begin(), inspection.handed_over.end());
   if (inspection.empty) gone.push_back(*inspection.empty);
   return remove_segments(fs, directory, gone);
 }

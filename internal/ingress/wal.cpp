@@ -4,6 +4,7 @@
 #include <array>
 #include <memory>
 
+#include "internal/ingress/compaction.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
@@ -190,7 +191,7 @@ Result<void> CheckpointFile::store(const Checkpoint& checkpoint) {
   return ok();
 }
 
-// ---- reading and deleting -------------------------------------------------------------------
+// ---- reading, compacting and deleting -------------------------------------------------------
 
 namespace {
 
@@ -221,7 +222,30 @@ class Window {
   std::size_t room_ = 0, size_ = 0;
 };
 
+// Writes a file beside `path`, syncs it and gives it that name. After an error nothing is left of
+// it: it would take room from a disk that is short of it.
+Result<void> put_in_place(FileSystem& fs, const std::string& path, ByteView content) {
+  const std::string temporary = path + ".tmp";
+  const auto write = [&]() -> Result<void> {
+    NARAD_TRY(auto file, fs.open(temporary, OpenMode::create_new));
+    NARAD_TRY(write_all(*file, content, 0));
+    NARAD_TRY(file->datasync());
+    return fs.rename(temporary, path);
+  };
+  Result<void> written = write();
+  if (written) return ok();
+  // Proof: it was never renamed, and what it was to replace is still there.
+  if (auto r = fs.remove(temporary); !r && r.error().code() != Errc::not_found) return r.error();
+  return written;
+}
+
 }  // namespace
+
+Result<SegmentHeader> read_header(File& segment) {
+  std::array<std::byte, kSegmentHeaderBytes> bytes{};
+  NARAD_TRY(const std::size_t size, read_up_to(segment, bytes, 0));
+  return decode_header(ByteView(bytes).first(size)).header;
+}
 
 Result<ReadResult> read_records(FileSystem& fs, const std::string& directory,
                                 const SegmentInfo& segment, Sequence from, Sequence end,
@@ -235,9 +259,14 @@ Result<ReadResult> read_records(FileSystem& fs, const std::string& directory,
   out.next = ReadPosition{segment.first, segment.first, kSegmentHeaderBytes};
   if (position.segment == segment.first && position.sequence <= from) out.next = position;
   NARAD_TRY(auto file, fs.open(path, OpenMode::read));
+  NARAD_TRY(const SegmentHeader header, read_header(*file));
   Window window(*file);
   std::uint64_t bytes = 0;
   while (out.next.sequence < end) {
+    if (header.ends_at(out.next.at)) {
+      out.next.sequence = end;
+      break;
+    }
     if (!out.records.empty() && (out.records.size() >= records_max || bytes >= bytes_max)) break;
     NARAD_TRY(ByteView head, window.bytes(out.next.at, kFrameHeaderBytes));
     std::size_t size = kFrameHeaderBytes;
@@ -247,7 +276,7 @@ Result<ReadResult> read_records(FileSystem& fs, const std::string& directory,
     }
     NARAD_TRY(ByteView whole, window.bytes(out.next.at, size));
     auto frame = decode_frame(whole, segment.origin);
-    if (!frame || frame->sequence != out.next.sequence) {
+    if (!frame || !header.admits(frame->sequence, out.next.sequence)) {
       return Error(Errc::data_loss,
                    cat("record ", out.next.sequence, " at byte ", out.next.at, " of ", path,
                        " is damaged; it was acknowledged, and nothing behind it is handed over. "
@@ -259,8 +288,35 @@ Result<ReadResult> read_records(FileSystem& fs, const std::string& directory,
       bytes += frame->bytes;
     }
     out.next.at += frame->bytes;
-    out.next.sequence = out.next.sequence.next();
+    out.next.sequence = frame->sequence.next();
   }
+  return out;
+}
+
+Result<Compaction> compact_segments(FileSystem& fs, const WalOptions& options,
+                                    const std::vector<SegmentInfo>& run, const Backlog& backlog) {
+  NARAD_ASSERT(!run.empty());
+  Compactor compactor(backlog);
+  for (const SegmentInfo& segment : run) {
+    const std::string path = segment_path(options.directory, segment.first);
+    const auto file = read_file(fs, path, kSegmentFileBytesMax);
+    if (!file || !compactor.add(segment, file.value())) {
+      if (compactor.added() > 0) break;  // the next run begins with it
+      if (!file) return file.error();
+      return Error(
+          Errc::data_loss,
+          cat(path, " is damaged and stays as it is. Stop the node and run `narad fsck wal ",
+              options.directory, "`"));
+    }
+    if (compactor.file().size() >= options.segment_bytes_max / 2) break;
+  }
+  Compaction out;
+  out.segments = compactor.added();
+  if (!compactor.gains()) return out;
+  // Proof that the old file may go: each of its records is in the new one, or settled (`backlog`).
+  NARAD_TRY(put_in_place(fs, segment_path(options.directory, run.front().first), compactor.file()));
+  out.replacement = compactor.segment();
+  out.sync_failed = !fs.sync_dir(options.directory);
   return out;
 }
 

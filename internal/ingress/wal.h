@@ -1,6 +1,6 @@
 #pragma once
 // The ingress WAL on a disk: recovery, the writer of the newest segment, the checkpoint file,
-// reading records back, deleting segments. Synchronous: every call blocks, so the runner
+// reading back, compacting and deleting. Synchronous: every call blocks, so the runner
 // (ingress.cpp) makes each from a job, one at a time per object.
 //
 // What a crash leaves and what recovery makes of it:
@@ -13,6 +13,8 @@
 //     platter and never will be (a failed sync). What is kept of it is copied to a fresh file
 //     first. Earlier segments were synced successfully, or the process would have ended with them
 //     the last.
+//   - A compacted segment is whole and durable before it takes the name of the first segment that
+//     it replaces. The others are removed after that; what a crash leaves of them is superseded.
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,6 +22,7 @@
 #include <vector>
 
 #include "internal/ingress/wal_format.h"
+#include "internal/model/backlog.h"
 #include "pkg/env/fs.h"
 
 namespace narad::ingress {
@@ -31,14 +34,11 @@ struct WalOptions {
   std::uint32_t disk_reserve_percent = 5;  // of the disk; no space is reserved for segments in it
 };
 
-// A segment with records: [first, end), `bytes` on disk.
-struct SegmentInfo {
-  OriginId origin{0};
-  Sequence first{0};
-  Sequence end{0};
-  std::uint64_t bytes = 0;
-};
+// A larger file is no segment.
+inline constexpr std::uint64_t kSegmentFileBytesMax = std::uint64_t{1} << 30;
 std::string segment_path(const std::string& directory, Sequence first);
+// One that does not verify is answered as all zeros: it vouches for nothing.
+Result<SegmentHeader> read_header(File& segment);
 
 // ---- recovery -------------------------------------------------------------------------------
 
@@ -53,6 +53,7 @@ struct Inspection {
   std::vector<OriginId> origins;       // of all segments that were read
   std::vector<SegmentInfo> segments;   // with records at or above the checkpoint, oldest first
   std::vector<Sequence> handed_over;   // names of segments wholly below the checkpoint
+  std::vector<Sequence> superseded;    // names of segments that a compacted one stands for
   std::optional<Sequence> empty;       // name of a last segment without any record
   std::vector<std::string> leftovers;  // names of temporary files
   Bytes last;                          // intact bytes of the last of `segments`
@@ -67,6 +68,10 @@ struct Inspection {
 // release. Both texts say where, and what to run. Other errors: the disk could not be read.
 // An absent directory is an empty WAL.
 Result<Inspection> inspect_wal(FileSystem& fs, const std::string& directory);
+
+// Those of all segments (`names`, ascending) that a compacted one before them stands for.
+Result<std::vector<Sequence>> find_superseded(FileSystem& fs, const std::string& directory,
+                                              const std::vector<Sequence>& names);
 
 // Carries out what `inspection` found, so that everything kept is durable, and stores a checkpoint
 // without the clean mark. May be repeated after an error (with a fresh inspection).
@@ -124,7 +129,7 @@ class WalWriter {
   std::vector<SegmentInfo> sealed_;
 };
 
-// ---- checkpoint, reading, deleting ----------------------------------------------------------
+// ---- checkpoint, reading, compacting, deleting ----------------------------------------------
 
 class CheckpointFile {
  public:
@@ -143,7 +148,7 @@ class CheckpointFile {
 
 // Where a sequential reader stands.
 struct ReadPosition {
-  Sequence sequence{0};  // of the frame at `at`
+  Sequence sequence{0};  // all below it lie before `at`
   Sequence segment{0};   // its segment
   std::uint64_t at = 0;
 };
@@ -151,16 +156,30 @@ struct ReadResult {
   std::vector<DurableRecord> records;
   ReadPosition next;
 };
-// Records of one segment from `from` on, below `end`: at least one, at most `records_max`, about
-// `bytes_max`. `position` saves walking up to `from` if it fits. data_loss if a frame does not
-// verify. REQUIRES: segment.first <= from < end <= segment.end.
+// Records of one segment from `from` on, below `end`: at least one if it has any, at most
+// `records_max`, about `bytes_max`. `position`, from a read since the last compaction, saves
+// walking up to `from` if it fits. data_loss if a frame does not verify. REQUIRES: segment.first <=
+// from < end <= segment.end.
 Result<ReadResult> read_records(FileSystem& fs, const std::string& directory,
                                 const SegmentInfo& segment, Sequence from, Sequence end,
                                 std::size_t records_max, std::uint64_t bytes_max,
                                 const ReadPosition& position);
 
-// Removes segment files. REQUIRES proof that all their records were handed over: a durable
-// checkpoint at or above their ends. A name that is gone already is no error.
+struct Compaction {
+  std::size_t segments = 0;  // of the run, from its first on, that were looked at; at least one
+  // What has the name of the first of them now. Nothing: not worth it, they stay as they are.
+  std::optional<SegmentInfo> replacement;
+  // The sync of that name failed: nobody knows which of the two files a crash leaves.
+  bool sync_failed = false;
+};
+// Replaces the first segments of `run` (next_run()) by one with their unsettled records. Removes
+// nothing: all but the first of them are superseded. An error (data_loss: the first is damaged)
+// has changed no segment. REQUIRES: nobody reads them meanwhile.
+Result<Compaction> compact_segments(FileSystem& fs, const WalOptions& options,
+                                    const std::vector<SegmentInfo>& run, const Backlog& backlog);
+
+// Removes segment files. REQUIRES proof for each: a durable checkpoint at or above its end, or a
+// durable compacted segment that stands for it. A name that is gone already is no error.
 Result<void> remove_segments(FileSystem& fs, const std::string& directory,
                              const std::vector<Sequence>& names);
 

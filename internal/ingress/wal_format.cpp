@@ -65,9 +65,13 @@ std::uint32_t frame_checksum(ByteView frame, OriginId origin) {
 std::array<std::byte, kSegmentHeaderBytes> encode_header(const SegmentHeader& header) {
   std::array<std::byte, kSegmentHeaderBytes> out{};
   store_le(out.data(), kSegmentMagic);
-  store_le(out.data() + 4, kSegmentVersion);
+  store_le(out.data() + 4, header.compacted ? kCompactedVersion : kSegmentVersion);
   store_le(out.data() + 8, header.origin.value());
   store_le(out.data() + 16, header.first.value());
+  if (header.compacted) {
+    store_le(out.data() + 24, header.compacted->end.value());
+    store_le(out.data() + 32, header.compacted->bytes);
+  }
   store_le(out.data() + kHeaderChecksumAt,
            xxh3(ByteView(out).first(kHeaderChecksumAt), header.origin.value()));
   return out;
@@ -84,15 +88,18 @@ HeaderReading decode_header(ByteView segment) {
   const bool verifies = load_le<std::uint64_t>(segment.data() + kHeaderChecksumAt) ==
                         xxh3(segment.first(kHeaderChecksumAt), origin.value());
   // A later version may keep its checksum elsewhere, so it is not asked to verify.
-  if (version > kSegmentVersion) {
+  if (version > kCompactedVersion) {
     out.state = HeaderState::unknown_version;
     return out;
   }
-  if (!verifies || version != kSegmentVersion || origin.value() == 0 || first.value() == 0) {
-    return out;
+  if (!verifies || version == 0 || origin.value() == 0 || first.value() == 0) return out;
+  SegmentHeader header{origin, first};
+  if (version == kCompactedVersion) {
+    header.compacted = SegmentHeader::Compacted{Sequence(in.u64()), in.u64()};
+    if (header.compacted->end <= first || header.compacted->bytes < kSegmentHeaderBytes) return out;
   }
   out.state = HeaderState::good;
-  out.header = SegmentHeader{origin, first};
+  out.header = header;
   return out;
 }
 
@@ -163,17 +170,26 @@ std::optional<Frame> decode_frame(ByteView bytes, OriginId origin) {
   return out;
 }
 
-SegmentScan scan_segment(ByteView segment) {
+SegmentScan scan_segment(ByteView segment,
+                         const std::function<void(const Frame&, ByteView)>& visit) {
   SegmentScan out;
   out.header = decode_header(segment);
   std::uint64_t at = std::min(kSegmentHeaderBytes, segment.size());
   if (out.header.state == HeaderState::good) {
-    out.end = out.header.header.first;
-    while (auto frame = decode_frame(segment.subspan(at), out.header.header.origin)) {
-      if (frame->sequence != out.end) break;
-      out.end = out.end.next();
+    const SegmentHeader& header = out.header.header;
+    out.end = header.first;
+    while (!header.ends_at(at)) {
+      const auto frame = decode_frame(segment.subspan(at), header.origin);
+      if (!frame || !header.admits(frame->sequence, out.end)) break;
+      if (visit) visit(*frame, segment.subspan(at, frame->bytes));
+      out.end = frame->sequence.next();
       ++out.frames;
       at += frame->bytes;
+    }
+    if (header.compacted) {
+      const Sequence end = header.compacted->end;
+      // Only all its bytes say that nothing is missing: its last record does not.
+      out.end = header.ends_at(at) ? end : std::min(out.end, Sequence(end.value() - 1));
     }
     out.end_at = at;
   }

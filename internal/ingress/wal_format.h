@@ -4,19 +4,29 @@
 // A segment file `<20-digit first sequence>.wal` is a header and frames, then zeros (space reserved
 // ahead) or the end of the file. Integers are little-endian.
 //
-//   header, 64 bytes              frame
-//    0  u32  magic "NRDW"          0  u32  length of the payload
-//    4  u32  version = 1           4  u32  checksum: low half of XXH3-64, seeded with the origin,
-//    8  u64  origin                        over everything behind this field
-//   16  u64  first sequence        8  u64  sequence
-//   24       zeros                16  u64  synced: highest sequence known durable when this frame
-//   56  u64  checksum: XXH3-64             was written (0: none)
-//            over bytes 0 to 55,  24       payload: u64 incarnation, string topic, varint
-//            partition, seeded with the              string key, i64 accept time (Unix ms), varint
-//            attribute origin                       count (0), string body; a string is varint
-//            length, bytes
+//   header, 64 bytes
+//    0  u32  magic "NRDW"
+//    4  u32  version: 1 as appended, 2 compacted
+//    8  u64  origin
+//   16  u64  first sequence
+//   24  u64  version 2: one past the last sequence that it stands for; else 0
+//   32  u64  version 2: bytes of header and frames; else 0
+//   40       zeros
+//   56  u64  checksum: XXH3-64 over bytes 0 to 55, seeded with the origin
+//
+//   frame
+//    0  u32  length of the payload
+//    4  u32  checksum: low half of XXH3-64 over all behind this field, seeded with the origin
+//    8  u64  sequence
+//   16  u64  synced: highest sequence known durable when this frame was written (0: none)
+//   24       payload: u64 incarnation, string topic, varint partition, string key, i64 accept time
+//            (Unix ms), varint attribute count (0), string body; a string is varint length, bytes
+//
+// Sequences are dense as appended. A compacted segment (compaction.h) leaves out settled records;
+// its size says that no other is missing.
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +39,7 @@ namespace narad::ingress {
 
 inline constexpr std::uint32_t kSegmentMagic = 0x5744524e;  // "NRDW"
 inline constexpr std::uint32_t kSegmentVersion = 1;
+inline constexpr std::uint32_t kCompactedVersion = 2;
 inline constexpr std::size_t kSegmentHeaderBytes = 64;
 inline constexpr std::size_t kFrameHeaderBytes = 24;
 // A longer payload is damage; accept() refuses messages that would make one. It stays below what a
@@ -38,10 +49,24 @@ inline constexpr std::size_t kFramePayloadBytesMax = (16u << 20) - (4u << 10);
 // u64, four one-byte varints, i64, empty strings: no payload is shorter.
 inline constexpr std::size_t kFramePayloadBytesMin = 8 + 1 + 1 + 1 + 8 + 1 + 1;
 static_assert(kFramePayloadBytesMin < kFramePayloadBytesMax);
+// Of a frame, all but topic, key and body, with every varint at its longest.
+inline constexpr std::size_t kFrameOverheadBytesMax = kFrameHeaderBytes + 8 + 2 + 5 + 4 + 8 + 1 + 4;
 
 struct SegmentHeader {
+  struct Compacted {
+    Sequence end{0};
+    std::uint64_t bytes = 0;
+  };
   OriginId origin{0};
   Sequence first{0};
+  std::optional<Compacted> compacted = std::nullopt;
+
+  // Whether a frame of that sequence may come where all below `due` have been.
+  bool admits(Sequence sequence, Sequence due) const {
+    return compacted ? due <= sequence && sequence < compacted->end : sequence == due;
+  }
+  // Whether all frames lie before that byte. Known of compacted segments only.
+  bool ends_at(std::uint64_t at) const { return compacted && at == compacted->bytes; }
 };
 std::array<std::byte, kSegmentHeaderBytes> encode_header(const SegmentHeader& header);
 
@@ -87,15 +112,25 @@ std::optional<Frame> decode_frame(ByteView bytes, OriginId origin);
 
 // ---- segments -------------------------------------------------------------------------------
 
+// A segment that stands for the sequences [first, end), `bytes` on disk.
+struct SegmentInfo {
+  OriginId origin{0};
+  Sequence first{0};
+  Sequence end{0};
+  std::uint64_t bytes = 0;
+};
+
 // What a walk over a whole segment found.
 struct SegmentScan {
   HeaderReading header;
-  Sequence end{0};           // one past the last of the intact frames from the start on
-  std::uint64_t end_at = 0;  // where they end; 0 if the header is not good
+  Sequence end{0};           // nothing below it is damaged or missing
+  std::uint64_t end_at = 0;  // where those frames end; 0 if the header is not good
   std::uint64_t frames = 0;
   bool zeros_behind = true;  // nothing but zeros follows them
 };
-SegmentScan scan_segment(ByteView segment);
+// `visit`, if given, sees each of those frames, and its bytes.
+SegmentScan scan_segment(ByteView segment,
+                         const std::function<void(const Frame&, ByteView)>& visit = {});
 
 // An intact frame that says that `lost` was durable when it was written.
 struct Witness {

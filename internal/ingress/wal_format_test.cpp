@@ -7,6 +7,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "internal/ingress/compaction.h"
 #include "pkg/base/two_slot.h"
 #include "pkg/sim/rng.h"
 
@@ -125,7 +126,7 @@ TEST(WalHeader, EveryFlippedBit_IsDamagedOrUnknown) {
 
 TEST(WalHeader, LaterVersion_IsUnknownNotDamaged) {
   auto header = encode_header({kOrigin, Sequence(17)});
-  store_le<std::uint32_t>(header.data() + 4, kSegmentVersion + 1);
+  store_le<std::uint32_t>(header.data() + 4, kCompactedVersion + 1);
   EXPECT_EQ(decode_header(header).state, HeaderState::unknown_version);
 }
 
@@ -228,7 +229,7 @@ Bytes golden_checkpoint() {
 }
 
 Bytes golden_file(const std::string& name, const Bytes& wanted) {
-  const std::string path = "testdata/ingress/v1/" + name;
+  const std::string path = "testdata/ingress/" + name;
   if (std::getenv("NARAD_WRITE_GOLDEN") != nullptr) {
     std::ofstream(path, std::ios::binary) << as_chars(wanted);
   }
@@ -237,7 +238,7 @@ Bytes golden_file(const std::string& name, const Bytes& wanted) {
 }
 
 TEST(WalGolden, SegmentOfVersion1_IsReadAndWrittenTheSame) {
-  const Bytes file = golden_file("00000000000000004711.wal", golden_segment());
+  const Bytes file = golden_file("v1/00000000000000004711.wal", golden_segment());
   EXPECT_EQ(file, golden_segment());
   SegmentScan scan = scan_segment(file);
   EXPECT_EQ(scan.header.header.first, Sequence(4711));
@@ -245,8 +246,24 @@ TEST(WalGolden, SegmentOfVersion1_IsReadAndWrittenTheSame) {
   EXPECT_TRUE(scan.zeros_behind);
 }
 
+TEST(WalGolden, CompactedSegment_IsReadAndWrittenTheSame) {
+  Backlog backlog;
+  backlog.end = Sequence(4715);
+  backlog.homes[{Incarnation(0xfedcba9876543210), PartitionId(107), message().topic}].from =
+      Sequence(4713);
+  const Bytes whole = golden_segment();
+  Compactor compactor(backlog);
+  ASSERT_TRUE(compactor.add({kOrigin, Sequence(4711), Sequence(4715), whole.size()}, whole));
+  const Bytes made(compactor.file().begin(), compactor.file().end());
+  const Bytes file = golden_file("v2/00000000000000004711.wal", made);
+  EXPECT_EQ(file, made);
+  const SegmentScan scan = scan_segment(file);
+  EXPECT_EQ(scan.frames, 1u);
+  EXPECT_EQ(scan.end, Sequence(4715));
+}
+
 TEST(WalGolden, CheckpointOfVersion1_IsReadAndWrittenTheSame) {
-  const Bytes file = golden_file("checkpoint", golden_checkpoint());
+  const Bytes file = golden_file("v1/checkpoint", golden_checkpoint());
   EXPECT_EQ(file, golden_checkpoint());
   auto slot = two_slot::decode(file, kCheckpointMagic, kCheckpointSeed);
   ASSERT_TRUE(slot);

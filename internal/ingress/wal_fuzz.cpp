@@ -2,6 +2,7 @@
 // what is accepted means the same after it is encoded again.
 #include <cstdlib>
 
+#include "internal/ingress/compaction.h"
 #include "internal/ingress/wal_format.h"
 
 using namespace narad;
@@ -67,6 +68,19 @@ void check_payload(ByteView payload) {
   require(!decode_frame(sealed(longer, origin), origin));  // nothing may follow a message
 }
 
+// The same compacted to its last two records: whole unless a byte of it is changed.
+void check_compacted(ByteView segment, std::size_t damage_at, std::byte damage) {
+  Backlog backlog;
+  backlog.end = Sequence(7);
+  Compactor compactor(backlog);
+  require(compactor.add({OriginId(7), Sequence(5), Sequence(9), segment.size()}, segment));
+  Bytes file(compactor.file().begin(), compactor.file().end());
+  require(scan_segment(file).frames == 2);
+  file[damage_at % file.size()] ^= damage;
+  check_segment(file);
+  require((scan_segment(file).end == Sequence(9)) == (damage == std::byte{0}));
+}
+
 // A segment as the writer makes it, with a byte of it changed: the bytes say which, and what the
 // messages hold.
 void check_made(ByteView bytes) {
@@ -87,6 +101,7 @@ void check_made(ByteView bytes) {
     seal_frames(frame, 1, header.origin, header.first.plus(n), header.first.plus(n - 1));
   }
   require(scan_segment(segment).frames == 4);
+  check_compacted(segment, damage_at, bytes[2]);
   segment[damage_at % segment.size()] ^= bytes[2];
   check_segment(segment);
   const SegmentScan scan = scan_segment(segment);

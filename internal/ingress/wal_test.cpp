@@ -359,7 +359,7 @@ TEST_F(WalTest, RecordsMissingSinceTheCleanStop_Refuses) {
 TEST_F(WalTest, LaterSegmentVersion_Refuses) {
   must_open(11);
   must_append({"a"});
-  ASSERT_TRUE(fs.corrupt(path(Sequence(1)), 4, std::byte{3}));  // 1 becomes 2
+  ASSERT_TRUE(fs.corrupt(path(Sequence(1)), 4, std::byte{2}));  // 1 becomes 3
   EXPECT_THAT(refusal(Errc::invalid_argument), HasSubstr("format version"));
 }
 

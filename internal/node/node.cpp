@@ -456,8 +456,8 @@ Task<Result<void>> Node::Impl::open_parts() {
     NARAD_CO_TRY(plane->listen(*local, *wakes, moves->desk()));
   }
   auto backlog = [this]() -> std::optional<std::uint64_t> {
-    if (!ingress->is_open()) return std::nullopt;
-    return ingress->durable_end().minus(ingress->checkpoint());
+    if (!ingress->is_open() || !dispatcher) return std::nullopt;
+    return dispatcher->unsettled();
   };
   drain = std::make_unique<Drain>(env, node_id, *metastore, data->root(), std::move(backlog));
   co_await drain->start();
