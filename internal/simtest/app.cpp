@@ -507,30 +507,42 @@ Task<void> App::read_everything() {
             cat("cannot open ", to_string(log.partition), ": ", pin.error().text()));
         continue;
       }
-      const Offset oldest = pin.value()->log->oldest(), hwm = pin.value()->log->hwm();
-      std::vector<StoredRecord> records;
-      for (Offset at = oldest; at < hwm;) {
-        auto part = co_await pin.value()->log->read(at, 100, 1 << 20);
-        if (!part) {
-          world_.oracle_.violation(
-              cat("cannot read ", to_string(log.partition), " at ", at, ": ", part.error().text()));
-          break;
-        }
-        for (const auto& lost : part.value().lost) {
-          world_.oracle_.violation(
-              cat(to_string(log.partition), " lost offsets ", lost.from, " to ", lost.to));
-        }
-        for (auto& record : part.value().records) {
-          world_.oracle_.seen(log, record);
-          records.push_back(std::move(record));
-        }
-        if (part.value().next <= at) break;
-        at = part.value().next;
-      }
-      world_.oracle_.log_read(log, oldest, hwm, records);
+      co_await read_log(log, *pin.value()->log);
     }
   }
   ++world_.read_backs_done_;
+}
+
+Task<void> App::read_log(LogName name, Partition& log) {
+  Oracle& oracle = world_.oracle_;
+  Offset oldest = log.oldest();
+  const Offset hwm = log.hwm();
+  std::vector<StoredRecord> records;
+  for (Offset at = oldest; at < hwm;) {
+    auto part = co_await log.read(at, 100, 1 << 20);
+    if (!part && part.error().code() == Errc::gone && log.oldest() > at) {
+      // Retention came first. Whether it was too early is judged where it removes (expiry.cpp).
+      at = oldest = log.oldest();
+      records.clear();
+      continue;
+    }
+    if (!part) {
+      oracle.violation(
+          cat("cannot read ", to_string(name.partition), " at ", at, ": ", part.error().text()));
+      break;
+    }
+    for (const auto& lost : part.value().lost) {
+      oracle.violation(
+          cat(to_string(name.partition), " lost offsets ", lost.from, " to ", lost.to));
+    }
+    for (auto& record : part.value().records) {
+      oracle.seen(name, record);
+      records.push_back(std::move(record));
+    }
+    if (part.value().next <= at) break;
+    at = part.value().next;
+  }
+  oracle.log_read(name, oldest, hwm, records);
 }
 
 std::vector<metastore::TopicRowPtr> App::topics() {

@@ -291,6 +291,7 @@ class App {
   Task<void> give_up_lost_topics();
   Task<void> give_up(Topic topic);
   Task<void> read_everything();
+  Task<void> read_log(LogName name, Partition& log);
   Task<bool> consume_some(Rng& random, std::string name, bool drain);
   MessagePtr make_message(Rng& random, const Topic& topic, std::uint64_t& id);
   void note_durable_acks();
