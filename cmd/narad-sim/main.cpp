@@ -3,6 +3,7 @@
 //   narad-sim --seed 7 [--trace] [--log]   one seed: its plan, what it did, the last steps
 //   narad-sim --seeds 2000 [--from 1]      many; the first failure is shrunk and printed
 //   narad-sim --scenario cluster ...       clusters of three to five nodes in place of one
+//   narad-sim --scenario members ...       four to six: one joins, one leaves, segments rot
 //   narad-sim --scenario moves ...         one partition that moves under load, struck at its steps
 //   narad-sim --scenario walk --every K    one move, something done at each step that matters and
 //                                          at every K-th of the others (simulation.md)
@@ -53,7 +54,7 @@ struct Arguments {
 [[noreturn]] void usage(const std::string& why) {
   std::fprintf(stderr,
                "narad-sim: %s\n"
-               "usage: narad-sim [--scenario single-node|cluster|moves|walk] and one of\n"
+               "usage: narad-sim [--scenario single-node|cluster|members|moves|walk] and one of\n"
                "       narad-sim --seed N [--trace] [--log] [--defect NAME]\n"
                "       narad-sim --plan FILE [--trace] [--log] [--defect NAME]\n"
                "       narad-sim --seeds N [--from N] [--defect NAME]\n"
@@ -109,9 +110,10 @@ Arguments parse(int argc, char** argv) {
     } else if (word == "--scenario") {
       a.scenario = value();
       if (a.scenario != simtest::kClusterScenario && a.scenario != simtest::kMovesScenario &&
-          a.scenario != simtest::kWalkScenario && a.scenario != "single-node") {
+          a.scenario != simtest::kWalkScenario && a.scenario != simtest::kMembersScenario &&
+          a.scenario != "single-node") {
         usage(cat("no scenario is called \"", a.scenario,
-                  "\": use single-node, cluster, moves or walk"));
+                  "\": use single-node, cluster, members, moves or walk"));
       }
     } else if (word == "--defect") {
       const std::string name = value();
@@ -153,6 +155,7 @@ sim::RunOptions options_of(const Arguments& a) {
 // How plans are drawn from seeds.
 sim::Plan (*plans_of(const Arguments& a))(std::uint64_t) {
   if (a.scenario == simtest::kMovesScenario) return simtest::moves_plan_of;
+  if (a.scenario == simtest::kMembersScenario) return simtest::members_plan_of;
   if (a.scenario == simtest::kWalkScenario)
     return [](std::uint64_t seed) { return simtest::walk_plan(seed); };
   return a.scenario == simtest::kClusterScenario ? simtest::cluster_plan_of : simtest::plan_of;
@@ -309,9 +312,7 @@ int run_budget(const Arguments& a) {
   const int worst = in_workers(workers, work, summaries);
   sim::Report total;
   for (const std::string& text : summaries) add_summary(total, text);
-  if (floor > 0)
-    total.never_reached =
-        total.reach.missing(simtest::required_marks(a.scenario == simtest::kClusterScenario));
+  if (floor > 0) total.never_reached = total.reach.missing(simtest::required_marks(a.scenario));
   std::printf("%s", total.text().c_str());
   if (worst != 0) return worst;
   if (total.seeds < floor) {

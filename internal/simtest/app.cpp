@@ -52,6 +52,9 @@ App::App(Env& env, World& world, int index)
           [&] {
             Config config = world.knobs_.config;
             if (world.knobs_.nodes > 1) config.cluster.node_id = host_of(index);
+            // The founders know nothing of who joins later.
+            if (world.knobs_.joiner && index + 1 < world.knobs_.nodes)
+              config.cluster.peers.pop_back();
             return config;
           }(),
           [&] {
@@ -104,7 +107,7 @@ Task<void> App::main() {
 }
 
 MessagePtr App::make_message(Rng& random, const Topic& topic, std::uint64_t& id) {
-  id = world_.oracle_.sent(topic.name, topic.incarnation, index_);
+  id = world_.oracle_.sent(topic.name, topic.incarnation);
   auto message = std::make_shared<Message>();
   message->topic = topic.name;
   message->incarnation = topic.incarnation;
@@ -531,10 +534,7 @@ Task<void> App::read_log(LogName name, Partition& log) {
           cat("cannot read ", to_string(name.partition), " at ", at, ": ", part.error().text()));
       break;
     }
-    for (const auto& lost : part.value().lost) {
-      oracle.violation(
-          cat(to_string(name.partition), " lost offsets ", lost.from, " to ", lost.to));
-    }
+    for (const auto& lost : part.value().lost) oracle.hole(name, lost.from, lost.to);
     for (auto& record : part.value().records) {
       oracle.seen(name, record);
       records.push_back(std::move(record));

@@ -20,6 +20,9 @@ void World::went_down(int node) {
   if (const auto& exit = machine.last_exit(); exit && exit->code == kExitSyncFailed) {
     reach_.hit("exit after a failed sync");
   }
+  if (const auto& exit = machine.last_exit(); exit && exit->code == kExitRemoved) {
+    return was_removed(node);
+  }
   if (clean_stop_) return;
   if (walk_.on) walk_went_down(node);
   const Nanos outage = phase_ == Phase::faults ? down_until_[at] - sim_.now() : Nanos(0);
@@ -103,6 +106,14 @@ void World::apply_to_network(const sim::Fault& fault) {
     later(length, [this] { net_.clear_links(); });
   } else if (fault.kind == "wipe") {
     wipe(static_cast<int>(node));
+  } else if (fault.kind == "rot") {
+    rot(node, number);
+  } else if (fault.kind == "join") {
+    join();
+  } else if (fault.kind == "decommission") {
+    decommission(fault.node);
+  } else if (fault.kind == "cancel_decommission") {
+    cancel_decommission();
   } else if (fault.kind == "doom") {
     doom(node, number);
   } else if (fault.kind == "ambush") {
@@ -190,17 +201,6 @@ void World::strike(const Assignment& frozen, std::uint64_t number) {
     default:
       return machine.kill(sim::Machine::Kill::power_cut);
   }
-}
-
-// A node loses its whole disk: what only that disk held is gone, and nothing else may be. Once a
-// run, since a majority that lost its disks is another story.
-void World::wipe(int node) {
-  sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
-  if (wiped_ || !machine.up()) return;
-  wiped_ = node;
-  machine.kill(sim::Machine::Kill::power_cut);
-  machine.disk().wipe();
-  oracle_.disk_lost(node);
 }
 
 // An end of a fault, unless calm has come before.

@@ -106,6 +106,15 @@ Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick) {
   return k;
 }
 
+Knobs draw_member_knobs(const sim::Sim& sim) {
+  Knobs k = draw_knobs(sim, true, true, true);
+  set_nodes(k, k.nodes + 1);
+  k.config.cluster.initial_members.pop_back();
+  k.joiner = true;
+  k.text += ", one more joins";
+  return k;
+}
+
 Knobs draw_load_knobs(const sim::Sim& sim) {
   Knobs k = draw_knobs(sim, true, true);
   Rng r = sim.stream("load knobs");

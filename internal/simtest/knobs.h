@@ -20,6 +20,7 @@ struct Knobs {
   std::size_t message_bytes_max = 200;
   bool reroutes = false;
   int nodes = 1;
+  bool joiner = false;  // the last of them is no founder, and starts later
   bool quick = false;   // the faults last for seconds, not for a minute
   bool moves = false;   // an operator moves partitions about
   bool brakes = false;  // which somebody holds back meanwhile, and lets go on
@@ -33,6 +34,8 @@ struct Knobs {
 std::string host_of(int index);
 // `quick`: for a run of a few seconds, in which there have to be elections and moves all the same.
 Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick = false);
+// Of the scenario "members": a quick cluster with moves, and one node more.
+Knobs draw_member_knobs(const sim::Sim& sim);
 // Of the scenario "moves": four nodes, one partition, everything that moves wait for is short.
 Knobs draw_load_knobs(const sim::Sim& sim);
 // Of the scenario "walk": three nodes, one partition, nothing left to chance that a step could

@@ -3,11 +3,8 @@
 #include <algorithm>
 
 #include "internal/metastore/move_rules.h"
-#include "internal/moves/local_copy.h"
+#include "internal/simtest/disks.h"
 #include "internal/simtest/parts.h"
-#include "pkg/seglog/frame.h"
-#include "pkg/seglog/names.h"
-#include "pkg/seglog/scan.h"
 
 namespace narad::simtest {
 
@@ -19,33 +16,6 @@ constexpr Nanos kLookEvery = 250ms;
 constexpr Nanos kMovesMax = 400s;  // after all faults, until every move has ended by itself
 
 bool is_aside(std::string_view name) { return name.find(".quarantine") != std::string_view::npos; }
-
-// Every record of a copy that verifies, whatever became of its directory.
-void read_copy(FileSystem& fs, const std::string& directory,
-               const std::function<void(std::string_view payload)>& found) {
-  const auto copy = moves::read_local_copy(fs, directory);
-  if (!copy || !copy.value().log) return;
-  for (const auto& segment : copy.value().segments) {
-    const auto bytes =
-        read_file(fs, join_path(directory, seglog::segment_name(segment.base)), 1u << 28);
-    if (!bytes) continue;
-    seglog::MemorySource source(bytes.value());
-    seglog::ScanOptions options;
-    options.log = *copy.value().log;
-    options.expected = segment.base;
-    options.bytes = bytes.value().size();
-    seglog::SegmentScanner scanner(source, options);
-    Bytes scratch;
-    for (auto more = scanner.next(); more && more.value(); more = scanner.next()) {
-      const auto& item = scanner.item();
-      if (!item.verified || item.header.is_control()) continue;
-      const auto raw = seglog::raw_payload(item.header, item.stored, scratch);
-      if (!raw) continue;
-      seglog::RecordReader records(raw.value());
-      for (auto r = records.next(); r && r.value(); r = records.next()) found(r.value()->payload);
-    }
-  }
-}
 
 }  // namespace
 
@@ -196,7 +166,7 @@ void World::changed_hands(const Ownership::Change& change) {
   } else if (change.how == MoveOutcome::promoted) {
     check_silence(change);
     oracle_.promoted(change.log);
-    if (wiped_ == from) oracle_.copies_lost(change.log);
+    replaced_.emplace_back(from, change.log);
   }
   if (change.from == change.to) return;  // it owns it again
   if (!machine.up() || !machine.component<App>().started()) return;
@@ -338,6 +308,9 @@ std::vector<std::string> World::leftovers() const {
 
 // What a dead owner committed last is in its own copy, which somebody has set aside by now.
 void World::read_copies_set_aside() {
+  for (const auto& [node, log] : replaced_) {
+    if (wiped_ == node) oracle_.copies_lost(log);
+  }
   for (const auto& machine : machines_) {
     for (const std::string& path : machine->disk().all_paths()) {
       if (path.back() != '/' || !is_aside(path)) continue;
@@ -348,7 +321,7 @@ void World::read_copies_set_aside() {
           const LogName log{{row->topic.name, PartitionId(p)}, row->topic.incarnation};
           if (!oracle_.contested(log)) continue;
           read_copy(machine->disk(), directory,
-                    [&](std::string_view payload) { oracle_.set_aside(log, payload); });
+                    [&](Offset, std::string_view payload) { oracle_.set_aside(log, payload); });
         }
       }
     }

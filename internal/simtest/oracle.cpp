@@ -76,9 +76,9 @@ void Oracle::violation(std::string text) {
   if (violations_.size() < 50) violations_.push_back(std::move(text));
 }
 
-std::uint64_t Oracle::sent(const std::string& topic, Incarnation incarnation, int node) {
+std::uint64_t Oracle::sent(const std::string& topic, Incarnation incarnation) {
   const std::uint64_t id = ++last_id_;
-  messages_[id] = Sent{topic, incarnation, State::unknown, Nanos(0), node};
+  messages_[id] = Sent{topic, incarnation, State::unknown, Nanos(0)};
   ++counts_.sent;
   return id;
 }
@@ -201,8 +201,25 @@ bool Oracle::is_stranded(const Sent& m, std::uint64_t id) const {
   return false;
 }
 
-void Oracle::disk_lost(int node) {
-  for (auto& [id, m] : messages_) m.may_be_lost = m.may_be_lost || m.node == node;
+void Oracle::destroyed(std::string_view payload) {
+  messages_.at(id_of(payload).value()).may_be_lost = true;
+}
+
+void Oracle::rotted(Offset offset, std::string_view payload) {
+  destroyed(payload);
+  const Sent& m = messages_.at(id_of(payload).value());
+  lives_[{m.topic, m.incarnation}].rotted.insert(offset);
+}
+
+bool Oracle::all_rotted(const LogName& log, Offset from, Offset to) {
+  while (from < to && lives_[{log.partition.topic, log.incarnation}].rotted.contains(from)) {
+    from = from.next();
+  }
+  return from == to;
+}
+
+void Oracle::hole(const LogName& log, Offset from, Offset to) {
+  if (!all_rotted(log, from, to)) violation(cat(name_of(log), " lost offsets ", from, " to ", to));
 }
 
 void Oracle::topic_deleted(const std::string& topic, Incarnation incarnation) {
@@ -222,14 +239,14 @@ void Oracle::log_read(const LogName& log, Offset oldest, Offset hwm,
   auto& held = held_[log];
   held.clear();
   for (const StoredRecord& record : records) {
-    if (record.offset != expected) {
+    if (!all_rotted(log, expected, record.offset)) {
       violation(cat(name_of(log), " has no record at offset ", expected, " (next is ",
                     record.offset, ")"));
     }
     expected = record.offset.next();
     if (auto id = id_of(record.payload)) ++held[*id];
   }
-  if (expected != hwm)
+  if (!all_rotted(log, expected, hwm))
     violation(cat(name_of(log), " ends at ", expected, ", not at its HWM ", hwm));
   if (auto it = read_.find(log); it != read_.end() && hwm < it->second.second) {
     violation(cat(name_of(log), ": the HWM fell from ", it->second.second, " to ", hwm));

@@ -41,8 +41,7 @@ class Oracle {
 
   // ---- produce
   // About to be sent; its outcome is unknown until accepted() or refused().
-  // `node`: whose disk holds it first.
-  std::uint64_t sent(const std::string& topic, Incarnation incarnation, int node = 0);
+  std::uint64_t sent(const std::string& topic, Incarnation incarnation);
   // Where it belongs, by its key.
   void belongs_to(std::uint64_t id, PartitionId home) { messages_.at(id).home = home; }
   void accepted(std::uint64_t id, Nanos now);
@@ -79,8 +78,13 @@ class Oracle {
   // All copies that were set aside of it may be gone (a lost disk).
   void copies_lost(const LogName& log) { copies_lost_.insert(log); }
 
-  // The disk of that node is gone: what was sent through it until now may be.
-  void disk_lost(int node);
+  // ---- damage
+  // A fault has taken what may have been the only copy of that message.
+  void destroyed(std::string_view payload);
+  // The same, in a log of its topic, which may have a hole at that offset from now on.
+  void rotted(Offset offset, std::string_view payload);
+  // A read said that the offsets [from, to) are lost.
+  void hole(const LogName& log, Offset from, Offset to);
 
   // ---- topics
   void topic_deleted(const std::string& topic, Incarnation incarnation);
@@ -119,9 +123,8 @@ class Oracle {
     Incarnation incarnation{0};
     State state = State::unknown;
     Nanos accepted_at{0};
-    int node = 0;
     PartitionId home{0};
-    bool may_be_lost = false;  // its first disk is gone
+    bool may_be_lost = false;  // destroyed()
   };
   struct Position {
     std::uint64_t id = 0;
@@ -136,6 +139,7 @@ class Oracle {
   struct Life {
     bool deleted = false;
     std::optional<Nanos> retention;
+    std::set<Offset> rotted;  // in any of its partitions
   };
   using LifeKey = std::pair<std::string, Incarnation>;
 
@@ -144,6 +148,7 @@ class Oracle {
   }
 
   Nanos now() const { return clock_ ? clock_() : Nanos(0); }
+  bool all_rotted(const LogName& log, Offset from, Offset to);
   bool is_stranded(const Sent& m, std::uint64_t id) const;
 
   const bool late_answers_;

@@ -53,12 +53,24 @@ class World {
   void apply(const sim::Fault& fault);
   void went_down(int node);
   void apply_to_network(const sim::Fault& fault);
-  void wipe(int node);
   void doom(int node, std::uint64_t number);
   void heal_network();
   void ambush(std::uint64_t number);
   void watch_for_freezes(std::uint64_t number, int looks);
   void strike(const Assignment& frozen, std::uint64_t number);
+
+  // ---- data that is gone for good (disks.cpp)
+  void wipe(int node);
+  void rot(int node, std::uint64_t number);
+
+  // ---- who belongs to the cluster (members.cpp)
+  void boot(int node);  // for the first time
+  void join();
+  void decommission(int node);
+  void insist();
+  void cancel_decommission();
+  void was_removed(int node);
+  bool end_decommission();
 
   // ---- retention and clocks (expiry.cpp)
   // From now on records of that life of the topic may go when they are so old.
@@ -175,7 +187,8 @@ class World {
     Offset hwm{0};
   };
   std::vector<FormerOwner> former_owners_;
-  std::map<std::string, Nanos> died_at_;  // members that count as dead, since when
+  std::vector<std::pair<int, LogName>> replaced_;  // owners, while they counted as dead
+  std::map<std::string, Nanos> died_at_;           // members that count as dead, since when
   struct Written {
     Nanos at{0};
     Nanos clock_error{0};  // then
@@ -211,6 +224,10 @@ class World {
   Nanos brakes_looked_at_{0};
   std::set<int> cut_off_;  // from all others, until they are healed one by one
   std::vector<std::unique_ptr<sim::Machine>> machines_;
+  std::vector<sim::Machine*> present_;  // all but one that has not joined yet, or has left
+  std::optional<int> leaver_;           // the node that is decommissioned
+  std::string keeps_leaver_;            // what its last verdict said
+  bool left_ = false;
 
   // What a client notes before it asks: an answer about a lease is judged by the life and the clock
   // that its owner had then.
@@ -254,6 +271,7 @@ class App {
   void start_drain();
   void start_giving_up();
   void start_moving_away(int node);
+  void start_decommission(std::string node, bool cancel);
   bool has_disk(const std::string& id) const { return node_.has_disk(id); }
   bool all_acked();
   bool nothing_to_hand_out();  // all that is not settled is leased
@@ -282,6 +300,8 @@ class App {
   void expect_valid(std::string_view what, const Error* refusal);
   Task<void> move_somewhere(Rng& random);
   Task<void> move_away(int node);
+  Task<void> decommission(std::string node);
+  Task<void> cancel_decommission(std::string node);
   std::optional<metastore::Command> draw_move(Rng& random, const metastore::TopicRow& row,
                                               PartitionId partition);
   Task<void> abort_the_move();

@@ -3,6 +3,44 @@
 #include "internal/simtest/world.h"
 
 namespace narad::simtest {
+namespace {
+
+std::vector<sim::FaultKind> cluster_faults(std::int64_t seconds, bool moves) {
+  const auto in_time = [&](std::int64_t ms) { return ms * seconds / kFaultSeconds; };
+  std::vector<sim::FaultKind> kinds = {
+      {"power_cut", 3, 0},
+      {"kill9", 2, 0},
+      {"cut_at_call", 3, 120},
+      {"eio_write", 1, 20},
+      {"eio_sync", 2, 20},
+      {"eio_read", 1, 20},
+      {"partition_refuses", 1, in_time(9'000)},
+      {"disk_full", 1, 20'000},
+      {"slow_disk", 1, 2'000},
+      {"wall_step", 1, 7'200},
+      {"clean_restart", 1, 0},
+      {"isolate", 3, in_time(20'000)},
+      {"split", 2, in_time(20'000)},
+      {"one_way", 2, in_time(20'000)},
+      {"deaf", 1, in_time(20'000)},
+      {"resets", 2, 3},
+      {"slow_link", 1, 8'000},
+      {"pause", 2, in_time(15'000)},
+      {"wipe", 1, 0},
+  };
+  if (moves) {
+    kinds.push_back({"doom", 2, in_time(4'000)});
+    kinds.push_back({"ambush", 4, 1'199});
+  }
+  return kinds;
+}
+
+void add_fault(sim::Plan& plan, const sim::Fault& fault) {
+  plan.faults.insert(std::ranges::upper_bound(plan.faults, fault.at_ms, {}, &sim::Fault::at_ms),
+                     fault);
+}
+
+}  // namespace
 
 sim::Plan plan_of(std::uint64_t seed) {
   sim::PlanShape shape;
@@ -35,36 +73,11 @@ sim::Plan cluster_plan_of(std::uint64_t seed) {
   // a minute costs. Some take the minute.
   const bool minute = sim::derive(seed, "a minute") % 16 == 0;
   const std::int64_t seconds = minute ? kFaultSeconds : 10;
-  const auto in_time = [&](std::int64_t ms) { return ms * seconds / kFaultSeconds; };
-  shape.duration_ms = in_time(58'000);
+  shape.duration_ms = 58'000 * seconds / kFaultSeconds;
   shape.faults_max = minute ? 20 : 12;
-  shape.kinds = {
-      {"power_cut", 3, 0},
-      {"kill9", 2, 0},
-      {"cut_at_call", 3, 120},
-      {"eio_write", 1, 20},
-      {"eio_sync", 2, 20},
-      {"eio_read", 1, 20},
-      {"partition_refuses", 1, in_time(9'000)},
-      {"disk_full", 1, 20'000},
-      {"slow_disk", 1, 2'000},
-      {"wall_step", 1, 7'200},
-      {"clean_restart", 1, 0},
-      {"isolate", 3, in_time(20'000)},
-      {"split", 2, in_time(20'000)},
-      {"one_way", 2, in_time(20'000)},
-      {"deaf", 1, in_time(20'000)},
-      {"resets", 2, 3},
-      {"slow_link", 1, 8'000},
-      {"pause", 2, in_time(15'000)},
-      {"wipe", 1, 0},
-  };
   // Found plans of before (testdata/sim) have no moves; a quarter of the seeds neither.
   const bool moves = seed % 4 != 0;
-  if (moves) {
-    shape.kinds.push_back({"doom", 2, in_time(4'000)});
-    shape.kinds.push_back({"ambush", 4, 1'199});
-  }
+  shape.kinds = cluster_faults(seconds, moves);
   sim::Plan plan = sim::draw_plan(shape, seed);
   if (moves) plan.options["moves"] = 1;
   if (!minute) {
@@ -72,6 +85,29 @@ sim::Plan cluster_plan_of(std::uint64_t seed) {
     // The faults wait until there is a cluster, or else there often is none.
     if (sim::derive(seed, "founded") % 8 != 0) plan.options["founded"] = 1;
   }
+  return plan;
+}
+
+sim::Plan members_plan_of(std::uint64_t seed) {
+  constexpr std::int64_t kSeconds = 20;
+  sim::PlanShape shape;
+  shape.scenario = kMembersScenario;
+  shape.nodes = {0, 1, 2, 3, 4, 5};
+  shape.duration_ms = (kSeconds - 1) * 1000;
+  shape.faults_max = 16;
+  shape.kinds = cluster_faults(kSeconds, true);
+  // A decommission has to end by itself, and that of a node without its disk waits for an operator.
+  std::erase_if(shape.kinds, [](const sim::FaultKind& k) { return k.kind == "wipe"; });
+  shape.kinds.push_back({"rot", 5, 999});
+  shape.kinds.push_back({"cancel_decommission", 2, 0});
+  sim::Plan plan = sim::draw_plan(shape, seed);
+  sim::Rng random(sim::derive(seed, "members"));
+  for (const char* kind : {"join", "decommission"}) {
+    add_fault(plan, {static_cast<std::int64_t>(random.below(10'000)), kind,
+                     static_cast<int>(random.below(5)), 0});
+  }
+  plan.options["seconds"] = kSeconds;
+  plan.options["founded"] = 1;
   return plan;
 }
 
@@ -87,9 +123,7 @@ sim::Plan moves_plan_of(std::uint64_t seed) {
   sim::Rng first(sim::derive(seed, "first strike"));
   const sim::Fault early{3'000, "strike", static_cast<int>(first.below(3)),
                          static_cast<std::int64_t>(first.below(1'000'000))};
-  const auto later = std::find_if(plan.faults.begin(), plan.faults.end(),
-                                  [&](const auto& f) { return f.at_ms > early.at_ms; });
-  plan.faults.insert(later, early);
+  add_fault(plan, early);
   plan.options["workload"] = 300;
   return plan;
 }
@@ -106,7 +140,15 @@ sim::Plan scripted_plan(std::uint64_t seed, std::uint64_t call, bool torn) {
   return plan;
 }
 
-std::vector<std::string> required_marks(bool cluster) {
+std::vector<std::string> required_marks(std::string_view scenario) {
+  if (scenario == kMembersScenario) {
+    return {"member left under faults",
+            "member left in the calm",
+            "operator: decommission refused",
+            "operator: decommission cancelled",
+            "records rotted",
+            "partition moved"};
+  }
   std::vector<std::string> marks{"power cuts",
                                  "torn writes",
                                  "dropped writes",
@@ -123,8 +165,9 @@ std::vector<std::string> required_marks(bool cluster) {
                                  "fault: clean_restart",
                                  "lease left to expire",
                                  "segment expired",
+                                 "log: ingress WAL compacted",
                                  "exit after a failed sync"};
-  if (!cluster) {
+  if (scenario != kClusterScenario) {
     marks.emplace_back("short writes");
     return marks;
   }

@@ -16,6 +16,15 @@ constexpr Nanos kFoundedMax = 60s;  // then the faults begin anyway
 constexpr Nanos kCalmMax = 900s;    // by then everything must be handed over and consumable
 constexpr Nanos kLookAgain = 5ms;
 
+Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
+  if (plan.option("script", 0) != 0) return script_knobs();
+  if (plan.scenario == kMovesScenario) return draw_load_knobs(sim);
+  if (plan.scenario == kWalkScenario) return walk_knobs(sim);
+  if (plan.scenario == kMembersScenario) return draw_member_knobs(sim);
+  return draw_knobs(sim, plan.scenario == kClusterScenario, plan.option("moves", 0) != 0,
+                    plan.option("seconds", kFaultSeconds) < kFaultSeconds);
+}
+
 }  // namespace
 
 World::World(const sim::Plan& plan, const sim::RunWish& wish, Defect defect, bool echo_log)
@@ -27,12 +36,7 @@ World::World(const sim::Plan& plan, const sim::RunWish& wish, Defect defect, boo
       faults_for_(std::chrono::seconds(plan.option("seconds", kFaultSeconds))),
       sim_(plan.seed),
       net_(sim_),
-      knobs_(scripted_                         ? script_knobs()
-             : plan.scenario == kMovesScenario ? draw_load_knobs(sim_)
-             : plan.scenario == kWalkScenario
-                 ? walk_knobs(sim_)
-                 : draw_knobs(sim_, plan.scenario == kClusterScenario, plan.option("moves", 0) != 0,
-                              plan.option("seconds", kFaultSeconds) < kFaultSeconds)),
+      knobs_(knobs_of(plan, sim_)),
       oracle_(knobs_.nodes > 1, [this] { return sim_.now(); }),
       shown_(static_cast<std::size_t>(knobs_.nodes)),
       stepped_at_(shown_.size(), Nanos(-1h)),
@@ -97,7 +101,7 @@ std::optional<int> World::owner_of(const LogName& log) {
 
 // False if a node is down or not ready, or `holds` does not hold for it.
 bool World::each_node(const std::function<bool(App&)>& holds) {
-  return std::all_of(machines_.begin(), machines_.end(), [&](const auto& machine) {
+  return std::all_of(present_.begin(), present_.end(), [&](const auto& machine) {
     if (!machine->up()) return false;
     App& app = machine->template component<App>();
     return app.ready() && !app.stopping() && holds(app);
@@ -112,7 +116,7 @@ bool World::has_disk(int node, const std::string& disk) {
 
 std::uint64_t World::unsettled() {
   std::uint64_t sum = 0;
-  for (const auto& machine : machines_) {
+  for (const auto& machine : present_) {
     if (!machine->up() || !machine->component<App>().ready()) return 1;  // nobody knows
     sum += machine->component<App>().node().dispatch_stats().unsettled;
   }
@@ -130,7 +134,7 @@ bool World::settle(const char* what, const std::function<bool()>& done) {
   if (sim_.run_until(every(kLookAgain, done), kCalmMax)) return true;
   std::string why = cat("no progress: ", what, " does not end within ", format_duration(kCalmMax),
                         " after all faults stopped");
-  for (const auto& machine : machines_) {
+  for (const auto& machine : present_) {
     if (machines_.size() > 1) why += cat("; ", machine->host(), ":");
     if (!machine->up())
       why += "; the machine is down";
@@ -149,8 +153,8 @@ void World::read_back(const char* when) {
   const auto ready = [&] { return each_node([](App&) { return true; }); };
   if (!settle(cat("start ", when).c_str(), ready)) return;
   const int before = read_backs_done_;
-  for (const auto& machine : machines_) machine->component<App>().start_read_back();
-  const int all = before + knobs_.nodes;
+  for (const auto& machine : present_) machine->component<App>().start_read_back();
+  const int all = before + static_cast<int>(present_.size());
   if (!settle(cat("reading back ", when).c_str(), [&] { return read_backs_done_ >= all; })) return;
   if (knobs_.moves) read_copies_set_aside();
   for (const auto& row : machines_[0]->component<App>().topics()) {
@@ -212,31 +216,29 @@ void World::run_faults() {
 }
 
 void World::stop_all_cleanly() {
-  for (const auto& machine : machines_) {
+  for (const auto& machine : present_) {
     if (!machine->up() || !machine->component<App>().ready()) return;
   }
-  for (const auto& machine : machines_) machine->component<App>().stop_cleanly();
+  for (const auto& machine : present_) machine->component<App>().stop_cleanly();
   const auto stopped = [&] {
-    return std::all_of(machines_.begin(), machines_.end(), [](const auto& machine) {
+    return std::all_of(present_.begin(), present_.end(), [](const auto& machine) {
       return machine->up() && machine->template component<App>().stopped();
     });
   };
   if (!settle("clean stop", stopped)) return;
-  for (const auto& machine : machines_) machine->kill(sim::Machine::Kill::process_exit);
+  for (const auto& machine : present_) machine->kill(sim::Machine::Kill::process_exit);
   read_back("after a clean stop");
 }
 
 RunResult World::run() {
-  for (int i = 0; i < knobs_.nodes; ++i) {
-    machines_[static_cast<std::size_t>(i)]->boot(
-        [this, i](Env& env) { return std::make_shared<App>(env, *this, i); });
-  }
+  for (int i = 0; i < knobs_.nodes - (knobs_.joiner ? 1 : 0); ++i) boot(i);
   if (knobs_.nodes > 1) look_regularly();
   run_faults();
   disk_calls_ = machines_[0]->disk().ops();
   phase_ = Phase::calm;
   heal();
-  for (const auto& machine : machines_) {
+  join();
+  for (const auto& machine : present_) {
     machine->clock().set_rate(sim::kAlways);
     if (!machine->up()) machine->boot_after(500ms);
   }
@@ -254,20 +256,20 @@ RunResult World::run() {
     machines_[0]->component<App>().start_giving_up();
     return settle("giving topics up", [&] { return gave_up_; });
   };
-  if (settle("start", [&] { return each_node([](App&) { return true; }); }) && given_up() &&
-      settle("hand-over", [&] { return each_node(handed_over); })) {
-    for (const auto& machine : machines_) {
+  if (end_decommission() && settle("start", [&] { return each_node([](App&) { return true; }); }) &&
+      given_up() && settle("hand-over", [&] { return each_node(handed_over); })) {
+    for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }
     machines_[0]->component<App>().start_drain();
     if (settle("consuming everything", [&] { return drained_; })) {
-      for (const auto& machine : machines_) machine->component<App>().check_lag();
+      for (const auto& machine : present_) machine->component<App>().check_lag();
     }
     if (knobs_.moves) end_moves();
     if (walk_.on) check_walk_abort();
     phase_ = Phase::read_back;
     read_back("after the faults");
-    for (const auto& machine : machines_) machine->kill(sim::Machine::Kill::power_cut);
+    for (const auto& machine : present_) machine->kill(sim::Machine::Kill::power_cut);
     read_back("after a last power cut");
     if (!walk_.on) stop_all_cleanly();
   }

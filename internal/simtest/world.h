@@ -18,6 +18,8 @@ namespace narad::simtest {
 
 // A cluster of three to five nodes in place of one.
 inline constexpr const char* kClusterScenario = "cluster";
+// The same with four to six: one of them joins late, one is decommissioned, and segments rot.
+inline constexpr const char* kMembersScenario = "members";
 // Four nodes and one partition under constant load, moved about; at a step of the move that the
 // seed draws, one who takes part is paused, cut off or killed.
 inline constexpr const char* kMovesScenario = "moves";
@@ -34,6 +36,7 @@ inline constexpr std::int64_t kFaultSeconds = 60;
 // The faults that `seed` draws.
 sim::Plan plan_of(std::uint64_t seed);
 sim::Plan cluster_plan_of(std::uint64_t seed);
+sim::Plan members_plan_of(std::uint64_t seed);
 sim::Plan moves_plan_of(std::uint64_t seed);
 
 // One fixed script instead of the random workload (create, produce across segment rolls, consume,
@@ -99,6 +102,6 @@ RunResult run(const sim::Plan& plan, const sim::RunWish& wish = {}, Defect defec
               bool echo_log = false);
 
 // What a CI run must have met at least once, over all its seeds.
-std::vector<std::string> required_marks(bool cluster = false);
+std::vector<std::string> required_marks(std::string_view scenario);
 
 }  // namespace narad::simtest

@@ -97,7 +97,8 @@ TEST(FoundPlans, OfWholeNodes_StayFixed) {
     auto plan = sim::parse_plan(std::string(std::istreambuf_iterator<char>(in), {}));
     ASSERT_TRUE(plan) << entry.path() << ": " << plan.error().text();
     const std::string& scenario = plan.value().scenario;
-    if (scenario != "single-node" && scenario != kClusterScenario && scenario != kMovesScenario)
+    if (scenario != "single-node" && scenario != kClusterScenario && scenario != kMovesScenario &&
+        scenario != kMembersScenario)
       continue;
     ++plans;
     EXPECT_EQ(run(plan.value()).outcome.violation, "") << entry.path();

@@ -1,0 +1,75 @@
+// A node that joins late and one that is decommissioned, while all other faults go on.
+#include "internal/simtest/parts.h"
+
+namespace narad::simtest {
+
+using namespace std::chrono_literals;
+
+void World::boot(int node) {
+  sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
+  present_.push_back(&machine);
+  machine.boot([this, node](Env& env) { return std::make_shared<App>(env, *this, node); });
+}
+
+void World::join() {
+  if (machines_.back()->boots() == 0) boot(knobs_.nodes - 1);
+}
+
+// One node a run, and never the first: the run is ended through that one.
+void World::decommission(int node) {
+  if (leaver_) return;
+  leaver_ = 1 + node % (knobs_.nodes - 1);
+  insist();
+}
+
+// Until it has left: an order may be lost, refused for now, or taken back by somebody else.
+void World::insist() {
+  if (left_) return;
+  if (App* app = anybody()) app->start_decommission(host_of(*leaver_), false);
+  sim_.after(2s, sim::kWorld, "decommission", [this](bool) { insist(); });
+}
+
+void World::cancel_decommission() {
+  App* app = anybody();
+  if (leaver_ && app != nullptr) app->start_decommission(host_of(*leaver_), true);
+}
+
+// It never starts again. Of its disk only copies in quarantine still count, which its verdict has
+// named: whatever else only it had is lost, and the oracle will say so.
+void World::was_removed(int node) {
+  if (leaver_ != node) oracle_.violation(cat(host_of(node), " was removed, and nobody had asked"));
+  left_ = true;
+  reach_.hit(phase_ == Phase::faults ? "member left under faults" : "member left in the calm");
+  std::erase(present_, machines_[static_cast<std::size_t>(node)].get());
+}
+
+bool World::end_decommission() {
+  if (!leaver_ || settle("the decommission", [this] { return left_; })) return true;
+  oracle_.violation(cat(host_of(*leaver_), " stays", keeps_leaver_));
+  name_moves();
+  return false;
+}
+
+void App::start_decommission(std::string node, bool cancel) {
+  clients_.spawn("decommission",
+                 cancel ? cancel_decommission(std::move(node)) : decommission(std::move(node)));
+}
+
+Task<void> App::decommission(std::string node) {
+  const auto outcome = co_await node_.broker().decommission(std::move(node), false);
+  if (!outcome) co_return;
+  if (!outcome.value().accepted) world_.reach_.hit("operator: decommission refused");
+  world_.keeps_leaver_.clear();
+  for (const DrainReason& reason : outcome.value().verdict.reasons) {
+    world_.keeps_leaver_ += cat("; ", reason.detail);
+  }
+}
+
+Task<void> App::cancel_decommission(std::string node) {
+  const metastore::Member* member = node_.broker().view()->members.find(node);
+  if (member == nullptr || !member->draining) co_return;
+  const auto cancelled = co_await node_.broker().cancel_decommission(std::move(node));
+  if (cancelled) world_.reach_.hit("operator: decommission cancelled");
+}
+
+}  // namespace narad::simtest
