@@ -20,8 +20,7 @@ struct Dispatcher::State {
   Task<void> send(Send send);
   Task<void> confirm(ConfirmGone question);
   void note_gone_answer(const std::string& topic, const std::optional<Result<bool>>& answer);
-  // What the plan wants to read, if the source has it.
-  std::optional<ReadRequest> readable() const;
+  std::optional<ReadRequest> readable() const { return plan->read_next(source.durable_end()); }
   void act();
   void report_backlog();
   void poke() {
@@ -138,12 +137,6 @@ Task<void> Dispatcher::State::run() {
       co_await wake.wait();
     }
   }
-}
-
-std::optional<ReadRequest> Dispatcher::State::readable() const {
-  auto request = plan->read_next();
-  if (request && request->from >= source.durable_end()) request.reset();
-  return request;
 }
 
 Task<void> Dispatcher::State::read(ReadRequest request) {

@@ -346,6 +346,28 @@ TEST_F(StuckPartition, Trap45_ManyRecords_AreRefusedWhileOthersAreTaken) {
   EXPECT_EQ(produce(0), "");
 }
 
+TEST_F(StuckPartition, DiskSmallerThanTheLimit_IsSharedTheSameWay) {
+  machine.kill(sim::Machine::Kill::process_exit);
+  settings.ingress.max_backlog_bytes = 1 << 30;
+  settings.ingress.segment_bytes_max = 16 << 10;
+  machine.disk().faults.capacity_bytes = 400 << 10;
+  boot();
+  for (int n = 0; n < 3000; ++n) {
+    produce(0);
+    ASSERT_EQ(produce(1), "") << n;
+  }
+  expect_all_once_and_in_order_when_it_is_back();
+}
+
+TEST_F(StuckPartition, SegmentsThatCannotBeRemoved_DoNotPileUp) {
+  machine.disk().fail_call(sim::FsCall::sync, 1, true, 5, "checkpoint");
+  for (int n = 0; n < 3000; ++n) produce(n == 0 ? 0 : 1);
+  EXPECT_LT(machine.disk().used_bytes(), settings.ingress.max_backlog_bytes * 5 / 4);
+  machine.disk().clear_failures();
+  sim.run_for(5s);
+  EXPECT_EQ(produce(1), "");
+}
+
 TEST_F(StuckPartition, CompactionThatFails_IsTriedAgain) {
   machine.disk().fail_call(sim::FsCall::pwrite, 1, false, 5, "00001.wal.tmp");
   for (int n = 0; n < 3000; ++n) ASSERT_EQ(produce(n == 0 ? 0 : 1), "") << n;

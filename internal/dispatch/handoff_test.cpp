@@ -231,7 +231,7 @@ class World final : public Routing {
   }
 
   void read() {
-    auto request = plan_->read_next();
+    auto request = plan_->read_next(end());
     if (!request) return;
     if (request->from < plan_->stats().next) ++reach.reloads;
     WalRange range{request->from, request->from, {}};

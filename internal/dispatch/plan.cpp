@@ -35,16 +35,17 @@ Plan::Plan(PlanOptions options, Sequence checkpoint) : options_(options), next_(
 
 // ---- records come in ------------------------------------------------------------------------
 
-std::optional<ReadRequest> Plan::read_next() const {
+std::optional<ReadRequest> Plan::read_next(Sequence durable_end) const {
   const std::uint64_t room =
       options_.loaded_bytes_max - std::min(options_.loaded_bytes_max, stats_.loaded_bytes);
-  if (!reload_.empty()) {
+  const bool takes_new = next_ < durable_end && !full();
+  if (!reload_.empty() && !(takes_new && read_again_last_)) {
     Sequence from = next_;
     for (std::uint64_t id : reload_) from = std::min(from, slots_.at(id).unread_from);
     // Most of what is read may be of other homes, and take no room.
     return ReadRequest{from, options_.loaded_records_max, std::max(room, options_.batch_bytes_max)};
   }
-  if (full()) return std::nullopt;
+  if (!takes_new) return std::nullopt;
   return ReadRequest{next_, options_.loaded_records_max - loaded_records_, room};
 }
 
@@ -56,7 +57,8 @@ bool Plan::full() const {
 void Plan::offer(const WalRange& range) {
   NARAD_ASSERT(range.from <= next_);
   auto record = range.records.begin();
-  if (range.from < next_) {
+  read_again_last_ = range.from < next_;
+  if (read_again_last_) {
     for (; record != range.records.end() && record->sequence < next_; ++record) {
       load(*record, range.from);
     }

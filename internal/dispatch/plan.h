@@ -12,8 +12,9 @@
 //   - a batch has one origin.
 // Each partition has one lane: at most one batch is in flight to it, its own or a rerouted one.
 //
-// Memory is bounded whatever waits. When it is full, homes that do not get on give up the end of
-// their queue: of that they keep a count and the place in the WAL from where to read it again.
+// Memory does not grow with the number of records that wait. When it is full, homes that do not get
+// on give up the end of their queue: of that they keep a count and the place in the WAL from where
+// to read it again.
 //
 // Usage: offer() what read_next() asks for, send what next_actions() says, report with on_result(),
 // call next_actions() again after every input and at wake_at().
@@ -112,9 +113,9 @@ class Plan {
   Plan(const Plan&) = delete;
   Plan& operator=(const Plan&) = delete;
 
-  // What to read next (if there is any such record yet), or nothing: full for now. Either the
-  // records behind the newest known, or ones whose messages were given up for want of memory.
-  std::optional<ReadRequest> read_next() const;
+  // What to read next of a WAL that ends at `durable_end`, or nothing for now: the records behind
+  // the newest known, and ones whose messages were given up for want of memory, in turns.
+  std::optional<ReadRequest> read_next(Sequence durable_end) const;
   // The answer to one read. REQUIRES: it begins where read_next() said.
   void offer(const WalRange& range);
 
@@ -249,6 +250,7 @@ class Plan {
   // What holds the checkpoint back: Slot::pin of each home, the first record of each batch.
   std::multiset<Sequence> pins_;
   std::size_t loaded_records_ = 0;
+  bool read_again_last_ = false;  // the last range offered was known already
   Nanos give_up_again_{0};  // when homes may have become slow since memory was last looked for
   std::map<std::uint64_t, Slot> slots_;
   std::unordered_map<Key, std::uint64_t, KeyHash, KeyEqual> ids_;  // never iterated

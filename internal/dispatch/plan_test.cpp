@@ -50,8 +50,9 @@ class PlanTest : public testing::Test {
     plan().offer({records.front().sequence, records.back().sequence.next(), records});
     plan().check_invariants();
   }
+  std::optional<ReadRequest> read_next() { return plan().read_next(Sequence(all_.size() + 1)); }
   void read_again() {
-    auto request = plan().read_next();
+    auto request = read_next();
     ASSERT_TRUE(request);
     const auto from = request->from.value() - 1;
     plan().offer({request->from,
@@ -484,7 +485,7 @@ TEST_F(PlanTest, StuckHome_GivesUpItsMessagesAndReadsThemAgain) {
       for (std::uint64_t s : sequences(send)) got.push_back(s);
       done(send);
     }
-    if (plan().read_next() && plan().read_next()->from < plan().stats().next) read_again();
+    if (read_next() && read_next()->from < plan().stats().next) read_again();
   }
   ASSERT_EQ(got.size(), 40u);
   for (std::size_t i = 0; i < got.size(); ++i) EXPECT_EQ(got[i], 2 * i + 1);
@@ -511,11 +512,35 @@ TEST_F(PlanTest, HangingHomeThatHasFilledTheMemory_GivesItUpBeforeItsCallEnds) {
   act(0ms);
   offer("t", {0, 0, 0, 0, 0, 0, 0});
   act(1ms);
-  EXPECT_FALSE(plan().read_next());
+  EXPECT_FALSE(plan().read_next(Sequence(10)));
   ASSERT_EQ(plan().wake_at(), 251ms);
   act(251ms);
   offer("u", {0});
   EXPECT_EQ(act(251ms).size(), 1u);
+}
+
+TEST_F(PlanTest, HomeThatLooksFarForItsNextRecord_TakesTurnsWithNewRecords) {
+  options.loaded_records_max = 1;
+  routes.partitions = 1;
+  routes.owners[{"t", PartitionId(0)}] = OwnerState::dead;
+  const auto m =
+      std::make_shared<const Message>(Message{kLife, "t", PartitionId(0), "k", UnixMillis(0), "x"});
+  const WalRange first{Sequence(1), Sequence(2), {{OriginId(1), Sequence(1), m}}};
+  plan().offer(first);
+  act(0ms);
+  plan().offer({Sequence(2), Sequence(901), {{OriginId(1), Sequence(900), m}}});
+  routes.owners.clear();
+  act(1s);
+  plan().offer(first);
+  done(act(1s).at(0));
+  act(1s);
+  std::vector<std::uint64_t> reads;
+  for (int i = 0; i < 4; ++i) {
+    const Sequence from = plan().read_next(Sequence(2000))->from;
+    reads.push_back(from.value());
+    plan().offer({from, from.plus(10), {}});
+  }
+  EXPECT_THAT(reads, ElementsAre(901, 2, 911, 12));
 }
 
 TEST_F(PlanTest, Backlog_HasWhatWaitsAndWhatIsInFlight) {
@@ -537,10 +562,10 @@ TEST_F(PlanTest, LimitsReached_AskForNothingMore) {
   options.loaded_records_max = 2;
   offer("t", {0, 0, 0});
   EXPECT_EQ(plan().stats().next, Sequence(3));  // the third is read again later
-  EXPECT_FALSE(plan().read_next());
+  EXPECT_FALSE(read_next());
   done(act(0ms).at(0));
-  ASSERT_TRUE(plan().read_next());
-  EXPECT_EQ(plan().read_next()->from, Sequence(3));
+  ASSERT_TRUE(read_next());
+  EXPECT_EQ(read_next()->from, Sequence(3));
 }
 
 TEST_F(PlanTest, InFlightLimit_ServesTheOthersInTurn) {

@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cerrno>
+
 #include "internal/ingress/wal.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/sim_fs.h"
@@ -70,7 +72,7 @@ class WalCompaction : public testing::Test {
 
   Result<void> compact(FileSystem& disk) const {
     NARAD_TRY(const Compaction done, compact_segments(disk, kOptions, run, backlog));
-    if (done.sync_failed) return Error(Errc::internal, "a sync failed");
+    if (done.in_doubt) return Error(Errc::internal, "a sync failed");
     std::vector<Sequence> superseded;
     for (std::size_t i = 1; i < done.segments; ++i) superseded.push_back(run[i].first);
     return remove_segments(disk, kDir, superseded);
@@ -156,6 +158,13 @@ TEST_F(WalCompaction, EachCallFailing_LosesNothingAndLeavesNoTemporary) {
     EXPECT_FALSE(disk->seen_bytes(first + ".tmp"));
     expect_nothing_lost_by_a_power_cut(*disk);
   }
+}
+
+TEST_F(WalCompaction, FailedRenameThatMayHaveHappened_IsInDoubt) {
+  fs.fail_call(sim::FsCall::rename, 1, true);
+  EXPECT_FALSE(compact_segments(fs, kOptions, run, backlog));
+  fs.fail_call(sim::FsCall::remove, 1, false, ENOENT);
+  EXPECT_TRUE(compact_segments(fs, kOptions, run, backlog).value().in_doubt);
 }
 
 TEST_F(WalCompaction, DamagedSegment_IsLeftAsItIs) {

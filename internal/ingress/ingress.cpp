@@ -71,9 +71,10 @@ struct WriterState {
   std::vector<SegmentInfo> sealed;
   SegmentInfo active;
   WalWriter::Health health;
+  std::optional<std::uint64_t> room_bytes;
 };
 WriterState state_of(WalWriter& writer) {
-  return {writer.take_sealed(), writer.segment(), writer.health()};
+  return {writer.take_sealed(), writer.segment(), writer.health(), writer.room_bytes()};
 }
 
 struct Opened {
@@ -200,7 +201,8 @@ struct Ingress::Impl {
   std::deque<SegmentInfo> sealed;
   std::uint64_t sealed_bytes = 0;
   SegmentInfo active;
-  std::vector<OriginId> origins;  // of the segments that opening found
+  std::uint64_t room_bytes = o.max_backlog_bytes;  // left on the disk, when it was last asked
+  std::vector<OriginId> origins;                   // of the segments that opening found
   Sequence checkpoint{1};
   Sequence stored{1};  // durable checkpoint
   Sequence durable_end{1};
@@ -252,17 +254,18 @@ std::optional<Error> Ingress::Impl::refusal(std::uint64_t bytes) const {
   return std::nullopt;
 }
 
-// Partitions that take nothing get half of the WAL. The rest is for the others, and for what is
-// settled and not compacted yet.
+// Partitions that take nothing get half of what the WAL may hold. The rest is for the others, and
+// for what is settled and not compacted yet.
 std::optional<Error> Ingress::Impl::refusal_for_home(const Message& message) const {
-  if (stalled_bytes < o.max_backlog_bytes / 2) return std::nullopt;
+  if (stalled_bytes < std::min(o.max_backlog_bytes, disk_bytes() + room_bytes) / 2)
+    return std::nullopt;
   const Backlog::Waiting* waiting = backlog->find(message);
   if (waiting == nullptr || !waiting->stalled) return std::nullopt;
   return Error(Errc::unavailable,
                cat("partition ", to_string(TopicPartition{message.topic, message.partition}),
                    " takes no records and ", waiting->records,
                    " wait for it on this node, where such partitions fill half of "
-                   "ingress.max_backlog_bytes; retry later or on another node"));
+                   "the room of the ingress WAL; retry later or on another node"));
 }
 
 bool Ingress::Impl::group_full(std::uint64_t bytes) const {
@@ -432,6 +435,7 @@ bool Ingress::Impl::absorb(WriterState now) {
   }
   if (!now.sealed.empty()) maintenance.notify_all();
   active = now.active;
+  room_bytes = now.room_bytes.value_or(room_bytes);
   if (now.health == WalWriter::Health::sync_failed) end_after_failed_sync();
   return !ended;
 }
@@ -654,7 +658,7 @@ Task<void> Ingress::Impl::store_checkpoint() {
 
 bool Ingress::Impl::wants_compaction() const {
   if (env.clock.mono() < compact_again) return false;
-  // On a full disk every byte counts.
+  // On a full disk a small gain counts, too.
   const std::uint64_t gain_min = state == State::refusing ? 0 : 2 * wal.segment_bytes_max;
   return worth_compacting(sealed, *backlog, gain_min);
 }
@@ -664,7 +668,8 @@ Task<void> Ingress::Impl::compact() {
   const Sequence end = active.first;
   const std::uint64_t compactions = stats.compactions;
   Sequence from{0};
-  while (from < end && !closing && !ended) {
+  // What is superseded is not counted any more, so it must not pile up.
+  while (from < end && superseded.empty() && !closing && !ended) {
     auto run = next_run(sealed, *backlog, std::max(from, checkpoint),
                         kRunSegments * wal.segment_bytes_max);
     if (run.empty()) break;
@@ -694,7 +699,7 @@ Task<Sequence> Ingress::Impl::compact_run(std::vector<SegmentInfo> run) {
   }
   const Compaction& done = result.value();
   run.resize(done.segments);
-  if (done.sync_failed) {
+  if (done.in_doubt) {
     end_after_failed_sync();
   } else if (done.replacement) {
     for (const SegmentInfo& segment : run) {

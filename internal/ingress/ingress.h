@@ -31,7 +31,7 @@ struct Options {
   std::uint64_t preallocate_bytes = 512u << 10;   // step in which space is reserved ahead
   std::uint64_t group_bytes_max = 8u << 20;       // accept() waits while a group is this full
   std::uint64_t memory_bytes_max = 64u << 20;     // durable records kept for the dispatcher
-  std::uint32_t disk_reserve_percent = 5;         // of the disk, never written into
+  std::uint32_t disk_reserve_percent = 5;         // of the disk; nothing is accepted into it
   Nanos open_retry = std::chrono::seconds(10);    // when opening failed for a passing reason
   Nanos refusal_retry = std::chrono::seconds(1);  // when a write failed
   // Between stores of the checkpoint; an idle, handed-over WAL is cut below 1 MiB after two of

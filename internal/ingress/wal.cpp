@@ -74,6 +74,7 @@ Result<void> WalWriter::reserve(std::uint64_t end) {
   const std::uint64_t size = (end + step - 1) / step * step;
   NARAD_TRY(DiskSpace space, fs_.space(options_.directory));
   const std::uint64_t keep_free = space.total / 100 * options_.disk_reserve_percent;
+  room_bytes_ = space.available - std::min(space.available, keep_free);
   if (space.available < keep_free + (size - reserved_)) {
     return Error(Errc::unavailable, cat("the disk of ", options_.directory,
                                         " is nearly full: ", format_bytes(space.available),
@@ -222,21 +223,23 @@ class Window {
   std::size_t room_ = 0, size_ = 0;
 };
 
-// Writes a file beside `path`, syncs it and gives it that name. After an error nothing is left of
-// it: it would take room from a disk that is short of it.
-Result<void> put_in_place(FileSystem& fs, const std::string& path, ByteView content) {
+Result<void> write_durably(FileSystem& fs, const std::string& path, ByteView content) {
+  NARAD_TRY(auto file, fs.open(path, OpenMode::create_new));
+  NARAD_TRY(write_all(*file, content, 0));
+  return file->datasync();
+}
+
+// As replace_file(), but says what is known: true, replaced durably; false, in doubt; an error,
+// certainly not replaced.
+Result<bool> put_in_place(FileSystem& fs, const std::string& path, ByteView content) {
   const std::string temporary = path + ".tmp";
-  const auto write = [&]() -> Result<void> {
-    NARAD_TRY(auto file, fs.open(temporary, OpenMode::create_new));
-    NARAD_TRY(write_all(*file, content, 0));
-    NARAD_TRY(file->datasync());
-    return fs.rename(temporary, path);
-  };
-  Result<void> written = write();
-  if (written) return ok();
-  // Proof: it was never renamed, and what it was to replace is still there.
-  if (auto r = fs.remove(temporary); !r && r.error().code() != Errc::not_found) return r.error();
-  return written;
+  const Result<void> written = write_durably(fs, temporary, content);
+  const Result<void> renamed = written ? fs.rename(temporary, path) : written;
+  if (renamed) return fs.sync_dir(parent_path(path)).has_value();
+  // Proof: while it has this name, what it was to replace is still there.
+  const Result<void> removed = fs.remove(temporary);
+  if (written && !removed) return false;  // a rename that says EIO may have happened
+  return renamed.error();
 }
 
 }  // namespace
@@ -314,9 +317,10 @@ Result<Compaction> compact_segments(FileSystem& fs, const WalOptions& options,
   out.segments = compactor.added();
   if (!compactor.gains()) return out;
   // Proof that the old file may go: each of its records is in the new one, or settled (`backlog`).
-  NARAD_TRY(put_in_place(fs, segment_path(options.directory, run.front().first), compactor.file()));
+  NARAD_TRY(const bool durable,
+            put_in_place(fs, segment_path(options.directory, run.front().first), compactor.file()));
   out.replacement = compactor.segment();
-  out.sync_failed = !fs.sync_dir(options.directory);
+  out.in_doubt = !durable;
   return out;
 }
 

@@ -103,6 +103,8 @@ class WalWriter {
   Result<void> close();
 
   Health health() const { return health_; }
+  // What the disk had left for segments when space was last reserved; nothing before that.
+  std::optional<std::uint64_t> room_bytes() const { return room_bytes_; }
   // Segments that rolls (by append too, successful or not) have sealed since the last call.
   std::vector<SegmentInfo> take_sealed() { return std::exchange(sealed_, {}); }
   // The current segment; `bytes` includes reserved space.
@@ -125,6 +127,7 @@ class WalWriter {
   std::uint64_t end_ = 0;       // of its durable frames
   std::uint64_t reserved_ = 0;  // size of the file
   std::uint64_t wanted_ = 1;    // bytes of the last append
+  std::optional<std::uint64_t> room_bytes_;
   Health health_ = Health::good;
   std::vector<SegmentInfo> sealed_;
 };
@@ -169,8 +172,8 @@ struct Compaction {
   std::size_t segments = 0;  // of the run, from its first on, that were looked at; at least one
   // What has the name of the first of them now. Nothing: not worth it, they stay as they are.
   std::optional<SegmentInfo> replacement;
-  // The sync of that name failed: nobody knows which of the two files a crash leaves.
-  bool sync_failed = false;
+  // The rename or its sync failed, and nobody knows which of the two files a crash leaves.
+  bool in_doubt = false;
 };
 // Replaces the first segments of `run` (next_run()) by one with their unsettled records. Removes
 // nothing: all but the first of them are superseded. An error (data_loss: the first is damaged)
