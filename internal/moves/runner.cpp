@@ -44,13 +44,14 @@ struct Runner::Impl {
   std::vector<MoveKey> leftovers;  // moves of which an earlier process left something staged
   std::vector<MoveDisk> unseen;    // disks whose staging could not be looked at wholly
   Nanos look_again{0};             // at those
+  bool idle = false;               // after the last look
   TaskGroup tasks;
 
   Task<void> run();
   Task<void> take_stock(std::vector<MoveDisk> disks);
   Task<bool> take_stock_of(MoveDisk disk);
   bool at_work(const MoveDisk& disk, const std::string& directory) const;
-  Task<void> dispose_nameless(StagingPlace place);
+  Task<bool> dispose_nameless(StagingPlace place);
   Task<void> take_up_leftovers();
   void look(bool is_tick);
   Seen versions() const;
@@ -168,8 +169,8 @@ Task<bool> Runner::Impl::take_stock_of(MoveDisk disk) {
     } else if (const auto& record = place.found.value().record) {
       leftovers.push_back({record->partition, record->incarnation, record->move_id, record->source,
                            shop.node_id, disk.id});
-    } else {
-      co_await dispose_nameless(std::move(place));
+    } else if (!co_await dispose_nameless(std::move(place))) {
+      all = false;
     }
   }
   co_return all;
@@ -184,8 +185,8 @@ bool Runner::Impl::at_work(const MoveDisk& disk, const std::string& directory) c
   });
 }
 
-// Nobody can tell which move it was of.
-Task<void> Runner::Impl::dispose_nameless(StagingPlace place) {
+// Nobody can tell which move it was of. False if it stays.
+Task<bool> Runner::Impl::dispose_nameless(StagingPlace place) {
   auto dispose = [&fs = env.fs, place]() -> Result<std::string> {
     if (place.found.value().holds_records) return set_aside_staging(fs, place.directory);
     // Proof: it holds no record.
@@ -202,6 +203,7 @@ Task<void> Runner::Impl::dispose_nameless(StagingPlace place) {
                     "move: what was staged may hold records that are nowhere else; set aside",
                     {"path", disposed.value()}, {"end", place.found.value().end});
   }
+  co_return disposed.has_value();
 }
 
 // A move that ended while this node was away has left its staging: a worker finds out, and
@@ -242,6 +244,7 @@ Task<void> Runner::Impl::run() {
       co_await take_stock(std::exchange(unseen, {}));
     }
     look(is_tick);
+    idle = workers.empty() && leftovers.empty() && unseen.empty();
     set_throttle();  // a worker that has just begun acts after this
     if (is_tick) {
       for (const auto& listener : listeners) listener();
@@ -284,6 +287,8 @@ RunnerStats Runner::stats() const {
   }
   return stats;
 }
+
+bool Runner::idle() const { return impl_->idle; }
 
 std::vector<Promise> Runner::promises() const {
   std::vector<Promise> out;

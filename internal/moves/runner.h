@@ -80,6 +80,8 @@ class Runner {
 
   std::vector<wire::MoveReport> reports() const;
   RunnerStats stats() const;
+  // No move is worked on, and what ended ones had staged is removed or set aside.
+  bool idle() const;
   // Of the moves that have seen what they are to copy.
   std::vector<Promise> promises() const;
   // Copying leaves room to others while that number grows (pace.h).

@@ -139,7 +139,8 @@ Task<void> MoveParts::watch_room() {
 Task<void> MoveParts::sweep_loop() {
   for (;;) {
     co_await sweep_due_.wait();
-    const RaftIndex emptied = emptied_under();
+    // What a move that was called off has staged may be the only copy, too.
+    const RaftIndex emptied = parts_->runner->idle() ? emptied_under() : RaftIndex(0);
     const auto left = co_await parts_->sweep->run();
     if (!left) {
       NARAD_LOG_WARN(env_.log, "copies of partitions that live elsewhere were not looked at",
