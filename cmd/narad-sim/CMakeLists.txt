@@ -10,6 +10,9 @@ add_test(NAME cmd/narad-sim/Simulation.Budget_FloorAndMarksReached
   COMMAND narad-sim --budget --floors ${CMAKE_SOURCE_DIR}/.ci/floors)
 add_test(NAME cmd/narad-sim/ClusterSimulation.Budget_FloorAndMarksReached
   COMMAND narad-sim --scenario cluster --budget --floors ${CMAKE_SOURCE_DIR}/.ci/floors)
+add_test(NAME cmd/narad-sim/MembersSimulation.Budget_FloorAndMarksReached
+  COMMAND narad-sim --scenario members --budget --floors ${CMAKE_SOURCE_DIR}/.ci/floors)
 set_tests_properties(cmd/narad-sim/Simulation.Budget_FloorAndMarksReached
-  cmd/narad-sim/ClusterSimulation.Budget_FloorAndMarksReached PROPERTIES
+  cmd/narad-sim/ClusterSimulation.Budget_FloorAndMarksReached
+  cmd/narad-sim/MembersSimulation.Budget_FloorAndMarksReached PROPERTIES
   LABELS sim TIMEOUT 1700 RUN_SERIAL ON)
