@@ -123,6 +123,7 @@ Task<Result<std::shared_ptr<Partition>>> Partition::open(Env& env, PartitionOpti
   log_options.knobs = options.knobs;
   log_options.create_if_missing = options.create_if_missing;
   log_options.durable_below = options.durable_below;
+  log_options.clock = &env.clock;
   const std::uint64_t drawn = env.random.next();
   log_options.fresh_id = LogId(drawn == 0 ? 1 : drawn);
   auto job = [fs = &env.fs, log_options]() -> Result<std::unique_ptr<seglog::SegmentedLog>> {
@@ -314,6 +315,10 @@ void Partition::publish_group(const std::vector<std::shared_ptr<Request>>& group
   const Offset before = log_->hwm();
   const UnixMillis commit_time = log_->staged_commit_time();
   const std::uint64_t bytes_before = log_stats_.record_bytes;
+  if (const auto& staged = log_->staged_frames(); options_.timed && staged.bytes > 0) {
+    options_.timed(name(), DiskWork::write, staged.write_took);
+    options_.timed(name(), DiskWork::sync, staged.sync_took);
+  }
   log_->publish();
   take_log_state();
   rate_.add(log_stats_.record_bytes - bytes_before, env_.clock.mono());
@@ -356,6 +361,10 @@ Task<void> Partition::look_after() {
   if (hwm_due_ && *hwm_due_ <= now) {
     auto persist = [log = log_] { return log->persist_hwm(); };
     auto written = co_await blocking(env_, "partition.hwm", std::move(persist));
+    if (options_.timed) {
+      options_.timed(name(), written ? DiskWork::hwm : DiskWork::hwm_failed,
+                     env_.clock.mono() - now);
+    }
     hwm_due_.reset();  // set again below if it is still behind
     if (!written) {
       NARAD_LOG_WARN(env_.log, "high watermark not written; trying again",

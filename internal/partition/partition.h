@@ -41,6 +41,10 @@ class CommitGate {
   virtual Result<void> after_sync() = 0;
 };
 
+enum class DiskWork : std::uint8_t { write, sync, hwm, hwm_failed };
+// Is told, on the loop, how long the disk took: per group of commits, and per stored watermark.
+using DiskTimer = std::function<void(const TopicPartition&, DiskWork, Nanos)>;
+
 struct PartitionOptions {
   std::string directory;  // exists, unless create_if_missing (then it is made)
   TopicPartition name;
@@ -60,6 +64,7 @@ struct PartitionOptions {
   std::size_t queue_bytes_max = 64u << 20;  // records waiting; more are answered busy
   Nanos hwm_interval = std::chrono::seconds(5);
   Nanos repair_interval = std::chrono::seconds(10);
+  DiskTimer timed;  // may be empty
 };
 
 struct PartitionStats {

@@ -44,6 +44,7 @@ Result<void> validate(const AppendBatch& batch) {
 
 SegmentedLog::SegmentedLog(FileSystem& fs, OpenOptions options)
     : fs_(fs),
+      clock_(options.clock),
       directory_(std::move(options.directory)),
       knobs_(options.knobs),
       sealed_(std::make_shared<const std::vector<SegmentInfo>>()) {}
@@ -147,15 +148,20 @@ Result<void> SegmentedLog::write_staged() {
   if (rolling_ || full) {
     NARAD_TRY(roll());
   }
+  const auto now = [this] { return clock_ != nullptr ? clock_->mono() : Nanos(0); };
+  const Nanos began = now();
   if (auto r = write_all(*file_, buffer_, active_.bytes); !r) {
     take_back(false);
     return r.error();
   }
+  const Nanos written = now();
   if (auto r = file_->datasync(); !r) {
     latch(r.error(), "a sync failed");
     take_back(false);
     return r.error();
   }
+  staged_->write_took = written - began;
+  staged_->sync_took = now() - written;
   if (auto r = verify_staged(); !r) {
     take_back(true);
     return r.error();
@@ -199,6 +205,7 @@ void SegmentedLog::publish() {
     stats_.frames += staged_->frames.size();
     stats_.records += staged_->records;
     stats_.record_bytes += staged_->record_bytes;
+    stats_.frame_bytes += staged_->bytes;
     remake_view();
   }
   staged_.reset();
@@ -214,6 +221,11 @@ void SegmentedLog::abandon() {
   }
   staged_.reset();
   shrink(buffer_);
+}
+
+const StagedFrames& SegmentedLog::staged_frames() const {
+  NARAD_ASSERT(staged_.has_value());
+  return *staged_;
 }
 
 UnixMillis SegmentedLog::staged_commit_time() const {

@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "pkg/env/clock.h"
 #include "pkg/env/fs.h"
 #include "pkg/seglog/digest.h"
 #include "pkg/seglog/frame.h"
@@ -91,6 +92,7 @@ struct LogStats {
   std::uint64_t rolls = 0, latches = 0, fresh_copies = 0, truncations = 0;
   std::uint64_t hwm_writes = 0, hwm_write_failures = 0;
   std::uint64_t read_back_mismatches = 0;
+  std::uint64_t frame_bytes = 0;
 };
 
 // What stage() wrote and publish() has not yet made part of the log.
@@ -100,6 +102,7 @@ struct StagedFrames {
   UnixMillis commit_time{0};
   std::vector<FrameHeader> frames;
   BlockDigester::Mark digest_mark;
+  Nanos write_took{0}, sync_took{0};  // 0 without OpenOptions::clock
 };
 
 class SegmentedLog {
@@ -112,6 +115,7 @@ class SegmentedLog {
     // Records below it are known to have been committed (consumers have acked them, say): what is
     // missing there is lost, and no offset below it is ever given again.
     Offset durable_below{0};
+    const Clock* clock = nullptr;  // times commits; outlives the log. May be null.
   };
   // Errors: not_found (no log there and create_if_missing is false); unavailable (disk full or
   // failing: try again; or a newer release wrote it); data_loss (the log cannot be told from its
@@ -133,7 +137,8 @@ class SegmentedLog {
   // The staged frames are taken back (a failed commit): truncated away, durably.
   void abandon();
   bool staged() const { return staged_.has_value(); }
-  UnixMillis staged_commit_time() const;  // REQUIRES: staged()
+  UnixMillis staged_commit_time() const;      // REQUIRES: staged()
+  const StagedFrames& staged_frames() const;  // REQUIRES: staged()
 
   // Why nothing can be appended, or nothing if it can.
   const std::optional<Error>& latched() const { return latched_; }
@@ -187,6 +192,7 @@ class SegmentedLog {
   std::string path(Offset base, std::string_view suffix) const;
 
   FileSystem& fs_;
+  const Clock* clock_;
   std::string directory_;
   Knobs knobs_;
   LogId id_{0};

@@ -33,6 +33,7 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
     NARAD_TRY(remove_if_there(fs, path));
     ++outcome.segments;
     outcome.bytes += stat.size;
+    outcome.records += segment.end.minus(segment.base);
     outcome.oldest = segment.end;
     // What belonged to that segment alone.
     for (const std::string_view suffix : {kSumSuffix, kCutSuffix}) {
