@@ -92,6 +92,8 @@ struct RaftNode::Impl {
   std::uint64_t life = 0;      // of cores
   std::string trouble;
   std::uint64_t failures = 0;
+  std::uint64_t leader_changes = 0;
+  raft::Term led_term;  // the last that is counted there
   bool fault_told = false;
   bool dead = false;  // a sync failed: the process is about to end
   bool stopping = false;
@@ -220,6 +222,10 @@ void RaftNode::Impl::pump() {
   }
   pumping = false;
   if (!core) return;
+  if (core->leader() != ReplicaId() && core->term() != led_term) {
+    led_term = core->term();
+    ++leader_changes;
+  }
   if (core->fault() && !fault_told) {
     fault_told = true;
     trouble = core->fault()->text();
@@ -400,8 +406,10 @@ Task<void> RaftNode::Impl::store_readies() {
       for (const raft::Ready& r : *batch) all.push_back(&r);
       return store->write(all);
     };
+    const Nanos began = env.clock.mono();
     Result<void> written = co_await blocking(env, "raft log", std::move(job));
     if (!co_await survived(std::move(written), "the log")) co_return;
+    if (options.stored) options.stored(env.clock.mono() - began);
     lazy.reset();
     if (!trouble.empty() && !core->fault()) {
       trouble.clear();
@@ -793,6 +801,7 @@ Status RaftNode::status() const {
   s.replica = impl.store->replica();
   s.trouble = impl.trouble;
   s.applied = impl.applied;
+  s.leader_changes = impl.leader_changes;
   if (!impl.core) return s;
   const Core& core = *impl.core;
   s.role = core.role();

@@ -10,6 +10,7 @@
 // crash; proposals on the way are abandoned, and it tries again. A failed sync ends the process
 // (kExitSyncFailed). A fault of the core (status().fault) stops this replica for good: nothing is
 // changed any more.
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -44,6 +45,8 @@ struct Options {
   Nanos retry = std::chrono::seconds(1);  // after a write that failed
   // Refused or sent in one piece (raft::Options).
   std::uint64_t append_bytes = 512u << 10;
+  // Is told how long each write of the log took, with its sync. May be empty.
+  std::function<void(Nanos)> stored = {};
 };
 
 // What a leader knows of another replica.
@@ -70,7 +73,8 @@ struct Status {
   raft::Index configuration_index;                      // its entry
   std::map<raft::ReplicaId, FollowerStatus> followers;  // of the leader, itself not included
   std::optional<Error> fault;
-  std::string trouble;  // see RaftNode::trouble()
+  std::string trouble;               // see RaftNode::trouble()
+  std::uint64_t leader_changes = 0;  // terms whose leader this process has come to know
 };
 
 class RaftNode {
