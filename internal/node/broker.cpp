@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "internal/node/node_metrics.h"
 #include "internal/node/remote_source.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -46,6 +47,7 @@ Broker::Broker(Env& env, std::string node_id, Parts parts,
       remote_(parts.remote),
       wakes_(parts.wakes),
       drain_(parts.drain),
+      metrics_(parts.metrics),
       cluster_info_(std::move(parts.cluster_info)),
       readiness_(std::move(readiness)),
       reports_(env, parts.peers, node_id_, std::move(parts.own_moves)),
@@ -243,20 +245,39 @@ Task<Result<Broker::Messages>> Broker::consume(api::ConsumeRequest request) {
   const Deadline deadline = Deadline::after(env_, request.wait);
   // Enrolled before the first look, so that a message which lands meanwhile is not missed.
   delivery::Waiters::Ticket ticket(env_, partitions_.topic_waiters(request.topic));
-  for (;;) {
-    auto found = co_await look(request, ticket);
-    if (!found || !found.value().empty()) co_return found;
-    if (request.local_only || waits_ended_ || deadline.passed(env_)) co_return found;
-    const Next next = co_await prepare_to_wait(request);
-    if (next == Next::give_up) co_return found;
-    if (next == Next::look_again) continue;
-    Nanos patience = deadline.left(env_);
-    if (remote_ != nullptr) {
-      patience = std::min(patience, next == Next::wait ? kLookAgain : kLookAgainUncovered);
+  const Nanos began = env_.clock.mono();
+  const auto count = [&](ConsumeEnd end) {
+    if (metrics_ != nullptr) metrics_->consumed(request.topic, end, env_.clock.mono() - began);
+  };
+  try {
+    for (;;) {
+      auto found = co_await look(request, ticket);
+      if (!found) co_return found;
+      if (!found.value().empty()) {
+        count(ConsumeEnd::hit);
+        co_return found;
+      }
+      if (request.local_only || waits_ended_ || deadline.passed(env_)) break;
+      const Next next = co_await prepare_to_wait(request);
+      if (next == Next::give_up) break;
+      if (next == Next::look_again) continue;
+      Nanos patience = deadline.left(env_);
+      if (remote_ != nullptr) {
+        patience = std::min(patience, next == Next::wait ? kLookAgain : kLookAgainUncovered);
+      }
+      const bool woken = co_await ticket.wait(Deadline::after(env_, patience));
+      if (!woken && deadline.passed(env_)) break;
     }
-    const bool woken = co_await ticket.wait(Deadline::after(env_, patience));
-    if (!woken && deadline.passed(env_)) co_return found;
+  } catch (...) {
+    count(ConsumeEnd::cancelled);
+    throw;
   }
+  if (request.wait == Nanos(0)) {
+    count(ConsumeEnd::no_wait);
+  } else {
+    count(deadline.passed(env_) ? ConsumeEnd::timeout : ConsumeEnd::cancelled);
+  }
+  co_return Messages();
 }
 
 Task<Result<Broker::Messages>> Broker::look(const api::ConsumeRequest& request,

@@ -23,6 +23,8 @@
 
 namespace narad::node {
 
+class NodeMetrics;
+
 class Broker final : public api::Broker, public dispatch::CommitTarget {
  public:
   // All of them outlive the broker. `remote` and `wakes` are null on a node without peers.
@@ -40,6 +42,7 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
     std::function<wire::MoveReports()> own_moves = {};  // that this node works on; empty: none
     // What it keeps aside; empty: not known.
     std::function<Task<Result<wire::SetAsideCopies>>()> own_quarantine = {};
+    NodeMetrics* metrics = nullptr;  // null: nothing is counted
   };
   Broker(Env& env, std::string node_id, Parts parts, std::function<api::Readiness()> readiness);
 
@@ -148,6 +151,7 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   RemoteOwners* remote_;
   Wakes* wakes_;
   Drain* drain_;
+  NodeMetrics* metrics_;
   std::function<api::ClusterInfo()> cluster_info_;
   std::function<api::Readiness()> readiness_;
   MoveReportDesk reports_;

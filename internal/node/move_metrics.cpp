@@ -1,10 +1,26 @@
 #include "internal/node/move_metrics.h"
 
+#include <algorithm>
 #include <utility>
 
-namespace narad::node {
+#include "pkg/base/text.h"
+#include "pkg/json/document.h"
 
-void MoveMetrics::publish(const moves::RunnerStats& stats, std::size_t in_flight,
+namespace narad::node {
+namespace {
+
+std::optional<std::uint64_t> frozen_ms_of(const std::string& receipt) {
+  constexpr std::size_t kDepthMax = 8;
+  const auto document = json::Document::parse(receipt, kDepthMax);
+  if (!document || !document.value().root().is(json::Kind::object)) return std::nullopt;
+  const auto frozen = document.value().root().find("frozen_ms");
+  return frozen && frozen->is(json::Kind::number) ? frozen->as_uint64() : std::nullopt;
+}
+
+}  // namespace
+
+void MoveMetrics::publish(const moves::RunnerStats& stats,
+                          const std::vector<wire::MoveReport>& in_flight,
                           const metastore::ViewPtr& state, const std::string& self) {
   const auto blocked = [&](std::string_view reason, std::uint64_t count) {
     registry_.gauge("narad_moves_blocked", {std::string(reason)}).set(static_cast<double>(count));
@@ -12,7 +28,13 @@ void MoveMetrics::publish(const moves::RunnerStats& stats, std::size_t in_flight
   blocked("copy_unverifiable", stats.blocked_unverifiable);
   blocked("source_dead_copy_behind", stats.blocked_copy_behind);
   blocked("source_went_back", stats.blocked_went_back);
-  registry_.gauge("narad_moves_inflight").set(static_cast<double>(in_flight));
+  registry_.gauge("narad_moves_inflight").set(static_cast<double>(in_flight.size()));
+  registry_.clear("narad_move_bytes_remaining");
+  for (const wire::MoveReport& r : in_flight) {
+    const TopicPartition& id = r.move.partition;
+    registry_.gauge("narad_move_bytes_remaining", {id.topic, to_string(id.partition)})
+        .set(static_cast<double>(r.bytes_total - std::min(r.bytes_done, r.bytes_total)));
+  }
   registry_.counter("narad_moves_bytes_total").add(static_cast<double>(stats.bytes - bytes_));
   bytes_ = stats.bytes;
   count_ended(state, self);
@@ -32,6 +54,10 @@ void MoveMetrics::count_ended(const metastore::ViewPtr& state, const std::string
     const auto took = static_cast<double>(is->ended.value() - is->started.value()) / 1000;
     if (is->started.value() != 0 && took >= 0)
       registry_.histogram("narad_moves_duration_seconds").observe(took);
+    if (const auto frozen_ms = frozen_ms_of(is->receipt); moved && frozen_ms) {
+      registry_.histogram("narad_move_freeze_seconds")
+          .observe(static_cast<double>(*frozen_ms) / 1000);
+    }
   });
 }
 

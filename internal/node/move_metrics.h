@@ -1,9 +1,9 @@
 #pragma once
 // Publishes what moves of this node count, as metrics (OBS-5). Gauges are set each time, so that
 // one that is over becomes 0.
-#include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "internal/metastore/state.h"
 #include "internal/moves/runner.h"
@@ -15,7 +15,7 @@ class MoveMetrics {
  public:
   explicit MoveMetrics(metrics::Registry& registry) : registry_(registry) {}
   // `in_flight`: moves to this node that it works on now.
-  void publish(const moves::RunnerStats& stats, std::size_t in_flight,
+  void publish(const moves::RunnerStats& stats, const std::vector<wire::MoveReport>& in_flight,
                const metastore::ViewPtr& state, const std::string& self);
 
  private:

@@ -1,6 +1,7 @@
 #include "internal/node/node.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "internal/api/api.h"
@@ -68,6 +69,7 @@ struct Node::Impl {
   Task<void> retention_loop();
   Task<void> idle_loop();
   Task<void> metrics_loop();
+  Task<void> disk_metrics_loop();
   Task<void> quarantine_loop();
   Task<void> count_quarantined();
   Task<void> count_orphans();
@@ -90,6 +92,7 @@ struct Node::Impl {
   Config config;
   NodeOptions options;
   metrics::Registry registry;
+  NodeMetrics publisher{registry};
   const std::string& node_id() const { return data->identity().node_id; }
 
   bool ready = false;
@@ -152,6 +155,8 @@ constexpr Nanos kSweepRetry = std::chrono::seconds(1);
 constexpr Nanos kPeerGrace = std::chrono::seconds(2);  // for requests of other nodes
 constexpr Nanos kReadyAnyway = std::chrono::seconds(60);
 constexpr Nanos kLookAtMembership = std::chrono::seconds(1);
+constexpr Nanos kMetricsRefresh = std::chrono::seconds(5);
+constexpr std::uint64_t kRefreshesPerSize = 6;
 constexpr Nanos kQuarantineLook = std::chrono::minutes(1);
 
 // Whoever makes a node with certificates in its settings has to give it doors with TLS: without,
@@ -332,6 +337,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
   how.raft.tick = config.timing.raft_tick;
   how.raft.transport = plane.get();
   how.raft.promote_learners = false;  // the controller does, by its policy
+  how.raft.stored = [this](Nanos took) { publisher.raft_stored(took); };
   how.forwarder = plane.get();
   NARAD_CO_TRY(metastore,
                co_await metastore::Metastore::open(env, data->metastore_path(), std::move(how)));
@@ -426,6 +432,8 @@ Task<Result<void>> Node::Impl::open_parts() {
   partition_options.handed_over = [this](OriginId origin, Sequence sequence) {
     return ingress && ingress->handed_over().covers(origin, sequence);
   };
+  partition_options.timed = std::bind_front(&NodeMetrics::timed, &publisher);
+  partition_options.retained = std::bind_front(&NodeMetrics::retained, &publisher);
   moves = std::make_unique<MoveParts>(env, config, *data, *metastore, plane.get(), options.moves);
   partition_options.gate = [this](const TopicPartition& id, const Assignment& row) {
     return moves->gate(id, row);
@@ -471,6 +479,7 @@ Task<Result<void>> Node::Impl::open_parts() {
     parts.peers = &plane->caller();
     parts.own_moves = [this] { return wire::MoveReports{moves->reports()}; };
   }
+  parts.metrics = &publisher;
   parts.own_quarantine = [this] { return list_quarantined(env, data->disks()); };
   broker = std::make_unique<Broker>(env, node_id, std::move(parts), [this] { return readiness(); });
   start_dispatching();
@@ -522,6 +531,7 @@ void Node::Impl::start_loops() {
   tasks.spawn("retention", retention_loop());
   tasks.spawn("idle partitions", idle_loop());
   tasks.spawn("metrics", metrics_loop());
+  if (server) tasks.spawn("disk metrics", disk_metrics_loop());  // else nobody can ask for them
   tasks.spawn("quarantine", quarantine_loop());
 }
 
@@ -709,9 +719,6 @@ Task<void> Node::Impl::retention_loop() {
       continue;
     }
     for (const auto& item : removed.value()) {
-      const metrics::LabelValues labels{item.id.topic, to_string(item.id.partition), "age"};
-      registry.counter("narad_storage_retention_bytes_deleted_total", labels)
-          .add(static_cast<double>(item.outcome.bytes));
       NARAD_LOG_INFO(env.log, "retention deleted segments", {"partition", to_string(item.id)},
                      {"segments", item.outcome.segments}, {"bytes", item.outcome.bytes},
                      {"oldest", item.outcome.oldest});
@@ -730,21 +737,28 @@ Task<void> Node::Impl::idle_loop() {
 }
 
 Task<void> Node::Impl::metrics_loop() {
-  NodeMetrics publisher(registry);
   MoveMetrics move_publisher(registry);
   BalanceMetrics balance_publisher(registry);
   for (;;) {
-    move_publisher.publish(moves->stats().runner, moves->reports().size(), metastore->view(),
-                           node_id());
+    move_publisher.publish(moves->stats().runner, moves->reports(), metastore->view(), node_id());
     balance_publisher.publish(plane ? plane->balance() : cluster::BalancerReport{});
-    publisher.publish(*metastore->view(), *partitions, *ingress, *dispatcher, clock->trusted(),
-                      env.clock.wall_millis());
+    publisher.publish(*metastore->view(), *partitions, *ingress, *dispatcher, clock->trusted());
+    publisher.publish_raft(metastore->raft_status());
     auto space = [&fs = env.fs, root = data->root()] { return fs.space(root); };
     if (auto available = co_await blocking(env, "disk space", std::move(space)); available) {
       registry.gauge("narad_data_dir_available_bytes")
           .set(static_cast<double>(available.value().available));
     }
-    co_await sleep_for(env, std::chrono::seconds(5));
+    co_await sleep_for(env, kMetricsRefresh);
+  }
+}
+
+// Apart from the others, which a slow disk must not hold up.
+Task<void> Node::Impl::disk_metrics_loop() {
+  for (std::uint64_t round = 0;; ++round) {
+    co_await publisher.publish_ages(env, *partitions);
+    if (round % kRefreshesPerSize == 0) co_await publisher.publish_size(env, data->root());
+    co_await sleep_for(env, kMetricsRefresh);
   }
 }
 

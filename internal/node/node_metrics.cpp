@@ -1,11 +1,133 @@
 #include "internal/node/node_metrics.h"
 
+#include <algorithm>
+#include <set>
+
 #include "pkg/base/text.h"
 
 namespace narad::node {
 namespace {
+
 double d(std::uint64_t n) { return static_cast<double>(n); }
+double seconds(Nanos span) { return std::chrono::duration<double>(span).count(); }
+
+// When the first readable record at `from` or above was committed; nothing if that is not known.
+Task<std::optional<UnixMillis>> committed_at(std::shared_ptr<Partition> log, Offset from) {
+  constexpr int kLostRangesMax = 8;
+  for (int i = 0; i < kLostRangesMax; ++i) {
+    const auto read = co_await log->read(from, 1, 1);
+    if (!read) break;
+    if (!read.value().records.empty()) co_return read.value().records.front().commit_time;
+    from = read.value().next;
+  }
+  co_return std::nullopt;
+}
+
+// Of the files at and below `path`, but for temporary ones. What goes away meanwhile, or may not be
+// looked at (lost+found), counts as nothing.
+std::uint64_t bytes_below(FileSystem& fs, const std::string& path, int depth_max) {
+  const auto stat = fs.stat(path);
+  if (!stat) return 0;
+  if (!stat.value().is_directory) return path.ends_with(".tmp") ? 0 : stat.value().size;
+  const auto names = fs.list(path);
+  if (!names || depth_max == 0) return 0;
+  std::uint64_t bytes = 0;
+  for (const std::string& name : names.value()) {
+    bytes += bytes_below(fs, join_path(path, name), depth_max - 1);
+  }
+  return bytes;
+}
+
 }  // namespace
+
+metrics::LabelValues NodeMetrics::labels_of(const TopicPartition& id) {
+  topics_.try_emplace(id.topic);
+  return {id.topic, to_string(id.partition)};
+}
+
+void NodeMetrics::consumed(const std::string& topic, ConsumeEnd end, Nanos took) {
+  static constexpr std::array kOutcomes{"hit", "no_wait", "timeout", "cancelled"};
+  const auto i = static_cast<std::size_t>(end);
+  TopicCells& cells = topics_[topic];
+  if (cells.waits[i] == nullptr) {
+    cells.waits[i] = &registry_.histogram("narad_consume_wait_seconds", {topic, kOutcomes[i]});
+    cells.empty = &registry_.counter("narad_consume_empty_total", {topic});
+  }
+  cells.waits[i]->observe(seconds(took));
+  if (end != ConsumeEnd::hit) cells.empty->add();
+}
+
+void NodeMetrics::timed(const TopicPartition& id, DiskWork work, Nanos took) {
+  metrics::LabelValues labels = labels_of(id);
+  if (work == DiskWork::write) {
+    registry_.histogram("narad_storage_flush_duration_seconds", labels).observe(seconds(took));
+  } else if (work == DiskWork::sync) {
+    registry_.histogram("narad_storage_fsync_duration_seconds", labels).observe(seconds(took));
+  } else {
+    labels.emplace_back(work == DiskWork::hwm ? "ok" : "error");
+    registry_.histogram("narad_storage_high_watermark_persist_duration_seconds", labels)
+        .observe(seconds(took));
+  }
+}
+
+void NodeMetrics::retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome,
+                           Nanos took) {
+  metrics::LabelValues labels = labels_of(id);
+  registry_.histogram("narad_storage_retention_run_duration_seconds", labels)
+      .observe(seconds(took));
+  if (outcome.segments == 0) return;
+  labels.emplace_back("age");
+  registry_.counter("narad_storage_retention_bytes_deleted_total", labels).add(d(outcome.bytes));
+  registry_.counter("narad_storage_retention_messages_deleted_total", labels)
+      .add(d(outcome.records));
+}
+
+void NodeMetrics::raft_stored(Nanos took) {
+  registry_.histogram("narad_raft_append_duration_seconds").observe(seconds(took));
+}
+
+void NodeMetrics::publish_raft(const raftnode::Status& status) {
+  registry_.gauge("narad_raft_term").set(d(status.term.value()));
+  registry_.gauge("narad_raft_commit_index").set(d(status.commit.value()));
+  registry_.gauge("narad_raft_applied_index").set(d(status.applied.value()));
+  registry_.gauge("narad_raft_has_leader").set(status.leader_node.empty() ? 0 : 1);
+  registry_.counter("narad_raft_leader_changes_total").set_total(d(status.leader_changes));
+}
+
+Task<void> NodeMetrics::publish_ages(Env& env, const Partitions& partitions) {
+  const auto open = partitions.open_now();
+  std::map<std::uint64_t, Unsettled> oldest;
+  for (const auto& p : open) {
+    if (partitions.find_open(p->id) != p) continue;
+    const Offset first = std::max(p->delivery->stats().frontier, p->log->oldest());
+    if (first >= p->log->hwm()) continue;
+    // What was known stays if the read fails: a bad disk must not end an alarm.
+    if (const auto known = oldest_.find(p->opening); known != oldest_.end()) {
+      oldest.insert(*known);
+      if (known->second.offset == first) continue;
+    }
+    const auto committed = co_await committed_at(p->log, first);
+    if (committed) oldest[p->opening] = {first, *committed};
+  }
+  oldest_ = std::move(oldest);
+  const UnixMillis now = env.clock.wall_millis();
+  registry_.clear("narad_oldest_unconsumed_message_age_seconds");
+  for (const auto& p : open) {
+    const auto at = oldest_.find(p->opening);
+    const UnixMillis since = at == oldest_.end() ? now : std::min(now, at->second.committed);
+    registry_.gauge("narad_oldest_unconsumed_message_age_seconds", labels_of(p->id))
+        .set(static_cast<double>(now.minus(since)) / 1000);
+  }
+}
+
+Task<void> NodeMetrics::publish_size(Env& env, std::string data_dir) {
+  constexpr int kDepthMax = 8;
+  auto walk = [&fs = env.fs, data_dir]() -> Result<std::uint64_t> {
+    return bytes_below(fs, data_dir, kDepthMax);
+  };
+  const auto bytes = co_await blocking(env, "data directory size", std::move(walk));
+  if (bytes) registry_.gauge("narad_data_dir_size_bytes").set(d(bytes.value()));
+}
 
 void NodeMetrics::add(std::string_view family, const metrics::LabelValues& labels,
                       std::uint64_t opening, std::uint64_t total) {
@@ -14,8 +136,8 @@ void NodeMetrics::add(std::string_view family, const metrics::LabelValues& label
   seen = total;
 }
 
-void NodeMetrics::publish_partition(const OpenPartition& p, UnixMillis now) {
-  const metrics::LabelValues labels{p.id.topic, to_string(p.id.partition)};
+void NodeMetrics::publish_partition(const OpenPartition& p) {
+  const metrics::LabelValues labels = labels_of(p.id);
   const PartitionStats log = p.log->stats();
   const delivery::DeliveryStats consumers = p.delivery->stats();
   registry_.gauge("narad_partition_size_bytes", labels).set(d(log.log.bytes));
@@ -24,11 +146,7 @@ void NodeMetrics::publish_partition(const OpenPartition& p, UnixMillis now) {
   registry_.gauge("narad_consumer_dropped_messages", labels).set(d(consumers.dropped));
   registry_.gauge("narad_inflight_size", labels).set(d(consumers.in_flight));
   registry_.gauge("narad_acked_ahead_size", labels).set(d(consumers.acked_ahead));
-  double age = 0;
-  if (consumers.lag > 0 && log.log.oldest_mtime.value() > 0 && now > log.log.oldest_mtime) {
-    age = static_cast<double>(now.minus(log.log.oldest_mtime)) / 1000;
-  }
-  registry_.gauge("narad_oldest_unconsumed_message_age_seconds", labels).set(age);
+  add("narad_storage_flush_bytes_total", labels, p.opening, log.log.frame_bytes);
   add("narad_messages_produced_total", labels, p.opening, log.log.records);
   add("narad_bytes_produced_total", labels, p.opening, log.log.record_bytes);
   add("narad_messages_consumed_total", labels, p.opening, consumers.delivered_total);
@@ -43,20 +161,20 @@ void NodeMetrics::publish_partition(const OpenPartition& p, UnixMillis now) {
 
 void NodeMetrics::publish(const metastore::State& state, const Partitions& partitions,
                           const ingress::Ingress& ingress, const dispatch::Dispatcher& dispatcher,
-                          bool clock_trusted, UnixMillis now) {
+                          bool clock_trusted) {
   for (auto it = topics_.begin(); it != topics_.end();) {
-    if (state.topics.contains(*it)) {
+    if (state.topics.contains(it->first)) {
       ++it;
       continue;
     }
-    registry_.remove_series("topic", *it);
+    registry_.remove_series("topic", it->first);
     it = topics_.erase(it);
   }
   // Gauges of partitions are set anew as a whole: those that have closed lose theirs.
   for (std::string_view name :
        {"narad_partition_size_bytes", "narad_segments", "narad_consumer_lag_messages",
         "narad_consumer_dropped_messages", "narad_inflight_size", "narad_acked_ahead_size",
-        "narad_oldest_unconsumed_message_age_seconds", "narad_topic_bytes"}) {
+        "narad_topic_bytes"}) {
     registry_.clear(name);
   }
   const auto open = partitions.open_now();
@@ -64,9 +182,8 @@ void NodeMetrics::publish(const metastore::State& state, const Partitions& parti
   std::map<std::string, std::uint64_t> topic_bytes;
   std::set<std::uint64_t> alive;
   for (const auto& partition : open) {
-    topics_.insert(partition->id.topic);
     alive.insert(partition->opening);
-    publish_partition(*partition, now);
+    publish_partition(*partition);
     topic_bytes[partition->id.topic] += partition->log->stats().log.bytes;
     if (partition->log->latched()) ++latched;
   }

@@ -1,8 +1,8 @@
 #pragma once
 // Publishes what the parts of a node count, as metrics: the per-partition gauges of open partitions
 // and the totals of the actors. Totals of a partition go on across closing and opening it.
+#include <array>
 #include <map>
-#include <set>
 #include <string>
 
 #include "internal/dispatch/dispatcher.h"
@@ -12,21 +12,49 @@
 
 namespace narad::node {
 
+enum class ConsumeEnd : std::uint8_t { hit, no_wait, timeout, cancelled };
+
 class NodeMetrics {
  public:
   explicit NodeMetrics(metrics::Registry& registry) : registry_(registry) {}
   void publish(const metastore::State& state, const Partitions& partitions,
                const ingress::Ingress& ingress, const dispatch::Dispatcher& dispatcher,
-               bool clock_trusted, UnixMillis now);
+               bool clock_trusted);
+  void publish_raft(const raftnode::Status& status);
+
+  // ---- what the disk is asked for; one call at a time
+  // How old the first record is that is not settled, of each open partition. It is read only when
+  // it is another one than the last time.
+  Task<void> publish_ages(Env& env, const Partitions& partitions);
+  Task<void> publish_size(Env& env, std::string data_dir);
+
+  // ---- as it happens
+  void consumed(const std::string& topic, ConsumeEnd end, Nanos took);
+  void timed(const TopicPartition& id, DiskWork work, Nanos took);
+  void retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome, Nanos took);
+  void raft_stored(Nanos took);
 
  private:
-  void publish_partition(const OpenPartition& partition, UnixMillis now);
+  // Null until first used; they go with the topic's series.
+  struct TopicCells {
+    std::array<metrics::Histogram*, 4> waits{};  // by ConsumeEnd
+    metrics::Counter* empty = nullptr;
+  };
+  struct Unsettled {
+    Offset offset{0};
+    UnixMillis committed{0};
+  };
+
+  // Also notes that the topic has series.
+  metrics::LabelValues labels_of(const TopicPartition& id);
+  void publish_partition(const OpenPartition& partition);
   // Adds what a total of this opening has grown by since the last time.
   void add(std::string_view family, const metrics::LabelValues& labels, std::uint64_t opening,
            std::uint64_t total);
 
   metrics::Registry& registry_;
-  std::set<std::string> topics_;  // with series
+  std::map<std::string, TopicCells> topics_;   // with series
+  std::map<std::uint64_t, Unsettled> oldest_;  // by opening
   std::map<std::pair<std::uint64_t, std::string>, std::uint64_t> seen_;
 };
 

@@ -292,6 +292,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   if (options_.gate) options.gate = options_.gate(id, row);
   options.knobs = options_.log;
   options.cache = cache_;
+  options.timed = options_.timed;
   auto log = co_await Partition::open(env_, std::move(options));
   if (!log) {
     const Error error = log.error();
@@ -457,7 +458,11 @@ Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
       // What was written before the clock was put right is old enough by now whatever its time is.
       const bool outlived = since_right > std::chrono::milliseconds(retention_ms);
       const UnixMillis judged = outlived ? now : UnixMillis(now.value() - off.count());
+      const Nanos began = env_.clock.mono();
       auto outcome = co_await retain(id, assignment, retention_ms, judged, trusted);
+      if (outcome && options_.retained) {
+        options_.retained(id, outcome.value(), env_.clock.mono() - began);
+      }
       if (!outcome) {
         if (!trouble) trouble = outcome.error().with_context(to_string(id));
       } else if (outcome.value().segments > 0) {

@@ -66,6 +66,9 @@ struct PartitionsOptions {
   std::function<bool(OriginId, Sequence)> handed_over;  // PartitionOptions::handed_over
   // The gate of the ownership that the row shows; empty: partitions have none.
   std::function<std::shared_ptr<CommitGate>(const TopicPartition&, const Assignment&)> gate;
+  DiskTimer timed;  // PartitionOptions::timed
+  // Is told what each run of retention on a partition removed, and how long it took. May be empty.
+  std::function<void(const TopicPartition&, const seglog::RetentionOutcome&, Nanos)> retained;
 };
 
 enum class OpenFor : std::uint8_t {

@@ -53,7 +53,7 @@ void declare_narad_metrics(Registry& r) {
   add("narad_consumer_lag_messages", gauge, "Records not settled yet.", tp);
   add("narad_consumer_dropped_messages", gauge, "Unacked records that retention deleted.", tp);
   add("narad_oldest_unconsumed_message_age_seconds", gauge,
-      "Age of the segment that holds the next message; 0 if caught up.", tp);
+      "Age of the oldest message that is not acked; 0 if caught up.", tp);
   add("narad_inflight_size", gauge, "Live leases.", tp);
   add("narad_acked_ahead_size", gauge, "Parked out-of-order acks.", tp);
   add("narad_ack_rejected_total", counter, "Acks refused.", {"reason"});
@@ -88,6 +88,9 @@ void declare_narad_metrics(Registry& r) {
   add("narad_moves_total", counter, "Moves ended, by outcome.", {"outcome"});
   add("narad_moves_duration_seconds", histogram, "From the start of a move to its flip.", {}, kF);
   add("narad_moves_bytes_total", counter, "Bytes copied by moves.");
+  add("narad_move_freeze_seconds", histogram, "The freeze that a move to this node ended with.", {},
+      {.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60});
+  add("narad_move_bytes_remaining", gauge, "Bytes that a move to this node has yet to copy.", tp);
   add("narad_moves_blocked", gauge, "Moves that wait for something to change, by reason.",
       {"reason"});
   add("narad_decommission_blocked", gauge,
@@ -110,6 +113,12 @@ void declare_narad_metrics(Registry& r) {
   add("narad_orphan_topic_dirs", gauge,
       "Topic directories on this node that do not say which life of the topic they are of.");
   add("narad_clock_trusted", gauge, "1 while the wall clock may expire records, else 0.");
+  add("narad_raft_term", gauge, "Term of this node's replica of the metadata.");
+  add("narad_raft_commit_index", gauge, "Last entry known here to be committed.");
+  add("narad_raft_applied_index", gauge, "Last entry applied here.");
+  add("narad_raft_has_leader", gauge, "1 while this node knows a leader, else 0.");
+  add("narad_raft_leader_changes_total", counter, "Terms whose leader this node came to know.");
+  add("narad_raft_append_duration_seconds", histogram, "Writing and syncing the Raft log.", {}, kC);
   add("process_cpu_seconds_total", counter, "User and system CPU time spent in seconds.");
   add("process_resident_memory_bytes", gauge, "Resident memory size in bytes.");
   add("process_virtual_memory_bytes", gauge, "Virtual memory size in bytes.");
