@@ -87,6 +87,11 @@ Findings check_test_names(const Tree& tree);
 // words (three at least).
 Findings check_log_lines(const Tree& tree, std::string_view page);
 
+// Each family that pkg/metrics/narad_metrics.cpp declares is fed: outside of tests and benchmarks
+// its name is the first argument of counter(), gauge(), histogram() or add(). Those whose names
+// begin with `unfed` (empty: none) are known not to be, and must not be.
+Findings check_metrics(const Tree& tree, std::string_view unfed);
+
 inline constexpr std::size_t kFunctionLinesMax = 70;
 // Advice, never binding: functions longer than a screen.
 Findings advise_long_functions(const Tree& tree);
