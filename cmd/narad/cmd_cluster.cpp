@@ -3,6 +3,7 @@
 
 #include "cmd/narad/cluster_view.h"
 #include "cmd/narad/commands.h"
+#include "cmd/narad/moves_view.h"
 #include "cmd/narad/operator.h"
 #include "cmd/narad/watch.h"
 #include "pkg/async/timeout.h"
@@ -18,6 +19,7 @@ using std::chrono::minutes;
 using std::chrono::seconds;
 
 constexpr Nanos kLookEvery = seconds(1);
+constexpr Nanos kProgressEvery = seconds(5);
 constexpr Nanos kSilenceMax = minutes(1);   // of a server that said that the node drains
 constexpr Nanos kNotSeenMax = seconds(10);  // a drain that was begun, by the server that is asked
 
@@ -117,6 +119,7 @@ class Wait {
         NARAD_CO_TRY(const auto list, read_members(std::move(answer.value().body)));
         const auto status = look(list, now - began);
         if (status) co_return *status;
+        if (owned_ > 0 && now >= progress_due_) co_await say_progress();
       }
       if (s_.terminal.out_failed()) co_return 0;  // nobody reads on
       co_await sleep_for(s_.env, kLookEvery);
@@ -133,12 +136,23 @@ class Wait {
     }
     if (at->draining) {
       seen_ = true;
+      owned_ = at->owned;
       say(drain_line(*at));
       return std::nullopt;
     }
     if (!seen_ && since < kNotSeenMax) return std::nullopt;
     complain(s_.terminal, cat(node_, " stays: its decommission was cancelled meanwhile"));
     return kRefused;
+  }
+
+  // A server that does not answer is dealt with by the next look at the members.
+  Task<void> say_progress() {
+    std::string target = cat("/v1/cluster/moves?detail=1&node=", http::encode_component(node_));
+    auto answer = co_await s_.client.call(Method::get, std::move(target));
+    progress_due_ = s_.env.clock.mono() + kProgressEvery;
+    if (!answer) co_return;
+    const auto view = read_moves(std::move(answer.value().body));
+    if (view) say(drain_progress(node_, owned_, view.value().moves), progress_said_);
   }
 
   // The server may come back; but the node that leaves does not, and may be the one that is asked.
@@ -154,9 +168,10 @@ class Wait {
             " it may have left: ask another one, with narad cluster members --server URL"));
   }
 
-  void say(const std::string& line) {
-    if (line == said_) return;
-    said_ = line;
+  void say(const std::string& line) { say(line, said_); }
+  void say(const std::string& line, std::string& last) {
+    if (line.empty() || line == last) return;
+    last = line;
     print_out(s_.terminal, cat(format_rfc3339(s_.env.clock.wall_millis()), "  ", line, "\n"));
   }
 
@@ -164,7 +179,9 @@ class Wait {
   const std::string node_;
   bool seen_ = false;  // draining
   Nanos heard_{0};
-  std::string said_;
+  Nanos progress_due_{0};
+  std::uint64_t owned_ = 0;
+  std::string said_, progress_said_;
 };
 
 Task<Result<int>> wait_until_gone(Session& s) {

@@ -263,15 +263,19 @@ Task<Result<int>> resume(Session& s) { return pause_or_resume(s, "resume"); }
 
 Task<Result<int>> throttle(Session& s) {
   const std::string target = "/v1/cluster/throttle";
-  if (s.args.operands().empty()) {
+  const std::vector<std::string>& words = s.args.operands();
+  if (!words.empty() && (words.front() == "set") != (words.size() == 2)) {
+    co_return usage(s, "give show, set RATE or clear");
+  }
+  if (words.empty() || words.front() == "show") {
     NARAD_CO_TRY(auto answer, co_await s.client.call(Method::get, target));
     co_return show_answer(s, std::move(answer.body), read_throttle, throttle_text);
   }
-  if (s.args.operand(0) == "clear") {
+  if (words.front() == "clear") {
     NARAD_CO_TRY(auto answer, co_await s.client.call(Method::delete_, target));
     co_return show_answer(s, std::move(answer.body), read_throttle, throttle_text);
   }
-  const auto rate = parse_rate(s.args.operand(0));
+  const auto rate = parse_rate(words.back());
   if (!rate) co_return usage(s, rate.error().text());
   json::Writer w;
   w.begin_object().member("max_bytes_per_second", rate.value()).end_object();

@@ -177,6 +177,14 @@ std::string too_slow(const MoveView& m) {
   return slower_than_writes(name_of(m), r.budget_bytes_per_second, r.write_bytes_per_second);
 }
 
+// The freeze that it would need now, or empty. No throttle holds while a partition is frozen.
+std::string freeze_now(const MoveReportView& r) {
+  if (r.phase != "copying" || r.bytes_per_second == 0 || r.bytes_done >= r.bytes_total) return {};
+  const std::uint64_t whole = (r.bytes_total - r.bytes_done - 1) / r.bytes_per_second + 1;
+  return cat("about ", seconds_text(whole), " if it began now",
+             r.budget_bytes_per_second != 0 ? ", or less: no throttle holds then" : "");
+}
+
 // ---- tables
 
 const std::vector<Column> kMoveColumns{
@@ -213,6 +221,9 @@ std::vector<std::string> detail_lines(const MoveView& m) {
   lines.push_back(cat("    pass ", r.passes, ", attempt ", r.attempts, "; ",
                       rate_of(r.write_bytes_per_second), " written meanwhile"));
   if (const std::string slow = too_slow(m); !slow.empty()) lines.push_back(cat("    ", slow));
+  if (const std::string freeze = freeze_now(r); !freeze.empty()) {
+    lines.push_back(cat("    freeze: ", freeze));
+  }
   if (!r.last_error.empty()) lines.push_back(cat("    last error: ", r.last_error));
   return lines;
 }
@@ -532,6 +543,29 @@ std::string slow_lines(const std::vector<MoveView>& moves) {
   return out;
 }
 
+std::string drain_progress(const std::string& node, std::uint64_t owned,
+                           const std::vector<MoveView>& moves) {
+  MoveReportView all;
+  std::uint64_t moving = 0, longest = 0;
+  bool known = true;
+  for (const MoveView& m : moves) {
+    if (m.from != node) continue;
+    ++moving;
+    known = known && m.report && m.report->seconds_left && m.blocked.empty();
+    if (!m.report) continue;
+    all.bytes_done += m.report->bytes_done;
+    all.bytes_total += m.report->bytes_total;
+    all.bytes_per_second += m.report->bytes_per_second;
+    longest = std::max(longest, m.report->seconds_left.value_or(0));
+  }
+  if (all.bytes_total == 0) return {};
+  std::string line =
+      cat(node, ": ", moving, " moving, ", copied(all), ", ", rate_of(all.bytes_per_second), ", ");
+  line += known ? cat(seconds_text(longest), " left") : "time left not known";
+  if (owned > moving) line += cat("; ", owned - moving, " more to follow");
+  return line;
+}
+
 std::string history_table(const std::vector<EndedMoveView>& moves) {
   if (moves.empty()) return "no moves have ended\n";
   const std::vector<Column> columns{
@@ -569,6 +603,7 @@ std::string move_page(const MoveView& m) {
             " written meanwhile"));
     add(page, "left", left_of(r));
     add(page, "warning", too_slow(m));
+    add(page, "freeze", freeze_now(r));
     add(page, "work", cat("pass ", r.passes, ", attempt ", r.attempts));
     if (r.frozen_ms > 0) add(page, "frozen", span_text(r.frozen_ms));
     add(page, "last error", r.last_error);

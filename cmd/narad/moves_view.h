@@ -138,6 +138,10 @@ std::string aborts_json(const std::vector<AbortedMove>& moves);
 std::string moves_table(const std::vector<MoveView>& moves, bool detail);
 // A line per move that gets no more than is written meanwhile.
 std::string slow_lines(const std::vector<MoveView>& moves);
+// The moves away from `node` together, in one line: bytes, rate and time left. Of its `owned`
+// partitions, those that do not move yet are in none of these figures. Empty if nothing is copied.
+std::string drain_progress(const std::string& node, std::uint64_t owned,
+                           const std::vector<MoveView>& moves);
 // The newest first, as they are.
 std::string history_table(const std::vector<EndedMoveView>& moves);
 std::string move_page(const MoveView& move);

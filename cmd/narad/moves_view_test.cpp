@@ -67,6 +67,27 @@ TEST(MovesTable, OBS_3_Detail_AddsWhatTheDestinationSays) {
   EXPECT_NE(table.find("    no report: node n4 did not answer in 1.5s\n"), std::string::npos);
 }
 
+TEST(MovesTable, FreezeItWouldNeedNow_IsSaidOnlyWhileBytesArrive) {
+  MoveView m = copying();
+  EXPECT_TRUE(moves_table({m}, true).ends_with("    freeze: about 50s if it began now\n"));
+  m.report->budget_bytes_per_second = 50'000'000;
+  EXPECT_NE(move_page(m).find("about 50s if it began now, or less"), std::string::npos);
+  m.report->bytes_per_second = 0;
+  EXPECT_EQ(move_page(m).find("freeze"), std::string::npos);
+}
+
+TEST(DrainProgress, MovesAwayFromTheNode_AreAddedUpAndNothingIsGuessed) {
+  std::vector<MoveView> moves = some_moves();
+  moves.push_back(copying());
+  moves.back().report->seconds_left = 20;
+  EXPECT_EQ(drain_progress("n1", 5, moves),
+            "n1: 2 moving, 2.4GiB of 6.8GiB, 90.2MiB/s, 49s left; 3 more to follow");
+  moves.back().report.reset();
+  EXPECT_EQ(drain_progress("n1", 2, moves),
+            "n1: 2 moving, 1.2GiB of 3.4GiB, 45.1MiB/s, time left not known");
+  EXPECT_EQ(drain_progress("n4", 2, moves), "");
+}
+
 TEST(MovesTable, Stalled_IsSaidInsteadOfATimeLeft) {
   MoveView m = copying();
   m.report->seconds_left.reset();

@@ -1,5 +1,7 @@
 #include "cmd/narad/session.h"
 
+#include <algorithm>
+
 #include "cmd/narad/contexts.h"
 #include "cmd/narad/format.h"
 #include "pkg/base/text.h"
@@ -10,6 +12,8 @@
 
 namespace narad::cli {
 namespace {
+
+constexpr Nanos kTimeoutMax = std::chrono::days(365);  // so that no deadline overflows
 
 Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&)) {
   auto result = co_await body(session);
@@ -52,6 +56,9 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
   Runtime runtime(runtime_options);
   client::ClientOptions client_options;
   client_options.pool.idle_max = options.connections;
+  if (const Nanos timeout = args.duration("timeout"); timeout > Nanos(0)) {
+    client_options.timeout = std::min(timeout, kTimeoutMax);
+  }
   std::unique_ptr<TlsNet> tls;
   // A malformed address is what every call answers.
   const auto url = client::parse_server_url(connection.server);

@@ -420,14 +420,15 @@ CommandSpec cluster_group() {
       decommission_command(),
       safe_to_stop_command(output),
       {.name = "throttle",
-       .operands = "[RATE]",
-       .operands_max = 1,
+       .operands = "[show | set RATE | clear]",
+       .operands_max = 2,
        .summary = "Show or set how fast partitions may move",
        .details =
            "RATE is what each node may receive by moves, all of them together, and what it may "
            "send: 50MB/s, 8MiB, or off for no limit. It counts at once, for moves under way too, "
            "and in place of "
            "moves.max_bytes_per_second of every node's configuration; clear lets that count again. "
+           "The words show and set may be left out. "
            "Answers 0 also if it was so before, and says so.",
        .flags = {output},
        .connects = true,
@@ -581,7 +582,9 @@ const std::vector<FlagSpec>& connection_flags() {
       {"password", 'p', text, "", "PASSWORD", "password (else NARAD_PASS, the context)"},
       {"cafile", 0, text, "", "FILE",
        "who may vouch for an https:// server, as PEM (else NARAD_CAFILE, the context, the system's "
-       "authorities)"}};
+       "authorities)"},
+      {"timeout", 0, duration, "60s", "DURATION",
+       "how long to wait for each answer; the wait of a long poll comes on top (0 = the default)"}};
   return kFlags;
 }
 

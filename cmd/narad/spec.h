@@ -54,7 +54,7 @@ struct CommandSpec {
 };
 
 const CommandSpec& root_command();
-// --server, --user, --password, --cafile.
+// --server, --user, --password, --cafile, --timeout.
 const std::vector<FlagSpec>& connection_flags();
 
 // The child of that name or alias, or null.

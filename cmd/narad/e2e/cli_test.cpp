@@ -373,11 +373,36 @@ TEST_F(Cli, Throttle_IsSetShownAndCleared) {
   EXPECT_EQ(throttle({"8MiB/s"}), "moves: at most 8.0MiB/s into each node, as before\n");
   EXPECT_EQ(good({"cluster", "moves", "-o", "text"}),
             "no moves\nmoves: at most 8.0MiB/s into each node\n");
+  EXPECT_EQ(throttle({"set", "4MiB/s"}), "moves: at most 4.0MiB/s into each node\n");
+  EXPECT_EQ(narad({"cluster", "throttle", "set"}).exit.code, 2);
+  EXPECT_EQ(narad({"cluster", "throttle", "clear", "5MB/s"}).exit.code, 2);
+  EXPECT_EQ(throttle({"show"}), "moves: at most 4.0MiB/s into each node\n");
   EXPECT_EQ(throttle({"off"}), "moves: no limit\n");
   EXPECT_EQ(json::parse(good({"cluster", "throttle"})).at("max_bytes_per_second").as_int64(), 0);
   EXPECT_EQ(throttle({"clear"}), "moves: each node goes by its own configuration\n");
   EXPECT_EQ(narad({"cluster", "throttle", "fast"}).exit.code, 2);
   EXPECT_EQ(narad({"cluster", "throttle", "7"}).exit.code, 1) << "less than any move could use";
+}
+
+TEST_F(Cli, Timeout_EndsTheWaitForAServerThatHangs) {
+  broker_.child().signal(SIGSTOP);
+  const auto began = Clock::now();
+  const Ran ran = narad({"cluster", "members", "--timeout", "100ms"});
+  broker_.child().signal(SIGCONT);
+  EXPECT_EQ(ran.exit.code, 3) << ran.err;
+  EXPECT_LT(Clock::now() - began, std::chrono::seconds(50)) << "the default is a minute";
+}
+
+// Under a simulated clock no time passes within a job.
+TEST_F(Cli, Commit_IsTimedByTheRealClock) {
+  broker_.create_topic("t", 1);
+  Http http(broker_.port());
+  ASSERT_EQ(http.post("/v1/topics/t/produce", "m")->status, 202);
+  ASSERT_TRUE(await_records(broker_.port(), "t", 1, std::chrono::seconds(30)));
+  const std::string metrics = http.get("/metrics")->body;
+  for (const char* work : {"flush", "fsync"}) {
+    EXPECT_THAT(metrics, ContainsRegex(cat(work, "_duration_seconds_sum[^ ]* [0.]*[1-9]")));
+  }
 }
 
 TEST_F(Cli, Pauses_AreGivenShownAndTakenBack) {
