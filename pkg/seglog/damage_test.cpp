@@ -132,6 +132,29 @@ TEST(DamagedByte, AnyOfAKilledLog_IsReportedOrCutFromTheLastCommitAndKeptAside) 
   damage_every_byte(false, false);
 }
 
+// Commits a record, whose last byte rots before the next open. Answers the bytes of that commit.
+std::string commit_and_rot(SimFs& fs, std::uint64_t sequence) {
+  auto log = open_log(fs);
+  const std::uint64_t from = log->view()->active.bytes;
+  EXPECT_TRUE(append(*log, {rec(1, sequence)}));
+  EXPECT_TRUE(fs.corrupt(file_path(Offset(0)), log->view()->active.bytes - 1, std::byte{1}));
+  return to_text(*fs.seen_bytes(file_path(Offset(0)))).substr(from);
+}
+
+TEST(SecondCut, OfOneSegmentWithAPowerCutAtEveryStep_IsKeptOnceBehindTheFirst) {
+  bool opened = false;
+  for (std::uint64_t n = 1; !opened; ++n) {
+    auto fs = new_disk(n);
+    const std::string first = commit_and_rot(*fs, 1);
+    const std::string second = commit_and_rot(*fs, 2);
+    fs->cut_power_at(fs->ops() + n, {}, SimFs::Cut::during_call);
+    opened = SegmentedLog::open(*fs, options()).has_value();
+    fs->power_cycle();
+    EXPECT_EQ(open_log(*fs)->hwm(), Offset(0));
+    ASSERT_EQ(to_text(*fs->durable_bytes(file_path(Offset(0), kCutSuffix))), first + second) << n;
+  }
+}
+
 TEST(DamagedByte, AnyOfTheWatermarkFile_CostsNothing) {
   for (const bool close : {true, false}) {
     const Made made(close, true);

@@ -14,6 +14,7 @@ namespace narad::seglog {
 namespace {
 
 constexpr std::size_t kScanWindow = 256u << 10;
+constexpr std::uint64_t kCutBytesMax = 1u << 30;
 // The smallest and the largest control frame there can be.
 constexpr std::size_t kControlBytesMin = kHeaderBytes + 12;
 constexpr std::size_t kControlBytesMax = kHeaderBytes + 12 + 24 * kOriginsMax;
@@ -301,6 +302,20 @@ class SegmentedLog::Opener {
     return true;
   }
 
+  // Keeps the bytes from `from` on aside before they go, behind earlier cuts of this segment: a
+  // last commit that was synced and has rotted since looks like one that was torn.
+  Result<void> keep_cut(const SegmentInfo& active, std::uint64_t from) {
+    const std::string path = path_of(active.base, kCutSuffix);
+    auto earlier = read_file(fs_, path, kCutBytesMax);
+    if (!earlier && earlier.error().code() != Errc::not_found) return earlier.error();
+    Bytes all = earlier ? std::move(earlier.value()) : Bytes();
+    Bytes cut(static_cast<std::size_t>(active.bytes - from));
+    NARAD_TRY(read_exact(*log_->file_, cut, from));
+    // An open that failed further on has put them there already.
+    if (!as_chars(all).ends_with(as_chars(cut))) all.insert(all.end(), cut.begin(), cut.end());
+    return create_fresh(fs_, all, path_of(active.base, kFreshSuffix), path);
+  }
+
   Result<void> recover_unclean() {
     SegmentInfo active = segments_.back();
     NARAD_TRY(RecoveryPlan plan, scan_active(*log_->file_, Offset(0)));
@@ -314,16 +329,12 @@ class SegmentedLog::Opener {
       report.cut_bytes = active.bytes - *plan.cut_at;
       report.cut_from = plan.hwm;
       report.cut_origins = plan.cut_origins;
-      // Kept aside before it goes. An older cut of this segment may be replaced: cuts hold nothing
-      // but syncs that never completed, so nobody was ever told of what is in them.
-      NARAD_TRY(copy_fresh(fs_, *log_->file_, *plan.cut_at, active.bytes, fresh,
-                           path_of(active.base, kCutSuffix), active.mtime, log_->id_));
+      NARAD_TRY(keep_cut(active, *plan.cut_at));
     }
     if (plan.hwm == active.base) {
       // No record survives here, and none was lost: begin the segment again.
       if (plan.damaged && active.bytes > 0 && !plan.cut_at) {
-        NARAD_TRY(copy_fresh(fs_, *log_->file_, 0, active.bytes, fresh,
-                             path_of(active.base, kCutSuffix), active.mtime, log_->id_));
+        NARAD_TRY(keep_cut(active, 0));
       }
       NARAD_TRY(log_->begin_segment(active.base));
       return log_->write_hwm(false);
