@@ -7,6 +7,7 @@
 #include "internal/node/quarantine.h"
 #include "pkg/base/text.h"
 #include "pkg/env/log.h"
+#include "pkg/seglog/names.h"
 
 namespace narad::node {
 namespace {
@@ -435,8 +436,42 @@ Result<std::string> set_aside_partition(FileSystem& fs, const Disk& disk, const 
   return to;
 }
 
-Result<void> delete_partition_data(FileSystem& fs, const Disk& disk, const TopicPartition& tp) {
+namespace {
+// Whether recovery took this file's bytes out of the log, and a record may be among them. Zeros,
+// which a power cut leaves of a write that never arrived, are none.
+bool may_be_salvaged(FileSystem& fs, const std::string& directory, const std::string& name) {
+  constexpr std::uint64_t kLookedAtBytesMax = 16u << 20;
+  if (!name.ends_with(seglog::kCutSuffix) && name.find(seglog::kStraySuffix) == name.npos) {
+    return false;
+  }
+  const auto bytes = read_file(fs, join_path(directory, name), kLookedAtBytesMax);
+  return !bytes || as_chars(bytes.value()).find_first_not_of('\0') != name.npos;
+}
+
+// The rename comes first: it needs no room, and a crash behind it keeps too much, never too little.
+Result<void> set_aside_without(FileSystem& fs, LogSink& log, const Disk& disk,
+                               const TopicPartition& tp, const std::vector<std::string>& proven) {
+  NARAD_TRY(
+      const std::string aside,
+      set_aside_partition(fs, disk, tp, "only what recovery had cut off its log is nowhere else"));
+  NARAD_LOG_WARN(log, "a copy is removed, but for what recovery had cut off its log",
+                 {"partition", to_string(tp)}, {"path", aside});
+  for (const std::string& name : proven) {
+    // `hwm` names the log, without which no frame can be verified.
+    if (name == seglog::kHwmName || name == moves::kQuarantineNoteName) continue;
+    // Proof: the REQUIRES of delete_partition_data().
+    NARAD_TRY(remove_tree(fs, join_path(aside, name)));
+  }
+  return fs.sync_dir(aside);
+}
+}  // namespace
+
+Result<void> delete_partition_data(FileSystem& fs, LogSink& log, const Disk& disk,
+                                   const TopicPartition& tp) {
   const std::string from = partition_path(disk, tp);
+  NARAD_TRY(auto names, fs.list(from));
+  const auto unproven = [&](const std::string& name) { return may_be_salvaged(fs, from, name); };
+  if (std::erase_if(names, unproven) > 0) return set_aside_without(fs, log, disk, tp, names);
   const std::string where = join_path(disk.path, ".deleted");
   const std::string name = cat(tp.topic.substr(0, 200), "-", tp.partition);
   NARAD_TRY(std::string moved, free_name(fs, join_path(where, name)));

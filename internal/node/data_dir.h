@@ -121,8 +121,11 @@ Result<std::string> set_aside_partition(FileSystem& fs, const Disk& disk, const 
                                         std::string_view why);
 
 // Removes one partition's directory, by way of .deleted/ as delete_topic_data(). REQUIRES (proof):
-// the caller knows that every record in it that is still wanted lies at the partition's owner.
-Result<void> delete_partition_data(FileSystem& fs, const Disk& disk, const TopicPartition& tp);
+// the caller knows that every record of its log that is still wanted lies at the partition's owner.
+// That proves nothing of what recovery took out of the log (`.cut`, `.stray`), which no move
+// carries: such files stay, with `hwm` alone, as by set_aside_partition(), and `log` is told.
+Result<void> delete_partition_data(FileSystem& fs, LogSink& log, const Disk& disk,
+                                   const TopicPartition& tp);
 
 // Names under <disk>/topics that are directories.
 Result<std::vector<std::string>> list_topic_directories(FileSystem& fs, const Disk& disk);

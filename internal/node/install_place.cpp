@@ -26,7 +26,8 @@ Result<bool> is_copy_of(FileSystem& fs, const std::string& directory, RaftIndex 
 
 // What an earlier ownership left at the path makes room: set aside if it holds any record, whatever
 // the incoming copy holds (INS-2, INS-3). Answers where it is now, or nothing.
-Result<std::string> make_room(FileSystem& fs, const Disk& disk, const TopicPartition& tp) {
+Result<std::string> make_room(FileSystem& fs, LogSink& log, const Disk& disk,
+                              const TopicPartition& tp) {
   const std::string path = partition_path(disk, tp);
   NARAD_TRY(auto found, moves::inspect_staging(fs, path));
   if (!found.present) return std::string();
@@ -35,7 +36,7 @@ Result<std::string> make_room(FileSystem& fs, const Disk& disk, const TopicParti
                                "it lay at the path of a copy that a move has brought");
   }
   // Proof: its headers were walked, and no frame of it holds a record.
-  NARAD_TRY(delete_partition_data(fs, disk, tp));
+  NARAD_TRY(delete_partition_data(fs, log, disk, tp));
   return std::string();
 }
 
@@ -138,12 +139,13 @@ Task<Result<std::string>> CopyPlace::put(TopicPartition partition, Incarnation i
     NARAD_TRY(not_the_owner(partition, disk_id));
     return still_this_life(partition, incarnation);
   };
-  auto work = [disk, partition, incarnation, staged](FileSystem& fs) -> Result<std::string> {
+  auto work = [&log = env_.log, disk, partition, incarnation,
+               staged](FileSystem& fs) -> Result<std::string> {
     NARAD_TRY(check_life(fs, disk, partition.topic, incarnation));
-    if (staged.empty()) return make_room(fs, disk, partition);
+    if (staged.empty()) return make_room(fs, log, disk, partition);
     NARAD_TRY(bool there, exists(fs, staged));
     if (!there) return Error(Errc::not_found, cat(staged, " is not there"));
-    NARAD_TRY(const std::string aside, make_room(fs, disk, partition));
+    NARAD_TRY(const std::string aside, make_room(fs, log, disk, partition));
     const std::string path = partition_path(disk, partition);
     NARAD_TRY(fs.rename(staged, path));
     NARAD_TRY(moves::settle_install(fs, path, staged));

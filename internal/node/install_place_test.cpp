@@ -239,6 +239,20 @@ Task<void> replaces_empty(World& w) {
 }
 TEST(CopyPlace, INS_2_EmptyCopyAtThePath_IsReplaced) { run_owned_by("there", replaces_empty); }
 
+// The only commit of the log at the path was cut off.
+Task<void> keeps_cut(World& w) {
+  co_await w.stage(RaftIndex(1), 0);
+  auto prepared = co_await w.place->prepare(kOrders, w.topic.incarnation, w.disk().id);
+  auto first = co_await w.place->install(kOrders, w.topic.incarnation, w.disk().id, w.staged());
+  const std::string cut = "/00000000000000000000.cut";
+  EXPECT_TRUE(replace_file(w.env.fs, w.path() + cut, as_bytes("a damaged frame")));
+  co_await w.stage();
+  auto put = co_await w.place->install(kOrders, w.topic.incarnation, w.disk().id, w.staged());
+  EXPECT_TRUE(put) << put.error().text();
+  EXPECT_TRUE(w.there(w.path() + ".quarantine" + cut).value());
+}
+TEST(CopyPlace, WhatRecoveryCutOff_OutlivesTheInstall) { run_owned_by("there", keeps_cut); }
+
 // The log of the earlier ownership, and its consumers, are open when the copy comes.
 Task<void> closes(World& w) {
   co_await w.commit("one");

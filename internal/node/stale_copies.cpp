@@ -107,14 +107,14 @@ Task<Result<void>> StaleCopies::reclaim(StaleCopy copy, LocalCopy seen) {
   const Disk* disk = data_.disk(copy.disk_id);
   if (disk == nullptr) co_return Error(Errc::unavailable, "the disk is not there");
   auto may = [this, copy] { return still_stale(copy); };
-  auto work = [disk = *disk, copy, seen](FileSystem& fs) -> Result<std::string> {
+  auto work = [&log = env_.log, disk = *disk, copy, seen](FileSystem& fs) -> Result<std::string> {
     NARAD_TRY(check_life(fs, disk, copy));
     NARAD_TRY(LocalCopy now, moves::read_local_copy(fs, copy.directory));
     if (now.end != seen.end || now.log != seen.log) {
       return Error(Errc::conflict, "the copy has changed since it was looked at");
     }
     // Proof: our REQUIRES; the state shows the same owner, and the copy is what was judged.
-    NARAD_TRY(delete_partition_data(fs, disk, copy.partition));
+    NARAD_TRY(delete_partition_data(fs, log, disk, copy.partition));
     return std::string();
   };
   NARAD_CO_TRY(co_await partitions_.with_closed(copy.partition, std::move(may), std::move(work),

@@ -7,6 +7,7 @@
 #include "internal/delivery/consumer_files.h"
 #include "internal/moves/local_copy.h"
 #include "internal/node/local_broker.h"
+#include "internal/node/quarantine.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
 
@@ -168,6 +169,59 @@ Task<void> reclaim(World& w) {
   EXPECT_TRUE(none.value().empty());
 }
 TEST(StaleCopies, SWP_10_SWP_11_ReclaimClosesTheLogFirst) { in_world(reclaim); }
+
+constexpr const char* kCut = "00000000000000000000.cut";
+
+Task<void> reclaim_with(World& w, std::string name, std::string content, bool kept) {
+  co_await w.commit();
+  co_await w.flip();
+  FileSystem& fs = w.env.fs;
+  EXPECT_TRUE(replace_file(fs, join_path(w.directory(), name), as_bytes(content)));
+  auto found = co_await w.copies->stale_copies();
+  auto seen = co_await w.copies->inspect(found.value().front());
+  auto gone = co_await w.copies->reclaim(found.value().front(), seen.value());
+  EXPECT_TRUE(gone) << gone.error().text();
+  EXPECT_FALSE(exists(fs, w.directory()).value());
+  const auto aside = find_quarantined(fs, {w.disk()}).value();
+  EXPECT_EQ(aside.size(), kept ? 1u : 0u);
+  for (const SetAsideCopy& copy : aside) {
+    EXPECT_EQ(fs.list(copy.path).value(), (std::vector<std::string>{name, "hwm", "quarantined"}));
+    EXPECT_EQ(to_text(read_file(fs, join_path(copy.path, name), 4096).value()), content);
+  }
+}
+TEST(StaleCopies, WhatRecoveryCutOff_OutlivesTheReclaimWithoutTheLog) {
+  for (const char* name : {kCut, "00000000000000000007.log.stray.1"}) {
+    in_world([name](World& w) { return reclaim_with(w, name, std::string(512, 0) + "x", true); });
+  }
+}
+TEST(StaleCopies, CutOfNothingButZeros_GoesWithTheCopy) {
+  in_world([](World& w) { return reclaim_with(w, kCut, std::string(512, 0), false); });
+}
+
+TEST(StaleCopies, WhatRecoveryCutOff_OutlivesAPowerCutAtEveryStepOfTheRemoval) {
+  sim::Solo solo;
+  solo.run([](Env& env) -> Task<void> {
+    Disk disk;
+    disk.path = "/data";
+    const std::string path = partition_path(disk, {"orders", kP});
+    bool done = false;
+    for (std::uint64_t n = 1; !done; ++n) {
+      sim::SimFs fs(n);
+      EXPECT_TRUE(make_directories(fs, path) && make_directories(fs, "/data/.deleted"));
+      for (const char* name : {kCut, "00000000000000000000.log"}) {
+        EXPECT_TRUE(replace_file(fs, join_path(path, name), as_bytes("bytes")));
+      }
+      fs.cut_power_at(fs.ops() + n, {}, sim::SimFs::Cut::during_call);
+      (void)delete_partition_data(fs, env.log, disk, {"orders", kP});
+      done = !fs.frozen();
+      fs.power_cycle();
+      EXPECT_TRUE(fs.seen_bytes(join_path(path, kCut)) ||
+                  fs.seen_bytes(join_path(path + ".quarantine", kCut)))
+          << n;
+    }
+    co_return;
+  });
+}
 
 Task<void> set_aside(World& w) {
   co_await w.commit();

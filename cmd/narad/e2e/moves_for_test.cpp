@@ -77,7 +77,12 @@ std::set<std::string> left_behind(Cluster& cluster, const std::string& node) {
   }
   for (const auto& entry : fs::directory_iterator(disk + "/topics/orders", none)) {
     const std::string path = entry.path();
-    if (path.find(".quarantine") != std::string::npos) paths.insert(path);
+    if (path.find(".quarantine") == std::string::npos) continue;
+    // A kill may tear a commit; what is cut off then is kept, and is no copy.
+    for (const auto& file : fs::directory_iterator(path, none)) {
+      const fs::path name = file.path().filename();
+      if (name.extension() != ".cut" && name != "hwm" && name != "quarantined") paths.insert(path);
+    }
   }
   return paths;
 }
