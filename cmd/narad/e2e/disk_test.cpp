@@ -106,5 +106,58 @@ TEST(ReadOnlyDisk, Start_IsRefusedWithAReason) {
   EXPECT_EQ(broker.child().wait(std::chrono::seconds(5))->code, 1);
 }
 
+// A tmpfs does not become read-only while a file of it is open for writing. An ext4 does, as after
+// an error of its device.
+class Ext4 {
+ public:
+  explicit Ext4(std::string path) : path_(std::move(path)), image_(path_ + ".image") {
+    std::filesystem::create_directory(path_);
+  }
+  ~Ext4() { ::umount2(path_.c_str(), MNT_DETACH); }
+  bool make() { return works({"/sbin/mkfs.ext4", "-q", image_, "256M"}) && mount(); }
+  bool turn_read_only() { return works({"mount", "-o", "remount,abort", path_}); }
+  bool mount_again() { return works({"umount", path_}) && mount(); }
+
+ private:
+  bool mount() { return works({"mount", "-o", "loop,errors=remount-ro", image_, path_}); }
+  static bool works(const std::vector<std::string>& command) { return run(command).exit.code == 0; }
+  std::string path_, image_;
+};
+
+TEST(ReadOnlyDisk, UnderARunningNode_NothingMoreIsAcceptedAndNothingAcceptedIsLost) {
+  TempDir dir;
+  Ext4 disk(dir / "disk");
+  if (!std::filesystem::exists("/sbin/mkfs.ext4") || !disk.make()) {
+    GTEST_SKIP() << "needs root, mkfs.ext4 and a loop device";
+  }
+  Broker broker(dir / "disk/data");
+  ASSERT_TRUE(broker.start()) << broker.why();
+  broker.create_topic("t", 1);
+  Http http(broker.port());
+  std::vector<std::string> accepted;
+  for (int n = 0; n < 20; ++n) {
+    ASSERT_EQ(http.post("/v1/topics/t/produce", accepted.emplace_back(cat("m", n)))->status, 202);
+  }
+  ASSERT_TRUE(await_records(broker.port(), "t", 20, std::chrono::seconds(30)));
+
+  ASSERT_TRUE(disk.turn_read_only());
+  const auto refused = http.post("/v1/topics/t/produce", "refused");
+  ASSERT_TRUE(refused) << broker.log();
+  EXPECT_EQ(refused->status, 503) << refused->body;
+  EXPECT_NE(refused->body.find("Read-only file system"), std::string::npos) << refused->body;
+  EXPECT_NE(http.get("/readyz")->body.find("Read-only file system"), std::string::npos);
+  EXPECT_EQ(read_all(broker.port(), "t").size(), accepted.size()) << "reads go on";
+  broker.kill9();
+
+  ASSERT_TRUE(disk.mount_again());
+  ASSERT_TRUE(broker.start()) << broker.why();
+  ASSERT_EQ(broker.client().post("/v1/topics/t/produce", accepted.emplace_back("after"))->status,
+            202);
+  ASSERT_TRUE(await_records(broker.port(), "t", 21, std::chrono::seconds(30)));
+  std::vector<std::string> stored;
+  for (const Record& r : read_all(broker.port(), "t")) stored.push_back(r.payload);
+  EXPECT_EQ(stored, accepted);
+}
+
 }  // namespace
 }  // namespace narad::e2e
