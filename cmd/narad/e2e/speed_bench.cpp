@@ -19,6 +19,7 @@ using std::chrono::seconds;
 
 struct Wrk {
   double per_second = 0;
+  std::int64_t answers = 0;
   bool clean = false;  // no socket errors, no answer but 2xx
 };
 Wrk wrk(const std::string& url, const std::string& script, int connections, int time) {
@@ -27,7 +28,11 @@ Wrk wrk(const std::string& url, const std::string& script, int connections, int 
   Wrk result;
   const std::size_t at = ran.out.find("Requests/sec:");
   if (at != std::string::npos) result.per_second = std::atof(ran.out.c_str() + at + 13);
-  result.clean = ran.exit.code == 0 && ran.out.find("Non-2xx") == std::string::npos &&
+  if (const std::size_t in = ran.out.find(" requests in "); in != std::string::npos) {
+    result.answers = std::atoll(ran.out.c_str() + (ran.out.rfind('\n', in) + 1));
+  }
+  result.clean = ran.exit.code == 0 && result.answers > 0 &&
+                 ran.out.find("Non-2xx") == std::string::npos &&
                  ran.out.find("Socket errors") == std::string::npos;
   return result;
 }
@@ -41,6 +46,21 @@ std::int64_t stored(std::uint16_t port, const std::string& topic) {
     sum += std::atoll(info->body.c_str() + at + 17);
   }
   return sum;
+}
+
+// Waits until the topic holds what was answered 202, and reports how it differs from that.
+// `unanswered`: how many more may have been under way when the client stopped listening.
+void account_for(std::uint16_t port, const std::string& topic, std::int64_t accepted,
+                 std::int64_t unanswered = 0) {
+  const auto start = Clock::now();
+  std::int64_t there = 0;
+  while ((there = stored(port, topic)) < accepted && seconds_since(start) < 60) {
+    std::this_thread::yield();
+  }
+  const auto beyond = [](std::int64_t n) { return n > 0 ? static_cast<double>(n) : 0; };
+  report("  backlog at the end", seconds_since(start), "s", 1.0, true);
+  report("  answered 202 and not stored", beyond(accepted - there), "msg", 0, true);
+  report("  stored and not answered 202", beyond(there - accepted - unanswered), "msg", 0, true);
 }
 
 std::string binary_batch(int records, std::size_t bytes) {
@@ -121,10 +141,7 @@ int bench(bool check) {
   report("produce, single, 64 connections", single.per_second, "req/s", 40'000);
   report("  of the bare server", single.per_second / bare, "x", 0.3);
   report("  answered 202 without exception", single.clean ? 1 : 0, "", 1);
-  const auto waited = Clock::now();
-  std::int64_t before = -1, now = 0;
-  while ((now = stored(broker.port(), "single")) != before) before = now;
-  report("  backlog at the end", seconds_since(waited), "s", 1.0, true);
+  account_for(broker.port(), "single", single.answers, 64);
 
   {
     Http http(broker.port());
@@ -140,24 +157,30 @@ int bench(bool check) {
            true);
     report("produce, 1 connection, p99 / fdatasync p50", percentile(took, 0.99) / sync_us, "x", 4,
            true);
+    account_for(broker.port(), "latency", std::ssize(took));
   }
 
-  const auto produce = [](const char* topic, const std::string& body, const char* type,
-                          int records) {
-    return [=](Http& http) -> std::int64_t {
+  std::atomic<std::int64_t> accepted{0};
+  const auto produce = [&accepted](const char* topic, const std::string& body, const char* type,
+                                   int records) {
+    return [=, &accepted](Http& http) -> std::int64_t {
       auto answer = http.request("POST", cat("/v1/topics/", topic, "/produce:batch"), body,
                                  {{"Content-Type", type}});
-      return answer && answer->status == 202 ? records : 0;
+      if (!answer || answer->status != 202) return 0;
+      accepted += records;
+      return records;
     };
   };
   report("produce, binary batches of 1,000 x 256 B",
          rate(broker.port(), 2, seconds(5),
               produce("binary", binary_batch(1000, 256), "application/vnd.narad.batch", 1000)),
          "msg/s", 400'000);
+  account_for(broker.port(), "binary", accepted.exchange(0));
   report("produce, NDJSON batches of 1,000 x 256 B",
          rate(broker.port(), 2, seconds(4),
               produce("lines", ndjson_batch(1000, 256), "application/x-ndjson", 1000)),
          "msg/s", 100'000);
+  account_for(broker.port(), "lines", accepted.exchange(0));
 
   report("consume and ack, single, 16 connections",
          rate(broker.port(), 16, seconds(5),
