@@ -597,7 +597,7 @@ TEST_F(MoverTest, SRC_3_LeaderThatHasNotWaitedItself_Refuses) {
   EXPECT_EQ(what(), Do::pass) << "the ordinary attempt instead";
 }
 
-TEST_F(MoverTest, SRC_4_SRC_5_OldStampOnTheFirstLook_DoesNotPromote) {
+TEST_F(MoverTest, SRC_3_SRC_4_SRC_5_OldStampOnTheFirstLook_DoesNotPromote) {
   m.on_view(now, dead(60));
   nothing_installed();
   EXPECT_EQ(what(), Do::pass);

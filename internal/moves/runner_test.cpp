@@ -675,6 +675,22 @@ TEST_F(RunnerTest, CON_6_FrontierOfAnOlderSourceThatRanAhead_IsCappedAndSaid) {
   EXPECT_EQ(opened.value().positions.frontier, Offset(50));
 }
 
+TEST_F(RunnerTest, DUR_2_SealedSegment_IsSyncedWhileLaterOnesAreCopied) {
+  world.timing.sync_every_bytes = 1u << 20;  // never for the amount alone
+  world.log.append(300);
+  ASSERT_TRUE(world.boot());
+  world.source.faults.latency = 20ms;
+  const auto segments = world.log.listing().segments;
+  ASSERT_GT(segments.size(), 3u);
+  world.set_target();
+  const std::string last = join_path(kStaged, seglog::segment_name(segments.back().base));
+  ASSERT_TRUE(world.until([&] { return world.machine.disk().seen_bytes(last).has_value(); }, 60s));
+  auto fs = world.machine.disk().clone();
+  ASSERT_TRUE(fs->sync_dir(kStaged));
+  const std::string first = join_path(kStaged, seglog::segment_name(Offset(0)));
+  EXPECT_EQ(fs->durable_bytes(first).value_or(Bytes()).size(), segments.front().bytes);
+}
+
 TEST_F(RunnerTest, DUR_1_CPY_12_MRK_7_FlipIsProposed_OnceTheCopyIsOnTheDisk) {
   world.log.append(300);
   ASSERT_TRUE(world.boot());

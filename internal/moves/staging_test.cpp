@@ -718,6 +718,14 @@ TEST_F(StagingTest, DUR_1_DUR_3_DUR_4_NoMarkerIsOnTheDiskBeforeTheCopyIs) {
                            settle_install(*fs, kPlace, staged_path());
     reopened.value().reset();
     fs->cancel_cut();
+    if (installed) {  // nothing is left to luck
+      const std::vector<std::string> names = fs->list(kPlace).value();
+      for (const std::string& name : names) {
+        if (name.ends_with(seglog::kSumSuffix)) continue;  // computed again if need be
+        const std::string path = join_path(kPlace, name);
+        EXPECT_EQ(fs->durable_bytes(path), fs->seen_bytes(path)) << name;
+      }
+    }
     fs->power_cycle();
     const std::string at = exists(*fs, kPlace).value() ? std::string(kPlace) : staged_path();
     const auto marker = read_marker(*fs, at);

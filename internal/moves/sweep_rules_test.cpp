@@ -78,6 +78,12 @@ TEST(SweepRules, SWP_6a_an_owner_without_records_vouches_for_nothing) {
   wire::Listing all_expired = owner();
   all_expired.segments = {{Offset(50), 100, false, UnixMillis(99 * kHour)}};
   EXPECT_EQ(verdict(copy(), all_expired), SweepVerdict::quarantine);
+  // Also of segments that are about to expire, which an owner with records may lack.
+  LocalCopy old = copy();
+  const SweepTerms late{"old", UnixMillis(100 * kHour), kHour, true};
+  for (LocalSegment& s : old.segments) s.mtime = UnixMillis(99 * kHour + 1000);
+  all_expired.marker->source = late.self;
+  EXPECT_EQ(judge_stale_copy(old, all_expired, late).verdict, SweepVerdict::quarantine);
 }
 
 TEST(SweepRules, SWP_6b_MRK_7_an_owner_without_marker_did_not_get_its_records_here) {

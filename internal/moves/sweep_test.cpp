@@ -232,7 +232,7 @@ TEST(Sweep, SWP_2_the_owner_is_asked_before_the_copy_is_reclaimed) {
   EXPECT_EQ(world.sweep.stats().reclaimed, 1u);
 }
 
-TEST(Sweep, QUA_3_what_the_owner_cannot_vouch_for_is_set_aside) {
+TEST(Sweep, SWP_2_QUA_3_what_the_owner_cannot_vouch_for_is_set_aside) {
   World world;
   world.place.copy.end = Offset(11);
   world.run();

@@ -66,6 +66,28 @@ TEST(CatchUp, WithoutAMajority_EndsWithinASecond) {
   }
 }
 
+// Neither hearing of a leader nor being told its index is enough: that index has been applied.
+TEST(CaughtUp, NodeThatWasAway_SaysSoOnlyWithAllThatWasAnsweredMeanwhile) {
+  Cluster c(4);
+  ASSERT_NO_FATAL_FAILURE(form(c));
+  const int leader = c.broker(1).cluster_info().leader.back() - '0';
+  const int away = leader % 3 + 1;
+  const auto caught_up = [&] { return c.running(away).node.metastore().caught_up(); };
+  c.machine(away).disk().faults.sync_latency = 50ms;
+  for (int n = 0; n < 5; ++n) {
+    c.net.partition({away - 1});
+    ASSERT_TRUE(c.sim.run_until([&] { return !caught_up(); }, 1min));
+    c.sim.run_for(20s);
+    const std::string name = cat("t", n);
+    auto made = std::make_shared<bool>(false);
+    c.running(leader).tasks.spawn("create", create(&c.running(leader), name, made));
+    ASSERT_TRUE(c.sim.run_until([&] { return *made; }, 30s));
+    c.net.heal();
+    ASSERT_TRUE(c.sim.run_until(caught_up, 1min));
+    EXPECT_TRUE(c.broker(away).view()->topics.contains(name)) << name;
+  }
+}
+
 Task<void> leader_read(Running* r, std::shared_ptr<std::optional<bool>> reached) {
   auto index = co_await r->node.metastore().barrier(5s);
   *reached = index.has_value();

@@ -69,6 +69,9 @@ struct Node {
       if (answer && *answer) {
         EXPECT_EQ(answer->value().appended + answer->value().known, last - first + 1);
         done = last;
+        std::uint64_t all = 0;
+        for (const auto& [any, records] : world.acknowledged) all += records;
+        EXPECT_GE(partition->hwm().value(), all) << "acknowledged before it was committed";
       } else {
         ++(answer ? world.refused : world.sent_again);
         world.latched += partition->latched() ? 1 : 0;
@@ -131,6 +134,8 @@ void run_history(std::uint64_t seed, World& world) {
       if (fault == 2) disk.faults.short_write = sim::kAlways / 3;
       if (fault == 3) disk.fail_call(FsCall::sync_dir, world.rng.range(1, 2));
       if (fault == 4) disk.fail_call(FsCall::pread, world.rng.range(1, 10));
+      // Longer than any patience: a batch is sent again while it still waits for the disk.
+      disk.faults.sync_latency = fault == 5 ? 40ms : 0ms;
     }
     // Between two handlers, or in the middle of a job.
     const auto kind =

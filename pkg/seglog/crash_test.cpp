@@ -81,6 +81,13 @@ class Model {
     std::size_t appended = 0;
     for (const AppendOutcome& o : outcomes.value()) appended += o.appended;
     EXPECT_EQ(appended, attempt.size());
+    // A move copies a sealed segment as it is: no crash may change it any more.
+    for (const SegmentInfo& s : *log_->view()->sealed) {
+      const auto durable = fs_.durable_bytes(file_path(s.base));
+      EXPECT_EQ(durable ? durable->size() : 0, s.bytes) << "sealed segment " << s.base.value();
+      sealed_bytes_.emplace(s.base, s.bytes);
+      EXPECT_EQ(sealed_bytes_[s.base], s.bytes) << "sealed segment " << s.base.value();
+    }
     take(attempt);
     return true;
   }
@@ -145,6 +152,7 @@ class Model {
   std::vector<Rec> published_;
   std::vector<std::vector<Rec>> maybe_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> known_;
+  std::map<Offset, std::uint64_t> sealed_bytes_;  // as first seen
   std::uint64_t oldest_ = 0;
   std::string error_;
 };
@@ -414,6 +422,9 @@ class History {
       const FsCall kind = kinds[rng_.below(6)];
       const std::uint64_t nth = rng_.range(1, 3);
       fs_->fail_call(kind, nth, rng_.below(3) == 0);
+    } else if (rng_.below(8) == 0) {  // the disk fills up in the middle of the write
+      fs_->faults.short_write = sim::kAlways;
+      fs_->fail_call(FsCall::pwrite, 2, false, ENOSPC, ".log");
     }
     if (model_.commit(batches, rng_.below(12) == 0)) {
       for (const auto& [origin, top] : tops) {
