@@ -92,7 +92,8 @@ target_link_libraries(ext_gtest INTERFACE ${LIB_gmock_main} ${LIB_gmock} ${LIB_g
 
 # Asio and Beast are compiled once.
 add_library(asio_impl STATIC pkg/async/asio_impl.cpp)
-target_compile_options(asio_impl PRIVATE -w)
+# Much of them is never called, and the linker drops only whole sections.
+target_compile_options(asio_impl PRIVATE -w -ffunction-sections -fdata-sections)
 add_library(ext_asio INTERFACE)
 target_link_libraries(ext_asio INTERFACE asio_impl OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 
