@@ -25,17 +25,18 @@ Result<void> find_in_topic(FileSystem& fs, const Disk& disk, const metastore::To
   const std::string& topic = row.topic.name;
   const auto life = read_topic_incarnation(fs, topic_path(disk, topic));
   if (!life && life.error().code() == Errc::not_found) return ok();
-  // The start has said so; the copies of other topics do not wait for that.
-  if (!life && life.error().code() == Errc::data_loss) return ok();
-  if (!life) return life.error();
-  if (life.value() != row.topic.incarnation) return ok();  // swept apart (SWP-14)
+  // Under a damaged file nothing is done to them (check_life), but they are listed: a node does not
+  // leave while one is left.
+  if (!life && life.error().code() != Errc::data_loss) return life.error();
+  if (life && life.value() != row.topic.incarnation) return ok();  // swept apart (SWP-14)
   NARAD_TRY(auto partitions, list_partition_directories(fs, disk, topic));
   for (const PartitionId p : partitions) {
     if (p.value() >= row.assignments.size()) continue;
     const Assignment& a = row.assignments[p.value()];
     if (!elsewhere(a, self, disk.id)) continue;
     const TopicPartition id{topic, p};
-    found.push_back({id, life.value(), disk.id, partition_path(disk, id), a.owner_node, a.used});
+    found.push_back(
+        {id, row.topic.incarnation, disk.id, partition_path(disk, id), a.owner_node, a.used});
   }
   return ok();
 }

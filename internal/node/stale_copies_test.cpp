@@ -337,6 +337,22 @@ Task<void> other_life(World& w) {
 }
 TEST(StaleCopies, SWP_14_SWP_15_AnotherLifesDirectoryIsNotTouched) { in_world(other_life); }
 
+Task<void> damaged_life(World& w) {
+  co_await w.commit();
+  co_await w.flip();
+  const std::string file = join_path(topic_path(w.disk(), "orders"), "topic.incarnation");
+  EXPECT_TRUE(replace_file(w.env.fs, file, as_bytes(std::string("rot"))));
+  auto found = co_await w.copies->stale_copies();
+  EXPECT_EQ(found.value().size(), 1u);
+  for (const auto& copy : found.value()) {
+    auto seen = co_await w.copies->inspect(copy);
+    auto gone = co_await w.copies->reclaim(copy, seen.value());
+    EXPECT_EQ(gone.error().code(), Errc::data_loss);
+  }
+  EXPECT_TRUE(exists(w.env.fs, w.directory()).value());
+}
+TEST(StaleCopies, UnderADamagedIncarnation_AreListedAndStay) { in_world(damaged_life); }
+
 // It is on its way back.
 Task<void> coming_back(World& w) {
   co_await w.commit();
