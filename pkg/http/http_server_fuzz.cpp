@@ -1,7 +1,7 @@
 // Any bytes, in any pieces, at a server session. The first byte steers how the rest is cut. Holds:
 // no crash, no assert, every answer starts like one, the connection ends, and every request that
 // reached the handler was one that a stricter reading of the same bytes allows (one Host, no two
-// lengths, a target that is a path).
+// lengths, a target that is a path). Which requests those are does not depend on the cuts.
 #include <cstdint>
 #include <cstdlib>
 
@@ -29,16 +29,9 @@ Task<Response> handle(Request request) {
   co_return json_response(200, std::move(request.body));
 }
 
-}  // namespace
-}  // namespace narad::http
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using namespace narad;
-  using namespace narad::http;
-  if (size < 1) return 0;
-  const std::size_t piece = data[0] == 0 ? size : data[0];
-  const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
-
+// Target and body of each request that reaches the handler.
+std::vector<std::string> serve(std::string_view bytes, std::size_t piece) {
+  std::vector<std::string> handled;
   TestWorld world;
   ServerOptions options;
   options.header_bytes_max = 8192;
@@ -48,7 +41,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     admission.cancel_when_gone = r.target.size() % 2 == 0;
     return admission;
   };
-  Server server(world.env, options, admit, [](Request r) { return handle(std::move(r)); });
+  Server server(world.env, options, admit, [&](Request r) {
+    handled.push_back(r.target + ' ' + r.body);
+    return handle(std::move(r));
+  });
   auto connection = world.connection();
   server.serve(std::move(connection.near));
   std::string answers;
@@ -65,5 +61,17 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check(server.stats().buffered_bytes == 0);
   check(world.run(server.stop(Nanos(0))));
   check(world.exit_reason.empty());
+  return handled;
+}
+
+}  // namespace
+}  // namespace narad::http
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace narad::http;
+  if (size < 1) return 0;
+  const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
+  const auto in_one_piece = serve(bytes, size);
+  if (data[0] != 0) check(serve(bytes, data[0]) == in_one_piece);
   return 0;
 }

@@ -5,6 +5,7 @@
 
 #include "pkg/base/text.h"
 #include "pkg/http/ascii.h"
+#include "pkg/http/chunks.h"
 
 namespace narad::http {
 
@@ -98,23 +99,13 @@ RequestParser::Step RequestParser::feed_head(std::string_view input, std::size_t
 }
 
 RequestParser::Step RequestParser::feed_chunks(std::string_view input, std::size_t& used) {
-  used = 0;
-  while (!is_done()) {
-    error_code ec;
-    const std::size_t n = put(boost::asio::const_buffer(input.data(), input.size()), ec);
-    input.remove_prefix(n);
-    used += n;
-    // What is left over is the beginning of a line (chunk data is always eaten). Beast waits for
-    // CR LF however many bare ends of line it has seen.
-    if (ec == beast_http::error::need_more) {
-      if (has_bare_line_end(input)) return fail(400, "a line of a chunked body must end in CR LF");
-      return Step::need_more;
-    }
-    if (ec == beast_http::error::body_limit) return Step::too_large;
-    if (ec) return refusal_status_ != 0 ? Step::refused : fail(400, "malformed chunked body");
-    if (n == 0 && input.empty() && !is_done()) return Step::need_more;
-  }
-  return Step::body_done;
+  const Chunks chunks = put_chunks(*this, input, used);
+  if (chunks == Chunks::done) return Step::body_done;
+  if (chunks == Chunks::need_more) return Step::need_more;
+  if (chunks == Chunks::too_large) return Step::too_large;
+  if (refusal_status_ != 0) return Step::refused;
+  return fail(400, chunks == Chunks::bare_line_end ? "a line of a chunked body must end in CR LF"
+                                                   : "malformed chunked body");
 }
 
 void RequestParser::on_request_impl(beast_http::verb, string_view method, string_view target,

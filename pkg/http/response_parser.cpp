@@ -4,6 +4,7 @@
 #include <boost/beast/http/error.hpp>
 
 #include "pkg/http/ascii.h"
+#include "pkg/http/chunks.h"
 
 namespace narad::http {
 
@@ -35,19 +36,10 @@ ResponseParser::Step ResponseParser::feed_head(std::string_view input, std::size
 }
 
 ResponseParser::Step ResponseParser::feed_chunks(std::string_view input, std::size_t& used) {
-  used = 0;
-  while (!is_done()) {
-    if (input.empty()) return Step::need_more;
-    error_code ec;
-    const std::size_t n = put(boost::asio::const_buffer(input.data(), input.size()), ec);
-    input.remove_prefix(n);
-    used += n;
-    if (ec == beast_http::error::need_more)
-      return has_bare_line_end(input) ? Step::malformed : Step::need_more;
-    if (ec == beast_http::error::body_limit) return Step::too_large;
-    if (ec) return Step::malformed;
-  }
-  return Step::body_done;
+  const Chunks chunks = put_chunks(*this, input, used);
+  if (chunks == Chunks::done) return Step::body_done;
+  if (chunks == Chunks::need_more) return Step::need_more;
+  return chunks == Chunks::too_large ? Step::too_large : Step::malformed;
 }
 
 void ResponseParser::on_field_impl(field name, string_view name_text, string_view value,
