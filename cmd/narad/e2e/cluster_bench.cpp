@@ -3,14 +3,12 @@
 // its metadata starts. With --check, exits 1 below a threshold.
 #include <signal.h>
 
-#include <atomic>
 #include <cstdio>
 #include <cstdlib>
-#include <random>
-#include <thread>
 
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/figures.h"
+#include "cmd/narad/e2e/flow.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -29,14 +27,6 @@ Answer must(std::optional<Answer> answer, int status, const std::string& what) {
   if (!answer) fail(what + ": no answer");
   if (answer->status != status) fail(cat(what, ": ", answer->status, " ", answer->body));
   return std::move(*answer);
-}
-
-std::string text_after(const std::string& body, const std::string& field) {
-  const std::string start = cat("\"", field, "\":\"");
-  std::size_t at = body.find(start);
-  if (at == std::string::npos) fail(cat("no ", field, " in ", body));
-  at += start.size();
-  return body.substr(at, body.find('"', at) - at);
 }
 
 void create(Cluster& cluster, const std::string& topic, int partitions) {
@@ -85,8 +75,9 @@ void consume_latency(Cluster& cluster) {
     }
     if (!await_records(cluster.node(0).port(), "relay", 2 * kRounds, 30s)) fail("no hand-over");
   }
-  const std::string owner = text_after(
+  const std::string owner = text_field(
       must(Http(cluster.node(0).port()).get("/v1/topics/relay"), 200, "topic").body, "owner_node");
+  if (owner.empty()) fail("the partition has no owner");
   std::size_t local = 0;
   while (Cluster::id(local) != owner) ++local;
   Http there(cluster.node(local).port()), here(cluster.node((local + 1) % 3).port());
@@ -96,7 +87,7 @@ void consume_latency(Cluster& cluster) {
     consumed.push_back(
         timed([&] { got = must(http.get("/v1/topics/relay/consume?wait=1s"), 200, "consume"); }));
     const std::string target =
-        "/v1/topics/relay/ack?receipt_handle=" + url_encode(text_after(got.body, "receipt_handle"));
+        "/v1/topics/relay/ack?receipt_handle=" + url_encode(text_field(got.body, "receipt_handle"));
     acked.push_back(timed([&] { must(http.post(target), 204, "ack"); }));
   };
   for (int n = 0; n < kRounds; ++n) {
@@ -113,95 +104,24 @@ void consume_latency(Cluster& cluster) {
 
 // ---- what they sustain -------------------------------------------------------------------------
 
-struct Flow {
-  std::atomic<std::int64_t> produced{0}, consumed{0}, acked{0}, refused{0};
-  std::atomic<bool> stop{false};
-};
-
-// A client of every node, used at random.
-struct Anyone {
-  Anyone(const std::vector<Broker*>& nodes, unsigned seed) : random(seed) {
-    for (Broker* node : nodes) clients.push_back(std::make_unique<Http>(node->port()));
-  }
-  Http& pick() { return *clients[random() % clients.size()]; }
-  std::vector<std::unique_ptr<Http>> clients;
-  std::minstd_rand random;
-};
-
-void produce_some(const std::vector<Broker*>& nodes, Flow& flow, unsigned seed) {
-  Anyone anyone(nodes, seed);
-  while (!flow.stop) {
-    auto answer =
-        anyone.pick().post(cat("/v1/topics/flow/produce?key=k", anyone.random() % 1000), kBody);
-    ++(answer && answer->status == 202 ? flow.produced : flow.refused);
-  }
-}
-
-void consume_some(const std::vector<Broker*>& nodes, Flow& flow, unsigned seed) {
-  Anyone anyone(nodes, seed);
-  while (!flow.stop) {
-    auto got = anyone.pick().get("/v1/topics/flow/consume?wait=500ms");
-    if (!got || got->status != 200) continue;
-    ++flow.consumed;
-    auto acked = anyone.pick().post("/v1/topics/flow/ack?receipt_handle=" +
-                                    url_encode(text_after(got->body, "receipt_handle")));
-    ++(acked && acked->status == 204 ? flow.acked : flow.refused);
-  }
-}
-
-double cpu_of(const std::vector<Broker*>& nodes) {
-  double seconds = 0;
-  for (Broker* node : nodes) seconds += usage(node->child().pid()).cpu_seconds;
-  return seconds;
-}
-
-struct Sustained {
-  double produced = 0, acked = 0;  // a second
-  double cores = 0;                // busy in the nodes
-  double refused = 0;
-};
-Sustained run_flow(const std::vector<Broker*>& nodes) {
-  Flow flow;
-  std::vector<std::thread> threads;
-  for (unsigned t = 0; t < 24; ++t) {
-    threads.emplace_back([&, t] { produce_some(nodes, flow, t + 1); });
-  }
-  for (unsigned t = 0; t < 48; ++t) {
-    threads.emplace_back([&, t] { consume_some(nodes, flow, 100 + t); });
-  }
-  std::this_thread::sleep_for(2s);  // until it flows
-  const double cpu = cpu_of(nodes);
-  const std::int64_t produced = flow.produced, acked = flow.acked;
-  const auto start = Clock::now();
-  std::this_thread::sleep_for(8s);
-  const double seconds = seconds_since(start);
-  Sustained result;
-  result.produced = static_cast<double>(flow.produced - produced) / seconds;
-  result.acked = static_cast<double>(flow.acked - acked) / seconds;
-  result.cores = (cpu_of(nodes) - cpu) / seconds;
-  flow.stop = true;
-  for (auto& thread : threads) thread.join();
-  result.refused = static_cast<double>(flow.refused);
-  return result;
-}
-
 void sustained(Cluster& cluster) {
   create(cluster, "flow", 12);
   std::vector<Broker*> nodes;
   for (std::size_t i = 0; i < cluster.size(); ++i) nodes.push_back(&cluster.node(i));
-  const Sustained three = run_flow(nodes);
-  for (Broker* node : nodes) node->terminate();
-  Broker lone(cluster.directory() + "/lone");
-  if (!lone.start()) fail("a lone node does not start: " + lone.why());
-  must(Http(lone.port()).post("/v1/topics", R"({"name":"flow","partitions":12})"), 201, "create");
-  const Sustained one = run_flow({&lone});
-  state("produced through random nodes, single calls", three.produced, "msg/s");
-  report("consumed and acked through random nodes meanwhile", three.acked, "msg/s", 10'000);
-  state("  cores busy in the three nodes", three.cores, "");
-  state("  processor time of the nodes per message", three.cores / three.acked * 1e6, "us");
-  report("  refused", three.refused, "", 0, true);
-  state("the same with one node alone", one.acked, "msg/s");
-  state("  processor time of that node per message", one.cores / one.acked * 1e6, "us");
+  const auto flow = [&](FlowClients clients) {
+    const auto rate = run_flow(nodes, "flow", clients);
+    if (!rate) fail(rate.error().text());
+    return rate.value();
+  };
+  // Few clients share few syncs and few writes between nodes.
+  const FlowRate few = flow({24, 48});
+  state("produce, consume, ack through random nodes, 72 clients", few.messages_per_second, "msg/s");
+  state("  processor time of the nodes per message", few.cpu_us_per_message, "us");
+  // For each node the 64 producers that a single one is measured with.
+  const FlowRate many = flow({192, 128});
+  report("produce, consume, ack through random nodes, 320 clients", many.messages_per_second,
+         "msg/s", 10'000);
+  state("  processor time of the nodes per message", many.cpu_us_per_message, "us");
 }
 
 // ---- metadata ----------------------------------------------------------------------------------

@@ -61,18 +61,29 @@ bool Http::fill() {
 
 std::optional<Answer> Http::request(const std::string& method, const std::string& target,
                                     const std::string& body, const Headers& headers) {
-  if (!connect()) return std::nullopt;
+  return ask(method, target, body, headers) ? answer() : std::nullopt;
+}
+
+bool Http::ask(const std::string& method, const std::string& target, const std::string& body,
+               const Headers& headers) {
+  if (!connect()) return false;
+  asked_head_ = method == "HEAD";
   std::string text = method + " " + target + " HTTP/1.1\r\nHost: localhost\r\n";
   for (const auto& [name, value] : headers_) text += name + ": " + value + "\r\n";
   for (const auto& [name, value] : headers) text += name + ": " + value + "\r\n";
   if (!body.empty() || method != "GET")
     text += "Content-Length: " + std::to_string(body.size()) + "\r\n";
   text += "\r\n" + body;
+  if (send(text)) return true;
+  disconnect();
+  return false;
+}
+
+std::optional<Answer> Http::answer() {
   const auto broken = [&]() -> std::optional<Answer> {
     disconnect();
     return std::nullopt;
   };
-  if (!send(text)) return broken();
   std::size_t end = 0;
   while ((end = buffer_.find("\r\n\r\n")) == std::string::npos) {
     if (!fill()) return broken();
@@ -94,8 +105,7 @@ std::optional<Answer> Http::request(const std::string& method, const std::string
   }
   buffer_.erase(0, end + 4);
   std::size_t length = 0;
-  if (auto it = answer.headers.find("content-length");
-      it != answer.headers.end() && method != "HEAD") {
+  if (auto it = answer.headers.find("content-length"); it != answer.headers.end() && !asked_head_) {
     length = std::strtoull(it->second.c_str(), nullptr, 10);
   }
   while (buffer_.size() < length) {
@@ -136,6 +146,14 @@ std::string url_encode(const std::string& text) {
     }
   }
   return out;
+}
+
+std::string text_field(const std::string& json, const std::string& name) {
+  const std::string start = '"' + name + "\":\"";
+  std::size_t at = json.find(start);
+  if (at == std::string::npos) return "";
+  at += start.size();
+  return json.substr(at, json.find('"', at) - at);
 }
 
 }  // namespace narad::e2e

@@ -32,6 +32,12 @@ class Http {
   std::optional<Answer> post(const std::string& target, const std::string& body = "") {
     return request("POST", target, body);
   }
+  // The two halves of request(), for whoever waits on socket() between them.
+  bool ask(const std::string& method, const std::string& target, const std::string& body = "",
+           const Headers& headers = {});
+  std::optional<Answer> answer();
+  bool connect();                     // done by the first request, if not before
+  int socket() const { return fd_; }  // -1 unless connected
   // How long a call may take in all; 60 s unless it is set.
   void set_limit(int seconds) { limit_s_ = seconds; }
   // Sent with every request, for example a login.
@@ -41,7 +47,6 @@ class Http {
   void disconnect();
 
  private:
-  bool connect();
   bool send(const std::string& bytes);
   bool fill();  // reads more into buffer_
   std::uint16_t port_;
@@ -50,8 +55,11 @@ class Http {
   std::string buffer_;
   Headers headers_;
   int limit_s_ = 60;
+  bool asked_head_ = false;
 };
 
 std::string url_encode(const std::string& text);
+// The first string field of that name in compact JSON, escapes and all; empty if there is none.
+std::string text_field(const std::string& json, const std::string& name);
 
 }  // namespace narad::e2e
