@@ -1,6 +1,7 @@
 // The metastore directory: CURRENT, and the databases it names.
 #include "internal/fsck/parts.h"
 #include "pkg/base/text.h"
+#include "pkg/sqlite/damage.h"
 #include "pkg/sqlite/generation_store.h"
 
 namespace narad::fsck {
@@ -9,12 +10,16 @@ namespace {
 constexpr const char* kRemedy =
     "restore it from a backup, or let this node join again as a new one";
 
-// SQLite's own look at the structure of the whole file, with its write-ahead log.
-void check_database(Context& in, const std::string& path) {
+// The one database whose commits are synced one by one (internal/raftnode).
+constexpr std::string_view kRaftLog = "raft";
+
+// The checksums and the structure of the whole file, with its write-ahead log.
+void check_database(Context& in, std::string_view name, const std::string& path) {
   sqlite::Options options;
   options.open_as = sqlite::OpenAs::read_only;
   auto database = sqlite::Database::open(in.fs, path, options);
   auto sound = database ? database.value().quick_check() : Result<void>(database.error());
+  if (sound && name == kRaftLog) sound = sqlite::check_synced_log(in.fs, path);
   if (sound) return;
   const Error& error = sound.error();
   if (error.code() == Errc::not_found) {
@@ -50,7 +55,7 @@ void check_metastore_files(Context& in, const std::string& directory) {
     return;
   }
   for (const auto& [name, generation] : *live) {
-    check_database(in, join_path(directory, cat(name, ".", generation, ".db")));
+    check_database(in, name, join_path(directory, cat(name, ".", generation, ".db")));
   }
   for (const std::string& name : *names) {
     if (name.ends_with(".tmp")) report_stray_name(in, directory, name);

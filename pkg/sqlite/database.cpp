@@ -8,6 +8,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/sqlite/damage.h"
 #include "pkg/sqlite/vfs.h"
 
 namespace narad::sqlite {
@@ -90,6 +91,8 @@ constexpr std::size_t kSqlInErrorMax = 120;
 
 Error Database::Connection::error(int code, std::string_view what) const {
   const std::optional<Error>& cause = vfs.sync_failure() ? vfs.sync_failure() : vfs.error();
+  // A page that does not verify, whatever SQLite made of that.
+  if (cause && cause->code() == Errc::data_loss) return cause->with_context(path);
   const int primary = code & 0xff;
   // VACUUM INTO, for one, reports a file it cannot look at as a plain error.
   const bool disk_behind = primary == SQLITE_ERROR && cause && cause->code() == Errc::unavailable;
@@ -129,6 +132,9 @@ Result<Database> Database::open(FileSystem& fs, const std::string& path, const O
   NARAD_TRY(connection->outcome(code, "open"));
   sqlite3_db_config(connection->handle, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
   sqlite3_db_config(connection->handle, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
+  // Counts for a new file, and for copies of this one.
+  int reserved = kPageChecksumBytes;
+  sqlite3_file_control(connection->handle, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
 
   Database database(std::move(connection));
   // Exclusive before anything touches the file: that is what makes a log without shared memory
@@ -211,6 +217,7 @@ Result<void> Database::quick_check() {
     if (statement.text(0) != "ok") found += cat(found.empty() ? "" : "; ", statement.text(0));
   }
   if (found.empty()) return ok();
+  if (unread && unread->code() == Errc::data_loss) return unread->with_context(path());
   // A page that the disk did not give is not a damaged page.
   if (unread) return connection_->error(SQLITE_IOERR, "PRAGMA quick_check");
   return Error(Errc::data_loss, cat(path(), " is damaged: ", found));

@@ -6,6 +6,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
+#include "pkg/sqlite/damage.h"
 #include "pkg/sqlite/vfs.h"
 
 namespace narad::sqlite {
@@ -181,6 +182,9 @@ Result<Database> GenerationStore::open_database(std::string_view name, Options o
                                       "fsck, or let this node join again as a new one"));
   }
   const bool trusted = trusted_[std::string(name)];
+  if (!trusted && options.synchronous == Synchronous::full) {
+    NARAD_TRY(check_synced_log(*fs_, path(name)));
+  }
   // Read only: nothing is written to files that may show more than the disk holds.
   options.open_as = trusted ? OpenAs::existing : OpenAs::read_only;
   NARAD_TRY(Database live, Database::open(*fs_, path(name), options));

@@ -1,14 +1,18 @@
 #include "pkg/sqlite/vfs.h"
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <memory>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/sqlite/damage.h"
 
 namespace narad::sqlite {
 namespace {
+
+constexpr int kSectorBytes = 512;  // also the smallest page
 
 // The log of a database opened for reading only that has none.
 class EmptyFile final : public File {
@@ -47,6 +51,8 @@ struct Vfs::Handle {
   File* file;       // owned
   char* temporary;  // owned: the path to remove at close, or null
   char* directory;  // owned: to be synced with the first sync, or null
+  bool database;    // no journal, no log
+  bool checksums;   // in its pages; known from its header, which SQLite reads first
   static Handle& of(sqlite3_file* file) { return *reinterpret_cast<Handle*>(file); }
 };
 
@@ -95,6 +101,8 @@ struct Vfs::Calls {
     }
     const bool removed_at_close = name == nullptr || (flags & SQLITE_OPEN_DELETEONCLOSE) != 0;
     handle.vfs = &me;
+    handle.database = (flags & SQLITE_OPEN_MAIN_DB) != 0;
+    handle.checksums = false;
     handle.file = std::move(file).value().release();
     handle.temporary = removed_at_close ? copy(path) : nullptr;
     handle.directory = removed_at_close ? nullptr : copy(parent_path(path));
@@ -179,16 +187,42 @@ struct Vfs::Calls {
     const std::span<std::byte> out(static_cast<std::byte*>(buffer), static_cast<std::size_t>(size));
     auto n = read_up_to(*handle.file, out, static_cast<std::uint64_t>(offset));
     if (!n) return handle.vfs->fail(n.error(), SQLITE_IOERR_READ);
-    if (n.value() == out.size()) return SQLITE_OK;
     std::memset(out.data() + n.value(), 0, out.size() - n.value());
-    return SQLITE_IOERR_SHORT_READ;
+    if (handle.database && !verify(handle, out, static_cast<std::uint64_t>(offset), n.value())) {
+      return handle.vfs->fail(
+          Error(Errc::data_loss, cat("the page at byte ", offset, " does not verify")),
+          SQLITE_IOERR_DATA);
+    }
+    return n.value() == out.size() ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
+  }
+
+  // What was read of a database: the file had `found` of these bytes.
+  static bool verify(Handle& handle, ByteView bytes, std::uint64_t offset, std::size_t found) {
+    // An empty file will have them: Database asks for the room.
+    if (offset == 0) handle.checksums = found == 0 || has_page_checksums(bytes);
+    // The first page is read in whatever size its header names, rightly or not.
+    const bool page = offset == 0 ? bytes.size() >= kSectorBytes : bytes.size() == kPageBytes;
+    if (!page || found == 0) return true;
+    if (handle.checksums) return page_verifies(bytes, offset);
+    return offset != 0 || !lost_checksum_mark(bytes);
   }
 
   static int write(sqlite3_file* file, const void* bytes, int size, sqlite3_int64 offset) noexcept {
     Handle& handle = Handle::of(file);
     Vfs& me = *handle.vfs;
     if (me.sync_failure_) return me.fail(*me.sync_failure_, SQLITE_IOERR_WRITE);
-    const ByteView view(static_cast<const std::byte*>(bytes), static_cast<std::size_t>(size));
+    ByteView view(static_cast<const std::byte*>(bytes), static_cast<std::size_t>(size));
+    if (handle.database && offset == 0 && has_page_checksums(view)) handle.checksums = true;
+    std::array<std::byte, kPageBytes> page;
+    if (handle.checksums) {
+      if (view.size() != kPageBytes || (offset == 0 && !has_page_checksums(view))) {
+        return me.fail(Error(Errc::internal, "a page has no room for its checksum"),
+                       SQLITE_IOERR_WRITE);
+      }
+      std::memcpy(page.data(), bytes, kPageBytes);
+      put_page_checksum(page, static_cast<std::uint64_t>(offset));
+      view = page;
+    }
     if (auto r = write_all(*handle.file, view, static_cast<std::uint64_t>(offset)); !r) {
       return me.fail(r.error(), is_full(r.error()) ? SQLITE_FULL : SQLITE_IOERR_WRITE);
     }
@@ -247,7 +281,7 @@ struct Vfs::Calls {
         return SQLITE_OK;
       };
       m.xFileControl = [](sqlite3_file*, int, void*) noexcept { return SQLITE_NOTFOUND; };
-      m.xSectorSize = [](sqlite3_file*) noexcept { return 512; };
+      m.xSectorSize = [](sqlite3_file*) noexcept { return kSectorBytes; };
       m.xDeviceCharacteristics = [](sqlite3_file*) noexcept { return 0; };
       return m;
     }();

@@ -4,7 +4,7 @@
 // Version 1 of the interface: no shared memory, so a write-ahead log needs locking_mode=EXCLUSIVE,
 // which suits one connection per file. Sectors of 512 bytes and no promise about the device, so
 // SQLite assumes the worst. Locks and sleeps do nothing, and SQL sees the year 1970: nothing here
-// may depend on a clock.
+// may depend on a clock. Pages of a database get and are held to their checksums (damage.h).
 #include <sqlite3.h>
 
 #include <optional>
