@@ -8,6 +8,15 @@
 #include "pkg/base/text.h"
 
 namespace narad::node {
+namespace {
+
+// What the system says about a file is not about the client: EACCES is no 403, and ENOENT no 404.
+Error blame_disk(const Error& error) {
+  if (error.os_errno() == 0) return error;
+  return Error(Errc::unavailable, error.text(), error.os_errno());
+}
+
+}  // namespace
 
 Pin::Pin(std::shared_ptr<OpenPartition> partition, const Clock& clock)
     : partition_(std::move(partition)), clock_(&clock) {
@@ -172,7 +181,9 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
     co_await close(there);
   }
   NARAD_CO_TRY(Assignment row, check(id, incarnation));
-  NARAD_CO_TRY(auto opened, co_await open_files(id, row, slot));
+  auto files = co_await open_files(id, row, slot);
+  if (!files) co_return blame_disk(files.error());
+  auto opened = std::move(files).value();
   if (!row.used) {
     co_return co_await begin_use(std::move(opened), row, std::move(slot), std::move(guard));
   }
