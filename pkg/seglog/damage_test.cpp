@@ -1,6 +1,8 @@
-// Every byte of a small log is damaged, one at a time: what is answered is right, or reported lost,
-// offset by offset.
+// Every byte of a small log is damaged, one at a time, and random ones of a large segment: what is
+// answered is right, or reported lost, offset by offset.
 #include <gtest/gtest.h>
+
+#include <algorithm>
 
 #include "pkg/seglog/test_log.h"
 
@@ -130,6 +132,87 @@ TEST(DamagedByte, AnyOfAKilledLogWithItsWatermarkOnDisk_IsReportedExactlyOrHarml
 
 TEST(DamagedByte, AnyOfAKilledLog_IsReportedOrCutFromTheLastCommitAndKeptAside) {
   damage_every_byte(false, false);
+}
+
+// One segment of 3 MiB, a hundred times the spacing of its index. Most frames are far smaller than
+// that spacing, and some larger than the window of a read.
+struct Large {
+  std::unique_ptr<SimFs> fs = new_disk();
+  std::vector<Rec> all;
+  std::vector<Frame> frames;
+  enum class Left { closed, killed, sealed };
+
+  Large(sim::Rng& rng, Left left) {
+    Knobs knobs;
+    knobs.segment_bytes = 4u << 20;
+    auto log = open_log(*fs, knobs);
+    while (log->view()->active.bytes < (3u << 20)) {
+      const std::uint64_t at = log->view()->active.bytes;
+      const Offset from = log->hwm();
+      commit(*log, frames.size() % 100 == 50 ? 200 : rng.range(1, 12), rng);
+      frames.push_back({Offset(0), at, log->view()->active.bytes, from, log->hwm()});
+    }
+    if (left == Left::sealed) commit(*log, 1200, rng);  // does not fit any more
+    NARAD_ASSERT(log->view()->segments() == (left == Left::sealed ? 2u : 1u));
+    NARAD_ASSERT((left == Left::killed ? log->persist_hwm() : log->close()).has_value());
+    log.reset();
+    fs->power_cycle();
+  }
+
+  void commit(SegmentedLog& log, std::uint64_t records, sim::Rng& rng) {
+    auto batch = recs(4, all.size() + 1, all.size() + records, 1000);
+    for (Rec& r : batch) {
+      for (char& c : r.payload) c = static_cast<char>(rng.next());
+    }
+    NARAD_ASSERT(append(log, batch).has_value());
+    all.insert(all.end(), batch.begin(), batch.end());
+  }
+};
+
+// One read from `from` to the end: it lacks what lies in `hit`, says so, and has all else.
+void check_from(SimFs& fs, const LogView& view, const Large& made, const Frame& hit, Offset from) {
+  std::vector<LostRange> lost;
+  if (from < hit.to) lost.push_back({std::max(from, hit.from), hit.to});
+  std::vector<Offset> expected, intact;
+  for (Offset o = from; o < view.hwm; o = o.next()) {
+    if (o < hit.from || o >= hit.to) expected.push_back(o);
+  }
+  ReadRequest request;
+  request.from = from;
+  request.records_soft_max = request.bytes_soft_max = 1u << 30;
+  const auto sink = [&](Offset offset, UnixMillis, const RecordView& r) {
+    const Rec& written = made.all.at(offset.value());
+    EXPECT_TRUE(r.key == written.key && r.payload == written.payload) << offset.value();
+    intact.push_back(offset);
+  };
+  const auto outcome = read_records(fs, kDir, view, request, sink);
+  ASSERT_TRUE(outcome) << outcome.error().text();
+  ASSERT_EQ(dump(outcome.value().lost), dump(lost));
+  ASSERT_EQ(intact, expected);
+}
+
+TEST(DamagedByte, RandomOneOfALargeSegment_IsReportedExactlyWhereverAReadBegins) {
+  sim::Rng rng(7);
+  for (const auto left : {Large::Left::closed, Large::Left::killed, Large::Left::sealed}) {
+    const Large made(rng, left);
+    for (int round = 0; round < 20; ++round) {
+      std::uint64_t at = rng.range(made.frames.front().at, made.frames.back().end - 1);
+      const Frame& hit = *std::ranges::upper_bound(made.frames, at, {}, &Frame::end);
+      // Chance alone would hardly meet a header, behind which the next frame must be searched for.
+      if (round % 2 == 1) at = hit.at + rng.below(kHeaderBytes);
+      auto fs = made.fs->clone();
+      ASSERT_TRUE(fs->corrupt(file_path(Offset(0)), at, static_cast<std::byte>(rng.range(1, 255))));
+      const auto log = open_log(*fs);
+      ASSERT_EQ(log->hwm(), Offset(made.all.size())) << "byte " << at;
+      const Offset before(rng.range(0, hit.from.value()));
+      const Offset inside(rng.range(hit.from.value(), hit.to.value() - 1));
+      const Offset behind(rng.range(hit.to.value(), made.frames.back().to.value()));
+      for (const Offset from : {Offset(0), before, hit.from, inside, hit.to, behind}) {
+        SCOPED_TRACE(cat("left ", static_cast<int>(left), ", byte ", at, ", read from ", from));
+        ASSERT_NO_FATAL_FAILURE(check_from(*fs, *log->view(), made, hit, from));
+      }
+    }
+  }
 }
 
 // Commits a record, whose last byte rots before the next open. Answers the bytes of that commit.
