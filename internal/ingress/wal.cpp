@@ -26,6 +26,16 @@ void fill_with_zeros(File& file, std::uint64_t from, std::uint64_t to) {
   }
 }
 
+// The errors of an open file name it as it was opened: a segment by its temporary name.
+Error with_final_name(const Error& error, const std::string& path) {
+  const std::string temporary = path + ".tmp";
+  std::string text = error.text();
+  if (const std::size_t at = text.find(temporary); at != std::string::npos) {
+    text.replace(at, temporary.size(), path);
+  }
+  return Error(error.code(), std::move(text), error.os_errno());
+}
+
 }  // namespace
 
 // ---- WalWriter ------------------------------------------------------------------------------
@@ -81,7 +91,7 @@ Result<void> WalWriter::reserve(std::uint64_t end) {
                                         " left of ", format_bytes(space.total), ", and the last ",
                                         options_.disk_reserve_percent, " % are kept free"));
   }
-  NARAD_TRY(file_->allocate(size));
+  if (auto r = file_->allocate(size); !r) return with_final_name(r.error(), path_);
   if (end - end_ <= kSmallWrite) fill_with_zeros(*file_, reserved_, size);
   reserved_ = size;
   return ok();
@@ -92,10 +102,10 @@ Result<void> WalWriter::reserve(std::uint64_t end) {
 Result<void> WalWriter::cut() {
   if (auto r = file_->truncate(end_); !r) {
     health_ = Health::torn;
-    return r.error();
+    return with_final_name(r.error(), path_);
   }
   reserved_ = end_;
-  if (auto r = file_->datasync(); !r) return sync_failed(r.error(), path_);
+  if (auto r = file_->datasync(); !r) return sync_failed(with_final_name(r.error(), path_), path_);
   health_ = Health::good;
   return ok();
 }
@@ -115,17 +125,19 @@ Result<Sequence> WalWriter::append(std::span<std::byte> frames, std::uint64_t co
   NARAD_TRY(reserve(end_ + frames.size()));
   seal_frames(frames, count, origin_, next_, Sequence(next_.value() - 1));
   if (auto r = write_all(*file_, frames, end_); !r) {
+    const Error why = with_final_name(r.error(), path_);
     if (auto undone = cut(); !undone) {
       if (health_ == Health::sync_failed) return undone.error();
       return Error(Errc::unknown_outcome,
-                   cat("write ", path_, " failed (", r.error().text(),
+                   cat("write ", path_, " failed (", why.text(),
                        ") and could not be taken back: ", undone.error().text()),
-                   r.error().os_errno());
+                   why.os_errno());
     }
-    return Error(Errc::unavailable, cat("write ", path_, " failed: ", r.error().text()),
-                 r.error().os_errno());
+    return Error(Errc::unavailable, cat("write ", path_, " failed: ", why.text()), why.os_errno());
   }
-  if (auto r = file_->datasync(); !r) return sync_failed(r.error(), path_).error();
+  if (auto r = file_->datasync(); !r) {
+    return sync_failed(with_final_name(r.error(), path_), path_).error();
+  }
   end_ += frames.size();
   next_ = next_.plus(count);
   return Sequence(next_.value() - count);

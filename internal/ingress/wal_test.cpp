@@ -458,6 +458,23 @@ TEST_F(WalTest, FailedWrite_IsTakenBackAndItsSequencesAreReused) {
   EXPECT_THAT(records(), testing::ElementsAre("11:1=a", "11:2=b"));
 }
 
+TEST_F(WalTest, FailedCall_NamesTheSegmentAsItIsCalledNow) {
+  using enum sim::FsCall;
+  const std::vector<std::vector<sim::FsCall>> failures{
+      {allocate}, {pwrite}, {sync}, {pwrite, truncate}, {pwrite, sync}};
+  std::uint64_t origin = 10;
+  for (const auto& calls : failures) {
+    must_open(++origin);
+    for (const sim::FsCall call : calls) fs.fail_call(call, 1, true);
+    const auto r = append({"a"});
+    ASSERT_FALSE(r);
+    EXPECT_THAT(r.error().text(), HasSubstr(path(writer->segment().first)));
+    EXPECT_THAT(r.error().text(), testing::Not(HasSubstr(".tmp")));
+    EXPECT_EQ(r.error().os_errno(), EIO);
+    fs.clear_failures();
+  }
+}
+
 TEST_F(WalTest, FailedWrite_IsGoneFromTheDiskBeforeItIsAnswered) {
   must_open(11);
   must_append({"a"});
