@@ -60,7 +60,8 @@ class WalCheck {
   }
 
  private:
-  enum class Extent : std::uint8_t { all, some };  // how many of a span of records are lost
+  // How many of a span of records are lost. Only its header says whether a segment is compacted.
+  enum class Extent : std::uint8_t { all, some, unknown };
   struct Segment {
     Sequence first;
     std::string path;
@@ -169,7 +170,9 @@ class WalCheck {
     }
     check_beginning(segment);
     OriginId origin = header.header.origin;
+    Extent extent = header.header.compacted ? Extent::some : Extent::all;
     if (header.state == HeaderState::damaged) {
+      extent = Extent::unknown;
       origin = origin_before_;
       Finding& f = in_.report.problem(segment.path, "has a header that does not verify");
       f.bytes = Span{0, ingress::kSegmentHeaderBytes};
@@ -183,7 +186,7 @@ class WalCheck {
           .bytes = Span{0, ingress::kSegmentHeaderBytes};
     }
     origin_before_ = origin;
-    walk(n, bytes, SegmentHeader{origin, segment.first, header.header.compacted});
+    walk(n, bytes, SegmentHeader{origin, segment.first, header.header.compacted}, extent);
   }
 
   // Against the end of the segment before.
@@ -199,14 +202,15 @@ class WalCheck {
   }
 
   // Frames from the start on; where one does not verify, the next that does.
-  void walk(std::size_t n, ByteView bytes, const SegmentHeader& header) {
+  void walk(std::size_t n, ByteView bytes, const SegmentHeader& header, Extent extent) {
     const Segment& segment = segments_[n];
     const bool last = n + 1 == segments_.size();
     Sequence expected = segment.first;
     std::uint64_t at = ingress::kSegmentHeaderBytes;
     while (at < bytes.size() && !header.ends_at(at)) {
       const auto frame = ingress::decode_frame(bytes.subspan(at), header.origin);
-      if (frame && header.admits(frame->sequence, expected)) {
+      const bool behind_gap = frame && extent == Extent::unknown && frame->sequence > expected;
+      if (frame && (behind_gap || header.admits(frame->sequence, expected))) {
         count(frame->sequence);
         expected = frame->sequence.next();
         at += frame->bytes;
@@ -215,15 +219,17 @@ class WalCheck {
       if (last && cut_at_ && at >= *cut_at_) break;  // said already
       const auto next = next_frame(bytes, at, header, expected);
       if (!next) {
-        if (!header.compacted) tail(n, bytes, at, expected);
-        break;
+        if (header.compacted) break;
+        tail(n, bytes, at, expected, extent);
+        return;
       }
       lost(segment.path, Span{at, next->at}, {expected.value(), next->frame.sequence.value()},
-           "has bytes that do not verify", header.compacted ? Extent::some : Extent::all);
+           "has bytes that do not verify", extent);
       expected = next->frame.sequence;
       at = next->at;
     }
     expected_ = header.compacted ? header.compacted->end : expected;
+    if (extent == Extent::unknown) tail(n, bytes, at, expected, extent);  // it may end with a gap
     if (header.compacted && !header.ends_at(at)) {
       lost(segment.path, Span{at, std::max(at, header.compacted->bytes)},
            {expected.value(), expected_->value()},
@@ -232,7 +238,7 @@ class WalCheck {
   }
 
   // From `at` on there is no frame any more.
-  void tail(std::size_t n, ByteView bytes, std::uint64_t at, Sequence expected) {
+  void tail(std::size_t n, ByteView bytes, std::uint64_t at, Sequence expected, Extent extent) {
     const Segment& segment = segments_[n];
     std::uint64_t end = bytes.size();
     while (end > at && bytes[static_cast<std::size_t>(end - 1)] == std::byte{0}) --end;
@@ -240,7 +246,8 @@ class WalCheck {
       const Sequence next = segments_[n + 1].first;
       if (next > expected) {
         lost(segment.path, Span{at, std::max(end, at + 1)}, {expected.value(), next.value()},
-             "has no intact record behind this point, though the next segment begins later");
+             "has no intact record behind this point, though the next segment begins later",
+             extent);
       } else if (end > at) {
         in_.report.note(segment.path, "has stray bytes at its end; no record is missing there")
             .bytes = Span{at, end};
@@ -257,6 +264,9 @@ class WalCheck {
   void lost(const std::string& path, std::optional<Span> bytes, Span sequences, std::string what,
             Extent extent = Extent::all) {
     if (extent == Extent::some) what += " (it is compacted: it held only some of these records)";
+    if (extent == Extent::unknown) {
+      what += " (if it was compacted, it held only some of these records, or none)";
+    }
     Finding& f = in_.report.problem(path, std::move(what));
     f.bytes = bytes;
     f.sequences = sequences;

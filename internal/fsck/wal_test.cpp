@@ -200,6 +200,31 @@ TEST(CheckWal, DamageInACompactedSegment_IsFound) {
   }
 }
 
+// Of the first segment the origin is unknown then, and no record is found; of the second it is not.
+TEST(CheckWal, DamagedHeaderOfACompactedSegment_CountsNoGapAsLost) {
+  for (const std::size_t n : {0, 1}) {
+    auto fs = wal();
+    const auto segment = ingress::inspect_wal(*fs, kIngress).value().segments.at(n);
+    Backlog backlog;
+    backlog.end = Sequence(segment.end.value() - 2);
+    ASSERT_TRUE(ingress::compact_segments(*fs, {kIngress}, {segment}, backlog).value().replacement);
+    const std::uint64_t records = check(*fs).counters.wal_records;
+    ASSERT_TRUE(fs->corrupt(ingress::segment_path(kIngress, segment.first), 9, std::byte{1}));
+    const Report report = check(*fs);
+    EXPECT_THAT(report.text(), HasSubstr("does not start on this WAL"));
+    EXPECT_EQ(report.text().find("if it was compacted") != std::string::npos, n == 0);
+    EXPECT_THAT(report.text(), ::testing::Not(HasSubstr("at least")));
+    EXPECT_EQ(report.counters.wal_records, n == 0 ? records - 2 : records) << report.text();
+  }
+}
+
+TEST(CheckWal, DamagedLastRecordOfASealedSegment_IsCountedOnce) {
+  auto fs = wal();
+  const SegmentFile sealed = segments(*fs)[1];
+  ASSERT_TRUE(fs->corrupt(sealed.path, sealed.end_at - 1, std::byte{1}));
+  EXPECT_THAT(check(*fs).text(), HasSubstr("at least 1 of them"));
+}
+
 TEST(CheckWal, LaterReleases_AreUnchecked) {
   auto fs = wal();
   const auto all = segments(*fs);
