@@ -40,6 +40,8 @@ void World::apply(const sim::Fault& fault) {
   } else if (fault.kind == "kill9") {
     machine.kill(sim::Machine::Kill::process_exit);
   } else if (fault.kind == "cut_at_call") {
+    // The script is the same up to every cut; what survives of unsynced writes differs each time.
+    if (scripted_) machine.disk().reseed(number);
     // The number says which call, twice, and with its lowest bit whether it lands torn.
     machine.kill_at_disk_call(
         number / 2 + 1, sim::Machine::Kill::power_cut,
