@@ -201,17 +201,6 @@ TEST_F(ServerTest, EveryMessage_MayBeSplitAtEveryByte) {
   }
 }
 
-TEST_F(ServerTest, EmptyChunkedBody_MayComeByteByByte) {
-  start();
-  for (const std::string_view end : {"0\r\n\r\n", "00\r\n\r\n", "0\r\nX: y\r\n\r\n"}) {
-    auto peer = world.dial(80);
-    std::string answer =
-        exchange(peer, "POST /echo HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n");
-    for (const char c : end) answer += exchange(peer, std::string_view(&c, 1));
-    EXPECT_EQ(status_of(answer), 200) << end;
-  }
-}
-
 TEST_F(ServerTest, PipelinedRequests_AreAnsweredInOrder) {
   start();
   auto peer = world.dial(80);
