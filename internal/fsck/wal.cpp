@@ -56,7 +56,9 @@ class WalCheck {
     read_checkpoint();
     judge();
     for (std::size_t n = 0; n < segments_.size(); ++n) check_segment(n);
-    if (refused_) explain();
+    if (!refused_) return;
+    check_end();
+    explain();
   }
 
  private:
@@ -142,6 +144,7 @@ class WalCheck {
   }
   void count(Sequence sequence) {
     ++in_.report.counters.wal_records;
+    reached_ = std::max(reached_, sequence.next());
     if (!handed_over(sequence)) ++in_.report.counters.wal_records_pending;
   }
 
@@ -270,6 +273,7 @@ class WalCheck {
     Finding& f = in_.report.problem(path, std::move(what));
     f.bytes = bytes;
     f.sequences = sequences;
+    reached_ = std::max(reached_, Sequence(sequences.to));
     if (handed_over(Sequence(sequences.to - 1))) {
       f.remedy = "none needed for these records: they were handed over to their partitions";
       return;
@@ -277,6 +281,16 @@ class WalCheck {
     const std::uint64_t from =
         checkpoint_ ? std::max(sequences.from, checkpoint_->lowest.value()) : sequences.from;
     if (extent == Extent::all) lost_pending_ += sequences.to - from;
+  }
+
+  // Against how far the checkpoint knows the records to have reached.
+  void check_end() {
+    if (!checkpoint_) return;
+    const Sequence from = std::max({reached_, expected_.value_or(reached_), checkpoint_->lowest});
+    const Sequence end = std::max(checkpoint_->durable_end, checkpoint_->clean_end);
+    if (from < end)
+      lost(directory_, std::nullopt, {from.value(), end.value()},
+           "ends earlier than its checkpoint says");
   }
 
   void explain() {
@@ -290,9 +304,10 @@ class WalCheck {
     f.remedy =
         cat("copy the directory to a safe place first. If a backup has the damaged files, put them "
             "back. Otherwise move the directory aside (mv ",
-            directory_, " ", directory_,
-            ".damaged) and start the node, which begins a new WAL; keep the old one, because ",
-            counters.wal_records_pending, " intact records in it may not be in any partition yet");
+            directory_, " ", directory_, ".damaged) and start the node, which begins a new WAL");
+    if (counters.wal_records_pending == 0) return;
+    f.remedy += cat("; keep the old one, because ", counters.wal_records_pending,
+                    " intact records in it may not be in any partition yet");
   }
 
   Context& in_;
@@ -303,6 +318,7 @@ class WalCheck {
   std::optional<std::uint64_t> cut_at_;  // of the last segment: said already, and harmless
   std::optional<Sequence> expected_;     // where the segment before ended, if known
   OriginId origin_before_{0};
+  Sequence reached_{0};  // behind the last record that was found, or named as lost
   std::uint64_t lost_pending_ = 0;
 };
 

@@ -81,6 +81,14 @@ TEST(CheckWal, EmptyOne_IsClean) {
   EXPECT_EQ(check(fs).result(), kUnchecked) << "a directory that is not there was not checked";
 }
 
+TEST(CheckWal, AllSegmentsGone_TheirWaitingRecordsAreCounted) {
+  auto fs = wal();
+  ingress::CheckpointFile checkpoint(*fs, kIngress, 100);
+  ASSERT_TRUE(checkpoint.store({Sequence(5), Sequence(0), Sequence(31)}));
+  for (const SegmentFile& segment : segments(*fs)) ASSERT_TRUE(fs->remove(segment.path));
+  EXPECT_THAT(check(*fs).text(), HasSubstr("at least 26 of them had not been handed over"));
+}
+
 TEST(CheckWal, TornEnd_IsANote) {
   auto fs = wal(false);
   const SegmentFile last = segments(*fs).back();

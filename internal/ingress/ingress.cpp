@@ -163,9 +163,12 @@ struct Ingress::Impl {
   bool deletable() const {
     return !superseded.empty() || (!sealed.empty() && sealed.front().end <= checkpoint);
   }
-  bool wants_shrink() const {
-    return state == State::open && checkpoint == durable_end && active.bytes > kIdleBytesMax;
+  // Records that wait for long are worth a note of how far they reach, though nothing has settled.
+  bool wants_checkpoint() const {
+    return stored != checkpoint || deletable() || (stalled_bytes != 0 && stored_end != durable_end);
   }
+  bool can_shrink() const { return checkpoint == durable_end && active.bytes > kIdleBytesMax; }
+  bool wants_shrink() const { return state == State::open && can_shrink(); }
   std::uint64_t disk_bytes() const { return sealed_bytes + active.bytes; }
 
   // -- compacting, reading back
@@ -204,7 +207,8 @@ struct Ingress::Impl {
   std::uint64_t room_bytes = o.max_backlog_bytes;  // left on the disk, when it was last asked
   std::vector<OriginId> origins;                   // of the segments that opening found
   Sequence checkpoint{1};
-  Sequence stored{1};  // durable checkpoint
+  Sequence stored{1};      // durable checkpoint
+  Sequence stored_end{0};  // its Checkpoint::durable_end
   Sequence durable_end{1};
   std::deque<DurableRecord> recent;  // the newest durable records, without a gap
   std::uint64_t recent_bytes = 0;
@@ -374,6 +378,8 @@ Task<void> Ingress::Impl::write_loop() {
     } else if (state == State::refusing) {
       const bool woken = co_await work.wait_for(o.refusal_retry);
       if (!woken && state == State::refusing) co_await probe();
+      // The room that is lacking may be what the active segment holds for nothing.
+      if (!woken && state == State::refusing && can_shrink()) co_await shrink();
     } else if (std::exchange(shrink_due, false) && wants_shrink()) {
       co_await shrink();
     } else {
@@ -525,7 +531,7 @@ Task<void> Ingress::Impl::shrink() {
   if (!absorb(std::move(done.writer))) co_return;
   if (done.rolled) {
     ++stats.shrinks;
-  } else {
+  } else if (state == State::open) {  // else the trouble of the disk has been told
     NARAD_LOG_WARN(env.log, "an idle ingress WAL could not be made smaller",
                    {"error", done.rolled.error()});
   }
@@ -596,13 +602,11 @@ Task<void> Ingress::Impl::open_loop() {
 
 Task<void> Ingress::Impl::maintain_loop() {
   while (!closing && !ended) {
-    if (stored == checkpoint && !deletable() && !wants_shrink() && !wants_compaction()) {
+    if (!wants_checkpoint() && !wants_shrink() && !wants_compaction()) {
       co_await maintenance.wait();
       continue;
     }
-    if (stored != checkpoint || deletable()) {
-      co_await store_checkpoint();
-    }
+    if (wants_checkpoint()) co_await store_checkpoint();
     if (wants_compaction()) co_await compact();
     if (wants_shrink() && accepted_before == stats.accepted) {
       shrink_due = true;
@@ -615,7 +619,7 @@ Task<void> Ingress::Impl::maintain_loop() {
 }
 
 Task<void> Ingress::Impl::store_checkpoint() {
-  const Sequence lowest = checkpoint;
+  const Sequence lowest = checkpoint, end = durable_end;
   std::vector<Sequence> names = superseded;
   for (const SegmentInfo& segment : sealed) {
     if (segment.end > lowest) break;
@@ -625,9 +629,9 @@ Task<void> Ingress::Impl::store_checkpoint() {
     Result<void> stored;
     Result<void> removed;
   };
-  auto job = [fs = &env.fs, directory = o.directory, file = checkpoint_file, lowest,
+  auto job = [fs = &env.fs, directory = o.directory, file = checkpoint_file, lowest, end,
               names]() -> Done {
-    Result<void> stored = file->store(Checkpoint{lowest, Sequence(0)});
+    Result<void> stored = file->store(Checkpoint{lowest, Sequence(0), end});
     if (!stored) return Done{std::move(stored), ok()};
     // Proof: the checkpoint that was just made durable says that all their records were handed
     // over; for a superseded one, a compacted segment that is durable under its name.
@@ -636,7 +640,10 @@ Task<void> Ingress::Impl::store_checkpoint() {
   };
   Done done = co_await blocking(env, "wal checkpoint", std::move(job));
   const bool good = done.stored && done.removed;
-  if (done.stored) stored = lowest;
+  if (done.stored) {
+    stored = lowest;
+    stored_end = end;
+  }
   if (good) {
     for (std::size_t i = superseded.size(); i < names.size(); ++i) {
       sealed_bytes -= sealed.front().bytes;
@@ -825,7 +832,7 @@ void Ingress::set_backlog(Backlog backlog) {
   NARAD_ASSERT(backlog.end <= self.durable_end);
   self.stalled_bytes = bytes_in_wal(backlog).stalled;
   self.backlog = std::make_shared<const Backlog>(std::move(backlog));
-  if (self.wants_compaction()) self.maintenance.notify_all();
+  if (self.wants_compaction() || self.wants_checkpoint()) self.maintenance.notify_all();
 }
 
 void Ingress::advance_checkpoint(Sequence checkpoint) {

@@ -493,6 +493,47 @@ TEST_F(IngressTest, IdleWal_IsBelowAMebibyte) {
   EXPECT_GT(wal_bytes(), 0u);
 }
 
+Task<void> check_room_comes_back(Env& env, Ingress& ingress) {
+  while (co_await ingress.accept_batch(messages(1, 100'000))) {
+    ingress.advance_checkpoint(ingress.durable_end());
+  }
+  co_await sleep_for(env, 5s);
+  EXPECT_TRUE(co_await ingress.accept_batch(messages(1, 100'000)));
+}
+
+TEST_F(IngressTest, DiskFullOfWhatWasHandedOver_AcceptsAgainByItself) {
+  disk().faults.capacity_bytes = 4u << 20;
+  with_ingress(check_room_comes_back);
+}
+
+Task<void> accept_for_a_stalled_partition(Env& env, Ingress& ingress) {
+  EXPECT_TRUE(co_await ingress.accept_batch(messages(5, 10)));
+  Backlog backlog;
+  backlog.end = ingress.durable_end();
+  backlog.homes[{Incarnation(7), PartitionId(1), "orders"}] = {Sequence(1), 5, 55, true};
+  ingress.set_backlog(std::move(backlog));
+  co_await sleep_for(env, 2s);
+}
+
+TEST_F(IngressTest, WaitingRecordsCutOffAfterACrash_RefuseTheStart) {
+  with_ingress(accept_for_a_stalled_partition);
+  kill(sim::Machine::Kill::power_cut);
+  const std::string path = segment_path(kDir, Sequence(1));
+  for (const std::uint64_t bytes : {150u, 64u, 0u}) {
+    ASSERT_TRUE(disk().open(path, OpenMode::read_write).value()->truncate(bytes));
+    solo.run([this](Env& env) { return refused_start(env); });
+  }
+  ASSERT_TRUE(disk().remove(path));
+  solo.run([this](Env& env) { return refused_start(env); });
+}
+
+TEST_F(IngressTest, WaitingRecordsRemovedAfterACleanStop_RefuseTheStart) {
+  with_ingress([](Env&, Ingress& i) { return accept_numbered(i, 5); });
+  stop();
+  ASSERT_TRUE(disk().remove(segment_path(kDir, Sequence(1))));
+  solo.run([this](Env& env) { return refused_start(env); });
+}
+
 TEST_F(IngressTest, IdleAndHandedOver_RunsNothing) {
   with_ingress([](Env& env, Ingress& i) -> Task<void> {
     co_await accept_numbered(i, 10);

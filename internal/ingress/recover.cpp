@@ -226,6 +226,14 @@ class Inspector {
                      cat("the records end before ", next_,
                          ", but at the last clean stop they ended before ", checkpoint.clean_end));
     }
+    const Sequence found_end = std::max(next_, checkpoint.lowest);
+    checkpoint.durable_end = std::max(checkpoint.durable_end, checkpoint.clean_end);
+    if (found_end < checkpoint.durable_end) {
+      return damaged(directory_,
+                     cat("records ", found_end, " to ", checkpoint.durable_end.value() - 1,
+                         " are damaged or missing, and the checkpoint says that they had been "
+                         "stored durably"));
+    }
     const bool unread = named_.empty();
     out_.clean =
         checkpoint.clean_end.value() != 0 && !out_.cut && (unread || next_ == checkpoint.clean_end);
@@ -299,7 +307,8 @@ Result<void> recover_wal(FileSystem& fs, const WalOptions& options, const Inspec
   }
   // The checkpoint, too, is written anew before anything is deleted on its word.
   const std::uint64_t slot = inspection.checkpoint_slot + 1;
-  const Bytes value = encode_checkpoint(Checkpoint{inspection.checkpoint.lowest, Sequence(0)});
+  const Bytes value = encode_checkpoint(
+      Checkpoint{inspection.checkpoint.lowest, Sequence(0), inspection.checkpoint.durable_end});
   const auto encoded = two_slot::encode(kCheckpointMagic, kCheckpointSeed, slot, value);
   Bytes file(two_slot::kFileBytes);
   std::copy(encoded.begin(), encoded.end(),

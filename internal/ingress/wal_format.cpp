@@ -241,6 +241,7 @@ Bytes encode_checkpoint(const Checkpoint& checkpoint) {
   ByteWriter w(out);
   w.u64(checkpoint.lowest.value());
   w.u64(checkpoint.clean_end.value());
+  if (checkpoint.durable_end > checkpoint.lowest) w.u64(checkpoint.durable_end.value());
   return out;
 }
 
@@ -249,6 +250,10 @@ std::optional<Checkpoint> decode_checkpoint(ByteView value) {
   Checkpoint out;
   out.lowest = Sequence(in.u64());
   out.clean_end = Sequence(in.u64());
+  if (in.remaining() != 0) {
+    out.durable_end = Sequence(in.u64());
+    if (out.durable_end <= out.lowest) return std::nullopt;
+  }
   if (!in.ok() || in.remaining() != 0 || out.lowest.value() == 0) return std::nullopt;
   if (out.clean_end.value() != 0 && out.clean_end < out.lowest) return std::nullopt;
   return out;

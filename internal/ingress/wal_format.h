@@ -153,6 +153,9 @@ std::optional<Sequence> parse_segment_name(std::string_view name);
 struct Checkpoint {
   Sequence lowest{1};     // not yet handed over; everything below is
   Sequence clean_end{0};  // 0, or: closed cleanly, everything below this is durable
+  // 0, or: everything below this was durable, and more may have come since. It tells a WAL that has
+  // lost its end from one that never had more. Stored only if it is above `lowest`.
+  Sequence durable_end{0};
 };
 inline constexpr std::uint32_t kCheckpointMagic = 0x4344524e;         // "NRDC"
 inline constexpr std::uint64_t kCheckpointSeed = 0x6e61726164636b70;  // the file stands alone
