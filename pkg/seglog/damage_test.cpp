@@ -238,6 +238,16 @@ TEST(SecondCut, OfOneSegmentWithAPowerCutAtEveryStep_IsKeptOnceBehindTheFirst) {
   }
 }
 
+TEST(FreshCopy, ThatDoesNotFit_GivesItsRoomBack) {
+  const Made made(false, true);
+  const std::uint64_t used = made.fs->used_bytes();
+  made.fs->faults.capacity_bytes = used + 50;
+  EXPECT_FALSE(SegmentedLog::open(*made.fs, options()));
+  EXPECT_FALSE(made.fs->stat(file_path(made.segments.back().base, kFreshSuffix)));
+  made.fs->faults = {};
+  EXPECT_EQ(open_log(*made.fs)->hwm(), Offset(made.all.size()));
+}
+
 TEST(DamagedByte, AnyOfTheWatermarkFile_CostsNothing) {
   for (const bool close : {true, false}) {
     const Made made(close, true);

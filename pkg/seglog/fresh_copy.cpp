@@ -33,7 +33,11 @@ Result<BlockDigester> copy_fresh(FileSystem& fs, File& source, std::uint64_t beg
     const auto n = static_cast<std::size_t>(std::min<std::uint64_t>(chunk.size(), end - at));
     const std::span<std::byte> part = std::span(chunk).first(n);
     NARAD_TRY(read_exact(source, part, at));
-    NARAD_TRY(write_all(*file, part, at - begin));
+    if (auto r = write_all(*file, part, at - begin); !r) {
+      // It must not keep a disk full that it has filled. Proof: made above, and never renamed.
+      (void)fs.remove(temporary).has_value();
+      return r.error();
+    }
     written.update(part);
     at += n;
   }
