@@ -96,6 +96,17 @@ TEST_F(Damage, LastCommitOfTheLog_IsTakenForTorn) {
   EXPECT_EQ(read_rows(fs).value(), "1001,1002,1003");
 }
 
+TEST_F(Damage, DatabaseCutShort_IsRefused) {
+  write(End::killed_after_checkpoint);
+  for (const std::uint64_t bytes : {0u, 1u, 4095u, 4096u, 8191u}) {
+    const auto damaged = fs.clone();
+    ASSERT_TRUE(damaged->open(kFile, OpenMode::read_write).value()->truncate(bytes));
+    const auto rows = read_rows(*damaged);
+    ASSERT_FALSE(rows) << bytes;
+    EXPECT_EQ(rows.error().code(), Errc::data_loss) << rows.error().text();
+  }
+}
+
 // Its pages are then written before its header, which says that they have checksums.
 TEST_F(Damage, CopyLargerThanTheCache_Verifies) {
   write(End::closed);

@@ -175,11 +175,14 @@ Result<void> GenerationStore::remove_files(const std::string& database_path) {
 Result<Database> GenerationStore::open_database(std::string_view name, Options options) {
   NARAD_ASSERT(has(name), name);
   NARAD_TRY(spend_clean_mark());
-  NARAD_TRY(bool there, exists(*fs_, path(name)));
-  if (!there) {
-    return Error(Errc::data_loss, cat(path(name),
-                                      " is missing, though CURRENT names it; run narad "
-                                      "fsck, or let this node join again as a new one"));
+  const auto stat = fs_->stat(path(name));
+  if (!stat && stat.error().code() != Errc::not_found) return stat.error();
+  // SQLite would take what is shorter than a page for a new database.
+  if (!stat || stat.value().size < kPageBytes) {
+    return Error(
+        Errc::data_loss,
+        cat(path(name), stat ? " is cut short" : " is missing",
+            ", though CURRENT names it; run narad fsck, or let this node join again as a new one"));
   }
   const bool trusted = trusted_[std::string(name)];
   if (!trusted && options.synchronous == Synchronous::full) {
