@@ -38,6 +38,52 @@ std::uint64_t bytes_below(FileSystem& fs, const std::string& path, int depth_max
   return bytes;
 }
 
+// What is published of each open partition.
+struct Counted {
+  seglog::LogStats log;
+  delivery::DeliveryStats consumers;
+};
+enum class Kind : std::uint8_t { gauge, total, total_of_topic, total_at_cap };
+struct Series {
+  std::string_view family;
+  Kind kind;
+  std::uint64_t (*figure)(const Counted&);
+};
+constexpr Series kOfPartitions[] = {
+    Series{"narad_partition_size_bytes", Kind::gauge, [](const Counted& c) { return c.log.bytes; }},
+    Series{"narad_segments", Kind::gauge, [](const Counted& c) { return c.log.segments; }},
+    Series{"narad_consumer_lag_messages", Kind::gauge,
+           [](const Counted& c) { return c.consumers.lag; }},
+    Series{"narad_consumer_dropped_messages", Kind::gauge,
+           [](const Counted& c) { return c.consumers.dropped; }},
+    Series{"narad_inflight_size", Kind::gauge,
+           [](const Counted& c) { return c.consumers.in_flight; }},
+    Series{"narad_acked_ahead_size", Kind::gauge,
+           [](const Counted& c) { return c.consumers.acked_ahead; }},
+    Series{"narad_storage_flush_bytes_total", Kind::total,
+           [](const Counted& c) { return c.log.frame_bytes; }},
+    Series{"narad_messages_produced_total", Kind::total,
+           [](const Counted& c) { return c.log.records; }},
+    Series{"narad_bytes_produced_total", Kind::total,
+           [](const Counted& c) { return c.log.record_bytes; }},
+    Series{"narad_messages_consumed_total", Kind::total,
+           [](const Counted& c) { return c.consumers.delivered_total; }},
+    Series{"narad_bytes_consumed_total", Kind::total,
+           [](const Counted& c) { return c.consumers.delivered_bytes_total; }},
+    Series{"narad_consumer_corrupt_skipped_total", Kind::total,
+           [](const Counted& c) { return c.consumers.corrupt_skipped_total; }},
+    Series{"narad_consume_state_unreadable_total", Kind::total,
+           [](const Counted& c) { return c.consumers.state_unreadable_total; }},
+    Series{"narad_origin_dropped_total", Kind::total,
+           [](const Counted& c) { return c.log.origins_dropped; }},
+    Series{"narad_ack_extended_total", Kind::total_of_topic,
+           [](const Counted& c) { return c.consumers.extended_total; }},
+    Series{"narad_nack_total", Kind::total_of_topic,
+           [](const Counted& c) { return c.consumers.nacked_total; }},
+    Series{"narad_ack_rejected_total", Kind::total_at_cap,
+           [](const Counted& c) { return c.consumers.ack_rejected_total; }},
+};
+
 }  // namespace
 
 metrics::LabelValues NodeMetrics::labels_of(const TopicPartition& id) {
@@ -129,34 +175,28 @@ Task<void> NodeMetrics::publish_size(Env& env, std::string data_dir) {
   if (bytes) registry_.gauge("narad_data_dir_size_bytes").set(d(bytes.value()));
 }
 
-void NodeMetrics::add(std::string_view family, const metrics::LabelValues& labels,
-                      std::uint64_t opening, std::uint64_t total) {
-  auto& seen = seen_[{opening, std::string(family)}];
-  if (total > seen) registry_.counter(family, labels).add(d(total - seen));
-  seen = total;
+NodeMetrics::Figures NodeMetrics::figures_of(const OpenPartition& partition) {
+  static_assert(std::size(kOfPartitions) == Figures().size());
+  const Counted counted{partition.log->stats().log, partition.delivery->stats()};
+  Figures figures;
+  for (std::size_t i = 0; i < figures.size(); ++i) figures[i] = kOfPartitions[i].figure(counted);
+  return figures;
 }
 
-void NodeMetrics::publish_partition(const OpenPartition& p) {
-  const metrics::LabelValues labels = labels_of(p.id);
-  const PartitionStats log = p.log->stats();
-  const delivery::DeliveryStats consumers = p.delivery->stats();
-  registry_.gauge("narad_partition_size_bytes", labels).set(d(log.log.bytes));
-  registry_.gauge("narad_segments", labels).set(d(log.log.segments));
-  registry_.gauge("narad_consumer_lag_messages", labels).set(d(consumers.lag));
-  registry_.gauge("narad_consumer_dropped_messages", labels).set(d(consumers.dropped));
-  registry_.gauge("narad_inflight_size", labels).set(d(consumers.in_flight));
-  registry_.gauge("narad_acked_ahead_size", labels).set(d(consumers.acked_ahead));
-  add("narad_storage_flush_bytes_total", labels, p.opening, log.log.frame_bytes);
-  add("narad_messages_produced_total", labels, p.opening, log.log.records);
-  add("narad_bytes_produced_total", labels, p.opening, log.log.record_bytes);
-  add("narad_messages_consumed_total", labels, p.opening, consumers.delivered_total);
-  add("narad_bytes_consumed_total", labels, p.opening, consumers.delivered_bytes_total);
-  add("narad_consumer_corrupt_skipped_total", labels, p.opening, consumers.corrupt_skipped_total);
-  add("narad_consume_state_unreadable_total", labels, p.opening, consumers.state_unreadable_total);
-  add("narad_origin_dropped_total", labels, p.opening, log.log.origins_dropped);
-  add("narad_ack_extended_total", {p.id.topic}, p.opening, consumers.extended_total);
-  add("narad_nack_total", {p.id.topic}, p.opening, consumers.nacked_total);
-  add("narad_ack_rejected_total", {"cap"}, p.opening, consumers.ack_rejected_total);
+void NodeMetrics::publish_partition(const TopicPartition& id, const Figures& now,
+                                    const Figures& last, bool anew) {
+  if (!anew && now == last) return;
+  const metrics::LabelValues labels = labels_of(id);
+  for (std::size_t i = 0; i < now.size(); ++i) {
+    const Series& series = kOfPartitions[i];
+    if (series.kind == Kind::gauge) {
+      if (anew || now[i] != last[i]) registry_.gauge(series.family, labels).set(d(now[i]));
+    } else if (now[i] > last[i]) {
+      const metrics::LabelValues one{series.kind == Kind::total_of_topic ? id.topic : "cap"};
+      registry_.counter(series.family, series.kind == Kind::total ? labels : one)
+          .add(d(now[i] - last[i]));
+    }
+  }
 }
 
 void NodeMetrics::publish(const metastore::State& state, const Partitions& partitions,
@@ -170,24 +210,26 @@ void NodeMetrics::publish(const metastore::State& state, const Partitions& parti
     registry_.remove_series("topic", it->first);
     it = topics_.erase(it);
   }
-  // Gauges of partitions are set anew as a whole: those that have closed lose theirs.
-  for (std::string_view name :
-       {"narad_partition_size_bytes", "narad_segments", "narad_consumer_lag_messages",
-        "narad_consumer_dropped_messages", "narad_inflight_size", "narad_acked_ahead_size",
-        "narad_topic_bytes"}) {
-    registry_.clear(name);
-  }
   const auto open = partitions.open_now();
+  std::set<std::uint64_t> alive;
+  for (const auto& partition : open) alive.insert(partition->opening);
+  // Then gauges of partitions are set anew as a whole: those that have closed lose theirs.
+  const bool any_closed =
+      std::erase_if(published_, [&](const auto& item) { return !alive.contains(item.first); }) > 0;
+  for (const Series& series : kOfPartitions) {
+    if (any_closed && series.kind == Kind::gauge) registry_.clear(series.family);
+  }
   std::uint64_t latched = 0;
   std::map<std::string, std::uint64_t> topic_bytes;
-  std::set<std::uint64_t> alive;
   for (const auto& partition : open) {
-    alive.insert(partition->opening);
-    publish_partition(*partition);
+    const auto [last, first_time] = published_.try_emplace(partition->opening);
+    const Figures now = figures_of(*partition);
+    publish_partition(partition->id, now, last->second, first_time || any_closed);
+    last->second = now;
     topic_bytes[partition->id.topic] += partition->log->stats().log.bytes;
     if (partition->log->latched()) ++latched;
   }
-  std::erase_if(seen_, [&](const auto& item) { return !alive.contains(item.first.first); });
+  registry_.clear("narad_topic_bytes");
   for (const auto& [topic, bytes] : topic_bytes) {
     registry_.gauge("narad_topic_bytes", {topic}).set(d(bytes));
   }

@@ -40,6 +40,7 @@ class NodeMetrics {
     std::array<metrics::Histogram*, 4> waits{};  // by ConsumeEnd
     metrics::Counter* empty = nullptr;
   };
+  using Figures = std::array<std::uint64_t, 17>;  // of a partition, one for each of its series
   struct Unsettled {
     Offset offset{0};
     UnixMillis committed{0};
@@ -47,15 +48,15 @@ class NodeMetrics {
 
   // Also notes that the topic has series.
   metrics::LabelValues labels_of(const TopicPartition& id);
-  void publish_partition(const OpenPartition& partition);
-  // Adds what a total of this opening has grown by since the last time.
-  void add(std::string_view family, const metrics::LabelValues& labels, std::uint64_t opening,
-           std::uint64_t total);
+  // Touches only the series whose figures are others than `last` has; all gauges if `anew`.
+  void publish_partition(const TopicPartition& id, const Figures& now, const Figures& last,
+                         bool anew);
+  static Figures figures_of(const OpenPartition& partition);
 
   metrics::Registry& registry_;
-  std::map<std::string, TopicCells> topics_;   // with series
-  std::map<std::uint64_t, Unsettled> oldest_;  // by opening
-  std::map<std::pair<std::uint64_t, std::string>, std::uint64_t> seen_;
+  std::map<std::string, TopicCells> topics_;    // with series
+  std::map<std::uint64_t, Unsettled> oldest_;   // by opening
+  std::map<std::uint64_t, Figures> published_;  // by opening
 };
 
 }  // namespace narad::node

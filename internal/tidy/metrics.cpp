@@ -27,8 +27,8 @@ Findings check_metrics(const Tree& tree, std::string_view unfed) {
   for (const SourceFile& file : tree) {
     if (!is_cpp(file.path) || is_test(file.path) || file.path.ends_with("_bench.cpp")) continue;
     const std::string code = code_only(file.text);
-    (file.path == kDeclarations ? declared : fed).merge(first_arguments(file.text, code, "add("));
-    for (const char* call : {"counter(", "gauge(", "histogram("}) {
+    if (file.path == kDeclarations) declared.merge(first_arguments(file.text, code, "add("));
+    for (const char* call : {"counter(", "gauge(", "histogram(", "Series{"}) {
       fed.merge(first_arguments(file.text, code, call));
     }
   }
