@@ -5,6 +5,8 @@
 
 #include <cerrno>
 #include <cstdlib>
+#include <system_error>
+#include <utility>
 
 #include "pkg/base/text.h"
 
@@ -29,7 +31,10 @@ Terminal::Terminal()
       styled_(out_is_terminal_ && environment("NO_COLOR").empty()) {}
 
 void Terminal::out(std::string_view text) {
-  if (!write_whole(STDOUT_FILENO, text)) out_failed_ = true;
+  if (write_whole(STDOUT_FILENO, text) || std::exchange(out_failed_, true)) return;
+  // A reader that has had enough (`| head`) is no news.
+  if (errno != EPIPE)
+    err("narad: cannot write standard output: " + std::generic_category().message(errno) + "\n");
 }
 void Terminal::err(std::string_view text) { write_whole(STDERR_FILENO, text); }
 

@@ -16,6 +16,14 @@ Error blame_disk(const Error& error) {
   return Error(Errc::unavailable, error.text(), error.os_errno());
 }
 
+// Why a topic's directory is not used. If it does not say whose it is, an operator may know.
+Error of_unknown_life(const Error& why, Incarnation expected) {
+  if (why.os_errno() != 0) return why;
+  return Error(Errc::unavailable,
+               cat(why.text(), "; if the directory is of the present topic of that name, write ",
+                   to_hex16(expected.value()), " into its topic.incarnation"));
+}
+
 }  // namespace
 
 Pin::Pin(std::shared_ptr<OpenPartition> partition, const Clock& clock)
@@ -268,7 +276,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     if (life && life.value() != incarnation) {
       NARAD_TRY(aside, clear_life(fs, log, disk, id.topic, life.value(), *view));
     } else if (!life && life.error().code() != Errc::not_found) {
-      return life.error();
+      return of_unknown_life(life.error(), incarnation);
     }
     NARAD_TRY(bool there, exists(fs, directory));
     if (used && !there) {
@@ -276,7 +284,9 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
                                           " of a used partition is gone. "
                                           "Bring the disk back, or restore it from a backup."));
     }
-    NARAD_TRY(make_topic_directory(fs, disk, id.topic, incarnation));
+    if (auto made = make_topic_directory(fs, disk, id.topic, incarnation); !made) {
+      return of_unknown_life(made.error(), incarnation);
+    }
     NARAD_TRY(make_directories(fs, directory));
     return aside;
   };

@@ -165,7 +165,63 @@ TEST_F(Errors, DamagedMetastore_SaysTheWayOut) {
   }
   auto r = refusal(serve());
   EXPECT_EQ(r.code, 1);
-  expect_says(r, {"metastore"});
+  expect_says(r, {"metastore", "is damaged", "Nothing was changed",
+                  "narad fsck --quick " + dir / "data", "put back a copy"});
+}
+
+TEST_F(Errors, RotInTheMetastoresLogAfterAKill_IsRefusedAndFsckAgrees) {
+  Broker broker(dir / "data");
+  ASSERT_TRUE(broker.start()) << broker.why();
+  for (const char* topic : {"rotten", "b", "c", "d"}) broker.create_topic(topic, 1);
+  broker.kill9();
+  const std::string log = dir / "data/metastore/raft.1.db-wal";
+  std::string content = read_text(log);
+  content.at(content.find("rotten")) ^= 1;
+  write_text(log, content);
+  const Refusal start = refusal(serve()), check = refusal({"fsck", "--quick", dir / "data"});
+  EXPECT_EQ(start.code, 1);
+  EXPECT_EQ(check.code, 4);
+  for (const Refusal& r : {start, check}) {
+    expect_says(r, {log, "commits that were durable lie behind it"});
+  }
+  EXPECT_TRUE(read_text(log) == content);
+}
+
+TEST_F(Errors, RotInARowOfTheMetastore_IsRepairedFromItsLog) {
+  make_data();
+  const std::string state = dir / "data/metastore/state.1.db";
+  std::string content = read_text(state);
+  // One bit, and a week of retention would be two days.
+  for (std::size_t at = 0; (at = content.find("604800000", at)) != std::string::npos;)
+    content[at] = '2';
+  write_text(state, content);
+  Broker broker(dir / "data");
+  ASSERT_TRUE(broker.start()) << broker.why();
+  EXPECT_NE(broker.client().get("/v1/topics/t")->body.find("604800000"), std::string::npos);
+  EXPECT_NE(broker.log().find("metastore state was damaged; made anew"), std::string::npos);
+}
+
+TEST_F(Errors, DamagedOrMissingIncarnation_Is503AndSaysWhatTheFileHeld) {
+  make_data();
+  const std::string file = dir / "data/topics/t/topic.incarnation";
+  const std::string held = read_text(file);
+  write_text(file, "");
+  Broker broker(dir / "data");
+  ASSERT_TRUE(broker.start()) << broker.why();
+  for (const bool missing : {false, true}) {
+    if (missing) std::filesystem::remove(file);
+    const auto got = broker.client().get("/v1/topics/t/consume");
+    EXPECT_EQ(got->status, 503);
+    expect_says({0, got->body}, {"topic.incarnation", held.substr(0, 16)});
+  }
+  write_text(file, held);
+  EXPECT_EQ(broker.client().get("/v1/topics/t/consume")->status, 200);
+}
+
+TEST_F(Errors, OutputToAFullDisk_IsSaid) {
+  const Ran ran = run({"sh", "-c", "\"$0\" version >/dev/full", narad_binary()});
+  EXPECT_EQ(ran.exit.code, 1);
+  EXPECT_EQ(ran.err, "narad: cannot write standard output: No space left on device\n");
 }
 
 TEST_F(Errors, UnreachableServer_ExitsOneWithTransport) {
