@@ -11,7 +11,7 @@
 #include <set>
 #include <thread>
 
-#include "cmd/narad/e2e/broker.h"
+#include "cmd/narad/e2e/cluster.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -119,17 +119,22 @@ TEST(Kill9, BetweenAckAndCrash_SettledMessagesStaySettled) {
   Http http(broker.port());
   for (int n = 0; n < 20; ++n)
     ASSERT_EQ(http.post("/v1/topics/t/produce", cat("m", n))->status, 202);
+  const auto stored = [&] {
+    return read_text(dir / "data/topics/t/p00000/consumer.offset") +
+           read_text(dir / "data/topics/t/p00000/consumer.acks");
+  };
   std::set<std::string> acked;
   for (int n = 0; n < 10; ++n) {
     auto got = http.get("/v1/topics/t/consume?wait=5s");
     ASSERT_TRUE(got && got->status == 200);
-    const std::size_t at = got->body.find("\"receipt_handle\":\"") + 18;
-    const std::string handle = got->body.substr(at, got->body.find('"', at) - at);
+    const std::string handle = text_field(got->body, "receipt_handle");
+    const auto before = stored();
     ASSERT_EQ(http.post("/v1/topics/t/ack?receipt_handle=" + url_encode(handle))->status, 204);
+    // A kill may forget the acks of the last 100 ms, never those that are in its files.
+    ASSERT_TRUE(soon([&] { return stored() != before; }));
     acked.insert(got->body.substr(0, got->body.find("\"timestamp\"")));
   }
-  // A clean stop stores every ack; a kill may forget those of the last 100 ms, never more.
-  ASSERT_EQ(broker.terminate()->code, 0);
+  broker.kill9();
   ASSERT_TRUE(broker.start()) << broker.why();
   Http again(broker.port());
   for (int n = 0; n < 10; ++n) {

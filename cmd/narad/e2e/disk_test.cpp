@@ -1,5 +1,6 @@
 // Full and read-only disks under the real binary, on small file systems made for the test (needs
 // root).
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <cstring>
@@ -7,7 +8,7 @@
 #include <set>
 #include <thread>
 
-#include "cmd/narad/e2e/broker.h"
+#include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/tmpfs.h"
 #include "pkg/base/text.h"
 
@@ -36,17 +37,17 @@ TEST(FullDisk, Produce_IsRefusedCleanlyAndRecoversWithoutARestart) {
   }
   ASSERT_TRUE(refused) << "24 MiB never filled";
   EXPECT_EQ(refused->status, 503) << refused->body;
-  EXPECT_NE(refused->body.find("\"error\""), std::string::npos);
+  EXPECT_THAT(refused->body, testing::ContainsRegex("is nearly full|No space left"));
   EXPECT_TRUE(broker.child().running());
+  EXPECT_NE(http.get("/readyz")->body.find("\"troubles\":["), std::string::npos);
   // Reads and acks go on.
   auto got = http.get("/v1/topics/t/consume?wait=5s");
   ASSERT_TRUE(got);
   EXPECT_EQ(got->status, 200) << got->body;
-  // The node says what is wrong.
-  auto metrics = http.get("/metrics");
-  ASSERT_TRUE(metrics);
-  EXPECT_NE(metrics->body.find("narad_ingress_refused_total"), std::string::npos);
-  EXPECT_NE(http.get("/readyz")->body.find("\"troubles\":["), std::string::npos);
+  EXPECT_TRUE(soon([&] {
+    return http.get("/metrics")->body.find("\nnarad_ingress_refused_total 1\n") !=
+           std::string::npos;
+  }));
 
   ASSERT_TRUE(disk.resize("256m"));
   const auto until = Clock::now() + std::chrono::seconds(30);

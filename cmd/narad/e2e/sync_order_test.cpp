@@ -1,6 +1,6 @@
 // kill -9 proves nothing about sync: the page cache survives it. Here the system calls of the real
 // binary are watched: the sync of the right file comes after the request was read and before its
-// answer is written.
+// answer is written. Builds without these syncs are in testdata/mutants/syncs.
 #include <gtest/gtest.h>
 
 #include <signal.h>
@@ -10,7 +10,7 @@
 #include <optional>
 #include <sstream>
 
-#include "cmd/narad/e2e/broker.h"
+#include "cmd/narad/e2e/cluster.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -28,7 +28,8 @@ std::vector<Call> parse_strace(const std::string& log) {
   std::istringstream in(log);
   for (std::string line; std::getline(in, line);) {
     const std::size_t space = line.find(' ');
-    if (space == std::string::npos) continue;
+    // The last line of a log that is still being written may end anywhere.
+    if (space == std::string::npos || in.eof()) continue;
     const std::string thread = line.substr(0, space);
     std::string rest = line.substr(line.find_first_not_of(' ', space));
     if (const auto at = rest.find(" <unfinished"); at != std::string::npos) {
@@ -111,18 +112,12 @@ TEST_F(SyncOrder, Produce202_ComesAfterTheSyncOfTheIngressWal) {
     ASSERT_EQ(Http(broker.port()).post("/v1/topics/t/produce", "synced-before-answered")->status,
               202);
   });
-  EXPECT_EQ(order_of(calls, "synced-before-answered", "202 Accepted", "/ingress/"), Order::good);
-  // The same log without its syncs is what a build that forgets them would show.
-  std::erase_if(calls, [](const Call& c) { return is_sync_of(c, "/ingress/"); });
-  EXPECT_EQ(order_of(calls, "synced-before-answered", "202 Accepted", "/ingress/"),
-            Order::not_synced);
+  EXPECT_EQ(order_of(calls, "synced-before-answered", "202 Accepted", ".wal>"), Order::good);
 }
 
 TEST_F(SyncOrder, TopicCreated201_ComesAfterTheSyncOfTheMetastore) {
   auto calls = watch([](Broker& broker) { broker.create_topic("created-durably", 1); });
-  EXPECT_EQ(order_of(calls, "created-durably", "201 Created", "/metastore/"), Order::good);
-  std::erase_if(calls, [](const Call& c) { return is_sync_of(c, "/metastore/"); });
-  EXPECT_EQ(order_of(calls, "created-durably", "201 Created", "/metastore/"), Order::not_synced);
+  EXPECT_EQ(order_of(calls, "created-durably", "201 Created", "/metastore/raft."), Order::good);
 }
 
 TEST_F(SyncOrder, RecordShownToAConsumer_IsSyncedInItsPartitionFirst) {
@@ -135,21 +130,29 @@ TEST_F(SyncOrder, RecordShownToAConsumer_IsSyncedInItsPartitionFirst) {
   EXPECT_EQ(order_of(calls, "shown-after-sync", "shown-after-sync\\\"", "/p00000/"), Order::good);
 }
 
+// The first ack goes into a snapshot, the second begins the journal, the third is added to it.
 TEST_F(SyncOrder, Ack_IsSyncedInTheJournalSoonAfter) {
-  auto calls = watch([](Broker& broker) {
+  watch([this](Broker& broker) {
     broker.create_topic("t", 1);
     Http http(broker.port());
-    ASSERT_EQ(http.post("/v1/topics/t/produce", "one")->status, 202);
-    auto got = http.get("/v1/topics/t/consume?wait=5s");
-    ASSERT_EQ(got->status, 200);
-    const std::size_t at = got->body.find("\"receipt_handle\":\"") + 18;
-    const std::string handle = got->body.substr(at, got->body.find('"', at) - at);
-    ASSERT_EQ(http.post("/v1/topics/t/ack?receipt_handle=" + url_encode(handle))->status, 204);
+    for (const std::string journal : {"/consumer.offset", "/consumer.acks", "/consumer.acks>"}) {
+      ASSERT_EQ(http.post("/v1/topics/t/produce", "one")->status, 202);
+      auto got = http.get("/v1/topics/t/consume?wait=5s");
+      ASSERT_EQ(got->status, 200);
+      const std::string ack =
+          "/v1/topics/t/ack?receipt_handle=" + url_encode(text_field(got->body, "receipt_handle"));
+      ASSERT_EQ(http.post(ack)->status, 204);
+      // While it runs: a clean stop would store the ack in any case.
+      ASSERT_TRUE(soon([&] {
+        const auto calls = parse_strace(read_text(dir / "strace.log"));
+        const auto read = std::ranges::find_if(
+            calls, [&](const Call& c) { return c.text.find(ack) != std::string::npos; });
+        return std::any_of(read, calls.end(),
+                           [&](const Call& c) { return is_sync_of(c, journal); });
+      })) << "no sync of "
+          << journal;
+    }
   });
-  const auto synced = std::any_of(calls.begin(), calls.end(), [](const Call& c) {
-    return is_sync_of(c, "consumer.acks") || is_sync_of(c, "consumer.offset");
-  });
-  EXPECT_TRUE(synced) << "the ack never reached the disk";
 }
 
 TEST(StraceLog, UnfinishedCalls_AreJoined) {
@@ -161,6 +164,7 @@ TEST(StraceLog, UnfinishedCalls_AreJoined) {
       "12  write(5<socket:[1]>, \"HTTP/1.1 202 Accepted\"..., 40) = 40\n");
   ASSERT_EQ(calls.size(), 4u);
   EXPECT_EQ(order_of(calls, "POST body", "202 Accepted", "/ingress/"), Order::good);
+  EXPECT_EQ(order_of(calls, "POST body", "202 Accepted", "/topics/"), Order::not_synced);
 }
 
 }  // namespace
