@@ -76,6 +76,7 @@ Task<int> serve(Env& env, std::optional<std::uint16_t> port) {
   router.add("GET /hello", kHello);
   router.add("POST /echo", kEcho);
   router.add("POST /accept", kAccept);
+  router.add("POST /v1/topics/bare/produce", kAccept);  // for `narad bench bare`
   http::RouteOptions poll;
   poll.cancel_when_gone = true;
   router.add("GET /wait", kWait, poll);

@@ -3,8 +3,7 @@
 //
 //   pkg_seglog_seglog_bench [--check] [directory]
 //
-// --check: exit 1 if a target is missed. A target is met by its absolute number, or, on a machine
-// that is slower or busy, by the ratio to the baseline.
+// --check: exit 1 if a target is missed.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -93,10 +92,10 @@ void append(SegmentedLog& log, Batch& batch) {
 }
 
 bool report(const char* what, double value, const char* unit, double target, double ratio,
-            double ratio_floor, const char* baseline) {
-  const bool met = value >= target || ratio >= ratio_floor;
-  std::printf("%-34s %10.2f %-10s target %8.2f   %5.2f of %s (floor %.2f)   %s\n", what, value,
-              unit, target, ratio, baseline, ratio_floor, met ? "ok" : "MISSED");
+            const char* baseline) {
+  const bool met = value >= target;
+  std::printf("%-34s %10.2f %-10s target %8.2f   %5.2f of %s   %s\n", what, value, unit, target,
+              ratio, baseline, met ? "ok" : "MISSED");
   return met;
 }
 
@@ -122,8 +121,7 @@ bool bench_commit(FileSystem& fs, const std::string& dir) {
   });
   must(log->close());
   const double rate = rounds * kBatch / ours;
-  return report("commit, 1000 x 256 B", rate / 1e6, "M rec/s", 0.4, bare / ours, 0.5,
-                "write+fdatasync");
+  return report("commit, 1000 x 256 B", rate / 1e6, "M rec/s", 0.4, bare / ours, "write+fdatasync");
 }
 
 bool bench_scan(FileSystem& fs, const std::string& dir) {
@@ -156,8 +154,7 @@ bool bench_scan(FileSystem& fs, const std::string& dir) {
   const double copy = best(5, [&] { std::memcpy(to.data(), from.data(), from.size()); });
   const double rate = static_cast<double>(bytes) / ours / 1e9;
   const double memcpy_rate = static_cast<double>(from.size()) / copy / 1e9;
-  bool good =
-      report("verify sealed segments", rate, "GB/s", 1.5, rate / memcpy_rate, 0.15, "memcpy");
+  bool good = report("verify sealed segments", rate, "GB/s", 1.5, rate / memcpy_rate, "memcpy");
 
   std::uint64_t records = 0;
   const double reading = best(3, [&] {
@@ -171,7 +168,7 @@ bool bench_scan(FileSystem& fs, const std::string& dir) {
   });
   good &=
       report("read records of 256 B", static_cast<double>(records) / reading / 1e6, "M rec/s", 2.0,
-             static_cast<double>(records * kPayload) / reading / 1e9 / memcpy_rate, 0.1, "memcpy");
+             static_cast<double>(records * kPayload) / reading / 1e9 / memcpy_rate, "memcpy");
   must(log->close());
   return good;
 }
@@ -215,9 +212,24 @@ bool bench_open(FileSystem& fs, const std::string& dir) {
     auto file = must(fs.open(join_path(at, segment_name(active)), OpenMode::read));
     (void)must(read_up_to(*file, buffer, 0));
   });
-  std::printf("open 10 GiB after a clean close: %.1f ms\n", ours * 1e3);
-  return report("open 10 GiB after a clean close", 1 / ours, "per s", 10.0, reading / ours, 0.25,
-                "reading 60 MiB");
+  double crashed = 1e9;
+  for (int i = 0; i < 3; ++i) {
+    append(*open_log(fs, at), ten);  // and not closed
+    crashed = std::min(crashed, seconds([&] {
+                         const auto log = open_log(fs, at);
+                         NARAD_ASSERT(!log->open_report().clean);
+                       }));
+  }
+  const double copying = reading + best(3, [&] {
+                           must(replace_file(fs, dir + "/copy", ByteView(buffer).first(60u << 20)));
+                         });
+  std::printf("open 10 GiB: %.1f ms after a clean close, %.1f ms after a crash\n", ours * 1e3,
+              crashed * 1e3);
+  bool good = report("open 10 GiB after a clean close", 1 / ours, "per s", 10.0, reading / ours,
+                     "reading 60 MiB");
+  good &= report("open 10 GiB after a crash", 1 / crashed, "per s", 1 / (0.1 + copying),
+                 copying / crashed, "copying 60 MiB");
+  return good;
 }
 
 int run(bool check, const std::string& dir) {

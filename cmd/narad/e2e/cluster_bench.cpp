@@ -1,8 +1,6 @@
 // How fast three nodes on one machine are, beside their load generator: what a relay adds, what
 // they sustain together, what a write of metadata costs, and how a node with 100,000 partitions in
 // its metadata starts. With --check, exits 1 below a threshold.
-#include <signal.h>
-
 #include <cstdio>
 #include <cstdlib>
 
@@ -37,6 +35,12 @@ void create(Cluster& cluster, const std::string& topic, int partitions) {
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     if (!soon([&] { return knows_topic(cluster.node(i), topic); })) fail("a topic is not known");
   }
+}
+
+std::vector<Broker*> nodes_of(Cluster& cluster) {
+  std::vector<Broker*> nodes(cluster.size());
+  for (std::size_t i = 0; i < nodes.size(); ++i) nodes[i] = &cluster.node(i);
+  return nodes;
 }
 
 double timed(const std::function<void()>& call) {
@@ -106,10 +110,8 @@ void consume_latency(Cluster& cluster) {
 
 void sustained(Cluster& cluster) {
   create(cluster, "flow", 12);
-  std::vector<Broker*> nodes;
-  for (std::size_t i = 0; i < cluster.size(); ++i) nodes.push_back(&cluster.node(i));
   const auto flow = [&](FlowClients clients) {
-    const auto rate = run_flow(nodes, "flow", clients);
+    const auto rate = run_flow(nodes_of(cluster), "flow", clients);
     if (!rate) fail(rate.error().text());
     return rate.value();
   };
@@ -125,34 +127,6 @@ void sustained(Cluster& cluster) {
 }
 
 // ---- metadata ----------------------------------------------------------------------------------
-
-// Calls of fsync and fdatasync of a process while `work` runs.
-double syncs_during(Cluster& cluster, std::vector<double>& of_node,
-                    const std::function<void()>& work) {
-  std::vector<std::unique_ptr<Child>> traces;
-  for (std::size_t i = 0; i < cluster.size(); ++i) {
-    traces.push_back(std::make_unique<Child>(std::vector<std::string>{
-        "strace", "-f", "-e", "trace=fsync,fdatasync", "-e", "signal=none", "-o",
-        cat(cluster.directory(), "/trace", i), "-p", cat(cluster.node(i).child().pid())}));
-  }
-  for (auto& trace : traces) {
-    if (!soon([&] { return trace->err().find("attached") != std::string::npos; })) {
-      fail("strace does not attach: " + trace->err());
-    }
-  }
-  work();
-  double most = 0;
-  for (std::size_t i = 0; i < traces.size(); ++i) {
-    traces[i]->signal(SIGINT);
-    traces[i]->wait(10s);
-    const std::string text = read_text(cat(cluster.directory(), "/trace", i));
-    double count = 0;
-    for (std::size_t at = 0; (at = text.find("sync(", at)) != std::string::npos; ++at) ++count;
-    of_node.push_back(count);
-    most = std::max(most, count);
-  }
-  return most;
-}
 
 void metadata_writes(Cluster& cluster, std::size_t leader) {
   create(cluster, "changed", 3);
@@ -173,12 +147,12 @@ void metadata_writes(Cluster& cluster, std::size_t leader) {
   state("write of metadata through the leader, p50", percentile(at_leader, 0.5), "us");
   state("write of metadata through a follower, p50", percentile(at_follower, 0.5), "us");
   state("  of fdatasync, leader", percentile(at_leader, 0.5) / sync_us, "x");
-  std::vector<double> of_node;
   constexpr int kWrites = 200;
-  const double most = syncs_during(cluster, of_node, [&] {
+  const auto most = most_syncs_during(nodes_of(cluster), [&] {
     for (int n = 0; n < kWrites; ++n) write(there);
   });
-  report("  syncs per write, on the node with the most", most / kWrites, "", 3, true);
+  if (!most) fail("strace does not attach");
+  report("  syncs per write, on the node with the most", *most / kWrites, "", 3, true);
 }
 
 void many_partitions() {

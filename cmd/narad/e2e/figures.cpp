@@ -1,13 +1,16 @@
 #include "cmd/narad/e2e/figures.h"
 
 #include <fcntl.h>
+#include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <deque>
 #include <fstream>
 
+#include "cmd/narad/e2e/cluster.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -56,6 +59,31 @@ double sync_baseline(const std::string& directory) {
   }
   ::close(fd);
   return percentile(took, 0.5);
+}
+
+std::optional<double> most_syncs_during(const std::vector<Broker*>& nodes,
+                                        const std::function<void()>& work,
+                                        const std::string& file) {
+  TempDir dir;
+  std::deque<Child> traces;
+  for (Broker* node : nodes) {
+    Child& trace = traces.emplace_back(std::vector<std::string>{
+        "strace", "-fy", "-e", "trace=fsync,fdatasync", "-e", "signal=none", "-o",
+        dir / cat(traces.size()), "-p", cat(node->child().pid())});
+    if (!soon([&] { return trace.err().find("attached") != std::string::npos; }))
+      return std::nullopt;
+  }
+  work();
+  double most = 0;
+  for (std::size_t i = 0; i < traces.size(); ++i) {
+    traces[i].signal(SIGINT);
+    traces[i].wait(std::chrono::seconds(10));
+    std::ifstream log(dir / cat(i));
+    double count = 0;
+    for (std::string line; std::getline(log, line);) count += line.find(file) != std::string::npos;
+    most = std::max(most, count);
+  }
+  return most;
 }
 
 Usage usage(pid_t pid) {

@@ -1,9 +1,11 @@
 #pragma once
 // What benchmarks of the binary print: one line per figure with its target, and whether it is met.
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "cmd/narad/e2e/child.h"
+#include "cmd/narad/e2e/broker.h"
 
 namespace narad::e2e {
 
@@ -27,6 +29,12 @@ bool all_good();
 
 // Median time of an fdatasync after a 400-byte append in that directory, in microseconds.
 double sync_baseline(const std::string& directory);
+
+// Calls of fsync and fdatasync while `work` runs, of the node that made the most; of files with
+// `file` in their path. Slows the nodes down. Nothing if strace does not attach.
+std::optional<double> most_syncs_during(const std::vector<Broker*>& nodes,
+                                        const std::function<void()>& work,
+                                        const std::string& file = "/");
 
 struct Usage {
   double rss_mib = 0;
