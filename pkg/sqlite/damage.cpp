@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <map>
 
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -45,6 +46,7 @@ struct LogSum {
 struct Frame {
   ByteView numbers() const { return bytes.first(kFrameSaltAt); }  // of its page, and of all pages
   ByteView page() const { return bytes.subspan(kFrameHeaderBytes); }
+  std::uint32_t page_number() const { return big_endian(bytes, 0); }  // from 1
   bool commits() const { return big_endian(bytes, 4) != 0; }
   std::uint64_t salt() const { return load_le<std::uint64_t>(&bytes[kFrameSaltAt]); }
   LogSum sum() const { return LogSum::stored(bytes, kFrameSumAt); }
@@ -56,6 +58,33 @@ struct Frame {
   }
   ByteView bytes;
 };
+
+// Each page as the last commit of a log left it, whatever its header says. REQUIRES: it has one.
+std::map<std::uint32_t, ByteView> committed_pages(ByteView log) {
+  std::map<std::uint32_t, ByteView> committed, pending;
+  std::optional<Frame> before;
+  for (std::size_t at = kLogHeaderBytes; log.size() - at >= kFrameBytes; at += kFrameBytes) {
+    const Frame frame{log.subspan(at, kFrameBytes)};
+    if (before && (frame.salt() != before->salt() || !frame.follows(before->sum()))) break;
+    before = frame;
+    pending[frame.page_number()] = frame.page();
+    if (!frame.commits()) continue;
+    for (const auto& [number, page] : pending) committed[number] = page;
+    pending.clear();
+  }
+  return committed;
+}
+
+Result<bool> has_all_of(File& database, ByteView log) {
+  const auto pages = committed_pages(log);
+  Bytes stored(kPageBytes - kPageChecksumBytes);
+  for (const auto& [number, page] : pages) {
+    NARAD_TRY(const std::size_t n,
+              read_up_to(database, stored, std::uint64_t{number - 1} * kPageBytes));
+    if (n < stored.size() || !std::ranges::equal(stored, page.first(n))) return false;
+  }
+  return !pages.empty();
+}
 
 }  // namespace
 
@@ -109,6 +138,12 @@ Result<void> check_synced_log(FileSystem& fs, const std::string& path) {
   if (!log) return log.error().code() == Errc::not_found ? ok() : Result<void>(log.error());
   const auto at = find_log_damage(log.value());
   if (!at) return ok();
+  if (*at == 0) {
+    // A log that was folded begins anew with its header, and that write may have ended half way.
+    NARAD_TRY(auto database, fs.open(path, OpenMode::read));
+    NARAD_TRY(const bool folded, has_all_of(*database, log.value()));
+    if (folded) return ok();
+  }
   return Error(Errc::data_loss, cat(log_path, " does not verify at byte ", *at,
                                     ", and commits that were durable lie behind it"));
 }

@@ -28,7 +28,7 @@ Result<std::string> read_rows(SimFs& fs) {
 
 class Damage : public testing::Test {
  protected:
-  enum class End { closed, killed_after_checkpoint, killed };
+  enum class End { closed, killed_after_checkpoint, killed_with_folded_log, killed };
 
   void write(End end) {
     ASSERT_TRUE(make_directories(fs, "/m"));
@@ -41,6 +41,7 @@ class Damage : public testing::Test {
       ASSERT_TRUE(db.exec(cat("INSERT INTO t VALUES(", v, ")")));
     }
     if (end == End::killed_after_checkpoint) ASSERT_TRUE(db.checkpoint());
+    if (end == End::killed_with_folded_log) ASSERT_TRUE(db.exec("PRAGMA wal_checkpoint(PASSIVE)"));
     if (end == End::closed) ASSERT_TRUE(store.close_clean(std::move(all)));
     all.clear();
     fs.process_restart();
@@ -94,6 +95,17 @@ TEST_F(Damage, LastCommitOfTheLog_IsTakenForTorn) {
   write(End::killed);
   ASSERT_TRUE(fs.corrupt(kLog, commit_starts[3] + 100, std::byte{1}));
   EXPECT_EQ(read_rows(fs).value(), "1001,1002,1003");
+}
+
+// As when the log begins anew, and only a part of its new header is written.
+TEST_F(Damage, HeaderOfALogThatTheDatabaseHasInFull_IsHarmless) {
+  write(End::killed_with_folded_log);
+  for (std::uint64_t at = 12; at < 32; ++at) {
+    ASSERT_TRUE(fs.corrupt(kLog, at, std::byte{1}));
+    const auto rows = read_rows(*fs.clone());
+    ASSERT_TRUE(rows) << rows.error().text();
+    EXPECT_EQ(rows.value(), "1001,1002,1003,1004");
+  }
 }
 
 TEST_F(Damage, DatabaseCutShort_IsRefused) {
