@@ -1,0 +1,115 @@
+#include "internal/node/identity_file.h"
+
+#include <boost/json.hpp>
+
+#include "internal/node/data_dir.h"
+#include "pkg/base/text.h"
+
+namespace narad::node {
+namespace {
+
+namespace json = boost::json;
+
+constexpr int kFormatVersion = 1;
+
+Error damaged(const std::string& path, std::string_view why) {
+  return Error(Errc::data_loss,
+               cat(path, " is damaged (", why, "). It names this node and must not be guessed: ",
+                   "restore it from a backup, or start with an empty data directory to join as a "
+                   "new node."));
+}
+
+Result<void> parse_founding(const json::value& list, std::vector<raft::Member>& out) {
+  const Error bad(Errc::data_loss, "founding is not a list of replicas");
+  if (!list.is_array()) return bad;
+  for (const auto& item : list.get_array()) {
+    if (!item.is_object()) return bad;
+    const json::object& o = item.get_object();
+    const auto* node = o.if_contains("node");
+    const auto* replica = o.if_contains("replica");
+    const auto* voter = o.if_contains("voter");
+    if (node == nullptr || !node->is_string() || replica == nullptr || !replica->is_string() ||
+        voter == nullptr || !voter->is_bool()) {
+      return bad;
+    }
+    const auto id = parse_hex16(std::string_view(replica->get_string()));
+    if (!id) return bad;
+    out.push_back({raft::ReplicaId(*id), std::string(node->get_string()),
+                   voter->get_bool() ? raft::MemberRole::voter : raft::MemberRole::learner});
+  }
+  return raft::Configuration::make(out) ? Result<void>(ok()) : Result<void>(bad);
+}
+
+}  // namespace
+
+Result<Identity> parse_identity(const std::string& path, ByteView content) {
+  boost::system::error_code ec;
+  json::value value = json::parse(json::string_view(as_chars(content).data(), content.size()), ec);
+  if (ec || !value.is_object()) return damaged(path, "not a JSON object");
+  const json::object& object = value.get_object();
+  const auto* format = object.if_contains("format");
+  if (format == nullptr || !format->is_int64()) return damaged(path, "no format version");
+  if (format->get_int64() != kFormatVersion) {
+    return Error(Errc::unavailable,
+                 cat(path, " has format version ", format->get_int64(), "; this release knows ",
+                     kFormatVersion, ". Run the release that wrote it. Nothing was changed."));
+  }
+  const auto* node_id = object.if_contains("node_id");
+  const auto* cluster_id = object.if_contains("cluster_id");
+  const auto* created = object.if_contains("created_at_ms");
+  const auto* disks = object.if_contains("disks");
+  if (node_id == nullptr || !node_id->is_string() || node_id->get_string().empty()) {
+    return damaged(path, "no node_id");
+  }
+  if (cluster_id == nullptr || !cluster_id->is_string()) return damaged(path, "no cluster_id");
+  Identity identity;
+  identity.node_id = std::string(node_id->get_string());
+  if (!cluster_id->get_string().empty()) {
+    auto cluster = parse_hex16(std::string_view(cluster_id->get_string()));
+    if (!cluster) return damaged(path, "cluster_id is not 16 hex digits");
+    identity.cluster_id = *cluster;
+  }
+  if (const auto* joined = object.if_contains("joined"); joined != nullptr) {
+    if (!joined->is_bool()) return damaged(path, "joined is not true or false");
+    identity.joined = joined->get_bool();
+  }
+  if (const auto* founding = object.if_contains("founding"); founding != nullptr) {
+    if (auto read = parse_founding(*founding, identity.founding); !read) {
+      return damaged(path, read.error().text());
+    }
+  }
+  if (created != nullptr && created->is_int64())
+    identity.created_at = UnixMillis(created->get_int64());
+  if (disks == nullptr || !disks->is_array()) return damaged(path, "no disks");
+  for (const auto& id : disks->get_array()) {
+    if (!id.is_string() || !parse_hex16(std::string_view(id.get_string()))) {
+      return damaged(path, "a disk id is not 16 hex digits");
+    }
+    identity.disk_ids.emplace_back(id.get_string());
+  }
+  return identity;
+}
+
+std::string encode_identity(const Identity& identity) {
+  json::array disks;
+  for (const auto& id : identity.disk_ids) disks.emplace_back(id);
+  json::object object{
+      {"format", kFormatVersion},
+      {"node_id", identity.node_id},
+      {"cluster_id", identity.cluster_id == 0 ? std::string() : to_hex16(identity.cluster_id)},
+      {"created_at_ms", identity.created_at.value()},
+      {"disks", std::move(disks)}};
+  if (identity.joined) object["joined"] = true;
+  if (!identity.founding.empty()) {
+    json::array founding;
+    for (const raft::Member& m : identity.founding) {
+      founding.push_back(json::object{{"node", m.node},
+                                      {"replica", to_hex16(m.replica.value())},
+                                      {"voter", m.role == raft::MemberRole::voter}});
+    }
+    object["founding"] = std::move(founding);
+  }
+  return json::serialize(object) + "\n";
+}
+
+}  // namespace narad::node
