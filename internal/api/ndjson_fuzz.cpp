@@ -14,9 +14,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     NARAD_ASSERT(!records.error().text().empty());
     return 0;
   }
+  NARAD_ASSERT(!records.value().empty() && records.value().size() <= narad::api::kBatchRecordsMax);
+  if (body.find('\n') == std::string_view::npos) NARAD_ASSERT(narad::json::is_payload(body));
   std::string again;
   for (const auto& r : records.value()) {
     NARAD_ASSERT(!r.value.empty() && r.value.size() <= narad::api::kMessageBytesMax);
+    NARAD_ASSERT(r.key.size() <= narad::api::kKeyBytesMax);
     again += "{\"key\":";
     narad::append_json_string(again, r.key);
     again += ",\"value_base64\":\"" + narad::to_base64(narad::as_bytes(r.value)) + "\"}\n";
@@ -27,7 +30,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (bool base64 : {false, true}) {
       std::string line;
       narad::api::append_message(line, "t", narad::PartitionId(0), stored, nullptr, {base64, true});
-      NARAD_ASSERT(narad::json::is_payload(line), line);
+      // The message is one level around its payload.
+      NARAD_ASSERT(narad::json::check(line, narad::json::kPayloadDepthMax + 1).has_value(), line);
       NARAD_ASSERT(line.find('\n') == std::string::npos, line);
     }
   }
