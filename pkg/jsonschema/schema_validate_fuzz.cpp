@@ -1,10 +1,49 @@
 // The first line is a schema, the rest a document. The same twice gives the same answer, and a
 // document that satisfies a schema satisfies it again as `allOf` (unless the schema names itself).
+// What satisfies a schema is within the bounds of its top level.
+#include <algorithm>
 #include <cstdint>
 #include <cstdlib>
 #include <string>
 
+#include "pkg/base/assert.h"
 #include "pkg/jsonschema/schema.h"
+
+namespace {
+
+using narad::json::Kind;
+using narad::json::Value;
+
+// REQUIRES: `document` satisfies `schema`, which names no draft.
+void check_bounds(Value schema, Value document) {
+  if (!schema.is(Kind::object)) return;
+  const auto bound = [&](std::string_view name) {
+    const auto v = schema.find(name);
+    return v && v->is(Kind::number) ? v->as_double() : std::nullopt;
+  };
+  const auto within = [&](std::string_view least, auto n, std::string_view most) {
+    if (const auto b = bound(least)) NARAD_ASSERT(static_cast<double>(n) >= *b, least);
+    if (const auto b = bound(most)) NARAD_ASSERT(static_cast<double>(n) <= *b, most);
+  };
+  if (document.is(Kind::number)) {
+    const double n = document.as_double().value_or(0);
+    within("minimum", n, "maximum");
+    if (const auto b = bound("exclusiveMinimum")) NARAD_ASSERT(n > *b);
+    if (const auto b = bound("exclusiveMaximum")) NARAD_ASSERT(n < *b);
+  } else if (document.is(Kind::string)) {
+    const auto begins_character = [](char c) { return (c & 0xC0) != 0x80; };
+    within("minLength", std::ranges::count_if(document.as_string(), begins_character), "maxLength");
+  } else if (document.is(Kind::object)) {
+    within("minProperties", document.unique_size(), "maxProperties");
+  } else if (document.is(Kind::array)) {
+    within("minItems", document.size(), "maxItems");
+    if (const auto v = schema.find("contains"); v && v->raw() == "true") {
+      within("minContains", document.size(), "maxContains");
+    }
+  }
+}
+
+}  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace narad::jsonschema;
@@ -24,6 +63,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   const auto parsed = parse_document(document);
   if (!parsed) return 0;
+  if (first) check_bounds(parse_document(schema_text).value().root(), parsed.value().root());
   auto wrapped = Schema::compile("{\"allOf\":[" + schema_text + "]}");
   if (wrapped && wrapped.value().validate(document).has_value() != first.has_value()) std::abort();
   auto negated = Schema::compile("{\"not\":" + schema_text + "}");
