@@ -1,9 +1,10 @@
 // Configuration: whatever the bytes of a file, and of variables and flags, a Config or a text that
 // says why not. Up to the first zero byte the input is a file; behind it each line is
-// NARAD_NAME=value or setting.path=value.
+// NARAD_NAME=value or setting.path=value. A Config is within the limits of its settings.
 #include <cstdlib>
 #include <string>
 
+#include "pkg/base/assert.h"
 #include "pkg/config/config.h"
 
 namespace {
@@ -15,6 +16,27 @@ bool is_setting(const std::string& path) {
     if (setting.path == path) return true;
   }
   return false;
+}
+
+void check_limits(const narad::Config& c) {
+  const narad::Nanos zero{0};
+  const auto& http = c.http;
+  NARAD_ASSERT(http.read_timeout > zero && http.idle_timeout > zero && http.shutdown_grace > zero);
+  NARAD_ASSERT(http.max_consume_wait >= zero && http.max_consume_wait < http.write_timeout);
+  NARAD_ASSERT(http.max_consume_wait <= http.shutdown_grace);
+  NARAD_ASSERT(http.max_connections > 0 && http.max_header_bytes >= 1024);
+  NARAD_ASSERT(http.max_batch_bytes >= 1u << 20 && http.max_batch_bytes <= 1u << 30);
+  NARAD_ASSERT(c.cluster.peers.empty() || c.cluster.peers.size() >= 3);
+  NARAD_ASSERT(c.storage.idle_log_eviction_ms == 0 || c.storage.idle_log_eviction_ms >= 60'000);
+  NARAD_ASSERT(c.ingress.max_backlog_bytes >= 64u << 20);
+  const auto& topic = c.topic;
+  NARAD_ASSERT(topic.default_partitions >= 1 && topic.default_partitions <= topic.max_partitions);
+  NARAD_ASSERT(topic.default_retention_age_ms == 0 || topic.default_retention_age_ms >= 3'600'000);
+  NARAD_ASSERT(topic.default_visibility_timeout_ms >= 0);
+  NARAD_ASSERT(topic.default_max_in_flight_per_partition > 0);
+  NARAD_ASSERT(topic.default_max_acked_ahead_per_partition > 0);
+  NARAD_ASSERT(c.fanout.max_batch_records > 0 && c.fanout.max_batch_bytes > 0);
+  NARAD_ASSERT(c.timing.raft_tick > zero && c.timing.move_hold >= zero);
 }
 
 }  // namespace
@@ -44,6 +66,13 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   }
   auto r = narad::load_config(input);
   if (!r && !r.error().text().starts_with("config: ")) std::abort();
-  if (r && narad::compression_level_of(r.value().storage) < 1) std::abort();
+  if (!r) return 0;
+  if (narad::compression_level_of(r.value().storage) < 1) std::abort();
+  check_limits(r.value());
+  // No number wraps around: seen at a setting that has no limit but its type's.
+  if (!input.flags.empty() && input.flags.back().first == "fanout.linger_ms") {
+    const auto given = narad::parse_number<std::int64_t>(input.flags.back().second);
+    NARAD_ASSERT(given == std::int64_t{r.value().fanout.linger_ms});
+  }
   return 0;
 }
