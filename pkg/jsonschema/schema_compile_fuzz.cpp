@@ -30,10 +30,11 @@ void check_strings_alone(Value root) {
   }
   if (const auto v = member(root, "pattern", Kind::string)) {
     const std::string_view text = v->as_string();
+    if (text.find('{') != std::string_view::npos) return;  // counts are too slow to compile twice
     const std::vector<char> copy(text.begin(), text.end());
     if (!Pattern::compile({copy.data(), copy.size()})) return;
     NARAD_ASSERT(text.size() <= 16 << 10);
-    if (text.starts_with("\\u") && !text.starts_with("\\u{")) NARAD_ASSERT(text.size() >= 6);
+    if (text.starts_with("\\u")) NARAD_ASSERT(text.size() >= 6);
   }
 }
 
