@@ -18,10 +18,12 @@ constexpr std::size_t kPatternBytesMax = 16 << 10;
 constexpr std::size_t kSizeMax = 100'000;
 // The memory that RE2 may use for a pattern: program and cached states, which it wants room for
 // some dozens of. A few thousand states fit for an ordinary pattern.
-constexpr std::int64_t kMemoryMax = 96 << 20;
 std::int64_t memory_for(std::size_t size) {
   return (2 << 20) + static_cast<std::int64_t>(size) * 768;
 }
+// For finding out its size: room for a program of kSizeMax in each direction, and little more, so
+// that RE2 gives up early on a few bytes that stand for millions of instructions.
+constexpr std::int64_t kMemoryToMeasure = 5 << 20;
 // Several times the states that fit, so that texts which make one per byte are found out.
 constexpr std::size_t kSampleBytes = 24 << 10;
 // So few instructions have so few states that the cache holds them all.
@@ -209,7 +211,10 @@ std::vector<std::string> samples_for(std::string_view pattern, std::size_t bytes
 
 struct Pattern::Impl {
   explicit Impl(const std::string& pattern, const RE2::Options& options) : re(pattern, options) {}
+  // Of the larger direction, or anything above kSizeMax.
   std::size_t program_size() const {
+    const auto fits = [](int n) { return n >= 0 && static_cast<std::size_t>(n) <= kSizeMax; };
+    if (!fits(re.ProgramSize()) || !fits(re.ReverseProgramSize())) return kSizeMax + 1;
     return static_cast<std::size_t>(std::max({re.ProgramSize(), re.ReverseProgramSize(), 1}));
   }
 
@@ -233,9 +238,9 @@ Result<Pattern> Pattern::compile(std::string_view text) {
   RE2::Options options;
   options.set_log_errors(false);
   options.set_never_capture(true);
-  options.set_max_mem(kMemoryMax);
+  options.set_max_mem(kMemoryToMeasure);
   auto impl = std::make_unique<Impl>(spelled, options);
-  if (!impl->re.ok()) {
+  if (!impl->re.ok() && impl->re.error_code() != RE2::ErrorPatternTooLarge) {
     return Error(Errc::invalid_argument, cat("pattern ", std::string(text.substr(0, 200)),
                                              " is not one RE2 accepts: ", impl->re.error()));
   }
