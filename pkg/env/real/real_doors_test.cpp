@@ -120,8 +120,9 @@ Task<void> notify_later(Env& env, Event& event) {
 // Holds the loop until both timers are due, so that they ring in one turn of it.
 Task<int> hold_the_loop(Env& env, Event& event, bool& notified) {
   TaskGroup group(env);
-  group.spawn("wait", wait_with_limit(event, notified));
+  // In this order the notice is due first, however slow the machine is between the two.
   group.spawn("notify", notify_later(env, event));
+  group.spawn("wait", wait_with_limit(event, notified));
   co_await yield(env);
   co_await yield(env);
   const Nanos until = env.clock.mono() + milliseconds(5);
