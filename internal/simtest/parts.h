@@ -193,9 +193,10 @@ class World {
     Nanos at{0};
     Nanos clock_error{0};  // then
   };
-  std::map<std::pair<std::size_t, std::string>, Written> written_;  // segments that may expire
-  std::map<std::string, Nanos> expires_after_;                      // by topic, the least there was
-  std::vector<Nanos> stepped_at_;                                   // each node's clock, last
+  // Of segments that may expire: the last write that was tried at each size of the file.
+  std::map<std::pair<std::size_t, std::string>, std::map<std::uint64_t, Written>> written_;
+  std::map<std::string, Nanos> expires_after_;  // by topic, the least there was
+  std::vector<Nanos> stepped_at_;               // each node's clock, last
   Nanos clocks_begin_{0};
   std::vector<Nanos> went_down_at_;
   std::vector<Nanos> down_until_;
