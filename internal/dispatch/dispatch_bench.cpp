@@ -24,7 +24,7 @@ class Taker final : public CommitTarget {
  public:
   explicit Taker(Env& env) : changed_(env) {}
   Route route(const TopicPartition& tp, Incarnation incarnation) const override {
-    return Route{true, kPartitions, OwnerState::alive, RaftIndex(1)};
+    return Route{true, kPartitions, OwnerState::alive, "n1", RaftIndex(1)};
   }
   Task<Result<CommitOutcome>> commit(TopicPartition partition, CommitBatch batch) override {
     taken += batch.records.size();

@@ -101,6 +101,7 @@ class World final : public Routing {
 
   Route route(const TopicPartition& tp, Incarnation incarnation) const override {
     Route out;
+    out.node = tp.partition.value() % 2 == 0 ? "even" : "odd";
     for (const Topic& topic : topics_) {
       if (topic.name != tp.topic || topic.incarnation != incarnation || !topic.known) continue;
       const Partition& p = topic.partitions[tp.partition.value()];

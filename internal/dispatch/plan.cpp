@@ -139,6 +139,13 @@ void Plan::give_up_memory(Nanos now) {
       while (slot.queue.size() > least && tight()) give_up_last(slot);
     }
   }
+  for (const auto& [node, share] : shares_) {
+    if (now - share.silent_since < options_.slow_after) continue;
+    for (const std::uint64_t id : share.waiters) {  // no turn is about to come
+      Slot& slot = slots_.at(id);
+      while (!slot.queue.empty() && tight()) give_up_last(slot);
+    }
+  }
   if (full()) give_up_again_ = now + options_.slow_after;
 }
 
@@ -199,17 +206,36 @@ void Plan::set_timer(Slot& slot, std::optional<Nanos> at) {
   if (at) timers_.emplace(*at, slot.id);
 }
 
+bool Plan::has_room(const Share& share) const {
+  if (share.batches + in_flight_.size() >= options_.in_flight_max) return false;
+  return share.batches == 0 || share.bytes + in_flight_bytes_ < options_.loaded_bytes_max;
+}
+
+void Plan::wait_for_room(Slot& slot, Share& share) {
+  slot.ready = true;
+  share.waiters.push_back(slot.id);
+}
+
+void Plan::decide_first(std::deque<std::uint64_t>& row, Nanos now, const Routing& routing,
+                        Actions& actions) {
+  Slot& slot = slots_.at(row.front());
+  row.pop_front();
+  slot.ready = false;
+  decide(slot, now, routing, actions);
+}
+
 Actions Plan::next_actions(Nanos now, const Routing& routing) {
   Actions actions;
   while (!timers_.empty() && timers_.begin()->first <= now) {
     make_ready(slots_.at(timers_.begin()->second));
   }
+  for (auto& [node, share] : shares_) {
+    while (!share.waiters.empty() && has_room(share)) {
+      decide_first(share.waiters, now, routing, actions);
+    }
+  }
   for (std::size_t n = ready_.size(); n > 0 && in_flight_.size() < options_.in_flight_max; --n) {
-    const std::uint64_t id = ready_.front();
-    ready_.pop_front();
-    Slot& slot = slots_.at(id);
-    slot.ready = false;
-    decide(slot, now, routing, actions);
+    decide_first(ready_, now, routing, actions);
   }
   if (full() && now >= give_up_again_) give_up_memory(now);
   return actions;
@@ -260,11 +286,15 @@ void Plan::decide_alive(Slot& slot, const Route& route, Nanos now, const Routing
     // A failing destination gets one record to show itself with; if that hangs, the rest can still
     // be rerouted, and such calls never take all the room that the others need.
     if (failed && probes_ >= std::max<std::size_t>(options_.in_flight_max / 4, 1)) {
+      const bool graced = now >= slot.failing->since + options_.grace;
+      if (graced && reroute(slot, route, now, routing, actions)) return;
       set_timer(slot, now + options_.retry);
     } else if (slot.lane != 0) {
       slot.lane_waiters.insert(slot.id);
+    } else if (Share& share = shares_[route.node]; !failed && !has_room(share)) {
+      wait_for_room(slot, share);
     } else if (!wait_for_message(slot)) {
-      send(slot, slot, route.assignment_index, failed, now, actions);
+      send(slot, slot, route, failed, now, actions);
     }
     return;
   }
@@ -287,12 +317,17 @@ void Plan::decide_gone(Slot& slot, Nanos now, Actions& actions) {
 bool Plan::reroute(Slot& home, const Route& route, Nanos now, const Routing& routing,
                    Actions& actions) {
   std::uint64_t busy = 0;
+  Share* crowded = nullptr;  // without room, and about to have some
   for (std::uint32_t i = 1; i < route.partitions; ++i) {
     const PartitionId partition((home.key.partition.value() + i) % route.partitions);
     if (partition == home.key.partition) continue;
     const Route other =
         routing.route(TopicPartition{home.key.topic, partition}, home.key.incarnation);
     if (!other.topic_known || other.owner != OwnerState::alive) continue;
+    if (Share& share = shares_[other.node]; !has_room(share)) {
+      if (now - share.silent_since < options_.slow_after) crowded = &share;
+      continue;
+    }
     Slot& to = slot_of(KeyView{home.key.topic, home.key.incarnation, partition});
     const bool failed = to.failing && to.failing->tried == other.assignment_index;
     if (failed && now < to.failing->next_try) continue;
@@ -300,13 +335,16 @@ bool Plan::reroute(Slot& home, const Route& route, Nanos now, const Routing& rou
       if (busy == 0) busy = to.id;
       continue;
     }
-    if (!wait_for_message(home)) send(home, to, other.assignment_index, failed, now, actions);
+    if (!wait_for_message(home)) send(home, to, other, failed, now, actions);
     if (to.lane == 0) settle_down(to, now);
     return true;
   }
-  if (busy == 0) return false;
-  slots_.at(busy).lane_waiters.insert(home.id);
-  return true;
+  if (busy != 0) {
+    slots_.at(busy).lane_waiters.insert(home.id);
+  } else if (crowded != nullptr) {
+    wait_for_room(home, *crowded);
+  }
+  return busy != 0 || crowded != nullptr;
 }
 
 // True if the first message must be read again before anything can be sent.
@@ -337,8 +375,7 @@ std::vector<Plan::Entry> Plan::take_batch(Slot& home, std::size_t records_max) {
   return entries;
 }
 
-void Plan::send(Slot& home, Slot& to, RaftIndex assignment_index, bool probe, Nanos now,
-                Actions& actions) {
+void Plan::send(Slot& home, Slot& to, const Route& route, bool probe, Nanos now, Actions& actions) {
   NARAD_ASSERT(to.lane == 0);
   NARAD_ASSERT(home.out == 0 || options_.defects.ignore_home_settling);
   std::vector<Entry> entries = take_batch(home, probe ? 1 : options_.batch_records_max);
@@ -346,16 +383,24 @@ void Plan::send(Slot& home, Slot& to, RaftIndex assignment_index, bool probe, Na
   out.id = ++last_batch_;
   out.to = TopicPartition{to.key.topic, to.key.partition};
   out.batch.incarnation = to.key.incarnation;
-  out.batch.assignment_index = assignment_index;
+  out.batch.assignment_index = route.assignment_index;
   out.batch.origin = entries.front().origin;
   out.batch.rerouted = &home != &to;
   out.batch.records.reserve(entries.size());
-  for (const Entry& entry : entries) out.batch.records.push_back({entry.sequence, entry.message});
+  std::uint64_t bytes = 0;
+  for (const Entry& entry : entries) {
+    out.batch.records.push_back({entry.sequence, entry.message});
+    bytes += entry.bytes;
+  }
+  Share& share = shares_[route.node];
+  if (share.batches++ == 0) share.silent_since = now;
+  share.bytes += bytes;
+  in_flight_bytes_ += bytes;
   to.lane = out.id;
   ++home.out;
   if (probe) ++probes_;
-  in_flight_.emplace(out.id,
-                     Batch{home.id, to.id, now, assignment_index, probe, std::move(entries)});
+  in_flight_.emplace(out.id, Batch{home.id, to.id, now, route.assignment_index, probe, &share,
+                                   bytes, std::move(entries)});
   actions.sends.push_back(std::move(out));
   if (options_.defects.ignore_home_settling && &home != &to && !home.queue.empty()) {
     make_ready(home);
@@ -375,6 +420,10 @@ Turn Plan::on_result(BatchId id, BatchResult result, Nanos now) {
   to.lane = 0;
   --home.out;
   if (batch.probe) --probes_;
+  --batch.share->batches;
+  batch.share->bytes -= batch.bytes;
+  batch.share->silent_since = now;
+  in_flight_bytes_ -= batch.bytes;
   pins_.erase(pins_.find(batch.entries.front().sequence));
   Turn turn = Turn::none;
   if (result == BatchResult::committed) {
@@ -576,6 +625,7 @@ void Plan::check_invariants() const {
   NARAD_ASSERT(records == loaded_records_);
   NARAD_ASSERT(records + unread == stats_.unsettled);
   NARAD_ASSERT(loaded == stats_.loaded_bytes);
+  for (const auto& [node, share] : shares_) ready -= share.waiters.size();
   NARAD_ASSERT(ready == ready_.size());
   NARAD_ASSERT(timers == timers_.size());
   NARAD_ASSERT(ids_.size() == slots_.size());
@@ -624,6 +674,12 @@ void Plan::check_batches() const {
     NARAD_ASSERT(!home.pin || batch.entries.back().sequence < *home.pin);
   }
   NARAD_ASSERT(probes == probes_);
+  Share all;
+  for (const auto& [node, share] : shares_) {
+    all.batches += share.batches;
+    all.bytes += share.bytes;
+  }
+  NARAD_ASSERT(all.batches == in_flight_.size() && all.bytes == in_flight_bytes_);
   for (const auto& [id, slot] : slots_) {
     NARAD_ASSERT(slot.out == (out.contains(id) ? 1u : 0u));
     NARAD_ASSERT(slot.lane == 0 || in_flight_.contains(slot.lane));

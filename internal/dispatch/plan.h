@@ -11,6 +11,9 @@
 //   - records of an older origin, replayed after a restart, have lower sequences and go first;
 //   - a batch has one origin.
 // Each partition has one lane: at most one batch is in flight to it, its own or a rerouted one.
+// Each node has a share of the batches and bytes in flight: no more than all of them leave free, so
+// that nodes which hang leave room for the others (Choudhury and Hahne, "Dynamic queue length
+// thresholds for shared-memory packet switches", 1998).
 //
 // Memory does not grow with the number of records that wait. When it is full, homes that do not get
 // on give up the end of their queue: of that they keep a count and the place in the WAL from where
@@ -193,7 +196,7 @@ class Plan {
     std::optional<Nanos> waiting_since;  // for the next of its records to settle
     std::size_t out = 0;     // batches of this home in flight (at most 1, but for a planted defect)
     BatchId lane = 0;        // batch in flight to this partition
-    bool ready = false;      // in ready_
+    bool ready = false;      // in ready_, or among the waiters of a node
     bool reloading = false;  // in reload_: would send, if it had the message
     bool resting = false;    // until its timer rings; also without any records
     std::optional<Nanos> timer;  // in timers_
@@ -204,12 +207,21 @@ class Plan {
     bool awaits_retry() const { return timer && !resting; }
     Nanos waited(Nanos now) const { return now - waiting_since.value_or(now); }
   };
+  // What is in flight to one node.
+  struct Share {
+    std::size_t batches = 0;
+    std::uint64_t bytes = 0;
+    Nanos silent_since{0};              // its last result, or the first batch after it
+    std::deque<std::uint64_t> waiters;  // slots to decide on once there is room
+  };
   struct Batch {
     std::uint64_t home = 0;  // slot ids
     std::uint64_t to = 0;
     Nanos sent_at{0};
     RaftIndex assignment_index{0};
     bool probe = false;
+    Share* share = nullptr;
+    std::uint64_t bytes = 0;
     std::vector<Entry> entries;
   };
 
@@ -226,13 +238,16 @@ class Plan {
   void make_ready(Slot& slot);
   void rest(Slot& slot, Nanos took, Nanos now);
   void set_timer(Slot& slot, std::optional<Nanos> at);
+  bool has_room(const Share& share) const;
+  static void wait_for_room(Slot& slot, Share& share);
+  void decide_first(std::deque<std::uint64_t>& row, Nanos now, const Routing& routing,
+                    Actions& actions);
   void decide(Slot& slot, Nanos now, const Routing& routing, Actions& actions);
   void decide_alive(Slot& slot, const Route& route, Nanos now, const Routing& routing,
                     Actions& actions);
   void decide_gone(Slot& slot, Nanos now, Actions& actions);
   bool reroute(Slot& home, const Route& route, Nanos now, const Routing& routing, Actions& actions);
-  void send(Slot& home, Slot& to, RaftIndex assignment_index, bool probe, Nanos now,
-            Actions& actions);
+  void send(Slot& home, Slot& to, const Route& route, bool probe, Nanos now, Actions& actions);
   std::vector<Entry> take_batch(Slot& home, std::size_t records_max);
   bool wait_for_message(Slot& slot);
   void settle(Slot& home, std::vector<Entry> entries);
@@ -262,6 +277,8 @@ class Plan {
   std::set<std::uint64_t> reload_;                    // those of them that wait for a read
   std::set<std::uint64_t> failing_;                   // slots
   std::map<BatchId, Batch> in_flight_;
+  std::uint64_t in_flight_bytes_ = 0;
+  std::map<std::string, Share> shares_;  // by node; none is ever removed
   BatchId last_batch_ = 0;
   std::size_t probes_ = 0;  // batches in flight to failing destinations
   Sequence highest_settled_{0};

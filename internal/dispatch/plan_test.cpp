@@ -23,6 +23,7 @@ class Routes final : public Routing {
     auto it = owners.find(tp);
     out.owner = it == owners.end() ? OwnerState::alive : it->second;
     out.assignment_index = index;
+    out.node = tp.topic;  // each topic lives on a node of its own
     return out;
   }
   std::uint32_t partitions = 3;
@@ -274,6 +275,40 @@ TEST_F(PlanTest, Trap45_FailingPartition_SlowsNoNeighbour) {
     EXPECT_EQ(to_string(more[0].to), "t/1");
     done(more[0]);
   }
+}
+
+TEST_F(PlanTest, Trap45_NodesThatHangWithManyPartitions_LeaveRoomForTheOthers) {
+  options.in_flight_max = 8;
+  routes.partitions = 8;
+  offer("hangs", {0, 1, 2, 3, 4, 5, 6, 7});
+  offer("too", {0, 1, 2, 3, 4, 5, 6, 7});
+  const auto hanging = act(0ms);
+  ASSERT_EQ(hanging.size(), 4u + 2u);
+  offer("well", {0});
+  done(act(1ms).at(0));
+  done(hanging[0]);
+  done(hanging[1]);
+  EXPECT_EQ(to_string(act(2ms).at(0).to), "hangs/4") << "who has waited longest";
+}
+
+TEST_F(PlanTest, Trap45_NodeThatHangsWithLargeRecords_LeavesMemoryForTheOthers) {
+  options.loaded_bytes_max = 8000;
+  routes.partitions = 8;
+  offer("hangs", {0, 1, 2, 3, 4, 5, 6, 7}, OriginId(1), 1000);
+  ASSERT_EQ(act(0ms).size(), 4u);
+  ASSERT_EQ(plan().wake_at(), options.slow_after);
+  act(options.slow_after);
+  offer("well", {0});
+  EXPECT_EQ(to_string(act(options.slow_after).at(0).to), "well/0");
+}
+
+TEST_F(PlanTest, ProbesThatHang_KeepNoOtherHomeFromBeingRerouted) {
+  options.in_flight_max = 4;  // one probe
+  offer("hangs", {0});
+  offer("t", {0});
+  for (const Send& send : act(0ms)) done(send, BatchResult::failed);
+  ASSERT_EQ(act(1s).size(), 1u);
+  EXPECT_EQ(to_string(act(3s).at(0).to), "t/1");
 }
 
 TEST_F(PlanTest, HangingDestination_IsAskedLessOften) {

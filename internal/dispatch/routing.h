@@ -1,6 +1,7 @@
 #pragma once
 // What a node's own view says about where partitions live. Values and one interface; no I/O.
 #include <cstdint>
+#include <string>
 
 #include "internal/model/names.h"
 
@@ -18,6 +19,7 @@ struct Route {
   bool topic_known = false;      // the view holds this very incarnation of the topic
   std::uint32_t partitions = 0;  // of the topic; 0 if it is not known
   OwnerState owner = OwnerState::unassigned;
+  std::string node;               // the owner's id: what goes to one node hangs together
   RaftIndex assignment_index{0};  // the row version that `owner` was read from
   bool frozen = false;            // the owner takes nothing for a moment: the last step of a move
 };
