@@ -269,6 +269,7 @@ Duration Prober::longest_gap(Clock::time_point since, Duration watch) {
     longest = std::max(longest, w.done - last);
     last = w.done;
   }
+  longest = std::max(longest, Clock::now() - last);
   return std::chrono::duration_cast<Duration>(longest);
 }
 
@@ -334,5 +335,39 @@ std::set<std::string> Producers::refusals_of(std::size_t node) {
 }
 
 std::set<std::string> Producers::accepted_payloads() { return accepted_; }
+
+Consumers::Consumers(Cluster& cluster, const std::string& topic) : by_node_(cluster.size()) {
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    threads_.emplace_back(
+        [this, i, topic, port = cluster.node(i).port(), host = cluster.node(i).host()] {
+          Http http(port, host);
+          run(http, topic, by_node_[i]);
+        });
+  }
+}
+
+void Consumers::stop() {
+  stop_ = true;
+  for (auto& thread : std::exchange(threads_, {})) thread.join();
+}
+
+void Consumers::run(Http& http, const std::string& topic, OfNode& seen) {
+  while (!stop_) {
+    const auto got = http.get(cat("/v1/topics/", topic, "/consume?wait=200ms"));
+    std::this_thread::sleep_for(10ms);  // the work that a message is
+    if (!got || got->status == 204) continue;
+    if (got->status != 200) {
+      seen.refusals.insert(cat("consume: ", got->status, " ", got->body));
+      continue;
+    }
+    seen.payloads.insert(text_field(got->body, "payload"));
+    const auto acked =
+        http.post(cat("/v1/topics/", topic,
+                      "/ack?receipt_handle=", url_encode(text_field(got->body, "receipt_handle"))));
+    if (acked && acked->status != 204 && acked->status != 410) {
+      seen.refusals.insert(cat("ack: ", acked->status, " ", acked->body));
+    }
+  }
+}
 
 }  // namespace narad::e2e

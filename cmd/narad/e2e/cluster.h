@@ -90,7 +90,7 @@ class Prober {
   explicit Prober(std::uint16_t port);
   ~Prober();
   // The longest time without a finished write from `since` on; waits until one began and finished
-  // after `since`, and looks on for `watch` after that.
+  // after `since`, and looks on for `watch` after that. Writes that never come again count too.
   Duration longest_gap(Clock::time_point since, Duration watch = Duration(0));
 
  private:
@@ -137,6 +137,27 @@ class Producers {
   std::string first_refusal_;
   std::atomic<std::size_t> accepted_count_{0};
   std::atomic<int> refused_{0};
+  std::atomic<bool> stop_{false};
+  std::vector<std::thread> threads_;
+};
+
+// Threads that consume single messages through every node and ack them, more slowly than Producers
+// send: a partition has acked, leased and waiting messages at any time.
+class Consumers {
+ public:
+  Consumers(Cluster& cluster, const std::string& topic);
+  ~Consumers() { stop(); }
+  void stop();
+
+  struct OfNode {
+    std::set<std::string> payloads;
+    std::set<std::string> refusals;  // the different ones; a lease that has ended is none
+  };
+  const std::vector<OfNode>& by_node() const { return by_node_; }  // REQUIRES: stopped
+
+ private:
+  void run(Http& http, const std::string& topic, OfNode& seen);
+  std::vector<OfNode> by_node_;
   std::atomic<bool> stop_{false};
   std::vector<std::thread> threads_;
 };

@@ -1,5 +1,6 @@
-// Three real nodes that die: how soon another leads, what is refused meanwhile (nothing, while one
-// node lives), and that nothing which was answered 202 is lost. NARAD_KILLS=100 kills more often.
+// Three real nodes that die: how soon another leads, what is refused meanwhile (nothing, by a node
+// that has become ready), and that nothing which was answered 202 is lost. NARAD_KILLS=100 kills
+// more often.
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -97,9 +98,19 @@ TEST(ClusterFaults, NodesKilledInTurnUnderLoad_LosesNothing) {
     // The two others go on without it.
     const std::size_t further = producers.accepted() + 100;
     EXPECT_TRUE(soon([&] { return producers.accepted() >= further; }, 30s)) << "round " << round;
+    // Those yet to be killed refuse nothing at all.
+    for (std::size_t i = round + 1; i < 3; ++i) {
+      EXPECT_EQ(producers.refusals_of(i), std::set<std::string>{}) << Cluster::id(i);
+      EXPECT_EQ(producers.broken_by(i), 0) << Cluster::id(i);
+    }
     ASSERT_TRUE(victim.start()) << victim.why();
   }
   producers.stop();
+  for (std::size_t i = 0; i < 3; ++i) {
+    for (const std::string& refusal : producers.refusals_of(i)) {
+      EXPECT_NE(refusal.find("this node is not ready"), std::string::npos) << refusal;
+    }
+  }
   const auto lost = consume_all(cluster, "orders", producers.accepted_payloads(), 120s);
   EXPECT_TRUE(lost.empty()) << lost.size() << " of " << producers.accepted() << " lost, first "
                             << *lost.begin();

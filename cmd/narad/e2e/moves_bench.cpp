@@ -34,7 +34,7 @@ struct Trouble {
 [[noreturn]] void fail(const std::string& what) { throw Trouble{what}; }
 
 struct Sizes {
-  std::uint64_t copy_mib = 1024;
+  std::uint64_t copy_mib = 5120;
   std::size_t freezes = 60;
 };
 
@@ -425,7 +425,7 @@ void others(const Sizes& sizes) {
   begin(cluster);
   create(cluster, "others", 6);
   create(cluster, "loads", 8);
-  put(cluster, "loads", sizes.copy_mib, 0);
+  put(cluster, "loads", std::min<std::uint64_t>(sizes.copy_mib, 1024), 0);
   produce_while(cluster, [n = 0]() mutable { return n++ < 500; });  // connections, first segments
   const auto for_a_while = [until = Clock::now() + 10s] { return Clock::now() < until; };
   std::vector<double> quiet = produce_while(cluster, for_a_while);

@@ -6,6 +6,7 @@
 // The matrix is phases times blows. NARAD_MATRIX: "eight" (unless it is set; from another case on
 // with every commit, or from NARAD_MATRIX_START), "all", or a part of a case's name.
 // NARAD_MATRIX_SCALE: of the time constants, 0.1 unless it is set.
+// NARAD_MATRIX_CLIENTS: producers for each node, 1 unless it is set; 16 saturate two cores.
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <sys/statvfs.h>
@@ -188,6 +189,7 @@ class Drill {
   }
   ~Drill() {
     load_.reset();
+    consumers_.reset();
     cluster_.reset();
   }
 
@@ -198,6 +200,7 @@ class Drill {
     check_outcome();
     check_disks();
     check_clients();
+    check_consumers();
     check_ledger();
     check_logs();
   }
@@ -305,9 +308,13 @@ class Drill {
     }
   }
 
-  // At three fifths of what the cluster takes.
+  // At three fifths of what the cluster takes from these clients.
   void begin_load() {
-    load_ = std::make_unique<Producers>(*cluster_, "orders");
+    // More would fill a small disk by themselves.
+    const std::size_t clients =
+        disks_.empty() ? std::stoul(setting("NARAD_MATRIX_CLIENTS", "1")) : 1;
+    load_ = std::make_unique<Producers>(*cluster_, "orders", clients);
+    consumers_ = std::make_unique<Consumers>(*cluster_, "orders");
     must(accepted_more(*load_, 200), "no load");
     const std::size_t before = load_->accepted();
     let_pass(500ms);
@@ -519,9 +526,26 @@ class Drill {
     return deed == Deed::drain || deed == Deed::fill;
   }
 
+  // An ack needs its owner: where a node or a link fails, some are refused whether or not it moves.
+  void check_consumers() {
+    consumers_->stop();
+    const Deed deed = case_.blow.deed;
+    if (needs_network(deed) || deed == Deed::kill || deed == Deed::hang) return;
+    for (std::size_t i = 0; i < kNodes; ++i) {
+      for (const std::string& refusal : consumers_->by_node()[i].refusals) {
+        must(gone(i), cat(Cluster::id(i), " refused ", refusal));
+      }
+    }
+  }
+
   void check_ledger() {
     if (case_.blow.deed == Deed::drain) cluster_->node(node_of(case_.blow.who)).kill9();
-    const auto left = consume_all(*cluster_, "orders", load_->accepted_payloads(), patience());
+    std::set<std::string> left = load_->accepted_payloads();
+    for (const Consumers::OfNode& seen : consumers_->by_node()) {
+      for (const std::string& payload : seen.payloads) left.erase(payload);
+    }
+    must(left.size() < load_->accepted(), "nothing was consumed meanwhile");
+    left = consume_all(*cluster_, "orders", std::move(left), patience());
     must(left.empty(), cat(left.size(), " of ", load_->accepted(), " are lost, first ",
                            left.empty() ? std::string() : *left.begin()));
   }
@@ -556,6 +580,7 @@ class Drill {
   std::unique_ptr<Cluster> cluster_;
   std::vector<std::unique_ptr<Tmpfs>> disks_;
   std::unique_ptr<Producers> load_;
+  std::unique_ptr<Consumers> consumers_;
   std::size_t source_ = 0, destination_ = 0, leader_ = 0, witness_ = 0;
   std::int64_t partition_ = 0, move_ = 0;
   std::string outcome_;  // of the move, by the history
