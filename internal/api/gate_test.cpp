@@ -310,6 +310,7 @@ TEST(TopicMadeElsewhere, WhatChangesOrUsesIt_FindsIt) {
   const std::vector<std::tuple<Method, std::string, std::string, int>> uses{
       {Method::post, "/v1/topics/orders/produce", "x", 202},
       {Method::post, "/v1/topics/orders/produce:batch", "{\"value\":1}", 202},
+      {Method::get, "/v1/topics/orders", "", 200},
       {Method::get, "/v1/topics/orders/consume", "", 204},
       {Method::post, "/v1/topics/orders/ack?receipt_handle=0:0:1", "", 204},
       {Method::post, "/v1/topics/orders/ack:batch", R"({"mode":"ack","handles":["0:0:1"]})", 200},
@@ -342,7 +343,7 @@ TEST(TopicMadeElsewhere, NothingElse_WaitsForNews) {
   f.add("svc", {});
   f.as("svc");
   EXPECT_EQ(f.post("/v1/topics/orders/produce", "x").status, 403) << "whatever there is";
-  EXPECT_EQ(f.get("/v1/topics/orders").status, 404) << "reads may be behind";
+  EXPECT_EQ(f.get("/v1/topics").status, 200) << "lists may be behind";
   f.as("admin");
   f.topic("known");
   EXPECT_EQ(f.post("/v1/topics/known/produce", "x").status, 202);

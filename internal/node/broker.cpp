@@ -22,6 +22,8 @@ constexpr Nanos kLookAgainUncovered = 1s;  // if an owner could not be told that
 constexpr Nanos kConfirmDeadline = 5s;
 constexpr Nanos kCatchUpRound = 500ms;
 constexpr Nanos kAskDeadline = 5s;  // for the messages of one owner
+constexpr Nanos kSilence = 1s;      // a call that fails sooner has held nobody up
+constexpr Nanos kListenAgain = 250ms;
 // How long a request goes after a partition that changes its owner.
 constexpr Nanos kOwnerPatience = 2s;
 constexpr Nanos kOwnerLook = 50ms;
@@ -31,6 +33,12 @@ Error stale_handle() { return Error(Errc::gone, "receipt handle is not a live le
 template <class T>
 bool says_not_owner(const Result<T>& result) {
   return !result && result.error().code() == Errc::not_owner;
+}
+
+// Or it has not heard yet of a topic or a partition that is known here.
+template <class T>
+bool sees_it_otherwise(const Result<T>& result) {
+  return says_not_owner(result) || (!result && result.error().code() == Errc::not_found);
 }
 
 }  // namespace
@@ -56,7 +64,8 @@ Broker::Broker(Env& env, std::string node_id, Parts parts,
       quarantine_(env, [this](std::string node,
                               Nanos deadline) { return quarantine_of(std::move(node), deadline); }),
       rounds_(
-          env, [this](Nanos deadline) { return metastore_.barrier(deadline); }, kCatchUpRound) {}
+          env, [this](Nanos deadline) { return metastore_.barrier(deadline); }, kCatchUpRound),
+      tasks_(env) {}
 
 metastore::ViewPtr Broker::view() const { return metastore_.view(); }
 
@@ -204,7 +213,7 @@ Task<Broker::Routed<Broker::PartitionStats>> Broker::gather_stats(std::string to
     if (!part && part.error().code() == Errc::unreachable) {
       co_return Answer{Error(Errc::internal, part.error().text())};  // 500 (http-api 1.5)
     }
-    if (!part) co_return Answer{part.error(), says_not_owner(part)};
+    if (!part) co_return Answer{part.error(), sees_it_otherwise(part)};
     std::move(part.value().begin(), part.value().end(), std::back_inserter(stats));
   }
   // One entry per assignment; where nothing is assigned at all, one per partition (http-api 1.5).
@@ -327,7 +336,7 @@ Task<Broker::Routed<Broker::Messages>> Broker::look_at_owner(const api::ConsumeR
     wire::ConsumeCall call{request.topic, request.incarnation, request.partition, request.max};
     found = co_await remote_->consume(std::move(owner.value()), std::move(call), kAskDeadline);
   }
-  const bool elsewhere = says_not_owner(found);
+  const bool elsewhere = sees_it_otherwise(found);
   co_return Answer{std::move(found), elsewhere};
 }
 
@@ -340,17 +349,38 @@ Task<Broker::Messages> Broker::look_elsewhere(const api::ConsumeRequest& request
   std::vector<std::string> owners = owners_elsewhere(*topic.value());
   if (owners.empty()) co_return Messages{};
   const auto told = std::find(owners.begin(), owners.end(), first);
-  const std::size_t begin = told != owners.end() ? static_cast<std::size_t>(told - owners.begin())
-                                                 : rotation_++ % owners.size();
+  const std::size_t begin = told != owners.end()
+                                ? static_cast<std::size_t>(told - owners.begin())
+                                : rotation_.next(*view(), request.incarnation) % owners.size();
   for (std::size_t i = 0; i < owners.size(); ++i) {
+    const std::string& owner = owners[(begin + i) % owners.size()];
+    if (silent_.contains(owner)) {
+      all_answered = false;
+      continue;
+    }
     wire::ConsumeCall call{request.topic, request.incarnation, std::nullopt, request.max};
+    const Deadline soon = Deadline::after(env_, kSilence);
     // Cut short it would leave leases behind that nobody has: it is given the time it needs.
-    auto part = co_await remote_->consume(owners[(begin + i) % owners.size()], std::move(call),
-                                          kAskDeadline);
+    auto part = co_await remote_->consume(owner, std::move(call), kAskDeadline);
     if (part && !part.value().empty()) co_return std::move(part.value());
     all_answered = all_answered && part;
+    const bool in_vain = !part && part.error().code() == Errc::unreachable && soon.passed(env_);
+    if (in_vain && !tasks_.stopping() && silent_.insert(owner).second) {
+      tasks_.spawn("listen for an owner", listen_for(owner));
+    }
   }
   co_return Messages{};
+}
+
+// With word of nothing, which goes the way of a consume and leaves no lease.
+Task<void> Broker::listen_for(std::string silent_owner) {
+  while (is_alive(silent_owner)) {
+    wire::WakeCall nothing;
+    const auto answer = co_await remote_->wake(silent_owner, std::move(nothing));
+    if (answer || answer.error().code() != Errc::unreachable) break;
+    co_await sleep_for(env_, kListenAgain);
+  }
+  silent_.erase(silent_owner);
 }
 
 Task<Broker::Next> Broker::prepare_to_wait(const api::ConsumeRequest& request) {
@@ -371,7 +401,8 @@ Task<Broker::Next> Broker::prepare_to_wait(const api::ConsumeRequest& request) {
   }
   Next next = Next::wait;
   for (std::string& owner : owners) {
-    const Wakes::Cover cover = co_await wakes_->cover(std::move(owner), request.topic);
+    Wakes::Cover cover = Wakes::Cover::none;
+    if (!silent_.contains(owner)) cover = co_await wakes_->cover(std::move(owner), request.topic);
     if (cover == Wakes::Cover::fresh) next = Next::look_again;
     if (cover == Wakes::Cover::none && next == Next::wait) next = Next::wait_briefly;
   }
@@ -401,7 +432,7 @@ Task<Broker::Routed<std::optional<StoredRecord>>> Broker::replay_at_owner(
     wire::ReplayCall call{std::move(id), request.incarnation, request.offset};
     record = co_await remote_->replay(std::move(owner.value()), std::move(call));
   }
-  const bool elsewhere = says_not_owner(record);
+  const bool elsewhere = sees_it_otherwise(record);
   co_return Answer{std::move(record), elsewhere};
 }
 
@@ -578,6 +609,7 @@ Task<Result<Explanation>> Broker::explain(TopicPartition partition) {
 }
 
 Task<void> Broker::stop() {
+  co_await tasks_.stop();
   co_await reports_.stop();
   co_await quarantine_.stop();
   co_await rounds_.stop();
@@ -602,6 +634,7 @@ dispatch::Route Broker::route(const TopicPartition& partition, Incarnation incar
   route.assignment_index = assignment.changed_at;
   route.frozen = assignment.freeze_armed;
   if (assignment.owner_node.empty()) return route;
+  route.node = assignment.owner_node;
   const bool alive = assignment.owner_node == node_id_ || is_alive(assignment.owner_node);
   route.owner = alive ? dispatch::OwnerState::alive : dispatch::OwnerState::dead;
   return route;

@@ -5,6 +5,7 @@
 // node's loop.
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "internal/api/broker.h"
@@ -117,8 +118,8 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
     Result<T> result;
     bool elsewhere = false;
   };
-  // Waits a little for the next attempt; false once it has taken too long.
   Task<Result<wire::SetAsideCopies>> quarantine_of(std::string node, Nanos deadline);
+  // Waits a little for the next attempt; false once it has taken too long.
   Task<bool> ask_again(Deadline patience);
   Deadline patience() const;
 
@@ -128,6 +129,7 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   Task<Routed<Messages>> look_at_owner(const api::ConsumeRequest& request);
   Task<Messages> look_elsewhere(const api::ConsumeRequest& request, std::string first,
                                 bool& all_answered);
+  Task<void> listen_for(std::string silent_owner);
   // What to do before waiting.
   enum class Next : std::uint8_t { wait, wait_briefly, look_again, give_up };
   Task<Next> prepare_to_wait(const api::ConsumeRequest& request);
@@ -160,7 +162,10 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   AskAll<wire::SetAsideCopies> quarantine_;
   cluster::Rounds rounds_;  // of catch_up()
   bool waits_ended_ = false;
-  std::uint32_t rotation_ = 0;  // of the owners that an unpinned consume asks
+  Rotation rotation_;  // of the owners that an unpinned consume asks
+  // Owners that have kept an unpinned consume waiting in vain: passed over until they answer again.
+  std::set<std::string> silent_;
+  TaskGroup tasks_;
 };
 
 }  // namespace narad::node

@@ -92,7 +92,7 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
       co_return Error(Errc::not_owner, cat("the partition is owned by node ", owner));
     }
   } else {
-    begin = count == 0 ? 0 : rotation_++ % count;
+    begin = count == 0 ? 0 : rotation_.next(*metastore_.view(), incarnation) % count;
   }
   std::optional<Error> trouble;
   std::vector<api::LeasedMessage> messages;

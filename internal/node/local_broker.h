@@ -10,6 +10,7 @@
 #include "internal/metastore/metastore.h"
 #include "internal/moves/source.h"
 #include "internal/node/partitions.h"
+#include "internal/node/rotation.h"
 
 namespace narad::node {
 
@@ -54,7 +55,7 @@ class LocalBroker {
   metastore::Proposer& metastore_;
   Partitions& partitions_;
   moves::Source* const moves_;
-  std::uint32_t rotation_ = 0;  // where the next unpinned consume begins
+  Rotation rotation_;  // where the next unpinned consume begins
 };
 
 }  // namespace narad::node

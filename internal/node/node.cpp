@@ -11,6 +11,7 @@
 #include "internal/node/broker.h"
 #include "internal/node/clock_watch.h"
 #include "internal/node/cluster_plane.h"
+#include "internal/node/disk_room.h"
 #include "internal/node/drain.h"
 #include "internal/node/move_metrics.h"
 #include "internal/node/move_parts.h"
@@ -66,6 +67,7 @@ struct Node::Impl {
   Task<void> stop();
   Task<void> close_parts();
 
+  Task<bool> retention_waits();
   Task<void> retention_loop();
   Task<void> idle_loop();
   Task<void> metrics_loop();
@@ -705,11 +707,28 @@ api::Readiness Node::Impl::readiness() const {
   return r;
 }
 
+// A node that is behind does not know whether somebody has raised a retention to save a backlog.
+// Not on a disk that runs full, which may be the very reason why it is behind.
+Task<bool> Node::Impl::retention_waits() {
+  if (!plane || metastore->caught_up()) co_return false;
+  auto has_room = [&fs = env.fs, disks = data->disks()]() -> Result<bool> {
+    return std::ranges::all_of(free_space(fs, disks), [](const FreeDisk& disk) {
+      return disk.space.available > disk.space.total / 10;
+    });
+  };
+  const auto room = co_await blocking(env, "disk space", std::move(has_room));
+  co_return room&& room.value();
+}
+
 Task<void> Node::Impl::retention_loop() {
   for (;;) {
     co_await sleep_for(env, config.timing.retention_check);
     (void)clock->trusted();
     co_await clock->remember();
+    if (co_await retention_waits()) {
+      NARAD_LOG_INFO(env.log, "retention waits until this node has caught up with the metadata");
+      continue;
+    }
     const bool trusted = clock->trusted();
     if (clock->misdated().by != Nanos(0)) clock->forget(longest_retention(*metastore->view()));
     const UnixMillis now = env.clock.wall_millis();

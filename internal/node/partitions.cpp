@@ -269,11 +269,17 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
 
   auto prepare = [&fs = env_.fs, &log = env_.log, disk = *disk, id, incarnation = row.incarnation,
                   used = row.used, directory = opened->directory,
+                  caught_up = metastore_.caught_up(),
                   view = metastore_.view()]() -> Result<std::string> {
     // Another life of the name left its directory: its removal failed, or has yet to come.
     std::string aside;
     const auto life = read_topic_incarnation(fs, topic_path(disk, id.topic));
     if (life && life.value() != incarnation) {
+      if (!caught_up && !view->was_deleted(id.topic, life.value())) {
+        return Error(Errc::unavailable,
+                     cat("the directory of topic ", id.topic,
+                         " may be of a later life than this node has heard of yet"));
+      }
       NARAD_TRY(aside, clear_life(fs, log, disk, id.topic, life.value(), *view));
     } else if (!life && life.error().code() != Errc::not_found) {
       return of_unknown_life(life.error(), incarnation);

@@ -61,6 +61,18 @@ TEST_F(FirstUse, WhatIsClosedMeanwhile_IsNotUsedOn) {
   EXPECT_TRUE(produce(1, 1));
 }
 
+TEST_F(FirstUse, DirectoryOfAnUnknownLife_StaysWhileThisNodeIsBehind) {
+  begin();
+  EXPECT_TRUE(produce(0, 1));
+  EXPECT_TRUE(work_on(0));
+  const Disk& disk = life->data->disks()[0];
+  ASSERT_TRUE(remove_tree(env.fs, topic_path(disk, "orders")));
+  ASSERT_TRUE(make_topic_directory(env.fs, disk, "orders", Incarnation(99)));
+  life->reins->reachable = false;
+  expect_error(run(committing(0, 1)), Errc::unavailable);
+  EXPECT_TRUE(exists(env.fs, topic_path(disk, "orders")).value());
+}
+
 // A copy that is left on another disk is none of its readers' business.
 TEST_F(FirstUse, WorkOnAnotherDisk_ClosesNothing) {
   begin();

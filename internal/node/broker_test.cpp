@@ -1,0 +1,140 @@
+// Requests to one of three whole nodes for what lies on the others, which lag or fall silent.
+#include <gtest/gtest.h>
+
+#include <set>
+
+#include "internal/node/cluster_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+
+class ThreeBrokers : public testing::Test {
+ protected:
+  void SetUp() override {
+    NodeOptions how = Running::options();
+    how.log.segment_bytes = 4096;
+    for (int i = 1; i <= 3; ++i) {
+      c.machine(i).boot([i, how](Env& env) {
+        return std::make_shared<Running>(env, cluster_config(cat("n", i), 3), how);
+      });
+    }
+    ASSERT_TRUE(c.sim.run_until([&] { return c.all_ready(); }, 2min));
+    leader = c.broker(1).cluster_info().leader.back() - '0';
+    follower = leader % 3 + 1;
+    third = follower % 3 + 1;
+  }
+
+  template <class T>
+  static Task<void> keep(Task<T> task, std::shared_ptr<std::optional<T>> out) {
+    out->emplace(co_await std::move(task));
+  }
+  template <class T>
+  T on(int node, Task<T> task) {
+    auto out = std::make_shared<std::optional<T>>();
+    c.running(node).tasks.spawn("request", keep(std::move(task), out));
+    if (c.sim.run_until([&] { return out->has_value(); }, 1min)) return std::move(**out);
+    return Error(Errc::internal, "no answer");
+  }
+
+  Topic create(const std::string& name, std::uint32_t partitions, std::int64_t retention_ms = 0) {
+    metastore::TopicSpec spec;
+    spec.name = name;
+    spec.partitions = partitions;
+    spec.retention_ms = retention_ms;
+    spec.visibility_timeout_ms = 600'000;
+    spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 100;
+    return on(leader, c.broker(leader).create_topic(std::move(spec))).value();
+  }
+  PartitionId partition_of(int node, const Topic& topic) {
+    PartitionId p(0);
+    while (c.broker(leader).view()->assignment(topic.name, p)->owner_node != cat("n", node)) {
+      p = PartitionId(p.value() + 1);
+    }
+    return p;
+  }
+  void produce(const Topic& topic, PartitionId partition, std::size_t count) {
+    const auto message = std::make_shared<const Message>(Message{
+        topic.incarnation, topic.name, partition, "k", UnixMillis(0), std::string(1000, 'x')});
+    ASSERT_TRUE(on(leader, c.broker(leader).produce_batch({count, message})));
+    c.sim.run_for(2s);
+  }
+  // From which partition a message came.
+  std::optional<PartitionId> consume(int node, const Topic& topic, Nanos wait = 0s) {
+    const auto got = on(node, c.broker(node).consume({topic.name, topic.incarnation, {}, 1, wait}));
+    if (got.value().empty()) return std::nullopt;
+    return got.value().front().handle.partition;
+  }
+  Offset oldest(int node, const Topic& topic) {
+    auto stats = on(node, c.broker(node).partition_stats(topic.name, partition_of(node, topic)));
+    return stats.value().front().oldest_offset;
+  }
+
+  Cluster c{1};
+  int leader = 0, follower = 0, third = 0;
+};
+
+TEST_F(ThreeBrokers, OwnerBehindACutLink_HoldsUpOneConsumeAndIsAskedAgainWhenItIsBack) {
+  const Topic topic = create("orders", 3);
+  produce(topic, partition_of(leader, topic), 20);
+  produce(topic, partition_of(third, topic), 1);
+  c.net.block(follower - 1, third - 1);
+  int slow = 0;
+  for (int n = 0; n < 30; ++n) {
+    const Nanos began = c.sim.now();
+    EXPECT_EQ(consume(follower, topic, 500ms).has_value(), n < 20) << n;
+    if (c.sim.now() - began > 1s) ++slow;
+    c.sim.run_for(1s);
+  }
+  EXPECT_EQ(slow, 1);
+  c.net.heal();
+  EXPECT_EQ(consume(follower, topic, 10s), partition_of(third, topic));
+}
+
+TEST_F(ThreeBrokers, TwoTopicsReadInTurn_StarveNoPartitionAndNoOwner) {
+  const Topic topics[] = {create("a", 6), create("b", 6)};
+  for (const Topic& topic : topics) {
+    for (const int owner : {follower, third}) {
+      const PartitionId first = partition_of(owner, topic);
+      produce(topic, first, 20);
+      produce(topic, PartitionId(first.value() + 3), 20);
+    }
+  }
+  std::set<std::optional<PartitionId>> read;
+  for (int n = 0; n < 12; ++n) {
+    read.insert(consume(leader, topics[0]));
+    consume(leader, topics[1]);
+  }
+  EXPECT_EQ(read.size(), 4u);
+}
+
+TEST_F(ThreeBrokers, OwnerThatHasNotHeardOfANewTopic_DoesNotMakeItUnknown) {
+  c.machine(third).disk().faults.sync_latency = 200ms;
+  const Topic described = create("described", 3);
+  ASSERT_FALSE(c.broker(third).view()->topics.contains(described.name));
+  EXPECT_TRUE(on(leader, c.broker(leader).partition_stats(described.name, std::nullopt)));
+  const Topic read = create("read", 3);
+  ASSERT_FALSE(c.broker(third).view()->topics.contains(read.name));
+  EXPECT_TRUE(on(
+      leader, c.broker(leader).consume({read.name, read.incarnation, partition_of(third, read)})));
+}
+
+TEST_F(ThreeBrokers, OwnerThatIsCutOff_ExpiresNothingUnlessItsDiskRunsFull) {
+  const Topic topic = create("orders", 3, 120'000);
+  for (const int owner : {leader, third, leader, third}) {  // the second batch seals the first
+    produce(topic, partition_of(owner, topic), 5);
+  }
+  c.sim.run_for(70s);  // its clock counts as right by then
+  c.net.partition({third - 1});
+  c.sim.run_for(10min);
+  EXPECT_GT(oldest(leader, topic), Offset(0));
+  EXPECT_EQ(oldest(third, topic), Offset(0));
+  auto& disk = c.machine(third).disk();
+  disk.faults.capacity_bytes = disk.used_bytes() * 21 / 20;
+  c.sim.run_for(5min);
+  EXPECT_GT(oldest(third, topic), Offset(0));
+}
+
+}  // namespace
+}  // namespace narad::node
