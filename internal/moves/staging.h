@@ -253,6 +253,8 @@ class Staging {
     std::vector<std::string> names;  // of files that lie there as `.tmp`
   };
   std::unique_ptr<Finishing> finishing_;
+  // The record that the last finish has replaced: its blocks are freed when no traffic waits.
+  std::unique_ptr<File> replaced_;
 };
 
 }  // namespace narad::moves

@@ -320,6 +320,9 @@ Result<Staging::Finished> Staging::end_finish(const std::vector<Result<void>>& s
   for (const Result<void>& outcome : synced) {
     if (!outcome) return outcome.error();
   }
+  if (auto old = fs_.open(join_path(directory_, kStagingRecordName), OpenMode::read)) {
+    replaced_ = std::move(old.value());
+  }
   for (const std::string& name : f.names) {
     const std::string to = join_path(directory_, name);
     NARAD_TRY(fs_.rename(to + ".tmp", to));

@@ -21,9 +21,8 @@ struct LogOptions {
 };
 
 struct RuntimeOptions {
-  // Jobs that may block at once. Four syncs of different files overlap; more gain nothing on a
-  // disk.
-  unsigned blocking_threads = 4;
+  // Jobs that may block at once: the five syncs that end a move, beside one of the WAL.
+  unsigned blocking_threads = 6;
   // Take over SIGTERM, SIGINT and SIGHUP (Signals). Off in tests and short-lived tools.
   bool handle_signals = false;
   LogOptions log;
