@@ -151,6 +151,10 @@ Result<std::vector<MemberView>> read_members(std::string body) {
     m.draining = f.flag("draining");
     m.owned = f.count("owned_partitions");
     m.outbound = f.count("outbound_moves");
+    m.inbound = f.count("inbound_moves");
+    m.data_bytes = f.count("data_bytes");
+    m.disk_available = f.count("disk_available_bytes");
+    m.disk_total = f.count("disk_total_bytes");
     m.held_until = f.time("held_until");
     if (const auto drain = f.object("drain")) m.drain = read_drain(*drain);
     out.push_back(std::move(m));
@@ -159,14 +163,20 @@ Result<std::vector<MemberView>> read_members(std::string body) {
 }
 
 std::string members_table(const std::vector<MemberView>& members) {
-  const std::vector<Column> columns{{"NODE"},           {"ADDRESS"},  {"STATUS"},
-                                    {"ROLE"},           {"DRAINING"}, {"PARTITIONS", true},
-                                    {"MOVES OUT", true}};
+  std::vector<Column> columns{{"NODE"},     {"ADDRESS"},          {"STATUS"},         {"ROLE"},
+                              {"DRAINING"}, {"PARTITIONS", true}, {"MOVES OUT", true}};
+  const bool detail = std::ranges::any_of(members, [](const auto& m) { return m.disk_total > 0; });
+  if (detail) columns.insert(columns.end(), {{"IN", true}, {"DATA", true}, {"DISK FREE", true}});
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
   std::vector<Row> rows;
   for (const MemberView& m : members) {
     rows.push_back({m.id, or_dash(m.addr), or_dash(m.status), or_dash(m.role),
                     m.draining ? "yes" : "no", cat(m.owned), cat(m.outbound)});
+    if (!detail) continue;
+    const bool said = m.disk_total > 0;
+    const std::string free = cat(short_bytes(m.disk_available), " of ", short_bytes(m.disk_total));
+    rows.back().insert(rows.back().end(),
+                       {cat(m.inbound), said ? short_bytes(m.data_bytes) : "-", said ? free : "-"});
   }
   std::string out = together(align(columns, rows));
   for (const MemberView& m : members) {

@@ -29,6 +29,8 @@ struct MemberView {
   std::string id, addr, status, role;
   bool draining = false;
   std::uint64_t owned = 0, outbound = 0;
+  std::uint64_t inbound = 0;
+  std::uint64_t data_bytes = 0, disk_available = 0, disk_total = 0;  // all 0 if it has not said
   std::int64_t held_until = 0;     // Unix seconds; 0: it is not held for a stop
   std::optional<DrainView> drain;  // what it waits for, if the server says so
 };

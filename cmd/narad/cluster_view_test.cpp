@@ -42,6 +42,15 @@ TEST(MembersTable, OBS_7_DEC_16_DrainsAndDeadNodes_SayWhy) {
       "with its disks\n");
 }
 
+TEST(MembersTable, ThoseThatSayHowFullTheyAre_ShowIt) {
+  const auto list = read_members(R"({"members":[{"id":"n1","inbound_moves":2,"data_bytes":7,
+      "disk_available_bytes":80,"disk_total_bytes":90},{"id":"n2"}]})");
+  EXPECT_EQ(members_table(list.value()),
+            "NODE  ADDRESS  STATUS  ROLE  DRAINING  PARTITIONS  MOVES OUT  IN  DATA   DISK FREE\n"
+            "n1    -        -       -     no                 0          0   2    7B  80B of 90B\n"
+            "n2    -        -       -     no                 0          0   0     -           -\n");
+}
+
 TEST(MembersTable, OlderServer_HasNoReasons) {
   const auto list =
       read_members(R"({"members":[{"id":"n1","addr":"a:1","status":"alive","draining":true,)"

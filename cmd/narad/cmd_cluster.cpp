@@ -18,6 +18,7 @@ using http::Method;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
+constexpr const char* kMembersInDetail = "/v1/cluster/members?detail=1";
 constexpr Nanos kLookEvery = seconds(1);
 constexpr Nanos kProgressEvery = seconds(5);
 constexpr Nanos kSilenceMax = minutes(1);   // of a server that said that the node drains
@@ -58,7 +59,7 @@ Task<std::string> kept_aside(Session& s, std::vector<std::string> leaving) {
 
 class WatchedMembers final : public Watched {
  public:
-  std::string target() const override { return "/v1/cluster/members"; }
+  std::string target() const override { return kMembersInDetail; }
   Task<Result<News>> take(std::string body) override {
     NARAD_CO_TRY(auto list, read_members(std::move(body)));
     News news;
@@ -83,7 +84,7 @@ Task<Result<int>> members(Session& s) {
     WatchedMembers what;
     co_return co_await watch(s, what);
   }
-  NARAD_CO_TRY(auto answer, co_await s.client.call(Method::get, "/v1/cluster/members"));
+  NARAD_CO_TRY(auto answer, co_await s.client.call(Method::get, kMembersInDetail));
   if (!wants_text(s)) {
     print_json(s.terminal, answer.body);
     co_return 0;
@@ -223,6 +224,15 @@ std::string misfit(const Arguments& a) {
   return {};
 }
 
+// What an order to leave that succeeds has not changed, in a line; its answer does not tell.
+Task<Result<std::string>> holds_already(Session& s, std::string node) {
+  NARAD_CO_TRY(auto answer, co_await s.client.call(Method::get, "/v1/cluster/members"));
+  NARAD_CO_TRY(const auto list, read_members(std::move(answer.body)));
+  const auto at = std::ranges::find(list, node, &MemberView::id);
+  if (at == list.end()) co_return cat(node, " has left the cluster already\n");
+  co_return at->draining ? cat(node, " is being decommissioned already\n") : std::string();
+}
+
 Task<Result<int>> decommission(Session& s) {
   if (const std::string wrong = misfit(s.args); !wrong.empty()) co_return usage(s, wrong);
   const std::string& node = s.args.operand(0);
@@ -231,6 +241,10 @@ Task<Result<int>> decommission(Session& s) {
   if (s.args.flag("dry-run")) target += "?dry_run=1";
   if (s.args.flag("wal-lost")) target += s.args.flag("dry-run") ? "&wal_lost=1" : "?wal_lost=1";
   if (s.args.flag("dry-run")) co_return co_await show_verdict(s, std::move(target));
+  std::string already;
+  if (!cancel) {
+    if (auto known = co_await holds_already(s, node)) already = std::move(known.value());
+  }
   auto answer = co_await s.client.call(cancel ? Method::delete_ : Method::post, std::move(target));
   if (!answer) {
     const std::string next = cat("narad cluster decommission ", node, " --dry-run");
@@ -238,6 +252,7 @@ Task<Result<int>> decommission(Session& s) {
   }
   // Beside the answer, which is none: programs read on undisturbed.
   if (!cancel) {
+    print_err(s.terminal, already);
     std::vector<std::string> leaving{node};
     print_err(s.terminal, co_await kept_aside(s, std::move(leaving)));
   }

@@ -2,7 +2,9 @@
 #include <map>
 
 #include "internal/api/operation_json.h"
+#include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
+#include "internal/api/status.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
@@ -24,15 +26,37 @@ void write_drain_of(json::Writer& w, const metastore::Member& member, const Drai
   }
 }
 
+// With what drains() may take, the list comes within two seconds.
+Task<ReportsByNode> ask_members(Broker& broker) {
+  std::vector<std::string> alive;
+  broker.view()->members.for_each([&](const auto& m) {
+    if (m->status == metastore::MemberStatus::alive) alive.push_back(m->id);
+  });
+  return broker.move_reports(std::move(alive), std::chrono::milliseconds(400));
+}
+
+void write_disk_of(json::Writer& w, const std::string& node, const ReportsByNode& reports) {
+  const auto at = reports.find(node);
+  if (at == reports.end() || !at->second) return;
+  const wire::DiskUse& disk = at->second.value().disk;
+  if (disk.total == 0) return;
+  w.member("data_bytes", disk.data).member("disk_available_bytes", disk.available);
+  w.member("disk_total_bytes", disk.total);
+}
+
 }  // namespace
 
-Task<http::Response> list_members(Context& context, http::Request) {
+Task<http::Response> list_members(Context& context, http::Request request) {
+  const auto detail = parse_members_query(http::Query(request.query()));
+  if (!detail) co_return fail(context.env.log, "list members", detail.error());
+  ReportsByNode reports;
+  if (detail.value()) reports = co_await ask_members(context.broker);
   const std::vector<DrainVerdict> verdicts = co_await context.broker.drains();
   Drains drains;
   for (const DrainVerdict& v : verdicts) drains.emplace(v.node, &v);
   const metastore::ViewPtr view = context.broker.view();
   struct Load {
-    std::uint64_t owned = 0, outbound = 0;
+    std::uint64_t owned = 0, outbound = 0, inbound = 0;
   };
   std::map<std::string_view, Load> loads;
   view->topics.for_each([&](const metastore::TopicRowPtr& row) {
@@ -40,7 +64,9 @@ Task<http::Response> list_members(Context& context, http::Request) {
       if (a.owner_node.empty()) continue;
       Load& load = loads[a.owner_node];
       ++load.owned;
-      if (!a.target_node.empty()) ++load.outbound;
+      if (a.target_node.empty()) continue;
+      ++load.outbound;
+      ++loads[a.target_node].inbound;
     }
   });
   const ClusterInfo info = context.broker.cluster_info();
@@ -63,6 +89,8 @@ Task<http::Response> list_members(Context& context, http::Request) {
         .member("cluster_addr", m->cluster_addr)
         .member("last_seen_ms", m->last_seen);
     if (m->held()) w.member("held_until", m->held_until().value() / 1000);
+    if (detail.value()) w.member("inbound_moves", load.inbound);
+    write_disk_of(w, m->id, reports);
     write_drain_of(w, *m, drains);
     w.end_object();
   });

@@ -107,6 +107,12 @@ TEST(ListMoves, OBS_1_AMove_HasTheFieldsOfRelease2AndEachSidesStatus) {
                 R"("to_status":"alive","blocked":[],"started_at":1783615000}]})"
                 "\n"));
   EXPECT_NE(f.get("/v1/cluster/members").body.find("\"outbound_moves\":1"), std::string::npos);
+  f.broker.reports.emplace("n2", wire::MoveReports{{}, {7, 8, 9}});
+  EXPECT_NE(
+      f.get("/v1/cluster/members?detail=1")
+          .body.find(
+              R"("inbound_moves":1,"data_bytes":7,"disk_available_bytes":8,"disk_total_bytes":9)"),
+      std::string::npos);
 }
 
 TEST(ListMoves, AreSortedByTopicAndPartition) {

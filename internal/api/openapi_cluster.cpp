@@ -9,8 +9,10 @@ namespace {
 constexpr std::string_view kPaths = R"json(  "/v1/cluster/members": {
     "get": {
       "tags": ["cluster"], "operationId": "listMembers", "summary": "The members of the cluster, ascending by id",
+      "parameters": [{"name": "detail", "in": "query", "description": "1: also moves towards each, and how full those are that answer.", "schema": {"type": "string", "enum": ["1", "0", "true", "false"]}}],
       "responses": {
         "200": {"description": "As this node knows them.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Members"}}}},
+        "400": {"$ref": "#/components/responses/BadRequest"},
         "401": {"$ref": "#/components/responses/Unauthenticated"},
         "429": {"$ref": "#/components/responses/TooManyRequests"}
       }
@@ -367,6 +369,10 @@ constexpr std::string_view kSchemas = R"json(    "Members": {
           "held_until": {"type": "integer", "description": "It is held for a stop until then (Unix seconds), or until it is back."},
           "owned_partitions": {"type": "integer", "minimum": 0},
           "outbound_moves": {"type": "integer", "minimum": 0},
+          "inbound_moves": {"type": "integer", "minimum": 0},
+          "data_bytes": {"type": "integer", "minimum": 0, "description": "Of the files in its data directory, up to 30 s ago."},
+          "disk_available_bytes": {"type": "integer", "minimum": 0},
+          "disk_total_bytes": {"type": "integer", "minimum": 0},
           "role": {"type": "string", "enum": ["leader", "voter", "non-voter", "none"]},
           "cluster_addr": {"type": "string", "description": "Where other nodes reach it."},
           "last_seen_ms": {"type": "integer", "description": "When the leader last stored that it was heard, by the leader's clock; stored every 10 s."},

@@ -195,6 +195,8 @@ Result<MovesQuery> parse_moves_query(http::Query query) {
   return out;
 }
 
+Result<bool> parse_members_query(http::Query query) { return parse_switch(query, "detail"); }
+
 Result<DrainQuery> parse_drain_query(http::Query query) {
   DrainQuery out;
   NARAD_TRY(out.dry_run, parse_order_switch(query, "dry_run"));

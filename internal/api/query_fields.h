@@ -56,6 +56,8 @@ struct DrainQuery {
   bool wal_lost = false;  // what the ingress WAL of that member holds is given up
 };
 Result<DrainQuery> parse_drain_query(http::Query query);
+// `detail`: whether the members are asked how full they are.
+Result<bool> parse_members_query(http::Query query);
 // `hold_ms`: how long a member is to be held for a stop.
 Result<std::uint64_t> parse_hold_query(http::Query query);
 // `dry_run` of a rebalance.

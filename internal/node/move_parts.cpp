@@ -110,7 +110,6 @@ MoveDesk MoveParts::desk() {
   NARAD_ASSERT(parts_->runner != nullptr);
   MoveDesk desk;
   desk.source = parts_->own.get();
-  desk.reports = [this] { return wire::MoveReports{reports()}; };
   desk.silence = [this](std::string node) { return plane_->silence(std::move(node)); };
   desk.quarantine = [this] { return list_quarantined(env_, data_.disks()); };
   return desk;

@@ -48,7 +48,7 @@ class MoveParts {
   void attach(Partitions& partitions, std::function<bool()> clock_trusted,
               std::function<TrustedClock::Misdated()> misdated);
   // What ClusterPlane::listen() needs. REQUIRES: attached, and a plane.
-  MoveDesk desk();
+  MoveDesk desk();  // without `reports`, which tell of the whole node
   // Works on moves to this node, and sweeps; copying leaves room to what is committed here, and to
   // the records `accepted`, a number that grows. Nothing without a plane. REQUIRES: attached.
   void start(std::function<std::uint64_t()> accepted);

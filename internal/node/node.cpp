@@ -67,6 +67,8 @@ struct Node::Impl {
   Task<void> stop();
   Task<void> close_parts();
 
+  wire::MoveReports move_reports() const { return {moves->reports(), disk_use}; }
+  MoveDesk move_desk();
   Task<bool> retention_waits();
   Task<void> retention_loop();
   Task<void> idle_loop();
@@ -116,6 +118,7 @@ struct Node::Impl {
   std::unique_ptr<ingress::Ingress> ingress;
   std::unique_ptr<LocalBroker> local;
   std::unique_ptr<Wakes> wakes;
+  wire::DiskUse disk_use;  // as the metrics have it
   std::unique_ptr<Drain> drain;
   std::unique_ptr<Broker> broker;
   std::unique_ptr<dispatch::CommitTarget> wrapped_target;
@@ -463,7 +466,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   local = std::make_unique<LocalBroker>(env, node_id, *metastore, *partitions, &moves->source());
   if (plane) {
     wakes = std::make_unique<Wakes>(env, plane->owners(), *partitions);
-    NARAD_CO_TRY(plane->listen(*local, *wakes, moves->desk()));
+    NARAD_CO_TRY(plane->listen(*local, *wakes, move_desk()));
   }
   auto backlog = [this]() -> std::optional<std::uint64_t> {
     if (!ingress->is_open() || !dispatcher) return std::nullopt;
@@ -479,13 +482,19 @@ Task<Result<void>> Node::Impl::open_parts() {
     parts.remote = &plane->owners();
     parts.cluster_info = [this] { return plane->cluster_info(); };
     parts.peers = &plane->caller();
-    parts.own_moves = [this] { return wire::MoveReports{moves->reports()}; };
   }
+  parts.own_moves = [this] { return move_reports(); };
   parts.metrics = &publisher;
   parts.own_quarantine = [this] { return list_quarantined(env, data->disks()); };
   broker = std::make_unique<Broker>(env, node_id, std::move(parts), [this] { return readiness(); });
   start_dispatching();
   co_return ok();
+}
+
+MoveDesk Node::Impl::move_desk() {
+  MoveDesk desk = moves->desk();
+  desk.reports = [this] { return move_reports(); };
+  return desk;
 }
 
 void Node::Impl::start_dispatching() {
@@ -767,6 +776,8 @@ Task<void> Node::Impl::metrics_loop() {
     if (auto available = co_await blocking(env, "disk space", std::move(space)); available) {
       registry.gauge("narad_data_dir_available_bytes")
           .set(static_cast<double>(available.value().available));
+      disk_use.available = available.value().available;
+      disk_use.total = available.value().total;
     }
     co_await sleep_for(env, kMetricsRefresh);
   }
@@ -776,7 +787,10 @@ Task<void> Node::Impl::metrics_loop() {
 Task<void> Node::Impl::disk_metrics_loop() {
   for (std::uint64_t round = 0;; ++round) {
     co_await publisher.publish_ages(env, *partitions);
-    if (round % kRefreshesPerSize == 0) co_await publisher.publish_size(env, data->root());
+    if (round % kRefreshesPerSize == 0) {
+      const auto bytes = co_await publisher.publish_size(env, data->root());
+      if (bytes) disk_use.data = bytes.value();
+    }
     co_await sleep_for(env, kMetricsRefresh);
   }
 }

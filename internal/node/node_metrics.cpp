@@ -166,13 +166,14 @@ Task<void> NodeMetrics::publish_ages(Env& env, const Partitions& partitions) {
   }
 }
 
-Task<void> NodeMetrics::publish_size(Env& env, std::string data_dir) {
+Task<Result<std::uint64_t>> NodeMetrics::publish_size(Env& env, std::string data_dir) {
   constexpr int kDepthMax = 8;
   auto walk = [&fs = env.fs, data_dir]() -> Result<std::uint64_t> {
     return bytes_below(fs, data_dir, kDepthMax);
   };
   const auto bytes = co_await blocking(env, "data directory size", std::move(walk));
   if (bytes) registry_.gauge("narad_data_dir_size_bytes").set(d(bytes.value()));
+  co_return bytes;
 }
 
 NodeMetrics::Figures NodeMetrics::figures_of(const OpenPartition& partition) {

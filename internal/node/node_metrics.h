@@ -26,7 +26,8 @@ class NodeMetrics {
   // How old the first record is that is not settled, of each open partition. It is read only when
   // it is another one than the last time.
   Task<void> publish_ages(Env& env, const Partitions& partitions);
-  Task<void> publish_size(Env& env, std::string data_dir);
+  // Answers the bytes that it has published.
+  Task<Result<std::uint64_t>> publish_size(Env& env, std::string data_dir);
 
   // ---- as it happens
   void consumed(const std::string& topic, ConsumeEnd end, Nanos took);

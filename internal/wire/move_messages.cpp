@@ -442,7 +442,12 @@ std::string encode(const MoveReports& m) {
   json::Writer w;
   w.begin_object().key("moves").begin_array();
   for (const MoveReport& report : m.moves) write(w, report);
-  w.end_array().end_object();
+  w.end_array();
+  if (m.disk != DiskUse{}) {
+    w.member("data_bytes", m.disk.data).member("available_bytes", m.disk.available);
+    w.member("total_bytes", m.disk.total);
+  }
+  w.end_object();
   return w.take();
 }
 
@@ -502,6 +507,9 @@ Result<MoveReports> decode_move_reports(std::string_view body) {
     f.each("moves", kMoveReportsMax, [&](json::Value v) {
       f.nested("moves", v, [&](MoveFields& r) { read(r, m.moves.emplace_back()); });
     });
+    if (!f.has("total_bytes")) return;
+    f.count("data_bytes", m.disk.data).count("available_bytes", m.disk.available);
+    f.count("total_bytes", m.disk.total);
   });
 }
 

@@ -189,8 +189,16 @@ struct MoveReport {
   std::string last_error;
   friend bool operator==(const MoveReport&, const MoveReport&) = default;
 };
+// How full the data directory of a node is, in bytes, as of its last look.
+struct DiskUse {
+  std::uint64_t data = 0;       // of its files
+  std::uint64_t available = 0;  // of its file system
+  std::uint64_t total = 0;      // the same; 0: nothing is known
+  friend bool operator==(const DiskUse&, const DiskUse&) = default;
+};
 struct MoveReports {
   std::vector<MoveReport> moves;
+  DiskUse disk = {};
   friend bool operator==(const MoveReports&, const MoveReports&) = default;
 };
 
