@@ -1,6 +1,11 @@
 // How fast three nodes on one machine are, beside their load generator: what a relay adds, what
 // they sustain together, what a write of metadata costs, and how a node with 100,000 partitions in
 // its metadata starts. With --check, exits 1 below a threshold.
+#include <netinet/in.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <cstdio>
 #include <cstdlib>
 
@@ -69,6 +74,57 @@ void produce_latency(Cluster& cluster, std::size_t leader) {
          1.15, true);
 }
 
+// Both ends of a TCP connection over loopback.
+struct Line {
+  Line() {
+    sockaddr_in at{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+    auto* address = reinterpret_cast<sockaddr*>(&at);
+    socklen_t size = sizeof at;
+    const int listener = ::socket(AF_INET, SOCK_STREAM, 0);
+    if (::bind(listener, address, size) != 0 || ::listen(listener, 1) != 0 ||
+        ::getsockname(listener, address, &size) != 0 || ::connect(near, address, size) != 0) {
+      fail("no connection over loopback");
+    }
+    far = ::accept(listener, nullptr, nullptr);
+    ::close(listener);
+  }
+  ~Line() {
+    ::close(near);
+    ::close(far);
+  }
+  int near = ::socket(AF_INET, SOCK_STREAM, 0), far = -1;
+};
+
+// Sends what comes on one of two sockets back, or on through the other, until one ends.
+void pass_bytes(int a, int b, bool relays) {
+  pollfd both[] = {{a, POLLIN, 0}, {b, POLLIN, 0}};
+  for (char bytes[512]; ::poll(both, 2, -1) > 0;) {
+    const bool from_a = both[0].revents != 0;
+    const ssize_t n = ::read(from_a ? a : b, bytes, sizeof bytes);
+    if (n <= 0 || ::write(from_a == relays ? b : a, bytes, static_cast<std::size_t>(n)) != n)
+      return;
+  }
+}
+
+// Relayed over direct, for an echo and a relay that do nothing else: what a second hop costs here.
+double bare_relay_ratio(int rounds) {
+  const Line direct, to_relay, onward;
+  const std::jthread echo(pass_bytes, direct.far, onward.far, false);
+  const std::jthread relay(pass_bytes, to_relay.far, onward.near, true);
+  std::string bytes = kBody;
+  std::vector<double> took[2];
+  for (int n = 0; n < 4 * rounds; ++n) {  // in twos, as a consume and its ack
+    const int way = n / 2 % 2, fd = way == 0 ? direct.near : to_relay.near;
+    const double us = timed([&] {
+      if (::write(fd, bytes.data(), bytes.size()) <= 0) std::abort();
+      if (::recv(fd, bytes.data(), bytes.size(), MSG_WAITALL) <= 0) std::abort();
+    });
+    if (n % 2 == 0) took[way].push_back(us);
+  }
+  for (const int fd : {direct.near, to_relay.near}) ::shutdown(fd, SHUT_WR);
+  return percentile(took[1], 0.5) / percentile(took[0], 0.5);
+}
+
 void consume_latency(Cluster& cluster) {
   create(cluster, "relay", 1);
   constexpr int kRounds = 2000;
@@ -102,6 +158,7 @@ void consume_latency(Cluster& cluster) {
   state("consume relayed, 1 connection, p50", percentile(consumed_relayed, 0.5), "us");
   report("  relayed / local", percentile(consumed_relayed, 0.5) / percentile(consumed_local, 0.5),
          "x", 2, true);
+  state("  the same of bare sockets", bare_relay_ratio(kRounds), "x");
   state("  ack, relayed / local", percentile(acked_relayed, 0.5) / percentile(acked_local, 0.5),
         "x");
 }
