@@ -134,7 +134,8 @@ struct Bench {
     api = std::make_unique<Api>(solo.env(), broker, off, registry, Options{});
     guarded = std::make_unique<Api>(solo.env(), broker, on, registry, Options{});
     const std::string header = security::basic_header("svc", "pw");
-    const auto user = solo.run([&](Env&) { return on.authenticator().identify(header); });
+    const auto user =
+        solo.run([&](Env&) { return on.authenticator().identify(header, peer->host); });
     if (!user) std::printf("unexpected: %s\n", user.error().text().c_str());
   }
   ~Bench() {

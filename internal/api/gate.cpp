@@ -84,9 +84,10 @@ bool asks_who(const security::Security& security, const http::Request& request) 
 Task<std::optional<http::Response>> let_in(security::Security& security, Env& env,
                                            const http::Request& request, Call& call) {
   const std::string_view authorization = authorization_of(request);
-  call.caller = security.authenticator().recall(authorization);
+  call.caller = security.authenticator().recall(authorization, request.peer->host);
   if (call.caller == nullptr) {
-    auto user = co_await security.authenticator().identify(std::string(authorization));
+    auto user =
+        co_await security.authenticator().identify(std::string(authorization), request.peer->host);
     if (!user) {
       const Error& error = user.error();
       if (error.code() == Errc::unauthenticated) co_return unauthenticated(error.text());

@@ -1,5 +1,7 @@
 #include "internal/security/authenticator.h"
 
+#include <algorithm>
+
 #include "internal/security/credentials.h"
 #include "internal/security/password.h"
 #include "pkg/base/text.h"
@@ -47,24 +49,39 @@ Fingerprint Authenticator::fingerprint_of(std::string_view username,
   return fingerprint(key_, cat(username, ':', password));
 }
 
-metastore::UserPtr Authenticator::verified(const std::string& username,
-                                           const Fingerprint& credentials) const {
+Authenticator::Verified* Authenticator::verified(const std::string& username,
+                                                 const Fingerprint& credentials) {
   const auto known = verified_.find(username);
   if (known == verified_.end() || known->second.credentials != credentials) return nullptr;
   metastore::UserPtr row = proposer_.view()->users.get(username);
-  if (row == known->second.row) return row;
+  if (row == known->second.row) return &known->second;
   if (row == nullptr || row->password_hash != known->second.row->password_hash) {
     verified_.erase(known);
     return nullptr;
   }
   known->second.row = row;
-  return row;
+  return &known->second;
 }
 
-metastore::UserPtr Authenticator::recall(std::string_view authorization) const {
+// Whether a wrong password would cost an attempt now.
+bool Authenticator::would_check(const std::string& username) const {
+  return checks_.size() < kWaitingMax && failures_.attempts_left(username, env_.clock.mono()) > 0;
+}
+
+metastore::UserPtr Authenticator::log_in(Verified& known, const std::string& host) {
+  known.hosts[host] = ++logins_;
+  if (known.hosts.size() > kHostsMax) {
+    known.hosts.erase(
+        std::ranges::min_element(known.hosts, {}, [](const auto& h) { return h.second; }));
+  }
+  return known.row;
+}
+
+metastore::UserPtr Authenticator::recall(std::string_view authorization, const std::string& host) {
   const auto given = parse_basic(authorization);
   if (!given) return nullptr;
-  return verified(given->username, fingerprint_of(given->username, given->password));
+  Verified* known = verified(given->username, fingerprint_of(given->username, given->password));
+  return known != nullptr && known->hosts.contains(host) ? log_in(*known, host) : nullptr;
 }
 
 Result<std::shared_ptr<Authenticator::Check>> Authenticator::begin_check(
@@ -97,7 +114,10 @@ void Authenticator::remember(const Check& check, bool right) {
     failures_.wrong_unknown(check.credentials, now);
   } else if (right) {
     failures_.right(check.username, now);
-    verified_.insert_or_assign(check.username, Verified{check.credentials, check.row});
+    Verified& known = verified_[check.username];
+    if (known.credentials != check.credentials) known.hosts.clear();
+    known.credentials = check.credentials;
+    known.row = check.row;
   } else {
     failures_.wrong(check.username, check.row->password_hash, check.credentials, now);
   }
@@ -126,14 +146,20 @@ Task<void> Authenticator::run_check(std::shared_ptr<Check> check) {
   check->done.notify_all();
 }
 
-Task<Result<metastore::UserPtr>> Authenticator::identify(std::string authorization) {
+Task<Result<metastore::UserPtr>> Authenticator::identify(std::string authorization,
+                                                         std::string host) {
   auto given = parse_basic(authorization);
   if (!given) co_return wrong_credentials();
   const std::string username = std::move(given->username);
   const Fingerprint credentials = fingerprint_of(username, given->password);
   // Twice only if the user's password was changed while it was checked.
   for (int attempt = 0; attempt < 3; ++attempt) {
-    if (auto user = verified(username, credentials)) co_return user;
+    if (Verified* known = verified(username, credentials)) {
+      const bool checked = attempt > 0;
+      if (checked || known->hosts.contains(host) || would_check(username)) {
+        co_return log_in(*known, host);
+      }
+    }
     std::shared_ptr<Check> check;
     if (const auto running = checks_.find(credentials); running != checks_.end()) {
       check = running->second;

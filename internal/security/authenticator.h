@@ -7,9 +7,14 @@
 // core for 50 ms), equal ones once for all who wait. Nothing here holds a password longer than the
 // check of it takes.
 //
+// While a wrong password would be refused unseen, the right one is too, or the difference would
+// tell a guesser which it is. Hosts that have logged in with it are exempt: guessing locks out no
+// client that runs.
+//
 // A name that nobody has is refused after a hash, as a wrong password is. But such names have few
 // places in the row, and who finds them taken is refused together with the last in them: whoever
 // invents names by the thousand keeps nobody out who has one.
+#include <map>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -27,16 +32,18 @@ class Authenticator {
   static constexpr std::size_t kWaitingMax = 256;
   // Of those, the ones of users that do not exist. Beyond it one stands for others too.
   static constexpr std::size_t kStrangersMax = 4;
+  // Hosts remembered for a user. Beyond it the one that was not seen for longest is forgotten.
+  static constexpr std::size_t kHostsMax = 1024;
 
   // REQUIRES: the proposer outlives this.
   Authenticator(Env& env, metastore::Proposer& proposer);
 
-  // The user, if the value of the Authorization header has been found right before. Fast.
-  metastore::UserPtr recall(std::string_view authorization) const;
+  // The user, if this host has logged in with this value of the Authorization header. Fast.
+  metastore::UserPtr recall(std::string_view authorization, const std::string& host);
   // The user. Errors: unauthenticated (none, garbled or wrong credentials, in the same words), busy
   // (too many wrong passwords for this user), internal (hashing fails), unavailable (too many
   // passwords wait to be checked). If the caller goes away the check goes on: its result counts.
-  Task<Result<metastore::UserPtr>> identify(std::string authorization);
+  Task<Result<metastore::UserPtr>> identify(std::string authorization, std::string host);
 
   // Hashes a new password, in turn with the checks. Errors: those of hash_password.
   Task<Result<std::string>> hash(std::string password);
@@ -53,9 +60,12 @@ class Authenticator {
   struct Verified {
     Fingerprint credentials;
     metastore::UserPtr row;
+    std::map<std::string, std::uint64_t> hosts;  // each with the number of its last login
   };
   Fingerprint fingerprint_of(std::string_view username, std::string_view password) const;
-  metastore::UserPtr verified(const std::string& username, const Fingerprint& credentials) const;
+  Verified* verified(const std::string& username, const Fingerprint& credentials);
+  bool would_check(const std::string& username) const;
+  metastore::UserPtr log_in(Verified& known, const std::string& host);
   Result<std::shared_ptr<Check>> begin_check(const std::string& username, std::string password,
                                              const metastore::UserPtr& user,
                                              const Fingerprint& credentials);
@@ -66,12 +76,13 @@ class Authenticator {
   metastore::Proposer& proposer_;
   const FingerprintKey key_;
   Failures failures_;
-  mutable std::unordered_map<std::string, Verified> verified_;  // by username
+  std::unordered_map<std::string, Verified> verified_;  // by username
   std::unordered_map<Fingerprint, std::shared_ptr<Check>> checks_;
   std::size_t strangers_ = 0;             // checks of users that do not exist
   std::shared_ptr<Check> last_stranger_;  // the newest of them: done after the others
   Mutex turn_;                            // held while a job hashes
   std::uint64_t hashed_ = 0;
+  std::uint64_t logins_ = 0;
   TaskGroup tasks_;
 };
 

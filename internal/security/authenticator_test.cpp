@@ -16,6 +16,7 @@ struct World {
   sim::Solo solo;
   TestProposer proposer{solo.env()};
   Authenticator authenticator{solo.env(), proposer};
+  std::string host = "home";  // of the following logins
 
   World() {
     add("ann", "right", {{GrantAction::produce, {"*"}}});
@@ -34,7 +35,7 @@ struct World {
   }
   const User& row(const std::string& name) { return *proposer.view()->users.find(name); }
   Result<metastore::UserPtr> identify(std::string header) {
-    return solo.run([&](Env&) { return authenticator.identify(header); });
+    return solo.run([&](Env&) { return authenticator.identify(header, host); });
   }
   Result<metastore::UserPtr> login(const std::string& user, const std::string& password) {
     return identify(basic_header(user, password));
@@ -60,14 +61,14 @@ struct World {
 TEST(Authenticator, RightPassword_IsHashedOnceAndRecalled) {
   World w;
   const std::string header = basic_header("ann", "right");
-  EXPECT_EQ(w.authenticator.recall(header), nullptr);
+  EXPECT_EQ(w.authenticator.recall(header, w.host), nullptr);
   const auto who = w.login("ann", "right");
   ASSERT_TRUE(who) << who.error().text();
   EXPECT_EQ(who.value()->username, "ann");
   EXPECT_EQ(w.authenticator.hashed(), 1u);
-  EXPECT_EQ(w.authenticator.recall(header), who.value());
-  EXPECT_EQ(w.authenticator.recall(basic_header("ann", "wrong")), nullptr);
-  EXPECT_EQ(w.authenticator.recall(basic_header("bob", "right")), nullptr);
+  EXPECT_EQ(w.authenticator.recall(header, w.host), who.value());
+  EXPECT_EQ(w.authenticator.recall(basic_header("ann", "wrong"), w.host), nullptr);
+  EXPECT_EQ(w.authenticator.recall(basic_header("bob", "right"), w.host), nullptr);
   EXPECT_TRUE(w.login("ann", "right"));
   EXPECT_EQ(w.authenticator.hashed(), 1u);
 }
@@ -125,7 +126,33 @@ TEST(Authenticator, KnownCredentials_StayGoodWhileOthersGuess) {
   for (int n = 0; n < 7; ++n) (void)w.login("ann", cat("w", n)).has_value();
   EXPECT_EQ(w.refusal("ann", "more"), Errc::busy);
   EXPECT_TRUE(w.login("ann", "right"));
-  EXPECT_NE(w.authenticator.recall(basic_header("ann", "right")), nullptr);
+  EXPECT_NE(w.authenticator.recall(basic_header("ann", "right"), w.host), nullptr);
+}
+
+TEST(Authenticator, GuesserWithoutAttempts_CannotTellTheRightPassword) {
+  World w;
+  ASSERT_TRUE(w.login("ann", "right"));
+  w.host = "elsewhere";
+  for (int n = 0; n < 5; ++n) EXPECT_EQ(w.refusal("ann", cat("w", n)), Errc::unauthenticated);
+  EXPECT_EQ(w.authenticator.recall(basic_header("ann", "right"), w.host), nullptr);
+  EXPECT_EQ(w.refusal("ann", "right"), Errc::busy);
+  EXPECT_NE(w.authenticator.recall(basic_header("ann", "right"), "home"), nullptr);
+  w.wait(Failures::kAttemptEvery);
+  EXPECT_TRUE(w.login("ann", "right"));
+  EXPECT_EQ(w.authenticator.hashed(), 6u) << "a new host costs no hash";
+}
+
+TEST(Authenticator, MoreHostsThanAreRemembered_PushOutTheOneNotSeenForLongest) {
+  World w;
+  const std::string header = basic_header("ann", "right");
+  ASSERT_TRUE(w.identify(header));
+  for (std::size_t n = 0; n < Authenticator::kHostsMax; ++n) {
+    w.host = cat("host-", n);
+    ASSERT_TRUE(w.identify(header));
+    ASSERT_NE(w.authenticator.recall(header, "home"), nullptr);
+  }
+  EXPECT_EQ(w.authenticator.recall(header, "host-0"), nullptr);
+  EXPECT_NE(w.authenticator.recall(header, "host-1"), nullptr);
 }
 
 TEST(Authenticator, ChangedPassword_CountsWithTheNextRequest) {
@@ -134,7 +161,7 @@ TEST(Authenticator, ChangedPassword_CountsWithTheNextRequest) {
   EXPECT_EQ(w.refusal("ann", "new"), Errc::unauthenticated);
   w.proposer.apply(
       metastore::SetUserPassword{"ann", w.row("ann").changed_at, World::hash_of("new"), {}});
-  EXPECT_EQ(w.authenticator.recall(basic_header("ann", "right")), nullptr);
+  EXPECT_EQ(w.authenticator.recall(basic_header("ann", "right"), w.host), nullptr);
   EXPECT_EQ(w.refusal("ann", "right"), Errc::unauthenticated);
   EXPECT_TRUE(w.login("ann", "new")) << "remembered as wrong for the old hash only";
 }
@@ -143,7 +170,7 @@ TEST(Authenticator, ChangedGrants_CountWithoutHashingAgain) {
   World w;
   ASSERT_TRUE(w.login("ann", "right"));
   w.proposer.apply(metastore::SetUserGrants{"ann", w.row("ann").changed_at, {}, {}});
-  const auto user = w.authenticator.recall(basic_header("ann", "right"));
+  const auto user = w.authenticator.recall(basic_header("ann", "right"), w.host);
   ASSERT_NE(user, nullptr);
   EXPECT_TRUE(user->grants.empty());
   EXPECT_EQ(w.authenticator.hashed(), 1u);
@@ -166,7 +193,7 @@ struct Logins {
 };
 Task<void> login_task(Authenticator& a, std::string header, std::shared_ptr<Logins> out,
                       std::size_t slot) {
-  auto who = co_await a.identify(std::move(header));
+  auto who = co_await a.identify(std::move(header), "home");
   if (!who) out->answers[slot] = who.error().code();
   ++out->done;
 }
@@ -262,7 +289,7 @@ TEST(Authenticator, CallerThatGoesAway_LeavesTheCheckToOthers) {
   w.solo.run([&](Env&) { return group.stop(); });
   w.wait(std::chrono::seconds(1));
   EXPECT_EQ(logins->done, 0u);
-  EXPECT_NE(w.authenticator.recall(basic_header("ann", "right")), nullptr);
+  EXPECT_TRUE(w.login("ann", "right"));
   EXPECT_EQ(w.authenticator.hashed(), 1u);
 }
 

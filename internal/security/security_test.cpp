@@ -143,7 +143,7 @@ TEST(Start, PasswordThatNoLoginCanSend_IsRefused) {
   ASSERT_TRUE(w.start(with_password("caf\xc3\xa9: 100 %")));
   w.wait(std::chrono::seconds(1));
   EXPECT_TRUE(w.solo.run([&](Env&) {
-    return w.security->authenticator().identify(basic_header("admin", "caf\xc3\xa9: 100 %"));
+    return w.security->authenticator().identify(basic_header("admin", "caf\xc3\xa9: 100 %"), "h");
   }));
 }
 
@@ -157,7 +157,7 @@ TEST(Users, AreMadeChangedAndDeleted) {
   });
   ASSERT_TRUE(made) << made.error().text();
   EXPECT_TRUE(w.solo.run(
-      [&](Env&) { return w.security->authenticator().identify(basic_header("ann", "pw")); }));
+      [&](Env&) { return w.security->authenticator().identify(basic_header("ann", "pw"), "h"); }));
   const auto again = w.solo.run([&](Env&) { return w.security->create_user({"ann", "pw", {}}); });
   EXPECT_EQ(again.error().code(), Errc::exists);
   const metastore::UserPtr before = get();
