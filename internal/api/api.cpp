@@ -11,8 +11,6 @@ namespace narad::api {
 namespace {
 
 constexpr std::uint64_t kJsonBodyMax = kMessageBytesMax;
-// Of a request without credentials.
-constexpr std::uint64_t kStrangerBodyMax = 16 << 10;
 
 http::RouteOptions body_of(std::uint64_t bytes_max) {
   http::RouteOptions options;
@@ -56,6 +54,19 @@ bool goes_straight_through(const RouteSpec& spec, const Context& context,
   const std::string_view topic = topic_needed(spec.right, request);
   if (!topic.empty() && !view->topics.contains(topic)) return false;
   return !check_right(spec.right, request, call_of(request).caller, *view);
+}
+
+// The answer to a request whose login fails, counted as Api::handle() would.
+Task<std::optional<http::Response>> refuse_stranger(Context& context,
+                                                    const http::Request& request) {
+  const Nanos began = context.env.clock.mono();
+  Call call;
+  auto refusal = co_await check_login(context.security, request, call);
+  if (refusal) {
+    context.http_metrics.served(nullptr, request.method, 0, refusal->status, refusal->body.size(),
+                                context.env.clock.mono() - began);
+  }
+  co_return refusal;
 }
 
 // What an error answer tells the client.
@@ -149,12 +160,15 @@ Api::Api(Env& env, Broker& broker, security::Security& security, metrics::Regist
 Api::~Api() = default;
 
 http::Admit Api::admit() const {
-  return [place = http::admit_with(router_), &security = context_->security](http::Request& r) {
+  return [place = http::admit_with(router_), &context = *context_](http::Request& r) {
     http::Admission admission = place(r);
-    // The body of somebody who does not even say who it is gets no memory worth speaking of.
-    if (security.enabled() && !needs_no_login(r.path()) && authorization_of(r).empty()) {
-      admission.body_bytes_max = std::min(admission.body_bytes_max, kStrangerBodyMax);
-      admission.handler_refuses_large = true;
+    // Memory for bodies is shared: who has not logged in gets none worth speaking of.
+    if (asks_who(context.security, r)) {
+      admission.before_large_body = [&context](const http::Request& request) {
+        return refuse_stranger(context, request);
+      };
+    } else if (context.security.enabled()) {
+      admission.body_bytes_max = http::Admission::kSmallBodyMax;
     }
     return admission;
   };

@@ -81,19 +81,26 @@ bool asks_who(const security::Security& security, const http::Request& request) 
   return security.enabled() && !needs_no_login(request.path());
 }
 
+Task<std::optional<http::Response>> check_login(security::Security& security,
+                                                const http::Request& request, Call& call) {
+  std::string authorization(authorization_of(request));
+  auto user =
+      co_await security.authenticator().identify(std::move(authorization), request.peer->host);
+  if (!user) {
+    const Error& error = user.error();
+    if (error.code() == Errc::unauthenticated) co_return unauthenticated(error.text());
+    co_return http::error_response(status_of(error.code()), error.text());
+  }
+  call.caller = std::move(user.value());
+  co_return std::nullopt;
+}
+
 Task<std::optional<http::Response>> let_in(security::Security& security, Env& env,
                                            const http::Request& request, Call& call) {
-  const std::string_view authorization = authorization_of(request);
-  call.caller = security.authenticator().recall(authorization, request.peer->host);
+  call.caller = security.authenticator().recall(authorization_of(request), request.peer->host);
   if (call.caller == nullptr) {
-    auto user =
-        co_await security.authenticator().identify(std::string(authorization), request.peer->host);
-    if (!user) {
-      const Error& error = user.error();
-      if (error.code() == Errc::unauthenticated) co_return unauthenticated(error.text());
-      co_return http::error_response(status_of(error.code()), error.text());
-    }
-    call.caller = std::move(user.value());
+    auto refusal = co_await check_login(security, request, call);
+    if (refusal) co_return refusal;
   }
   const Nanos now = env.clock.mono();
   if (auto wait = security.rates().admit(call.caller->username, now)) co_return slow_down(*wait);

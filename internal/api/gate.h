@@ -46,8 +46,11 @@ std::string_view topic_needed(Right right, const http::Request& request);
 
 // Whether the request is let in only once it is known who sent it.
 bool asks_who(const security::Security& security, const http::Request& request);
-// Fills `call.caller`, and counts the request against its user's limits; or answers 401, 429, 500,
-// 503. Nothing else may have been done for the request before. REQUIRES: asks_who().
+// Fills `call.caller`, or answers 401, 429, 500, 503. Needs no body. REQUIRES: asks_who().
+Task<std::optional<http::Response>> check_login(security::Security& security,
+                                                const http::Request& request, Call& call);
+// The same, and counts the request against its user's limits. Nothing else may have been done for
+// the request before.
 Task<std::optional<http::Response>> let_in(security::Security& security, Env& env,
                                            const http::Request& request, Call& call);
 

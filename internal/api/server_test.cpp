@@ -91,6 +91,38 @@ TEST(Served, BatchBodies_HaveALimitOfTheirOwn) {
   EXPECT_EQ(s.broker.produced.size(), 2u);
 }
 
+// The status with which a node with users meets a head that asks whether its body is wanted.
+Task<std::string> status_for_head(Env& env, std::string head) {
+  auto stream = co_await connect(env, kAddress);
+  head += "\r\nHost: x\r\nExpect: 100-continue\r\n\r\n";
+  EXPECT_FALSE(co_await write_all(*stream, buffers_of(head)));
+  std::string line(std::string_view("HTTP/1.1 200").size(), ' ');
+  for (char& c : line) (void)co_await read_some(*stream, asio::buffer(&c, 1));
+  co_return line.substr(line.size() - 3);
+}
+
+TEST(Served, LargeBody_IsReadOnlyAfterALogin) {
+  SecuredFixture f;
+  http::Server server(f.solo.env(), http::ServerOptions{}, f.api->admit(), f.api->handler());
+  ASSERT_TRUE(server.listen(Endpoint{"", kAddress.port}));
+  const auto status = [&](std::string head) {
+    return f.solo.run([&](Env& env) { return status_for_head(env, head); });
+  };
+  for (const char* framing : {"Content-Length: 4097", "Transfer-Encoding: chunked"}) {
+    const std::string head = cat("POST /v1/topics/orders/produce:batch HTTP/1.1\r\n", framing);
+    const std::string as = head + "\r\nAuthorization: ";
+    EXPECT_EQ(status(head), "401");
+    EXPECT_EQ(status(as + "x"), "401");
+    EXPECT_EQ(status(as + security::basic_header("admin", "wrong")), "401");
+    EXPECT_EQ(status(as + security::basic_header("admin", "pw")), "100");
+  }
+  EXPECT_EQ(f.registry.counter("narad_http_requests_total", {"unmatched", "POST", "401"}).value(),
+            6);
+  EXPECT_EQ(status("GET /healthz HTTP/1.1\r\nContent-Length: 4097"), "413");
+  EXPECT_EQ(status("POST /metrics HTTP/1.1\r\nContent-Length: 4097"), "413");
+  f.solo.run([&](Env&) { return server.stop(Nanos(0)); });
+}
+
 TEST(Served, Head_AnswersTheHeadersOfGet) {
   Served s;
   const auto answer = s.request(http::Method::head, "/v1/topics/orders");

@@ -325,7 +325,9 @@ TEST_F(ClientTest, CancelledRequest_EndsAsACancellation) {
 Task<Response> echo(Request request) { co_return json_response(200, std::move(request.body)); }
 
 TEST_F(ClientTest, OwnServer_EchoesBodiesOfManySizes) {
-  auto admit = [](Request&) { return Admission{.body_bytes_max = 4 << 20}; };
+  auto admit = [](Request&) {
+    return Admission{.body_bytes_max = 4 << 20, .before_large_body = {}};
+  };
   Server server(world.env, {}, admit, [](Request r) { return echo(std::move(r)); });
   ASSERT_TRUE(server.listen(kServer));
   for (const std::size_t size : {0u, 1u, 4095u, 4096u, 65'536u, 2'000'000u}) {
@@ -344,7 +346,7 @@ TEST_F(ClientTest, OwnServer_EchoesBodiesOfManySizes) {
 
 // 413 comes while the client still writes: it must see the answer, not a broken pipe.
 TEST_F(ClientTest, OwnServerThatRefusesALargeBody_IsHeard) {
-  auto admit = [](Request&) { return Admission{.body_bytes_max = 100}; };
+  auto admit = [](Request&) { return Admission{.body_bytes_max = 100, .before_large_body = {}}; };
   Server server(world.env, {}, admit, [](Request r) { return echo(std::move(r)); });
   ASSERT_TRUE(server.listen(kServer));
   for (const std::size_t size : {101u, 100'000u, 8'000'000u}) {

@@ -30,6 +30,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "pkg/async/task.h"
 #include "pkg/http/message.h"
@@ -47,9 +48,14 @@ struct ServerOptions {
 
 // What the admission callback decides once the headers are there.
 struct Admission {
+  static constexpr std::uint64_t kSmallBodyMax = 4096;
+
   std::uint64_t body_bytes_max = std::uint64_t{1} << 20;
   bool cancel_when_gone = false;       // as in RouteOptions
   bool handler_refuses_large = false;  // as in RouteOptions
+  // Asked before a body that may be over kSmallBodyMax gets any memory; its time counts as reading.
+  // A response is sent in place of the handler's, and ends the connection.
+  std::function<Task<std::optional<Response>>(const Request&)> before_large_body;
 };
 // Called on the loop with everything but the body; may fill request.match. Must not block.
 using Admit = std::function<Admission(Request& request)>;

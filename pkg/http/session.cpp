@@ -37,6 +37,10 @@ void append_field(std::string& out, std::string_view name, std::string_view valu
   out += "\r\n";
 }
 
+bool may_be_large(const RequestParser& parser) {
+  return parser.has_chunked_body() || parser.content_bytes() > Admission::kSmallBodyMax;
+}
+
 bool may_have_body(int status) { return status >= 200 && status != 204 && status != 304; }
 
 std::string_view status_line(int status, std::string& storage) {
@@ -141,6 +145,10 @@ Task<void> Session::run(std::shared_ptr<Session> self) {
     request.context = s.context_;
     const bool head_only = request.method == Method::head;
     const Admission admission = s.server_->admit(request);
+    if (admission.before_large_body && may_be_large(parser)) {
+      auto refusal = co_await admission.before_large_body(request);
+      if (refusal) co_return co_await s.refuse(std::move(*refusal));
+    }
     Body body = Body::complete;
     if (parser.has_chunked_body() || parser.content_bytes() > 0) {
       const auto at_hand = s.body_at_hand(parser, admission.body_bytes_max);
