@@ -13,6 +13,8 @@ constexpr Nanos kTickMax = std::chrono::seconds(1);
 constexpr Nanos kAcceptPause = std::chrono::milliseconds(50);
 // Connections over the cap that get an answer at once; further ones are just closed.
 constexpr std::size_t kTurnedAwayMax = 64;
+// A connection that is idle for less is in use: closing it would likely cross a request.
+constexpr Nanos kGivesWayAfter = std::chrono::seconds(2);
 
 Nanos tick_of(const ServerOptions& options) {
   const Nanos shortest =
@@ -40,12 +42,20 @@ Task<void> sweep(std::shared_ptr<ServerState> state) {
   }
 }
 
+// Closes the connection that is idle for longest, if that is long enough.
+bool make_room(ServerState& state) {
+  if (state.idle.empty() || state.now - state.idle.front().since < kGivesWayAfter) return false;
+  ++state.stats.timed_out;
+  state.idle.front().session->cut_off();
+  return true;
+}
+
 void start(const std::shared_ptr<ServerState>& state, std::unique_ptr<Stream> stream,
            std::shared_ptr<const void> context = nullptr) {
   if (state->sessions.empty()) state->now = state->env.clock.mono();
   ++state->stats.accepted;
   const std::size_t open = state->sessions.size();
-  if (open < state->options.connections_max) {
+  if (open < state->options.connections_max || make_room(*state)) {
     auto session = std::make_shared<Session>(state, std::move(stream), std::move(context));
     session->set_task(state->tasks.spawn_one("http session", Session::run(session)));
     return;

@@ -15,6 +15,9 @@
 // 64 MiB, while something comes every two seconds, for the read time-out at most. A client that
 // sends more before it reads sees a reset.
 //
+// At `connections_max` a new connection takes the place of the one that has waited longest for a
+// request, if that is two seconds or more; else it is refused.
+//
 // Memory for bodies: `buffered_bytes_max` for all connections together. A body grows with what has
 // arrived, and only while it leaves as much for the others as it takes itself: n large bodies at
 // once leave room for one of 1/(n+1) of the total, so that bulk loads cannot shut out single
@@ -41,7 +44,7 @@ struct ServerOptions {
   Nanos read_timeout = std::chrono::seconds(10);   // a whole request, from its first byte
   Nanos write_timeout = std::chrono::seconds(30);  // a whole response
   Nanos idle_timeout = std::chrono::seconds(60);   // between requests
-  std::size_t connections_max = 10'000;            // further ones: 503 and closed
+  std::size_t connections_max = 10'000;            // none idle: further ones 503
   std::size_t header_bytes_max = 64 * 1024;        // request line and fields; over: 431
   std::size_t buffered_bytes_max = 256u << 20;     // bodies of all connections together; over: 503
 };

@@ -81,6 +81,7 @@ Session::Session(std::shared_ptr<ServerState> server, std::unique_ptr<Stream> st
   place_ = std::prev(server_->sessions.end());
   ++server_->stats.connections;
   if (server_->sessions.size() == 1) server_->sessions_changed.notify_all();
+  idle_.session = this;
   enter(Phase::first);
 }
 
@@ -94,6 +95,11 @@ Session::~Session() {
 void Session::enter(Phase phase) {
   phase_ = phase;
   const auto in = [&](Nanos delay) { return server_->now + server_->tick + delay; };
+  idle_.unlink();
+  if (waits_for_a_request()) {
+    idle_.since = in(Nanos(0));
+    server_->idle.push_back(idle_);
+  }
   switch (phase) {
     case Phase::first:
     case Phase::reading:

@@ -1,5 +1,6 @@
 #pragma once
 // Internal: one connection of a Server, and what the connections of a server share.
+#include <boost/intrusive/list.hpp>
 #include <list>
 #include <optional>
 #include <string>
@@ -13,6 +14,13 @@ namespace narad::http {
 
 class RequestParser;
 class Session;
+
+// A session's place among those that wait for a request.
+struct Idle
+    : boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+  Session* session = nullptr;
+  Nanos since{0};
+};
 
 struct ServerState {
   ServerState(Env& e, ServerOptions o, Admit a, Handler h)
@@ -35,6 +43,7 @@ struct ServerState {
   Nanos now{0};
   Nanos tick{0};
   std::list<Session*> sessions;
+  boost::intrusive::list<Idle, boost::intrusive::constant_time_size<false>> idle;  // longest first
   Event sessions_changed;  // the first came, or the last left
   Event body_overdue;      // some connection's body did: each looks whether it is its own
   std::vector<std::unique_ptr<Listener>> listeners;
@@ -58,7 +67,10 @@ class Session {
   bool overdue() const { return server_->now >= deadline_; }
   // Whether a late request is answered (its head said whom to answer) rather than cut off.
   bool awaits_body() const { return phase_ == Phase::body; }
-  void cut_off() { wire_->stream().close(); }
+  void cut_off() {
+    idle_.unlink();
+    wire_->stream().close();
+  }
   bool waits_for_a_request() const { return phase_ == Phase::first || phase_ == Phase::idle; }
 
  private:
@@ -91,6 +103,7 @@ class Session {
   const std::shared_ptr<const Endpoint> peer_;
   const std::shared_ptr<const void> context_;
   std::list<Session*>::iterator place_;
+  Idle idle_;
   Phase phase_ = Phase::first;
   Nanos deadline_;
   Nanos linger_end_{0};

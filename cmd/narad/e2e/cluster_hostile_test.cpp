@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <deque>
 #include <random>
 #include <thread>
 
@@ -121,7 +122,7 @@ TEST(ClusterHostile, TenThousandIdleConnectionsOnBothPlanes_CostLittleMemoryAndD
       std::min<std::size_t>(10'000, std::max<std::size_t>(open_files(), 1'000) - 1'000);
   ASSERT_GE(many, 2'000u) << "raise the limit of open files (ulimit -Hn)";
   ClusterOptions options;
-  options.env["NARAD_HTTP_MAX_CONNECTIONS"] = "10100";
+  if (many < 10'000) options.env["NARAD_HTTP_MAX_CONNECTIONS"] = cat(many);
   Cluster cluster(std::move(options));
   ASSERT_TRUE(cluster.start()) << cluster.why();
   ASSERT_NO_FATAL_FAILURE(cluster.create_topic("orders", 6));
@@ -137,8 +138,17 @@ TEST(ClusterHostile, TenThousandIdleConnectionsOnBothPlanes_CostLittleMemoryAndD
     const double each = (usage(pid).rss_mib - before) * 1024 / many;
     std::printf("an idle client connection: %.1f KiB\n", each);
     EXPECT_LE(each, 16);
-    ASSERT_NO_FATAL_FAILURE(expect_everything_works(cluster, "orders"));
     EXPECT_EQ(clients.closed(), 0u);
+    // They hold every place, and give up as many as others need.
+    std::deque<Http> others;
+    ASSERT_TRUE(soon([&] {
+      const auto answer = others.emplace_back(cluster.node(0).port()).get("/healthz");
+      if (!answer || answer->status != 200) others.pop_back();
+      return others.size() == 20;
+    }));
+    others.clear();
+    ASSERT_NO_FATAL_FAILURE(expect_everything_works(cluster, "orders"));
+    EXPECT_LT(clients.closed(), 100u);
   }
   {
     const double before = usage(pid).rss_mib;
