@@ -74,9 +74,13 @@ Task<void> Security::stop() {
 Task<void> Security::seed_loop() {
   const bool generated = options_.admin_password.empty();
   const std::string password = generated ? random_password(env_.random) : options_.admin_password;
+  std::string hashed;
   for (bool told = false;;) {
     const metastore::ViewPtr view = proposer_.view();
     if (!view->users.empty()) {
+      // A try whose answer was lost may have worked: the salt tells whose user this is.
+      const User* root = view->users.find(kRootUser);
+      if (root != nullptr && root->password_hash == hashed) announce_root(password);
       if (!has_administrator(*view)) {
         NARAD_LOG_WARN(env_.log,
                        "no user may administer: start once with security.enabled=false on loopback "
@@ -90,26 +94,34 @@ Task<void> Security::seed_loop() {
       co_await proposer_.changed().wait_for(kSeedEvery);
       continue;
     }
-    auto root = co_await seed(password);
-    if (root && generated) {
-      NARAD_LOG_WARN(env_.log, "first user made; its password is shown this once",
-                     {"user", kRootUser}, {"password", password});
-    } else if (root) {
-      NARAD_LOG_INFO(env_.log, "first user made, with the password that was given",
-                     {"user", kRootUser});
-    } else if (root.error().code() != Errc::exists && !std::exchange(told, true)) {
+    auto root = co_await seed(password, hashed);
+    if (root) co_return announce_root(password);
+    if (root.error().code() != Errc::exists && !std::exchange(told, true)) {
       NARAD_LOG_WARN(env_.log, "the first user cannot be made yet; trying again",
                      {"error", root.error()});
     }
-    if (!root) co_await sleep_for(env_, kSeedEvery);
+    co_await sleep_for(env_, kSeedEvery);
   }
 }
 
-Task<Result<User>> Security::seed(std::string password) {
-  NARAD_CO_TRY(std::string hashed, co_await authenticator_.hash(std::move(password)));
+void Security::announce_root(const std::string& password) {
+  if (options_.admin_password.empty()) {
+    NARAD_LOG_WARN(env_.log, "first user made; its password is shown this once",
+                   {"user", kRootUser}, {"password", password});
+  } else {
+    NARAD_LOG_INFO(env_.log, "first user made, with the password that was given",
+                   {"user", kRootUser});
+  }
+}
+
+// Fills `hashed` once: all tries propose the same.
+Task<Result<User>> Security::seed(std::string password, std::string& hashed) {
+  if (hashed.empty()) {
+    NARAD_CO_TRY(hashed, co_await authenticator_.hash(std::move(password)));
+  }
   metastore::CreateUser c;
   c.username = kRootUser;
-  c.password_hash = std::move(hashed);
+  c.password_hash = hashed;
   c.root = true;
   c.now = env_.clock.wall_millis();
   metastore::Command command = std::move(c);

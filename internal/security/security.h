@@ -62,7 +62,8 @@ class Security {
   Task<Result<std::string>> hash(std::string password);
   Task<Result<User>> propose(metastore::Command command);
   Task<void> seed_loop();
-  Task<Result<User>> seed(std::string password);
+  Task<Result<User>> seed(std::string password, std::string& hashed);
+  void announce_root(const std::string& password);
 
   Env& env_;
   metastore::Proposer& proposer_;

@@ -65,6 +65,22 @@ TEST(Seeding, NoPasswordGiven_ShowsARandomOneOnce) {
   EXPECT_TRUE(verify_password(password, w.root()->password_hash).value());
 }
 
+TEST(Seeding, OutcomeUnknown_ShowsThePasswordIfItsUserAppears) {
+  for (const bool ours : {true, false}) {
+    World w;
+    w.proposer.refuse = Error(Errc::unknown_outcome, "no answer in time");
+    ASSERT_TRUE(w.start());
+    w.wait(std::chrono::seconds(5));
+    ASSERT_GE(w.proposer.refused.size(), 2u);
+    auto first = std::get<metastore::CreateUser>(w.proposer.refused.front());
+    if (!ours) first.password_hash = kNobodysHash;
+    w.proposer.apply(first);
+    w.wait(std::chrono::seconds(5));
+    EXPECT_EQ(w.solo.machine.log().count("first user made; its password is shown this once"),
+              ours ? 1u : 0u);
+  }
+}
+
 TEST(Seeding, UsersExist_ChangesNothing) {
   World w;
   w.proposer.apply(metastore::CreateUser{

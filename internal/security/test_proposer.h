@@ -12,6 +12,7 @@ class TestProposer final : public metastore::Proposer {
   explicit TestProposer(Env& env) : changed_(env) {}
 
   std::optional<Error> refuse;
+  std::vector<metastore::Command> refused;
   bool leads = true;
   std::function<void()> before_apply;  // a rival that is faster
   std::size_t proposals = 0;
@@ -27,7 +28,10 @@ class TestProposer final : public metastore::Proposer {
 
   Task<Result<metastore::CommandResult>> propose(metastore::Command command) override {
     ++proposals;
-    if (refuse) co_return *refuse;
+    if (refuse) {
+      refused.push_back(std::move(command));
+      co_return *refuse;
+    }
     if (before_apply) std::exchange(before_apply, {})();
     co_return apply(command);
   }
