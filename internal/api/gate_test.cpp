@@ -497,9 +497,14 @@ TEST(Record, FailedWrite_IsRecordedWithWhatTheClientWasTold) {
   EXPECT_EQ(f.post("/v1/topics", R"({"name":"orders"})").status, 503);
   ASSERT_EQ(f.lines().size(), 1u);
   EXPECT_TRUE(f.lines()[0].ends_with(
-      R"("target":"orders","outcome":"failed","status":503,"error":"control plane temporarily )"
+      R"("target":"orders","outcome":"unknown","status":503,"error":"control plane temporarily )"
       R"(unavailable: no answer in time"})"))
       << f.lines()[0];
+  f.post("/v1/users", R"({"username":"svc","password":"pw"})");
+  EXPECT_NE(f.lines().at(1).find(R"("outcome":"unknown")"), std::string::npos);
+  f.broker.refuse_write = Error(Errc::unavailable, "no leader");
+  f.post("/v1/topics", R"({"name":"orders"})");
+  EXPECT_NE(f.lines().at(2).find(R"("outcome":"failed")"), std::string::npos);
 }
 
 }  // namespace

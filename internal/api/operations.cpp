@@ -71,7 +71,7 @@ Task<http::Response> cancel_decommission(Context& context, http::Request request
 Task<http::Response> safe_to_stop(Context& context, http::Request request) {
   std::string node(request.match.param("id"));
   auto verdict = co_await context.broker.safe_to_stop(std::move(node));
-  if (!verdict) co_return fail_write(context, "look at member", verdict.error());
+  if (!verdict) co_return fail_write(context, call_of(request), "look at member", verdict.error());
   co_return http::json_response(200, stop_body(verdict.value()));
 }
 
@@ -109,7 +109,7 @@ Task<http::Response> explain(Context& context, http::Request request) {
   if (!index) co_return http::error_response(400, "invalid partition");
   TopicPartition partition{std::string(request.match.param("topic")), PartitionId(*index)};
   auto explanation = co_await context.broker.explain(partition);
-  if (!explanation) co_return fail_write(context, "explain", explanation.error());
+  if (!explanation) co_return fail_write(context, call_of(request), "explain", explanation.error());
   const Explanation& e = explanation.value();
   // Of the move that is under way, or of the one that the next pass would begin.
   Assignment move;

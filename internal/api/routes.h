@@ -95,11 +95,11 @@ Task<http::Response> openapi(Context& context, http::Request request);
 std::string_view openapi_document();
 
 // As fail(), for writes of metadata: when the consensus is not to be had, the contract has a
-// sentence of its own.
-http::Response fail_write(Context& context, std::string_view op, const Error& error);
+// sentence of its own. The record learns it if nobody knows whether it happened.
+http::Response fail_write(Context& context, const Call& call, std::string_view op,
+                          const Error& error);
 
-// As fail_write(), for orders about the cluster: the record learns it if nobody knows whether it
-// happened.
+// As fail_write(), for orders about the cluster: an unknown outcome is told in its own words.
 http::Response fail_order(Context& context, const Call& call, std::string_view op,
                           const Error& error);
 

@@ -38,7 +38,9 @@ Task<Result<void>> add_schema(Context& context, std::string name, std::string sc
 
 }  // namespace
 
-http::Response fail_write(Context& context, std::string_view op, const Error& error) {
+http::Response fail_write(Context& context, const Call& call, std::string_view op,
+                          const Error& error) {
+  if (error.code() == Errc::unknown_outcome) call.outcome_unknown = true;
   const bool control_plane =
       error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome;
   return fail(context.env.log, op,
@@ -47,7 +49,7 @@ http::Response fail_write(Context& context, std::string_view op, const Error& er
 
 http::Response fail_order(Context& context, const Call& call, std::string_view op,
                           const Error& error) {
-  if (error.code() != Errc::unknown_outcome) return fail_write(context, op, error);
+  if (error.code() != Errc::unknown_outcome) return fail_write(context, call, op, error);
   call.outcome_unknown = true;
   return fail(context.env.log, op, error);
 }
@@ -71,7 +73,7 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
     }
   }
   auto topic = co_await context.broker.create_topic(std::move(spec.value()));
-  if (!topic) co_return fail_write(context, "create topic", topic.error());
+  if (!topic) co_return fail_write(context, call, "create topic", topic.error());
   co_return http::json_response(201, topic_body(topic.value()));
 }
 
@@ -126,15 +128,15 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   // One step after the other: what was done stays done if a later one is refused.
   if (change.has_settings()) {
     auto altered = co_await context.broker.alter_topic(name, change.settings);
-    if (!altered) co_return fail_write(context, "alter topic", altered.error());
+    if (!altered) co_return fail_write(context, call_of(request), "alter topic", altered.error());
   }
   if (change.growth.partitions) {
     auto altered = co_await context.broker.alter_topic(name, change.growth);
-    if (!altered) co_return fail_write(context, "alter topic", altered.error());
+    if (!altered) co_return fail_write(context, call_of(request), "alter topic", altered.error());
   }
   if (change.schema) {
     auto added = co_await add_schema(context, name, std::move(*change.schema));
-    if (!added) co_return fail_write(context, "alter topic", added.error());
+    if (!added) co_return fail_write(context, call_of(request), "alter topic", added.error());
   }
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRow* row = view->topics.find(name);
@@ -145,7 +147,7 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
 Task<http::Response> delete_topic(Context& context, http::Request request) {
   const std::string name(request.match.param("topic"));
   auto deleted = co_await context.broker.delete_topic(name);
-  if (!deleted) co_return fail_write(context, "delete topic", deleted.error());
+  if (!deleted) co_return fail_write(context, call_of(request), "delete topic", deleted.error());
   co_return http::empty_response(204);
 }
 

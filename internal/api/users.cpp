@@ -32,7 +32,7 @@ Task<http::Response> create_user(Context& context, http::Request request) {
   call.target = user.value().username;
   if (!security::may_hand_out(call.caller, user.value().grants)) co_return only_root(call.caller);
   auto created = co_await context.security.create_user(std::move(user.value()));
-  if (!created) co_return fail_write(context, "create user", created.error());
+  if (!created) co_return fail_write(context, call, "create user", created.error());
   co_return http::json_response(201, user_body(created.value()));
 }
 
@@ -58,7 +58,7 @@ Task<http::Response> delete_user(Context& context, http::Request request) {
     auto deleted = co_await context.security.delete_user(user);
     if (deleted) co_return http::empty_response(204);
     if (changed_meanwhile(deleted) && attempt < kTries) continue;
-    co_return fail_write(context, "delete user", deleted.error());
+    co_return fail_write(context, call_of(request), "delete user", deleted.error());
   }
 }
 
@@ -76,7 +76,7 @@ Task<http::Response> set_user_grants(Context& context, http::Request request) {
     auto changed = co_await context.security.set_grants(user, grants.value());
     if (changed) co_return http::json_response(200, user_body(changed.value()));
     if (changed_meanwhile(changed) && attempt < kTries) continue;
-    co_return fail_write(context, "set grants", changed.error());
+    co_return fail_write(context, call_of(request), "set grants", changed.error());
   }
 }
 
@@ -100,7 +100,7 @@ Task<http::Response> set_user_password(Context& context, http::Request request) 
     auto changed = co_await context.security.set_password(user, change.value().new_password);
     if (changed) co_return http::empty_response(204);
     if (changed_meanwhile(changed) && attempt < kTries) continue;
-    co_return fail_write(context, "set password", changed.error());
+    co_return fail_write(context, call_of(request), "set password", changed.error());
   }
 }
 

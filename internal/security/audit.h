@@ -29,7 +29,8 @@ struct AuditEvent {
 
 // {"time":…,"user":…,"remote":…,"action":…,"target":…,"outcome":…,"status":…[,"error":…]}, without
 // a newline. `outcome` is done (2xx), refused (4xx), failed (5xx: it may have happened) or
-// unknown (5xx: the client was told that it may have happened). Pure.
+// unknown (5xx: the client was told that it may have happened). `target` and `error` are cut at
+// 1 KiB. Pure.
 std::string audit_line(const AuditEvent& event);
 
 class Audit {

@@ -40,6 +40,14 @@ struct World {
   }
 };
 
+TEST(Audit, LongTexts_AreCutBetweenCharacters) {
+  const std::string kept(1023, 'x');
+  AuditEvent e = event(kept + "\xc3\xa9" + std::string(1 << 20, 'y'), 403);
+  e.error = e.target;
+  EXPECT_TRUE(audit_line(e).ends_with(
+      cat(kept, R"(...","outcome":"refused","status":403,"error":")", kept, R"(..."})")));
+}
+
 TEST(Audit, Line_SaysWhoFromWhereWhatAndHow) {
   EXPECT_EQ(audit_line(event("orders")),
             R"({"time":"2026-07-09T16:36:40.123Z","user":"admin","remote":"127.0.0.1:4242",)"
