@@ -3,10 +3,12 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
+#include <deque>
 #include <filesystem>
 #include <optional>
 
 #include "cmd/narad/e2e/cluster.h"
+#include "cmd/narad/e2e/figures.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/runtime.h"
 #include "pkg/env/real/test_certificates.h"
@@ -110,6 +112,45 @@ TEST(TlsOfClients, Commands_TalkToAnHttpsServerThatTheAuthorityVouchesFor) {
   EXPECT_THAT(narad("localhost", ca.ca_file()).err, HasSubstr("certificate verify failed"))
       << "it is for another name";
   EXPECT_THAT(narad("127.0.0.1", directory / "none.pem").err, HasSubstr("cannot use the CA"));
+}
+
+// What the broker grows by for each connection that has carried much both ways and stays open.
+Task<int> measure_idle(Env& env, Broker& broker, double& kib_each) {
+  constexpr int kWarmUp = 50, kMeasured = 400;
+  const Endpoint at{"127.0.0.1", broker.port()};
+  std::deque<http::Client> clients;
+  double before = 0;
+  for (int i = 0; i < kWarmUp + kMeasured; ++i) {
+    if (i == kWarmUp) before = usage(broker.child().pid()).rss_mib;
+    http::ClientRequest request(http::Method::get, "/v1/openapi.json");
+    request.body.assign(32 << 10, 'x');
+    auto answer = co_await clients.emplace_back(env).request(
+        at, std::move(request), Deadline::after(env, std::chrono::seconds(30)));
+    EXPECT_TRUE(answer && answer.value().body.size() > (32 << 10));
+    EXPECT_EQ(clients.back().idle(), 1u);
+  }
+  kib_each = (usage(broker.child().pid()).rss_mib - before) * 1024 / kMeasured;
+  for (http::Client& client : clients) client.close_idle();
+  co_return 0;
+}
+
+TEST(TlsOfClients, IdleConnection_KeepsNothingOfWhatItCarried) {
+  CertificateAuthority ca("idle");
+  const TlsFiles files = ca.issue("server");
+  TempDir directory;
+  BrokerOptions options;
+  options.env["NARAD_HTTP_TLS_CERT_FILE"] = files.cert_file;
+  options.env["NARAD_HTTP_TLS_KEY_FILE"] = files.key_file;
+  Broker broker(directory / "data", options);
+  ASSERT_TRUE(broker.start()) << broker.why();
+  Runtime runtime;
+  TlsNet net(runtime.env().net, runtime.env().executor, TlsContext::load(files).value());
+  Env env = with_net(runtime.env(), net);
+  double each = 0;
+  EXPECT_EQ(runtime.run(measure_idle(env, broker, each)), 0);
+  runtime.shutdown();
+  std::printf("an idle client connection with TLS: %.1f KiB\n", each);
+  EXPECT_LE(each, 40);
 }
 
 TEST(TlsOfClients, CertificateThatCannotBeRead_RefusesTheStart) {

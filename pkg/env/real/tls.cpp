@@ -1,5 +1,6 @@
 #include "pkg/env/real/tls.h"
 
+#include <openssl/buffer.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -21,6 +22,22 @@ namespace {
 
 constexpr std::size_t kRecordBytes = 16 * 1024;  // the largest TLS record
 constexpr std::size_t kReadBytes = 4 * 1024;
+constexpr std::size_t kKeptBytes = 1024;  // of a buffer that is not in use
+
+// Empties a buffer, and gives its memory back unless that is little.
+void release(std::vector<char>& buffer) {
+  buffer.clear();
+  if (buffer.capacity() > kKeptBytes) buffer.shrink_to_fit();
+}
+
+// A memory BIO never shrinks by itself.
+void release_if_empty(BIO* bio) {
+  if (BIO_ctrl_pending(bio) > 0) return;
+  BUF_MEM* memory = nullptr;
+  BIO_get_mem_ptr(bio, &memory);
+  if (memory->max <= kKeptBytes) return;
+  if (BUF_MEM* fresh = BUF_MEM_new()) BIO_set_mem_buf(bio, fresh, BIO_CLOSE);
+}
 
 // Why the last call of OpenSSL on this thread failed. Empties the queue.
 error_code last_error() {
@@ -179,10 +196,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   void seal(bool& hungry, error_code& trouble) {
     const int n = SSL_write(ssl_, to_seal_.data(), static_cast<int>(to_seal_.size()));
-    if (n > 0)
-      sealed_ = static_cast<std::size_t>(n);
-    else
-      judge(n, hungry, trouble);
+    if (n <= 0) return judge(n, hungry, trouble);
+    sealed_ = static_cast<std::size_t>(n);
+    release(to_seal_);
   }
 
   void open(bool& hungry, error_code& trouble) {
@@ -211,6 +227,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
         return;
       }
       BIO_read(leaving_, out_.data(), static_cast<int>(out_.size()));
+      release_if_empty(leaving_);
     }
     writing_ = true;
     ConstBuffers buffers;
@@ -219,8 +236,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
       self->writing_ = false;
       if (ec) return self->fail(ec);
       self->out_at_ += n;
-      if (self->out_at_ == self->out_.size() && self->out_.capacity() > kReadBytes) {
-        self->out_ = {};
+      if (self->out_at_ == self->out_.size()) {
+        release(self->out_);
         self->out_at_ = 0;
       }
       self->pump();
@@ -231,6 +248,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void fetch() {
     if (fetching_) return;
     fetching_ = true;
+    release_if_empty(arrived_);
     if (in_.empty()) in_.resize(kReadBytes);
     auto done = [self = shared_from_this()](error_code ec, std::size_t n) {
       self->fetching_ = false;
