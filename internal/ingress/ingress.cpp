@@ -88,7 +88,7 @@ Result<Opened> open_files(FileSystem& fs, const WalOptions& options, OriginId or
   NARAD_TRY(auto writer, WalWriter::create(fs, options, origin, inspection.next));
   auto file =
       std::make_shared<CheckpointFile>(fs, options.directory, inspection.checkpoint_slot + 1);
-  inspection.last = {};
+  Bytes().swap(inspection.last);
   return Opened{std::move(inspection), std::move(writer), std::move(file)};
 }
 

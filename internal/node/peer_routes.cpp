@@ -21,7 +21,7 @@ http::Response refuse(const Error& error) {
 Task<http::Response> commit(LocalBroker* local, http::Request request) {
   auto call = wire::decode_commit(request.body);
   if (!call) co_return refuse(call.error());
-  request.body = {};  // decoded: a large batch is not held twice
+  std::string().swap(request.body);  // decoded: a large batch is not held twice
   auto outcome =
       co_await local->commit(std::move(call.value().partition), std::move(call.value().batch));
   if (!outcome) co_return refuse(outcome.error());

@@ -37,7 +37,7 @@ Task<bool> FrameReader::fill() {
               buffer_.begin() + static_cast<std::ptrdiff_t>(end_), buffer_.begin());
     end_ -= std::exchange(begin_, 0);
   }
-  if (end_ == 0 && buffer_.size() > kKept) buffer_ = std::string();
+  if (end_ == 0 && buffer_.size() > kKept) std::string().swap(buffer_);
   if (end_ == buffer_.size()) buffer_.resize(std::max(kBuffer, 2 * end_));
   auto [ec, n] =
       co_await read_some(*stream_, asio::buffer(buffer_.data() + end_, buffer_.size() - end_));
@@ -65,7 +65,7 @@ Task<void> FrameWriter::run() {
     if (failed) stream_->close();
     ended_ = !!failed;
     writing_.clear();
-    if (writing_.capacity() > kKept) writing_ = std::string();
+    if (writing_.capacity() > kKept) std::string().swap(writing_);
     written_.notify_all();
   }
   written_.notify_all();

@@ -162,7 +162,7 @@ Task<void> Session::run(std::shared_ptr<Session> self) {
     }
     request.body_too_large = body == Body::too_large;
     if (body != Body::complete) {
-      request.body = std::string();
+      std::string().swap(request.body);  // assigning would keep the memory
       s.charge(0);
       if (!request.body_too_large || !admission.handler_refuses_large) {
         auto refusal = refusal_of(body, parser);
@@ -201,7 +201,7 @@ Task<void> Session::run(std::shared_ptr<Session> self) {
 void Session::answered() {
   charge(0);
   ++server_->stats.served;
-  if (head_.capacity() > kHeadKept) head_ = std::string();
+  if (head_.capacity() > kHeadKept) std::string().swap(head_);
 }
 
 Task<bool> Session::read_head(RequestParser& parser) {

@@ -164,6 +164,23 @@ TEST(ClusterHostile, TenThousandIdleConnectionsOnBothPlanes_CostLittleMemoryAndD
   }
 }
 
+TEST(ClusterHostile, RefusedBodies_HoldNoMemoryWhileTheirConnectionsLast) {
+  TempDir directory;
+  Broker broker(directory / "data");
+  ASSERT_TRUE(broker.start()) << broker.why();
+  const std::string too_large =
+      cat("POST /nothing HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n100000\r\n",
+          std::string(1 << 20, 'x'), "\r\n1\r\nx\r\n");
+  const double before = usage(broker.child().pid()).rss_mib;
+  std::deque<Crowd> senders(100);
+  for (Crowd& sender : senders) {
+    ASSERT_TRUE(sender.join(broker.port()));
+    sender.all_say(too_large);
+    ASSERT_EQ(sender.heard("too large", 20s), 1u);
+  }
+  EXPECT_LE(usage(broker.child().pid()).rss_mib - before, 30);
+}
+
 TEST(ClusterHostile, SlowLorisOnBothPlanes_IsCutOffAndDisturbsNobody) {
   ClusterOptions options;
   options.env["NARAD_HTTP_READ_TIMEOUT"] = "3s";
