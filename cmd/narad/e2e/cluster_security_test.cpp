@@ -1,0 +1,79 @@
+// Users in a cluster: there is one first user, and what is changed through any node counts on all.
+#include <gtest/gtest.h>
+
+#include <regex>
+
+#include "cmd/narad/e2e/cluster.h"
+#include "pkg/base/text.h"
+
+namespace narad::e2e {
+namespace {
+
+// `login` is "user:password". Status 0 if there was no answer.
+Answer call(Broker& node, const std::string& login, const std::string& method,
+            const std::string& target, const std::string& body = "") {
+  const Http::Headers headers{{"Authorization", "Basic " + to_base64(as_bytes(login))}};
+  return node.client().request(method, target, body, headers).value_or(Answer{});
+}
+
+std::vector<std::string> passwords_shown(Cluster& cluster) {
+  const std::regex shown(R"(shown this once.*password[=":]+([\w-]{32}))");
+  std::vector<std::string> all;
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    const std::string log = cluster.node(i).log();
+    for (std::sregex_iterator at(log.begin(), log.end(), shown), end; at != end; ++at) {
+      all.push_back(at->str(1));
+    }
+  }
+  return all;
+}
+
+TEST(ClusterSecurity, UsersChangedThroughAFollower_CountOnEveryNode) {
+  ClusterOptions options;
+  options.env["NARAD_SECURITY_ENABLED"] = "true";
+  Cluster cluster(std::move(options));
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  ASSERT_TRUE(soon([&] { return !passwords_shown(cluster).empty(); }));
+  const std::string root = "admin:" + passwords_shown(cluster).front();
+  const auto produce = [](Broker& node, const std::string& login) {
+    return call(node, login, "POST", "/v1/topics/orders/produce", std::string(10'000, 'x')).status;
+  };
+  const auto everywhere = [&](const std::string& login, int status) {
+    for (std::size_t i = 0; i < cluster.size(); ++i) {
+      if (!soon([&] { return produce(cluster.node(i), login) == status; })) return false;
+    }
+    return true;
+  };
+  ASSERT_TRUE(everywhere(root, 404));
+
+  std::string leader;
+  ASSERT_TRUE(soon([&] {
+    leader = text_field(call(cluster.node(0), root, "GET", "/v1/cluster/members").body, "leader");
+    return !leader.empty();
+  }));
+  Broker& follower = cluster.node(leader == Cluster::id(0) ? 1 : 0);
+  const auto write = [&](const char* method, const char* target, const char* body) {
+    return call(follower, root, method, target, body).status;
+  };
+  ASSERT_EQ(write("POST", "/v1/topics", R"({"name":"orders"})"), 201);
+  EXPECT_TRUE(everywhere("svc:one", 401));
+  ASSERT_EQ(write("POST", "/v1/users", R"({"username":"svc","password":"one"})"), 201);
+  EXPECT_TRUE(everywhere("svc:one", 403));
+  ASSERT_EQ(write("PUT", "/v1/users/svc/grants",
+                  R"({"grants":[{"action":"produce","patterns":["orders"]}]})"),
+            200);
+  EXPECT_TRUE(everywhere("svc:one", 202));
+
+  ASSERT_EQ(write("PUT", "/v1/users/svc/grants", "{}"), 200);
+  EXPECT_EQ(produce(follower, "svc:one"), 403) << "at once where it was asked for";
+  EXPECT_TRUE(everywhere("svc:one", 403));
+  ASSERT_EQ(write("PUT", "/v1/users/svc/password", R"({"new_password":"two"})"), 204);
+  EXPECT_TRUE(everywhere("svc:one", 401));
+  EXPECT_TRUE(everywhere("svc:two", 403));
+  ASSERT_EQ(write("DELETE", "/v1/users/svc", ""), 204);
+  EXPECT_TRUE(everywhere("svc:two", 401));
+  EXPECT_EQ(passwords_shown(cluster).size(), 1u);
+}
+
+}  // namespace
+}  // namespace narad::e2e
