@@ -10,10 +10,11 @@ namespace {
 std::uint64_t mix(std::uint64_t h, std::uint64_t v) { return (h ^ v) * 0x100000001b3ull; }
 }  // namespace
 
-Cluster::Cluster(std::uint64_t seed, Counters& counters)
+Cluster::Cluster(std::uint64_t seed, Counters& counters, std::uint64_t voters)
     : seed_(seed), counters_(counters), rng_(seed) {
   const std::uint64_t sizes[] = {1, 2, 3, 3, 3, 5, 5, 5, 5, 5};
   std::uint64_t size = sizes[rng_.below(10)];
+  if (voters != 0) size = voters;
   changes_members_ = rng_.below(3) != 0;
   crash_weight_ = rng_.below(3);
   restless_ = rng_.below(3) == 0;

@@ -25,7 +25,8 @@ struct RunResult {
 
 class Cluster {
  public:
-  Cluster(std::uint64_t seed, Counters& counters);
+  // `voters`: at the beginning; 0: as the seed says, from one to five.
+  Cluster(std::uint64_t seed, Counters& counters, std::uint64_t voters = 0);
 
   // `steps` events under faults, then peace: a leader, a commit and equal members within bounded
   // time, and nobody disturbs them after that.

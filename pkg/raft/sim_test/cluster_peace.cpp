@@ -23,12 +23,13 @@ Cluster::Finding Cluster::make_peace() {
     if (m.replica->up()) continue;
     if (Finding f = boot(id)) return f;
   }
-  // What is still in flight arrives within the longest delay; time is counted from there.
+  const std::uint64_t deadline = now_ + kLivenessTime;
+  // What is still in flight arrives within the longest delay, and may depose a leader until then.
   const std::uint64_t calm = now_ + 35 * kTick;
   while (now_ < calm) {
     if (Finding f = one_event()) return f;
   }
-  if (Finding f = settle(now_ + kLivenessTime)) return f;
+  if (Finding f = settle(deadline)) return f;
   // Whoever was removed, or never admitted, is still there and disturbs nobody.
   const Term term = leader()->core().term();
   const ReplicaId who = leader()->core().self();

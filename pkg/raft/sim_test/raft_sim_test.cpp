@@ -18,9 +18,10 @@ TEST(RaftSim, RandomFaults_KeepSafetyAndComeBackToLife) {
   const std::uint64_t first = setting("NARAD_RAFT_FIRST_SEED", 1);
   const std::uint64_t seeds = setting("NARAD_RAFT_SEEDS", 60);
   const std::uint64_t steps = setting("NARAD_RAFT_STEPS", 5'000);
+  const std::uint64_t voters = setting("NARAD_RAFT_VOTERS", 0);
   Counters counters;
   for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
-    Cluster cluster(seed, counters);
+    Cluster cluster(seed, counters, voters);
     RunResult r = cluster.run(steps);
     ASSERT_FALSE(r.finding) << *r.finding;
   }
