@@ -110,6 +110,10 @@ class Core {
   Result<LogBase> compact(SnapshotMeta snapshot, std::uint64_t keep_entries);
   // Older snapshots that are still being sent; their files must stay.
   std::vector<SnapshotMeta> snapshots_in_use() const;
+  // Its bytes cannot be had: it is sent no more. If it is the latest, the owner has to make another
+  // (needs_snapshot()), which compact() takes even at the same index.
+  void snapshot_lost(const SnapshotMeta& snapshot);
+  bool needs_snapshot() const { return needs_snapshot_; }
 
   // ---- output ---------------------------------------------------------------------------------
   bool has_ready() const;
@@ -175,6 +179,8 @@ class Core {
   // core_leader.cpp
   void tick_leader();
   void check_quorum();
+  void watch_own_disk();
+  void give_way();
   void append_own(EntryKind kind, Payload payload);
   bool send_append(ReplicaId to, Progress& p, bool even_empty);
   void send_all_appends(bool even_empty);
@@ -221,6 +227,7 @@ class Core {
   Log log_;
   Index commit_;
   std::shared_ptr<const SnapshotMeta> snapshot_;
+  bool needs_snapshot_ = false;
   Membership members_;
 
   Role role_ = Role::follower;
@@ -240,6 +247,14 @@ class Core {
     int elapsed = 0;
   };
   std::optional<Transfer> transfer_;
+  // One entry at a time is timed on its way to the own disk.
+  struct Watched {
+    Index index;
+    int elapsed = 0;
+    bool others_slow = false;
+  };
+  Watched watched_;
+  Index last_at_tick_;                // where the log ended a tick ago
   std::deque<ProposalId> proposals_;  // own, not yet handed out
 
   // A snapshot being received.

@@ -111,11 +111,13 @@ void Core::become_leader() {
   heartbeat_elapsed_ = 0;
   progress_.clear();
   transfer_.reset();
+  watched_ = Watched();
+  last_at_tick_ = log_.last();
   incoming_.reset();
   for (const Member& m : members_.current().members()) {
     if (m.replica == self()) continue;
     Progress& p = progress_.emplace(m.replica, Progress(log_.last().next())).first->second;
-    p.mark_active();  // until the first check
+    p.mark_active();  // for one election time
   }
   uncommitted_bytes_ = 0;
   for (Index i = commit_.next(); i <= log_.last(); i = i.next()) {

@@ -9,9 +9,15 @@
 
 namespace narad::raft {
 
+namespace {
+// Election times that a leader's disk may take over an entry which the others stored at once.
+constexpr int kDiskPatience = 6;
+}  // namespace
+
 // ---- time -------------------------------------------------------------------------------------
 
 void Core::tick_leader() {
+  for (auto& [id, p] : progress_) p.tick(options_.election_ticks);
   if (++election_elapsed_ >= options_.election_ticks) {
     election_elapsed_ = 0;
     check_quorum();
@@ -22,6 +28,7 @@ void Core::tick_leader() {
     heartbeat_elapsed_ = 0;
     send_heartbeats();
   }
+  watch_own_disk();
   settle_departures();
   promote_if_ready();
 }
@@ -33,7 +40,6 @@ void Core::check_quorum() {
     auto p = progress_.find(voter);
     if (voter == self() || (p != progress_.end() && p->second.active())) ++heard;
   }
-  for (auto& [id, p] : progress_) p.clear_active();
   if (heard < majority(members_.voters().size())) become_follower(term_, ReplicaId());
 }
 
@@ -46,6 +52,35 @@ void Core::send_heartbeats() {
     m.round = reads_.round();
     send(std::move(m));
   }
+}
+
+// Heartbeats need no disk, so a leader whose disk hangs would lead for ever and apply nothing. It
+// gives way only to disks that are quick enough for an election, which takes two syncs in a row.
+void Core::watch_own_disk() {
+  if (watched_.index <= log_.stable() || watched_.others_slow) {
+    // Only an entry of this very tick has a known age.
+    if (log_.last() > last_at_tick_) watched_ = Watched{log_.last()};
+  } else if (++watched_.elapsed == options_.election_ticks / 2) {
+    watched_.others_slow = commit_ < watched_.index;
+  } else if (watched_.elapsed >= kDiskPatience * options_.election_ticks && !transfer_) {
+    give_way();
+  }
+  last_at_tick_ = log_.last();
+}
+
+// To the voter that is furthest, if the others can elect it without the vote of this one.
+void Core::give_way() {
+  std::size_t fit = 0;
+  ReplicaId heir;
+  Index best;
+  for (const auto& [id, p] : progress_) {
+    if (!members_.current().is_voter(id) || !p.active() || p.match() < watched_.index) continue;
+    ++fit;
+    if (p.match() <= best) continue;
+    best = p.match();
+    heir = id;
+  }
+  if (fit >= majority(members_.voters().size())) transfer_ = Transfer{heir};
 }
 
 // ---- proposals ----------------------------------------------------------------------------------

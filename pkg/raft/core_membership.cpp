@@ -36,7 +36,7 @@ void Core::adopt_configuration() {
     if (m.replica == self()) continue;
     auto [p, added] = progress_.emplace(m.replica, Progress(log_.last()));
     p->second.departing_ticks = -1;
-    if (added) p->second.mark_active();  // until the first check
+    if (added) p->second.mark_active();  // for one election time
   }
   for (auto& [id, p] : progress_) {
     if (members_.current().find(id) == nullptr && p.departing_ticks < 0) {

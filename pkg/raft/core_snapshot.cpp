@@ -18,8 +18,8 @@ SnapshotMeta Core::snapshot_at(Index index) const {
 
 Result<Core::LogBase> Core::compact(SnapshotMeta snapshot, std::uint64_t keep_entries) {
   NARAD_TRY(refuse_if_stopped());
-  bool newer = snapshot.index > snapshot_->index && snapshot.index <= applied_;
-  if (!newer || installing()) {
+  const Index lowest = needs_snapshot_ ? snapshot_->index : snapshot_->index.next();
+  if (snapshot.index < lowest || snapshot.index > applied_ || installing()) {
     return Error(Errc::invalid_argument,
                  cat("a snapshot at ", snapshot.index, " is of no use: the latest is at ",
                      snapshot_->index, ", applied is ", applied_));
@@ -29,11 +29,13 @@ Result<Core::LogBase> Core::compact(SnapshotMeta snapshot, std::uint64_t keep_en
     return Error(Errc::invalid_argument, "the snapshot does not belong to this log");
   }
   std::uint64_t limit = snapshot.index.value() - std::min(snapshot.index.value(), keep_entries);
-  for (const auto& [id, p] : progress_) {
+  for (auto& [id, p] : progress_) {
+    if (p.snapshot() && !p.active()) p.leave_snapshot();  // it may never come back
     if (p.snapshot()) limit = std::min(limit, p.snapshot()->index.value());
   }
   members_.forget_below(snapshot.index);
   snapshot_ = std::make_shared<SnapshotMeta>(std::move(snapshot));
+  needs_snapshot_ = false;
   log_.compact(Index(limit));
   return LogBase{log_.base(), log_.base_term()};
 }
@@ -46,10 +48,18 @@ std::vector<SnapshotMeta> Core::snapshots_in_use() const {
   return out;
 }
 
+void Core::snapshot_lost(const SnapshotMeta& snapshot) {
+  if (snapshot_->same_as(snapshot)) needs_snapshot_ = true;
+  for (auto& [id, p] : progress_) {
+    if (p.snapshot() && p.snapshot()->same_as(snapshot)) p.leave_snapshot();
+  }
+}
+
 // ---- sending ------------------------------------------------------------------------------------
 
 void Core::start_snapshot(ReplicaId to, Progress& p) {
   if (!p.active()) return;  // nobody there: it would only tie down a snapshot
+  if (needs_snapshot_) return;
   p.become_snapshot(snapshot_);
   send_chunk(to, p);
 }
@@ -71,8 +81,8 @@ void Core::on_snapshot_reply(const Message& m) {
   p.mark_active();
   if (p.state() != Progress::State::snapshot || p.snapshot()->index != m.snapshot_index) return;
   if (m.reject) {
-    p.restart_snapshot();
-    send_chunk(m.from, p);
+    p.leave_snapshot();
+    start_snapshot(m.from, p);  // the latest, which may be another by now
   } else if (p.chunk_answered(m.offset, m.next_offset)) {
     send_chunk(m.from, p);
   }
@@ -140,6 +150,7 @@ void Core::snapshot_done(bool installed) {
   for (const ProposalId& p : proposals_) ready_.unknown.push_back(p);
   proposals_.clear();
   snapshot_ = in.meta;
+  needs_snapshot_ = false;
   log_.reset(in.meta->index, in.meta->term);
   members_.reset(in.meta->index, in.meta->configuration);
   commit_ = handed_ = applied_ = emitted_last_ = in.meta->index;

@@ -480,6 +480,85 @@ TEST(RaftCore, CompactionDuringAStream_KeepsWhatTheReceiverNeedsNext) {
   EXPECT_EQ(g[1].snapshots_in_use()[0].index, streamed);
 }
 
+TEST(RaftCore, ReceiverThatDiesDuringAStream_HoldsNothingBack) {
+  SnapshotGroup g;
+  g.cut = [](const Message& m) { return m.kind == MessageKind::snapshot_chunk && m.offset > 20; };
+  g.beats(3);
+  ASSERT_EQ(g[1].progress().at(R(3)).state(), Progress::State::snapshot);
+  g.isolate(3);
+  g.propose(1, "later");
+  g.beats(11);
+  g.snapshot(1);
+  EXPECT_EQ(g[1].log().base(), g[1].applied_index());
+  EXPECT_TRUE(g[1].snapshots_in_use().empty());
+  g.heal();
+  g.beats(8);
+  EXPECT_EQ(g.stored[3].applied, g.stored[1].applied);
+}
+
+TEST(RaftCore, LostSnapshot_IsSentNoMoreAndReplacedAtTheSameIndex) {
+  SnapshotGroup g;
+  g.cut = [](const Message& m) { return m.kind == MessageKind::snapshot_chunk; };
+  g.beats(3);
+  g[1].snapshot_lost(g[1].snapshot());
+  g.heal();
+  g.beats(8);
+  EXPECT_TRUE(g.stored[3].applied.empty());
+  EXPECT_TRUE(g[1].needs_snapshot());
+  g.snapshot(1);
+  g.beats(8);
+  EXPECT_EQ(g.stored[3].applied, g.stored[1].applied);
+}
+
+TEST(RaftCore, Follower_IsActiveForAnElectionTimeAfterEachAnswer) {
+  for (int phase = 1; phase <= 10; ++phase) {
+    SnapshotGroup g;
+    g.beats(phase);
+    g.isolate(3);
+    for (int silent = 1; silent <= 11; ++silent) {
+      g.beats(1);
+      EXPECT_EQ(g[1].progress().at(R(3)).active(), silent <= 10) << phase << " " << silent;
+    }
+  }
+}
+
+struct HungLeader : SnapshotGroup {
+  HungLeader() {
+    beats(8);
+    hold(1);
+    propose(1, "never stored by the leader");
+  }
+};
+
+TEST(RaftCore, LeaderWhoseDiskHangs_GivesWayAfterSixElectionTimes) {
+  HungLeader g;
+  g.beats(59);
+  EXPECT_EQ(g[1].role(), Role::leader);
+  g.beats(3);
+  EXPECT_EQ(g[1].role(), Role::follower);
+  EXPECT_TRUE(g[2].leads_own_term());
+}
+
+TEST(RaftCore, LeaderWhoseDiskHangs_StaysUntilTheOtherDisksAreQuick) {
+  HungLeader g;
+  for (std::uint64_t n : {2, 3}) g.hold(n);
+  g.beats(30);
+  for (std::uint64_t n : {2, 3}) g.release(n);
+  g.beats(200);
+  ASSERT_EQ(g[1].role(), Role::leader);
+  g.propose(1, "stored at once by the others");
+  g.beats(62);
+  EXPECT_TRUE(g[2].leads_own_term());
+}
+
+TEST(RaftCore, LeaderWhoseDiskHangs_StaysIfAnElectionWouldNeedItsVote) {
+  HungLeader g;
+  g.beats(10);
+  g.isolate(3);
+  g.beats(200);
+  EXPECT_EQ(g[1].role(), Role::leader);
+}
+
 TEST(RaftCore, UselessSnapshot_IsRefusedForCompaction) {
   SnapshotGroup g;
   SnapshotMeta same = g[1].snapshot();

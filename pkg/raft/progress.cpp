@@ -80,6 +80,15 @@ bool Progress::heard(Index received) {
   return true;
 }
 
+void Progress::mark_active() {
+  active_ = true;
+  silent_ticks_ = 0;
+}
+
+void Progress::tick(int election_ticks) {
+  if (active_ && ++silent_ticks_ > election_ticks) active_ = false;
+}
+
 void Progress::become_probe(Index next) {
   state_ = State::probe;
   probe_sent_ = false;
@@ -107,10 +116,6 @@ bool Progress::chunk_answered(std::uint64_t answered, std::uint64_t next_offset)
   // Answered at the same place: damaged on the way (the clock of heartbeats sends it again), or
   // whole and being installed.
   return !at_end && next_offset < snapshot_->size_bytes;
-}
-
-void Progress::restart_snapshot() {
-  if (state_ == State::snapshot) snapshot_offset_ = 0;
 }
 
 void Progress::leave_snapshot() {

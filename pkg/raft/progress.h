@@ -48,7 +48,6 @@ class Progress {
   void become_snapshot(std::shared_ptr<const SnapshotMeta> snapshot);
   // The outstanding chunk at `answered` was answered. True if the next one should go out.
   bool chunk_answered(std::uint64_t answered, std::uint64_t next_offset);
-  void restart_snapshot();
   // The snapshot is in place, or cannot be had: look for the matching position again.
   void leave_snapshot();
 
@@ -56,10 +55,10 @@ class Progress {
   Index commit_sent() const { return commit_sent_; }
   void told_commit(Index commit) { commit_sent_ = commit; }
 
-  // Has answered anything since the last clear_active(), for check-quorum.
+  // Has answered anything within the last election time.
   bool active() const { return active_; }
-  void mark_active() { active_ = true; }
-  void clear_active() { active_ = false; }
+  void mark_active();
+  void tick(int election_ticks);
 
   // The last read round it has confirmed.
   std::uint64_t round() const { return round_; }
@@ -81,6 +80,7 @@ class Progress {
   Index commit_sent_;
   bool probe_sent_ = false;
   bool active_ = false;
+  int silent_ticks_ = 0;
   int beats_waiting_ = 0;  // heartbeats answered since anything outstanding moved
   int beats_short_ = 0;    // of these, consecutive ones that showed less than was sent
   std::deque<Flight> inflight_;
