@@ -34,9 +34,9 @@ BootstrapRules rules_of(const std::string& self, std::vector<std::string> peer_i
 // What lies on the disk of this node.
 struct OwnDisk {
   std::string node;
-  ReplicaId replica;             // of its Raft store; drawn when that was created
-  bool raft_empty = true;        // the Raft store holds no configuration, no entry and no vote
-  std::uint64_t cluster_id = 0;  // of node.json; 0: none
+  ReplicaId replica;                   // of its Raft store; drawn when that was created
+  bool raft_empty = true;              // the Raft store holds no configuration
+  std::uint64_t cluster_id = 0;        // of node.json; 0: none
   std::vector<raft::Member> founding;  // of node.json: it founded, or meant to
   bool joined = false;                 // of node.json: it belongs to a cluster of others
 };

@@ -49,6 +49,23 @@ TEST(Founding, CutAtAnyDiskCallOfAFollower_EndsInOneCluster) {
   EXPECT_GT(call, 30u);
 }
 
+// While it waits for a silent peer to say who it is, the other one asks for its vote.
+TEST(Founding, VoteBeforeAnInterruptedFoundingIsFinished_LeavesAVoterThatKnowsItsGroup) {
+  Cluster w(1);
+  for (int i = 1; i <= 3; ++i) w.boot(i);
+  ASSERT_TRUE(w.sim.run_until([&] { return w.running(2).outcome.has_value(); }, 1min));
+  // It ends between node.json and the Raft store.
+  w.machine(2).disk().fail_call(sim::FsCall::pwrite, 1, true, ENOSPC, "metastore/raft");
+  ASSERT_TRUE(
+      w.sim.run_until([&] { return !w.machine(2).up() && w.ready(1) && w.ready(3); }, 1min));
+  w.machine(2).disk().clear_failures();
+  w.machine(3).kill(sim::Machine::Kill::power_cut);
+  w.sim.run_for(5s);
+  w.boot(2);
+  ASSERT_TRUE(w.sim.run_until([&] { return w.ready(2); }, 1min));
+  EXPECT_EQ(w.broker(2).cluster_info().roles.size(), 3u);
+}
+
 // A directory that belongs to a cluster of others, started without cluster.peers: it must not begin
 // a second cluster under the same id, with or without what the metastore held.
 TEST(Founding, DirectoryOfAClusterStartedAlone_IsRefused) {

@@ -23,6 +23,8 @@ namespace {
 constexpr std::size_t kLearnedNodesMax = 4096;
 // One transaction takes at most about so much.
 constexpr std::uint64_t kWriteBytesMax = 8u << 20;
+// Storing that takes longer is told as trouble.
+constexpr Nanos kStoringPatience = std::chrono::seconds(5);
 
 raft::Options core_options(const Options& o, ReplicaId self, std::uint64_t seed) {
   raft::Options out;
@@ -62,6 +64,9 @@ template <class T>
 using WaiterPtr = std::shared_ptr<Waiter<T>>;
 
 Error stopping_error() { return Error(Errc::unavailable, "the node is shutting down"); }
+Error belongs_error() {
+  return Error(Errc::exists, "this node belongs to a group already; it can only go on in it");
+}
 
 }  // namespace
 
@@ -93,14 +98,16 @@ struct RaftNode::Impl {
   std::string trouble;
   std::uint64_t failures = 0;
   std::uint64_t leader_changes = 0;
-  raft::Term led_term;  // the last that is counted there
+  raft::Term led_term;     // the last that is counted there
+  bool was_empty = false;  // what empty() says while there is no core
   bool fault_told = false;
   bool dead = false;  // a sync failed: the process is about to end
   bool stopping = false;
   bool pumping = false;
 
   std::deque<Work> work;
-  bool storing = false;                 // the storer is busy with what it took of it
+  bool storing = false;  // the storer is busy with what it took of it
+  Nanos storing_since{0};
   std::optional<raft::HardState> lazy;  // commit: stored with whatever is stored next
   // Nodes of replicas: members of this and earlier configurations (a removed one is told so), and
   // whoever has written.
@@ -301,17 +308,24 @@ void RaftNode::Impl::post(raft::Message m) {
 
 Task<void> RaftNode::Impl::send_chunk(raft::Message m) {
   const ReplicaId to = m.to;
-  auto job = [store = store, meta = m.snapshot, offset = m.offset, length = m.length] {
+  auto job = [store = store, meta = m.snapshot, offset = m.offset,
+              length = m.length]() -> Result<Bytes> {
+    // Every attempt begins here, also the one after the receiver has found it damaged.
+    if (offset == 0) {
+      NARAD_TRY(store->verify_snapshot(*meta));
+    }
     return store->read_chunk(*meta, offset, length);
   };
   auto bytes = co_await blocking(env, "snapshot chunk", std::move(job));
-  chunks_read.erase(to);
   if (!bytes) {
     NARAD_LOG_WARN(env.log, "snapshot cannot be read for a follower", {"error", bytes.error()});
-    co_return;
+    if (core) core->snapshot_lost(*m.snapshot);
+    wake.notify_all();
+    co_await sleep_for(env, options.retry);  // the next one may be no better
   }
+  chunks_read.erase(to);
   const std::string node = node_of(to);
-  if (node.empty() || stopping) co_return;
+  if (!bytes || node.empty() || stopping) co_return;
   raft::fill_chunk(m, std::make_shared<const Bytes>(std::move(bytes.value())));
   options.transport->send(node, std::move(m));
 }
@@ -362,6 +376,7 @@ Task<void> RaftNode::Impl::store_loop() {
   while (!dead) {
     if (!work.empty()) {
       storing = true;
+      storing_since = env.clock.mono();
       co_await store_step();
       storing = false;
     } else if (stopping) {
@@ -445,6 +460,7 @@ Task<void> RaftNode::Impl::begin_anew(Error why) {
   trouble = why.text();
   NARAD_LOG_ERROR(env.log, "metastore cannot write", {"error", why});
   abandon(why);
+  was_empty = core && core->membership().current().empty();
   core.reset();
   work.clear();
   if (founding) founding->settle(why);
@@ -496,6 +512,10 @@ Task<void> RaftNode::Impl::store_compaction() {
 Task<void> RaftNode::Impl::store_founding() {
   const raft::Configuration configuration = std::move(*work.front().founding);
   work.pop_front();
+  if (core->snapshot().index != Index()) {  // one came meanwhile, with a later configuration
+    std::exchange(founding, nullptr)->settle(belongs_error());
+    co_return;
+  }
   auto job = [store = store, configuration] { return store->found(configuration); };
   Result<void> written = co_await blocking(env, "found the group", std::move(job));
   if (!co_await survived(std::move(written), "the log")) co_return;
@@ -530,12 +550,13 @@ Task<void> RaftNode::Impl::flush_lazy() {
 // ------------------------------------------------------------------------------------
 
 Task<void> RaftNode::Impl::install(std::shared_ptr<const raft::SnapshotMeta> meta) {
-  auto accept = [store = store, meta]() -> Result<void> {
-    NARAD_TRY(store->accept_staged(*meta));
-    return store->begin_install(*meta);
-  };
+  auto accept = [store = store, meta] { return store->accept_staged(*meta); };
   Result<void> accepted = co_await blocking(env, "accept snapshot", std::move(accept));
   const bool damaged = !accepted && accepted.error().code() == Errc::data_loss;
+  if (accepted) {  // damage that shows from here on is of the own log
+    auto note = [store = store, meta] { return store->begin_install(*meta); };
+    accepted = co_await blocking(env, "accept snapshot", std::move(note));
+  }
   if (!accepted && !damaged) {
     (void)co_await survived(std::move(accepted), "the log");
     co_return;
@@ -580,7 +601,10 @@ void RaftNode::Impl::installed(const raft::SnapshotMeta& meta) {
 
 bool RaftNode::Impl::compaction_due() const {
   if (!core || compacting || core->fault() || core->installing()) return false;
-  return applied.minus(core->snapshot().index) >= options.snapshot_entries ||
+  // The first configuration is in no entry, and a snapshot without one could not be given it later.
+  if (core->membership().at(applied).empty()) return false;
+  return core->needs_snapshot() ||
+         applied.minus(core->snapshot().index) >= options.snapshot_entries ||
          bytes_since_snapshot >= options.snapshot_bytes;
 }
 
@@ -666,9 +690,7 @@ Task<Result<void>> RaftNode::found(raft::Configuration configuration) {
   if (!impl.core || impl.founding) {
     co_return Error(Errc::unavailable, "the metastore cannot be founded just now; try again");
   }
-  if (!empty()) {
-    co_return Error(Errc::exists, "this node belongs to a group already; it can only go on in it");
-  }
+  if (!empty()) co_return belongs_error();
   const raft::Member* self = configuration.find(impl.core->self());
   if (self == nullptr || self->node != impl.options.node || configuration.voter_count() == 0) {
     co_return Error(Errc::invalid_argument,
@@ -761,17 +783,17 @@ Task<Result<Index>> RaftNode::read_index(Nanos deadline) {
   Impl& impl = *impl_;
   const Deadline until = Deadline::after(impl.env, deadline);
   const Nanos patience = impl.options.tick * impl.options.election_ticks;
+  // One for all attempts: each begins after this call, so a late answer to any of them will do.
+  const std::uint64_t context = ++impl.next_context;
   while (!impl.stopping && !until.passed(impl.env)) {
-    const std::uint64_t context = ++impl.next_context;
-    const bool asked = impl.core && impl.core->read_index(context).has_value();
-    if (!asked) {
-      (void)co_await impl.status_event.wait_for(std::min(until.left(impl.env), impl.options.tick));
-      continue;
-    }
     auto waiter = std::make_shared<Waiter<std::optional<Index>>>(impl.env);
     impl.reads.emplace(context, waiter);
-    impl.wake.notify_all();
-    (void)co_await waiter->answered.wait_for(std::min(until.left(impl.env), patience));
+    if (impl.core && impl.core->read_index(context).has_value()) {
+      impl.wake.notify_all();
+      (void)co_await waiter->answered.wait_for(std::min(until.left(impl.env), patience));
+    } else {
+      (void)co_await impl.status_event.wait_for(std::min(until.left(impl.env), impl.options.tick));
+    }
     impl.reads.erase(context);
     if (waiter->answer && *waiter->answer) co_return **waiter->answer;
     // Refused: whoever was asked does not lead. Not again at once.
@@ -800,6 +822,10 @@ Status RaftNode::status() const {
   Status s;
   s.replica = impl.store->replica();
   s.trouble = impl.trouble;
+  if (s.trouble.empty() && impl.storing &&
+      impl.env.clock.mono() - impl.storing_since > kStoringPatience) {
+    s.trouble = cat("its disk has not finished a write within ", format_duration(kStoringPatience));
+  }
   s.applied = impl.applied;
   s.leader_changes = impl.leader_changes;
   if (!impl.core) return s;
@@ -835,10 +861,9 @@ std::string RaftNode::leader_node() const {
   return impl_->node_of(impl_->core->leader());
 }
 raft::Term RaftNode::term() const { return impl_->core ? impl_->core->term() : raft::Term(); }
+// Terms, votes and entries do not count: the other founders may have been quicker than found().
 bool RaftNode::empty() const {
-  if (!impl_->core) return false;
-  const Core& c = *impl_->core;
-  return c.membership().current().empty() && c.log().last() == Index() && c.term() == raft::Term();
+  return impl_->core ? impl_->core->membership().current().empty() : impl_->was_empty;
 }
 
 const std::string& RaftNode::trouble() const { return impl_->trouble; }
