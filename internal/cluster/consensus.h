@@ -21,6 +21,7 @@ struct RaftView {
   std::string leader;                 // node id; empty: none known
   raft::Configuration configuration;  // the newest in the log, committed or not; may be empty
   ReplicaId self;
+  bool stopped = false;  // for good: this replica applies nothing any more
   // Of the leader only: replicas that answered within the last election time (itself included),
   // and the learners among them that hold nearly all that is committed.
   std::set<ReplicaId> reachable;

@@ -64,6 +64,11 @@ Task<bool> Heartbeater::beat(std::string leader) {
   const wire::HeartbeatRequest request{info_(), drain_(), room_ ? room_() : wire::MemberRoom{},
                                        time_ ? time_() : UnixMillis(0)};
   told_ = request.drain;
+  // It would never learn of a partition that it is given: better that it counts as dead.
+  if (consensus_.raft().stopped) {
+    fail("none is sent, since the metadata replica has stopped");
+    co_return false;
+  }
   const std::string self = request.member.id;
   const bool known = !leader.empty();
   if (!known) leader = next_other();

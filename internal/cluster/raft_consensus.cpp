@@ -11,6 +11,7 @@ RaftView RaftConsensus::raft() const {
   view.leads = status.is_leader && status.leads_own_term;
   view.term = status.term.value();
   view.leader = std::move(status.leader_node);
+  view.stopped = status.fault.has_value();
   view.self = status.replica;
   view.configuration = std::move(status.configuration);
   if (!status.is_leader) return view;

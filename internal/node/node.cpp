@@ -340,6 +340,8 @@ Task<Result<void>> Node::Impl::open_metastore() {
   const bool has_others = data->identity().joined || data->identity().founding.size() > 1;
   how.found_alone = plane == nullptr && !has_others;
   how.raft.tick = config.timing.raft_tick;
+  how.raft.snapshot_entries = options.raft_snapshot_entries;
+  how.raft.keep_entries = options.raft_snapshot_entries / 10;
   how.raft.transport = plane.get();
   how.raft.promote_learners = false;  // the controller does, by its policy
   how.raft.stored = [this](Nanos took) { publisher.raft_stored(took); };
@@ -682,9 +684,17 @@ Task<void> Node::Impl::purge(std::string deleted_id) {
 
 api::Readiness Node::Impl::readiness() const {
   api::Readiness r;
-  r.ready = ready && !shutting_down;
+  const raftnode::Status replica = metastore ? metastore->raft_status() : raftnode::Status();
+  r.ready = ready && !shutting_down && !replica.fault;
   r.shutting_down = shutting_down;
-  if (plane) r.waiting_for = plane->why_not_ready();
+  // A replica in trouble knows no leader, or is behind it, however well the others are.
+  if (replica.fault) {
+    r.waiting_for.push_back(cat("metastore: ", replica.fault->text()));
+  } else if (!replica.trouble.empty()) {
+    r.waiting_for.push_back("metastore cannot write: " + replica.trouble);
+  } else if (plane) {
+    r.waiting_for = plane->why_not_ready();
+  }
   if (!ready && belongs && first_sweep) {
     r.waiting_for.emplace_back("directories of topics on the disks have not been looked at yet");
   }

@@ -27,6 +27,8 @@ struct NodeOptions {
   dispatch::Options dispatch;  // retry and grace come from the configuration
   std::size_t cache_bytes = 128u << 20;
   std::uint64_t read_ahead_bytes = 64u << 20;
+  // Entries of the Raft log between two snapshots; a tenth as many are kept behind one.
+  std::uint64_t raft_snapshot_entries = raftnode::Options().snapshot_entries;
   // For simulation: where the dispatcher hands over, in place of the broker itself (null: the
   // broker).
   std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)> wrap_target;
