@@ -28,6 +28,10 @@ Result<Core::LogBase> Core::compact(SnapshotMeta snapshot, std::uint64_t keep_en
       members_.at(snapshot.index) != snapshot.configuration) {
     return Error(Errc::invalid_argument, "the snapshot does not belong to this log");
   }
+  // A newcomer knows none before the entry that admits it; nobody would take such a snapshot.
+  if (snapshot.configuration.empty()) {
+    return Error(Errc::invalid_argument, "no configuration is known at the snapshot's index");
+  }
   std::uint64_t limit = snapshot.index.value() - std::min(snapshot.index.value(), keep_entries);
   for (auto& [id, p] : progress_) {
     if (p.snapshot() && !p.active()) p.leave_snapshot();  // it may never come back

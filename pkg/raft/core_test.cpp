@@ -559,6 +559,16 @@ TEST(RaftCore, LeaderWhoseDiskHangs_StaysIfAnElectionWouldNeedItsVote) {
   EXPECT_EQ(g[1].role(), Role::leader);
 }
 
+TEST(RaftCore, SnapshotOfANewcomerThatKnowsNoConfigurationYet_IsRefused) {
+  Group g({1, 2});
+  g.start(2, options_for(2), Configuration());
+  g.elect(1);
+  g.tick(1);
+  g.deliver();
+  ASSERT_GT(g[2].applied_index(), Index());
+  EXPECT_FALSE(g[2].compact(g[2].snapshot_at(g[2].applied_index()), 0).has_value());
+}
+
 TEST(RaftCore, UselessSnapshot_IsRefusedForCompaction) {
   SnapshotGroup g;
   SnapshotMeta same = g[1].snapshot();
