@@ -97,7 +97,7 @@ class Metastore final : public Proposer {
   // -----------------------------------------------------------------------------
   raftnode::Status raft_status() const;
   raft::ReplicaId replica() const;
-  bool empty() const;  // belongs to no group yet, and never voted
+  bool empty() const;  // knows of no group yet
   // See RaftNode. Their deadline, where none is given, is that of proposals.
   Task<Result<void>> found(raft::Configuration configuration);
   Task<Result<void>> propose_change(raft::ConfigurationChange change);

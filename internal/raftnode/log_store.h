@@ -73,7 +73,7 @@ class LogStore {
   Result<raft::StartState> recover(raft::Index applied);
   // Stores Readies in order, in one transaction: entries, hard state, pieces of a snapshot.
   Result<void> write(const std::vector<const raft::Ready*>& readies);
-  // Only of a replica without configuration, log and vote.
+  // Only of a replica without a snapshot; its log and vote stay.
   Result<void> found(const raft::Configuration& configuration);
   // The snapshot's file is durable, and so is an applied state at or above it.
   Result<void> compact(const raft::SnapshotMeta& snapshot, raft::Core::LogBase base);

@@ -73,7 +73,7 @@ struct Status {
   raft::Index configuration_index;                      // its entry
   std::map<raft::ReplicaId, FollowerStatus> followers;  // of the leader, itself not included
   std::optional<Error> fault;
-  std::string trouble;               // see RaftNode::trouble()
+  std::string trouble;               // RaftNode::trouble(), or that a write hangs
   std::uint64_t leader_changes = 0;  // terms whose leader this process has come to know
 };
 
@@ -120,7 +120,7 @@ class RaftNode {
   bool alone() const;
   std::string leader_node() const;  // empty: none known
   raft::Term term() const;
-  // Holds no configuration, no entry and no vote: belongs to nothing yet.
+  // Holds no configuration: knows of no group yet.
   bool empty() const;
 
   // ---- trouble ----------------------------------------------------------------------------------
