@@ -4,6 +4,7 @@
 
 #include "internal/cluster/planner.h"
 #include "internal/cluster/reasons.h"
+#include "internal/cluster/targets.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -48,7 +49,7 @@ class Judge {
     state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
       for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
         const Assignment& a = row->assignments[p];
-        if (a.used && !a.target_node.empty()) ++in_flight_;
+        if (a.used && !a.target_node.empty() && takes_a_place(state_, a)) ++in_flight_;
         if (state_.paused(a)) ++(a.owner_node == id() ? paused_ : paused_elsewhere_);
         if (a.owner_node == id()) look_at_owned(*row, a, p);
         if (a.target_node == id() && a.owner_node != id()) look_at_inbound(*row, a, p);

@@ -316,6 +316,9 @@ Task<Result<>> Operations::cancel(std::string node) {
 // leader was there) does no harm: the next passes even out what it leaves.
 Task<void> Operations::clear_moves_of(std::string node, RaftIndex drain_id) {
   const metastore::ViewPtr view = consensus_.view();
+  // The targets of a dead one may hold the last copies, and take over only while their moves last.
+  const Member* source = view->members.find(node);
+  if (source == nullptr || source->status == metastore::MemberStatus::dead) co_return;
   std::vector<metastore::ClearTarget> clears;
   view->topics.for_each([&](const metastore::TopicRowPtr& row) {
     for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {

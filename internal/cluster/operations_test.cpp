@@ -270,6 +270,17 @@ TEST_F(Operate, Cancelled_ADrainTakesItsMovesWithIt) {
   EXPECT_THAT(moves_under_way(state()), IsEmpty()) << "an even cluster stays as it is";
 }
 
+TEST_F(Operate, Cancelled_TheDrainOfADeadNodeKeepsItsMoves) {
+  begin(4);
+  create("orders", 8);
+  ASSERT_TRUE(decommission("n1", "n4").value().accepted);
+  ASSERT_TRUE(w().until([&] { return moves_under_way(state()).size() == 2; }));
+  die("n4");
+  ASSERT_TRUE(ask("n2", on("n2").cancel("n4")));
+  EXPECT_FALSE(draining("n4"));
+  EXPECT_EQ(moves_under_way(state()).size(), 2u);
+}
+
 TEST_F(Operate, Cancelled_ADrainLeavesAnOperatorsMoveAlone) {
   begin(4);
   create("orders", 8);

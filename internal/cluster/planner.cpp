@@ -4,6 +4,8 @@
 #include <map>
 #include <optional>
 
+#include "internal/cluster/targets.h"
+
 namespace narad::cluster {
 namespace {
 
@@ -81,7 +83,7 @@ class Planner {
         verdict = Verdict::unassigned;
       } else if (!a.target_node.empty()) {
         verdict = Verdict::in_flight;
-        ++in_flight_;
+        if (takes_a_place(state_, a)) ++in_flight_;
         take_in(a.target_node, a.target_disk);
       } else {
         verdict = settled(std::move(item));

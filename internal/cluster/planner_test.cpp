@@ -168,6 +168,21 @@ TEST(Planner, PLN_6_NeverMoreInFlightThanTheLimit) {
   EXPECT_EQ(c.settle(), 42u);
 }
 
+TEST(Planner, TGT_1_MovesWithBothEndsDead_TakeNoPlace) {
+  Cluster c;
+  c.join("a");
+  c.create("orders", 100);
+  c.join("b");
+  c.begin(plan_moves(c.state));
+  c.join("c");
+  c.create("bills", 90);
+  c.join("d");
+  c.die("a");
+  EXPECT_TRUE(plan_moves(c.state).moves.empty());
+  c.die("b");
+  EXPECT_EQ(plan_moves(c.state).moves.size(), 8u);
+}
+
 TEST(Planner, PLN_8_PartitionsOfADeadOwner_AreLeftAlone) {
   Cluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);

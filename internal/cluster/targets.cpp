@@ -105,6 +105,10 @@ PlannerLimits with_orders(PlannerLimits limits, const State& state, UnixMillis n
   return limits;
 }
 
+bool takes_a_place(const State& state, const Assignment& move) {
+  return !lost(state, move.owner_node) || !lost(state, move.target_node);
+}
+
 std::vector<MoveUnderWay> moves_under_way(const State& state) {
   std::vector<MoveUnderWay> moves;
   for_each_move(state, [&](const TopicPartition& tp, const Assignment& a) {

@@ -55,6 +55,10 @@ std::set<std::pair<std::string, std::string>> full_disks(const metastore::State&
 PlannerLimits with_orders(PlannerLimits limits, const metastore::State& state, UnixMillis now,
                           Nanos hold_aborted);
 
+// Whether a move counts against PlannerLimits::in_flight_max. One with both ends dead does not: it
+// keeps its target, perhaps for ever, and costs nobody anything.
+bool takes_a_place(const metastore::State& state, const Assignment& move);
+
 // A move that is under way, by its id.
 struct MoveUnderWay {
   TopicPartition partition;

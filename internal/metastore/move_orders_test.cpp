@@ -223,6 +223,15 @@ TEST(StartMove, WhoCannotReceive_IsRefusedByName) {
   EXPECT_EQ(w.log.proposals, 0u);
 }
 
+TEST(StartMove, MoveOfADeadSource_IsNotReplaced) {
+  World w;
+  w.log.set_target("d");
+  w.log.run(MarkDead{"s", w.log.truth().members.find("s")->stamp});
+  EXPECT_EQ(w.start("e").value().refusal.rule, "source_dead");
+  EXPECT_EQ(w.start("d").value().outcome, StartOutcome::on_its_way);
+  EXPECT_EQ(w.log.proposals, 0u);
+}
+
 TEST(StartMove, RivalWasFaster_TheAnswerIsWhatTheRivalMade) {
   World other, same;
   other.log.before_propose = [&] { other.log.set_target("e"); };

@@ -170,6 +170,14 @@ StartVerdict judge_start(const State& state, const MoveWish& wish) {
                                      "node. Move it to another node, and then back to that disk")));
   }
   if (auto why = not_a_receiver(*target, wish.disk)) return refused(row, *why);
+  const Member* source = state.members.find(row.owner_node);
+  if (moves && (source == nullptr || source->status == MemberStatus::dead)) {
+    return refused(
+        row, conflict("source_dead", cat("its owner ", row.owner_node, " is dead, and what move ",
+                                         row.move_id, " has brought to ", row.target_node,
+                                         " may be the last copy: wait until that node has taken "
+                                         "over or the owner is back, and move it then")));
+  }
   StartVerdict verdict = settled(row, StartFate::start);
   verdict.order.name = wish.partition.topic;
   verdict.order.incarnation = found.topic->topic.incarnation;
