@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "pkg/base/text.h"
+#include "pkg/seglog/format.h"
 
 namespace narad::moves {
 namespace {
@@ -12,6 +13,8 @@ namespace {
 constexpr std::uint64_t kUndurableGraceMs = 5 * 60 * 1000;
 // What expires so soon may be gone at the owner already (G49).
 constexpr std::int64_t kNearExpiryMs = 5 * 60 * 1000;
+// Two headers: the control frame, and a frame behind it.
+constexpr std::uint64_t kBytesBeforeARecord = 2 * seglog::kHeaderBytes;
 
 bool expired(const LocalSegment& s, const SweepTerms& t, std::int64_t ahead_ms) {
   if (t.retention_ms <= 0 || !t.clock_trusted || s.mtime > t.now) return false;
@@ -19,6 +22,8 @@ bool expired(const LocalSegment& s, const SweepTerms& t, std::int64_t ahead_ms) 
 }
 
 bool has_records(const LocalCopy& copy, std::size_t i) {
+  // Frames verify only under the id of their log: without it, that none was found proves nothing.
+  if (!copy.log && copy.segments[i].bytes > kBytesBeforeARecord) return true;
   return copy.segments[i].sealed || copy.end > copy.segments[i].base;
 }
 
@@ -62,7 +67,7 @@ std::string missing_there(const LocalCopy& copy, const wire::Listing& owner, Off
     if (s.base >= vouched || !has_records(copy, i) || expired(s, terms, kNearExpiryMs)) continue;
     const wire::ListedSegment* there = listed(owner, s.base);
     if (there == nullptr) return cat("the owner lacks the segment at offset ", s.base);
-    if (s.sealed && there->bytes < s.bytes) {
+    if ((s.sealed || there->sealed) && there->bytes < s.bytes) {
       return cat("the segment at offset ", s.base, " is shorter at the owner (", there->bytes,
                  " of ", s.bytes, " bytes)");
     }
@@ -103,12 +108,13 @@ Judgement judge_stale_copy(const LocalCopy& copy, const wire::Listing& owner,
   }
   if (auto why = not_from_here(copy, owner, terms); !why.empty()) return keep(std::move(why));
   const Offset vouched = std::min(owner.hwm, owner.marker->promoted_hwm);
-  if (auto why = missing_there(copy, owner, vouched, terms); !why.empty()) {
-    return keep(std::move(why));
-  }
+  std::string missing = missing_there(copy, owner, vouched, terms);
   if (copy.end > vouched) {
-    return keep(cat("it goes on to offset ", copy.end, ", the owner vouches only up to ", vouched));
+    return keep(cat("it goes on to offset ", copy.end, ", the owner vouches only up to ", vouched,
+                    "; records stranded above that: ", copy.end.minus(vouched),
+                    missing.empty() ? "" : "; and ", missing));
   }
+  if (!missing.empty()) return keep(std::move(missing));
   return {SweepVerdict::reclaim, cat("the owner has all of it, up to offset ", vouched)};
 }
 

@@ -108,6 +108,8 @@ TEST(SweepRules, SWP_6d_a_missing_or_shorter_segment_is_quarantined) {
   wire::Listing active_shorter = owner();  // its size is not compared (G50)
   active_shorter.segments[2].bytes = 10;
   EXPECT_EQ(verdict(copy(), active_shorter), SweepVerdict::reclaim);
+  active_shorter.segments[2].sealed = true;  // as recovery leaves a file that has lost its end
+  EXPECT_EQ(verdict(copy(), active_shorter), SweepVerdict::quarantine);
 }
 
 TEST(SweepRules, SWP_9_a_leftover_install_is_judged_like_any_copy) {
@@ -124,6 +126,7 @@ TEST(SweepRules, SRC_15_a_cut_off_source_keeps_what_it_took_after_the_promotion)
   promoted.marker->promoted_hwm = Offset(25);
   promoted.hwm = Offset(90);  // the same offsets are other records there
   EXPECT_EQ(verdict(copy(), promoted), SweepVerdict::quarantine);
+  EXPECT_TRUE(judge_stale_copy(copy(), promoted, terms()).why.ends_with("stranded above that: 5"));
   LocalCopy stopped = copy();
   stopped.end = Offset(25);
   EXPECT_EQ(verdict(stopped, promoted), SweepVerdict::reclaim) << "it took nothing more";
@@ -181,6 +184,13 @@ TEST(SweepRules, AnotherLogOrAnotherLife_IsNeverReclaimed) {
   wire::Listing older_peer = owner();  // says nothing of its log
   older_peer.log = LogId(0);
   EXPECT_EQ(verdict(copy(), older_peer), SweepVerdict::reclaim);
+}
+
+TEST(SweepRules, SegmentOfAnUnknownLog_MayHoldRecords) {
+  LocalCopy nameless;
+  nameless.segments = {{Offset(0), 5000, false, UnixMillis(99 * kHour)}};
+  EXPECT_EQ(verdict(nameless, owner()), SweepVerdict::quarantine);
+  EXPECT_EQ(judge_unused_copy(nameless).verdict, SweepVerdict::quarantine);
 }
 
 TEST(SweepRules, DirectoryWithoutSegments_GoesOnlyIfItIsEmpty) {
