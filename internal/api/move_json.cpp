@@ -192,7 +192,9 @@ std::string_view to_string(metastore::StartOutcome outcome) {
 
 std::optional<std::uint64_t> stalled_seconds(const wire::MoveReport& r) {
   if (r.phase == "paused") return std::nullopt;
-  if (r.bytes_done >= r.bytes_total || r.moved_ms_ago < kStalledAfterMs) return std::nullopt;
+  const bool never_listed = r.bytes_total == 0 && r.phase == "waiting_for_source";
+  const bool lacks = never_listed || r.bytes_done < r.bytes_total;
+  if (!lacks || r.moved_ms_ago < kStalledAfterMs) return std::nullopt;
   return r.moved_ms_ago / 1000;
 }
 

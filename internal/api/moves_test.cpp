@@ -236,6 +236,10 @@ TEST(TimeLeft, NothingArrivedForThirtySeconds_IsStalled) {
   EXPECT_FALSE(stalled_seconds(r));
   r.moved_ms_ago = 40'900;
   EXPECT_EQ(stalled_seconds(r), 40u);
+  wire::MoveReport never_listed;
+  never_listed.phase = "waiting_for_source";
+  never_listed.moved_ms_ago = 40'900;
+  EXPECT_EQ(stalled_seconds(never_listed), 40u);
   EXPECT_FALSE(seconds_left(r)) << "never a stale guess";
   r.bytes_done = r.bytes_total;
   EXPECT_FALSE(stalled_seconds(r)) << "it has all there is";

@@ -287,24 +287,45 @@ void Mover::on_pass(Nanos now, std::uint64_t bytes, Offset hwm) {
   }
 }
 
+void Mover::on_overtaken(Nanos now) {
+  ++passes_total_;
+  blocked_went_back_ = false;
+  waits_for_source_ = false;
+  if (!draining_) {
+    ++stale_passes_;
+    pass_again_or_stop(now);
+  } else if (freeze_gone()) {
+    freeze_again(now, Nanos(0), "the freeze ended during the drain");
+  } else {
+    // No cap: a frozen log only shrinks, and keep() ends a drain in which nothing lands.
+    last_pass_quiet_ = false;
+    wait_until_ = now + timing_.between_passes;
+  }
+}
+
 void Mover::on_broken_off(Nanos now) {
   if (!freeze_) begin_attempt(now);
 }
 
 // G15: the first pass copies what was there, the later ones what has come since.
 void Mover::after_copy_pass(Nanos now, std::uint64_t bytes) {
-  stage_ = Do::prepare;
   if (round_passes_ >= 2) {
     if (bytes <= timing_.lag_bytes) {
       converged_ = true;
+      stage_ = Do::prepare;
       return;
     }
     const bool progress = !best_pass_ || bytes < *best_pass_;
     if (progress) best_pass_ = bytes;
     stale_passes_ = progress ? 0 : stale_passes_ + 1;
   }
+  pass_again_or_stop(now);
+}
+
+void Mover::pass_again_or_stop(Nanos now) {
   if (round_passes_ >= timing_.passes_max || stale_passes_ >= timing_.passes_without_progress_max) {
     note(Note::not_converged);
+    stage_ = Do::prepare;
     return;
   }
   stage_ = Do::pass;
@@ -611,6 +632,12 @@ void Mover::on_refused(Nanos now, Nanos jitter, std::string why) {
     at_path_ = false;
     proposal_.reset();
     end_freeze(now);
+    pause(now, jitter, std::move(why));
+    return;
+  }
+  if (stage_ == Do::start_over) {
+    // What is staged may be the last copy, and stays. It has not been made anew yet.
+    verify_failures_ = 0;
     pause(now, jitter, std::move(why));
     return;
   }

@@ -36,6 +36,7 @@ struct RunnerTiming {
   std::uint32_t passes_max = 20;
   std::uint32_t passes_without_progress_max = 3;
   std::uint64_t bytes_per_second = 0;  // 0: as fast as it goes
+  std::uint32_t max_disk_percent = 90;
   // Small ones stay in the caches on their way, and use memory again that was just given back.
   std::uint64_t chunk_bytes = 256u << 10;
   std::size_t chunks_in_flight = 12;
@@ -95,12 +96,12 @@ enum class Do : std::uint8_t {
   look,        // is a copy of this very move at the partition's path? [on_looked]
   settle,      // make sure that its rename is on the disk [on_settled]
   resolve,     // a barrier, then the row [on_row]
-  pass,        // list, and fetch what lacks [on_pass, on_went_back]
+  pass,        // list, and fetch what lacks [on_pass, on_overtaken, on_went_back]
   prepare,     // the topic's directory, of this incarnation [on_prepared]
   freeze,      // [on_frozen, on_refused]
   verify,      // [on_verified]
   fence,       // [on_fenced, on_refused]
-  start_over,  // throw away what is staged [on_started_over]
+  start_over,  // throw away what is staged, if the source has it [on_started_over, on_refused]
   finish,      // make the copy whole and durable [on_finished]
   install,     // [on_installed]
   flip,        // propose complete_move [on_proposed]
@@ -159,6 +160,8 @@ class Mover {
   // `began`: when the barrier was asked for.
   void on_row(Nanos now, Nanos began, const RowSeen& seen);
   void on_pass(Nanos now, std::uint64_t bytes, Offset hwm);
+  // Retention took a segment before the pass had fetched it (G14).
+  void on_overtaken(Nanos now);
   // A pass was broken off since must_rest(), which may be over by now: what it brought is kept.
   void on_broken_off(Nanos now);
   void on_went_back(Nanos now, Nanos jitter, std::string why);
@@ -181,7 +184,8 @@ class Mover {
   void on_let_go(Nanos now);
   void on_taken_off(Nanos now);
   void on_disposed(Nanos now);
-  // It was refused for good in the present state of things (409): freeze, fence, take_off.
+  // It was refused for good in the present state of things (409): freeze, fence, take_off,
+  // start_over.
   void on_refused(Nanos now, Nanos jitter, std::string why);
   void on_failed(Nanos now, Nanos jitter, std::string why);
 
@@ -207,6 +211,7 @@ class Mover {
   // The first pass of a round, over all that is missing.
   bool bulk() const { return !draining_ && round_passes_ == 0; }
   Nanos frozen_for(Nanos now) const;  // the freeze in force, or the last one
+  bool holds_freeze() const { return freeze_.has_value(); }
   bool forced() const { return forced_; }
   bool flipped() const { return flipped_; }
   bool ended() const { return flipped_ || over_; }
@@ -237,6 +242,7 @@ class Mover {
   void retry_from(Do what, Nanos now, Nanos jitter, std::string why);
   void after_drain_pass(Nanos now, std::uint64_t bytes, Offset hwm);
   void after_copy_pass(Nanos now, std::uint64_t bytes);
+  void pass_again_or_stop(Nanos now);
   void freeze_again(Nanos now, Nanos jitter, std::string why);
   void end_freeze(Nanos now);
   bool rest(Nanos now);

@@ -22,6 +22,10 @@ std::uint64_t spare_of(const DiskSpace& space) {
   return std::min(kSpareBytesMax, space.total / kSpareShare);
 }
 
+std::uint64_t spare_at_admission(const DiskSpace& space, std::uint32_t max_disk_percent) {
+  return std::max(spare_of(space), space.total / 100 * (100 - max_disk_percent));
+}
+
 struct Runner::Impl {
   Impl(Env& e, std::string node_id, metastore::Proposer& m, SourceCalls& source,
        LeaderCalls& leader, InstallPlace& place, RunnerTiming timing)

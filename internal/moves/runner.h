@@ -52,6 +52,9 @@ class InstallPlace {
 
 // What moves leave free on a disk: a twentieth of it, and no more than 256 MiB.
 std::uint64_t spare_of(const DiskSpace& space);
+// What a move must leave free to be begun. More than that: the copy is not given up near its end
+// because the partition has grown a little.
+std::uint64_t spare_at_admission(const DiskSpace& space, std::uint32_t max_disk_percent);
 
 // Bytes that a move has yet to write to a disk of this node.
 struct Promise {

@@ -29,6 +29,57 @@ TEST_F(RunnerTest, Throttle_ChangedInTheMetastore_CountsForMovesThatWait) {
   expect_whole_move();
 }
 
+TEST_F(RunnerTest, Throttled_ItsRateIsReportedRightFromTheFirstSeconds) {
+  world.log.append(700, 1000);
+  ASSERT_TRUE(world.boot());
+  world.set_target(kSelf, {}, 10'000);
+  for (int second = 1; second < 8; ++second) {
+    world.pass(1s);
+    EXPECT_NEAR(static_cast<double>(report().bytes_per_second), 10'000, 1000) << second;
+  }
+}
+
+TEST_F(RunnerTest, NoByteEverLands_TheReportSaysForHowLong) {
+  world.source.faults.unreachable = true;
+  ASSERT_TRUE(world.boot());
+  world.set_target();
+  world.pass(41s);
+  EXPECT_GE(report().moved_ms_ago, 40'000u);
+}
+
+TEST_F(RunnerTest, CPY_6_G14_RetentionOvertakesTheCopy_TheMoveEndsUnderOneFreeze) {
+  world.log.append(300);
+  ASSERT_TRUE(world.boot());
+  // Whenever a sealed segment is begun, all of them expire, and as many are written.
+  world.source.on_chunk = [&](Offset, std::uint64_t from, std::string&) {
+    if (from != 0) return;
+    EXPECT_TRUE(world.log.log->retain({UnixMillis(2 * kNow.value()), 1, true}));
+    (void)world.source.commit(300);
+  };
+  world.set_target();
+  ASSERT_TRUE(arrives());
+  EXPECT_EQ(world.source.armed, 1u);
+  EXPECT_EQ(world.logged("move: pre-copy did not converge; freezing the source for the rest"), 1u);
+  expect_whole_move();
+}
+
+TEST_F(RunnerTest, DiskBeyondItsLimit_TakesNoMoveButFinishesOne) {
+  world.log.append(300);
+  world.timing.max_disk_percent = 1;
+  ASSERT_TRUE(world.boot());
+  auto& disk = world.machine.disk();
+  disk.faults.capacity_bytes = disk.used_bytes() * 50;
+  world.set_target();
+  ASSERT_TRUE(world.until([&] { return stats().ended_without_flip == 1; }, 30s));
+  EXPECT_EQ(world.source.chunk_bytes, 0u);
+  disk.faults.capacity_bytes = sim::FsFaults{}.capacity_bytes;
+  world.set_target();
+  ASSERT_TRUE(world.until([&] { return report().bytes_done > 0; }, 30s));
+  disk.faults.capacity_bytes = disk.used_bytes() * 50;
+  world.log.append(10);
+  ASSERT_TRUE(arrives());
+}
+
 TEST_F(RunnerTest, Throttle_OfTheMoveItself_HoldsItBesideThatOfAll) {
   for (const std::uint64_t all : {0, 20'000, 500'000}) {
     World one{make_file_site};

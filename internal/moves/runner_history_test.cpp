@@ -46,7 +46,20 @@ TEST_F(SourceSetBack, AndGrownPastWhatWasStaged_IsNotCopiedFrom) {
   EXPECT_EQ(report().bytes_done, staged) << "nothing staged is touched";
   // The right disk is mounted again.
   world.log.set_back(was);
-  ASSERT_TRUE(arrives());
+  ASSERT_TRUE(arrives()) << report().last_error;
+  expect_whole_move();
+}
+
+TEST_F(SourceSetBack, RightDiskReturnsDuringTheComparison_TheOtherListingIsNotAccepted) {
+  be_set_back();
+  ASSERT_TRUE(is_blocked());
+  world.pass(10s);
+  for (const char* kind : {"listing", "digests"}) {
+    const std::uint64_t before = world.source.calls[kind];
+    ASSERT_TRUE(world.until([&] { return world.source.calls[kind] > before; }, 60s));
+  }
+  world.log.set_back(was);
+  ASSERT_TRUE(arrives()) << report().last_error;
   expect_whole_move();
 }
 
@@ -125,6 +138,119 @@ TEST_F(SourceSetBack, OpenedAnewWithAllOfIt_StagingOfAnAbortedMoveIsRemoved) {
   ASSERT_TRUE(world.until([&] { return stats().ended_without_flip == 1; }, 60s));
   EXPECT_FALSE(exists(kStaged));
   EXPECT_FALSE(exists(std::string(kStaged) + ".quarantine"));
+}
+
+// All of 20 records, in one segment, are staged; the worker is about to ask for the freeze.
+class LastCopy : public RunnerTest {
+ protected:
+  void SetUp() override {
+    world.log.append(20);
+    world.timing.lag_bytes = 5000;
+    world.timing.hold = 5s;
+    world.timing.hold_phase = "freezing";
+    ASSERT_TRUE(world.boot());
+    world.set_target();
+    ASSERT_TRUE(becomes("freezing"));
+  }
+  void pause(bool paused) {
+    metastore::PauseMoves entry;
+    entry.paused = paused;
+    ASSERT_TRUE(world.propose(entry).value().done());
+  }
+  bool is_asked_for(const std::string& kind) {
+    const std::uint64_t before = world.source.calls[kind];
+    return world.until([&] { return world.source.calls[kind] > before; }, 60s);
+  }
+  void expect_set_aside_by_an_abort() {
+    world.clear_target();
+    ASSERT_TRUE(world.until([&] { return stats().ended_without_flip == 1; }, 60s));
+    EXPECT_TRUE(exists(std::string(kStaged) + ".quarantine"));
+  }
+  // Both lose their power, and only the destination comes back.
+  void expect_no_promotion() {
+    world.source.faults.unreachable = true;
+    world.machine.kill(sim::Machine::Kill::power_cut);
+    ASSERT_TRUE(world.boot());
+    world.kill_source();
+    world.source.silent = 1h;
+    EXPECT_TRUE(world.until([&] { return stats().blocked_copy_behind == 1; }, 5min));
+    EXPECT_FALSE(world.here());
+  }
+
+  const std::string segment = seglog::segment_name(Offset(0));
+};
+
+TEST_F(LastCopy, SourceLosesTheEndOfItsFileButNotItsWatermark_NothingIsCut) {
+  const auto had = world.log.records();
+  ASSERT_TRUE(world.log.log->close());
+  SourceLog::Snapshot files = world.log.snapshot();
+  files[segment].resize(files[segment].size() / 2);
+  world.log.set_back(files);
+  ASSERT_EQ(world.log.log->hwm(), Offset(20));
+  world.log.append(5);
+  ASSERT_TRUE(becomes("blocked"));
+  EXPECT_EQ(report().blocked, "source_went_back");
+  world.kill_source();
+  world.source.silent = 1h;
+  ASSERT_TRUE(arrives(5min));
+  EXPECT_EQ(arrived(), had);
+}
+
+TEST_F(LastCopy, SourceAnswersDataMissing_BlocksAndIsSetAside) {
+  world.source.faults.refusal = Error(Errc::unavailable, "node s: data_missing: not mounted");
+  ASSERT_TRUE(becomes("blocked"));
+  EXPECT_EQ(report().blocked, "source_went_back");
+  expect_set_aside_by_an_abort();
+}
+
+TEST_F(LastCopy, WholeWhereTheSameOpeningIsDamaged_IsSetAside) {
+  world.log.append(100);  // seals it
+  const std::string sum = seglog::log_file_name(Offset(0), seglog::kSumSuffix);
+  (void)world.log.disk.remove(join_path(SourceLog::kDir, sum));
+  ASSERT_TRUE(world.log.disk.corrupt(join_path(SourceLog::kDir, segment), 200, std::byte{1}));
+  expect_set_aside_by_an_abort();
+}
+
+TEST_F(LastCopy, SRC_8_WatermarkOfALogNotYetRecognised_Counts) {
+  pause(true);
+  ASSERT_TRUE(becomes("paused"));
+  world.log.open();
+  world.log.append(10);
+  world.source.faults.latency = 1s;
+  pause(false);
+  ASSERT_TRUE(is_asked_for("digests"));
+  expect_no_promotion();
+}
+
+TEST_F(LastCopy, SRC_8_WatermarkOfADrainThatFailed_Counts) {
+  world.log.append(10);
+  world.source.on_freeze = [&](const auto&) { world.source.faults.unreachable = true; };
+  ASSERT_TRUE(is_asked_for("listing")) << "the next attempt";
+  expect_no_promotion();
+}
+
+TEST_F(LastCopy, SRC_8_WatermarkOfALongDrain_CountsFromItsBeginning) {
+  world.log.append(300);
+  ASSERT_TRUE(is_asked_for("chunk"));
+  expect_no_promotion();
+}
+
+TEST_F(LastCopy, VER_2_SourceIsGoneAfterTheFence_NothingIsThrownAway) {
+  // A byte too many fails the verify.
+  const std::string path = join_path(kStaged, segment);
+  Bytes longer = *world.machine.disk().seen_bytes(path);
+  longer.push_back(std::byte{0});
+  ASSERT_TRUE(replace_file(world.machine.disk(), path, longer));
+  world.source.on_freeze = [&](const wire::FreezeRequest& r) {
+    if (r.expect_hwm) world.source.faults.unreachable = true;
+  };
+  ASSERT_TRUE(world.until([&] { return world.source.fences == 1; }, 60s));
+  world.pass(1s);
+  EXPECT_EQ(world.machine.disk().seen_bytes(path), longer);
+  world.source.on_freeze = nullptr;
+  world.source.faults.unreachable = false;
+  ASSERT_TRUE(arrives());
+  expect_whole_move();
 }
 
 // ---- the rules alone

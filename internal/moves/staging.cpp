@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -194,7 +195,8 @@ Result<void> Staging::cut(Offset base, std::uint64_t to) {
   segment.summed = false;
   segment.walked = 0;
   NARAD_TRY(write_record());
-  // Proof: the source does not list these bytes as committed (any more).
+  // Proof: the source does not list these bytes as committed (any more), and is an older one,
+  // which lists what it may take back. Any other with less is not recognised (lacks()).
   NARAD_TRY(auto file, fs_.open(path(base), OpenMode::read_write));
   NARAD_TRY(file->truncate(to));
   segment.bytes = to;
@@ -208,6 +210,18 @@ const wire::ListedSegment* Staging::listed(Offset base) const {
       std::lower_bound(all.begin(), all.end(), base,
                        [](const wire::ListedSegment& s, Offset wanted) { return s.base < wanted; });
   return at != all.end() && at->base == base ? &*at : nullptr;
+}
+
+Result<void> Staging::heed(const wire::Listing& listing) {
+  if (!reached_source() || !went_back(&newest(), highest_hwm(), listing).empty()) return ok();
+  if (std::exchange(record_.highest_hwm, listing.hwm) != listing.hwm) record_stale_ = true;
+  return sync();
+}
+
+Result<void> Staging::unheed() {
+  const Offset accepted = newest().listing.hwm;
+  if (std::exchange(record_.highest_hwm, accepted) != accepted) record_stale_ = true;
+  return sync();
 }
 
 Result<void> Staging::accept(wire::Listing listing, UnixMillis arrived_at, Recorded recorded,

@@ -100,6 +100,12 @@ class Staging {
   // segment first. Empty if there is no need. REQUIRES: read_back_one() finds nothing to do.
   std::vector<StagedSegment> to_be_recognised(const wire::Listing& now) const;
 
+  // Records the watermark of a listing that is not accepted yet, and may never be: no copy that
+  // ends below it is promoted (SRC-8). One that accept() would refuse changes nothing.
+  Result<void> heed(const wire::Listing& listing);
+  // Takes that back: it was of another history.
+  Result<void> unheed();
+
   enum class Recorded : std::uint8_t {
     now,
     with_the_copy,  // by sync() or finish() at the latest: traffic waits for what comes next
@@ -182,8 +188,8 @@ class Staging {
   Result<std::vector<std::string>> begin_finish(const FinishPlan& plan);
   Result<Finished> end_finish(const std::vector<Result<void>>& synced);
 
-  // Throws away all that was copied, to begin again. REQUIRES (proof): the source has just
-  // confirmed under a freeze that held that it has everything up to the HWM it listed (VER-2).
+  // Throws away all that was copied, to begin again. REQUIRES (proof): the opening of the
+  // source's log from which it was copied has just listed all of it again (VER-2).
   Result<void> start_over();
 
   const std::string& directory() const { return directory_; }

@@ -300,9 +300,9 @@ Result<Staging::Verdict> Staging::verify(bool digests) const {
       return wrong(cat("segment ", s.base, " was not held against the source's digests"));
     }
   }
-  if (verdict.end < listing.hwm) {
+  if (verdict.end < highest_hwm()) {
     return wrong(
-        cat("the copy ends at ", verdict.end, ", before the high watermark ", listing.hwm));
+        cat("the copy ends at ", verdict.end, ", before the high watermark ", highest_hwm()));
   }
   if (verdict.end > listing.hwm) {
     return wrong(cat("the copy ends at ", verdict.end, ", past the high watermark ", listing.hwm));

@@ -74,6 +74,11 @@ std::string went_back(const TakenListing* before, Offset highest_hwm, const wire
   return segments_went_back(was.segments, now.segments);
 }
 
+bool says_data_missing(const Error& answer) {
+  return answer.code() == Errc::unavailable &&
+         answer.text().find("data_missing: ") != std::string::npos;
+}
+
 std::optional<UnixMillis> copied_mtime(const wire::ListedSegment& segment,
                                        std::optional<UnixMillis> listed_at, UnixMillis arrived_at,
                                        UnixMillis now) {

@@ -83,6 +83,10 @@ Task<void> Worker::run() {
     const Step step = mover_.next(now());
     tell_notes();
     if (step.what == Do::done) break;
+    if (drain_unrecorded_ && !mover_.holds_freeze() && !mover_.ended()) {
+      co_await record_drain();
+      continue;
+    }
     if (step.what == Do::wait) {
       const Nanos longest = shop_.timing.full_pass;
       (void)co_await wake_.wait_for(std::min(longest, step.until - now()));
@@ -235,6 +239,7 @@ Task<void> Worker::freeze() {
   token_ = frozen.token;
   frozen_listing_ = std::move(frozen.listing);
   frozen_listing_at_ = env_.clock.wall_millis();
+  drain_unrecorded_ = true;
   std::uint64_t epoch = token_ ? token_->epoch : 0;
   if (!token_) {
     // An older source knows no epochs: the flip needs one all the same.
@@ -332,8 +337,18 @@ Task<void> Worker::fence() {
 
 // VER-2.
 Task<void> Worker::start_over() {
-  // Proof: the fence that told the failed verify from a lapsed freeze has shown that the source has
-  // everything up to the HWM it listed.
+  // The fence may be long ago: a pause can lie between.
+  const auto listing = co_await take_listing(Step{});
+  if (!listing) {
+    mover_.on_refused(now(), jitter(), listing.error().text());
+    co_return;
+  }
+  if (staging_->opened_anew(listing.value()) ||
+      !went_back(&staging_->newest(), staging_->highest_hwm(), listing.value()).empty()) {
+    mover_.on_refused(now(), jitter(), "the source's log has changed since the verify");
+    co_return;
+  }
+  // Proof: that listing, of the opening from which all of it was copied.
   auto work = [](Staging& staging) { return staging.start_over(); };
   auto cleared = co_await job("start over", std::move(work));
   if (!cleared) {
@@ -584,11 +599,28 @@ void Worker::count_landed(std::uint64_t bytes) {
   last_landed_ = now();
   landed_.emplace_back(last_landed_, bytes);
   while (landed_.front().first + kRateWindow < last_landed_) landed_.pop_front();
+  if (landed_.size() == 1) landing_since_ = last_landed_;
   shop_.stats.bytes += bytes;
   if (auto it = shop_.reserved.find(key_.move_id); it != shop_.reserved.end()) {
     it->second.bytes -= std::min(bytes, it->second.bytes);
   }
   mover_.on_progress(last_landed_);
+}
+
+std::uint64_t Worker::bytes_per_second() const {
+  std::uint64_t recent = 0;
+  for (const auto& [at, bytes] : landed_) {
+    if (at + kRateWindow >= now()) recent += bytes;
+  }
+  const std::uint64_t age = millis(now() - landing_since_);
+  if (landed_.size() < 2 || age >= millis(kRateWindow)) return recent / kRateSeconds;
+  // The window is not full yet. A throttle lets a chunk through and waits afterwards, so the last
+  // one counts only once the next is overdue.
+  const std::uint64_t to_last = millis(last_landed_ - landing_since_);
+  const auto rate = [](std::uint64_t bytes, std::uint64_t ms) {
+    return bytes * 1000 / std::max<std::uint64_t>(ms, 1);
+  };
+  return std::min(rate(recent - landed_.back().second, to_last), rate(recent, age));
 }
 
 wire::MoveReport Worker::report() const {
@@ -598,13 +630,9 @@ wire::MoveReport Worker::report() const {
   r.phase = std::string(mover_.phase());
   r.bytes_done = figures_.staged;
   r.bytes_total = figures_.listed;
-  std::uint64_t recent = 0;
-  for (const auto& [at, bytes] : landed_) {
-    if (at + kRateWindow >= now()) recent += bytes;
-  }
-  r.bytes_per_second = recent / kRateSeconds;
+  r.bytes_per_second = bytes_per_second();
   r.write_bytes_per_second = figures_.write_rate;
-  r.moved_ms_ago = last_landed_ == Nanos(0) ? 0 : millis(now() - last_landed_);
+  r.moved_ms_ago = millis(now() - last_landed_);
   r.passes = mover_.passes();
   r.attempts = mover_.attempts();
   r.frozen_ms = millis(mover_.frozen_for(now()));

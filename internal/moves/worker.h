@@ -103,8 +103,12 @@ class Worker {
   Task<Result<wire::Listing>> take_listing(Step step);
   Task<Result<void>> reserve_room();
   // Before a listing of another opening of the source's log is accepted: whether that is still the
-  // log that is staged. `now` outlives it.
-  Task<Result<void>> recognise(const wire::Listing& now);
+  // log that is staged. Answers a later listing of that opening.
+  Task<Result<wire::Listing>> recognise(wire::Listing listing);
+  Task<Result<void>> heed(wire::Listing listing);
+  Task<Result<void>> record_staging();
+  Task<void> record_drain();
+  Error chunk_failed(Error answer);
   void end_pass(const Error& error);
   Task<Result<std::uint64_t>> copy_missing();
   Task<Result<std::uint64_t>> copy_ranges(std::shared_ptr<Fetch> fetch);
@@ -125,6 +129,7 @@ class Worker {
   Task<Result<std::string>> next_chunk(std::shared_ptr<Fetch> fetch, std::size_t i);
   void count_landed(std::uint64_t bytes);
   void take_figures();
+  std::uint64_t bytes_per_second() const;
 
   // ---- ends of staging (worker_end.cpp)
   Task<Result<void>> dispose_of(std::string source, RaftIndex move_id, bool took_off);
@@ -170,11 +175,14 @@ class Worker {
   bool held_ = false;        // the phase that tests hold open was
   bool look_again_ = false;  // the files may have changed since the staging was opened
   std::string went_back_;    // why this pass ends: the source has another history
+  bool overtaken_ = false;   // or: a listed segment is gone
+  std::optional<std::uint64_t> other_history_;  // the opening that was last found to have one
 
   std::optional<wire::FreezeToken> token_;
   std::optional<wire::Listing> frozen_listing_;
   UnixMillis frozen_listing_at_{0};
   std::uint64_t freeze_number_ = 0;
+  bool drain_unrecorded_ = false;  // what the last freeze brought may be in memory alone
 
   std::shared_ptr<Sync> sync_;  // under way, or ended and not looked at
   std::uint64_t unsynced_ = 0;  // bytes that landed since the last one began
@@ -187,7 +195,8 @@ class Worker {
     Offset highest_hwm{0};
   };
   Figures figures_;
-  Nanos last_landed_{0};
+  Nanos last_landed_ = now();                           // or the worker began
+  Nanos landing_since_{0};                              // without a long gap
   std::deque<std::pair<Nanos, std::uint64_t>> landed_;  // of late, for the rate
   TaskGroup tasks_;
 };

@@ -101,7 +101,31 @@ Task<Result<wire::Listing>> Worker::take_listing(Step step) {
   co_return co_await unless_over(std::move(call));
 }
 
-Task<Result<void>> Worker::recognise(const wire::Listing& listing) {
+Task<Result<void>> Worker::heed(wire::Listing listing) {
+  if (listing.incarnation != key_.incarnation || listing.opening == other_history_) co_return ok();
+  auto work = [listing = std::move(listing)](Staging& staging) { return staging.heed(listing); };
+  auto heeded = co_await job("record watermark", std::move(work));
+  take_figures();
+  co_return heeded;
+}
+
+Task<Result<void>> Worker::record_staging() {
+  auto sync = [](Staging& staging) { return staging.sync(); };
+  co_return co_await job("sync staging", std::move(sync));
+}
+
+// A freeze has ended without a flip, and no traffic waits any more: a restart is to know what the
+// source named under it (SRC-8). What the disk refuses now, the next pass tries again, and reports.
+Task<void> Worker::record_drain() {
+  drain_unrecorded_ = false;
+  std::optional<wire::Listing> unused = std::exchange(frozen_listing_, std::nullopt);
+  if (!staging_) co_return;
+  if (unused) (void)co_await heed(std::move(*unused));
+  (void)co_await record_staging();
+}
+
+Task<Result<wire::Listing>> Worker::recognise(wire::Listing listing) {
+  NARAD_CO_TRY(co_await heed(listing));  // the source may die before this is over
   NARAD_CO_TRY(co_await read_back());
   CopyInQuestion copy{key_.source, ref(), staged_path(), listing.log,
                       staging_->to_be_recognised(listing)};
@@ -109,14 +133,39 @@ Task<Result<void>> Worker::recognise(const wire::Listing& listing) {
     mover_.on_progress(now());
     return !broken_off();
   };
-  NARAD_CO_TRY(went_back_, co_await compare_histories(env_, shop_.source, std::move(copy), go_on));
-  if (!went_back_.empty()) co_return Error(Errc::conflict, went_back_);
-  co_return ok();
+  // An older source lists bytes that it may take back (CMT-6).
+  const bool committed = listing.opening != 0 && staging_->newest().listing.opening != 0;
+  if (committed) went_back_ = lacks(listing, copy.segments);
+  if (went_back_.empty()) {
+    NARAD_CO_TRY(went_back_,
+                 co_await compare_histories(env_, shop_.source, std::move(copy), go_on));
+  }
+  if (went_back_.empty()) {
+    // Digests and bytes do not say which opening has answered.
+    NARAD_CO_TRY(wire::Listing after, co_await take_listing(Step{}));
+    if (after.opening == listing.opening) co_return after;
+    co_return Error(Errc::unavailable, "the source has opened its log anew once more");
+  }
+  other_history_ = listing.opening;
+  auto unheed = [](Staging& staging) { return staging.unheed(); };
+  NARAD_CO_TRY(co_await job("record watermark", std::move(unheed)));
+  take_figures();
+  co_return Error(Errc::conflict, went_back_);
+}
+
+// By its code alone the source's answer could not be told from a file that is missing here.
+Error Worker::chunk_failed(Error answer) {
+  overtaken_ = answer.code() == Errc::not_found;
+  return answer;
 }
 
 void Worker::end_pass(const Error& error) {
   if (!went_back_.empty()) {
     mover_.on_went_back(now(), jitter(), std::exchange(went_back_, {}));
+  } else if (says_data_missing(error) && staging_->reached_source()) {
+    mover_.on_went_back(now(), jitter(), error.text());
+  } else if (std::exchange(overtaken_, false)) {
+    mover_.on_overtaken(now());
   } else if (error.code() == Errc::cancelled && !mover_.ended()) {
     mover_.on_broken_off(now());
   } else {
@@ -144,11 +193,14 @@ Task<Result<void>> Worker::reserve_room() {
   for (const auto& [id, other] : shop_.reserved) {
     if (id != key_.move_id && other.disk == key_.disk) promised += other.bytes;
   }
-  const std::uint64_t spare = spare_of(space);
+  const bool begins = figures_.staged == 0 && lacks > 0;
+  const std::uint64_t spare =
+      begins ? spare_at_admission(space, shop_.timing.max_disk_percent) : spare_of(space);
   if (space.available >= lacks + promised + spare) co_return ok();
   co_return Error(Errc::unavailable,
                   cat(disk, " has ", space.available, " bytes left; ", lacks, " are to come, ",
-                      promised, " are promised to other moves, and ", spare, " are kept free"),
+                      promised, " are promised to other moves, and ", spare, " are kept free",
+                      spare > spare_of(space) ? " (moves.max_disk_percent)" : ""),
                   ENOSPC);
 }
 
@@ -159,7 +211,7 @@ Task<void> Worker::pass(Step step) {
   }
   auto listing = co_await take_listing(step);
   if (!listing) {
-    fail(listing.error());
+    end_pass(listing.error());
     co_return;
   }
   if (listing.value().incarnation != key_.incarnation) {
@@ -169,11 +221,13 @@ Task<void> Worker::pass(Step step) {
   if (staging_->opened_anew(listing.value())) {
     if (mover_.phase() == "draining") {
       // To recognise a log takes as long as it is large: not while traffic waits for it.
+      frozen_listing_ = std::move(listing.value());  // for record_drain()
       fail(Error(Errc::unavailable, "the source has opened its log anew under the freeze"));
       co_return;
     }
-    if (auto known = co_await recognise(listing.value()); !known) {
-      end_pass(known.error());
+    listing = co_await recognise(std::move(listing.value()));
+    if (!listing) {
+      end_pass(listing.error());
       co_return;
     }
   }
@@ -192,10 +246,14 @@ Task<void> Worker::pass(Step step) {
   auto copied = accepted ? Result<std::uint64_t>(0) : Result<std::uint64_t>(accepted.error());
   if (accepted) {
     take_figures();
-    // Not under a freeze: the tail is small, and each chunk of it leaves free what is kept free.
-    Result<void> room = ok();
-    if (mover_.phase() != "draining") room = co_await reserve_room();
-    copied = room ? co_await copy_missing() : Result<std::uint64_t>(room.error());
+    // No room is reserved under a freeze: each chunk leaves free what is kept free.
+    Result<void> ready = ok();
+    if (mover_.phase() != "draining") {
+      ready = co_await reserve_room();
+    } else if (figures_.listed > figures_.staged + shop_.timing.lag_bytes) {
+      ready = co_await record_staging();  // a long drain: much to forget, and one sync adds little
+    }
+    copied = ready ? co_await copy_missing() : Result<std::uint64_t>(ready.error());
     take_figures();
   }
   if (!copied) {
@@ -380,7 +438,7 @@ Task<Result<std::string>> Worker::next_chunk(std::shared_ptr<Fetch> fetch, std::
     if (at == fetch->landed.end()) {
       // One before this one may have failed, and nobody fetches on.
       for (const auto& [index, answer] : fetch->landed) {
-        if (!answer) co_return answer.error();
+        if (!answer) co_return chunk_failed(answer.error());
       }
       (void)co_await fetch->changed.wait_for(shop_.timing.tick);
       continue;
@@ -389,7 +447,7 @@ Task<Result<std::string>> Worker::next_chunk(std::shared_ptr<Fetch> fetch, std::
     fetch->landed.erase(at);
     fetch->taken = i + 1;
     fetch->changed.notify_all();
-    if (!chunk) co_return chunk.error();
+    if (!chunk) co_return chunk_failed(chunk.error());
     const SegmentRange& range = fetch->ranges[i];
     if (chunk.value().empty() || chunk.value().size() > range.bytes) {
       co_return Error(Errc::unavailable,
@@ -429,8 +487,9 @@ Task<Result<void>> Worker::hold_against_digests(Offset base) {
   for (const SegmentRange block : again) {
     Task<Result<std::string>> fetch =
         shop_.source.chunk(key_.source, ref(), block.base, block.from, block.bytes);
-    NARAD_CO_TRY(auto bytes, co_await unless_over(std::move(fetch)));
-    auto replace = [block, bytes = std::move(bytes)](Staging& staging) {
+    auto read = co_await unless_over(std::move(fetch));
+    if (!read) co_return chunk_failed(read.error());
+    auto replace = [block, bytes = std::move(read.value())](Staging& staging) {
       return staging.replace(block, bytes);
     };
     auto replaced = co_await job("replace block", std::move(replace));

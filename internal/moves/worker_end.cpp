@@ -80,12 +80,13 @@ Task<Result<DisposalCase>> Worker::look_at_staging(std::string source, RaftIndex
 
 Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, wire::MoveRef move,
                                                     StagingFound found) {
-  NARAD_CO_TRY(const wire::Listing listing, co_await shop_.source.listing(node, move));
+  auto answer = co_await shop_.source.listing(node, move);
+  if (!answer && says_data_missing(answer.error())) {
+    co_return DisposalCase::Owner{LogId(0), Offset(0), answer.error().text()};
+  }
+  NARAD_CO_TRY(const wire::Listing listing, std::move(answer));
   DisposalCase::Owner owner{listing.log, listing.hwm, {}};
-  // What the same opening of the log has listed, it has.
-  const auto& taken = found.record ? found.record->newest : std::nullopt;
-  const bool same = taken && taken->listing.opening == listing.opening;
-  if (same || listing.opening == 0 || listing.log != found.log || listing.hwm < found.end) {
+  if (listing.opening == 0 || listing.log != found.log || listing.hwm < found.end) {
     co_return owner;
   }
   auto read = [&fs = env_.fs, directory = staged_path(), log = found.log] {

@@ -25,6 +25,7 @@ inline constexpr const char* kSelf = "d";
 // What goes wrong with calls to the source, by their number.
 struct CallFaults {
   bool unreachable = false;
+  std::optional<Error> refusal;         // the answer to every call
   std::set<std::uint64_t> fail;         // does not arrive
   std::set<std::uint64_t> lose_answer;  // is carried out, and its answer lost
   Nanos latency = 2ms;
@@ -91,6 +92,7 @@ class FakeSource final : public SourceCalls, public LeaderCalls {
     NARAD_CO_TRY(bool lost, co_await arrive(node, "digests"));
     if (move.move_id != RaftIndex(0) && !shows(move)) co_return gone(move);
     if (lost) co_return Error(Errc::unreachable, "the answer was lost");
+    if (base < log_.log->view()->oldest()) co_return Error(Errc::not_found, "no such segment");
     co_return log_.digests(base);
   }
   Task<Result<wire::FreezeAnswer>> freeze(std::string node, wire::FreezeRequest request) override {
@@ -134,6 +136,7 @@ class FakeSource final : public SourceCalls, public LeaderCalls {
     co_await sleep_for(*env_, faults.latency + faults.more[kind]);
     look();
     if (fail) co_return Error(Errc::unreachable, cat("call ", n, " did not arrive"));
+    if (faults.refusal) co_return *faults.refusal;
     co_return faults.lose_answer.contains(n);
   }
 

@@ -12,10 +12,11 @@ std::vector<FreeDisk> free_space(FileSystem& fs, const std::vector<Disk>& disks)
 }
 
 wire::MemberRoom room_of(const std::vector<FreeDisk>& disks,
-                         const std::vector<moves::Promise>& promises) {
+                         const std::vector<moves::Promise>& promises,
+                         std::uint32_t max_disk_percent) {
   wire::MemberRoom room;
   for (const FreeDisk& disk : disks) {
-    std::uint64_t taken = moves::spare_of(disk.space);
+    std::uint64_t taken = moves::spare_at_admission(disk.space, max_disk_percent);
     for (const moves::Promise& p : promises) {
       if (p.disk == disk.id) taken += p.bytes;
     }

@@ -19,6 +19,7 @@ struct FreeDisk {
 std::vector<FreeDisk> free_space(FileSystem& fs, const std::vector<Disk>& disks);
 
 wire::MemberRoom room_of(const std::vector<FreeDisk>& disks,
-                         const std::vector<moves::Promise>& promises);
+                         const std::vector<moves::Promise>& promises,
+                         std::uint32_t max_disk_percent);
 
 }  // namespace narad::node

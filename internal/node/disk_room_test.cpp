@@ -15,11 +15,12 @@ TEST(DiskRoom, Trap66_WhatIsPromisedAndWhatStaysFree_IsNoRoom) {
   const std::vector<moves::Promise> promises{{RaftIndex(7), "d1", 100 * kMiB},
                                              {RaftIndex(8), "d1", 50 * kMiB},
                                              {RaftIndex(9), "d2", 20 * kMiB}};
-  const wire::MemberRoom room = room_of(disks, promises);
+  const wire::MemberRoom room = room_of(disks, promises, 100);
   ASSERT_EQ(room.disks.size(), 2u);
   EXPECT_EQ(room.disks[0], (wire::DiskRoom{"d1", 1000 * kMiB, 300 * kMiB}));
   EXPECT_EQ(room.disks[1], (wire::DiskRoom{"d2", 1000 * kMiB, 0})) << "never less than nothing";
   EXPECT_EQ(room.moves, (std::vector<RaftIndex>{RaftIndex(7), RaftIndex(8), RaftIndex(9)}));
+  EXPECT_EQ(room_of(disks, promises, 90).disks[0], (wire::DiskRoom{"d1", 1000 * kMiB, 250 * kMiB}));
 }
 
 TEST(DiskRoom, DisksThatAreNotThere_AreLeftOut) {

@@ -128,7 +128,7 @@ Task<void> MoveParts::watch_room() {
   for (;;) {
     auto look = [&fs = env_.fs, disks = data_.disks()] { return free_space(fs, disks); };
     const std::vector<FreeDisk> disks = co_await blocking(env_, "room on disks", std::move(look));
-    room_ = room_of(disks, parts_->runner->promises());
+    room_ = room_of(disks, parts_->runner->promises(), config_.moves.max_disk_percent);
     co_await sleep_for(env_, config_.timing.heartbeat);
   }
 }

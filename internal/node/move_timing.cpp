@@ -31,6 +31,7 @@ moves::RunnerTiming runner_timing(const Config& config) {
   timing.hold = t.move_hold;
   timing.hold_phase = t.move_hold_phase;
   timing.bytes_per_second = static_cast<std::uint64_t>(config.moves.max_bytes_per_second);
+  timing.max_disk_percent = config.moves.max_disk_percent;
   return timing;
 }
 

@@ -113,6 +113,7 @@ class Schema {
     number("fanout.linger_ms", "NARAD_FANOUT_LINGER_MS", c.fanout.linger_ms);
     number("moves.max_bytes_per_second", "NARAD_MOVES_MAX_BYTES_PER_SECOND",
            c.moves.max_bytes_per_second);
+    number("moves.max_disk_percent", "NARAD_MOVES_MAX_DISK_PERCENT", c.moves.max_disk_percent);
     number("limits.requests_per_second", "NARAD_LIMITS_REQUESTS_PER_SECOND",
            c.limits.requests_per_second);
     number("limits.bytes_per_second", "NARAD_LIMITS_BYTES_PER_SECOND", c.limits.bytes_per_second);
@@ -442,6 +443,8 @@ void validate(Config& c, Problems& problems) {
           "topic.default_max_acked_ahead_per_partition: must be above 0");
   require(c.fanout.max_batch_records > 0, "fanout.max_batch_records: must be above 0");
   require(c.fanout.max_batch_bytes > 0, "fanout.max_batch_bytes: must be above 0");
+  require(c.moves.max_disk_percent >= 1 && c.moves.max_disk_percent <= 100,
+          "moves.max_disk_percent: must be from 1 to 100");
   lower(c.log.level);
   require(one_of(c.log.level, {"debug", "info", "warn", "error"}),
           "log.level: use debug, info, warn or error");

@@ -76,6 +76,7 @@ struct Config {
   } fanout;
   struct Moves {
     std::uint64_t max_bytes_per_second = 0;  // 0: no limit
+    std::uint32_t max_disk_percent = 90;     // no move is taken that would fill a disk beyond it
   } moves;
   struct Limits {
     std::uint64_t requests_per_second = 0;  // per user; 0: no limit

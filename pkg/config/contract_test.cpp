@@ -48,6 +48,7 @@ constexpr Row kRows[] = {
     {"fanout.max_batch_bytes", "NARAD_FANOUT_MAX_BATCH_BYTES", "4194304"},
     {"fanout.linger_ms", "NARAD_FANOUT_LINGER_MS", "25"},
     {"moves.max_bytes_per_second", "NARAD_MOVES_MAX_BYTES_PER_SECOND", "0"},
+    {"moves.max_disk_percent", "NARAD_MOVES_MAX_DISK_PERCENT", "90"},
     {"limits.requests_per_second", "NARAD_LIMITS_REQUESTS_PER_SECOND", "0"},
     {"limits.bytes_per_second", "NARAD_LIMITS_BYTES_PER_SECOND", "0"},
     {"log.level", "NARAD_LOG_LEVEL", "info"},
