@@ -277,6 +277,8 @@ TEST_F(StagingTest, CMT_6_SegmentListedShorterLater_IsCutBack) {
     ASSERT_TRUE(staging->append(r, source.chunk(r.base, r.from, r.bytes).value()));
   }
   source.log->abandon();
+  ASSERT_TRUE(list());
+  EXPECT_EQ(disk.seen_bytes(file(Offset(0)))->size(), committed);
   source.append(3);
   ASSERT_TRUE(list());
   ASSERT_TRUE(drain());
