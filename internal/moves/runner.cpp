@@ -213,14 +213,19 @@ Task<bool> Runner::Impl::dispose_nameless(StagingPlace place) {
 // A move that ended while this node was away has left its staging: a worker finds out, and
 // disposes of it. One that goes on has a worker anyway.
 Task<void> Runner::Impl::take_up_leftovers() {
-  // By a state older than a move that move has ended.
-  while (!leftovers.empty() && !co_await shop.metastore.barrier(shop.timing.barrier_deadline)) {
-    co_await sleep_for(env, shop.timing.retry);
-  }
-  for (const MoveKey& key : std::exchange(leftovers, {})) {
+  const auto taken_up = [this](const MoveKey& key) {
     const RowSeen seen = row_seen(*shop.metastore.view(), key);
-    const bool goes_on = seen.row && seen.row->move_id == key.move_id;
-    if (!goes_on) start_worker(key);
+    if (seen.row && seen.row->move_id == key.move_id) return true;
+    // A later move of the partition sees to what lies on its own disk only.
+    return start_worker(key) || std::any_of(workers.begin(), workers.end(), [&](const auto& w) {
+             return w.second->key().partition == key.partition && w.second->key().disk == key.disk;
+           });
+  };
+  while (!leftovers.empty()) {
+    // By a state older than a move that move has ended.
+    const auto current = co_await shop.metastore.barrier(shop.timing.barrier_deadline);
+    if (current) std::erase_if(leftovers, taken_up);
+    if (!leftovers.empty()) co_await sleep_for(env, shop.timing.retry);
   }
 }
 

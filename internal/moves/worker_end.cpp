@@ -62,7 +62,8 @@ Task<Result<DisposalCase>> Worker::look_at_staging(std::string source, RaftIndex
   c.topic_deleted = view->was_deleted(key_.partition.topic, incarnation);
   const Assignment* row = view->assignment(key_.partition.topic, key_.partition.partition);
   c.row_exists = row != nullptr && row->incarnation == incarnation;
-  c.owned_here = c.row_exists && row->owner_node == key_.self;
+  // A marker on this disk says nothing of a partition on another: that is asked like any owner.
+  c.owned_here = c.row_exists && row->owner_node == key_.self && row->owner_disk == key_.disk;
   const metastore::Member* member = view->members.find(source);
   c.source_gone = member == nullptr || member->status == metastore::MemberStatus::dead;
   if (c.owned_here) {
