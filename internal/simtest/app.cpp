@@ -47,30 +47,21 @@ App::App(Env& env, World& world, int index)
       fs_(plant(world.defect_, env.fs)),
       env_{env.executor, env.clock, env.timers,  env.random,  *fs_,       env.blocking,
            env.net,      env.log,   env.process, env.signals, env.parking},
-      node_(
-          env_,
-          [&] {
-            Config config = world.knobs_.config;
-            if (world.knobs_.nodes > 1) config.cluster.node_id = host_of(index);
-            // The founders know nothing of who joins later.
-            if (world.knobs_.joiner && index + 1 < world.knobs_.nodes)
-              config.cluster.peers.pop_back();
-            return config;
-          }(),
-          [&] {
-            node::NodeOptions options;
-            options.serve_http = false;
-            options.log = world.knobs_.log;
-            options.ingress = world.knobs_.ingress;
-            options.dispatch = world.knobs_.dispatch;
-            options.dispatch.plan.defects = plan_defects(world.defect_);
-            options.moves = move_hooks(world.defect_);
-            options.wrap_target = [&world](dispatch::CommitTarget& inner) {
-              return std::make_unique<WatchedTarget>(inner, plant(world.defect_, inner),
-                                                     [&world] { world.deaths_ = true; });
-            };
-            return options;
-          }()),
+      node_(env_, world.config_of(index),
+            [&] {
+              node::NodeOptions options;
+              options.serve_http = false;
+              options.log = world.knobs_.log;
+              options.ingress = world.knobs_.ingress;
+              options.dispatch = world.knobs_.dispatch;
+              options.dispatch.plan.defects = plan_defects(world.defect_);
+              options.moves = move_hooks(world.defect_);
+              options.wrap_target = [&world](dispatch::CommitTarget& inner) {
+                return std::make_unique<WatchedTarget>(inner, plant(world.defect_, inner),
+                                                       [&world] { world.deaths_ = true; });
+              };
+              return options;
+            }()),
       clients_(env_),
       tasks_(env_) {
   tasks_.spawn("main", main());
@@ -122,6 +113,7 @@ MessagePtr App::make_message(Rng& random, const Topic& topic, std::uint64_t& id)
 
 Task<void> App::producer(std::uint32_t index) {
   Rng random = stream("producer", index);
+  ++producers_;
   auto& broker = node_.broker();
   while (world_.phase_ == Phase::faults) {
     co_await sleep_for(env_,
@@ -155,6 +147,7 @@ Task<void> App::producer(std::uint32_t index) {
       }
     }
   }
+  --producers_;
 }
 
 void App::note_durable_acks() {
@@ -210,7 +203,7 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
       auto r =
           co_await broker.settle(topic.name, topic.incarnation, message.handle, SettleMode::ack);
       if (const int by = r ? life() : -1; by >= 0) {
-        world_.oracle_.acked(log, message.handle.offset, by, world_.machines_[at]->clock().mono());
+        world_.oracle_.acked(log, message.handle.offset, by, world_.mono_of(at));
       }
     } else if (dice < 87) {
       // From now on anybody may get it: somebody else's answer may come before ours.
@@ -239,9 +232,8 @@ void App::note_delivery(const LogName& log, const StoredRecord& record, const Wo
   const auto owner = world_.owner_of(log);
   if (!owner) return world_.oracle_.seen(log, record);
   const auto at = static_cast<std::size_t>(*owner);
-  sim::Machine& machine = *world_.machines_[at];
   const int life = sees_owner(log) ? world_.life_since(at, log, asked) : -1;
-  world_.oracle_.delivered(log, record, life, asked.mono[at], machine.clock().mono(), visibility);
+  world_.oracle_.delivered(log, record, life, asked.mono[at], world_.mono_of(at), visibility);
   if (*owner != index_) world_.reach_.hit("delivered by another node than the owner");
 }
 
@@ -268,10 +260,9 @@ Task<void> App::ack_all(Topic topic, std::vector<api::LeasedMessage> messages) {
     const auto owner = world_.owner_of(log);
     if (!results[i] || !owner) continue;
     const auto at = static_cast<std::size_t>(*owner);
-    sim::Machine& machine = *world_.machines_[at];
     const int life = sees_owner(log) ? world_.life_since(at, log, settled) : -1;
     if (life < 0) continue;
-    world_.oracle_.acked(log, handles[i].offset, life, machine.clock().mono());
+    world_.oracle_.acked(log, handles[i].offset, life, world_.mono_of(at));
   }
 }
 
@@ -427,11 +418,7 @@ Task<void> App::drain() {
   // A lease that nobody settles runs out by its owner's clock, which may be nearly four times
   // slower.
   const int enough = world_.knobs_.nodes > 1 ? 240 : 60;
-  // Where every owner says that all is acked no lease is left that could run out: a little longer,
-  // in case that was wrong.
-  constexpr int kAfterLast = 10;
-  int rounds_after_last = 0;
-  for (int round = 0; empty_rounds < enough && rounds_after_last < kAfterLast; ++round) {
+  for (int round = 0;; ++round) {
     bool got = false;
     // Where every owner says that all the rest is leased, only now and then.
     const bool asks =
@@ -440,11 +427,14 @@ Task<void> App::drain() {
       while (asks && co_await consume_some(random, topic, true)) got = true;
     }
     empty_rounds = got || world_.unsettled() > 0 ? 0 : empty_rounds + 1;
-    const bool all_acked =
-        empty_rounds > 0 && world_.each_node([](App& a) { return a.all_acked(); });
-    rounds_after_last = all_acked ? rounds_after_last + 1 : 0;
+    // Where every owner says that all is acked no lease is left that could run out. Whether that
+    // is true, the oracle knows.
+    if (empty_rounds > 1 && world_.each_node([](App& a) { return a.all_acked(); })) break;
+    if (empty_rounds >= enough) break;
     co_await sleep_for(env_, 200ms);  // leases of consumers that went away expire first
   }
+  for (const auto& machine : world_.present_) machine->component<App>().check_lag();
+  world_.oracle_.drained();
   world_.drained_ = true;
 }
 
@@ -469,9 +459,10 @@ void App::each_owned(
   }
 }
 
-// One that is not open is not known.
+// One that is not open is not known, nor one that this node has not heard to be its own.
 bool App::all_acked() {
-  bool all = true;
+  world_.look();
+  bool all = node_.broker().view()->applied >= world_.ownership_.newest()->applied;
   each_owned([&](const LogName&, const delivery::DeliveryStats* stats) {
     all = all && stats != nullptr && stats->lag <= stats->dropped;
   });
@@ -505,6 +496,8 @@ Task<void> App::read_everything() {
       const LogName log{{row->topic.name, PartitionId(p)}, row->topic.incarnation};
       auto pin =
           co_await node_.partitions().open(log.partition, log.incarnation, node::OpenFor::read);
+      world_.look();
+      if (world_.owner_of(log) != index_) continue;
       if (!pin) {
         world_.oracle_.violation(
             cat("cannot open ", to_string(log.partition), ": ", pin.error().text()));
@@ -530,6 +523,8 @@ Task<void> App::read_log(LogName name, Partition& log) {
       continue;
     }
     if (!part) {
+      world_.look();
+      if (world_.owner_of(name) != index_) co_return;
       oracle.violation(
           cat("cannot read ", to_string(name.partition), " at ", at, ": ", part.error().text()));
       break;
@@ -582,19 +577,21 @@ void App::stop_cleanly() {
 }
 // What an operator does about partitions whose only disk is gone: their topics are given up.
 Task<void> App::give_up_lost_topics() {
-  // Again and again for a while: this node may only just be hearing of topics and of first uses.
-  for (int round = 0; round < 30; ++round) {
+  // Again and again: this node may only just be hearing of topics and of first uses.
+  while (world_.phase_ == Phase::calm) {
+    bool any = false;
     for (const auto& row : topics()) {
       const bool hit =
           std::any_of(row->assignments.begin(), row->assignments.end(), [&](const Assignment& a) {
             return a.used && a.owner_node == host_of(*world_.wiped_) &&
                    !world_.has_disk(*world_.wiped_, a.owner_disk);
           });
+      any = any || hit;
       if (hit) co_await give_up(row->topic);
     }
+    if (!any) world_.gave_up_ = true;
     co_await sleep_for(env_, world_.in_time(500ms));
   }
-  world_.gave_up_ = true;
 }
 
 Task<void> App::give_up(Topic topic) {

@@ -1,9 +1,14 @@
-// Faults that take data with them for good. The oracle is told exactly which, and demands the rest.
+// Faults that take data with them for good, or hide it for a while. The oracle is told what is
+// gone, and demands the rest.
 #include "internal/simtest/disks.h"
+
+#include <algorithm>
 
 #include "internal/ingress/wal.h"
 #include "internal/moves/local_copy.h"
+#include "internal/moves/staging.h"
 #include "internal/simtest/parts.h"
+#include "pkg/base/assert.h"
 #include "pkg/seglog/frame.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/scan.h"
@@ -45,6 +50,42 @@ std::vector<std::string> sealed_segments(const sim::SimFs& disk) {
   return sealed;
 }
 
+// Every directory that may be a copy of that partition: in its place, staged, or set aside.
+std::vector<std::string> copies_of(const sim::SimFs& disk, const TopicPartition& id) {
+  const std::string placed = cat("/topics/", id.topic, "/", partition_directory_name(id.partition));
+  const std::string staged = cat("/.moves/", moves::staging_name(id));
+  std::vector<std::string> found;
+  for (const std::string& path : disk.all_paths()) {
+    if (path.back() == '/' && (path.find(placed) != path.npos || path.find(staged) != path.npos))
+      found.push_back(path.substr(0, path.size() - 1));
+  }
+  return found;
+}
+
+void each_log(const metastore::ViewPtr& state,
+              const std::function<void(const LogName&, const Topic&, const Assignment&)>& visit) {
+  if (state == nullptr) return;
+  state->topics.for_each([&](const auto& row) {
+    for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
+      visit({{row->topic.name, PartitionId(p)}, row->topic.incarnation}, row->topic,
+            row->assignments[p]);
+    }
+  });
+}
+
+// Leaves of a staged copy what its record calls synced.
+Result<void> cut_to_synced(FileSystem& image, const std::string& directory,
+                           const moves::StagingRecord& record) {
+  NARAD_TRY(const auto copy, moves::read_local_copy(image, directory));
+  for (const auto& segment : copy.segments) {
+    const auto synced = std::ranges::find(record.synced, segment.base, &moves::SyncedSegment::base);
+    NARAD_TRY(auto file, image.open(join_path(directory, seglog::segment_name(segment.base)),
+                                    OpenMode::read_write));
+    NARAD_TRY(file->truncate(synced == record.synced.end() ? 0 : synced->bytes));
+  }
+  return ok();
+}
+
 }  // namespace
 
 void read_copy(FileSystem& fs, const std::string& directory,
@@ -76,17 +117,112 @@ void read_copy(FileSystem& fs, const std::string& directory,
   }
 }
 
-// A node loses its whole disk: what only that disk held is gone, and nothing else may be. Once a
-// run, since a majority that lost its disks is another story.
+// A node loses its whole disk: what only that disk held is gone, and nothing else may be.
 void World::wipe(int node) {
   sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
-  if (wiped_ || !machine.up()) return;
+  if (!machine.up() || std::exchange(replica_lost_, true)) return;
+  look();
   wiped_ = node;
   machine.kill(sim::Machine::Kill::power_cut);
   const auto pending = pending_records(*image_of(machine.disk()));
+  note_copies_lost(node);
   machine.disk().wipe();
+  for (sim::Machine* holder : present_) note_only_copies(node, *holder);
   if (!pending) return oracle_.violation(pending.error().text());
   for (const DurableRecord& record : pending.value()) oracle_.destroyed(record.message->payload);
+}
+
+// What a promotion has stranded there, or will, cannot be asked for any more.
+void World::note_copies_lost(int node) {
+  const auto image = image_of(machines_[static_cast<std::size_t>(node)]->disk());
+  each_log(ownership_.newest(), [&](const LogName& log, const Topic&, const Assignment&) {
+    for (const std::string& directory : copies_of(*image, log.partition)) {
+      read_copy(*image, directory,
+                [&](Offset, std::string_view payload) { oracle_.set_aside(log, payload); });
+    }
+  });
+}
+
+// Of moves that run: of one that has ended, the source may just have said that it has everything.
+void World::note_only_copies(int source, sim::Machine& holder) {
+  if (holder.up() && holder.component<App>().stopping()) return;  // what it knows is not seen
+  each_log(ownership_.newest(), [&](const LogName& log, const Topic& topic, const Assignment& a) {
+    if (a.owner_node != host_of(source) || a.target_node != holder.host()) return;
+    if (expires_after_.contains(topic.name)) return;
+    const auto image = image_of(holder.disk());
+    image->power_cycle();
+    OnlyCopy copy{log, holder.id(), {}};
+    for (const std::string& directory : copies_of(*image, log.partition)) {
+      const std::string file = join_path(directory, "staging.json");
+      if (holder.disk().durable_bytes(file) != image->seen_bytes(file)) continue;
+      const auto found = moves::inspect_staging(*image, directory);
+      if (!found || !found.value().record || found.value().record->move_id != a.move_id) continue;
+      NARAD_ASSERT(cut_to_synced(*image, directory, *found.value().record));
+      read_copy(*image, directory,
+                [&](Offset, std::string_view payload) { copy.payloads.emplace(payload); });
+    }
+    if (!copy.payloads.empty()) only_copies_.push_back(std::move(copy));
+  });
+}
+
+// Before their topics are given up: the moves are taken back, their targets have the time to do
+// away with what they staged, and it has to be somewhere all the same.
+void World::check_only_copies() {
+  if (only_copies_.empty()) return;
+  abort_moves();
+  sim_.run_for(knobs_.config.timing.move_tick * 10);
+  for (OnlyCopy& copy : only_copies_) {
+    // A staged file whose sync has failed is dropped as a whole.
+    if (oracle_.deleted(copy.log) || syncs_failed_.contains(copy.holder)) continue;
+    reach_.hit("only copy looked for");
+    for (const auto& machine : machines_) {
+      const auto image = image_of(machine->disk());
+      for (const std::string& directory : copies_of(*image, copy.log.partition)) {
+        read_copy(*image, directory, [&](Offset, std::string_view payload) {
+          copy.payloads.erase(std::string(payload));
+        });
+      }
+    }
+    if (copy.payloads.empty()) continue;
+    oracle_.violation(cat(copy.payloads.size(), " records of ", to_string(copy.log.partition),
+                          " are gone that ", host_of(copy.holder),
+                          " had staged when their source lost its disk"));
+  }
+}
+
+// The node keeps its partitions and its WAL, and knows nothing of them. It excuses nothing.
+void World::empty_raft(int node) {
+  // A cluster that is being founded may be in that one store alone.
+  const metastore::ViewPtr& state = ownership_.newest();
+  if (state == nullptr || state->members.size() < present_.size()) return;
+  if (std::exchange(replica_lost_, true)) return;
+  sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
+  machine.kill(sim::Machine::Kill::power_cut);
+  machine.disk().cancel_cut();
+  NARAD_ASSERT(remove_tree(machine.disk(), "/data/metastore"));
+  NARAD_ASSERT(machine.disk().sync_dir("/data"));
+  reach_.hit("Raft store emptied");
+}
+
+// The node starts with an empty directory in place of its volume. It excuses nothing.
+void World::unmount(int node, Nanos length) {
+  if (unmounted_) return;
+  unmounted_ = node;
+  machines_[static_cast<std::size_t>(node)]->kill(sim::Machine::Kill::power_cut);
+  later(length, [this] { mount(); });
+}
+
+void World::mount() {
+  if (!unmounted_ || std::exchange(mounted_again_, true)) return;
+  machines_[static_cast<std::size_t>(*unmounted_)]->kill(sim::Machine::Kill::process_exit);
+}
+
+// The bare mount point is a new disk to the node. What it puts there is kept as a further one.
+std::vector<std::string> World::volumes_of(int node) const {
+  if (!knobs_.volume) return {};
+  if (unmounted_ != node) return {"/volume"};
+  if (!mounted_again_) return {"/bare"};
+  return {"/bare", "/volume"};
 }
 
 // One bit of a sealed segment flips, on that node or the next that has one. It may cost the records

@@ -19,9 +19,10 @@ constexpr Nanos kLeeway = 100ms;
 
 // The topic whose partition has that segment; empty if the path is none of a segment in its place.
 std::string topic_of(std::string_view path) {
-  constexpr std::string_view kTopicsIn = "/data/topics/";
-  if (!path.starts_with(kTopicsIn) || !path.ends_with(".log")) return {};
-  path.remove_prefix(kTopicsIn.size());
+  constexpr std::string_view kTopicsIn = "/topics/";
+  const std::size_t at = path.find(kTopicsIn);
+  if (at == path.npos || !path.ends_with(".log")) return {};
+  path.remove_prefix(at + kTopicsIn.size());
   return std::string(path.substr(0, path.find('/')));
 }
 

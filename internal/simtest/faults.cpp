@@ -8,6 +8,8 @@ namespace narad::simtest {
 
 using namespace std::chrono_literals;
 
+constexpr std::string_view kAtSource = "source_";  // before the name of any fault
+
 void World::went_down(int node) {
   // Acks of its partitions that were not on disk yet may be forgotten.
   oracle_.crashed([&](const LogName& log) {
@@ -49,6 +51,7 @@ void World::apply(const sim::Fault& fault) {
   } else if (fault.kind == "eio_write") {
     machine.disk().fail_call(sim::FsCall::pwrite, number + 1);
   } else if (fault.kind == "eio_sync") {
+    syncs_failed_.insert(machine.id());
     machine.disk().fail_call(sim::FsCall::sync, number + 1);
   } else if (fault.kind == "eio_read") {
     machine.disk().fail_call(sim::FsCall::pread, number + 1);
@@ -73,6 +76,13 @@ void World::apply(const sim::Fault& fault) {
     later(in_time(12s), [&machine, boots = machine.boots()] {
       if (machine.up() && machine.boots() == boots) machine.kill(sim::Machine::Kill::process_exit);
     });
+  } else if (fault.kind == "empty_raft") {
+    empty_raft(machine.id());
+  } else if (fault.kind == "unmount") {
+    unmount(machine.id(), 1s + std::chrono::milliseconds(number));
+  } else if (fault.kind.starts_with(kAtSource)) {
+    aim_at_source({fault.at_ms, fault.kind.substr(kAtSource.size()), fault.node, fault.number},
+                  400);
   } else {
     apply_to_network(fault);
   }
@@ -123,10 +133,11 @@ void World::apply_to_network(const sim::Fault& fault) {
   } else if (fault.kind == "strike") {
     strikes_.push_back({draw_strike(number), static_cast<int>(node), sim_.now() + 10s});
   } else if (fault.kind == "pause") {
-    sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
-    if (!machine.up() || machine.paused()) return;
-    machine.pause();
-    later(length, [&machine] { machine.resume(); });
+    pause(node, length, false);
+  } else if (fault.kind == "suspend") {
+    suspend(node, length);
+  } else if (fault.kind == "away") {
+    keep_away(node, number % 4 != 0);
   } else {
     NARAD_ASSERT(false, fault.kind);
   }
@@ -135,6 +146,7 @@ void World::apply_to_network(const sim::Fault& fault) {
 // What is cut off for good stays so.
 void World::heal_network() {
   net_.heal();
+  check_leases();
   for (const int node : cut_off_) net_.partition({node});
 }
 
@@ -148,18 +160,44 @@ void World::doom(int node, std::uint64_t number) {
     other->component<App>().start_moving_away(node);
     break;
   }
+  later(std::chrono::milliseconds(number),
+        [this, node, number] { keep_away(node, number % 3 == 0); });
+}
+
+void World::keep_away(int node, bool alive) {
+  const auto at = static_cast<std::size_t>(node);
   const Nanos outage = knobs_.config.timing.dead_after * 7;
-  later(std::chrono::milliseconds(number), [this, node, &machine, outage, cut = number % 3 == 0] {
-    down_until_[static_cast<std::size_t>(node)] = sim_.now() + outage;
-    if (!cut) return machine.kill(sim::Machine::Kill::power_cut);
-    cut_off_.insert(node);
+  down_until_[at] = sim_.now() + outage;
+  if (!alive) return machines_[at]->kill(sim::Machine::Kill::power_cut);
+  cut_off_.insert(node);
+  heal_network();
+  later(outage, [this, node, at] {
+    cut_off_.erase(node);
+    down_until_[at] = Nanos(0);
     heal_network();
-    later(outage, [this, node] {
-      cut_off_.erase(node);
-      down_until_[static_cast<std::size_t>(node)] = Nanos(0);
-      heal_network();
-    });
   });
+}
+
+// A move is over in a blink, so that chance hardly ever hits one. The fault waits for the next
+// source whose target has all that was listed; if none comes, it hits the node that it names.
+void World::aim_at_source(sim::Fault fault, int looks) {
+  const auto source = source_of_whole_copy();
+  if (!source && looks > 0) {
+    return later(5ms, [this, fault, looks] { aim_at_source(fault, looks - 1); });
+  }
+  fault.node = source.value_or(fault.node);
+  later(std::chrono::milliseconds(fault.number % 11), [this, fault] { apply(fault); });
+}
+
+std::optional<int> World::source_of_whole_copy() {
+  for (const auto& machine : present_) {
+    if (!machine->up() || !machine->component<App>().started()) continue;
+    for (const wire::MoveReport& report : machine->component<App>().node().move_reports()) {
+      if (report.bytes_total == 0 || report.bytes_done < report.bytes_total) continue;
+      return owner_of({report.move.partition, report.move.incarnation});
+    }
+  }
+  return std::nullopt;
 }
 
 // The next partition that is frozen loses one of those who are to end the freeze, for longer than
@@ -194,9 +232,9 @@ void World::strike(const Assignment& frozen, std::uint64_t number) {
   reach_.hit(cat("ambush: ", number % 3 == 0 ? "source" : number % 3 == 1 ? "target" : "leader"));
   switch (number / 3 % 4) {
     case 0:
+      return pause(node, length, false);
     case 1:
-      machine.pause();
-      return later(length, [&machine] { machine.resume(); });
+      return suspend(node, length);
     case 2:
       net_.partition({node});
       return later(length, [this] { heal_network(); });
@@ -208,11 +246,16 @@ void World::strike(const Assignment& frozen, std::uint64_t number) {
 // An end of a fault, unless calm has come before.
 void World::later(Nanos delay, std::function<void()> what) {
   sim_.after(delay, sim::kWorld, "fault ends", [this, what = std::move(what)](bool) {
-    if (phase_ == Phase::faults) what();
+    if (phase_ != Phase::faults) return;
+    check_leases();
+    what();
+    check_leases();
   });
 }
 
 void World::heal() {
+  check_leases();
+  mount();
   cut_off_.clear();
   net_.heal();
   net_.clear_links();

@@ -56,18 +56,19 @@ void quicken(const sim::Sim& sim, Knobs& k) {
   k.quick = true;
   Config::Timing& timing = k.config.timing;
   timing.raft_tick = std::chrono::milliseconds(r.below(10) == 0 ? 50 : 125);
+  timing.join_retry /= 4;
   if (k.nodes == 5 && r.below(2) == 0) set_nodes(k, 3);
   if (!k.moves) return;
   // A dead owner is replaced after five times that: in half of them before the run is over.
   timing.dead_after /= r.below(2) == 0 ? 3 : 6;
-  timing.heartbeat = timing.dead_after / 6;
+  timing.heartbeat = timing.dead_after / 4;  // two in a lease: they are much of what a seed costs
   timing.freeze_ttl /= 4;
   if (timing.move_tick > Nanos(200ms)) timing.move_tick = 300ms;
 }
 
 }  // namespace
 
-Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick) {
+Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick, int nodes) {
   Rng r = sim.stream("knobs");
   Knobs k;
   const auto pick = [&](std::initializer_list<std::uint64_t> from) {
@@ -97,6 +98,7 @@ Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick) {
   if (cluster) draw_cluster(sim, k);
   if (moves) draw_moves(sim, k);
   if (quick) quicken(sim, k);
+  if (nodes > 0) set_nodes(k, nodes);
   k.text =
       cat("segment ", k.log.segment_bytes, ", frame ", k.log.frame_raw_bytes, ", wal segment ",
           k.ingress.segment_bytes_max, ", batch ", k.dispatch.plan.batch_records_max, ", message ",

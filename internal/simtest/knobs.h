@@ -23,6 +23,7 @@ struct Knobs {
   bool joiner = false;  // the last of them is no founder, and starts later
   bool quick = false;   // the faults last for seconds, not for a minute
   bool moves = false;   // an operator moves partitions about
+  bool volume = false;  // each node has a second disk
   bool brakes = false;  // which somebody holds back meanwhile, and lets go on
   // One partition under constant load, which is moved about; whoever takes part is struck.
   bool under_load = false;
@@ -33,7 +34,8 @@ struct Knobs {
 // The name of a node of a cluster, and of its machine.
 std::string host_of(int index);
 // `quick`: for a run of a few seconds, in which there have to be elections and moves all the same.
-Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick = false);
+// `nodes`: 0 leaves it to the seed.
+Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick = false, int nodes = 0);
 // Of the scenario "members": a quick cluster with moves, and one node more.
 Knobs draw_member_knobs(const sim::Sim& sim);
 // Of the scenario "moves": four nodes, one partition, everything that moves wait for is short.

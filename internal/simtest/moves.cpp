@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "internal/metastore/move_rules.h"
+#include "internal/node/quarantine.h"
 #include "internal/simtest/disks.h"
 #include "internal/simtest/parts.h"
+#include "pkg/json/decode.h"
 
 namespace narad::simtest {
 
@@ -16,6 +18,12 @@ constexpr Nanos kLookEvery = 250ms;
 constexpr Nanos kMovesMax = 400s;  // after all faults, until every move has ended by itself
 
 bool is_aside(std::string_view name) { return name.find(".quarantine") != std::string_view::npos; }
+
+// Whether the path is on the disk of that id.
+bool is_on(const sim::SimFs& fs, const std::string& path, const std::string& disk) {
+  const auto id = fs.seen_bytes(path.substr(0, path.find('/', 1)) + "/disk.id");
+  return id && as_chars(*id).starts_with(disk);
+}
 
 }  // namespace
 
@@ -35,8 +43,10 @@ Task<void> App::move_somewhere(Rng& random) {
   const PartitionId partition(static_cast<std::uint32_t>(random.below(row->topic.partitions)));
   auto command = draw_move(random, *row, partition);
   if (!command) co_return;
+  const bool aborts = std::holds_alternative<metastore::ClearTarget>(*command);
   auto result = co_await node_.metastore().propose(std::move(*command));
-  if (result && result.value().done()) world_.reach_.hit("operator: moved, retargeted or aborted");
+  if (result && result.value().done())
+    world_.reach_.hit(aborts ? "operator: aborted a move" : "operator: moved or retargeted");
 }
 
 // Where it goes, or that it stays after all.
@@ -71,7 +81,7 @@ std::optional<metastore::Command> App::draw_move(Rng& random, const metastore::T
   set.owner_node = a.owner_node;
   set.move_id = a.move_id;
   set.target_node = to.id;
-  set.target_disk = to.disks.front();
+  set.target_disk = to.disks.back();
   set.reason = "operator";
   set.now = env_.clock.wall_millis();
   return set;
@@ -115,6 +125,7 @@ void World::look() {
     shown_[i] = view;
     const metastore::ViewPtr& newest = ownership_.newest();
     if (newest == nullptr || view->applied > newest->applied) note_deaths(*view);
+    if (newest != nullptr && view->applied > newest->applied) note_promotions(*newest, *view);
     for (const auto& change : ownership_.shown(view)) changed_hands(change);
   }
   ownership_.asked_all(sim_.now());
@@ -128,6 +139,17 @@ void World::note_deaths(const metastore::State& state) {
     } else {
       died_at_.emplace(m->id, sim_.now());
     }
+  });
+}
+
+// From the history: the partition may have moved on since the last look.
+void World::note_promotions(const metastore::State& before, const metastore::State& now) {
+  before.moves.diff(now.moves, [&](const auto*, const metastore::MoveRecord* move) {
+    if (move == nullptr || move->outcome != metastore::MoveOutcome::promoted) return;
+    if (move->ended_at <= before.applied) return;
+    const auto receipt = json::parse_body(move->receipt);
+    const Offset hwm(receipt.value().root().find("end").value().as_uint64().value());
+    oracle_.promoted({{move->topic, move->partition}, move->incarnation}, hwm);
   });
 }
 
@@ -146,6 +168,7 @@ void World::check_silence(const Ownership::Change& change) {
 void World::look_regularly() {
   look();
   check_former_owners();
+  check_leases();
   if (phase_ != Phase::faults) release_brakes();
   sim_.after(kLookEvery, sim::kWorld, "look", [this](bool) { look_regularly(); });
 }
@@ -165,8 +188,6 @@ void World::changed_hands(const Ownership::Change& change) {
                   life_of(at, machine.boots()));
   } else if (change.how == MoveOutcome::promoted) {
     check_silence(change);
-    oracle_.promoted(change.log);
-    replaced_.emplace_back(from, change.log);
   }
   if (change.from == change.to) return;  // it owns it again
   if (!machine.up() || !machine.component<App>().started()) return;
@@ -297,8 +318,9 @@ std::vector<std::string> World::leftovers() const {
       const std::string name = rest.substr(slash + 1);
       if (row == nullptr) continue;
       for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
-        if (name == partition_directory_name(PartitionId(p)) &&
-            row->assignments[p].owner_node != machine->host())
+        if (name != partition_directory_name(PartitionId(p))) continue;
+        const Assignment& a = row->assignments[p];
+        if (a.owner_node != machine->host() || !is_on(machine->disk(), path, a.owner_disk))
           found.push_back(cat(machine->host(), ":", path));
       }
     }
@@ -307,23 +329,20 @@ std::vector<std::string> World::leftovers() const {
 }
 
 // What a dead owner committed last is in its own copy, which somebody has set aside by now.
+// Only copies count that an operator is shown, under the name of their partition.
 void World::read_copies_set_aside() {
-  for (const auto& [node, log] : replaced_) {
-    if (wiped_ == node) oracle_.copies_lost(log);
-  }
   for (const auto& machine : machines_) {
-    for (const std::string& path : machine->disk().all_paths()) {
-      if (path.back() != '/' || !is_aside(path)) continue;
-      const std::string directory = path.substr(0, path.size() - 1);
-      for (const auto& row : machines_[0]->component<App>().topics()) {
-        if (path.find(row->topic.name) == std::string::npos) continue;
-        for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
-          const LogName log{{row->topic.name, PartitionId(p)}, row->topic.incarnation};
-          if (!oracle_.contested(log)) continue;
-          read_copy(machine->disk(), directory,
-                    [&](Offset, std::string_view payload) { oracle_.set_aside(log, payload); });
-        }
-      }
+    std::vector<node::Disk> disks{{"", knobs_.config.storage.data_dir, ""}};
+    for (const std::string& path : volumes_of(machine->id())) disks.push_back({"", path, ""});
+    const auto listed = node::find_quarantined(machine->disk(), disks);
+    if (!listed) return oracle_.violation(listed.error().text());
+    for (const SetAsideCopy& copy : listed.value()) {
+      const auto* row = ownership_.newest()->topics.find(copy.topic);
+      if (row == nullptr || !copy.partition) continue;
+      const LogName log{{copy.topic, *copy.partition}, row->topic.incarnation};
+      if (!oracle_.contested(log)) continue;
+      read_copy(machine->disk(), copy.path,
+                [&](Offset, std::string_view payload) { oracle_.set_aside(log, payload); });
     }
   }
 }

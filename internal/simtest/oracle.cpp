@@ -111,8 +111,12 @@ void Oracle::seen(const LogName& log, const StoredRecord& record) {
   }
   Position& p = logs_[log][record.offset];
   // What a dead owner wrote last may stand where its successor wrote something else.
-  if (p.id != 0 && p.id != *id && !contested_.contains(log)) {
-    violation(cat(where, " was message ", p.id, " and is now ", *id));
+  if (p.id != 0 && p.id != *id) {
+    if (contested(log) && record.offset >= contested_.at(log)) {
+      lives_[{m.topic, m.incarnation}].rivals.emplace(p.id, *id);
+    } else {
+      violation(cat(where, " was message ", p.id, " and is now ", *id));
+    }
   }
   p.id = *id;
   ++counts_.read;
@@ -123,6 +127,7 @@ void Oracle::delivered(const LogName& log, const StoredRecord& record, int boot,
   seen(log, record);
   Position& p = logs_[log][record.offset];
   ++counts_.delivered;
+  if (p.id != 0) messages_.at(p.id).delivered = true;
   if (std::exchange(p.delivered, true)) ++counts_.redelivered;
   // An answer that took longer than a lease lasts (a slow disk under another partition of it) says
   // what was so once: since then others may have had the record, and acked it.
@@ -182,8 +187,9 @@ void Oracle::moved(const LogName& log, Nanos armed_after, int boot) {
   fresh_acks_[log].clear();
 }
 
-void Oracle::promoted(const LogName& log) {
-  contested_.insert(log);
+void Oracle::promoted(const LogName& log, Offset hwm) {
+  Offset& lowest = contested_.emplace(log, hwm).first->second;
+  lowest = std::min(lowest, hwm);
   moved(log, Nanos(0), -1);
 }
 
@@ -192,13 +198,24 @@ void Oracle::set_aside(const LogName& log, std::string_view payload) {
 }
 
 bool Oracle::is_stranded(const Sent& m, std::uint64_t id) const {
-  for (const LogName& log : contested_) {
+  for (const auto& [log, hwm] : contested_) {
     if (log.partition.topic != m.topic || log.incarnation != m.incarnation) continue;
     const auto aside = aside_.find(log);
-    if (copies_lost_.contains(log) || (aside != aside_.end() && aside->second.contains(id)))
-      return true;
+    if (aside != aside_.end() && aside->second.contains(id)) return true;
   }
   return false;
+}
+
+// Of two messages at one offset, one is the replaced owner's, whose copy stays until it expires.
+void Oracle::check_rivals(const Life& life) {
+  if (life.retention) return;
+  const auto explained = [&](std::uint64_t id) {
+    return messages_.at(id).may_be_lost || is_stranded(messages_.at(id), id);
+  };
+  for (const auto& [one, other] : life.rivals) {
+    if (explained(one) || explained(other)) continue;
+    violation(cat("messages ", one, " and ", other, " had one offset, and neither was set aside"));
+  }
 }
 
 void Oracle::destroyed(std::string_view payload) {
@@ -233,6 +250,10 @@ void Oracle::retention(const std::string& topic, Incarnation incarnation, Nanos 
   if (!life.retention || retention < *life.retention) life.retention = retention;
 }
 
+void Oracle::drained() {
+  for (auto& [id, m] : messages_) m.withheld = m.state == State::accepted && !m.delivered;
+}
+
 void Oracle::log_read(const LogName& log, Offset oldest, Offset hwm,
                       const std::vector<StoredRecord>& records) {
   Offset expected = oldest;
@@ -258,12 +279,13 @@ void Oracle::topic_read(const std::string& topic, Incarnation incarnation, Nanos
                         Reroutes reroutes) {
   const Life& life = lives_[{topic, incarnation}];
   if (life.deleted) return;
+  check_rivals(life);
   std::map<std::uint64_t, std::uint64_t> times;
   for (const auto& [log, held] : held_) {
     if (log.partition.topic != topic || log.incarnation != incarnation) continue;
     for (const auto& [id, n] : held) times[id] += n;
   }
-  for (const auto& [id, m] : messages_) {
+  for (auto& [id, m] : messages_) {
     if (m.topic != topic || m.incarnation != incarnation) continue;
     const auto it = times.find(id);
     const std::uint64_t n = it == times.end() ? 0 : it->second;
@@ -275,6 +297,10 @@ void Oracle::topic_read(const std::string& topic, Incarnation incarnation, Nanos
       }
       violation(cat("message ", id, " of ", topic, "@", to_hex16(incarnation.value()),
                     " was accepted and is lost"));
+    }
+    // Once: a later start may hand over again what was stranded.
+    if (std::exchange(m.withheld, false) && !m.delivered && n > 0 && !aged && !m.may_be_lost) {
+      violation(cat("message ", id, " of ", topic, " is stored and was never delivered"));
     }
     if (n > 1 && reroutes != Reroutes::any) {
       std::string where;

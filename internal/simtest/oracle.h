@@ -71,12 +71,11 @@ class Oracle {
   // only the memory of `boot`'s life knew them and it is not the present one of the owner so far.
   void moved(const LogName& log, Nanos armed_after, int boot);
   // Another node took over from a dead one: what the dead one did last is only in its own copy.
-  void promoted(const LogName& log);
+  // Below `hwm` both have the same.
+  void promoted(const LogName& log, Offset hwm);
   bool contested(const LogName& log) const { return contested_.contains(log); }
-  // Read in a copy of that log that was set aside.
+  // Read in a copy of that log that is listed as set aside, or on a disk as it was lost.
   void set_aside(const LogName& log, std::string_view payload);
-  // All copies that were set aside of it may be gone (a lost disk).
-  void copies_lost(const LogName& log) { copies_lost_.insert(log); }
 
   // ---- damage
   // A fault has taken what may have been the only copy of that message.
@@ -88,6 +87,9 @@ class Oracle {
 
   // ---- topics
   void topic_deleted(const std::string& topic, Incarnation incarnation);
+  bool deleted(const LogName& log) {
+    return lives_[{log.partition.topic, log.incarnation}].deleted;
+  }
   // From now on records of that life older than `retention` may be gone.
   void retention(const std::string& topic, Incarnation incarnation, Nanos retention);
   // A clock was put forward so little that nobody can tell: where there is a retention at all,
@@ -95,6 +97,9 @@ class Oracle {
   void clocks_unsure() { clocks_unsure_ = true; }
 
   // ---- judging the end
+  // Consumers are given nothing any more: what is accepted by now and is read back has to have been
+  // delivered, whatever the broker thinks of its lag.
+  void drained();
   // Everything that `log` holds, oldest first, was just passed to seen(); `oldest` is its first
   // offset and `hwm` its end. Offsets must be dense.
   void log_read(const LogName& log, Offset oldest, Offset hwm,
@@ -125,6 +130,8 @@ class Oracle {
     Nanos accepted_at{0};
     PartitionId home{0};
     bool may_be_lost = false;  // destroyed()
+    bool delivered = false;
+    bool withheld = false;  // not delivered by drained()
   };
   struct Position {
     std::uint64_t id = 0;
@@ -139,7 +146,8 @@ class Oracle {
   struct Life {
     bool deleted = false;
     std::optional<Nanos> retention;
-    std::set<Offset> rotted;  // in any of its partitions
+    std::set<Offset> rotted;                                   // in any of its partitions
+    std::set<std::pair<std::uint64_t, std::uint64_t>> rivals;  // ids that were seen at one offset
   };
   using LifeKey = std::pair<std::string, Incarnation>;
 
@@ -149,6 +157,7 @@ class Oracle {
 
   Nanos now() const { return clock_ ? clock_() : Nanos(0); }
   bool all_rotted(const LogName& log, Offset from, Offset to);
+  void check_rivals(const Life& life);
   bool is_stranded(const Sent& m, std::uint64_t id) const;
 
   const bool late_answers_;
@@ -161,9 +170,8 @@ class Oracle {
       held_;  // id -> times, of the last log_read()
   std::map<LogName, std::set<Offset>> fresh_acks_;
   std::map<LifeKey, Life> lives_;
-  std::set<LogName> contested_;  // taken over from a dead owner
+  std::map<LogName, Offset> contested_;  // taken over from a dead owner, at that HWM the lowest
   bool clocks_unsure_ = false;
-  std::set<LogName> copies_lost_;
   std::map<LogName, std::set<std::uint64_t>> aside_;  // ids in copies that were set aside
   std::vector<std::string> violations_;
   Counts counts_;

@@ -21,6 +21,9 @@ using sim::Rng;
 
 inline constexpr const char* kTopics[] = {"orders", "clicks", "audit", "short"};
 
+// What the rate of a clock is drawn from, where partitions move.
+inline constexpr sim::Ppm kSlowestClock = 700'000, kFastestClock = 1'350'000;
+
 // What is done to whom in the middle of a move (strikes.cpp).
 struct Strike {
   enum class Victim { source, target, leader, source_target, source_leader, target_leader };
@@ -35,6 +38,7 @@ struct Strike {
   bool source_returns = false;
   bool whole = false;      // only while all that was listed is copied
   bool in_commit = false;  // only while the source writes a commit
+  bool suspends = false;   // a pause is one of the whole machine
   bool replaces = false;   // the second half of that
 };
 
@@ -55,12 +59,30 @@ class World {
   void apply_to_network(const sim::Fault& fault);
   void doom(int node, std::uint64_t number);
   void heal_network();
+  void keep_away(int node, bool alive);
+  void aim_at_source(sim::Fault fault, int looks);
+  std::optional<int> source_of_whole_copy();
   void ambush(std::uint64_t number);
   void watch_for_freezes(std::uint64_t number, int looks);
   void strike(const Assignment& frozen, std::uint64_t number);
 
-  // ---- data that is gone for good (disks.cpp)
+  // ---- nodes that nobody hears (silence.cpp)
+  void pause(int node, Nanos length, bool suspended);
+  void suspend(int node, Nanos length);
+  Nanos mono_of(std::size_t node) const;
+  // To be called whenever a node may have been let out of a cut or a pause.
+  void check_leases();
+  void check_standstill(std::size_t node);
+
+  // ---- data that is gone, for good or for a while (disks.cpp)
   void wipe(int node);
+  void note_copies_lost(int node);
+  void note_only_copies(int source, sim::Machine& holder);
+  void check_only_copies();
+  void empty_raft(int node);
+  void unmount(int node, Nanos length);
+  void mount();
+  std::vector<std::string> volumes_of(int node) const;  // beside its data directory
   void rot(int node, std::uint64_t number);
 
   // ---- who belongs to the cluster (members.cpp)
@@ -133,6 +155,7 @@ class World {
   void read_back(const char* when);
   void collect_reach();
   void run_faults();
+  Config config_of(int node) const;
   void stop_all_cleanly();
 
   // ---- who owns what (moves.cpp)
@@ -144,6 +167,7 @@ class World {
     return deaths_ ? Oracle::Reroutes::of_dead_owners : Oracle::Reroutes::none;
   }
   void note_deaths(const metastore::State& state);
+  void note_promotions(const metastore::State& before, const metastore::State& now);
   void check_silence(const Ownership::Change& change);
   void changed_hands(const Ownership::Change& change);
   void check_former_owners();
@@ -175,6 +199,24 @@ class World {
   bool drained_ = false;
   std::optional<int> wiped_;  // the node that lost its disk
   bool gave_up_ = false;
+  bool replica_lost_ = false;     // once a run: a majority that lost theirs is another story
+  std::optional<int> unmounted_;  // the node that started without its volume
+  bool mounted_again_ = false;
+  std::set<int> syncs_failed_;  // nodes
+  struct OnlyCopy {
+    LogName log;
+    int holder = 0;
+    std::set<std::string> payloads;
+  };
+  std::vector<OnlyCopy> only_copies_;  // staged when their source lost its disk
+  struct Silence {
+    Nanos since{0};
+    bool cut_off = false;  // else only paused
+    // By opening of the log and move, when the lease had run out.
+    std::map<std::pair<std::uint64_t, RaftIndex>, Offset> hwms;
+  };
+  std::map<std::size_t, Silence> silent_;
+  std::map<std::size_t, Nanos> suspended_at_;  // by the node's own clock, if its last pause is such
   Ownership ownership_;
   bool deaths_ = false;                    // a dispatcher was told that an owner is dead
   std::vector<metastore::ViewPtr> shown_;  // by each node, when it was last asked
@@ -187,8 +229,7 @@ class World {
     Offset hwm{0};
   };
   std::vector<FormerOwner> former_owners_;
-  std::vector<std::pair<int, LogName>> replaced_;  // owners, while they counted as dead
-  std::map<std::string, Nanos> died_at_;           // members that count as dead, since when
+  std::map<std::string, Nanos> died_at_;  // members that count as dead, since when
   struct Written {
     Nanos at{0};
     Nanos clock_error{0};  // then
@@ -266,6 +307,7 @@ class App {
   // Started, and a member that has seen what the others know.
   bool ready() { return ready_ && !stopping_ && node_.broker().readiness().ready; }
   bool stopping() const { return stopping_; }
+  bool produces() const { return producers_ > 0; }
   bool stopped() const { return stopped_; }
   void stop_cleanly();
   std::string describe();
@@ -338,6 +380,7 @@ class App {
   bool ready_ = false;
   bool stopping_ = false;
   bool stopped_ = false;
+  int producers_ = 0;  // that have not ended
   TaskGroup clients_;  // they use the broker, which goes with a clean stop
   TaskGroup tasks_;
 };

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <utility>
 
 #include "internal/simtest/world.h"
 
@@ -25,13 +26,19 @@ std::vector<sim::FaultKind> cluster_faults(std::int64_t seconds, bool moves) {
       {"deaf", 1, in_time(20'000)},
       {"resets", 2, 3},
       {"slow_link", 1, 8'000},
-      {"pause", 2, in_time(15'000)},
+      {"pause", 1, in_time(15'000)},
+      {"suspend", 1, in_time(15'000)},
       {"wipe", 1, 0},
   };
   if (moves) {
     kinds.push_back({"doom", 2, in_time(4'000)});
     kinds.push_back({"ambush", 4, 1'199});
+    kinds.push_back({"source_away", 2, 43});
+    kinds.push_back({"source_suspend", 1, in_time(20'000)});
+    kinds.push_back({"source_wipe", 1, 10});
   }
+  kinds.push_back({moves ? "source_empty_raft" : "empty_raft", 1, 10});
+  kinds.push_back({moves ? "source_unmount" : "unmount", 1, in_time(30'000)});
   return kinds;
 }
 
@@ -74,16 +81,25 @@ sim::Plan cluster_plan_of(std::uint64_t seed) {
   const bool minute = sim::derive(seed, "a minute") % 16 == 0;
   const std::int64_t seconds = minute ? kFaultSeconds : 10;
   shape.duration_ms = 58'000 * seconds / kFaultSeconds;
-  shape.faults_max = minute ? 20 : 12;
+  shape.faults_max = minute ? 23 : 14;
   // Found plans of before (testdata/sim) have no moves; a quarter of the seeds neither.
   const bool moves = seed % 4 != 0;
   shape.kinds = cluster_faults(seconds, moves);
   sim::Plan plan = sim::draw_plan(shape, seed);
   if (moves) plan.options["moves"] = 1;
+  // Early enough for the source to be replaced.
+  for (sim::Fault fault : std::exchange(plan.faults, {})) {
+    if (fault.kind == "source_away") fault.at_ms = 500 + fault.at_ms / 4;
+    add_fault(plan, fault);
+  }
+  const auto unmounts = [](const sim::Fault& f) { return f.kind.ends_with("unmount"); };
+  if (std::ranges::any_of(plan.faults, unmounts)) plan.options["volume"] = 1;
   if (!minute) {
     plan.options["seconds"] = seconds;
     // The faults wait until there is a cluster, or else there often is none.
     if (sim::derive(seed, "founded") % 8 != 0) plan.options["founded"] = 1;
+    // The very last stop and start meet no fault, and are much the same every time.
+    if (sim::derive(seed, "last stop") % 8 != 0) plan.options["last_stop"] = 0;
   }
   return plan;
 }
@@ -94,10 +110,13 @@ sim::Plan members_plan_of(std::uint64_t seed) {
   shape.scenario = kMembersScenario;
   shape.nodes = {0, 1, 2, 3, 4, 5};
   shape.duration_ms = (kSeconds - 1) * 1000;
-  shape.faults_max = 16;
+  shape.faults_max = 17;
   shape.kinds = cluster_faults(kSeconds, true);
   // A decommission has to end by itself, and that of a node without its disk waits for an operator.
-  std::erase_if(shape.kinds, [](const sim::FaultKind& k) { return k.kind == "wipe"; });
+  std::erase_if(shape.kinds, [](const sim::FaultKind& k) {
+    return k.kind.ends_with("wipe") || k.kind.ends_with("unmount") ||
+           k.kind.ends_with("empty_raft");
+  });
   shape.kinds.push_back({"rot", 5, 999});
   shape.kinds.push_back({"cancel_decommission", 2, 0});
   sim::Plan plan = sim::draw_plan(shape, seed);
@@ -171,11 +190,30 @@ std::vector<std::string> required_marks(std::string_view scenario) {
     marks.emplace_back("short writes");
     return marks;
   }
-  for (const char* mark :
-       {"delivered by another node than the owner", "rerouted", "fault: isolate", "fault: split",
-        "fault: one_way", "fault: deaf", "fault: resets", "fault: slow_link", "fault: pause",
-        "topic given up with its disk", "log: leading the cluster", "log: leads no longer",
-        "log: leadership handed over", "operator: held moves back", "operator: let moves go on"}) {
+  for (const char* mark : {"delivered by another node than the owner",
+                           "rerouted",
+                           "fault: isolate",
+                           "fault: split",
+                           "fault: one_way",
+                           "fault: deaf",
+                           "fault: resets",
+                           "fault: slow_link",
+                           "fault: pause",
+                           "topic given up with its disk",
+                           "log: leading the cluster",
+                           "log: leads no longer",
+                           "log: leadership handed over",
+                           "operator: held moves back",
+                           "operator: let moves go on",
+                           "fault: suspend",
+                           "fault: unmount",
+                           "Raft store emptied",
+                           "only copy looked for",
+                           "move lease ran out",
+                           "partition moved",
+                           "partition promoted",
+                           "records stranded",
+                           "operator: aborted a move"}) {
     marks.emplace_back(mark);
   }
   return marks;

@@ -95,6 +95,7 @@ Strike World::draw_strike(std::uint64_t number) const {
     s.length = freeze * 2 + 500ms;
     s.retargeted = random.below(2) == 0;
   }
+  s.suspends = random.below(2) == 0;
   return s;
 }
 
@@ -237,8 +238,7 @@ void World::hold(int node, const Strike& strike) {
   if (!machine.up() || machine.paused()) return;
   switch (strike.action) {
     case Strike::Action::pause:
-      machine.pause();
-      return later(strike.length, [&machine] { machine.resume(); });
+      return pause(node, strike.length, strike.suspends);
     case Strike::Action::cut_off:
       cut_off_.insert(node);
       heal_network();

@@ -21,8 +21,11 @@ Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
   if (plan.scenario == kMovesScenario) return draw_load_knobs(sim);
   if (plan.scenario == kWalkScenario) return walk_knobs(sim);
   if (plan.scenario == kMembersScenario) return draw_member_knobs(sim);
-  return draw_knobs(sim, plan.scenario == kClusterScenario, plan.option("moves", 0) != 0,
-                    plan.option("seconds", kFaultSeconds) < kFaultSeconds);
+  Knobs knobs = draw_knobs(sim, plan.scenario == kClusterScenario, plan.option("moves", 0) != 0,
+                           plan.option("seconds", kFaultSeconds) < kFaultSeconds,
+                           static_cast<int>(plan.option("nodes", 0)));
+  knobs.volume = plan.option("volume", 0) != 0;
+  return knobs;
 }
 
 }  // namespace
@@ -61,7 +64,8 @@ World::World(const sim::Plan& plan, const sim::RunWish& wish, Defect defect, boo
     if (knobs_.moves) {
       // Any two clocks differ by less than a factor of two: all that moves assume of them.
       sim::Rng random = sim_.stream("clock rate", static_cast<std::uint64_t>(i));
-      machines_.back()->clock().set_rate(static_cast<sim::Ppm>(random.range(700'000, 1'350'000)));
+      machines_.back()->clock().set_rate(
+          static_cast<sim::Ppm>(random.range(kSlowestClock, kFastestClock)));
     }
     if (knobs_.slow_disk_max > Nanos(0)) {
       machines_.back()->disk().faults.slow = 100'000;
@@ -74,13 +78,28 @@ World::World(const sim::Plan& plan, const sim::RunWish& wish, Defect defect, boo
   expires_after_["short"] = short_retention();
 }
 
+Config World::config_of(int node) const {
+  Config config = knobs_.config;
+  if (knobs_.nodes > 1) config.cluster.node_id = host_of(node);
+  // The founders know nothing of who joins later.
+  if (knobs_.joiner && node + 1 < knobs_.nodes) config.cluster.peers.pop_back();
+  config.storage.data_dirs = volumes_of(node);
+  if (phase_ == Phase::read_back) {
+    // Nobody is to be found dead any more, and hurried heartbeats are much of what a start costs.
+    config.timing.heartbeat = Config::Timing{}.heartbeat;
+    config.timing.dead_after = Config::Timing{}.dead_after;
+    config.timing.raft_tick = 50ms;
+  }
+  return config;
+}
+
 World::Moment World::moment() {
   look();
   Moment m;
   m.changes = ownership_.changes();
   for (const auto& machine : machines_) {
     m.boots.push_back(machine->boots());
-    m.mono.push_back(machine->clock().mono());
+    m.mono.push_back(mono_of(static_cast<std::size_t>(machine->id())));
   }
   return m;
 }
@@ -118,6 +137,7 @@ std::uint64_t World::unsettled() {
   std::uint64_t sum = 0;
   for (const auto& machine : present_) {
     if (!machine->up() || !machine->component<App>().ready()) return 1;  // nobody knows
+    if (machine->component<App>().produces()) return 1;
     sum += machine->component<App>().node().dispatch_stats().unsettled;
   }
   return sum;
@@ -152,10 +172,15 @@ bool World::settle(const char* what, const std::function<bool()>& done) {
 void World::read_back(const char* when) {
   const auto ready = [&] { return each_node([](App&) { return true; }); };
   if (!settle(cat("start ", when).c_str(), ready)) return;
-  const int before = read_backs_done_;
-  for (const auto& machine : present_) machine->component<App>().start_read_back();
-  const int all = before + static_cast<int>(present_.size());
-  if (!settle(cat("reading back ", when).c_str(), [&] { return read_backs_done_ >= all; })) return;
+  // A partition that changes hands meanwhile may be read by neither owner.
+  for (bool again = true; again;) {
+    const std::uint64_t changes = moment().changes;
+    const int all = read_backs_done_ + static_cast<int>(present_.size());
+    for (const auto& machine : present_) machine->component<App>().start_read_back();
+    if (!settle(cat("reading back ", when).c_str(), [&] { return read_backs_done_ >= all; }))
+      return;
+    again = moment().changes != changes;
+  }
   if (knobs_.moves) read_copies_set_aside();
   for (const auto& row : machines_[0]->component<App>().topics()) {
     if (const auto ms = row->topic.retention_ms; ms > 0) {
@@ -166,6 +191,7 @@ void World::read_back(const char* when) {
 }
 
 void World::collect_reach() {
+  reach_.hit("records stranded", oracle_.counts().stranded);
   for (const auto& machine : machines_) {
     const auto& d = machine->disk().stats;
     reach_.hit("power cuts", d.cuts);
@@ -190,6 +216,7 @@ void World::run_faults() {
     sim_.at(begin + std::chrono::milliseconds(fault.at_ms), sim::kWorld, "fault",
             [this, fault](bool) {
               if (phase_ == Phase::faults) apply(fault);
+              check_leases();
             });
   }
   if (scripted_) {
@@ -253,6 +280,7 @@ RunResult World::run() {
   };
   const auto given_up = [&] {
     if (!wiped_) return true;
+    check_only_copies();
     machines_[0]->component<App>().start_giving_up();
     return settle("giving topics up", [&] { return gave_up_; });
   };
@@ -262,16 +290,14 @@ RunResult World::run() {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }
     machines_[0]->component<App>().start_drain();
-    if (settle("consuming everything", [&] { return drained_; })) {
-      for (const auto& machine : present_) machine->component<App>().check_lag();
-    }
+    settle("consuming everything", [&] { return drained_; });
     if (knobs_.moves) end_moves();
     if (walk_.on) check_walk_abort();
     phase_ = Phase::read_back;
     read_back("after the faults");
     for (const auto& machine : present_) machine->kill(sim::Machine::Kill::power_cut);
     read_back("after a last power cut");
-    if (!walk_.on) stop_all_cleanly();
+    if (!walk_.on && plan_.option("last_stop", 1) != 0) stop_all_cleanly();
   }
   clean_stop_ = true;
   for (const auto& machine : machines_) {

@@ -1,0 +1,58 @@
+#include "internal/simtest/oracle.h"
+
+#include <gtest/gtest.h>
+
+namespace narad::simtest {
+namespace {
+
+class OracleOfOneLog : public testing::Test {
+ protected:
+  StoredRecord accept(std::uint64_t offset) {
+    const std::uint64_t id = oracle.sent("orders", log.incarnation);
+    oracle.accepted(id, Nanos(0));
+    StoredRecord record;
+    record.offset = Offset(offset);
+    record.payload = Oracle::payload(id, 20);
+    oracle.seen(log, record);
+    return record;
+  }
+  std::vector<std::string> read_back(const std::vector<StoredRecord>& records) {
+    oracle.log_read(log, Offset(0), Offset(records.size()), records);
+    oracle.topic_read("orders", log.incarnation, Nanos(0), Oracle::Reroutes::none);
+    return oracle.violations();
+  }
+
+  const LogName log{{"orders", PartitionId(0)}, Incarnation(1)};
+  Oracle oracle;
+};
+
+TEST_F(OracleOfOneLog, StoredAndNeverDelivered_IsAViolation) {
+  const StoredRecord skipped = accept(0), delivered = accept(1);
+  oracle.delivered(log, delivered, 1, Nanos(0), Nanos(0), Nanos(1));
+  oracle.drained();
+  EXPECT_EQ(read_back({skipped, delivered, accept(2)}),
+            std::vector<std::string>{"message 1 of orders is stored and was never delivered"});
+}
+
+TEST_F(OracleOfOneLog, OffsetBelowThePromotedWatermark_MayNotChange) {
+  accept(0);
+  accept(1);
+  oracle.promoted(log, Offset(1));
+  accept(1);
+  EXPECT_TRUE(oracle.violations().empty());
+  accept(0);
+  EXPECT_EQ(oracle.violations().size(), 1u);
+}
+
+TEST_F(OracleOfOneLog, OffsetThatChanged_NeedsACopySetAside) {
+  StoredRecord displaced = accept(0);
+  oracle.promoted(log, Offset(0));
+  const StoredRecord successor = accept(0);
+  displaced.offset = Offset(1);
+  EXPECT_EQ(read_back({successor, displaced}).size(), 1u);
+  oracle.set_aside(log, displaced.payload);
+  EXPECT_EQ(read_back({successor}).size(), 1u) << "no further one";
+}
+
+}  // namespace
+}  // namespace narad::simtest
