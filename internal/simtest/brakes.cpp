@@ -19,10 +19,11 @@ void set_paused(metastore::Command& command, bool paused) {
   if (auto* many = std::get_if<metastore::PauseMoves>(&command)) many->paused = paused;
 }
 
-// What takes back all that holds moves back.
-std::vector<metastore::Command> releases(const metastore::State& state) {
+// What takes back all that holds moves back, and sets that throttle.
+std::vector<metastore::Command> releases(const metastore::State& state,
+                                         std::optional<std::uint64_t> rate) {
   std::vector<metastore::Command> out;
-  if (state.move_rate) out.emplace_back(metastore::SetMoveRate{});
+  if (state.move_rate != rate) out.emplace_back(metastore::SetMoveRate{rate});
   if (state.moves_paused) out.emplace_back(metastore::PauseMoves{"", false});
   state.members.for_each([&](const auto& m) {
     if (m->moves_paused) out.emplace_back(metastore::PauseMoves{m->id, false});
@@ -88,12 +89,15 @@ Task<void> App::brake(Rng& random) {
 }
 
 void World::release_brakes() {
-  if (!knobs_.brakes || ownership_.newest() == nullptr) return;
+  // A short run does not wait for slow copies.
+  std::optional<std::uint64_t> rate;
+  if (knobs_.quick && knobs_.moves) rate = 0;
+  if (!(knobs_.brakes || rate) || ownership_.newest() == nullptr) return;
   if (sim_.now() < brakes_looked_at_ + kReleaseEvery) return;
   brakes_looked_at_ = sim_.now();
   App* app = anybody();
   if (app == nullptr) return;
-  for (metastore::Command& command : releases(*ownership_.newest())) {
+  for (metastore::Command& command : releases(*ownership_.newest(), rate)) {
     app->propose(std::move(command));
   }
 }

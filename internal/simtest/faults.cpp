@@ -137,16 +137,21 @@ void World::apply_to_network(const sim::Fault& fault) {
   } else if (fault.kind == "suspend") {
     suspend(node, length);
   } else if (fault.kind == "away") {
-    keep_away(node, number % 4 != 0);
+    keep_away(node, true);
+    if (knobs_.quick)
+      later(knobs_.config.timing.dead_after * 2, [this, node] { refuse_calls(node); });
   } else {
     NARAD_ASSERT(false, fault.kind);
   }
 }
 
-// What is cut off for good stays so.
+// What is cut off for good stays so: not for an instant may what was held back get through.
 void World::heal_network() {
-  net_.heal();
-  check_leases();
+  for (int from = 0; from < knobs_.nodes; ++from) {
+    for (int to = 0; to < knobs_.nodes; ++to) {
+      if (!cut_off_.contains(from) && !cut_off_.contains(to)) net_.unblock(from, to);
+    }
+  }
   for (const int node : cut_off_) net_.partition({node});
 }
 
@@ -176,6 +181,15 @@ void World::keep_away(int node, bool alive) {
     down_until_[at] = Nanos(0);
     heal_network();
   });
+}
+
+// The machine starts anew without its broker. Calls to a silent one hang for longer than a short
+// run lasts, and nobody would get to replace it.
+void World::refuse_calls(int node) {
+  machines_[static_cast<std::size_t>(node)]->kill(sim::Machine::Kill::power_cut);
+  net_.machine_up(node);
+  for (int other = 0; other < knobs_.nodes; ++other) net_.reset_connections(node, other);
+  bring_back(node);
 }
 
 // A move is over in a blink, so that chance hardly ever hits one. The fault waits for the next

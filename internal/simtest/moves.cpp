@@ -54,6 +54,11 @@ std::optional<metastore::Command> App::draw_move(Rng& random, const metastore::T
                                                  PartitionId partition) {
   const Assignment& a = row.assignments[partition.value()];
   const bool moving = !a.target_node.empty();
+  if (moving) {
+    // Or else hardly any move would last until its source is replaced.
+    const auto source = static_cast<std::size_t>(world_.node_of(a.owner_node));
+    if (world_.down_until_[source] > world_.sim_.now() && random.below(4) != 0) return std::nullopt;
+  }
   const std::uint64_t dice = random.below(4);
   if (moving && dice == 0) {
     metastore::ClearTarget clear;

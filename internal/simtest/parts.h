@@ -60,6 +60,7 @@ class World {
   void doom(int node, std::uint64_t number);
   void heal_network();
   void keep_away(int node, bool alive);
+  void refuse_calls(int node);
   void aim_at_source(sim::Fault fault, int looks);
   std::optional<int> source_of_whole_copy();
   void ambush(std::uint64_t number);

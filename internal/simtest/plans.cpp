@@ -98,6 +98,7 @@ sim::Plan cluster_plan_of(std::uint64_t seed) {
     plan.options["seconds"] = seconds;
     // The faults wait until there is a cluster, or else there often is none.
     if (sim::derive(seed, "founded") % 8 != 0) plan.options["founded"] = 1;
+    if (sim::derive(seed, "four nodes") % 4 == 0) plan.options["nodes"] = 4;
     // The very last stop and start meet no fault, and are much the same every time.
     if (sim::derive(seed, "last stop") % 8 != 0) plan.options["last_stop"] = 0;
   }
