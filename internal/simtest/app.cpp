@@ -56,6 +56,9 @@ App::App(Env& env, World& world, int index)
               options.dispatch = world.knobs_.dispatch;
               options.dispatch.plan.defects = plan_defects(world.defect_);
               options.moves = move_hooks(world.defect_);
+              if (const auto n = world.plan_.option("snapshot_entries", 0); n > 0) {
+                options.raft_snapshot_entries = static_cast<std::uint64_t>(n);
+              }
               options.wrap_target = [&world](dispatch::CommitTarget& inner) {
                 return std::make_unique<WatchedTarget>(inner, plant(world.defect_, inner),
                                                        [&world] { world.deaths_ = true; });
@@ -391,7 +394,6 @@ Task<void> App::administrator() {
       // It stays as it is.
     } else if (dice == 0 && random.below(3) == 0) {
       const Incarnation incarnation = row->topic.incarnation;
-      // From the moment of the call nothing of it is promised any more.
       world_.oracle_.topic_deleted(name, incarnation);
       auto deleted = co_await broker.delete_topic(name);
       if (deleted) world_.reach_.hit("topic deleted");

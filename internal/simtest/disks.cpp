@@ -190,6 +190,30 @@ void World::check_only_copies() {
   }
 }
 
+// Before topics are given up, too: what the wiped disk did not hold is in some log or some WAL.
+void World::check_surviving_disks() {
+  look();
+  std::set<std::uint64_t> ids;
+  std::set<Incarnation> lives;
+  const auto found = [&](Offset, std::string_view payload) {
+    if (const auto id = Oracle::id_of(payload)) ids.insert(*id);
+  };
+  for (const auto& machine : machines_) {
+    const auto image = image_of(machine->disk());
+    const auto pending = pending_records(*image);
+    if (!pending) return oracle_.violation(pending.error().text());
+    for (const DurableRecord& record : pending.value()) found(Offset(0), record.message->payload);
+    each_log(ownership_.newest(), [&](const LogName& log, const Topic& topic, const Assignment&) {
+      if (oracle_.deleted(log) || expires_after_.contains(topic.name)) return;
+      lives.insert(log.incarnation);
+      for (const std::string& directory : copies_of(*image, log.partition)) {
+        read_copy(*image, directory, found);
+      }
+    });
+  }
+  for (const Incarnation life : lives) oracle_.found_on_disks(life, ids);
+}
+
 // The node keeps its partitions and its WAL, and knows nothing of them. It excuses nothing.
 void World::empty_raft(int node) {
   // A cluster that is being founded may be in that one store alone.

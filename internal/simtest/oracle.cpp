@@ -278,7 +278,6 @@ void Oracle::log_read(const LogName& log, Offset oldest, Offset hwm,
 void Oracle::topic_read(const std::string& topic, Incarnation incarnation, Nanos now,
                         Reroutes reroutes) {
   const Life& life = lives_[{topic, incarnation}];
-  if (life.deleted) return;
   check_rivals(life);
   std::map<std::uint64_t, std::uint64_t> times;
   for (const auto& [log, held] : held_) {
@@ -302,7 +301,7 @@ void Oracle::topic_read(const std::string& topic, Incarnation incarnation, Nanos
     if (std::exchange(m.withheld, false) && !m.delivered && n > 0 && !aged && !m.may_be_lost) {
       violation(cat("message ", id, " of ", topic, " is stored and was never delivered"));
     }
-    if (n > 1 && reroutes != Reroutes::any) {
+    if (n > 1) {
       std::string where;
       bool twice_at_home = false;
       for (const auto& [log, held] : held_) {
@@ -313,10 +312,27 @@ void Oracle::topic_read(const std::string& topic, Incarnation incarnation, Nanos
         const bool home = log.partition.partition == m.home;
         twice_at_home = twice_at_home || (home && held.at(id) > 1);
       }
-      if (reroutes == Reroutes::of_dead_owners && !twice_at_home) continue;
+      if (reroutes == Reroutes::possible && !twice_at_home) continue;
       violation(cat("message ", id, " of ", topic, " is stored ", n,
                     " times without a reroute (in ", where, ")"));
     }
+  }
+}
+
+void Oracle::lives_left(const std::set<Incarnation>& lives) {
+  for (const auto& [id, m] : messages_) {
+    if (m.state != State::accepted || lives.contains(m.incarnation)) continue;
+    if (lives_[{m.topic, m.incarnation}].deleted) continue;
+    return violation(
+        cat("topic ", m.topic, " is gone with message ", id, ", and nobody deleted it"));
+  }
+}
+
+void Oracle::found_on_disks(Incarnation life, std::set<std::uint64_t> ids) {
+  for (const auto& [log, aside] : aside_) ids.insert(aside.begin(), aside.end());
+  for (const auto& [id, m] : messages_) {
+    if (m.incarnation != life || m.state != State::accepted || m.may_be_lost) continue;
+    if (!ids.contains(id)) violation(cat("message ", id, " of ", m.topic, " is on no disk"));
   }
 }
 

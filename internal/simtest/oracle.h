@@ -86,6 +86,7 @@ class Oracle {
   void hole(const LogName& log, Offset from, Offset to);
 
   // ---- topics
+  // Asked for: it may be gone from now on. If it is still there, so is all of it.
   void topic_deleted(const std::string& topic, Incarnation incarnation);
   bool deleted(const LogName& log) {
     return lives_[{log.partition.topic, log.incarnation}].deleted;
@@ -108,10 +109,14 @@ class Oracle {
   // only once: duplicates by reroute are part of the contract, but for nothing else.
   enum class Reroutes : std::uint8_t {
     none,
-    of_dead_owners,  // some node counted as dead at a time: what it owned was rerouted at once
-    any,
+    possible,  // the grace is short, or some node counted as dead at a time
   };
   void topic_read(const std::string& topic, Incarnation incarnation, Nanos now, Reroutes reroutes);
+  // These lives are there in the end: of every other that took a message, a deletion was asked for.
+  void lives_left(const std::set<Incarnation>& lives);
+  // These messages lie on some disk now: so must every accepted one of that life that did not lie
+  // on a disk when it was lost.
+  void found_on_disks(Incarnation life, std::set<std::uint64_t> ids);
 
   const std::vector<std::string>& violations() const { return violations_; }
   void violation(std::string text);

@@ -34,6 +34,24 @@ TEST_F(OracleOfOneLog, StoredAndNeverDelivered_IsAViolation) {
             std::vector<std::string>{"message 1 of orders is stored and was never delivered"});
 }
 
+TEST_F(OracleOfOneLog, TopicIsGoneOnlyIfAskedFor_AndWholeIfItStays) {
+  accept(0);
+  oracle.lives_left({});
+  EXPECT_EQ(oracle.violations().size(), 1u);
+  oracle.topic_deleted("orders", log.incarnation);
+  oracle.lives_left({});
+  EXPECT_EQ(oracle.violations().size(), 1u);
+  EXPECT_EQ(read_back({}).size(), 2u);
+}
+
+TEST_F(OracleOfOneLog, WipedDisk_ExcusesOnlyWhatLayOnIt) {
+  oracle.set_aside(log, accept(0).payload);
+  accept(1);
+  accept(2);
+  oracle.found_on_disks(log.incarnation, {2});
+  EXPECT_EQ(oracle.violations(), std::vector<std::string>{"message 3 of orders is on no disk"});
+}
+
 TEST_F(OracleOfOneLog, OffsetBelowThePromotedWatermark_MayNotChange) {
   accept(0);
   accept(1);

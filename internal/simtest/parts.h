@@ -80,6 +80,7 @@ class World {
   void note_copies_lost(int node);
   void note_only_copies(int source, sim::Machine& holder);
   void check_only_copies();
+  void check_surviving_disks();
   void empty_raft(int node);
   void unmount(int node, Nanos length);
   void mount();
@@ -164,8 +165,7 @@ class World {
   void look();
   void look_regularly();
   Oracle::Reroutes reroutes() const {
-    if (knobs_.reroutes) return Oracle::Reroutes::any;
-    return deaths_ ? Oracle::Reroutes::of_dead_owners : Oracle::Reroutes::none;
+    return knobs_.reroutes || deaths_ ? Oracle::Reroutes::possible : Oracle::Reroutes::none;
   }
   void note_deaths(const metastore::State& state);
   void note_promotions(const metastore::State& before, const metastore::State& now);

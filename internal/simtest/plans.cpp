@@ -47,6 +47,11 @@ void add_fault(sim::Plan& plan, const sim::Fault& fault) {
                      fault);
 }
 
+// In a quarter of the runs, who was away for some entries catches up by a snapshot.
+void draw_snapshots(sim::Plan& plan) {
+  if (sim::derive(plan.seed, "snapshots") % 4 == 0) plan.options["snapshot_entries"] = 20;
+}
+
 }  // namespace
 
 sim::Plan plan_of(std::uint64_t seed) {
@@ -87,6 +92,7 @@ sim::Plan cluster_plan_of(std::uint64_t seed) {
   shape.kinds = cluster_faults(seconds, moves);
   sim::Plan plan = sim::draw_plan(shape, seed);
   if (moves) plan.options["moves"] = 1;
+  draw_snapshots(plan);
   // Early enough for the source to be replaced.
   for (sim::Fault fault : std::exchange(plan.faults, {})) {
     if (fault.kind == "source_away") fault.at_ms = 500 + fault.at_ms / 4;
@@ -121,6 +127,7 @@ sim::Plan members_plan_of(std::uint64_t seed) {
   shape.kinds.push_back({"rot", 5, 999});
   shape.kinds.push_back({"cancel_decommission", 2, 0});
   sim::Plan plan = sim::draw_plan(shape, seed);
+  draw_snapshots(plan);
   sim::Rng random(sim::derive(seed, "members"));
   for (const char* kind : {"join", "decommission"}) {
     add_fault(plan, {static_cast<std::int64_t>(random.below(10'000)), kind,
@@ -204,6 +211,7 @@ std::vector<std::string> required_marks(std::string_view scenario) {
                            "log: leading the cluster",
                            "log: leads no longer",
                            "log: leadership handed over",
+                           "log: snapshot installed",
                            "operator: held moves back",
                            "operator: let moves go on",
                            "fault: suspend",

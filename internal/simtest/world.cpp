@@ -182,12 +182,15 @@ void World::read_back(const char* when) {
     again = moment().changes != changes;
   }
   if (knobs_.moves) read_copies_set_aside();
+  std::set<Incarnation> lives;
   for (const auto& row : machines_[0]->component<App>().topics()) {
     if (const auto ms = row->topic.retention_ms; ms > 0) {
       expires(row->topic.name, row->topic.incarnation, std::chrono::milliseconds(ms));
     }
     oracle_.topic_read(row->topic.name, row->topic.incarnation, sim_.now(), reroutes());
+    lives.insert(row->topic.incarnation);
   }
+  oracle_.lives_left(lives);
 }
 
 void World::collect_reach() {
@@ -281,6 +284,7 @@ RunResult World::run() {
   const auto given_up = [&] {
     if (!wiped_) return true;
     check_only_copies();
+    check_surviving_disks();
     machines_[0]->component<App>().start_giving_up();
     return settle("giving topics up", [&] { return gave_up_; });
   };
