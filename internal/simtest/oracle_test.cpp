@@ -69,7 +69,7 @@ TEST_F(OracleOfOneLog, OffsetThatChanged_NeedsACopySetAside) {
   displaced.offset = Offset(1);
   EXPECT_EQ(read_back({successor, displaced}).size(), 1u);
   oracle.set_aside(log, displaced.payload);
-  EXPECT_EQ(read_back({successor}).size(), 1u) << "no further one";
+  EXPECT_EQ(read_back({successor, displaced}).size(), 1u) << "no further one";
 }
 
 }  // namespace
