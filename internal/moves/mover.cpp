@@ -264,6 +264,7 @@ void Mover::start_copying() {
   converged_ = false;
   round_passes_ = stale_passes_ = 0;
   best_pass_.reset();
+  least_lack_ = UINT64_MAX;
 }
 
 void Mover::on_settled(Nanos now) {
@@ -287,12 +288,13 @@ void Mover::on_pass(Nanos now, std::uint64_t bytes, Offset hwm) {
   }
 }
 
-void Mover::on_overtaken(Nanos now) {
+void Mover::on_overtaken(Nanos now, std::uint64_t lacks) {
   ++passes_total_;
   blocked_went_back_ = false;
   waits_for_source_ = false;
   if (!draining_) {
-    ++stale_passes_;
+    stale_passes_ = lacks < least_lack_ ? 0 : stale_passes_ + 1;
+    least_lack_ = std::min(least_lack_, lacks);
     pass_again_or_stop(now);
   } else if (freeze_gone()) {
     freeze_again(now, Nanos(0), "the freeze ended during the drain");

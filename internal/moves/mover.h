@@ -160,8 +160,8 @@ class Mover {
   // `began`: when the barrier was asked for.
   void on_row(Nanos now, Nanos began, const RowSeen& seen);
   void on_pass(Nanos now, std::uint64_t bytes, Offset hwm);
-  // Retention took a segment before the pass had fetched it (G14).
-  void on_overtaken(Nanos now);
+  // Retention took a segment before the pass had fetched it (G14); so many bytes still lack.
+  void on_overtaken(Nanos now, std::uint64_t lacks);
   // A pass was broken off since must_rest(), which may be over by now: what it brought is kept.
   void on_broken_off(Nanos now);
   void on_went_back(Nanos now, Nanos jitter, std::string why);
@@ -278,6 +278,7 @@ class Mover {
   std::uint32_t round_passes_ = 0;
   std::uint32_t stale_passes_ = 0;
   std::optional<std::uint64_t> best_pass_;
+  std::uint64_t least_lack_ = UINT64_MAX;  // of the passes of this round that were overtaken
   bool last_pass_quiet_ = false;
   Offset last_hwm_{0};
 

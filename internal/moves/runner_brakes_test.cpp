@@ -63,6 +63,20 @@ TEST_F(RunnerTest, CPY_6_G14_RetentionOvertakesTheCopy_TheMoveEndsUnderOneFreeze
   expect_whole_move();
 }
 
+TEST_F(RunnerTest, RetentionOvertakesACopyThatGains_NothingIsFrozenEarly) {
+  int records = 1500;
+  world.log.append(records);
+  ASSERT_TRUE(world.boot());
+  world.source.on_chunk = [&](Offset, std::uint64_t from, std::string&) {
+    if (from != 0 || records <= 300) return;
+    EXPECT_TRUE(world.log.log->retain({UnixMillis(2 * kNow.value()), 1, true}));
+    (void)world.source.commit(records -= 200);
+  };
+  world.set_target();
+  ASSERT_TRUE(arrives());
+  EXPECT_EQ(world.logged("move: pre-copy did not converge; freezing the source for the rest"), 0u);
+}
+
 TEST_F(RunnerTest, DiskBeyondItsLimit_TakesNoMoveButFinishesOne) {
   world.log.append(300);
   world.timing.max_disk_percent = 1;

@@ -196,6 +196,27 @@ TEST_F(LastCopy, SourceLosesTheEndOfItsFileButNotItsWatermark_NothingIsCut) {
   EXPECT_EQ(arrived(), had);
 }
 
+TEST_F(LastCopy, SourceIsSetBackAndOutgrowsItBetweenTwoListings_NothingIsCut) {
+  const SourceLog::Snapshot early = world.log.snapshot();
+  pause(true);
+  ASSERT_TRUE(becomes("paused"));
+  world.log.append(3, 500);
+  pause(false);
+  const auto staged = [&] { return world.machine.disk().seen_bytes(join_path(kStaged, segment)); };
+  const Bytes had = world.log.snapshot().at(segment);
+  ASSERT_TRUE(world.until([&] { return staged() == had; }, 60s));
+  pause(true);
+  ASSERT_TRUE(becomes("paused"));
+  world.log.set_back(early);
+  pause(false);
+  ASSERT_TRUE(is_asked_for("listing"));
+  ASSERT_TRUE(is_asked_for("listing"));
+  world.log.append(4, 10);
+  world.pass(1min);
+  EXPECT_EQ(report().blocked, "source_went_back");
+  EXPECT_EQ(staged(), had);
+}
+
 TEST_F(LastCopy, SourceAnswersDataMissing_BlocksAndIsSetAside) {
   world.source.faults.refusal = Error(Errc::unavailable, "node s: data_missing: not mounted");
   ASSERT_TRUE(becomes("blocked"));

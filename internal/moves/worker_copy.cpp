@@ -125,6 +125,8 @@ Task<void> Worker::record_drain() {
 }
 
 Task<Result<wire::Listing>> Worker::recognise(wire::Listing listing) {
+  // This very one is to be refused: nothing of it would be compared, and the next may have grown.
+  if (!went_back(&staging_->newest(), staging_->highest_hwm(), listing).empty()) co_return listing;
   NARAD_CO_TRY(co_await heed(listing));  // the source may die before this is over
   NARAD_CO_TRY(co_await read_back());
   CopyInQuestion copy{key_.source, ref(), staged_path(), listing.log,
@@ -165,7 +167,7 @@ void Worker::end_pass(const Error& error) {
   } else if (says_data_missing(error) && staging_->reached_source()) {
     mover_.on_went_back(now(), jitter(), error.text());
   } else if (std::exchange(overtaken_, false)) {
-    mover_.on_overtaken(now());
+    mover_.on_overtaken(now(), figures_.listed - std::min(figures_.staged, figures_.listed));
   } else if (error.code() == Errc::cancelled && !mover_.ended()) {
     mover_.on_broken_off(now());
   } else {
