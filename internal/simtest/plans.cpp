@@ -221,7 +221,6 @@ std::vector<std::string> required_marks(std::string_view scenario) {
                            "move lease ran out",
                            "partition moved",
                            "partition promoted",
-                           "records stranded",
                            "operator: aborted a move"}) {
     marks.emplace_back(mark);
   }

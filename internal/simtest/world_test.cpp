@@ -65,11 +65,12 @@ TEST(ClusterPlans, MostLastForSeconds_SomeForAMinute) {
 }
 
 TEST(MovesWorld, StruckAtItsSteps_PromisesHold) {
-  std::uint64_t moved = 0, struck = 0;
+  std::uint64_t moved = 0, struck = 0, stranded = 0;
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     const RunResult r = run(moves_plan_of(seed));
     EXPECT_EQ(r.outcome.violation, "") << "seed " << seed << " (" << r.options << ")\n"
                                        << sim::plan_text(moves_plan_of(seed));
+    stranded += r.counts.stranded;
     for (const auto& [mark, n] : r.outcome.reach.all()) {
       if (mark == "partition moved" || mark == "partition promoted") moved += n;
       if (mark.starts_with("strike: ") && mark != "strike: never came") struck += n;
@@ -77,6 +78,7 @@ TEST(MovesWorld, StruckAtItsSteps_PromisesHold) {
   }
   EXPECT_GE(moved, 15u);
   EXPECT_GE(struck, 20u);
+  EXPECT_GT(stranded, 0u) << "by a promotion, and found in quarantine";
 }
 
 TEST(World, SameSeed_RepeatsEventForEvent) {
