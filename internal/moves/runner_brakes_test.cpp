@@ -39,6 +39,18 @@ TEST_F(RunnerTest, Throttled_ItsRateIsReportedRightFromTheFirstSeconds) {
   }
 }
 
+TEST_F(RunnerTest, ThrottledAndWokenInAnyOrder_GetsOnEverySecond) {
+  world.log.append(700, 1000);
+  world.timing.chunks_in_flight = 12;
+  ASSERT_TRUE(world.boot());
+  world.machine.timers().stretch_max = 5ms;
+  world.set_target(kSelf, {}, 10'000);
+  for (int second = 1; second < 30; ++second) {
+    world.pass(1s);
+    EXPECT_NEAR(static_cast<double>(report().bytes_done), second * 10'000, 5000) << second;
+  }
+}
+
 TEST_F(RunnerTest, NoByteEverLands_TheReportSaysForHowLong) {
   world.source.faults.unreachable = true;
   ASSERT_TRUE(world.boot());

@@ -34,15 +34,16 @@ void Throttle::set_rate(std::uint64_t rate) {
 }
 
 Task<void> Throttle::take(std::uint64_t bytes) {
-  bool waited = false;
+  if (rate_ == 0) co_return;
+  const Mutex::Guard turn = co_await turn_.lock();
   for (;;) {
     const Nanos now = env_.clock.mono();
     if (rate_ == 0) co_return;
     if (free_at_ <= now) break;
     (void)co_await changed_.wait_for(free_at_ - now);
-    waited = true;
+    in_demand_until_ = env_.clock.mono() + kOversleptMax;
   }
-  if (!waited) {
+  if (env_.clock.mono() >= in_demand_until_) {
     take_now(bytes);
     co_return;
   }

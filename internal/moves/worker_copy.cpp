@@ -24,7 +24,7 @@ Result<void> check_spare(FileSystem& fs, const std::string& disk, std::uint64_t 
 // Chunks of one pass, fetched a few at a time, taken in order. Shared by those who fetch and the
 // pass, either of which may end before the other.
 struct Worker::Fetch {
-  explicit Fetch(Env& env) : changed(env) {}
+  explicit Fetch(Env& env) : changed(env), paying(env) {}
   std::vector<SegmentRange> ranges;
   std::size_t window = 1;
   std::size_t next = 0;   // to be fetched
@@ -34,6 +34,7 @@ struct Worker::Fetch {
   bool broken_off = false;  // by a pause, perhaps one that is over by now: nobody fetches on
   std::map<std::size_t, Result<std::string>> landed;
   Event changed;
+  Mutex paying;  // one chunk of each move waits for a budget, so that moves take turns
 
   void stop() {
     stopped = true;
@@ -416,6 +417,8 @@ Task<void> Worker::fetch_some(std::shared_ptr<Fetch> fetch) {
       from_.take_now(range.bytes);
       shop_.throttle.take_now(range.bytes);
     } else {
+      const Mutex::Guard turn = co_await fetch->paying.lock();
+      if (must_stop(*fetch)) co_return;
       co_await own_.take(range.bytes);
       if (must_stop(*fetch)) co_return;
       co_await from_.take(range.bytes);
