@@ -124,8 +124,8 @@ Task<HeartbeatOutcome> Desk::heartbeat(wire::HeartbeatRequest request) {
   if (configured->replica != request.member.replica) {
     co_return refusal(Refused::replaced,
                       cat("another disk has taken the place of this one under node id ", id,
-                          ": if that is a second process, stop it; else start this one with an "
-                          "empty data directory"));
+                          ": stop the process whose disk is the wrong one, and the other is let "
+                          "in. Keep both disks: either may hold messages that are nowhere else"));
   }
   leadership_.liveness.heard(id, env_.clock.mono());
   leadership_.drains[id] = request.drain;

@@ -88,7 +88,7 @@ Task<bool> Heartbeater::beat(std::string leader) {
   if (const auto* refused = std::get_if<MemberRefusal>(&*outcome)) {
     if (refused->leader != self && refused->leader != leader) hint_ = refused->leader;
     fail(known || !hint_.empty() ? refused->error : cat("no leader is known; ", refused->error));
-    unknown_ = refused->reason == Refused::unknown;
+    unknown_ = refused->reason == Refused::unknown || refused->reason == Refused::replaced;
     if (refused->reason == Refused::removed) on_removed_(*refused);
     co_return false;
   }

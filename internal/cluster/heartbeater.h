@@ -51,7 +51,7 @@ class Heartbeater {
   // Why the last heartbeat was not answered; empty if it was, or none was sent yet.
   const std::string& trouble() const { return trouble_; }
   // The last heartbeat was refused because this node is not in the configuration: its admission was
-  // never committed. It has to ask again.
+  // never committed, or another disk was started under its id. It has to ask again.
   bool unknown() const { return unknown_; }
   // After each answer and each failure.
   Event& changed() { return changed_; }

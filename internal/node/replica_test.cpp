@@ -143,6 +143,44 @@ TEST_F(Replica, SecondProcessWithTheSameId_NeverTakesThePlaceOfTheFirst) {
   EXPECT_THAT(says(4), Contains(HasSubstr("is in use")));
 }
 
+TEST_F(Replica, RightDiskAfterAStartOnAnEmptyOne_IsLetInAgain) {
+  const auto topic = create(leader, "orders");
+  fill(topic, "before");
+  sim.run_for(2s);
+  const auto votes = [&] {
+    return ready(follower) &&
+           store(leader).raft_status().configuration.is_voter(store(follower).replica());
+  };
+  sim::SimFs& disk = machine(follower).disk();
+  machine(follower).kill(sim::Machine::Kill::process_exit);
+  ASSERT_TRUE(disk.rename("/data", "/right"));
+  start(follower, follower);
+  ASSERT_TRUE(sim.run_until(votes, 30s));
+  machine(follower).kill(sim::Machine::Kill::process_exit);
+  ASSERT_TRUE(disk.rename("/data", "/empty"));
+  ASSERT_TRUE(disk.rename("/right", "/data"));
+  start(follower, follower);
+  ASSERT_TRUE(sim.run_until(votes, 30s)) << testing::PrintToString(says(follower));
+  const auto stats = finish(leader, broker(leader).partition_stats("orders", std::nullopt));
+  ASSERT_TRUE(stats) << stats.error().text();
+  for (const auto& partition : stats.value()) EXPECT_EQ(partition.high_watermark, Offset(1));
+}
+
+TEST_F(Replica, ReplacedWhileItWasPaused_IsLetInAgainOnceTheOtherHasStopped) {
+  const auto votes = [&](int i) {
+    return ready(i) && store(leader).raft_status().configuration.is_voter(store(i).replica());
+  };
+  const raft::ReplicaId first = store(follower).replica();
+  machine(follower).pause();
+  start(4, follower);
+  ASSERT_TRUE(sim.run_until(
+      [&] { return store(leader).raft_status().configuration.find(first) == nullptr; }, 1min));
+  machine(follower).resume();
+  sim.run_for(20s);
+  machine(4).kill(sim::Machine::Kill::process_exit);
+  EXPECT_TRUE(sim.run_until([&] { return votes(follower); }, 30s));
+}
+
 TEST_F(Replica, LeaderWhoseDiskHangs_GivesWayAndSaysWhy) {
   machine(leader).disk().faults.sync_latency = 1h;
   (void)create(follower, "first").has_value();
