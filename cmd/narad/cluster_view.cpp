@@ -331,7 +331,7 @@ std::string quarantine_page(const QuarantineView& q) {
     out = together(
         align({{"NODE"}, {"COPY OF"}, {"BYTES", true}, {"SINCE"}, {"PATH"}, {"WHY"}}, rows));
     out += cat("\n", counted(q.copies.size(), "copy", "copies"), ", ", short_bytes(bytes),
-               ": Narad never removes one. narad fsck PATH says what is in it\n");
+               ": Narad never removes one. narad fsck --allow-live PATH says what is in it\n");
   } else if (q.unanswered.empty()) {
     out = "nothing is in quarantine\n";
   }

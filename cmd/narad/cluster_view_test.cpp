@@ -108,7 +108,7 @@ TEST(QuarantinePage, QUA_7_EveryCopy_IsNamedWithItsReason) {
       "node-2  gone (topic)      0B  -                     /d/.quarantine/gone@1               "
       "-\n"
       "\n"
-      "3 copies, 4.0KiB: Narad never removes one. narad fsck PATH says what is in it\n"
+      "3 copies, 4.0KiB: Narad never removes one. narad fsck --allow-live PATH says what is in it\n"
       "and 1 more that are not named here\n"
       "n3: what it has is not known: node n3 did not answer in 1.5s\n");
 }

@@ -173,6 +173,7 @@ std::string held_up(const MoveView& m) {
 std::string too_slow(const MoveView& m) {
   if (!m.report || m.report->budget_bytes_per_second == 0) return {};
   const MoveReportView& r = *m.report;
+  if (r.phase == "waiting_for_source" || r.phase == "blocked") return {};  // the rate is old
   if (r.write_bytes_per_second < r.budget_bytes_per_second) return {};
   return slower_than_writes(name_of(m), r.budget_bytes_per_second, r.write_bytes_per_second);
 }

@@ -132,6 +132,13 @@ class Judge {
                  " paused: narad cluster moves says by what, narad cluster moves resume lets them "
                  "go on");
     }
+    for (const TopicPartition& held : held_partitions(state_, member_.last_seen, kHoldAborted)) {
+      const Assignment* a = state_.assignment(held.topic, held.partition);
+      if (a == nullptr || a->owner_node != id() || !a->target_node.empty()) continue;
+      return cat("; a move of ", to_string(held),
+                 " was aborted, so none is planned for five minutes: narad cluster moves start "
+                 "begins one now");
+    }
     const bool places_left = in_flight_ < PlannerLimits{}.in_flight_max;
     if (outbound_ > 0 || paused_elsewhere_ == 0 || places_left) return {};
     return cat("; its own wait for a place, and ",

@@ -244,6 +244,19 @@ TEST(Decommission, OwnPartitions_AreCountedWithWhatIsOnItsWay) {
   EXPECT_EQ(v.unused, 1u);
 }
 
+TEST(Decommission, AbortedMove_IsSaidWithWhatBeginsAnother) {
+  Draining t(4);
+  t.topic("a", "n4");
+  t.drain("n4");
+  t.move("a", "n2");
+  const Assignment a = t.row("a");
+  ASSERT_TRUE(
+      t.run(metastore::ClearTarget{"a", a.incarnation, PartitionId(0), "n2", a.move_id,
+                                   "aborted by admin", t.state.members.find("n4")->last_seen})
+          .done());
+  EXPECT_THAT(t.judge("n4", during).reasons.at(0).detail, HasSubstr("a move of a/0 was aborted"));
+}
+
 TEST(Decommission, PausedMoves_AreSaidWithWhatLetsThemGoOn) {
   Draining t(4);
   for (const char* name : {"a", "b"}) t.topic(name, "n4");

@@ -253,7 +253,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   if (disk == nullptr) {
     co_return Error(Errc::unavailable,
                     cat("data_missing: partition ", to_string(id), " lies on disk ", row.owner_disk,
-                        ", which this node does not have"));
+                        ", which its owner ", options_.node_id, " does not have"));
   }
   if (!disk->missing.empty()) {
     co_return Error(Errc::unavailable, cat("data_missing: ", disk->missing));
