@@ -129,9 +129,11 @@ void World::look() {
     any = true;
     shown_[i] = view;
     const metastore::ViewPtr& newest = ownership_.newest();
-    if (newest == nullptr || view->applied > newest->applied) note_deaths(*view);
-    if (newest != nullptr && view->applied > newest->applied) note_promotions(*newest, *view);
+    const bool newer = newest == nullptr || view->applied > newest->applied;
+    if (newest != nullptr && newer) note_promotions(*newest, *view);
     for (const auto& change : ownership_.shown(view)) changed_hands(change);
+    // Only now: an owner that was replaced may be back within the same look.
+    if (newer) note_deaths(*view);
   }
   ownership_.asked_all(sim_.now());
   if (any) check_former_owners();

@@ -28,6 +28,11 @@ Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
   return knobs;
 }
 
+bool lacks_a_disk(App& app) {
+  return std::ranges::any_of(app.node().broker().readiness().waiting_for,
+                             [](const std::string& why) { return why.starts_with("disk: "); });
+}
+
 }  // namespace
 
 World::World(const sim::Plan& plan, const sim::RunWish& wish, Defect defect, bool echo_log)
@@ -272,11 +277,14 @@ RunResult World::run() {
     machine->clock().set_rate(sim::kAlways);
     if (!machine->up()) machine->boot_after(500ms);
   }
-  // A node that was told to stop cleanly just now is started anew.
+  // A node that was told to stop cleanly just now is started anew, as is one that could not read a
+  // disk at its start.
   for (const auto& machine : machines_) {
     if (!machine->up()) continue;
     App& app = machine->component<App>();
-    if (!app.ready() || app.stopping()) machine->kill(sim::Machine::Kill::process_exit);
+    if (!app.ready() || app.stopping() || lacks_a_disk(app)) {
+      machine->kill(sim::Machine::Kill::process_exit);
+    }
   }
   const auto handed_over = [](App& app) {
     return app.node().dispatch_stats().unsettled == 0 && app.node().ingress().is_open();
