@@ -140,6 +140,12 @@ void Core::on_vote_request(const Message& m) {
     reset_election_timer();
   }
   send(std::move(reply));
+  // Asked although it is no voter, by one who holds a promotion that a later leader dropped. The
+  // refusal may leave no voter that can win, so it stands itself, as a leaving one does: it counts
+  // only the voters, and hands over once they have its log (leave_if_removed).
+  bool in_the_way = pre && may && !grant && !may_campaign() && role_ != Role::leader;
+  bool removed = members_.current().find(self()) == nullptr && members_.current_index() <= commit_;
+  if (in_the_way && !removed && !installing()) pre_campaign();
 }
 
 void Core::on_vote_reply(const Message& m) {

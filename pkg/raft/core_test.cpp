@@ -129,8 +129,36 @@ TEST(RaftCore, CaughtUpLearner_IsPromotedByTheLeader) {
   EXPECT_EQ(g[3].soft_state().standing, Standing::voter);
 }
 
-// ---- replicas that forgot
-// -------------------------------------------------------------------------
+// 1 alone has the promotion of 4 and needs its vote; 4 alone has an entry of the next leader, which
+// dies; 3 is behind both. Two of three voters live, and neither can be elected.
+TEST(RaftCore, LearnerWhoseLogBlocksEveryVoter_IsElectedAndHandsOver) {
+  Group g({1, 2, 3}, {4});
+  g.elect(1);
+  g.isolate(1);
+  ASSERT_TRUE(g[1].propose_change({ConfigurationChange::Kind::promote, R(4), ""}).has_value());
+  g.work(1);
+  g.cut = [](const Message&) { return true; };
+  g.tick(3, 40);
+  g.deliver();
+  g.cut = [](const Message& m) {
+    return m.from == R(1) || m.to == R(1) || (m.to == R(3) && m.kind == MessageKind::append);
+  };
+  for (int i = 0; i < 40 && g[2].role() != Role::leader; ++i) g.tick(2), g.deliver();
+  ASSERT_GT(g[4].log().last_term(), g[1].log().last_term());
+  ASSERT_LT(g[3].log().last(), g[1].log().last());
+
+  g.isolate(2);
+  for (int i = 0; i < 100; ++i) {
+    for (std::uint64_t n : {1, 3, 4}) g.tick(n), g.deliver();
+  }
+  ASSERT_TRUE(g[4].leader() == R(1) || g[4].leader() == R(3));
+  const ProposalId id = g.propose(g[4].leader().value(), "on");
+  g.deliver();
+  EXPECT_EQ(g[g[4].leader().value()].commit_index(), id.index);
+  EXPECT_EQ(g[1].membership().current(), configuration_of({1, 2, 3}, {4}));
+}
+
+// ---- replicas that forgot -----------------------------------------------------------------------
 
 TEST(RaftCore, LeaderThatWouldReplaceWhatIsCommitted_StopsTheFollowerUnchanged) {
   Group g({1, 2, 3});

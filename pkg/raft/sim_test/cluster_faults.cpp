@@ -198,7 +198,10 @@ void Cluster::wipe() {
   ReplicaId id = pick();
   for (auto& [other, m] : machines_) {
     if (!m.replica->up()) return;
-    if (!survives(m.replica->core().membership().current(), id)) return;
+    const Core& core = m.replica->core();
+    if (!survives(core.membership().current(), id)) return;
+    // A crash, or the next leader, may take the latest one back.
+    if (!survives(core.membership().at(core.commit_index()), id)) return;
   }
   std::string node = machines_.at(id).replica->options().node;
   machines_.erase(id);

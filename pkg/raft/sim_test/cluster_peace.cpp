@@ -23,6 +23,8 @@ Cluster::Finding Cluster::make_peace() {
     if (m.replica->up()) continue;
     if (Finding f = boot(id)) return f;
   }
+  // Any majority must do, whatever the faults have left in its logs: half the time that is all.
+  for (std::uint64_t tries = rng_.below(2) * machines_.size(); tries > 0; --tries) wipe();
   const std::uint64_t deadline = now_ + kLivenessTime;
   // What is still in flight arrives within the longest delay, and may depose a leader until then.
   const std::uint64_t calm = now_ + 35 * kTick;
