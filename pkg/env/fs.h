@@ -36,6 +36,9 @@ class File {
   virtual Result<void> sync() = 0;
   // Data and the metadata needed to read it back (size included).
   virtual Result<void> datasync() = 0;
+  // Hands what was written to the device and waits for it, so that a later sync has less to do.
+  // Promises nothing about a power cut. A failure is that of a sync: no later one tells of it.
+  virtual Result<void> write_back() { return datasync(); }
   virtual Result<std::uint64_t> size() = 0;
   // Exclusive advisory lock for the lifetime of this File; false if another process holds it.
   virtual Result<bool> try_lock() = 0;

@@ -97,6 +97,11 @@ class SimFile final : public File {
   }
   Result<void> sync() override { return do_sync("sync", false); }
   Result<void> datasync() override { return do_sync("datasync", true); }
+  // As good, as slow and as fallible as a sync, or of no effect at all.
+  Result<void> write_back() override {
+    if (fs_.faults_rng_.range(0, 1) == 0) return ok();
+    return do_sync("write back", true);
+  }
   Result<std::uint64_t> size() override {
     if (int e = enter(FsCall::size)) return error("stat", e);
     return inode().seen.size();

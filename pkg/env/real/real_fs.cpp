@@ -101,6 +101,14 @@ class RealFile final : public File {
     return ok();
   }
 
+  Result<void> write_back() override {
+    constexpr unsigned kAndWait =
+        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    if (uninterrupted([&] { return ::sync_file_range(fd_, 0, 0, kAndWait); }) == 0) return ok();
+    if (errno == ENOSYS || errno == EPERM) return datasync();  // a sandbox without that call
+    return failed("write back", path_);
+  }
+
   Result<std::uint64_t> size() override {
     struct stat st;
     if (::fstat(fd_, &st) < 0) return failed("stat", path_);
