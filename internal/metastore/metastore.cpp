@@ -20,6 +20,9 @@ constexpr int kLapseTicks = 100;
 constexpr int kContactTicks = 20;  // how often a follower asks for a read index
 constexpr int kCloseTicks = 20;    // how long open proposals hold a stop up
 constexpr Nanos kWriteRetry = std::chrono::seconds(1);
+// Nobody waits for the applied state to be written: it keeps out of the way of whoever acts on an
+// entry, and takes the entries that follow along.
+constexpr Nanos kWriteBehind = std::chrono::milliseconds(10);
 
 struct Proposal {
   explicit Proposal(Env& env) : answered(env) {}
@@ -194,6 +197,7 @@ Task<void> Metastore::Impl::write_loop() {
     if (idle && stop_writer) break;
     if (idle) {
       co_await work.wait();
+      if (!stop_writer && durable_wanted <= durable) co_await sleep_for(env, kWriteBehind);
       continue;
     }
     const Result<void> done = co_await write_once();

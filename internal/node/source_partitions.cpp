@@ -58,6 +58,16 @@ void leave_out_misdated(wire::Listing& listing, const TrustedClock::Misdated& mi
   }
 }
 
+// What a listing needs of the disk, read in one job: under a freeze traffic waits for each.
+struct OnDisk {
+  moves::LinkFiles beside;
+  Result<FileStat> active;
+};
+
+std::string active_path(const Pin& pin, const seglog::LogView& view) {
+  return join_path(pin->directory, seglog::segment_name(view.active.base));
+}
+
 }  // namespace
 
 Task<Result<Pin>> SourcePartitions::open(wire::MoveRef move) {
@@ -80,12 +90,15 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool sett
   }
   const auto now = metastore_.view();
   listing.links = moves::links_of(*now, move.partition.topic);
-  auto beside = [&fs = env_.fs, directory = pin->directory, incarnation = move.incarnation] {
-    return moves::read_link_files(fs, directory, incarnation);
+  const seglog::LogViewPtr earlier = pin->log->view();
+  auto beside = [&fs = env_.fs, directory = pin->directory, incarnation = move.incarnation,
+                 path = active_path(pin, *earlier)]() -> Result<OnDisk> {
+    NARAD_TRY(auto files, moves::read_link_files(fs, directory, incarnation));
+    return OnDisk{std::move(files), fs.stat(path)};
   };
   auto read = co_await blocking(env_, "move: what lies beside the log", std::move(beside));
   if (!read) co_return as_unavailable(read.error());
-  moves::LinkFiles found = std::move(read.value());
+  moves::LinkFiles found = std::move(read.value().beside);
   listing.cursors = std::move(found.cursors);
   listing.marker = std::move(found.marker);
 
@@ -108,11 +121,11 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool sett
     const std::int64_t age = listed_at.value() - listing.marker->installed_at.value();
     listing.marker_age_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(age, 0));
   }
-  auto stat = [&fs = env_.fs,
-               path = join_path(pin->directory, seglog::segment_name(log->active.base))] {
-    return fs.stat(path);
-  };
-  auto active = co_await blocking(env_, "move: age of the active segment", std::move(stat));
+  Result<FileStat> active = std::move(read.value().active);
+  if (log != earlier) {  // its age is to be that of its last listed record
+    auto stat = [&fs = env_.fs, path = active_path(pin, *log)] { return fs.stat(path); };
+    active = co_await blocking(env_, "move: age of the active segment", std::move(stat));
+  }
   if (!active) co_return as_unavailable(active.error());
   listing.segments.back().mtime = active.value().mtime;
   if (misdated_) leave_out_misdated(listing, misdated_());

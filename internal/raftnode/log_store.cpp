@@ -18,6 +18,8 @@ using raft::Term;
 namespace {
 
 constexpr std::int64_t kFormatVersion = 1;  // PRAGMA user_version
+// SQLite's log is soon written over instead of growing, and a sync then has no size to record.
+constexpr std::uint32_t kCheckpointPages = 128;
 constexpr std::size_t kBlockBytes = 256u << 10;
 constexpr std::uint64_t kSnapshotSeed = 0x6e61726164736e70;  // "naradsnp"
 constexpr std::string_view kSnapshotPrefix = "snapshot.";
@@ -213,7 +215,8 @@ Result<std::shared_ptr<LogStore>> LogStore::create(FileSystem& fs, std::string d
                                                    std::shared_ptr<sqlite::GenerationStore> store,
                                                    Birth birth) {
   NARAD_ASSERT(birth.replica != ReplicaId(), "a replica id was drawn");
-  const sqlite::Options options{sqlite::OpenAs::create, sqlite::Synchronous::full, 1000};
+  const sqlite::Options options{sqlite::OpenAs::create, sqlite::Synchronous::full,
+                                kCheckpointPages};
   const auto fill = [&birth](sqlite::Database& fresh) -> Result<void> {
     NARAD_TRY(auto transaction, sqlite::Transaction::begin(fresh));
     NARAD_TRY(fresh.exec(kSchema));
@@ -241,7 +244,8 @@ Result<std::shared_ptr<LogStore>> LogStore::open(FileSystem& fs, std::string dir
   const auto explain = [&](const Error& e) {
     return e.code() == Errc::data_loss ? damaged(path, e) : e.with_context("metastore");
   };
-  const sqlite::Options options{sqlite::OpenAs::existing, sqlite::Synchronous::full, 1000};
+  const sqlite::Options options{sqlite::OpenAs::existing, sqlite::Synchronous::full,
+                                kCheckpointPages};
   auto db = store->open_database(kLogName, options);
   if (!db) return explain(db.error());
   if (auto sound = db.value().quick_check(); !sound) return explain(sound.error());

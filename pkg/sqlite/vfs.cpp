@@ -241,8 +241,8 @@ struct Vfs::Calls {
     Handle& handle = Handle::of(file);
     Vfs& me = *handle.vfs;
     if (me.sync_failure_) return me.fail(*me.sync_failure_, SQLITE_IOERR_FSYNC);
-    const bool data_only = (flags & SQLITE_SYNC_DATAONLY) != 0;
-    auto r = data_only ? handle.file->datasync() : handle.file->sync();
+    // Whatever the flags say, as SQLite's own VFS does: it needs bytes and size, never times.
+    auto r = handle.file->datasync();
     if (!r) return me.fail_sync(r.error(), SQLITE_IOERR_FSYNC);
     if (handle.directory != nullptr) {
       // Whoever created the file may not have lived to sync its name.
