@@ -40,10 +40,11 @@ struct RunnerTiming {
   // Small ones stay in the caches on their way, and use memory again that was just given back.
   std::uint64_t chunk_bytes = 256u << 10;
   std::size_t chunks_in_flight = 12;
-  // What of a copy is left to one sync; and while records are written to this node, whose syncs
-  // wait behind it (pace.h): of the bulk so much, four times as much of what follows.
+  // What of a copy is left to one sync; a quarter of it while records are written to this node,
+  // whose syncs wait behind it.
   std::uint64_t sync_every_bytes = 4u << 20;
-  std::uint64_t sync_every_bytes_beside_clients = 256u << 10;
+  // What is fetched, and goes to the disk, at once while a copy gives way (pace.h).
+  std::uint64_t piece_bytes_giving_way = 64u << 10;
   // Tests strike while a phase is held open: the first time that a worker is about to act in the
   // phase of that name, it waits so long. 0: never.
   Nanos hold{0};
@@ -208,8 +209,8 @@ class Mover {
   const std::string& last_error() const { return last_error_; }
   std::uint32_t attempts() const { return attempts_; }
   std::uint32_t passes() const { return passes_total_; }
-  // The first pass of a round, over all that is missing.
-  bool bulk() const { return !draining_ && round_passes_ == 0; }
+  // The first pass of a round, over all that is missing, unless retention has overtaken one.
+  bool bulk() const { return !draining_ && round_passes_ == 0 && least_lack_ == UINT64_MAX; }
   Nanos frozen_for(Nanos now) const;  // the freeze in force, or the last one
   bool holds_freeze() const { return freeze_.has_value(); }
   bool forced() const { return forced_; }

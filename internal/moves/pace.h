@@ -1,8 +1,8 @@
 #pragma once
-// Whether records are written to this node, so that copying leaves them room. A sync of what is
-// copied holds up every other sync of the disk for as long as it takes: beside traffic a copy is
-// synced in smaller pieces, and the disks are left to others for a while after each. Copying alone
-// takes all of them. One for a node, whatever its disks. Pure.
+// Whether records are written to this node, so that copying leaves them room. What a copy sends to
+// the disk holds up every sync there for as long as it takes: beside traffic it goes in small
+// pieces, and the disks are left to others for a while after each. Copying alone takes all of them.
+// One for a node, whatever its disks. Pure.
 #include <algorithm>
 #include <cstdint>
 #include <functional>
@@ -29,15 +29,18 @@ class Pace {
     return changed_at_ && now - *changed_at_ < kBusyFor;
   }
 
-  // After a sync of a copy the disk is left to others for three times as long as that took: copies
-  // have a quarter of its time then. A disk that hangs is no reason to wait for ever.
+  // After a piece of a copy the disk is left to others for twenty times as long as that took. Where
+  // every write is slow that would end the copying: there it is a little over once as long. A disk
+  // that hangs is no reason to wait for ever.
   void on_synced(Nanos began, Nanos ended) {
-    rests_until_ = ended + std::min((ended - began) * 3, kRestMax);
+    const Nanos took = ended - began;
+    rests_until_ = ended + std::min({took * 20, took + kRestBeyond, kRestMax});
   }
   // Before that, who gives way syncs nothing.
   Nanos rests_until() const { return rests_until_; }
 
   static constexpr Nanos kBusyFor = std::chrono::milliseconds(200);
+  static constexpr Nanos kRestBeyond = std::chrono::milliseconds(6);
   static constexpr Nanos kRestMax = std::chrono::milliseconds(200);
 
  private:

@@ -350,6 +350,48 @@ TEST(Pace, BulkOfACopy_LeavesTheDiskToClientsWhileTheyWrite) {
   EXPECT_GT(busy, alone * 8 / 5);
 }
 
+// A copy that gives way shows by the size of its chunks.
+struct GivingWay : RunnerTest {
+  static constexpr std::size_t kPiece = 100;
+  void begin(std::uint64_t rate = 0) {
+    world.log.append(300);
+    world.timing.piece_bytes_giving_way = kPiece;
+    world.source.faults.latency = 10ms;
+    ASSERT_TRUE(world.boot());
+    world.node().runner->give_way_to([this] { return written += clients_write; });
+    world.source.on_chunk = [this](Offset, std::uint64_t, std::string& bytes) {
+      if (world.source.armed == 0) largest = std::max(largest, bytes.size());
+    };
+    world.set_target(kSelf, {}, rate);
+    ASSERT_TRUE(world.until([&] { return world.source.chunks > 5; }, 10s));
+  }
+  bool clients_write = true;
+  std::uint64_t written = 0;
+  std::size_t largest = 0;
+};
+
+TEST_F(GivingWay, EndsWithinAPass_WhenClientsStopWriting) {
+  begin();
+  EXPECT_EQ(largest, kPiece);
+  clients_write = false;
+  ASSERT_TRUE(arrives());
+  EXPECT_GT(largest, kPiece);
+  expect_whole_move();
+}
+
+TEST_F(GivingWay, IsNotForAMoveWhoseRateWasNamed) {
+  begin(1'000'000);
+  EXPECT_GT(largest, kPiece);
+}
+
+TEST_F(GivingWay, Ends_OnceRetentionHasOvertakenTheCopy) {
+  begin();
+  ASSERT_TRUE(world.log.log->retain({UnixMillis(2 * kNow.value()), 1, true}));
+  (void)world.source.commit(300);
+  ASSERT_TRUE(arrives());
+  EXPECT_GT(largest, kPiece);
+}
+
 TEST(Pace, ClientsWrite_UntilNothingMoreIsWrittenForAWhile) {
   std::uint64_t durable = 5;
   Pace pace;
@@ -364,6 +406,8 @@ TEST(Pace, ClientsWrite_UntilNothingMoreIsWrittenForAWhile) {
   EXPECT_LT(pace.rests_until(), 1s);
   pace.on_synced(5s, 5s + 3ms);
   EXPECT_EQ(pace.rests_until(), 5s + 12ms);
+  pace.on_synced(6s, 6s + 100us);
+  EXPECT_EQ(pace.rests_until(), 6s + 2100us);
   pace.on_synced(6s, 66s);
   EXPECT_EQ(pace.rests_until(), 66s + Pace::kRestMax);
 }

@@ -116,6 +116,10 @@ Result<bool> Staging::read_back_one() {
   return false;
 }
 
+bool Staging::all_read_back() const {
+  return std::ranges::all_of(segments_, [](const auto& one) { return one.second.read_back; });
+}
+
 Result<void> Staging::read_digests(Offset base, Segment& segment) {
   NARAD_TRY(auto file, fs_.open(path(base), OpenMode::read));
   Segment fresh = segment;

@@ -84,6 +84,7 @@ class Staging {
   // Reads one segment that was found at open(), so that its digests are known; false if none is
   // left. REQUIRED before accept() and everything behind it.
   Result<bool> read_back_one();
+  bool all_read_back() const;
   // Sizes again from the files (G27): what is not as it was left is dropped, and fetched anew.
   Result<void> look_again();
 
@@ -97,7 +98,7 @@ class Staging {
     return reached_source() && now.opening != newest().listing.opening;
   }
   // What is to be held against the source once more then, before `now` is accepted, the newest
-  // segment first. Empty if there is no need. REQUIRES: read_back_one() finds nothing to do.
+  // segment first. Empty if there is no need. REQUIRES: all_read_back().
   std::vector<StagedSegment> to_be_recognised(const wire::Listing& now) const;
 
   // Records the watermark of a listing that is not accepted yet, and may never be: no copy that

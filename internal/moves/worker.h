@@ -116,9 +116,12 @@ class Worker {
   Task<Result<void>> segment_landed(Offset base);
   // Syncs a staged file beside what goes on; one at a time. `whole`: all of it has landed.
   Task<Result<void>> begin_sync(Offset base, bool whole);
-  // The bulk of the copy is under way while records are written to this node. The passes that
-  // follow have to overtake the partition's own traffic: they wait for nobody.
+  // The bulk of the copy is under way while records are written to this node, and nobody has named
+  // a rate. The passes that follow have to overtake the partition's own traffic: they wait for
+  // nobody.
   bool gives_way();
+  std::uint64_t piece_bytes();  // that go to the disk at once
+  std::uint64_t chunk_bytes();  // that are asked for at once
   Task<Result<void>> end_sync();
   struct Sync;
   static Task<void> sync_beside(Worker* self, std::shared_ptr<Sync> sync);
@@ -126,7 +129,8 @@ class Worker {
   void start_fetching(std::shared_ptr<Fetch> fetch);
   bool must_stop(Fetch& fetch);
   Task<void> fetch_some(std::shared_ptr<Fetch> fetch);
-  Task<Result<std::string>> next_chunk(std::shared_ptr<Fetch> fetch, std::size_t i);
+  struct Chunk;
+  Task<Result<Chunk>> next_chunk(std::shared_ptr<Fetch> fetch);
   void count_landed(std::uint64_t bytes);
   void take_figures();
   std::uint64_t bytes_per_second() const;

@@ -1,6 +1,7 @@
 // Worker: one pass of copying, before the freeze or under it.
 #include <algorithm>
 #include <cerrno>
+#include <deque>
 
 #include "internal/moves/histories.h"
 #include "internal/moves/worker.h"
@@ -19,23 +20,45 @@ Result<void> check_spare(FileSystem& fs, const std::string& disk, std::uint64_t 
                ENOSPC);
 }
 
+Result<void> write_back(FileSystem& fs, const std::string& path) {
+  NARAD_TRY(auto file, fs.open(path, OpenMode::read_write));
+  return file->write_back();
+}
+
 }  // namespace
+
+struct Worker::Chunk {
+  SegmentRange range;
+  bool ends_segment = false;  // as it was listed
+  std::string bytes;
+};
 
 // Chunks of one pass, fetched a few at a time, taken in order. Shared by those who fetch and the
 // pass, either of which may end before the other.
 struct Worker::Fetch {
   explicit Fetch(Env& env) : changed(env), paying(env) {}
-  std::vector<SegmentRange> ranges;
+  // Of each segment, what nobody has asked for. Chunks are cut off as they are wanted: how large
+  // they should be changes meanwhile, and a terabyte has millions.
+  std::deque<SegmentRange> left;
   std::size_t window = 1;
   std::size_t next = 0;   // to be fetched
   std::size_t taken = 0;  // by the pass
   bool frozen = false;    // traffic waits for it
   bool stopped = false;
   bool broken_off = false;  // by a pause, perhaps one that is over by now: nobody fetches on
-  std::map<std::size_t, Result<std::string>> landed;
+  std::map<std::size_t, Result<Chunk>> landed;
   Event changed;
   Mutex paying;  // one chunk of each move waits for a budget, so that moves take turns
 
+  Chunk cut(std::uint64_t bytes_max) {
+    SegmentRange& rest = left.front();
+    const SegmentRange range{rest.base, rest.from, std::min(rest.bytes, bytes_max)};
+    rest.from += range.bytes;
+    rest.bytes -= range.bytes;
+    const bool ends_segment = rest.bytes == 0;
+    if (ends_segment) left.pop_front();
+    return {range, ends_segment, {}};
+  }
   void stop() {
     stopped = true;
     changed.notify_all();
@@ -74,9 +97,8 @@ Task<Result<void>> Worker::open_staging() {
     if (!opened) co_return opened.error();
     staging_ = std::move(opened.value());
   }
-  for (bool more = true; more && !broken_off();) {
-    auto read = [](Staging& staging) { return staging.read_back_one(); };
-    NARAD_CO_TRY(more, co_await job("read staging back", std::move(read)));
+  if (auto read = co_await read_back(); !read && read.error().code() != Errc::cancelled) {
+    co_return read;
   }
   take_figures();
   co_return ok();
@@ -85,11 +107,11 @@ Task<Result<void>> Worker::open_staging() {
 // The digests of what lies in the files; cancelled if that is of no use any more.
 Task<Result<void>> Worker::read_back() {
   auto read = [](Staging& staging) { return staging.read_back_one(); };
-  for (bool more = true; more;) {
-    if (broken_off()) co_return Error(Errc::cancelled, "the move is over, or paused");
-    NARAD_CO_TRY(more, co_await job("read staging back", read));
+  while (!broken_off()) {
+    if (staging_->all_read_back()) co_return ok();
+    NARAD_CO_TRY(co_await job("read staging back", read));
   }
-  co_return ok();
+  co_return Error(Errc::cancelled, "the move is over, or paused");
 }
 
 Task<Result<wire::Listing>> Worker::take_listing(Step step) {
@@ -271,8 +293,7 @@ Task<Result<std::uint64_t>> Worker::copy_missing() {
   // More than a listing read before: a restart of the source may have made more of it readable.
   NARAD_CO_TRY(co_await read_back());
   auto fetch = std::make_shared<Fetch>(env_);
-  const std::uint64_t chunk = std::min(shop_.timing.chunk_bytes, wire::kChunkBytesMax);
-  fetch->ranges = staging_->missing(own_.at_once(from_.at_once(shop_.throttle.at_once(chunk))));
+  for (const SegmentRange& range : staging_->missing(UINT64_MAX)) fetch->left.push_back(range);
   fetch->window = std::max<std::size_t>(1, shop_.timing.chunks_in_flight);
   const bool draining = mover_.phase() == "draining";
   fetch->frozen = draining;
@@ -301,15 +322,14 @@ Task<Result<std::uint64_t>> Worker::copy_missing() {
 
 Task<Result<std::uint64_t>> Worker::copy_ranges(std::shared_ptr<Fetch> fetch) {
   std::uint64_t copied = 0;
-  for (std::size_t i = 0; i < fetch->ranges.size(); ++i) {
-    const SegmentRange range = fetch->ranges[i];
-    NARAD_CO_TRY(std::string chunk, co_await next_chunk(fetch, i));
-    const std::uint64_t n = chunk.size();
-    NARAD_CO_TRY(co_await take_chunk(range, std::move(chunk), fetch->frozen));
+  while (!fetch->left.empty() || fetch->taken < fetch->next) {
+    NARAD_CO_TRY(Chunk chunk, co_await next_chunk(fetch));
+    const SegmentRange range = chunk.range;
+    const std::uint64_t n = chunk.bytes.size();
+    NARAD_CO_TRY(co_await take_chunk(range, std::move(chunk.bytes), fetch->frozen));
     copied += n;
     if (n < range.bytes) break;  // the rest is asked for after the next listing
-    const bool last = i + 1 == fetch->ranges.size() || fetch->ranges[i + 1].base != range.base;
-    if (last) {
+    if (chunk.ends_segment) {
       NARAD_CO_TRY(co_await segment_landed(range.base));
     }
   }
@@ -328,16 +348,11 @@ Task<Result<void>> Worker::take_chunk(SegmentRange range, std::string bytes, boo
   count_landed(n);
   figures_.staged += n;
   unsynced_ += n;
-  std::uint64_t piece = shop_.timing.sync_every_bytes;
-  if (shop_.pace.clients_write(now())) {
-    piece = shop_.timing.sync_every_bytes_beside_clients * (mover_.bulk() ? 1 : 4);
-  }
-  if (frozen || unsynced_ < piece) co_return ok();
+  if (frozen || unsynced_ < piece_bytes()) co_return ok();
   co_return co_await begin_sync(range.base, false);
 }
 
-// ---- syncs beside the copying
-// ------------------------------------------------------------------------
+// ---- syncs beside the copying -------------------------------------------------------------------
 
 struct Worker::Sync {
   Sync(Env& env, Offset b, bool w, std::string p)
@@ -358,7 +373,20 @@ Task<Result<void>> Worker::begin_sync(Offset base, bool whole) {
 }
 
 bool Worker::gives_way() {
-  return mover_.bulk() && !broken_off() && shop_.pace.clients_write(now());
+  const bool rate_given = own_.rate() != 0 || shop_.throttle.rate() != 0;
+  return mover_.bulk() && !rate_given && !broken_off() && shop_.pace.clients_write(now());
+}
+
+std::uint64_t Worker::piece_bytes() {
+  const RunnerTiming& t = shop_.timing;
+  if (gives_way()) return t.piece_bytes_giving_way;
+  return shop_.pace.clients_write(now()) ? t.sync_every_bytes / 4 : t.sync_every_bytes;
+}
+
+std::uint64_t Worker::chunk_bytes() {
+  std::uint64_t bytes = std::min(shop_.timing.chunk_bytes, wire::kChunkBytesMax);
+  if (gives_way()) bytes = std::min(bytes, piece_bytes());
+  return own_.at_once(from_.at_once(shop_.throttle.at_once(bytes)));
 }
 
 Task<void> Worker::sync_beside(Worker* self, std::shared_ptr<Sync> sync) {
@@ -370,8 +398,10 @@ Task<void> Worker::sync_beside(Worker* self, std::shared_ptr<Sync> sync) {
     co_await sleep_for(self->env_, pace.rests_until() - self->now());
     guard = co_await self->shop_.syncing.lock();
   }
-  auto work = [&fs = self->env_.fs, path = sync->path] { return sync_file(fs, path); };
   const bool gives_way = self->gives_way();
+  // Only the sync of a whole file is relied on (Staging::after_sync).
+  const auto to_disk = gives_way && !sync->whole ? write_back : sync_file;
+  auto work = [&fs = self->env_.fs, path = sync->path, to_disk] { return to_disk(fs, path); };
   const Nanos began = self->now();
   sync->outcome.emplace(co_await blocking(self->env_, "sync copy", std::move(work)));
   if (gives_way) pace.on_synced(began, self->now());
@@ -391,8 +421,9 @@ Task<Result<void>> Worker::end_sync() {
 }
 
 void Worker::start_fetching(std::shared_ptr<Fetch> fetch) {
-  const std::size_t n = std::min(fetch->window, fetch->ranges.size());
-  for (std::size_t i = 0; i < n; ++i) tasks_.spawn("fetch chunks", fetch_some(fetch));
+  for (std::size_t i = 0; i < fetch->window && !fetch->left.empty(); ++i) {
+    tasks_.spawn("fetch chunks", fetch_some(fetch));
+  }
 }
 
 // Whoever leaves tells the pass, which would wait for it otherwise: a pause may be over before the
@@ -406,13 +437,14 @@ bool Worker::must_stop(Fetch& fetch) {
 }
 
 Task<void> Worker::fetch_some(std::shared_ptr<Fetch> fetch) {
-  while (!must_stop(*fetch) && fetch->next < fetch->ranges.size()) {
+  while (!must_stop(*fetch) && !fetch->left.empty()) {
     if (fetch->next >= fetch->taken + fetch->window) {
       co_await fetch->changed.wait();
       continue;
     }
     const std::size_t i = fetch->next++;
-    const SegmentRange range = fetch->ranges[i];
+    Chunk chunk = fetch->cut(chunk_bytes());
+    const SegmentRange range = chunk.range;
     if (fetch->frozen) {
       from_.take_now(range.bytes);
       shop_.throttle.take_now(range.bytes);
@@ -426,20 +458,25 @@ Task<void> Worker::fetch_some(std::shared_ptr<Fetch> fetch) {
       co_await shop_.throttle.take(range.bytes);
     }
     if (must_stop(*fetch)) co_return;
-    auto chunk =
+    auto answer =
         co_await shop_.source.chunk(key_.source, ref(), range.base, range.from, range.bytes);
-    if (!chunk) fetch->stopped = true;
-    fetch->landed.emplace(i, std::move(chunk));
+    if (answer) {
+      chunk.bytes = std::move(answer.value());
+      fetch->landed.emplace(i, std::move(chunk));
+    } else {
+      fetch->stopped = true;
+      fetch->landed.emplace(i, answer.error());
+    }
     fetch->changed.notify_all();
   }
 }
 
-Task<Result<std::string>> Worker::next_chunk(std::shared_ptr<Fetch> fetch, std::size_t i) {
+Task<Result<Worker::Chunk>> Worker::next_chunk(std::shared_ptr<Fetch> fetch) {
   for (;;) {
     if (fetch->broken_off || broken_off()) {
       co_return Error(Errc::cancelled, "the move is over, or paused");
     }
-    auto at = fetch->landed.find(i);
+    auto at = fetch->landed.find(fetch->taken);
     if (at == fetch->landed.end()) {
       // One before this one may have failed, and nobody fetches on.
       for (const auto& [index, answer] : fetch->landed) {
@@ -448,16 +485,16 @@ Task<Result<std::string>> Worker::next_chunk(std::shared_ptr<Fetch> fetch, std::
       (void)co_await fetch->changed.wait_for(shop_.timing.tick);
       continue;
     }
-    Result<std::string> chunk = std::move(at->second);
+    Result<Chunk> chunk = std::move(at->second);
     fetch->landed.erase(at);
-    fetch->taken = i + 1;
+    ++fetch->taken;
     fetch->changed.notify_all();
     if (!chunk) co_return chunk_failed(chunk.error());
-    const SegmentRange& range = fetch->ranges[i];
-    if (chunk.value().empty() || chunk.value().size() > range.bytes) {
-      co_return Error(Errc::unavailable,
-                      cat("the source answered ", chunk.value().size(), " bytes of ", range.bytes,
-                          " that it lists in segment ", range.base));
+    const SegmentRange& range = chunk.value().range;
+    const std::uint64_t n = chunk.value().bytes.size();
+    if (n == 0 || n > range.bytes) {
+      co_return Error(Errc::unavailable, cat("the source answered ", n, " bytes of ", range.bytes,
+                                             " that it lists in segment ", range.base));
     }
     co_return chunk;
   }

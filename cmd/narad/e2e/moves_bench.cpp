@@ -108,14 +108,15 @@ bool moved(Http& http, std::int64_t id) {
   return true;
 }
 
-void await_moved(Cluster& cluster, Http& http, std::int64_t id, Duration limit) {
-  const bool done = soon(
-      [&] {
-        drain_output(cluster);
-        return moved(http, id);
-      },
-      limit);
-  if (!done) fail(cat("move ", id, " does not end"));
+// Each look makes the nodes ask each other for reports: beside what is timed in fractions of a
+// millisecond, look seldom.
+void await_moved(Cluster& cluster, Http& http, std::int64_t id, Duration limit,
+                 Duration look_every = 5ms) {
+  for (const auto until = Clock::now() + limit; !moved(http, id);) {
+    if (Clock::now() > until) fail(cat("move ", id, " does not end"));
+    drain_output(cluster);
+    std::this_thread::sleep_for(look_every);
+  }
 }
 
 // ---- load --------------------------------------------------------------------------------------
@@ -352,7 +353,9 @@ std::vector<double> freezes_said(Broker& node) {
 }
 
 void freezes_on(const std::string& where, const Sizes& sizes, double p50_max, double p99_max) {
-  Cluster cluster(3);
+  ClusterOptions options;  // with a rate, or each of the copies would take its time beside the load
+  options.env["NARAD_MOVES_MAX_BYTES_PER_SECOND"] = cat(1u << 30);
+  Cluster cluster(std::move(options));
   begin(cluster);
   create(cluster, "flow", 1);
   const std::size_t from = owners(cluster, "flow").at(0);
@@ -367,7 +370,7 @@ void freezes_on(const std::string& where, const Sizes& sizes, double p50_max, do
     for (std::size_t n = 0; n < sizes.freezes; ++n) {
       const std::size_t to = (at + 1) % cluster.size();
       Http http(cluster.node(to).port());
-      await_moved(cluster, http, order(http, "flow", 0, to), 60s);
+      await_moved(cluster, http, order(http, "flow", 0, to), 60s, 100ms);
       at = to;
     }
     const double rate = static_cast<double>(steady.produced() - before) / seconds_since(start);
@@ -441,7 +444,7 @@ void others(const Sizes& sizes) {
   std::string trouble;
   std::thread watch([&] {
     try {
-      for (const std::int64_t id : ids) await_moved(cluster, http, id, 300s);
+      for (const std::int64_t id : ids) await_moved(cluster, http, id, 300s, 100ms);
     } catch (const Trouble& t) {
       trouble = t.what;
     }
