@@ -429,7 +429,7 @@ CommandSpec cluster_group() {
            "and in place of "
            "moves.max_bytes_per_second of every node's configuration; clear lets that count again. "
            "Without a rate a move gives way to clients that write, at about 10MB/s for each node; "
-           "with one it goes at that rate whatever they do. "
+           "with one, off included, it does not. "
            "The words show and set may be left out. "
            "Answers 0 also if it was so before, and says so.",
        .flags = {output},

@@ -35,7 +35,7 @@ struct RunnerTiming {
   std::uint64_t lag_bytes = 4u << 20;
   std::uint32_t passes_max = 20;
   std::uint32_t passes_without_progress_max = 3;
-  std::uint64_t bytes_per_second = 0;  // 0: as fast as it goes
+  std::uint64_t bytes_per_second = 0;  // 0: as fast as clients leave room for (pace.h)
   std::uint32_t max_disk_percent = 90;
   // Small ones stay in the caches on their way, and use memory again that was just given back.
   std::uint64_t chunk_bytes = 256u << 10;

@@ -384,6 +384,28 @@ TEST_F(GivingWay, IsNotForAMoveWhoseRateWasNamed) {
   EXPECT_GT(largest, kPiece);
 }
 
+TEST_F(GivingWay, Ends_WhenTheThrottleIsSetToOff) {
+  begin();
+  ASSERT_TRUE(world.propose(metastore::SetMoveRate{0}).value().done());
+  ASSERT_TRUE(arrives());
+  EXPECT_GT(largest, kPiece);
+}
+
+TEST_F(GivingWay, WriteBackThatFails_ItsFileIsFetchedAnew) {
+  begin();
+  auto& disk = world.machine.disk();
+  disk.fail_call(sim::FsCall::sync, 1, false, EIO,
+                 join_path(kStaged, seglog::segment_name(Offset(0))));
+  bool anew = false;
+  world.source.on_chunk = [&](Offset base, std::uint64_t from, std::string&) {
+    anew = anew || (base == Offset(0) && from == 0);
+  };
+  ASSERT_TRUE(world.until([&] { return report().last_error.starts_with("write back"); }, 10s));
+  ASSERT_TRUE(arrives());
+  EXPECT_TRUE(anew);
+  expect_whole_move();
+}
+
 TEST_F(GivingWay, Ends_OnceRetentionHasOvertakenTheCopy) {
   begin();
   ASSERT_TRUE(world.log.log->retain({UnixMillis(2 * kNow.value()), 1, true}));

@@ -373,7 +373,8 @@ Task<Result<void>> Worker::begin_sync(Offset base, bool whole) {
 }
 
 bool Worker::gives_way() {
-  const bool rate_given = own_.rate() != 0 || shop_.throttle.rate() != 0;
+  const bool rate_given = own_.rate() != 0 || shop_.throttle.rate() != 0 ||
+                          shop_.metastore.view()->move_rate.has_value();  // "off" too
   return mover_.bulk() && !rate_given && !broken_off() && shop_.pace.clients_write(now());
 }
 

@@ -94,6 +94,7 @@ constexpr Forbidden kForbidden[] = {
     {"stat", Match::global, kFiles},
     {"fsync", Match::call, kFiles},
     {"fdatasync", Match::call, kFiles},
+    {"sync_file_range", Match::call, kFiles},
     {"mmap", Match::call, kFiles},
     {"socket", Match::scoped, kNet},
     {"socket", Match::global, kNet},
