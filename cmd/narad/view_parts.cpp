@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cmd/narad/format.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
 
@@ -96,12 +97,7 @@ std::string together(const std::vector<std::string>& lines) {
   return out;
 }
 
-std::string cut(std::string text, std::size_t columns) {
-  if (text.size() <= columns) return text;
-  while (columns > 0 && (static_cast<unsigned char>(text[columns]) & 0xc0) == 0x80) --columns;
-  text.resize(columns);
-  return text;
-}
+std::string cut(std::string text, std::size_t columns) { return shortened(text, columns); }
 
 std::string time_text(std::int64_t unix_s) {
   if (unix_s == 0) return "-";

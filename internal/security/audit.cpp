@@ -1,20 +1,14 @@
 #include "internal/security/audit.h"
 
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
 namespace narad::security {
 namespace {
 
+// What a client chose may be as long as its request.
 constexpr std::size_t kTextMax = 1024;
-
-// What a client chose may be as long as its request. Cut between characters.
-std::string shortened(std::string_view text) {
-  if (text.size() <= kTextMax) return std::string(text);
-  std::size_t end = kTextMax;
-  while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;
-  return cat(text.substr(0, end), "...");
-}
 
 std::string_view outcome_of(const AuditEvent& e) {
   if (e.unknown) return "unknown";
@@ -34,9 +28,11 @@ Result<void> append(File& file, const std::string& text) {
 std::string audit_line(const AuditEvent& e) {
   json::Writer w;
   w.begin_object().member("time", format_rfc3339(e.time)).member("user", e.user);
-  w.member("remote", e.remote).member("action", e.action).member("target", shortened(e.target));
+  w.member("remote", e.remote)
+      .member("action", e.action)
+      .member("target", shortened(e.target, kTextMax, "..."));
   w.member("outcome", outcome_of(e)).member("status", e.status);
-  if (!e.error.empty()) w.member("error", shortened(e.error));
+  if (!e.error.empty()) w.member("error", shortened(e.error, kTextMax, "..."));
   w.end_object();
   return w.take();
 }

@@ -4,6 +4,7 @@
 
 #include "internal/wire/json_fields.h"
 #include "pkg/base/checksum.h"
+#include "pkg/base/shorten.h"
 #include "pkg/json/writer.h"
 
 namespace narad::wire {
@@ -21,9 +22,8 @@ constexpr std::uint64_t kMarkerSeed = 0x316b'726d'766d'616e;  // "namvmrk1"
 // ---- writing -----------------------------------------------------------------------------------
 
 // Text for people, as long as a reader takes it. Bytes that are no UTF-8 grow threefold.
-std::string_view shortened(std::string_view text) {
-  if (text.size() <= kTextBytesMax && is_utf8(text)) return text;
-  return text.substr(0, kTextBytesMax / 3);
+std::string fitted(std::string_view text) {
+  return shortened(text, is_utf8(text) ? kTextBytesMax : kTextBytesMax / 3);
 }
 
 void write(json::Writer& w, const MoveRef& m) {
@@ -141,7 +141,7 @@ void write(json::Writer& w, const MoveReport& m) {
       .member("attempts", m.attempts)
       .member("frozen_ms", m.frozen_ms)
       .member("blocked", m.blocked)
-      .member("last_error", shortened(m.last_error))
+      .member("last_error", fitted(m.last_error))
       .end_object();
 }
 

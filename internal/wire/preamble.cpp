@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "pkg/base/assert.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 
 namespace narad::wire {
@@ -35,14 +36,6 @@ Bytes message(PreambleKind kind, ByteView body) {
 
 Error malformed(std::string_view what) {
   return Error(Errc::invalid_argument, cat("malformed ", what, " on a cluster connection"));
-}
-
-// At most `bytes_max` bytes of it, without half a character at the end.
-std::string_view cut(std::string_view text, std::size_t bytes_max) {
-  if (text.size() <= bytes_max) return text;
-  std::size_t end = bytes_max;
-  while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;
-  return text.substr(0, end);
 }
 
 }  // namespace
@@ -85,7 +78,7 @@ Bytes encode(const Hello& hello) {
 Bytes encode(const Proof& proof) { return message(PreambleKind::proof, proof); }
 
 Bytes encode(const Refusal& refusal) {
-  const std::string_view text = cut(refusal.text, kRefusalTextMax);
+  const std::string text = shortened(refusal.text, kRefusalTextMax);
   Bytes body;
   ByteWriter writer(body);
   writer.u8(static_cast<std::uint8_t>(refusal.code));

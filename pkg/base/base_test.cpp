@@ -4,11 +4,18 @@
 #include "pkg/base/bytes.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/result.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
 
 namespace narad {
 namespace {
+
+TEST(Shortened, LongText_IsCutBetweenCharactersAndMarked) {
+  EXPECT_EQ(shortened("a€", 4, "..."), "a€");
+  EXPECT_EQ(shortened("a€", 3, "..."), "a...");
+  EXPECT_EQ(shortened("€", 2), "");
+}
 
 TEST(Error, SystemErrno_MapsToTheCodeACallerActsOn) {
   EXPECT_EQ(Error::system(2, "open /x").code(), Errc::not_found);

@@ -1,3 +1,4 @@
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
 #include "pkg/jsonschema/compiled.h"
@@ -10,12 +11,7 @@ using json::Value;
 
 constexpr std::size_t kQuotedMax = 100;
 
-std::string shortened(std::string_view text) {
-  if (text.size() <= kQuotedMax) return std::string(text);
-  std::size_t end = kQuotedMax;
-  while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0) == 0x80) --end;
-  return cat(text.substr(0, end), "…");
-}
+std::string excerpt(std::string_view text) { return shortened(text, kQuotedMax, "…"); }
 
 std::string expected_types(Value keyword) {
   const auto with_article = [](std::string_view type) {
@@ -41,25 +37,25 @@ std::string first_missing(const Op& op, Value value, std::size_t at) {
 }  // namespace
 
 std::string describe_failure(const Op& op, Value v, std::size_t at) {
-  const std::string limit = shortened(op.keyword.raw());
+  const std::string limit = excerpt(op.keyword.raw());
   switch (op.kind) {
     case OpKind::type: {
       const bool number = v.is(Kind::number);
       return cat("expected ", expected_types(op.keyword), ", got ",
-                 number ? shortened(v.raw()) : std::string(describe(v.kind())));
+                 number ? excerpt(v.raw()) : std::string(describe(v.kind())));
     }
     case OpKind::enumeration:
-      return cat("is ", shortened(v.raw()), ", not one of ", limit);
+      return cat("is ", excerpt(v.raw()), ", not one of ", limit);
     case OpKind::minimum:
-      return cat("must be at least ", limit, ", is ", shortened(v.raw()));
+      return cat("must be at least ", limit, ", is ", excerpt(v.raw()));
     case OpKind::maximum:
-      return cat("must be at most ", limit, ", is ", shortened(v.raw()));
+      return cat("must be at most ", limit, ", is ", excerpt(v.raw()));
     case OpKind::exclusive_minimum:
-      return cat("must be above ", limit, ", is ", shortened(v.raw()));
+      return cat("must be above ", limit, ", is ", excerpt(v.raw()));
     case OpKind::exclusive_maximum:
-      return cat("must be below ", limit, ", is ", shortened(v.raw()));
+      return cat("must be below ", limit, ", is ", excerpt(v.raw()));
     case OpKind::multiple_of:
-      return cat("must be a multiple of ", limit, ", is ", shortened(v.raw()));
+      return cat("must be a multiple of ", limit, ", is ", excerpt(v.raw()));
     case OpKind::min_length:
       return cat("must have at least ", limit, " characters");
     case OpKind::max_length:
@@ -90,7 +86,7 @@ std::string describe_failure(const Op& op, Value v, std::size_t at) {
     case OpKind::property_names:
       return cat(
           "has a property name that is not allowed: ",
-          json::quote(shortened(v.is(Kind::object) ? v.unique_member(at).name : v.as_string())));
+          json::quote(excerpt(v.is(Kind::object) ? v.unique_member(at).name : v.as_string())));
     case OpKind::contains:
       return at == 0 ? "has too few elements that match contains"
                      : "has too many elements that match contains";
