@@ -26,26 +26,10 @@ class ThreeBrokers : public testing::Test {
     third = follower % 3 + 1;
   }
 
-  template <class T>
-  static Task<void> keep(Task<T> task, std::shared_ptr<std::optional<T>> out) {
-    out->emplace(co_await std::move(task));
-  }
-  template <class T>
-  T on(int node, Task<T> task) {
-    auto out = std::make_shared<std::optional<T>>();
-    c.running(node).tasks.spawn("request", keep(std::move(task), out));
-    if (c.sim.run_until([&] { return out->has_value(); }, 1min)) return std::move(**out);
-    return Error(Errc::internal, "no answer");
-  }
-
   Topic create(const std::string& name, std::uint32_t partitions, std::int64_t retention_ms = 0) {
-    metastore::TopicSpec spec;
-    spec.name = name;
-    spec.partitions = partitions;
+    metastore::TopicSpec spec = topic_spec(name, partitions);
     spec.retention_ms = retention_ms;
-    spec.visibility_timeout_ms = 600'000;
-    spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 100;
-    return on(leader, c.broker(leader).create_topic(std::move(spec))).value();
+    return c.on(leader, c.broker(leader).create_topic(std::move(spec))).value();
   }
   PartitionId partition_of(int node, const Topic& topic) {
     PartitionId p(0);
@@ -55,19 +39,19 @@ class ThreeBrokers : public testing::Test {
     return p;
   }
   void produce(const Topic& topic, PartitionId partition, std::size_t count) {
-    const auto message = std::make_shared<const Message>(Message{
-        topic.incarnation, topic.name, partition, "k", UnixMillis(0), std::string(1000, 'x')});
-    ASSERT_TRUE(on(leader, c.broker(leader).produce_batch({count, message})));
+    const auto message = message_for(topic, partition, std::string(1000, 'x'));
+    ASSERT_TRUE(c.on(leader, c.broker(leader).produce_batch({count, message})));
     c.sim.run_for(2s);
   }
   // From which partition a message came.
   std::optional<PartitionId> consume(int node, const Topic& topic, Nanos wait = 0s) {
-    const auto got = on(node, c.broker(node).consume({topic.name, topic.incarnation, {}, 1, wait}));
+    const auto got =
+        c.on(node, c.broker(node).consume({topic.name, topic.incarnation, {}, 1, wait}));
     if (got.value().empty()) return std::nullopt;
     return got.value().front().handle.partition;
   }
   Offset oldest(int node, const Topic& topic) {
-    auto stats = on(node, c.broker(node).partition_stats(topic.name, partition_of(node, topic)));
+    auto stats = c.on(node, c.broker(node).partition_stats(topic.name, partition_of(node, topic)));
     return stats.value().front().oldest_offset;
   }
 
@@ -113,10 +97,10 @@ TEST_F(ThreeBrokers, OwnerThatHasNotHeardOfANewTopic_DoesNotMakeItUnknown) {
   c.machine(third).disk().faults.sync_latency = 200ms;
   const Topic described = create("described", 3);
   ASSERT_FALSE(c.broker(third).view()->topics.contains(described.name));
-  EXPECT_TRUE(on(leader, c.broker(leader).partition_stats(described.name, std::nullopt)));
+  EXPECT_TRUE(c.on(leader, c.broker(leader).partition_stats(described.name, std::nullopt)));
   const Topic read = create("read", 3);
   ASSERT_FALSE(c.broker(third).view()->topics.contains(read.name));
-  EXPECT_TRUE(on(
+  EXPECT_TRUE(c.on(
       leader, c.broker(leader).consume({read.name, read.incarnation, partition_of(third, read)})));
 }
 

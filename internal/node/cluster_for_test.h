@@ -42,6 +42,35 @@ struct Running {
   std::optional<Result<void>> outcome;
 };
 
+template <class T>
+Task<void> keep(Task<T> task, std::shared_ptr<std::optional<T>> out) {
+  out->emplace(co_await std::move(task));
+}
+
+// What `task` answers, which runs on that node.
+template <class T>
+T answer_of(sim::Sim& sim, Running& node, Task<T> task) {
+  auto out = std::make_shared<std::optional<T>>();
+  node.tasks.spawn("ask", keep(std::move(task), out));
+  const bool answered = sim.run_until([&] { return out->has_value(); }, std::chrono::minutes(1));
+  NARAD_ASSERT(answered);
+  return std::move(**out);
+}
+
+inline metastore::TopicSpec topic_spec(std::string name, std::uint32_t partitions) {
+  metastore::TopicSpec spec;
+  spec.name = std::move(name);
+  spec.partitions = partitions;
+  spec.visibility_timeout_ms = 600'000;
+  spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 100;
+  return spec;
+}
+
+inline MessagePtr message_for(const Topic& topic, PartitionId partition, std::string payload) {
+  return std::make_shared<const Message>(
+      Message{topic.incarnation, topic.name, partition, "k", UnixMillis(0), std::move(payload)});
+}
+
 class Cluster {
  public:
   explicit Cluster(std::uint64_t seed) : sim(seed), net(sim) {
@@ -56,6 +85,10 @@ class Cluster {
   sim::Machine& machine(int i) { return *machines[static_cast<std::size_t>(i - 1)]; }
   Running& running(int i) { return machine(i).component<Running>(); }
   api::Broker& broker(int i) { return running(i).node.broker(); }
+  template <class T>
+  T on(int i, Task<T> task) {
+    return answer_of(sim, running(i), std::move(task));
+  }
   bool ready(int i) {
     if (!machine(i).up()) return false;
     Running& r = running(i);

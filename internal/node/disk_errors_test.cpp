@@ -15,19 +15,6 @@ namespace {
 using namespace std::chrono_literals;
 using sim::FsCall;
 
-template <class T>
-Task<void> keep(Task<T> task, std::shared_ptr<std::optional<T>> out) {
-  out->emplace(co_await std::move(task));
-}
-
-template <class T>
-T answer_of(sim::Sim& sim, Running& node, Task<T> task) {
-  auto out = std::make_shared<std::optional<T>>();
-  node.tasks.spawn("ask", keep(std::move(task), out));
-  NARAD_ASSERT(sim.run_until([&] { return out->has_value(); }, 30s));
-  return std::move(**out);
-}
-
 metastore::TopicSpec spec_of(std::string name) {
   metastore::TopicSpec spec;
   spec.name = std::move(name);

@@ -15,12 +15,6 @@ using ::testing::Not;
 
 constexpr int kSnapshotEntries = 50;
 
-template <class T>
-Task<void> keep(Task<T> task, std::shared_ptr<std::optional<T>> out) {
-  auto result = co_await std::move(task);
-  out->emplace(std::move(result));
-}
-
 class Replica : public ::testing::Test, public Cluster {
  protected:
   Replica() : Cluster(1) { machines.push_back(std::make_unique<sim::Machine>(sim, net, 3, "n4")); }
@@ -30,8 +24,8 @@ class Replica : public ::testing::Test, public Cluster {
     while (!store(leader).raft_status().is_leader) ++leader;
     follower = leader % 3 + 1;
   }
-  void start(int on, int id) {
-    machine(on).boot([id](Env& env) {
+  void start(int i, int id) {
+    machine(i).boot([id](Env& env) {
       NodeOptions options = Running::options();
       options.raft_snapshot_entries = kSnapshotEntries;
       return std::make_shared<Running>(env, cluster_config(cat("n", id), std::max(id, 3)), options);
@@ -40,32 +34,15 @@ class Replica : public ::testing::Test, public Cluster {
   metastore::Metastore& store(int i) {
     return static_cast<metastore::Metastore&>(running(i).node.metastore());
   }
-  template <class T>
-  Result<T> finish(int on, Task<Result<T>> task) {
-    auto out = std::make_shared<std::optional<Result<T>>>();
-    running(on).tasks.spawn("test", keep(std::move(task), out));
-    if (sim.run_until([&] { return out->has_value(); }, 1min)) return std::move(**out);
-    return Error(Errc::internal, "no outcome");
-  }
-  Result<Topic> create(int on, std::string name) {
-    metastore::TopicSpec spec;
-    spec.name = std::move(name);
-    spec.partitions = 3;
-    spec.visibility_timeout_ms = 30'000;
-    spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 100;
-    return finish(on, broker(on).create_topic(std::move(spec)));
+  Result<Topic> create(int i, std::string name) {
+    return on(i, broker(i).create_topic(topic_spec(std::move(name), 3)));
   }
   // Messages for all its partitions.
   void fill(const Result<Topic>& topic, const std::string& payload) {
     ASSERT_TRUE(topic) << topic.error().text();
     for (std::uint32_t p = 0; p < 3; ++p) {
-      auto message = std::make_shared<Message>();
-      message->topic = topic.value().name;
-      message->incarnation = topic.value().incarnation;
-      message->partition = PartitionId(p);
-      message->key = "k";
-      message->payload = payload;
-      ASSERT_TRUE(finish(leader, broker(leader).produce(std::move(message))));
+      auto message = message_for(topic.value(), PartitionId(p), payload);
+      ASSERT_TRUE(on(leader, broker(leader).produce(std::move(message))));
     }
   }
   bool holds(int i, std::string_view payload) {
@@ -106,7 +83,7 @@ TEST_F(Replica, AwayAcrossDeleteAndRecreate_PurgesThatLifeAloneAfterASnapshot) {
   sim.run_for(2s);
   ASSERT_TRUE(holds(follower, "of the first life"));
   machine(follower).kill(sim::Machine::Kill::power_cut);
-  ASSERT_TRUE(finish(leader, broker(leader).delete_topic("orders")));
+  ASSERT_TRUE(on(leader, broker(leader).delete_topic("orders")));
   const auto again = create(leader, "orders");
   outgrow_the_log();
   ASSERT_NO_FATAL_FAILURE(comes_by_snapshot(follower));
@@ -161,7 +138,7 @@ TEST_F(Replica, RightDiskAfterAStartOnAnEmptyOne_IsLetInAgain) {
   ASSERT_TRUE(disk.rename("/right", "/data"));
   start(follower, follower);
   ASSERT_TRUE(sim.run_until(votes, 30s)) << testing::PrintToString(says(follower));
-  const auto stats = finish(leader, broker(leader).partition_stats("orders", std::nullopt));
+  const auto stats = on(leader, broker(leader).partition_stats("orders", std::nullopt));
   ASSERT_TRUE(stats) << stats.error().text();
   for (const auto& partition : stats.value()) EXPECT_EQ(partition.high_watermark, Offset(1));
 }
@@ -233,7 +210,7 @@ TEST_F(Replica, ReadIndexSlowerThanAnElectionTime_IsWaitedFor) {
   sim::Link slow;
   slow.latency_min = 700ms;
   net.set_link(machine(follower).id(), machine(leader).id(), slow);
-  const auto index = finish(follower, store(follower).barrier(5s));
+  const auto index = on(follower, store(follower).barrier(5s));
   EXPECT_TRUE(index) << index.error().text();
 }
 
