@@ -40,6 +40,14 @@ class DataDirTest : public testing::Test {
   KeptLog log;
 };
 
+TEST_F(DataDirTest, FileReplacedOnAFullDisk_LeavesNoTemporary) {
+  write("/f", "old");
+  fs.fail_call(sim::FsCall::pwrite, 1, true, ENOSPC);
+  EXPECT_EQ(replace_file(fs, "/f", as_bytes("new")).error().os_errno(), ENOSPC);
+  EXPECT_FALSE(exists(fs, "/f.tmp").value());
+  EXPECT_EQ(as_chars(read_file(fs, "/f", 3).value()), "old");
+}
+
 TEST_F(DataDirTest, FirstStart_MakesAnIdentityThatStays) {
   Identity first;
   {

@@ -52,10 +52,14 @@ Result<void> replace_file(FileSystem& fs, const std::string& path, ByteView cont
   const std::string temporary = path + ".tmp";
   // A temporary left by a crash holds nothing that was acknowledged: it was never renamed.
   if (auto r = fs.remove(temporary); !r && r.error().code() != Errc::not_found) return r.error();
-  {
+  const auto write = [&]() -> Result<void> {
     NARAD_TRY(auto file, fs.open(temporary, OpenMode::create_new));
     NARAD_TRY(write_all(*file, content, 0));
-    NARAD_TRY(file->datasync());
+    return file->datasync();
+  };
+  if (auto written = write(); !written) {
+    (void)fs.remove(temporary);  // never renamed either, and a full disk needs the room
+    return written;
   }
   NARAD_TRY(fs.rename(temporary, path));
   return fs.sync_dir(parent_path(path));
