@@ -743,6 +743,19 @@ CommandResult store(State& state, User user, RaftIndex index) {
   return done(std::move(user));
 }
 
+// Topics that carry a new user's name were made by somebody else. Not done when that one was
+// deleted: a creation that was under way then is applied afterwards.
+void disown_topics(State& state, RaftIndex index, const std::string& username) {
+  const auto before = state.topics;
+  before.for_each([&](const TopicRowPtr& old) {
+    if (old->topic.owner != username) return;
+    TopicRow row = *old;
+    row.topic.owner.clear();
+    state.versions.topics = index;
+    store(state, std::move(row), index);
+  });
+}
+
 CommandResult run(State& state, RaftIndex index, const CreateUser& c) {
   if (auto name = validate_username(c.username); !name) return invalid(name.error().text());
   if (!is_password_hash(c.password_hash)) return invalid_hash();
@@ -753,6 +766,7 @@ CommandResult run(State& state, RaftIndex index, const CreateUser& c) {
   if (c.root && !state.users.empty()) {
     return refuse(ResultCode::exists, "users exist already: root is only ever the first");
   }
+  if (!c.root) disown_topics(state, index, c.username);
   User user;
   user.username = c.username;
   user.password_hash = c.password_hash;

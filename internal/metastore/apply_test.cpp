@@ -652,6 +652,27 @@ TEST(DeleteUser, OfTheVersionJudged_AndNeverRoot) {
   EXPECT_EQ(m.state.users.size(), 1u);
 }
 
+TEST(CreateUser, UnderTheNameOfADeletedOne_OwnsNoneOfItsTopics) {
+  Machine m;
+  const auto create = [&](const char* name, const char* owner) {
+    CreateTopic c = creation(name);
+    c.owner = owner;
+    ASSERT_TRUE(m.run(c).done());
+  };
+  m.run(creation_of("svc"));
+  create("early", "svc");
+  create("other", "ann");
+  ASSERT_EQ(m.run(creation_of("svc")).code, ResultCode::exists);
+  EXPECT_EQ(m.topic("early").owner, "svc");
+  ASSERT_TRUE(m.run(DeleteUser{"svc", RaftIndex(1)}).done());
+  create("late", "svc");
+  ASSERT_TRUE(m.run(creation_of("svc")).done());
+  EXPECT_EQ(m.topic("early").owner, "");
+  EXPECT_EQ(m.topic("late").owner, "");
+  EXPECT_EQ(m.topic("other").owner, "ann");
+  EXPECT_EQ(m.state.versions.topics, m.state.applied);
+}
+
 TEST(FoundCluster, SecondCluster_IsRefused) {
   Machine m;
   EXPECT_EQ(m.run(FoundCluster{"xyz"}).code, ResultCode::invalid);
