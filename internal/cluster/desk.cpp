@@ -192,7 +192,13 @@ Task<Result<>> Desk::let_in(const wire::MemberInfo& info) {
   NARAD_LOG_INFO(env_.log, "member admitted as a non-voter", {"node", info.id},
                  {"replica", to_hex16(info.replica.value())},
                  {"replaces", old == nullptr ? std::string() : to_hex16(old->replica.value())});
-  co_return co_await consensus_.propose_change(std::move(change));
+  auto changed = co_await consensus_.propose_change(std::move(change));
+  // What the former disk said of its WAL is not true of this one, which may come back with a
+  // backlog.
+  if (consensus_.raft().configuration.find(info.replica) != nullptr) {
+    leadership_.drains.erase(info.id);
+  }
+  co_return changed;
 }
 
 Task<JoinOutcome> Desk::join(wire::JoinRequest request) {

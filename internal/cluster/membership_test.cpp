@@ -124,6 +124,18 @@ TEST(Membership, DEC_13_DrainingMemberWithAnEmptiedDisk_IsNotLetInBeforeItsWalIs
   EXPECT_TRUE(w.until([&] { return w.setup("n4").started; }, 60s));
 }
 
+TEST(Membership, DEC_13_AnotherDiskIsLetIn_WhatTheFormerSaidOfItsWalCountsNoMore) {
+  World w(4);
+  ASSERT_TRUE(w.form());
+  const auto& said = w.machine(w.sky.leader).component<TestNode>().membership.leadership().drains;
+  ASSERT_TRUE(w.until([&] { return said.contains("n4"); }));
+  w.kill("n4");
+  w.wipe("n4");
+  w.boot("n4");
+  ASSERT_TRUE(w.until([&] { return w.setup("n4").started; }));
+  EXPECT_FALSE(said.contains("n4"));
+}
+
 TEST(Membership, SecondProcessUnderALivingId_IsRefused) {
   Sky elsewhere;
   World w(3);
