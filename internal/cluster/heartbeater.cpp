@@ -89,6 +89,7 @@ Task<bool> Heartbeater::beat(std::string leader) {
     if (refused->leader != self && refused->leader != leader) hint_ = refused->leader;
     fail(known || !hint_.empty() ? refused->error : cat("no leader is known; ", refused->error));
     unknown_ = refused->reason == Refused::unknown || refused->reason == Refused::replaced;
+    if (refused->reason == Refused::replaced) replaced_ = true;
     if (refused->reason == Refused::removed) on_removed_(*refused);
     co_return false;
   }
@@ -98,7 +99,7 @@ Task<bool> Heartbeater::beat(std::string leader) {
   answered.wall = answer.wall;
   last_ = answered;
   trouble_.clear();
-  unknown_ = false;
+  unknown_ = replaced_ = false;
   changed_.notify_all();
   co_return true;
 }

@@ -53,6 +53,8 @@ class Heartbeater {
   // The last heartbeat was refused because this node is not in the configuration: its admission was
   // never committed, or another disk was started under its id. It has to ask again.
   bool unknown() const { return unknown_; }
+  // A leader has said that another disk has this node's place, and none has answered since.
+  bool replaced() const { return replaced_; }
   // After each answer and each failure.
   Event& changed() { return changed_; }
 
@@ -81,6 +83,7 @@ class Heartbeater {
   wire::DrainStatus told_;  // with the last heartbeat
   std::string trouble_;
   bool unknown_ = false;
+  bool replaced_ = false;
   std::string hint_;  // whom another node named as the leader
   std::size_t asked_ = 0;
   Event changed_;

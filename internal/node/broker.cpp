@@ -60,6 +60,7 @@ Broker::Broker(Env& env, std::string node_id, Parts parts,
       readiness_(std::move(readiness)),
       reports_(env, parts.peers, node_id_, std::move(parts.own_moves)),
       peers_(parts.peers),
+      replaced_(std::move(parts.replaced)),
       own_quarantine_(std::move(parts.own_quarantine)),
       quarantine_(env, [this](std::string node,
                               Nanos deadline) { return quarantine_of(std::move(node), deadline); }),
@@ -232,6 +233,11 @@ Task<Broker::Routed<Broker::PartitionStats>> Broker::gather_stats(std::string to
 // ---- messages --------------------------------------------------------------------------------
 
 Result<Drain::Admitted> Broker::admit() {
+  // No owner takes commits from it, and no decommission would wait for its WAL.
+  if (replaced_ && replaced_()) {
+    return Error(Errc::unavailable, cat("another disk has taken the place of this one as node ",
+                                        node_id_, ": produce to another node"));
+  }
   if (drain_ == nullptr) return Drain::Admitted();
   return drain_->admit();
 }

@@ -43,7 +43,8 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
     std::function<wire::MoveReports()> own_moves = {};  // that this node works on; empty: none
     // What it keeps aside; empty: not known.
     std::function<Task<Result<wire::SetAsideCopies>>()> own_quarantine = {};
-    NodeMetrics* metrics = nullptr;  // null: nothing is counted
+    NodeMetrics* metrics = nullptr;       // null: nothing is counted
+    std::function<bool()> replaced = {};  // by another disk under its id; empty: never
   };
   Broker(Env& env, std::string node_id, Parts parts, std::function<api::Readiness()> readiness);
 
@@ -158,6 +159,7 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   std::function<api::Readiness()> readiness_;
   MoveReportDesk reports_;
   peer::Caller* const peers_;
+  const std::function<bool()> replaced_;
   const std::function<Task<Result<wire::SetAsideCopies>>()> own_quarantine_;
   AskAll<wire::SetAsideCopies> quarantine_;
   cluster::Rounds rounds_;  // of catch_up()

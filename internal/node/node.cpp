@@ -79,6 +79,7 @@ struct Node::Impl {
   Task<void> count_orphans();
 
   api::Readiness readiness() const;
+  bool replaced() const { return broker && plane && plane->membership().heartbeats().replaced(); }
 
   // Orders about members and plans on a node without peers: it is the leader, and all there is.
   struct Alone {
@@ -484,6 +485,7 @@ Task<Result<void>> Node::Impl::open_parts() {
     parts.remote = &plane->owners();
     parts.cluster_info = [this] { return plane->cluster_info(); };
     parts.peers = &plane->caller();
+    parts.replaced = [this] { return replaced(); };
   }
   parts.own_moves = [this] { return move_reports(); };
   parts.metrics = &publisher;
@@ -685,13 +687,17 @@ Task<void> Node::Impl::purge(std::string deleted_id) {
 api::Readiness Node::Impl::readiness() const {
   api::Readiness r;
   const raftnode::Status replica = metastore ? metastore->raft_status() : raftnode::Status();
-  r.ready = ready && !shutting_down && !replica.fault;
+  r.ready = ready && !shutting_down && !replica.fault && !replaced();
   r.shutting_down = shutting_down;
   // A replica in trouble knows no leader, or is behind it, however well the others are.
   if (replica.fault) {
     r.waiting_for.push_back(cat("metastore: ", replica.fault->text()));
   } else if (!replica.trouble.empty()) {
     r.waiting_for.push_back("metastore cannot write: " + replica.trouble);
+  } else if (replaced()) {
+    r.waiting_for.emplace_back(
+        "another disk has taken the place of this one: stop the process whose disk is the wrong "
+        "one");
   } else if (plane) {
     r.waiting_for = plane->why_not_ready();
   }

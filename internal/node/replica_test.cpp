@@ -143,7 +143,8 @@ TEST_F(Replica, RightDiskAfterAStartOnAnEmptyOne_IsLetInAgain) {
   for (const auto& partition : stats.value()) EXPECT_EQ(partition.high_watermark, Offset(1));
 }
 
-TEST_F(Replica, ReplacedWhileItWasPaused_IsLetInAgainOnceTheOtherHasStopped) {
+TEST_F(Replica, ReplacedWhileItWasPaused_TakesNoMessagesUntilItIsLetInAgain) {
+  const MessagePtr message = message_for(create(leader, "orders").value(), PartitionId(0), "m");
   const auto votes = [&](int i) {
     return ready(i) && store(leader).raft_status().configuration.is_voter(store(i).replica());
   };
@@ -154,8 +155,12 @@ TEST_F(Replica, ReplacedWhileItWasPaused_IsLetInAgainOnceTheOtherHasStopped) {
       [&] { return store(leader).raft_status().configuration.find(first) == nullptr; }, 1min));
   machine(follower).resume();
   sim.run_for(20s);
+  EXPECT_FALSE(on(follower, broker(follower).produce(message)));
+  EXPECT_FALSE(broker(follower).readiness().ready);
+  EXPECT_THAT(says(follower), Contains(HasSubstr("another disk has taken the place")));
   machine(4).kill(sim::Machine::Kill::process_exit);
   EXPECT_TRUE(sim.run_until([&] { return votes(follower); }, 30s));
+  EXPECT_TRUE(on(follower, broker(follower).produce(message)));
 }
 
 TEST_F(Replica, LeaderWhoseDiskHangs_GivesWayAndSaysWhy) {
