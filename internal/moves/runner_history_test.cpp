@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/moves/runner_for_test.h"
+#include "internal/wire/data_missing.h"
 
 namespace narad::moves {
 namespace {
@@ -218,7 +219,7 @@ TEST_F(LastCopy, SourceIsSetBackAndOutgrowsItBetweenTwoListings_NothingIsCut) {
 }
 
 TEST_F(LastCopy, SourceAnswersDataMissing_BlocksAndIsSetAside) {
-  world.source.faults.refusal = Error(Errc::unavailable, "node s: data_missing: not mounted");
+  world.source.faults.refusal = wire::data_missing("not mounted");
   ASSERT_TRUE(becomes("blocked"));
   EXPECT_EQ(report().blocked, "source_went_back");
   expect_set_aside_by_an_abort();

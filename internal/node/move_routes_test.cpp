@@ -6,6 +6,7 @@
 #include "internal/node/remote_source.h"
 #include "internal/peer/test_cluster.h"
 #include "internal/wire/broker_messages.h"
+#include "internal/wire/data_missing.h"
 
 namespace narad::node {
 namespace {
@@ -231,6 +232,14 @@ TEST_F(MoveCalls, Refusals_SayWhatToDo) {
   // An unknown outcome over there is one to ask again about, like any 503.
   owners_[0].refuses = Error(Errc::unknown_outcome, "perhaps");
   EXPECT_EQ(finish(remote().freeze("n0", {orders(), {}, {}})).error().code(), Errc::unavailable);
+}
+
+TEST_F(MoveCalls, DataMissing_IsKnownByItsCauseAndNotByItsText) {
+  const Error missing = wire::data_missing("not mounted");
+  owners_[0].refuses = missing;
+  EXPECT_TRUE(wire::is_data_missing(finish(remote().listing("n0", orders())).error()));
+  owners_[0].refuses = Error(missing.code(), missing.text());
+  EXPECT_FALSE(wire::is_data_missing(finish(remote().listing("n0", orders())).error()));
 }
 
 TEST_F(MoveCalls, AnAnswerAboutAnotherMove_IsNotBelieved) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/node/record_source.h"
+#include "internal/wire/data_missing.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -251,12 +252,11 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     TopicPartition id, Assignment row, std::shared_ptr<TopicSlot> slot) {
   const Disk* disk = data_.disk(row.owner_disk);
   if (disk == nullptr) {
-    co_return Error(Errc::unavailable,
-                    cat("data_missing: partition ", to_string(id), " lies on disk ", row.owner_disk,
-                        ", which its owner ", options_.node_id, " does not have"));
+    co_return wire::data_missing(cat("partition ", to_string(id), " lies on disk ", row.owner_disk,
+                                     ", which its owner ", options_.node_id, " does not have"));
   }
   if (!disk->missing.empty()) {
-    co_return Error(Errc::unavailable, cat("data_missing: ", disk->missing));
+    co_return wire::data_missing(disk->missing);
   }
   auto opened = std::make_shared<OpenPartition>();
   opened->id = id;
@@ -286,9 +286,9 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     }
     NARAD_TRY(bool there, exists(fs, directory));
     if (used && !there) {
-      return Error(Errc::unavailable, cat("data_missing: ", directory,
-                                          " of a used partition is gone. "
-                                          "Bring the disk back, or restore it from a backup."));
+      return wire::data_missing(cat(directory,
+                                    " of a used partition is gone. "
+                                    "Bring the disk back, or restore it from a backup."));
     }
     if (auto made = make_topic_directory(fs, disk, id.topic, incarnation); !made) {
       return of_unknown_life(made.error(), incarnation);
@@ -325,7 +325,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     const Error error = log.error();
     // The files of a used partition are gone or are another log's: they may come back.
     const bool missing = error.code() == Errc::not_found || error.code() == Errc::data_loss;
-    if (missing) co_return Error(Errc::unavailable, cat("data_missing: ", error.text()));
+    if (missing) co_return wire::data_missing(error.text());
     co_return error;
   }
   opened->log = std::move(log).value();

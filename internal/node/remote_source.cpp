@@ -30,7 +30,8 @@ Errc code_of(int status, Errc said) {
 
 Error refusal(const std::string& node, const http::Response& response) {
   const Error said = wire::decode_error(response.body);
-  return Error(code_of(response.status, said.code()), cat("node ", node, ": ", said.text()));
+  return Error(code_of(response.status, said.code()), cat("node ", node, ": ", said.text()),
+               said.os_errno());
 }
 Error senseless(const std::string& node, std::string_view why) {
   return Error(Errc::internal, cat("node ", node, " answered what makes no sense: ", why));

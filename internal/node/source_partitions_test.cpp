@@ -4,6 +4,7 @@
 
 #include "internal/moves/cursor_file.h"
 #include "internal/node/move_world_for_test.h"
+#include "internal/wire/data_missing.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/sums.h"
 
@@ -295,6 +296,7 @@ TEST_F(MoveListing, OfAPartitionWhoseDataIsMissing_IsUnavailable) {
   const auto listed = list();
   expect_error(listed, Errc::unavailable);
   EXPECT_NE(listed.error().text().find("data_missing"), std::string::npos);
+  EXPECT_TRUE(wire::is_data_missing(listed.error()));
 }
 
 TEST_F(MoveListing, CON_1_CON_3_PositionsAreNeverAheadOfTheWatermark) {

@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "internal/wire/data_missing.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
 #include "pkg/json/document.h"
@@ -444,6 +445,7 @@ std::string encode_error(const Error& error) {
   json::Writer w;
   w.begin_object();
   w.member("code", to_string(error.code())).member("error", error.text());
+  if (is_data_missing(error)) w.member("cause", "data_missing");
   w.end_object();
   return w.take();
 }
@@ -456,9 +458,13 @@ Error decode_error(std::string_view body) {
   const auto code = document.value().root().find("code");
   const auto text = document.value().root().find("error");
   if (!code || !text || !code->is(json::Kind::string) || !text->is(json::Kind::string)) return odd;
+  const auto cause = document.value().root().find("cause");
+  const bool missing =
+      cause && cause->is(json::Kind::string) && cause->as_string() == "data_missing";
   for (std::uint8_t c = 1; c <= static_cast<std::uint8_t>(kErrcLast); ++c) {
     if (to_string(static_cast<Errc>(c)) != code->as_string()) continue;
-    return Error(static_cast<Errc>(c), std::string(text->as_string()));
+    return Error(static_cast<Errc>(c), std::string(text->as_string()),
+                 missing ? kDataMissingErrno : 0);
   }
   return odd;
 }
