@@ -192,7 +192,8 @@ std::string_view to_string(metastore::StartOutcome outcome) {
 
 std::optional<std::uint64_t> stalled_seconds(const wire::MoveReport& r) {
   if (r.phase == "paused") return std::nullopt;
-  const bool never_listed = r.bytes_total == 0 && r.phase == "waiting_for_source";
+  const bool never_listed =
+      r.bytes_total == 0 && (r.phase == "waiting_for_source" || r.blocked == "source_data_missing");
   const bool lacks = never_listed || r.bytes_done < r.bytes_total;
   if (!lacks || r.moved_ms_ago < kStalledAfterMs) return std::nullopt;
   return r.moved_ms_ago / 1000;

@@ -40,6 +40,10 @@ inline constexpr std::array kBlockTexts{
               "disk and start it again. If that disk is lost, leave FROM stopped: TO takes over "
               "after 2 minutes if its copy is whole. Do not abort the move: TO may have the only "
               "copy"},
+    BlockText{
+        "source_data_missing",
+        "FROM does not find its files of the partition, and TO has copied nothing: stop FROM, "
+        "mount the right disk and start it again. If that disk is lost, abort the move"},
 };
 
 // The text of a word, with the nodes' names; empty for one that is not known here, such as that of

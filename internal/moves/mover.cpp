@@ -657,7 +657,13 @@ void Mover::on_refused(Nanos now, Nanos jitter, std::string why) {
   }
 }
 
+void Mover::on_data_missing(Nanos now, Nanos jitter, std::string why) {
+  on_failed(now, jitter, std::move(why));
+  data_missing_ = true;
+}
+
 void Mover::on_failed(Nanos now, Nanos jitter, std::string why) {
+  data_missing_ = false;
   switch (stage_) {
     case Do::look:
     case Do::settle:
@@ -731,6 +737,7 @@ void Mover::on_rearm_refused(Nanos) {
 }
 
 void Mover::on_progress(Nanos now) {
+  waits_for_source_ = false;  // not only at the end of a pass, which may take hours
   if (freeze_) freeze_->progress_at = now;
 }
 
@@ -768,6 +775,7 @@ std::string_view Mover::blocked() const {
   if (blocked_unverifiable_ || unverifiable_without_source_) return "copy_unverifiable";
   if (behind_) return "source_dead_copy_behind";
   if (blocked_went_back_) return "source_went_back";
+  if (waits_for_source_ && data_missing_) return "source_data_missing";
   return {};
 }
 

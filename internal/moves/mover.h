@@ -189,6 +189,8 @@ class Mover {
   // start_over.
   void on_refused(Nanos now, Nanos jitter, std::string why);
   void on_failed(Nanos now, Nanos jitter, std::string why);
+  // A failure for which the source gives the reason that its files are gone.
+  void on_data_missing(Nanos now, Nanos jitter, std::string why);
 
   // ---- the freeze, kept beside the steps
   enum class Keep : std::uint8_t { nothing, wait, rearm, let_go };
@@ -307,6 +309,7 @@ class Mover {
   bool behind_ = false;
   bool unverifiable_without_source_ = false;
   bool waits_for_source_ = false;
+  bool data_missing_ = false;  // was the last failure
   std::optional<RaftIndex> behind_noted_;
   bool prepare_noted_ = false;
   Offset copy_end_{0};

@@ -293,6 +293,7 @@ RunnerStats Runner::stats() const {
     if (why == "copy_unverifiable") ++stats.blocked_unverifiable;
     if (why == "source_dead_copy_behind") ++stats.blocked_copy_behind;
     if (why == "source_went_back") ++stats.blocked_went_back;
+    if (why == "source_data_missing") ++stats.blocked_data_missing;
   }
   return stats;
 }

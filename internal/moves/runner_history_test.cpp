@@ -225,6 +225,21 @@ TEST_F(LastCopy, SourceAnswersDataMissing_BlocksAndIsSetAside) {
   expect_set_aside_by_an_abort();
 }
 
+TEST_F(RunnerTest, DataMissingBeforeAnyListing_BlocksUntilTheFirstBytesLand) {
+  world.log.append(700, 1000);
+  world.source.faults.refusal = wire::data_missing("not mounted");
+  ASSERT_TRUE(world.boot());
+  world.set_target(kSelf, {}, 100'000);
+  ASSERT_TRUE(becomes("blocked"));
+  EXPECT_EQ(report().blocked, "source_data_missing");
+  EXPECT_EQ(stats().blocked_data_missing, 1u);
+  world.source.faults.refusal.reset();
+  ASSERT_TRUE(becomes("copying"));
+  EXPECT_LT(report().bytes_done, report().bytes_total / 2);
+  ASSERT_TRUE(arrives());
+  expect_whole_move();
+}
+
 TEST_F(LastCopy, WholeWhereTheSameOpeningIsDamaged_IsSetAside) {
   world.log.append(100);  // seals it
   const std::string sum = seglog::log_file_name(Offset(0), seglog::kSumSuffix);

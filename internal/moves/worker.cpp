@@ -4,6 +4,7 @@
 
 #include "internal/metastore/move_rules.h"
 #include "internal/moves/cursor_rules.h"
+#include "internal/wire/data_missing.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -49,7 +50,13 @@ Nanos Worker::jitter() {
   return Nanos(static_cast<Nanos::rep>(env_.random.next() % spread));
 }
 
-void Worker::fail(const Error& error) { mover_.on_failed(now(), jitter(), error.text()); }
+void Worker::fail(const Error& error) {
+  if (wire::is_data_missing(error)) {
+    mover_.on_data_missing(now(), jitter(), error.text());
+  } else {
+    mover_.on_failed(now(), jitter(), error.text());
+  }
+}
 
 void Worker::refuse_or_fail(const Error& error) {
   if (error.code() == Errc::conflict) {
