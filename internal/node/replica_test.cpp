@@ -25,10 +25,12 @@ class Replica : public ::testing::Test, public Cluster {
     follower = leader % 3 + 1;
   }
   void start(int i, int id) {
-    machine(i).boot([id](Env& env) {
+    machine(i).boot([i, id](Env& env) {
       NodeOptions options = Running::options();
       options.raft_snapshot_entries = kSnapshotEntries;
-      return std::make_shared<Running>(env, cluster_config(cat("n", id), std::max(id, 3)), options);
+      Config config = cluster_config(cat("n", id), std::max(id, 3));
+      config.cluster.peers[static_cast<std::size_t>(id - 1)] = {cat("n", id), cat("n", i, ":7943")};
+      return std::make_shared<Running>(env, std::move(config), options);
     });
   }
   metastore::Metastore& store(int i) {
@@ -155,6 +157,7 @@ TEST_F(Replica, ReplacedWhileItWasPaused_TakesNoMessagesUntilItIsLetInAgain) {
       [&] { return store(leader).raft_status().configuration.find(first) == nullptr; }, 1min));
   machine(follower).resume();
   sim.run_for(20s);
+  ASSERT_TRUE(votes(4));
   EXPECT_FALSE(on(follower, broker(follower).produce(message)));
   EXPECT_FALSE(broker(follower).readiness().ready);
   EXPECT_THAT(says(follower), Contains(HasSubstr("another disk has taken the place")));
