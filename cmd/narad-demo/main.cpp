@@ -367,9 +367,9 @@ class Demo {
     say("moved", cat(copied, " partitions with ", records, " messages, ", format_bytes(bytes),
                      "; no longer frozen than ", frozen_most, " ms",
                      at_once == 0 ? "" : cat("; ", at_once, " moves without a copy")));
-    if (may_kill_) say("", "no source was killed: every copy was done before it was seen");
-    if (copied > 0) co_return ok();
-    co_return Error(Errc::internal, "no partition was moved");
+    if (copied == 0) co_return Error(Errc::internal, "no partition was moved");
+    if (!may_kill_) co_return ok();
+    co_return Error(Errc::internal, "no source was killed: every copy was done before it was seen");
   }
 
   int report() {
