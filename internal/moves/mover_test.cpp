@@ -432,6 +432,14 @@ TEST_F(MoverTest, FLP_15_FLP_18_LapsedFlip_GoesOnFromTheStagedCopy) {
   EXPECT_TRUE(m.flipped());
 }
 
+TEST_F(MoverTest, FLP_17_LaterMoveToThisNode_EndsThisOne) {
+  converge();
+  RowSeen again = running();
+  again.row->move_id = RaftIndex(70);
+  m.on_view(now, again);
+  EXPECT_EQ(what(), Do::dispose);
+}
+
 TEST_F(MoverTest, FLP_16_FLP_17_RefusedForGood_TakesOffAndEnds) {
   to_flip();
   m.on_proposed(now, 0s, ProposalOutcome::refused);

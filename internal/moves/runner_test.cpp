@@ -256,6 +256,19 @@ TEST_F(RunnerTest, FLP_10_FLP_18_FlipThatIsNeverAnswered_IsGivenUpAndDoneAnew) {
   expect_whole_move();
 }
 
+TEST_F(RunnerTest, FLP_12_FlipWithoutAnAnswer_IsNotUndoneAtOnceLikeARefusedOne) {
+  world.log.append(100);
+  world.proposer_faults = [](FaultyProposer& p) { p.never = {{"complete_move", 1}}; };
+  ASSERT_TRUE(world.boot());
+  world.set_target();
+  ASSERT_TRUE(becomes("flipping"));
+  world.pass(10ms);
+  world.clear_target();
+  world.pass(world.timing.quiet_before_undo);
+  EXPECT_TRUE(exists(kPath));
+  EXPECT_TRUE(world.until([&] { return !exists(kPath); }, 60s));
+}
+
 TEST_F(RunnerTest, FLP_13_FLP_16_FlipLosesToAReplan_TheCopyLeavesThePath) {
   world.log.append(100);
   world.proposer_faults = [](FaultyProposer& p) { p.never = {{"complete_move", 1}}; };
