@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/wire/data_missing.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/format.h"
@@ -74,10 +75,7 @@ std::string went_back(const TakenListing* before, Offset highest_hwm, const wire
   return segments_went_back(was.segments, now.segments);
 }
 
-bool says_data_missing(const Error& answer) {
-  return answer.code() == Errc::unavailable &&
-         answer.text().find("data_missing: ") != std::string::npos;
-}
+bool says_data_missing(const Error& answer) { return wire::is_data_missing(answer); }
 
 std::optional<UnixMillis> copied_mtime(const wire::ListedSegment& segment,
                                        std::optional<UnixMillis> listed_at, UnixMillis arrived_at,

@@ -55,7 +55,7 @@ std::optional<StagingRecord> decode_staging_record(std::string_view file);
 std::string went_back(const TakenListing* before, Offset highest_hwm, const wire::Listing& now);
 
 // Whether an owner answered that its files of the partition are gone (an emptied or unmounted
-// disk). On the wire that is a 503 like any other, but for the word.
+// disk).
 bool says_data_missing(const Error& answer);
 
 // The modification time of the copy of a segment: as old on this node's clock as the source's is on
