@@ -35,6 +35,12 @@ bool says_something_new(const metastore::Member& m, const wire::MemberInfo& info
          m.cluster_addr != info.cluster_addr || m.boot_id != info.boot_id || m.disks != info.disks;
 }
 
+// The WAL is on the first disk, which may have lost nothing but its metastore.
+bool has_its_wal(const metastore::State& state, const wire::MemberInfo& info) {
+  const metastore::Member* m = state.members.find(info.id);
+  return m != nullptr && !m->disks.empty() && !info.disks.empty() && m->disks[0] == info.disks[0];
+}
+
 }  // namespace
 
 Desk::Desk(Env& env, Consensus& consensus, Leadership& leadership, peer::Caller& caller,
@@ -177,7 +183,7 @@ Task<Result<>> Desk::let_in(const wire::MemberInfo& info) {
                         " is in use: its replica still answers. Two processes have the same "
                         "cluster.node_id, or the old one has not stopped yet"));
   }
-  if (old != nullptr && !handed_over(info.id)) {
+  if (old != nullptr && !has_its_wal(*consensus_.view(), info) && !handed_over(info.id)) {
     co_return Error(Errc::conflict,
                     cat(info.id,
                         " is being decommissioned, and what the ingress WAL on its former "
@@ -259,6 +265,7 @@ Task<http::Response> Desk::serve_heartbeat(Desk* self, peer::Sender sender, http
   if (info.id != sender.node_id || info.replica != sender.replica) {
     co_return respond(refusal(Refused::invalid, cat(sender.node_id, " speaks for ", info.id)));
   }
+  if (self->on_heard_) self->on_heard_(sender, info);
   HeartbeatOutcome outcome = co_await self->heartbeat(std::move(request.value()));
   co_return respond(outcome);
 }

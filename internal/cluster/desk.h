@@ -42,6 +42,9 @@ class Desk {
        std::string node, DeskOptions options = {});
 
   void add_routes(peer::Server& server);
+  // Told of every heartbeat of another node, whether this one leads or not.
+  using OnHeard = std::function<void(const peer::Sender&, const wire::MemberInfo&)>;
+  void on_heard(OnHeard heard) { on_heard_ = std::move(heard); }
   Task<void> stop() { return rounds_.stop(); }
 
   Task<HeartbeatOutcome> heartbeat(wire::HeartbeatRequest request);
@@ -69,6 +72,7 @@ class Desk {
   const std::string node_;
   const DeskOptions options_;
   Rounds rounds_;
+  OnHeard on_heard_;
 };
 
 }  // namespace narad::cluster

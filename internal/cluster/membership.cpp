@@ -45,6 +45,15 @@ std::vector<std::string> Membership::others() const {
 void Membership::add_routes(peer::Server& server) {
   formation_.add_routes(server);
   desk_.add_routes(server);
+  // One that joined while this node was away may need its vote, with no configured peer left to say
+  // where the answer goes.
+  desk_.on_heard([this](const peer::Sender& sender, const wire::MemberInfo& info) {
+    const metastore::ViewPtr view = consensus_.view();
+    if (view->members.contains(info.id) || configured_.contains(info.id)) return;
+    auto at = parse_endpoint(info.cluster_addr);
+    if (!at || sender.cluster_id != host_.disk().cluster_id) return;
+    hints_.put(*view, info.id, std::move(at.value()));
+  });
 }
 
 void Membership::start() {

@@ -113,6 +113,7 @@ TEST(Membership, DEC_13_DrainingMemberWithAnEmptiedDisk_IsNotLetInBeforeItsWalIs
   w.kill("n4");
   w.sky.apply(metastore::SetDraining{"n4", true});
   w.wipe("n4");
+  w.setup("n4").disk_id = "d2";
   w.boot("n4");
   w.sim.run_for(20s);
   EXPECT_FALSE(w.setup("n4").started);
@@ -134,6 +135,16 @@ TEST(Membership, DEC_13_AnotherDiskIsLetIn_WhatTheFormerSaidOfItsWalCountsNoMore
   w.boot("n4");
   ASSERT_TRUE(w.until([&] { return w.setup("n4").started; }));
   EXPECT_FALSE(said.contains("n4"));
+}
+
+TEST(Membership, DEC_13_DrainingMemberThatLostOnlyItsMetastore_IsLetIn) {
+  World w(4);
+  ASSERT_TRUE(w.form());
+  w.kill("n4");
+  w.sky.apply(metastore::SetDraining{"n4", true});
+  w.wipe("n4");  // the id of its disk stays
+  w.boot("n4");
+  EXPECT_TRUE(w.until([&] { return w.setup("n4").started; }, 60s));
 }
 
 TEST(Membership, SecondProcessUnderALivingId_IsRefused) {

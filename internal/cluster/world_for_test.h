@@ -25,6 +25,7 @@ inline constexpr std::uint16_t kPort = 7943;
 struct NodeSetup {
   std::string node;
   OwnDisk disk;
+  std::string disk_id = "d1";
   std::string boot_id = "b0";
   std::string http_addr;
   std::string host;
@@ -195,7 +196,7 @@ class TestNode final : public FormationHost, public peer::Self, public peer::Add
   OwnDisk disk() const override { return setup.disk; }
   wire::MemberInfo member_info() const override {
     return {setup.node,      setup.disk.replica,          setup.boot_id,
-            setup.http_addr, cat(setup.host, ":", kPort), {"d1"}};
+            setup.http_addr, cat(setup.host, ":", kPort), {setup.disk_id}};
   }
   std::string leader() const override { return consensus.leader_node(); }
   std::string data_dir() const override { return "/data"; }
