@@ -100,7 +100,7 @@ void MoveParts::open_runner(Partitions& partitions, std::function<bool()> clock_
                                              *p.owners, *p.leader, *p.place, timing);
   p.sweep = std::make_unique<moves::Sweep>(env_, node_id_, metastore_, *p.owners, *p.stale_copies);
   p.runner->on_tick([this] {
-    const bool leaves = has_unjudged_copies() && emptied_under() != RaftIndex(0);
+    const bool leaves = has_unjudged_copies(emptied_under());
     if (parts_->sweep->tick() || leaves) sweep_due_.notify_all();
   });
   plane_->membership().heartbeats().tell_room([this] { return room_; });
@@ -165,11 +165,8 @@ RaftIndex MoveParts::emptied_under() const {
   return has_some ? RaftIndex(0) : self->drain_id;
 }
 
-bool MoveParts::has_unjudged_copies() const {
-  if (parts_->sweep == nullptr) return false;
-  const metastore::ViewPtr view = metastore_.view();
-  const metastore::Member* self = view->members.find(node_id_);
-  return self != nullptr && self->draining && judged_under_ != self->drain_id;
+bool MoveParts::has_unjudged_copies(RaftIndex drain) const {
+  return drain != RaftIndex(0) && judged_under_ != drain;
 }
 
 Task<void> MoveParts::stop_working() {

@@ -57,8 +57,9 @@ class MoveParts {
 
   std::vector<wire::MoveReport> reports() const;
   MoveStats stats() const;
-  // wire::DrainStatus::unjudged_copies.
-  bool has_unjudged_copies() const;
+  // wire::DrainStatus::unjudged_copies, under that drain (0: none). After a start the node may know
+  // of it before its metastore does.
+  bool has_unjudged_copies(RaftIndex drain) const;
 
  private:
   std::optional<moves::LeaseProof> lease_proof() const;

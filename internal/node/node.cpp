@@ -352,7 +352,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
   if (plane) {
     plane->attach(*metastore, [this] {
       wire::DrainStatus status = drain ? drain->status() : wire::DrainStatus{};
-      status.unjudged_copies = moves && moves->has_unjudged_copies();
+      status.unjudged_copies = moves && moves->has_unjudged_copies(status.drain_id);
       return status;
     });
     co_return ok();
