@@ -382,7 +382,8 @@ Task<void> App::administrator() {
     if (!row) {
       metastore::TopicSpec spec;
       spec.name = name;
-      spec.partitions = static_cast<std::uint32_t>(random.range(1, 3));
+      spec.partitions =
+          static_cast<std::uint32_t>(random.range(1, world_.changes_in_calm() ? 12 : 3));
       if (name == "short") spec.retention_ms = world_.short_retention() / 1ms;
       spec.visibility_timeout_ms =
           static_cast<std::int64_t>(random.range(5'000, 8'000) / (world_.knobs_.quick ? 4 : 1));

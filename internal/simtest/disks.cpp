@@ -43,7 +43,7 @@ std::vector<std::string> sealed_segments(const sim::SimFs& disk) {
   std::vector<std::string> sealed;
   std::string last;
   for (const std::string& path : disk.all_paths()) {
-    if (!path.starts_with("/data/topics/") || !path.ends_with(seglog::kSegmentSuffix)) continue;
+    if (path.find("/topics/") == path.npos || !path.ends_with(seglog::kSegmentSuffix)) continue;
     if (parent_path(path) == parent_path(last) && disk.durable_bytes(path)) sealed.push_back(last);
     last = path;
   }
@@ -126,6 +126,7 @@ void World::wipe(int node) {
   machine.kill(sim::Machine::Kill::power_cut);
   const auto pending = pending_records(*image_of(machine.disk()));
   note_copies_lost(node);
+  wiped_disk_ = as_chars(machine.disk().seen_bytes("/data/disk.id").value_or(Bytes{}));
   machine.disk().wipe();
   for (sim::Machine* holder : present_) note_only_copies(node, *holder);
   if (!pending) return oracle_.violation(pending.error().text());
@@ -199,6 +200,7 @@ void World::check_surviving_disks() {
     if (const auto id = Oracle::id_of(payload)) ids.insert(*id);
   };
   for (const auto& machine : machines_) {
+    if (machine->boots() == 0) continue;
     const auto image = image_of(machine->disk());
     const auto pending = pending_records(*image);
     if (!pending) return oracle_.violation(pending.error().text());
@@ -219,8 +221,8 @@ void World::empty_raft(int node) {
   // A cluster that is being founded may be in that one store alone.
   const metastore::ViewPtr& state = ownership_.newest();
   if (state == nullptr || state->members.size() < present_.size()) return;
-  if (std::exchange(replica_lost_, true)) return;
   sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
+  if (std::ranges::count(present_, &machine) == 0 || std::exchange(replica_lost_, true)) return;
   machine.kill(sim::Machine::Kill::power_cut);
   machine.disk().cancel_cut();
   NARAD_ASSERT(remove_tree(machine.disk(), "/data/metastore"));

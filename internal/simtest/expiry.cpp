@@ -26,11 +26,6 @@ std::string topic_of(std::string_view path) {
   return std::string(path.substr(0, path.find('/')));
 }
 
-std::uint64_t size_of(sim::Machine& machine, const std::string& path) {
-  const auto bytes = machine.disk().seen_bytes(path);
-  return bytes ? bytes->size() : 0;
-}
-
 }  // namespace
 
 void World::expires(const std::string& topic, Incarnation incarnation, Nanos after) {
@@ -59,7 +54,7 @@ void World::watch_expiry(std::size_t node) {
     if (topic.empty() || !expires_after_.contains(topic)) return;
     if (call == sim::FsCall::pwrite) {
       auto& writes = written_[{node, path}];
-      const std::uint64_t size = size_of(*machines_[node], path);
+      const std::uint64_t size = machines_[node]->disk().seen_size(path);
       writes.erase(writes.upper_bound(size), writes.end());
       writes[size] = {sim_.now(), clock_error(node)};
     } else {
@@ -75,7 +70,7 @@ void World::check_expiry(std::size_t node, const std::string& path, Nanos after)
   const std::string who = cat(host_of(static_cast<int>(node)), ": ", path, " expired");
   // A write that failed, or was cut off again, has left nothing that could go too early.
   auto& writes = written_[{node, path}];
-  writes.erase(writes.lower_bound(size_of(*machines_[node], path)), writes.end());
+  writes.erase(writes.lower_bound(machines_[node]->disk().seen_size(path)), writes.end());
   if (const auto at = writes.rbegin(); at != writes.rend()) {
     reach_.hit("age of an expired segment judged");
     const Nanos age = (sim_.now() - at->second.at) * kRateMax / 1000 + kLeeway;

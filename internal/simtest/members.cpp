@@ -25,6 +25,7 @@ void World::decommission(int node) {
 // Until it has left: an order may be lost, refused for now, or taken back by somebody else.
 void World::insist() {
   if (left_) return;
+  look();
   if (App* app = anybody()) app->start_decommission(host_of(*leaver_), false);
   sim_.after(2s, sim::kWorld, "decommission", [this](bool) { insist(); });
 }
@@ -56,8 +57,13 @@ void App::start_decommission(std::string node, bool cancel) {
 }
 
 Task<void> App::decommission(std::string node) {
-  const auto outcome = co_await node_.broker().decommission(std::move(node), false);
+  // One that lost its disk while it drained is not let in again before its WAL is given up.
+  const metastore::Member* member = world_.ownership_.newest()->members.find(node);
+  const bool wal_lost = member != nullptr && member->draining && !member->disks.empty() &&
+                        world_.wiped_disk_.starts_with(member->disks[0]);
+  const auto outcome = co_await node_.broker().decommission(std::move(node), wal_lost);
   if (!outcome) co_return;
+  if (wal_lost) world_.reach_.hit("operator: gave a WAL up");
   if (!outcome.value().accepted) world_.reach_.hit("operator: decommission refused");
   world_.keeps_leaver_.clear();
   for (const DrainReason& reason : outcome.value().verdict.reasons) {

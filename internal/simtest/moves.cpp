@@ -183,6 +183,7 @@ void World::look_regularly() {
 void World::changed_hands(const Ownership::Change& change) {
   using metastore::MoveOutcome;
   if (change.from.empty()) return;
+  ++new_owners_[change.log];
   reach_.hit(cat("partition ",
                  change.how == MoveOutcome::running ? "assigned anew" : to_string(change.how)));
   const int from = node_of(change.from);

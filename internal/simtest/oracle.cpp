@@ -97,17 +97,17 @@ void Oracle::refused(std::uint64_t id) {
 
 void Oracle::seen(const LogName& log, const StoredRecord& record) {
   const auto id = id_of(record.payload);
-  const std::string where = cat(name_of(log), " offset ", record.offset);
+  const auto where = [&] { return cat(name_of(log), " offset ", record.offset); };
   if (!id || !messages_.contains(*id)) {
     return violation(
-        cat(where, " holds a payload that nobody sent (", record.payload.size(), " bytes)"));
+        cat(where(), " holds a payload that nobody sent (", record.payload.size(), " bytes)"));
   }
   const Sent& m = messages_.at(*id);
   if (m.topic != log.partition.topic || m.incarnation != log.incarnation) {
-    violation(cat(where, " holds message ", *id, " of another life or topic"));
+    violation(cat(where(), " holds message ", *id, " of another life or topic"));
   }
   if (m.state == State::refused) {
-    violation(cat(where, " holds message ", *id, ", which was refused for certain"));
+    violation(cat(where(), " holds message ", *id, ", which was refused for certain"));
   }
   Position& p = logs_[log][record.offset];
   // What a dead owner wrote last may stand where its successor wrote something else.
@@ -115,7 +115,7 @@ void Oracle::seen(const LogName& log, const StoredRecord& record) {
     if (contested(log) && record.offset >= contested_.at(log)) {
       lives_[{m.topic, m.incarnation}].rivals.emplace(p.id, *id);
     } else {
-      violation(cat(where, " was message ", p.id, " and is now ", *id));
+      violation(cat(where(), " was message ", p.id, " and is now ", *id));
     }
   }
   p.id = *id;
@@ -133,14 +133,14 @@ void Oracle::delivered(const LogName& log, const StoredRecord& record, int boot,
   // what was so once: since then others may have had the record, and acked it.
   const bool outlived = now - asked >= visibility;
   if (outlived && boot == p.lease_boot && asked < p.noted) return;
-  const std::string where = cat(name_of(log), " offset ", record.offset);
+  const auto where = [&] { return cat(name_of(log), " offset ", record.offset); };
   if (p.ack_durable && boot >= 0 && (boot != p.lease_boot || judges(p, boot, asked))) {
-    violation(cat(where, " was delivered although its ack was on disk"));
+    violation(cat(where(), " was delivered although its ack was on disk"));
   }
   const bool same_life = judges(p, boot, asked);
-  if (p.acked && same_life) violation(cat(where, " was delivered after it was acked"));
+  if (p.acked && same_life) violation(cat(where(), " was delivered after it was acked"));
   if (!p.acked && same_life && now < p.lease_until) {
-    violation(cat(where, " was delivered while another lease was live for ",
+    violation(cat(where(), " was delivered while another lease was live for ",
                   format_duration(p.lease_until - now)));
   }
   p.acked = false;

@@ -96,6 +96,12 @@ class World {
   void was_removed(int node);
   bool end_decommission();
 
+  // ---- the planner, undisturbed (balance.cpp)
+  bool changes_in_calm() const { return plan_.option("calm_changes", 0) != 0; }
+  bool come_to_rest(const char* what);
+  bool check_one_change(const char* what, const std::function<void()>& change);
+  void check_planner();
+
   // ---- retention and clocks (expiry.cpp)
   // From now on records of that life of the topic may go when they are so old.
   void expires(const std::string& topic, Incarnation incarnation, Nanos after);
@@ -199,6 +205,7 @@ class World {
   int read_backs_done_ = 0;
   bool drained_ = false;
   std::optional<int> wiped_;  // the node that lost its disk
+  std::string wiped_disk_;    // what its disk.id said
   bool gave_up_ = false;
   bool replica_lost_ = false;     // once a run: a majority that lost theirs is another story
   std::optional<int> unmounted_;  // the node that started without its volume
@@ -271,6 +278,7 @@ class World {
   std::optional<int> leaver_;           // the node that is decommissioned
   std::string keeps_leaver_;            // what its last verdict said
   bool left_ = false;
+  std::map<LogName, int> new_owners_;  // since the last change in the calm
 
   // What a client notes before it asks: an answer about a lease is judged by the life and the clock
   // that its owner had then.

@@ -52,6 +52,16 @@ void draw_snapshots(sim::Plan& plan) {
   if (sim::derive(plan.seed, "snapshots") % 4 == 0) plan.options["snapshot_entries"] = 20;
 }
 
+void prepare_for_faults(sim::Plan& plan) {
+  // Early enough for the source to be replaced.
+  for (sim::Fault fault : std::exchange(plan.faults, {})) {
+    if (fault.kind == "source_away") fault.at_ms = 500 + fault.at_ms / 4;
+    add_fault(plan, fault);
+  }
+  const auto unmounts = [](const sim::Fault& f) { return f.kind.ends_with("unmount"); };
+  if (std::ranges::any_of(plan.faults, unmounts)) plan.options["volume"] = 1;
+}
+
 }  // namespace
 
 sim::Plan plan_of(std::uint64_t seed) {
@@ -93,13 +103,7 @@ sim::Plan cluster_plan_of(std::uint64_t seed) {
   sim::Plan plan = sim::draw_plan(shape, seed);
   if (moves) plan.options["moves"] = 1;
   draw_snapshots(plan);
-  // Early enough for the source to be replaced.
-  for (sim::Fault fault : std::exchange(plan.faults, {})) {
-    if (fault.kind == "source_away") fault.at_ms = 500 + fault.at_ms / 4;
-    add_fault(plan, fault);
-  }
-  const auto unmounts = [](const sim::Fault& f) { return f.kind.ends_with("unmount"); };
-  if (std::ranges::any_of(plan.faults, unmounts)) plan.options["volume"] = 1;
+  prepare_for_faults(plan);
   if (!minute) {
     plan.options["seconds"] = seconds;
     // The faults wait until there is a cluster, or else there often is none.
@@ -119,22 +123,22 @@ sim::Plan members_plan_of(std::uint64_t seed) {
   shape.duration_ms = (kSeconds - 1) * 1000;
   shape.faults_max = 17;
   shape.kinds = cluster_faults(kSeconds, true);
-  // A decommission has to end by itself, and that of a node without its disk waits for an operator.
-  std::erase_if(shape.kinds, [](const sim::FaultKind& k) {
-    return k.kind.ends_with("wipe") || k.kind.ends_with("unmount") ||
-           k.kind.ends_with("empty_raft");
-  });
   shape.kinds.push_back({"rot", 5, 999});
   shape.kinds.push_back({"cancel_decommission", 2, 0});
   sim::Plan plan = sim::draw_plan(shape, seed);
   draw_snapshots(plan);
+  prepare_for_faults(plan);
+  plan.options["seconds"] = kSeconds;
+  plan.options["founded"] = 1;
+  if (sim::derive(seed, "calm changes") % 10 == 0) {
+    plan.options["calm_changes"] = 1;
+    return plan;
+  }
   sim::Rng random(sim::derive(seed, "members"));
   for (const char* kind : {"join", "decommission"}) {
     add_fault(plan, {static_cast<std::int64_t>(random.below(10'000)), kind,
                      static_cast<int>(random.below(5)), 0});
   }
-  plan.options["seconds"] = kSeconds;
-  plan.options["founded"] = 1;
   return plan;
 }
 
@@ -168,14 +172,6 @@ sim::Plan scripted_plan(std::uint64_t seed, std::uint64_t call, bool torn) {
 }
 
 std::vector<std::string> required_marks(std::string_view scenario) {
-  if (scenario == kMembersScenario) {
-    return {"member left under faults",
-            "member left in the calm",
-            "operator: decommission refused",
-            "operator: decommission cancelled",
-            "records rotted",
-            "partition moved"};
-  }
   std::vector<std::string> marks{"power cuts",
                                  "torn writes",
                                  "dropped writes",
@@ -194,7 +190,12 @@ std::vector<std::string> required_marks(std::string_view scenario) {
                                  "segment expired",
                                  "log: ingress WAL compacted",
                                  "exit after a failed sync"};
-  if (scenario != kClusterScenario) {
+  if (scenario == kMembersScenario) {
+    marks.insert(marks.end(), {"member left under faults", "member left in the calm",
+                               "operator: decommission refused", "operator: decommission cancelled",
+                               "operator: gave a WAL up", "records rotted", "moved for one join",
+                               "moved for one decommission"});
+  } else if (scenario != kClusterScenario) {
     marks.emplace_back("short writes");
     return marks;
   }

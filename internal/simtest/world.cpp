@@ -20,10 +20,12 @@ Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
   if (plan.option("script", 0) != 0) return script_knobs();
   if (plan.scenario == kMovesScenario) return draw_load_knobs(sim);
   if (plan.scenario == kWalkScenario) return walk_knobs(sim);
-  if (plan.scenario == kMembersScenario) return draw_member_knobs(sim);
-  Knobs knobs = draw_knobs(sim, plan.scenario == kClusterScenario, plan.option("moves", 0) != 0,
-                           plan.option("seconds", kFaultSeconds) < kFaultSeconds,
-                           static_cast<int>(plan.option("nodes", 0)));
+  Knobs knobs =
+      plan.scenario == kMembersScenario
+          ? draw_member_knobs(sim)
+          : draw_knobs(sim, plan.scenario == kClusterScenario, plan.option("moves", 0) != 0,
+                       plan.option("seconds", kFaultSeconds) < kFaultSeconds,
+                       static_cast<int>(plan.option("nodes", 0)));
   knobs.volume = plan.option("volume", 0) != 0;
   return knobs;
 }
@@ -272,7 +274,7 @@ RunResult World::run() {
   disk_calls_ = machines_[0]->disk().ops();
   phase_ = Phase::calm;
   heal();
-  join();
+  if (!changes_in_calm()) join();
   for (const auto& machine : present_) {
     machine->clock().set_rate(sim::kAlways);
     if (!machine->up()) machine->boot_after(500ms);
@@ -289,21 +291,26 @@ RunResult World::run() {
   const auto handed_over = [](App& app) {
     return app.node().dispatch_stats().unsettled == 0 && app.node().ingress().is_open();
   };
+  const auto started = [&] {
+    return settle("start", [&] { return each_node([](App&) { return true; }); });
+  };
+  // First: a decommission waits for partitions on a lost disk, and for messages to them.
   const auto given_up = [&] {
     if (!wiped_) return true;
+    if (!started()) return false;
     check_only_copies();
     check_surviving_disks();
     machines_[0]->component<App>().start_giving_up();
     return settle("giving topics up", [&] { return gave_up_; });
   };
-  if (end_decommission() && settle("start", [&] { return each_node([](App&) { return true; }); }) &&
-      given_up() && settle("hand-over", [&] { return each_node(handed_over); })) {
+  if (given_up() && end_decommission() && started() &&
+      settle("hand-over", [&] { return each_node(handed_over); })) {
     for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }
     machines_[0]->component<App>().start_drain();
     settle("consuming everything", [&] { return drained_; });
-    if (knobs_.moves) end_moves();
+    if (knobs_.moves && end_moves() && changes_in_calm()) check_planner();
     if (walk_.on) check_walk_abort();
     phase_ = Phase::read_back;
     read_back("after the faults");

@@ -120,6 +120,7 @@ void FsImage::reap(std::uint64_t id) {
 int FsImage::resolve(std::string_view path, FsPlace& place) const {
   if (path.empty()) return ENOENT;
   std::vector<std::string_view> parts;
+  parts.reserve(8);
   for (std::size_t at = 0; at < path.size();) {
     const std::size_t end = std::min(path.find('/', at), path.size());
     const std::string_view part = path.substr(at, end - at);
@@ -133,13 +134,14 @@ int FsImage::resolve(std::string_view path, FsPlace& place) const {
   }
   place = FsPlace{};
   place.id = kRootInode;
+  place.passed.reserve(parts.size());
   for (std::size_t i = 0; i < parts.size(); ++i) {
     const FsInode* dir = find(place.id);
     if (dir == nullptr) return ENOENT;
     if (!dir->directory) return ENOTDIR;
     place.dir = dir->id;
     place.passed.push_back(dir->id);
-    place.name = std::string(parts[i]);
+    place.name = parts[i];
     auto it = dir->names.find(place.name);
     place.id = it == dir->names.end() ? 0 : it->second;
   }

@@ -356,6 +356,12 @@ std::optional<Bytes> SimFs::seen_bytes(const std::string& path) const {
   return inode->seen.read_all();
 }
 
+std::uint64_t SimFs::seen_size(const std::string& path) const {
+  FsPlace place;
+  if (image_->resolve(path, place) != 0 || place.id == 0) return 0;
+  return image_->find(place.id)->seen.size();
+}
+
 std::optional<Bytes> SimFs::durable_bytes(const std::string& path) const {
   const FsInode* inode = image_->find(kRootInode);
   for (std::size_t at = 0; at < path.size();) {

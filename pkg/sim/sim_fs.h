@@ -154,6 +154,7 @@ class SimFs final : public FileSystem {
   // Every path of the seen view, sorted; directories end in '/'. Without the root.
   std::vector<std::string> all_paths() const;
   std::optional<Bytes> seen_bytes(const std::string& path) const;
+  std::uint64_t seen_size(const std::string& path) const;  // 0 if there is no such file
   // What a power cut that drops everything unsynced would leave under that name.
   std::optional<Bytes> durable_bytes(const std::string& path) const;
   std::uint64_t used_bytes() const;
