@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "internal/wire/data_missing.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/format.h"
@@ -74,8 +73,6 @@ std::string went_back(const TakenListing* before, Offset highest_hwm, const wire
   }
   return segments_went_back(was.segments, now.segments);
 }
-
-bool says_data_missing(const Error& answer) { return wire::is_data_missing(answer); }
 
 std::optional<UnixMillis> copied_mtime(const wire::ListedSegment& segment,
                                        std::optional<UnixMillis> listed_at, UnixMillis arrived_at,

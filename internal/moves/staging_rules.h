@@ -54,10 +54,6 @@ std::optional<StagingRecord> decode_staging_record(std::string_view file);
 // sealed one keeps its size.
 std::string went_back(const TakenListing* before, Offset highest_hwm, const wire::Listing& now);
 
-// Whether an owner answered that its files of the partition are gone (an emptied or unmounted
-// disk).
-bool says_data_missing(const Error& answer);
-
 // The modification time of the copy of a segment: as old on this node's clock as the source's is on
 // its own (AGE-3). Nothing if the copy keeps its write time: an older source says neither time
 // (AGE-6), or the result lies more than an hour in the future (AGE-5).

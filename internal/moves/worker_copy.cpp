@@ -5,6 +5,7 @@
 
 #include "internal/moves/histories.h"
 #include "internal/moves/worker.h"
+#include "internal/wire/data_missing.h"
 #include "pkg/base/text.h"
 
 namespace narad::moves {
@@ -187,7 +188,7 @@ Error Worker::chunk_failed(Error answer) {
 void Worker::end_pass(const Error& error) {
   if (!went_back_.empty()) {
     mover_.on_went_back(now(), jitter(), std::exchange(went_back_, {}));
-  } else if (says_data_missing(error) && staging_->reached_source()) {
+  } else if (wire::is_data_missing(error) && staging_->reached_source()) {
     mover_.on_went_back(now(), jitter(), error.text());
   } else if (std::exchange(overtaken_, false)) {
     mover_.on_overtaken(now(), figures_.listed - std::min(figures_.staged, figures_.listed));

@@ -2,6 +2,7 @@
 #include "internal/moves/histories.h"
 #include "internal/moves/staging_history.h"
 #include "internal/moves/worker.h"
+#include "internal/wire/data_missing.h"
 #include "pkg/base/text.h"
 
 namespace narad::moves {
@@ -82,7 +83,7 @@ Task<Result<DisposalCase>> Worker::look_at_staging(std::string source, RaftIndex
 Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, wire::MoveRef move,
                                                     StagingFound found) {
   auto answer = co_await shop_.source.listing(node, move);
-  if (!answer && says_data_missing(answer.error())) {
+  if (!answer && wire::is_data_missing(answer.error())) {
     co_return DisposalCase::Owner{LogId(0), Offset(0), answer.error().text()};
   }
   NARAD_CO_TRY(const wire::Listing listing, std::move(answer));
