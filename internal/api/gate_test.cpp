@@ -240,13 +240,13 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
     users.insert({"admin", "deputy"});
     for (const std::string& user : users) {
       Secured f;
+      f.add("owner", {});
       f.owned("owner");
       f.add("deputy", {{GrantAction::admin, {}}});
       f.add("none", {});
       f.add("producer", {{GrantAction::produce, {"or*"}}});
       f.add("consumer", {{GrantAction::consume, {"orders"}}});
       f.add("creator", {{GrantAction::create, {"orders-*"}}});
-      f.add("owner", {});
       f.add("victim", {});
       f.add("elsewhere", {{GrantAction::produce, {"order"}},
                           {GrantAction::consume, {"other*"}},

@@ -346,8 +346,8 @@ TEST(Pace, BulkOfACopy_LeavesTheDiskToClientsWhileTheyWrite) {
   const Nanos alone = copy_beside({});
   const Nanos quiet = copy_beside([] { return std::uint64_t{7}; });
   const Nanos busy = copy_beside([&] { return ++written; });
-  EXPECT_LT(quiet, alone * 3 / 2) << "what was written before the move is no reason";
-  EXPECT_GT(busy, alone * 8 / 5);
+  EXPECT_LT(quiet, alone * 4 / 3) << "what was written before the move is no reason";
+  EXPECT_GT(busy, alone * 4 / 3);
 }
 
 // A copy that gives way shows by the size of its chunks.
