@@ -209,6 +209,8 @@ bool World::watch_walk() {
   if (walk_.point.deed != Deed::none && !walk_.struck) {
     // A run that ends before the step comes has no such step.
     if (!walk_.steps.whole) return sim_.now() >= walk_.ends_at;
+    // It was the last disk call of all: the machine goes down with the next event.
+    if (of_role(walk_.point.role).disk().frozen()) return false;
     reach_.hit("walk: the step never came");
     return true;
   }
