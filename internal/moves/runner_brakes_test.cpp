@@ -329,6 +329,7 @@ TEST_F(PausedMove, ThatIsAborted_IsDisposedOf) {
 Nanos copy_beside(std::function<std::uint64_t()> durable) {
   World world{make_file_site};
   world.log.append(100, 1000);
+  world.timing.piece_bytes_giving_way /= 2;  // half of the simulated write-backs take no time
   EXPECT_TRUE(world.boot());
   world.machine.disk().faults.sync_latency = 10ms;
   world.node().runner->give_way_to(std::move(durable));
@@ -347,7 +348,7 @@ TEST(Pace, BulkOfACopy_LeavesTheDiskToClientsWhileTheyWrite) {
   const Nanos quiet = copy_beside([] { return std::uint64_t{7}; });
   const Nanos busy = copy_beside([&] { return ++written; });
   EXPECT_LT(quiet, alone * 4 / 3) << "what was written before the move is no reason";
-  EXPECT_GT(busy, alone * 4 / 3);
+  EXPECT_GT(busy, alone * 8 / 5);
 }
 
 // A copy that gives way shows by the size of its chunks.
