@@ -26,6 +26,10 @@ add_compile_options(-Wall -Wextra -Werror -Wno-unused-parameter -ffile-prefix-ma
 add_compile_definitions(
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED
   BOOST_ASIO_DISABLE_BOOST_ARRAY BOOST_ASIO_DISABLE_BOOST_BIND BOOST_ALL_NO_LIB FMT_HEADER_ONLY)
+# Frames and handlers come from plain operator new: Asio's cache of two blocks mostly misses, and the
+# aligned_alloc behind it is tcmalloc's slow path. The sanitizer sees every frame die, too.
+add_compile_definitions(
+  BOOST_ASIO_DISABLE_AWAITABLE_FRAME_RECYCLING BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC BOOST_ASIO_DISABLE_BOOST_ALIGN)
 add_link_options(-fuse-ld=lld)
 include_directories(${CMAKE_SOURCE_DIR})
 

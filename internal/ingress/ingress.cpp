@@ -297,12 +297,12 @@ void Ingress::Impl::stage(const MessagePtr& message, std::size_t bytes) {
 // Until it is written; call again while it has no outcome. Not cancellable: what is staged will be
 // written, and the caller is told what became of it.
 Task<void> Ingress::Impl::wait_for(Group& group) {
-  return asio::async_initiate<const asio::use_awaitable_t<>&, void(error_code)>(
+  return asio::async_initiate<const UseTask&, void(error_code)>(
       [this, &group](auto handler) {
         auto deaf = asio::bind_cancellation_slot(asio::cancellation_slot(), std::move(handler));
         group.waiters.push_back(env.parking.park(VoidHandler(std::move(deaf))));
       },
-      asio::use_awaitable);
+      kUseTask);
 }
 
 namespace {

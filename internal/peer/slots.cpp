@@ -21,11 +21,11 @@ Task<Slots::Guard> Slots::take() {
     sweep_at_ = std::max<std::size_t>(64, 2 * tickets_.size());
   }
   // give_back() hands its place to the first who still waits: taken_ does not change in between.
-  co_await asio::async_initiate<const asio::use_awaitable_t<>&, void(error_code)>(
+  co_await asio::async_initiate<const UseTask&, void(error_code)>(
       [this](auto handler) {
         tickets_.push_back(env_.parking.park(VoidHandler(std::move(handler))));
       },
-      asio::use_awaitable);
+      kUseTask);
   co_return Guard(this);
 }
 

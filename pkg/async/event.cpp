@@ -14,11 +14,11 @@ namespace narad {
 namespace {
 
 Task<void> park(Env& env, std::vector<Parking::Ticket>& tickets) {
-  return asio::async_initiate<const asio::use_awaitable_t<>&, void(error_code)>(
+  return asio::async_initiate<const UseTask&, void(error_code)>(
       [&env, &tickets](auto handler) {
         tickets.push_back(env.parking.park(VoidHandler(std::move(handler))));
       },
-      asio::use_awaitable);
+      kUseTask);
 }
 
 // Cancelled and timed-out waits leave stale tickets behind. Looked at when the list has doubled
@@ -37,8 +37,9 @@ Event::~Event() {
 }
 
 void Event::notify_all() {
-  auto tickets = std::exchange(tickets_, {});
-  for (auto ticket : tickets) env_.parking.unpark(ticket);
+  // Nobody goes on inside unpark(), so the list stands still.
+  for (auto ticket : tickets_) env_.parking.unpark(ticket);
+  tickets_.clear();
 }
 
 void Event::sweep() { sweep_stale(env_, tickets_, sweep_at_); }
@@ -61,7 +62,7 @@ Task<bool> Event::wait_for(Nanos delay) {
   sweep();
   auto cancel_timer = std::make_shared<asio::cancellation_signal>();
   error_code result;
-  auto token = asio::redirect_error(asio::use_awaitable, result);
+  auto token = asio::redirect_error(kUseTask, result);
   co_await asio::async_initiate<decltype(token)&, void(error_code)>(
       [this, delay, cancel_timer](auto handler) {
         Env& env = env_;
@@ -95,11 +96,11 @@ Task<Mutex::Guard> Mutex::lock() {
   }
   sweep_stale(env_, tickets_, sweep_at_);
   // unlock() hands ownership to the first waiter still parked; locked_ stays true in between.
-  co_await asio::async_initiate<const asio::use_awaitable_t<>&, void(error_code)>(
+  co_await asio::async_initiate<const UseTask&, void(error_code)>(
       [this](auto handler) {
         tickets_.push_back(env_.parking.park(VoidHandler(std::move(handler))));
       },
-      asio::use_awaitable);
+      kUseTask);
   NARAD_ASSERT(locked_);
   co_return Guard(this);
 }

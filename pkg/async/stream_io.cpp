@@ -5,7 +5,7 @@
 namespace narad {
 namespace {
 
-using Token = asio::as_tuple_t<asio::use_awaitable_t<>>;
+using Token = asio::as_tuple_t<UseTask>;
 constexpr Token kTuple{};
 
 // Drops `n` bytes from the front.

@@ -23,7 +23,7 @@ bool is_cancellation(const std::exception_ptr& error) {
 // Each of these is the door's operation itself, without a coroutine around it.
 
 namespace {
-using Token = const asio::use_awaitable_t<>&;
+using Token = const UseTask&;
 }  // namespace
 
 Task<void> detail::run_blocking(Env& env, const char* name, UniqueFunction job) {
@@ -31,33 +31,31 @@ Task<void> detail::run_blocking(Env& env, const char* name, UniqueFunction job) 
       [&env, name](auto handler, UniqueFunction run) {
         env.blocking.run(name, std::move(run), VoidHandler(std::move(handler)));
       },
-      asio::use_awaitable, std::move(job));
+      kUseTask, std::move(job));
 }
 
 Task<void> sleep_for(Env& env, Nanos delay) {
   return asio::async_initiate<Token, void(error_code)>(
       [&env, delay](auto handler) { env.timers.wait(delay, VoidHandler(std::move(handler))); },
-      asio::use_awaitable);
+      kUseTask);
 }
 
-Task<void> yield(Env& env) { return asio::post(env.executor, asio::use_awaitable); }
+Task<void> yield(Env& env) { return asio::post(env.executor, kUseTask); }
 
 Task<std::unique_ptr<Stream>> accept(Listener& listener) {
   return asio::async_initiate<Token, void(error_code, std::unique_ptr<Stream>)>(
-      [&listener](auto handler) { listener.accept(StreamHandler(std::move(handler))); },
-      asio::use_awaitable);
+      [&listener](auto handler) { listener.accept(StreamHandler(std::move(handler))); }, kUseTask);
 }
 
 Task<std::unique_ptr<Stream>> connect(Env& env, Endpoint to) {
   return asio::async_initiate<Token, void(error_code, std::unique_ptr<Stream>)>(
       [&env](auto handler, Endpoint to) { env.net.connect(to, StreamHandler(std::move(handler))); },
-      asio::use_awaitable, std::move(to));
+      kUseTask, std::move(to));
 }
 
 Task<Signal> next_signal(Env& env) {
   return asio::async_initiate<Token, void(error_code, Signal)>(
-      [&env](auto handler) { env.signals.wait(SignalHandler(std::move(handler))); },
-      asio::use_awaitable);
+      [&env](auto handler) { env.signals.wait(SignalHandler(std::move(handler))); }, kUseTask);
 }
 
 }  // namespace narad

@@ -17,8 +17,12 @@
 
 namespace narad {
 
+// With the loop's own executor type: a type-erased one is copied and asked at every wait.
 template <class T = void>
-using Task = asio::awaitable<T>;
+using Task = asio::awaitable<T, LoopExecutor>;
+// The completion token that makes a Task of an Asio operation.
+using UseTask = asio::use_awaitable_t<LoopExecutor>;
+inline constexpr UseTask kUseTask;
 
 // Whether `error` is how a cancelled task ends: operation_aborted, also from within Asio's
 // operator|| and operator&&, which wrap what their operands throw.

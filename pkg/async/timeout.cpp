@@ -50,7 +50,7 @@ struct Race {
 // Waits until `begin`, which starts both, has its race wake the caller.
 template <class Begin>
 Task<void> race(std::shared_ptr<Results> results, Begin begin) {
-  return asio::async_initiate<const asio::use_awaitable_t<>, void(error_code)>(
+  return asio::async_initiate<const UseTask, void(error_code)>(
       []<class Handler>(Handler handler, std::shared_ptr<Results> out, Begin start) {
         auto slot = asio::get_associated_cancellation_slot(handler);
         auto both = std::make_shared<Race<Handler>>(std::move(out), std::move(handler));
@@ -62,7 +62,7 @@ Task<void> race(std::shared_ptr<Results> results, Begin begin) {
         start(both);
         if (both->cancelled) both->cancel_both();  // before the second had begun
       },
-      asio::use_awaitable, std::move(results), std::move(begin));
+      kUseTask, std::move(results), std::move(begin));
 }
 
 }  // namespace

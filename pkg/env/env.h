@@ -16,7 +16,7 @@
 namespace narad {
 
 struct Env {
-  asio::any_io_executor executor;  // the node's loop
+  LoopExecutor executor;  // the node's loop
   Clock& clock;
   Timers& timers;
   Random& random;

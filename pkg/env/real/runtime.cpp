@@ -24,7 +24,8 @@ namespace {
 // An io_context whose queued handlers can be destroyed while their owners still live.
 class LoopContext : public asio::io_context {
  public:
-  LoopContext() : asio::io_context(1) {}
+  // Other threads only post to it; sockets are the loop's alone, and need no locks.
+  LoopContext() : asio::io_context(BOOST_ASIO_CONCURRENCY_HINT_UNSAFE_IO) {}
   using asio::io_context::shutdown;
 };
 

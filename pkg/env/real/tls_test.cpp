@@ -62,10 +62,10 @@ Task<void> serve(World* w) {
 Task<void> ask(World* w, std::string text, bool farewell) {
   Net& net = *w->client;
   const Endpoint at = w->listener->local();
-  auto stream = co_await asio::async_initiate<const asio::use_awaitable_t<>&,
-                                              void(error_code, std::unique_ptr<Stream>)>(
-      [&net, at](auto handler) { net.connect(at, StreamHandler(std::move(handler))); },
-      asio::use_awaitable);
+  auto stream =
+      co_await asio::async_initiate<const UseTask&, void(error_code, std::unique_ptr<Stream>)>(
+          [&net, at](auto handler) { net.connect(at, StreamHandler(std::move(handler))); },
+          kUseTask);
   w->ends.client_connected = true;
   const std::string_view all = text;
   w->ends.client = co_await write_all(*stream, buffers_of(all.substr(0, 3), all.substr(3)));
