@@ -84,7 +84,7 @@ TEST_F(PeerMemory, IdleProvenConnection_CostsAtMost16KiB) {
   EXPECT_EQ(c.node(1).server.stats().requests, 0u);
   const long each = counting.bytes / 100;
   std::printf("a proven idle connection: %ld bytes\n", each);
-  EXPECT_GT(each, 4'000);  // the counting works
+  EXPECT_GT(each, 1'000);  // the counting works
   EXPECT_LT(each, kPerConnectionMax);
   // Closed: all of it comes back.
   c.sim.run_for(seconds(60));

@@ -15,9 +15,8 @@ Task<error_code> BufferedStream::fill() {
   co_return ec;
 }
 
-void BufferedStream::read_in_background(std::function<void()> when_gone) {
+void BufferedStream::read_in_background(std::size_t bytes, std::function<void()> when_gone) {
   if (reading_ || !buffer_.empty()) return;
-  buffer_.shrink();
   reading_ = true;
   auto done = [self = shared_from_this(), gone = std::move(when_gone)](error_code ec,
                                                                        std::size_t n) {
@@ -27,7 +26,7 @@ void BufferedStream::read_in_background(std::function<void()> when_gone) {
     self->ended_.notify_all();
     if (ec && gone) gone();
   };
-  stream_->read_some(buffer_.space(),
+  stream_->read_some(buffer_.space_to_wait(bytes),
                      IoHandler(asio::bind_executor(env_.executor, std::move(done))));
 }
 

@@ -23,9 +23,10 @@ class BufferedStream : public std::enable_shared_from_this<BufferedStream> {
   // Reads something into the buffer. REQUIRES: it has room, or reading().
   Task<error_code> fill();
 
-  // Starts a read that the next fill() takes up. If it finds that the peer has gone, `when_gone` is
-  // called. Does nothing if the buffer holds something.
-  void read_in_background(std::function<void()> when_gone = {});
+  // Starts a read of up to `bytes` that the next fill() takes up. If it finds that the peer has
+  // gone, `when_gone` is called. Does nothing if the buffer holds something.
+  void read_in_background(std::size_t bytes = ReadBuffer::kUsual,
+                          std::function<void()> when_gone = {});
   bool reading() const { return reading_; }
   // How the last background read failed, if it did.
   error_code error() const { return error_; }

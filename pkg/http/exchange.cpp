@@ -107,7 +107,7 @@ Task<Reading> read_response(BufferedStream& wire, const ClientOptions& options, 
                              : malformed(to);
         co_return Reading::failed;
       }
-      if (wire.buffer().full()) wire.buffer().grow(options.header_bytes_max + ReadBuffer::kSmall);
+      if (wire.buffer().full()) wire.buffer().grow(options.header_bytes_max + ReadBuffer::kUsual);
       if (co_await wire.fill()) co_return Reading::lost;
       progress.answered = true;
     }

@@ -1,7 +1,7 @@
 #pragma once
-// Internal: the bytes a connection has read and not yet used. 4 KiB inside the object, enough for
-// most heads; more only while it is needed.
-#include <array>
+// Internal: the bytes a connection has read and not yet used. 4 KiB are enough for most heads; it
+// has more only while that is needed, and may have less while it waits for a next message.
+#include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <cstring>
 #include <memory>
@@ -13,9 +13,9 @@ namespace narad::http {
 
 class ReadBuffer {
  public:
-  static constexpr std::size_t kSmall = 4096;
+  static constexpr std::size_t kUsual = 4096;
 
-  std::string_view data() const { return {base() + begin_, end_ - begin_}; }
+  std::string_view data() const { return {bytes_.get() + begin_, end_ - begin_}; }
   bool empty() const { return begin_ == end_; }
   void consume(std::size_t n) {
     NARAD_ASSERT(n <= end_ - begin_);
@@ -25,48 +25,48 @@ class ReadBuffer {
 
   // Where the next read goes; empty if there is no room. Moves what is there to the front.
   boost::asio::mutable_buffer space() {
-    if (begin_ > 0) {
-      std::memmove(base(), base() + begin_, end_ - begin_);
+    if (capacity_ < kUsual) {
+      resize(kUsual);
+    } else if (begin_ > 0) {
+      std::memmove(bytes_.get(), bytes_.get() + begin_, end_ - begin_);
       end_ -= begin_;
       begin_ = 0;
     }
-    return {base() + end_, capacity_ - end_};
+    return {bytes_.get() + end_, capacity_ - end_};
+  }
+  // The same for a read that may wait for long: it holds just so many bytes meanwhile. REQUIRES:
+  // empty().
+  boost::asio::mutable_buffer space_to_wait(std::size_t bytes) {
+    NARAD_ASSERT(empty());
+    if (capacity_ != bytes) resize(bytes);
+    return {bytes_.get(), capacity_};
   }
   void commit(std::size_t n) {
     NARAD_ASSERT(n <= capacity_ - end_);
     end_ += n;
   }
-  bool full() const { return end_ - begin_ == capacity_; }
+  // Whether space() would be empty.
+  bool full() const { return end_ - begin_ == std::max(capacity_, kUsual); }
 
   // Doubles, up to `limit`; false if it is that large already.
   bool grow(std::size_t limit) {
     if (capacity_ >= limit) return false;
-    const std::size_t larger = std::min(limit, capacity_ * 2);
-    auto fresh = std::make_unique_for_overwrite<char[]>(larger);
-    std::memcpy(fresh.get(), base() + begin_, end_ - begin_);
-    end_ -= begin_;
-    begin_ = 0;
-    large_ = std::move(fresh);
-    capacity_ = larger;
+    resize(std::min(limit, std::max(capacity_, kUsual) * 2));
     return true;
-  }
-  // Back to the small form, if what is there fits.
-  void shrink() {
-    if (!large_ || end_ - begin_ > kSmall) return;
-    std::memcpy(small_.data(), large_.get() + begin_, end_ - begin_);
-    end_ -= begin_;
-    begin_ = 0;
-    large_.reset();
-    capacity_ = kSmall;
   }
 
  private:
-  char* base() { return large_ ? large_.get() : small_.data(); }
-  const char* base() const { return large_ ? large_.get() : small_.data(); }
+  void resize(std::size_t capacity) {
+    auto fresh = std::make_unique_for_overwrite<char[]>(capacity);
+    std::copy(bytes_.get() + begin_, bytes_.get() + end_, fresh.get());
+    end_ -= begin_;
+    begin_ = 0;
+    bytes_ = std::move(fresh);
+    capacity_ = capacity;
+  }
 
-  std::array<char, kSmall> small_;
-  std::unique_ptr<char[]> large_;
-  std::size_t capacity_ = kSmall;
+  std::unique_ptr<char[]> bytes_;
+  std::size_t capacity_ = 0;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;
 };

@@ -22,7 +22,9 @@ constexpr std::size_t kLingerBytes = 64u << 20;
 constexpr std::size_t kLingerStep = 64 * 1024;
 constexpr std::size_t kChunkBufferMax = 16 * 1024;
 constexpr std::size_t kFirstBodyStep = 16 * 1024;
-constexpr std::size_t kHeadKept = 1024;
+constexpr std::size_t kHeadKept = 256;
+constexpr std::size_t kSmallRequest = 512;
+constexpr std::size_t kFewConnections = 1024;
 
 void append_number(std::string& out, std::size_t n) {
   std::array<char, 20> digits;
@@ -138,64 +140,94 @@ bool Session::charge(std::size_t body_bytes) {
   return true;
 }
 
+// A request that does not fit costs a second read. Room for a larger one is kept for who sent one
+// last, as long as that cannot add up to much.
+std::size_t Session::bytes_to_wait_with() const {
+  const bool helps = request_bytes_ > kSmallRequest && request_bytes_ <= ReadBuffer::kUsual;
+  return helps && server_->sessions.size() <= kFewConnections ? ReadBuffer::kUsual : kSmallRequest;
+}
+
+// This frame is all that an idle connection has; what a request needs is in that of
+// serve_request(), which the next request of any connection finds in the cache.
 Task<void> Session::run(std::shared_ptr<Session> self) {
   Session& s = *self;
   const Closer closer(s.wire_->stream());
   for (;;) {
-    if (s.server_->draining && s.wire_->buffer().empty()) co_return;
-    RequestParser parser(s.server_->options.header_bytes_max);
-    if (!co_await s.read_head(parser)) co_return;
-
-    Request& request = parser.request();
-    request.peer = s.peer_;
-    request.context = s.context_;
-    const bool head_only = request.method == Method::head;
-    const Admission admission = s.server_->admit(request);
-    if (admission.before_large_body && may_be_large(parser)) {
-      auto refusal = co_await admission.before_large_body(request);
-      if (refusal) co_return co_await s.refuse(std::move(*refusal));
-    }
-    Body body = Body::complete;
-    if (parser.has_chunked_body() || parser.content_bytes() > 0) {
-      const auto at_hand = s.body_at_hand(parser, admission.body_bytes_max);
-      body = at_hand ? *at_hand : co_await s.read_body_in_time(parser);
-    }
-    request.body_too_large = body == Body::too_large;
-    if (body != Body::complete) {
-      std::string().swap(request.body);  // assigning would keep the memory
-      s.charge(0);
-      if (!request.body_too_large || !admission.handler_refuses_large) {
-        auto refusal = refusal_of(body, parser);
-        if (refusal) co_await s.refuse(std::move(*refusal));
-        co_return;
+    if (s.buffer_.empty()) {
+      if (s.server_->draining) co_return;
+      if (s.phase_ != Phase::first) s.enter(Phase::idle);
+      if (s.wire_->reading()) {
+        if (co_await s.wire_->fill()) co_return;
+      } else {
+        const auto space = s.buffer_.space_to_wait(s.bytes_to_wait_with());
+        const auto [ec, n] = co_await read_some(s.wire_->stream(), space);
+        if (ec) co_return;
+        s.buffer_.commit(n);
       }
     }
-    const bool must_close = body == Body::too_large || !parser.keep_alive();
+    if (!co_await serve_request(self)) co_return;
+  }
+}
 
-    s.enter(Phase::handling);
-    if (admission.cancel_when_gone) watch(self);
-    Response response;
-    std::exception_ptr error;
-    try {
-      const InHandler counted(s.server_->stats);
-      response = co_await s.server_->handler(std::move(request));
-    } catch (const std::bad_alloc&) {
-      throw;
-    } catch (...) {
-      error = std::current_exception();
-    }
-    if (error) response = co_await after_failure(s.server_, error);
-    if (!must_close && !parser.is_http11()) response.headers.add("Connection", "keep-alive");
-    const bool close = must_close || response.close || s.server_->draining;
-    ConstBuffers answer = s.compose(response, head_only, close);
-    if (!write_at_once(s.wire_->stream(), answer) && !co_await s.write(answer)) co_return;
-    s.answered();
-    if (close) {
-      if (body == Body::too_large || !s.wire_->buffer().empty())
-        co_await s.linger(s.server_->options.read_timeout);
-      co_return;
+// From the first bytes of a request to its answer. False: the connection is to end.
+Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
+  Session& s = *self;
+  s.enter(Phase::reading);
+  s.request_bytes_ = 0;
+  RequestParser parser(s.server_->options.header_bytes_max);
+  const Head head = s.parse_head(parser);
+  if (head != Head::complete && !co_await s.finish_head(parser, head)) co_return false;
+  s.request_bytes_ += parser.content_bytes();
+
+  Request& request = parser.request();
+  request.peer = s.peer_;
+  request.context = s.context_;
+  const bool head_only = request.method == Method::head;
+  const Admission admission = s.server_->admit(request);
+  if (admission.before_large_body && may_be_large(parser)) {
+    if (auto refusal = co_await admission.before_large_body(request)) {
+      co_await s.refuse(std::move(*refusal));
+      co_return false;
     }
   }
+  Body body = Body::complete;
+  if (parser.has_chunked_body() || parser.content_bytes() > 0) {
+    const auto at_hand = s.body_at_hand(parser, admission.body_bytes_max);
+    body = at_hand ? *at_hand : co_await s.read_body_in_time(parser);
+  }
+  request.body_too_large = body == Body::too_large;
+  if (body != Body::complete) {
+    std::string().swap(request.body);  // assigning would keep the memory
+    s.charge(0);
+    if (!request.body_too_large || !admission.handler_refuses_large) {
+      auto refusal = refusal_of(body, parser);
+      if (refusal) co_await s.refuse(std::move(*refusal));
+      co_return false;
+    }
+  }
+  const bool must_close = body == Body::too_large || !parser.keep_alive();
+
+  s.enter(Phase::handling);
+  if (admission.cancel_when_gone) watch(self);
+  Response response;
+  std::exception_ptr error;
+  try {
+    const InHandler counted(s.server_->stats);
+    response = co_await s.server_->handler(std::move(request));
+  } catch (const std::bad_alloc&) {
+    throw;
+  } catch (...) {
+    error = std::current_exception();
+  }
+  if (error) response = co_await after_failure(s.server_, error);
+  if (!must_close && !parser.is_http11()) response.headers.add("Connection", "keep-alive");
+  const bool close = must_close || response.close || s.server_->draining;
+  ConstBuffers answer = s.compose(response, head_only, close);
+  if (!write_at_once(s.wire_->stream(), answer) && !co_await s.write(answer)) co_return false;
+  s.answered();
+  if (close && (body == Body::too_large || !s.buffer_.empty()))
+    co_await s.linger(s.server_->options.read_timeout);
+  co_return !close;
 }
 
 void Session::answered() {
@@ -204,39 +236,30 @@ void Session::answered() {
   if (head_.capacity() > kHeadKept) std::string().swap(head_);
 }
 
-Task<bool> Session::read_head(RequestParser& parser) {
-  const bool first = phase_ == Phase::first;
-  if (!wire_->reading()) buffer_.shrink();
-  if (!buffer_.empty())
-    enter(Phase::reading);
-  else if (!first)
-    enter(Phase::idle);
-  for (;;) {
-    if (!buffer_.empty()) {
-      std::size_t used = 0;
-      const auto step = parser.feed_head(buffer_.data(), used);
-      buffer_.consume(used);
-      if (step == RequestParser::Step::head_done) co_return true;
-      if (step == RequestParser::Step::refused) {
-        auto refusal = parser.refusal();
-        co_await refuse(std::move(refusal));
-        co_return false;
-      }
-      // The parser refuses before the buffer outgrows the limit.
-      if (buffer_.full()) {
-        const bool grown = buffer_.grow(server_->options.header_bytes_max + ReadBuffer::kSmall);
-        NARAD_ASSERT(grown);
-      }
+// Takes what the buffer has of the head: mostly that is all of it.
+Session::Head Session::parse_head(RequestParser& parser) {
+  std::size_t used = 0;
+  const auto step = parser.feed_head(buffer_.data(), used);
+  buffer_.consume(used);
+  request_bytes_ += used;
+  if (step == RequestParser::Step::head_done) return Head::complete;
+  return step == RequestParser::Step::refused ? Head::refused : Head::partial;
+}
+
+// Reads the rest of a head, or refuses it. False: the connection is to end.
+Task<bool> Session::finish_head(RequestParser& parser, Head head) {
+  for (; head == Head::partial; head = parse_head(parser)) {
+    // The parser refuses before the buffer outgrows the limit.
+    if (buffer_.full()) {
+      const bool grown = buffer_.grow(server_->options.header_bytes_max + ReadBuffer::kUsual);
+      NARAD_ASSERT(grown);
     }
-    if (wire_->reading()) {
-      if (co_await wire_->fill()) co_return false;
-    } else {
-      const auto [ec, n] = co_await read_some(wire_->stream(), buffer_.space());
-      if (ec) co_return false;
-      buffer_.commit(n);
-    }
-    if (waits_for_a_request()) enter(Phase::reading);
+    if (co_await wire_->fill()) co_return false;
   }
+  if (head == Head::complete) co_return true;
+  auto refusal = parser.refusal();
+  co_await refuse(std::move(refusal));
+  co_return false;
 }
 
 // What becomes of the body if that can be said without waiting: mostly it came with the head.
@@ -315,6 +338,10 @@ std::optional<Response> Session::refusal_of(Body body, const RequestParser& pars
 
 // Memory follows what has arrived, not what was announced.
 Task<Session::Body> Session::read_sized_body(std::string& body, std::size_t bytes) {
+  // A small one through the buffer: that shows whether more follows, which a close must know.
+  while (bytes <= ReadBuffer::kUsual && buffer_.data().size() < bytes) {
+    if (const error_code ec = co_await wire_->fill()) co_return lost_by(ec);
+  }
   std::size_t filled = std::min(bytes, buffer_.data().size());
   if (!charge(filled)) co_return Body::no_memory;
   body.assign(buffer_.data().substr(0, filled));
@@ -376,11 +403,14 @@ Task<Response> Session::after_failure(std::shared_ptr<ServerState> server,
 void Session::watch(const std::shared_ptr<Session>& self) {
   asio::post(self->server_->env.executor, [self, request = self->request_] {
     if (self->phase_ != Phase::handling || self->request_ != request) return;
-    self->wire_->read_in_background([weak = std::weak_ptr(self), request] {
-      const auto session = weak.lock();
-      if (!session || session->phase_ != Phase::handling || session->request_ != request) return;
-      if (const auto task = session->task_.lock()) task->emit(asio::cancellation_type::terminal);
-    });
+    self->wire_->read_in_background(
+        self->bytes_to_wait_with(), [weak = std::weak_ptr(self), request] {
+          const auto session = weak.lock();
+          if (!session || session->phase_ != Phase::handling || session->request_ != request)
+            return;
+          if (const auto task = session->task_.lock())
+            task->emit(asio::cancellation_type::terminal);
+        });
   });
 }
 

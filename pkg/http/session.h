@@ -75,10 +75,14 @@ class Session {
 
  private:
   enum class Phase { first, idle, reading, body, handling, writing, closing };
+  enum class Head { complete, partial, refused };
   enum class Body { complete, too_large, cut_short, late, no_memory, malformed, long_chunk, lost };
 
   void enter(Phase phase);
-  Task<bool> read_head(RequestParser& parser);
+  std::size_t bytes_to_wait_with() const;
+  static Task<bool> serve_request(const std::shared_ptr<Session>& self);
+  Head parse_head(RequestParser& parser);
+  Task<bool> finish_head(RequestParser& parser, Head head);
   std::optional<Body> body_at_hand(RequestParser& parser, std::uint64_t limit);
   Task<Body> read_body_in_time(RequestParser& parser);
   static Task<void> store_body(Session* session, RequestParser* parser, Body* body);
@@ -108,8 +112,9 @@ class Session {
   Nanos deadline_;
   Nanos linger_end_{0};
   std::weak_ptr<asio::cancellation_signal> task_;
-  std::uint64_t request_ = 0;  // number of the one that is handled
-  std::size_t charged_ = 0;    // body bytes counted in the server's total
+  std::uint64_t request_ = 0;      // number of the one that is handled
+  std::size_t request_bytes_ = 0;  // of the head and a sized body of the one that came last
+  std::size_t charged_ = 0;        // body bytes counted in the server's total
 
   std::string head_;  // of the response being written
 };
