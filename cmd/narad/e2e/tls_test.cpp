@@ -116,7 +116,7 @@ TEST(TlsOfClients, Commands_TalkToAnHttpsServerThatTheAuthorityVouchesFor) {
 
 // What the broker grows by for each connection that has carried much both ways and stays open.
 Task<int> measure_idle(Env& env, Broker& broker, double& kib_each) {
-  constexpr int kWarmUp = 50, kMeasured = 400;
+  constexpr int kWarmUp = 100, kMeasured = 1000;
   const Endpoint at{"127.0.0.1", broker.port()};
   std::deque<http::Client> clients;
   double before = 0;
@@ -150,7 +150,7 @@ TEST(TlsOfClients, IdleConnection_KeepsNothingOfWhatItCarried) {
   EXPECT_EQ(runtime.run(measure_idle(env, broker, each)), 0);
   runtime.shutdown();
   std::printf("an idle client connection with TLS: %.1f KiB\n", each);
-  EXPECT_LE(each, 40);
+  EXPECT_LE(each, 22);  // 14 are OpenSSL's
 }
 
 TEST(TlsOfClients, CertificateThatCannotBeRead_RefusesTheStart) {

@@ -1,6 +1,6 @@
 #include "pkg/env/real/tls.h"
 
-#include <openssl/buffer.h>
+#include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -21,23 +21,64 @@ namespace narad {
 namespace {
 
 constexpr std::size_t kRecordBytes = 16 * 1024;  // the largest TLS record
+constexpr std::size_t kSealBytes = 64;           // what a record takes beyond its content, about
 constexpr std::size_t kReadBytes = 4 * 1024;
-constexpr std::size_t kKeptBytes = 1024;  // of a buffer that is not in use
 
-// Empties a buffer, and gives its memory back unless that is little.
-void release(std::vector<char>& buffer) {
-  buffer.clear();
-  if (buffer.capacity() > kKeptBytes) buffer.shrink_to_fit();
-}
+// Empties a buffer, and gives its memory back: a connection may be idle for long.
+void release(std::vector<char>& buffer) { std::vector<char>().swap(buffer); }
 
-// A memory BIO never shrinks by itself.
-void release_if_empty(BIO* bio) {
-  if (BIO_ctrl_pending(bio) > 0) return;
-  BUF_MEM* memory = nullptr;
-  BIO_get_mem_ptr(bio, &memory);
-  if (memory->max <= kKeptBytes) return;
-  if (BUF_MEM* fresh = BUF_MEM_new()) BIO_set_mem_buf(bio, fresh, BIO_CLOSE);
-}
+// The sealed bytes of a connection, as OpenSSL reads and writes them. Its own memory BIO would
+// copy each once more, and keep the room for the most that it ever held.
+struct Sealed {
+  std::vector<char> arrived;  // [taken, filled) is not read yet
+  std::size_t taken = 0, filled = 0;
+  std::vector<char> leaving;
+
+  // Room for so many more, behind what is not read yet.
+  asio::mutable_buffer space(std::size_t bytes) {
+    if (taken < filled || arrived.size() != bytes) {
+      std::vector<char> fresh(filled - taken + bytes);
+      std::copy(arrived.data() + taken, arrived.data() + filled, fresh.data());
+      arrived.swap(fresh);
+    }
+    filled -= std::exchange(taken, 0);
+    return asio::buffer(arrived) + filled;
+  }
+  // A BIO over this, which outlives it.
+  BIO* bio() {
+    static BIO_METHOD* const method = [] {
+      BIO_METHOD* m = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "sealed bytes");
+      NARAD_ASSERT(m != nullptr, "out of memory for TLS");
+      BIO_meth_set_read_ex(m, read);
+      BIO_meth_set_write_ex(m, write);
+      BIO_meth_set_ctrl(m,
+                        [](BIO*, int what, long, void*) { return long{what == BIO_CTRL_FLUSH}; });
+      return m;
+    }();
+    BIO* bio = BIO_new(method);
+    NARAD_ASSERT(bio != nullptr, "out of memory for TLS");
+    BIO_set_data(bio, this);
+    BIO_set_init(bio, 1);
+    return bio;
+  }
+
+ private:
+  static int read(BIO* bio, char* into, std::size_t room, std::size_t* n) {
+    Sealed& self = *static_cast<Sealed*>(BIO_get_data(bio));
+    BIO_clear_retry_flags(bio);
+    *n = std::min(room, self.filled - self.taken);
+    std::copy_n(self.arrived.data() + self.taken, *n, into);
+    self.taken += *n;
+    if (*n == 0) BIO_set_retry_read(bio);
+    return *n > 0;
+  }
+  static int write(BIO* bio, const char* from, std::size_t bytes, std::size_t* n) {
+    std::vector<char>& leaving = static_cast<Sealed*>(BIO_get_data(bio))->leaving;
+    leaving.insert(leaving.end(), from, from + bytes);
+    *n = bytes;
+    return 1;
+  }
+};
 
 // Why the last call of OpenSSL on this thread failed. Empties the queue.
 error_code last_error() {
@@ -83,14 +124,13 @@ class Operation {
 // One connection. Held by its TlsStream and by what is outstanding on the stream below.
 class Engine : public std::enable_shared_from_this<Engine> {
  public:
-  Engine(std::unique_ptr<Stream> under, asio::any_io_executor executor,
+  Engine(std::unique_ptr<Stream> under, LoopExecutor executor,
          std::shared_ptr<const TlsContext> context, TlsSide side)
       : under_(std::move(under)), executor_(std::move(executor)), context_(std::move(context)) {
     ssl_ = SSL_new(static_cast<SSL_CTX*>(context_->native()));
     NARAD_ASSERT(ssl_ != nullptr, "out of memory for TLS");
-    arrived_ = BIO_new(BIO_s_mem());
-    leaving_ = BIO_new(BIO_s_mem());
-    SSL_set_bio(ssl_, arrived_, leaving_);  // takes both over
+    BIO* bio = wire_.bio();
+    SSL_set_bio(ssl_, bio, bio);  // takes it over
     side == TlsSide::accepts ? SSL_set_accept_state(ssl_) : SSL_set_connect_state(ssl_);
     if (side == TlsSide::connects && !context_->server_name().empty()) {
       SSL_set_tlsext_host_name(ssl_, context_->server_name().c_str());
@@ -218,16 +258,11 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // that one that fails has passed nothing on that the other side could open.
   void flush() {
     if (writing_) return;
-    if (out_at_ == out_.size()) {
-      out_.resize(BIO_ctrl_pending(leaving_));
-      out_at_ = 0;
-      if (out_.empty()) {
-        if (writer_ && sealed_ > 0) writer_.finish({}, std::exchange(sealed_, 0));
-        if (half_closed_ && !writer_) under_->shutdown_write();
-        return;
-      }
-      BIO_read(leaving_, out_.data(), static_cast<int>(out_.size()));
-      release_if_empty(leaving_);
+    if (out_.empty()) out_.swap(wire_.leaving);
+    if (out_.empty()) {
+      if (writer_ && sealed_ > 0) writer_.finish({}, std::exchange(sealed_, 0));
+      if (half_closed_ && !writer_) under_->shutdown_write();
+      return;
     }
     writing_ = true;
     ConstBuffers buffers;
@@ -245,34 +280,37 @@ class Engine : public std::enable_shared_from_this<Engine> {
     under_->write_some(buffers, IoHandler(asio::bind_executor(executor_, std::move(done))));
   }
 
+  // Unless the last read left bytes behind this one may wait for long: with no more room than who
+  // waits for it has.
   void fetch() {
     if (fetching_) return;
     fetching_ = true;
-    release_if_empty(arrived_);
-    if (in_.empty()) in_.resize(kReadBytes);
+    const bool more_is_there = wire_.filled > 0 && wire_.filled == wire_.arrived.size();
+    const std::size_t room = reader_ && !more_is_there
+                                 ? std::min(read_into_.size() + kSealBytes, kReadBytes)
+                                 : kReadBytes;
     auto done = [self = shared_from_this()](error_code ec, std::size_t n) {
       self->fetching_ = false;
       if (ec == asio::error::eof) ec = asio::error::connection_reset;  // without a farewell
       if (ec) return self->fail(ec);
-      BIO_write(self->arrived_, self->in_.data(), static_cast<int>(n));
+      self->wire_.filled += n;
       self->pump();
     };
-    under_->read_some(asio::buffer(in_),
+    under_->read_some(wire_.space(room),
                       IoHandler(asio::bind_executor(executor_, std::move(done))));
   }
 
   const std::unique_ptr<Stream> under_;
-  const asio::any_io_executor executor_;
+  const LoopExecutor executor_;
   const std::shared_ptr<const TlsContext> context_;
   SSL* ssl_ = nullptr;
-  BIO* arrived_ = nullptr;
-  BIO* leaving_ = nullptr;
+  Sealed wire_;
 
   Operation reader_, writer_;
   asio::mutable_buffer read_into_;
   std::vector<char> to_seal_;  // of writer_
   std::size_t sealed_ = 0;     // of these, once they are on their way
-  std::vector<char> in_, out_;
+  std::vector<char> out_;      // being written below
   std::size_t out_at_ = 0;
   bool fetching_ = false, writing_ = false;  // outstanding below
   bool half_closed_ = false, closed_ = false;
@@ -300,7 +338,7 @@ class TlsStream final : public Stream {
 };
 
 // A handler of the net below that wraps the stream before it passes it on.
-StreamHandler wrapping(StreamHandler handler, asio::any_io_executor executor,
+StreamHandler wrapping(StreamHandler handler, LoopExecutor executor,
                        std::shared_ptr<std::shared_ptr<const TlsContext>> context, TlsSide side) {
   auto its_executor = asio::get_associated_executor(handler);
   auto slot = asio::get_associated_cancellation_slot(handler);
@@ -372,8 +410,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files
 
 // ---- streams -----------------------------------------------------------------------------------
 
-std::unique_ptr<Stream> make_tls_stream(std::unique_ptr<Stream> under,
-                                        asio::any_io_executor executor,
+std::unique_ptr<Stream> make_tls_stream(std::unique_ptr<Stream> under, LoopExecutor executor,
                                         std::shared_ptr<const TlsContext> context, TlsSide side) {
   auto engine =
       std::make_shared<Engine>(std::move(under), std::move(executor), std::move(context), side);
@@ -382,8 +419,7 @@ std::unique_ptr<Stream> make_tls_stream(std::unique_ptr<Stream> under,
 
 class TlsListener final : public Listener {
  public:
-  TlsListener(std::unique_ptr<Listener> under, asio::any_io_executor executor,
-              TlsNet::Current context)
+  TlsListener(std::unique_ptr<Listener> under, LoopExecutor executor, TlsNet::Current context)
       : under_(std::move(under)), executor_(std::move(executor)), context_(std::move(context)) {}
   void accept(StreamHandler handler) override {
     under_->accept(wrapping(std::move(handler), executor_, context_, TlsSide::accepts));
@@ -392,12 +428,11 @@ class TlsListener final : public Listener {
 
  private:
   std::unique_ptr<Listener> under_;
-  asio::any_io_executor executor_;
+  LoopExecutor executor_;
   TlsNet::Current context_;
 };
 
-TlsNet::TlsNet(Net& under, asio::any_io_executor executor,
-               std::shared_ptr<const TlsContext> context)
+TlsNet::TlsNet(Net& under, LoopExecutor executor, std::shared_ptr<const TlsContext> context)
     : under_(under),
       executor_(std::move(executor)),
       context_(std::make_shared<std::shared_ptr<const TlsContext>>(std::move(context))) {}

@@ -60,14 +60,13 @@ class TlsContext {
 enum class TlsSide : std::uint8_t { connects, accepts };
 
 // `executor`: of the loop on which the stream is used.
-std::unique_ptr<Stream> make_tls_stream(std::unique_ptr<Stream> under,
-                                        asio::any_io_executor executor,
+std::unique_ptr<Stream> make_tls_stream(std::unique_ptr<Stream> under, LoopExecutor executor,
                                         std::shared_ptr<const TlsContext> context, TlsSide side);
 
 class TlsNet final : public Net {
  public:
   // `under` outlives this and its listeners.
-  TlsNet(Net& under, asio::any_io_executor executor, std::shared_ptr<const TlsContext> context);
+  TlsNet(Net& under, LoopExecutor executor, std::shared_ptr<const TlsContext> context);
 
   Result<std::unique_ptr<Listener>> listen(const Endpoint& at) override;
   void connect(const Endpoint& to, StreamHandler handler) override;
@@ -79,7 +78,7 @@ class TlsNet final : public Net {
   using Current = std::shared_ptr<std::shared_ptr<const TlsContext>>;
   friend class TlsListener;
   Net& under_;
-  asio::any_io_executor executor_;
+  LoopExecutor executor_;
   Current context_;
 };
 
