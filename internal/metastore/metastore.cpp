@@ -197,7 +197,11 @@ Task<void> Metastore::Impl::write_loop() {
     if (idle && stop_writer) break;
     if (idle) {
       co_await work.wait();
-      if (!stop_writer && durable_wanted <= durable) co_await sleep_for(env, kWriteBehind);
+      // More entries join the transaction, unless somebody waits for it.
+      const Deadline gathered = Deadline::after(env, kWriteBehind);
+      while (!stop_writer && durable_wanted <= durable && !gathered.passed(env)) {
+        (void)co_await work.wait_for(gathered.left(env));
+      }
       continue;
     }
     const Result<void> done = co_await write_once();
@@ -506,6 +510,9 @@ LeaderView Metastore::leader() const {
 
 raftnode::Status Metastore::raft_status() const { return impl_->raft->status(); }
 raft::ReplicaId Metastore::replica() const { return impl_->raft->replica(); }
+std::optional<raft::ReplicaId> Metastore::replica_of(const std::string& node) const {
+  return impl_->raft->replica_of(node);
+}
 bool Metastore::empty() const { return impl_->raft->empty(); }
 Task<Result<void>> Metastore::found(raft::Configuration configuration) {
   return impl_->raft->found(std::move(configuration));

@@ -97,6 +97,7 @@ class Metastore final : public Proposer {
   // -----------------------------------------------------------------------------
   raftnode::Status raft_status() const;
   raft::ReplicaId replica() const;
+  std::optional<raft::ReplicaId> replica_of(const std::string& node) const;
   bool empty() const;  // knows of no group yet
   // See RaftNode. Their deadline, where none is given, is that of proposals.
   Task<Result<void>> found(raft::Configuration configuration);

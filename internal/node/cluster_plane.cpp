@@ -253,11 +253,7 @@ peer::Sender ClusterPlane::identity() const {
 }
 
 std::optional<raft::ReplicaId> ClusterPlane::configured_replica(const std::string& node) const {
-  if (metastore_ == nullptr) return std::nullopt;
-  const raftnode::Status status = metastore_->raft_status();
-  const raft::Member* member = status.configuration.find_node(node);
-  if (member == nullptr) return std::nullopt;
-  return member->replica;
+  return metastore_ != nullptr ? metastore_->replica_of(node) : std::nullopt;
 }
 
 std::optional<Endpoint> ClusterPlane::address_of(const std::string& node) const {

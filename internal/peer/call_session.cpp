@@ -1,17 +1,36 @@
 #include "internal/peer/call_session.h"
 
+#include <algorithm>
+#include <new>
 #include <utility>
 
 #include "internal/wire/call_frame.h"
 
 namespace narad::peer {
 
+http::Response too_late(ServerStats& stats) {
+  ++stats.late;
+  return http::error_response(503, "the deadline of the call has passed");
+}
+
+struct CallSession::Call {
+  explicit Call(Env& env) : changed(env) {}
+  std::uint64_t id = 0;
+  Nanos left{0};
+  http::Request request;
+  bool timed = true;  // it may be cancelled at its deadline, as far as is known yet
+  bool late = false;  // it was
+  bool ended = false;
+  Event changed;  // it has ended
+};
+
 CallSession::CallSession(Env& env, std::shared_ptr<Stream> stream, CallSessionOptions options,
-                         Handler handler)
+                         Handler handler, ServerStats& stats)
     : env_(env),
       stream_(std::move(stream)),
       options_(options),
       handler_(std::move(handler)),
+      stats_(stats),
       reader_(stream_, options.call_bytes_max + wire::kCallOverheadMax),
       writer_(env, stream_),
       heard_at_(env.clock.mono()),
@@ -27,23 +46,44 @@ Task<void> CallSession::run(std::shared_ptr<CallSession> self, TaskGroup* tasks)
       const auto frame = wire::decode_call_frame(*bytes);
       well_formed = frame && frame.value().target.starts_with('/');
       if (!well_formed) break;
-      http::Request request;
-      request.method = http::Method::post;
-      request.target = frame.value().target;
-      request.body = frame.value().body;
-      const Nanos left = std::chrono::milliseconds(frame.value().deadline_ms);
-      if (frame.value().id == wire::kNoteId) {  // nobody waits for an answer
-        (void)co_await s.handler_(std::move(request), left);
+      auto call = std::make_shared<Call>(s.env_);
+      call->id = frame.value().id;
+      call->request.method = http::Method::post;
+      call->request.target = frame.value().target;
+      call->request.body = frame.value().body;
+      if (call->id == wire::kNoteId) {  // it has no time, and is handled before what follows
+        s.writer_.send_now();
+        co_await answer(self, std::move(call));
         continue;
       }
-      ++s.calls_;
-      s.call_bytes_ += request.body.size();
-      tasks->spawn("peer call", answer(self, frame.value().id, left, std::move(request)));
-      co_await s.wait_for_room();
+      call->left = std::min<Nanos>(std::chrono::milliseconds(frame.value().deadline_ms),
+                                   s.options_.deadline_max);
+      begin(self, *tasks, std::move(call));
+      if (!s.has_room()) co_await s.wait_for_room();
     }
+    s.writer_.send_now();
   } while (well_formed && !s.draining_ && co_await s.reader_.fill());
   while (s.calls_ > 0) co_await s.answered_.wait();
   s.writer_.close();
+}
+
+// Most calls are answered inside spawn_one(), and cost no timer.
+void CallSession::begin(const std::shared_ptr<CallSession>& self, TaskGroup& tasks,
+                        std::shared_ptr<Call> call) {
+  self->beginning_ = true;
+  auto task = tasks.spawn_one("peer call", answer(self, call));
+  self->beginning_ = false;
+  if (!call->ended && call->timed) {
+    tasks.spawn("peer deadline", cut_off(std::move(call), std::move(task)));
+  }
+}
+
+Task<void> CallSession::cut_off(std::shared_ptr<Call> call,
+                                std::weak_ptr<asio::cancellation_signal> task) {
+  if (!call->ended) (void)co_await call->changed.wait_for(call->left);
+  if (call->ended) co_return;
+  call->late = true;
+  if (const auto signal = task.lock()) signal->emit(asio::cancellation_type::terminal);
 }
 
 void CallSession::drain() {
@@ -51,7 +91,13 @@ void CallSession::drain() {
   if (calls_ == 0) writer_.close();
 }
 
+bool CallSession::has_room() const {
+  return calls_ < options_.calls_max && call_bytes_ < options_.bytes_max &&
+         writer_.waiting_bytes() < options_.bytes_max;
+}
+
 Task<void> CallSession::wait_for_room() {
+  writer_.send();
   while (calls_ >= options_.calls_max || call_bytes_ >= options_.bytes_max) {
     co_await answered_.wait();
   }
@@ -64,22 +110,52 @@ Task<void> CallSession::write(std::shared_ptr<CallSession> self) {
   self->close();
 }
 
-Task<void> CallSession::answer(std::shared_ptr<CallSession> self, std::uint64_t id, Nanos left,
-                               http::Request request) {
+// As the HTTP server does for the other lanes: what a handler throws is its answer's trouble alone.
+Task<void> CallSession::answer(std::shared_ptr<CallSession> self, std::shared_ptr<Call> call) {
   struct Counted {  // also if it is cancelled
-    CallSession& session;
-    const std::size_t bytes;
+    Counted(CallSession& s, Call& c) : session(s), call(c), bytes(c.request.body.size()) {
+      ++session.calls_;
+      session.call_bytes_ += bytes;
+    }
     ~Counted() {
+      call.ended = true;
+      call.changed.notify_all();
       --session.calls_;
       session.call_bytes_ -= bytes;
       session.answered_.notify_all();
       if (session.draining_ && session.calls_ == 0) session.writer_.close();
     }
-  } counted{*self, request.body.size()};
-  const http::Response response = co_await self->handler_(std::move(request), left);
+    CallSession& session;
+    Call& call;
+    const std::size_t bytes;
+  } counted(*self, *call);
+  http::Response response;
+  try {
+    Answering answering = self->handler_(std::move(call->request));
+    call->timed = answering.by == Answering::By::handler_in_time;
+    if (call->timed && call->left <= Nanos(0)) {
+      response = too_late(self->stats_);
+    } else {
+      response = co_await std::move(answering.task);
+      if (answering.by != Answering::By::server) ++self->stats_.served;
+    }
+  } catch (const std::bad_alloc&) {
+    throw;
+  } catch (...) {
+    if (!is_cancellation(std::current_exception())) {
+      NARAD_LOG_ERROR(self->env_.log, "handler of a call failed",
+                      {"from", to_string(self->stream_->peer())});
+      response = http::error_response(500, "internal server panic");
+    } else if (call->late) {
+      response = too_late(self->stats_);
+    } else {
+      throw;
+    }
+  }
+  if (call->id == wire::kNoteId) co_return;
   const auto status = static_cast<std::uint16_t>(response.status);
-  append(self->writer_.frames(), wire::AnswerFrame{id, status, response.body});
-  self->writer_.send();
+  append(self->writer_.frames(), wire::AnswerFrame{call->id, status, response.body});
+  if (!self->beginning_) self->writer_.send();
 }
 
 }  // namespace narad::peer

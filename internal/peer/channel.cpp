@@ -21,25 +21,33 @@ void Channel::start(const std::shared_ptr<Channel>& self, TaskGroup& tasks) {
   tasks.spawn("peer deadlines", watch_time(self));
 }
 
-std::shared_ptr<Channel::Waiting> Channel::send(std::string_view target, std::string_view body,
-                                                Deadline until) {
-  auto call = std::make_shared<Waiting>(env_);
-  call->id = ++last_id_;
-  call->write = writer_.writes();
-  call->heard = heard_;
-  used_at_ = env_.clock.mono();
-  call->until = until.at();
-  const Nanos left = until.left(env_);
-  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(left).count();
+Channel::Waiting::Waiting(std::shared_ptr<Channel> channel, std::string_view target,
+                          std::string_view body, Deadline until)
+    : ended(channel->env_),
+      channel_(std::move(channel)),
+      id_(++channel_->last_id_),
+      until_(until.at()),
+      write_(channel_->writer_.writes()),
+      heard_(channel_->heard_) {
+  Channel& c = *channel_;
+  c.used_at_ = c.env_.clock.mono();
+  const auto ms =
+      std::chrono::duration_cast<std::chrono::milliseconds>(until_ - c.used_at_).count();
   const auto deadline_ms = static_cast<std::uint32_t>(std::clamp<std::int64_t>(ms, 1, 3'600'000));
-  append(writer_.frames(), wire::CallFrame{call->id, deadline_ms, target, body});
-  waiting_.emplace(call->id, call);
-  writer_.send();
-  if (call->until < rings_at_) {
-    rings_at_ = call->until;
-    earlier_.notify_all();
+  append(c.writer_.frames(), wire::CallFrame{id_, deadline_ms, target, body});
+  // Where calls come one by one, none would join this one by the end of the turn.
+  const bool was_crowded = std::exchange(c.crowded_, !c.waiting_.empty());
+  c.waiting_.emplace(id_, this);
+  was_crowded || c.crowded_ ? c.writer_.send() : c.writer_.send_now();
+  if (until_ < c.rings_at_) {
+    c.rings_at_ = until_;
+    c.earlier_.notify_all();
   }
-  return call;
+}
+
+Channel::Waiting::~Waiting() {
+  channel_->waiting_.erase(id_);
+  if (!channel_->good_ && channel_->waiting_.empty()) channel_->close();
 }
 
 bool Channel::tell(std::string_view target, std::string_view body) {
@@ -52,28 +60,16 @@ bool Channel::tell(std::string_view target, std::string_view body) {
   return true;
 }
 
-Task<void> Channel::answered(std::shared_ptr<Channel> self, std::shared_ptr<Waiting> call) {
-  struct Listed {  // also if the caller is cancelled
-    Channel& channel;
-    const std::uint64_t id;
-    ~Listed() {
-      channel.waiting_.erase(id);
-      if (!channel.good_ && channel.waiting_.empty()) channel.close();
-    }
-  } listed{*self, call->id};
-  while (!call->answer && !call->late && !call->lost) co_await call->ended.wait();
-}
-
 void Channel::end_late_calls() {
   const Nanos now = env_.clock.mono();
   bool silent = false;
   rings_at_ = Nanos::max();
   for (const auto& [id, call] : waiting_) {
-    if (call->until > now) {
-      rings_at_ = std::min(rings_at_, call->until);
+    if (call->until_ > now) {
+      rings_at_ = std::min(rings_at_, call->until_);
       continue;
     }
-    silent = silent || call->heard == heard_;
+    silent = silent || call->heard_ == heard_;
     call->late = true;
     call->ended.notify_all();
   }
@@ -110,9 +106,11 @@ bool Channel::take_answers() {
 }
 
 Task<void> Channel::read(std::shared_ptr<Channel> self) {
-  while (self->take_answers() && co_await self->reader_.fill()) {
+  while (co_await self->reader_.fill()) {
     ++self->heard_;
     self->heard_at_ = self->env_.clock.mono();
+    if (!self->take_answers()) break;
+    co_await yield(self->env_);  // those who were answered go first: a read now would find nothing
   }
   self->good_ = false;
   self->ended_ = true;

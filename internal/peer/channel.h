@@ -15,17 +15,29 @@ namespace narad::peer {
 
 class Channel {
  public:
-  // A call on its way.
-  struct Waiting {
-    explicit Waiting(Env& env) : ended(env) {}
-    std::uint64_t id = 0;
-    Nanos until{0};
-    std::uint64_t write = 0;  // it is sent once the writer has begun more than so many writes
-    std::uint64_t heard = 0;  // what had come when it was made
+  // A call on its way, sent when it is made. An answer that comes after it is gone is dropped.
+  class Waiting {
+   public:
+    // REQUIRES: good(), and time left until `until`.
+    Waiting(std::shared_ptr<Channel> channel, std::string_view target, std::string_view body,
+            Deadline until);
+    Waiting(const Waiting&) = delete;
+    ~Waiting();
+    bool was_sent() const { return channel_->writer_.writes() > write_; }
+
+    // Once one of the three is so, `ended` is notified.
     std::optional<http::Response> answer;
     bool late = false;
     bool lost = false;  // the connection has ended
     Event ended;
+
+   private:
+    friend class Channel;
+    const std::shared_ptr<Channel> channel_;
+    const std::uint64_t id_;
+    const Nanos until_;
+    const std::uint64_t write_;  // it is sent once the writer has begun more than so many writes
+    const std::uint64_t heard_;  // what had come when it was made
   };
 
   Channel(Env& env, std::shared_ptr<Stream> stream, std::size_t answer_bytes_max);
@@ -43,17 +55,12 @@ class Channel {
     if (waiting_.empty()) close();
   }
 
-  // REQUIRES: good(), and time left until `until`.
-  std::shared_ptr<Waiting> send(std::string_view target, std::string_view body, Deadline until);
   // Sends a note: nobody is told what came of it. False, and nothing is sent, unless the other end
   // has been heard lately and reads: a call would find out more.
   bool tell(std::string_view target, std::string_view body);
-  // Calls that wait to be written are bounded: whoever finds no room waits for it before send().
+  // Calls that wait to be written are bounded: whoever finds no room waits for it before calling.
   bool has_room() const { return writer_.ended() || writer_.waiting_bytes() < kRoom; }
   static Task<void> wait_for_room(std::shared_ptr<Channel> self);
-  bool was_sent(const Waiting& call) const { return writer_.writes() > call.write; }
-  // Returns once it is answered, or lost, or late. An answer that comes later is dropped.
-  static Task<void> answered(std::shared_ptr<Channel> self, std::shared_ptr<Waiting> call);
 
  private:
   static constexpr std::size_t kRoom = 4u << 20;  // bytes
@@ -72,12 +79,13 @@ class Channel {
   FrameWriter writer_;
   bool good_ = true;
   bool ended_ = false;
+  bool crowded_ = false;     // the last call was made while others were on their way
   std::uint64_t heard_ = 0;  // reads that brought something
   std::uint64_t last_id_ = 0;
   Nanos used_at_, heard_at_;
   Nanos rings_at_ = Nanos::max();  // when watch_time() looks again: the earliest deadline
   Event earlier_;                  // there is an earlier one, or the connection has ended
-  std::unordered_map<std::uint64_t, std::shared_ptr<Waiting>> waiting_;  // by id
+  std::unordered_map<std::uint64_t, Waiting*> waiting_;  // by id
 };
 
 }  // namespace narad::peer

@@ -45,6 +45,19 @@ Task<bool> FrameReader::fill() {
   co_return !ec;
 }
 
+void FrameWriter::send_now() {
+  if (next_.empty()) return;
+  if (!ended_ && writing_.empty() && next_.capacity() <= kKept) {
+    const std::size_t taken = stream_->write_now(buffers_of(next_));
+    if (taken > 0) {
+      ++writes_;
+      next_.erase(0, taken);
+      written_.notify_all();
+    }
+  }
+  if (!next_.empty()) send();
+}
+
 void FrameWriter::close() {
   closed_ = true;
   changed_.notify_all();

@@ -38,6 +38,9 @@ class FrameWriter {
   // Append whole frames, then call send().
   std::string& frames() { return next_; }
   void send() { changed_.notify_all(); }
+  // The same for who knows that no more frames come in this turn: the stream takes them at once if
+  // it can, and run() is not woken for nothing.
+  void send_now();
   // Frames appended now are on their way once writes() is above what it is now.
   std::uint64_t writes() const { return writes_; }
   bool ended() const { return ended_; }

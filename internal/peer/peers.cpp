@@ -80,10 +80,12 @@ struct Pool {
 
 Error stopping_error() { return Error(Errc::unavailable, "this node stops"); }
 
+constexpr const char* kQueued = "in the queue for a connection";
+
 // What is known of a call when its deadline cuts it off.
 struct Progress {
   std::shared_ptr<http::Exchange> exchange = std::make_shared<http::Exchange>();
-  const char* stage = "in the queue for a connection";
+  const char* stage = kQueued;
   std::optional<Error> error;
   Sender who;
 };
@@ -404,11 +406,13 @@ Task<void> Peers::State::open_channel(std::shared_ptr<State> s, std::shared_ptr<
 
 Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s, std::string node,
                                                         Lane lane, Call call, Deadline until) {
+  const InFlight<State> counted(s);
   PeersStats& count = s->stats_of(lane);
   const auto pool = s->pool_of(node, lane);
-  const auto progress = std::make_shared<Progress>();
+  std::shared_ptr<Progress> progress;  // once there is more to it than to send and be answered
   for (bool fresh = false;;) {
     std::shared_ptr<Channel> channel = s->stopping ? nullptr : s->channel_of(*pool);
+    if (!channel && !progress) progress = std::make_shared<Progress>();
     if (!channel && !s->stopping && !fresh && !until.passed(s->env)) {
       fresh = true;
       auto opening = open_channel(s, pool, progress);
@@ -427,23 +431,24 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
     if (!channel || until.passed(s->env)) {
       ++count.unavailable;
       if (s->stopping) co_return stopping_error();
-      if (progress->error) co_return *progress->error;
-      co_return Error(Errc::unavailable,
-                      cat("the deadline of a call to ", node, " passed ", progress->stage));
+      if (progress && progress->error) co_return *progress->error;
+      co_return Error(Errc::unavailable, cat("the deadline of a call to ", node, " passed ",
+                                             progress ? progress->stage : kQueued));
     }
-    const auto sent = channel->send(call.target, call.body, until);
-    co_await Channel::answered(channel, sent);
-    if (sent->answer) {
+    Channel::Waiting sent(std::move(channel), call.target, call.body, until);
+    while (!sent.answer && !sent.late && !sent.lost) co_await sent.ended.wait();
+    if (sent.answer) {
       ++count.answered;
-      co_return std::move(*sent->answer);
+      co_return std::move(*sent.answer);
     }
-    if (sent->late || channel->was_sent(*sent)) {
+    if (sent.late || sent.was_sent()) {
       ++count.unknown;
       co_return Error(Errc::unknown_outcome,
-                      sent->lost ? cat(node, " closed the connection without an answer")
-                                 : cat("no answer from ", node, " before the deadline"));
+                      sent.lost ? cat(node, " closed the connection without an answer")
+                                : cat("no answer from ", node, " before the deadline"));
     }
     // The connection had ended before anything was sent: another one may do.
+    if (!progress) progress = std::make_shared<Progress>();
     progress->error = Error(Errc::unavailable, cat("the connection to ", node, " has just ended"));
   }
 }
@@ -501,6 +506,7 @@ Task<void> Peers::State::run_call(std::shared_ptr<State> s, std::shared_ptr<Pool
 // On a connection that it shares with no other call meanwhile.
 Task<Result<http::Response>> Peers::State::call_alone(std::shared_ptr<State> s, std::string node,
                                                       Lane lane, Call call, Deadline until) {
+  const InFlight<State> counted(s);
   auto progress = std::make_shared<Progress>();
   if (s->stopping) {
     progress->error = stopping_error();
@@ -562,6 +568,8 @@ Result<void> check_target(const Call& call) {
                cat("\"", call.target, "\" is no request target: encode it"));
 }
 
+Task<Result<http::Response>> not_sent(Error why) { co_return why; }
+
 }  // namespace
 
 Peers::Peers(Env& env, PeersOptions options, const Self& self, const AddressBook& book)
@@ -571,17 +579,16 @@ Peers::Peers(Env& env, PeersOptions options, const Self& self, const AddressBook
 
 Peers::~Peers() = default;
 
+// No coroutine of its own: a relayed request pays for each on its way.
 Task<Result<http::Response>> Peers::call(std::string node, Lane lane, Call call, Nanos deadline) {
-  auto state = state_;
-  NARAD_CO_TRY(check_target(call));
-  const InFlight<State> counted(state);
-  ++state->stats_of(lane).calls;
-  const auto until = Deadline::after(state->env, deadline);
-  if (has_frames(lane)) {
-    NARAD_ASSERT(call.method == http::Method::post && call.body.size() <= kQuickCallBytesMax);
-    co_return co_await State::call_quickly(state, std::move(node), lane, std::move(call), until);
+  if (auto sendable = check_target(call); !sendable) return not_sent(sendable.error());
+  ++state_->stats_of(lane).calls;
+  const auto until = Deadline::after(state_->env, deadline);
+  if (!has_frames(lane)) {
+    return State::call_alone(state_, std::move(node), lane, std::move(call), until);
   }
-  co_return co_await State::call_alone(state, std::move(node), lane, std::move(call), until);
+  NARAD_ASSERT(call.method == http::Method::post && call.body.size() <= kQuickCallBytesMax);
+  return State::call_quickly(state_, std::move(node), lane, std::move(call), until);
 }
 
 bool Peers::tell(const std::string& node, Lane lane, std::string_view target,

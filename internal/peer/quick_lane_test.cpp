@@ -91,6 +91,19 @@ TEST(QuickLane, DeadlinePassed_IsUnknownAndTheHandlerIsCancelled) {
   c.stop_all();
 }
 
+TEST(QuickLane, DeadlinePassed_AHandlerThatRunsToItsEndIsLeftAlone) {
+  TestCluster c(2);
+  c.boot_all();
+  EXPECT_FALSE(c.finish(c.start(0, 1, "/peer/v1/steady", Lane::quick, "", seconds(2))));
+  c.sim.run_for(seconds(5));
+  EXPECT_EQ(c.setup(1).cancelled, 0);
+  c.node(1).release.notify_all();
+  c.sim.run_for(seconds(1));
+  EXPECT_EQ(c.node(1).server.stats().served, 1u);
+  EXPECT_EQ(c.node(1).server.stats().late, 0u);
+  c.stop_all();
+}
+
 // Its frame still waits behind larger ones when its time is over.
 TEST(QuickLane, CallThatIsLateBeforeItIsSent_IsMadeOnceAndClosesNothing) {
   TestCluster c(2);

@@ -91,13 +91,10 @@ struct Server::State : std::enable_shared_from_this<Server::State> {
   static Task<void> serve_calls(std::shared_ptr<State> s, std::unique_ptr<Stream> stream,
                                 std::shared_ptr<const Proven> proven);
   static Task<void> close_silent(std::shared_ptr<State> s);
-  static Task<http::Response> answer_call(std::shared_ptr<State> s, http::Request request,
-                                          Nanos left);
+  Answering decline(int status, std::string why);
+  Answering answer(http::Request&& request);
+  Answering answer_frame(http::Request&& request);
   static Task<http::Response> handle(std::shared_ptr<State> s, http::Request request);
-  static Task<http::Response> handle_within(std::shared_ptr<State> s, http::Request request,
-                                            Nanos left);
-  static Task<http::Response> run(std::shared_ptr<State> s, const Entry* entry, Sender who,
-                                  Nanos left, http::Request request);
 };
 
 // ---- unproven connections ----------------------------------------------------------------------
@@ -235,9 +232,8 @@ http::Admission Server::State::admit(http::Request& request) const {
 
 namespace {
 
-http::Response decline(ServerStats& stats, int status, std::string_view why) {
-  ++stats.declined;
-  return http::error_response(status, why);
+Task<http::Response> refusal(int status, std::string why) {
+  co_return http::error_response(status, why);
 }
 
 // Nothing if the field is there and wrong.
@@ -251,61 +247,44 @@ std::optional<Nanos> deadline_of(const http::Request& request, Nanos deadline_ma
 
 }  // namespace
 
-Task<http::Response> Server::State::handle(std::shared_ptr<State> s, http::Request request) {
-  const auto left = deadline_of(request, s->options.deadline_max);
-  if (!left) co_return decline(s->stats, 400, cat(kDeadlineHeader, " is not a number"));
-  co_return co_await handle_within(s, std::move(request), *left);
+Answering Server::State::decline(int status, std::string why) {
+  ++stats.declined;
+  return {refusal(status, std::move(why)), Answering::By::server};
 }
 
-Task<http::Response> Server::State::handle_within(std::shared_ptr<State> s, http::Request request,
-                                                  Nanos left) {
+// By its handler, if the caller may use that route there.
+Answering Server::State::answer(http::Request&& request) {
   if (!request.match)
-    co_return decline(s->stats, 400,
-                      cat("unknown call ", to_string(request.method), ' ', request.path(),
-                          ": not known to this release"));
-  const Entry& entry = s->entries[static_cast<std::size_t>(request.match.route->id)];
+    return decline(400, cat("unknown call ", to_string(request.method), ' ', request.path(),
+                            ": not known to this release"));
+  const Entry& entry = entries[static_cast<std::size_t>(request.match.route->id)];
   const auto& proven = *static_cast<const Proven*>(request.context.get());
   if (std::find(entry.lanes.begin(), entry.lanes.end(), proven.lane) == entry.lanes.end())
-    co_return decline(s->stats, 400,
-                      cat(request.match.route->pattern, " belongs on lane ",
-                          to_string(entry.lanes.front()), ", not ", to_string(proven.lane)));
-  const Sender self = s->self.identity();
-  const auto configured = s->self.configured_replica(proven.who.node_id);
-  if (!entry.options.open_to_strangers && is_stranger(self, proven.who, configured, proven.lane))
-    co_return decline(s->stats, 403,
-                      cat(request.match.route->pattern, " is not open to ", proven.who.node_id,
-                          ": ", why_stranger(self, proven.who, configured)));
+    return decline(400, cat(request.match.route->pattern, " belongs on lane ",
+                            to_string(entry.lanes.front()), ", not ", to_string(proven.lane)));
+  const Sender own = self.identity();
+  const auto configured = self.configured_replica(proven.who.node_id);
+  if (!entry.options.open_to_strangers && is_stranger(own, proven.who, configured, proven.lane))
+    return decline(403, cat(request.match.route->pattern, " is not open to ", proven.who.node_id,
+                            ": ", why_stranger(own, proven.who, configured)));
   Sender who = proven.who;
-  co_return co_await run(s, &entry, std::move(who), left, std::move(request));
+  return {entry.handler(std::move(who), std::move(request)),
+          entry.options.runs_to_its_end ? Answering::By::handler : Answering::By::handler_in_time};
 }
 
-namespace {
-
-Task<void> store_answer(const Entry* entry, Sender who, http::Request request,
-                        std::shared_ptr<std::optional<http::Response>> out) {
-  out->emplace(co_await entry->handler(std::move(who), std::move(request)));
-}
-
-}  // namespace
-
-Task<http::Response> Server::State::run(std::shared_ptr<State> s, const Entry* entry, Sender who,
-                                        Nanos left, http::Request request) {
-  if (entry->options.runs_to_its_end) {
-    auto response = co_await entry->handler(std::move(who), std::move(request));
-    ++s->stats.served;
-    co_return response;
+Task<http::Response> Server::State::handle(std::shared_ptr<State> s, http::Request request) {
+  const auto left = deadline_of(request, s->options.deadline_max);
+  Answering answering = left ? s->answer(std::move(request))
+                             : s->decline(400, cat(kDeadlineHeader, " is not a number"));
+  std::optional<http::Response> response;
+  if (answering.by != Answering::By::handler_in_time) {
+    response = co_await std::move(answering.task);
+  } else if (*left > Nanos(0)) {
+    response = co_await with_timeout(s->env, *left, std::move(answering.task));
   }
-  auto answer = std::make_shared<std::optional<http::Response>>();
-  if (left > Nanos(0)) {
-    auto answering = store_answer(entry, std::move(who), std::move(request), answer);
-    (void)co_await finishes_within(s->env, left, std::move(answering));
-  }
-  if (*answer) {
-    ++s->stats.served;
-    co_return std::move(**answer);
-  }
-  ++s->stats.late;
-  co_return http::error_response(503, "the deadline of the call has passed");
+  if (!response) co_return too_late(s->stats);
+  if (answering.by != Answering::By::server) ++s->stats.served;
+  co_return std::move(*response);
 }
 
 // ---- lanes with frames -------------------------------------------------------------------------
@@ -313,15 +292,16 @@ Task<http::Response> Server::State::run(std::shared_ptr<State> s, const Entry* e
 Task<void> Server::State::serve_calls(std::shared_ptr<State> s, std::unique_ptr<Stream> stream,
                                       std::shared_ptr<const Proven> proven) {
   const auto peer = std::make_shared<const Endpoint>(stream->peer());
-  auto handler = [s = s.get(), proven, peer](http::Request request, Nanos left) {
+  auto handler = [s = s.get(), proven, peer](http::Request&& request) {
     request.peer = peer;
     request.context = proven;
-    return answer_call(s->shared_from_this(), std::move(request), left);
+    return s->answer_frame(std::move(request));
   };
   CallSessionOptions limits;
   limits.call_bytes_max = kQuickCallBytesMax;
-  auto session =
-      std::make_shared<CallSession>(s->env, std::move(stream), limits, std::move(handler));
+  limits.deadline_max = s->options.deadline_max;
+  auto session = std::make_shared<CallSession>(s->env, std::move(stream), limits,
+                                               std::move(handler), s->stats);
   struct Listed {
     Listed(std::shared_ptr<State> st, std::shared_ptr<CallSession> one) : state(std::move(st)) {
       place = state->sessions.insert(state->sessions.end(), std::move(one));
@@ -352,26 +332,11 @@ Task<void> Server::State::close_silent(std::shared_ptr<State> s) {
   }
 }
 
-// As the HTTP server does for the other lanes: what a handler throws is its answer's trouble alone.
-Task<http::Response> Server::State::answer_call(std::shared_ptr<State> s, http::Request request,
-                                                Nanos left) {
-  request.match = s->router.match(request.method, request.path());
-  const http::Route* route = request.match.route;
-  if (route != nullptr && request.body.size() > route->options.body_bytes_max)
-    co_return decline(s->stats, 413, "request body too large");
-  const auto lane = to_string(static_cast<const Proven*>(request.context.get())->lane);
-  std::exception_ptr error;
-  try {
-    co_return co_await handle_within(s, std::move(request),
-                                     std::min(left, s->options.deadline_max));
-  } catch (const std::bad_alloc&) {
-    throw;
-  } catch (...) {
-    error = std::current_exception();
-  }
-  if (is_cancellation(error)) std::rethrow_exception(error);
-  NARAD_LOG_ERROR(s->env.log, "handler of a call failed", {"lane", lane});
-  co_return http::error_response(500, "internal server panic");
+// What the HTTP server does for the other lanes before it calls handle().
+Answering Server::State::answer_frame(http::Request&& request) {
+  const http::Admission admission = admit(request);
+  if (request.body.size() > admission.body_bytes_max) return decline(413, "request body too large");
+  return answer(std::move(request));
 }
 
 // ---- the server --------------------------------------------------------------------------------

@@ -77,7 +77,7 @@ class TestNode {
     server.route("POST /peer/v1/wait", {Lane::control, Lane::quick}, bind(wait));
     RouteOptions steady;
     steady.runs_to_its_end = true;
-    server.route("POST /peer/v1/steady", Lane::control, bind(wait), steady);
+    server.route("POST /peer/v1/steady", {Lane::control, Lane::quick}, bind(wait), steady);
     RouteOptions watched;
     watched.cancel_when_gone = true;
     server.route("POST /peer/v1/watched", Lane::control, bind(wait), watched);

@@ -817,6 +817,13 @@ Task<bool> RaftNode::wait_applied(Index index, Nanos deadline) {
   co_return true;
 }
 
+std::optional<raft::ReplicaId> RaftNode::replica_of(const std::string& node) const {
+  if (!impl_->core) return std::nullopt;
+  const raft::Member* member = impl_->core->membership().current().find_node(node);
+  if (member == nullptr) return std::nullopt;
+  return member->replica;
+}
+
 Status RaftNode::status() const {
   const Impl& impl = *impl_;
   Status s;

@@ -115,6 +115,8 @@ class RaftNode {
 
   Status status() const;
   raft::ReplicaId replica() const;
+  // Under which the newest configuration has that node; nothing if it has none.
+  std::optional<raft::ReplicaId> replica_of(const std::string& node) const;
   bool is_leader() const;
   // Leads a group of which it is the only member.
   bool alone() const;
