@@ -90,8 +90,9 @@ void Plan::add(const DurableRecord& record) {
   slot.bytes += bytes_of(m);
   next_ = record.sequence.next();
   ++stats_.unsettled;
+  note_gathering(slot);
   // Otherwise it is in flight, ready, or waits for something already.
-  if (!had_records && slot.out == 0 && !slot.resting) make_ready(slot);
+  if (slot.resting ? has_much(slot) : !had_records && slot.out == 0) make_ready(slot);
 }
 
 void Plan::hold(Slot& slot, const DurableRecord& record) {
@@ -184,19 +185,35 @@ Plan::Slot& Plan::slot_of(const KeyView& key) {
 
 void Plan::make_ready(Slot& slot) {
   slot.resting = false;
+  if (std::exchange(slot.gathers, false)) --gathering_;
   set_timer(slot, std::nullopt);
   if (slot.ready) return;
   slot.ready = true;
   ready_.push_back(slot.id);
 }
 
-// After a batch that took so long. A lone partition never rests, so who sends one record after the
-// other waits for nothing.
+bool Plan::has_much(const Slot& slot) const {
+  return slot.queue.size() + slot.unread >= options_.rest_records_max;
+}
+
+void Plan::note_gathering(Slot& slot) {
+  if (slot.resting && slot.has_records() && !std::exchange(slot.gathers, true)) ++gathering_;
+}
+
+// After a batch that took so long. Only others that have records count, so who sends one record
+// after the other waits for nothing; and not those whose batches hang.
 void Plan::rest(Slot& slot, Nanos took, Nanos now) {
-  const auto others = static_cast<std::int64_t>(in_flight_.size());
-  const Nanos pause = std::min(took * others, options_.rest_max);
-  if (pause <= Nanos(0) || slot.queue.size() + slot.unread >= options_.rest_records_max) return;
+  if (has_much(slot)) return;
+  const Nanos each = 2 * took;
+  Nanos pause = each * static_cast<std::int64_t>(gathering_);
+  for (auto it = in_flight_.rbegin(); it != in_flight_.rend() && pause < options_.rest_max; ++it) {
+    if (now - it->second.sent_at > took + options_.rest_max) break;
+    pause += each;
+  }
+  pause = std::min(pause, options_.rest_max);
+  if (pause <= Nanos(0)) return;
   slot.resting = true;
+  note_gathering(slot);
   set_timer(slot, now + pause);
 }
 
@@ -605,6 +622,7 @@ void Plan::check_invariants() const {
   std::uint64_t loaded = 0;
   std::size_t ready = 0;
   std::size_t timers = 0;
+  std::size_t gathering = 0;
   for (const auto& [id, slot] : slots_) {
     NARAD_ASSERT(slot.id == id);
     NARAD_ASSERT(ids_.find(view(slot.key))->second == id);
@@ -615,6 +633,7 @@ void Plan::check_invariants() const {
     if (slot.pin) pins.insert(*slot.pin);
     ready += slot.ready ? 1 : 0;
     timers += slot.timer ? 1 : 0;
+    gathering += slot.gathers ? 1 : 0;
   }
   for (const auto& [id, batch] : in_flight_) {
     records += batch.entries.size();
@@ -628,6 +647,7 @@ void Plan::check_invariants() const {
   for (const auto& [node, share] : shares_) ready -= share.waiters.size();
   NARAD_ASSERT(ready == ready_.size());
   NARAD_ASSERT(timers == timers_.size());
+  NARAD_ASSERT(gathering == gathering_);
   NARAD_ASSERT(ids_.size() == slots_.size());
   check_batches();
 }
@@ -648,6 +668,7 @@ void Plan::check_slot(const Slot& slot) const {
   }
   NARAD_ASSERT(slot.reloading == reload_.contains(slot.id));
   NARAD_ASSERT(!slot.resting || slot.timer);
+  NARAD_ASSERT(!slot.gathers || slot.resting);
   NARAD_ASSERT(slot.failing.has_value() == failing_.contains(slot.id));
   if (!slot.has_records() || slot.out != 0) return;
   // Something will wake it.

@@ -60,10 +60,11 @@ struct PlanOptions {
   Nanos retry_max = std::chrono::seconds(30);  // a destination that hangs is tried less often
   Nanos grace = std::chrono::seconds(3);       // of failing, before a live owner's records reroute
   Nanos forget_failing = std::chrono::seconds(60);
-  // A partition that took a batch while others were on their way gets its next one later, by as
+  // A partition that took a batch while others are being fed gets its next one later, by twice as
   // long as its own took for each of the others, at most so much: each batch costs a call and a
-  // sync, and under load one with more records costs no more. Not if there is much to send.
-  Nanos rest_max = std::chrono::milliseconds(10);
+  // sync, and one with more records costs no more. So batches grow as nodes or disks get busy. Not
+  // if there is much to send.
+  Nanos rest_max = std::chrono::milliseconds(50);
   std::size_t rest_records_max = 64;
   PlanDefects defects;
 };
@@ -199,6 +200,7 @@ class Plan {
     bool ready = false;      // in ready_, or among the waiters of a node
     bool reloading = false;  // in reload_: would send, if it had the message
     bool resting = false;    // until its timer rings; also without any records
+    bool gathers = false;    // it rests, and has had records meanwhile
     std::optional<Nanos> timer;  // in timers_
     std::optional<Failing> failing;
     std::set<std::uint64_t> lane_waiters;  // slots that wait for this lane
@@ -236,6 +238,8 @@ class Plan {
   void update_pin(Slot& slot);
   void discard(Slot& slot);
   void make_ready(Slot& slot);
+  bool has_much(const Slot& slot) const;
+  void note_gathering(Slot& slot);
   void rest(Slot& slot, Nanos took, Nanos now);
   void set_timer(Slot& slot, std::optional<Nanos> at);
   bool has_room(const Share& share) const;
@@ -276,7 +280,8 @@ class Plan {
   std::set<std::uint64_t> unread_;                    // slots that have such records
   std::set<std::uint64_t> reload_;                    // those of them that wait for a read
   std::set<std::uint64_t> failing_;                   // slots
-  std::map<BatchId, Batch> in_flight_;
+  std::map<BatchId, Batch> in_flight_;                // the oldest first
+  std::size_t gathering_ = 0;                         // slots
   std::uint64_t in_flight_bytes_ = 0;
   std::map<std::string, Share> shares_;  // by node; none is ever removed
   BatchId last_batch_ = 0;

@@ -126,17 +126,69 @@ TEST_F(PlanTest, PartitionServedAmongOthers_RestsAndGathersRecords) {
   offer("t", {0, 1, 2});
   auto sends = act(0ms);
   act(2ms);
-  done(sends[0]);  // two others are on their way: twice 2 ms
+  done(sends[0]);  // two others are on their way: twice 2 ms for each
   offer("t", {0});
-  EXPECT_THAT(act(5ms), IsEmpty());
-  EXPECT_EQ(plan().wake_at(), 6ms);
+  EXPECT_THAT(act(9ms), IsEmpty());
+  EXPECT_EQ(plan().wake_at(), 10ms);
   offer("t", {0});
-  auto next = act(6ms);
+  auto next = act(10ms);
   ASSERT_EQ(next.size(), 1u);
   EXPECT_THAT(sequences(next[0]), ElementsAre(4, 5));
   for (const Send& send : {sends[1], sends[2], next[0]}) done(send);
   act(1s);
   EXPECT_FALSE(plan().wake_at());
+}
+
+TEST_F(PlanTest, PartitionsThatGatherRecords_CountAmongThoseThatAreFed) {
+  offer("t", {0, 1, 2});
+  auto sends = act(0ms);
+  offer("t", {0, 1, 2});
+  act(2ms);
+  for (const Send& send : sends) done(send);  // behind the last one none is on its way
+  EXPECT_THAT(act(9ms), IsEmpty());
+  EXPECT_EQ(act(10ms).size(), 3u);
+}
+
+TEST_F(PlanTest, PartitionsThatRestWithoutRecords_MakeNoOtherRest) {
+  offer("t", {0, 1, 2});
+  auto sends = act(0ms);
+  act(2ms);
+  for (const Send& send : sends) done(send);
+  offer("t", {2});
+  EXPECT_EQ(act(2ms).size(), 1u);
+}
+
+TEST_F(PlanTest, SlowBatches_MakeNoRestLongerThanItsLimit) {
+  offer("t", {0, 1, 2});
+  auto sends = act(0ms);
+  act(1s);
+  done(sends[0]);
+  EXPECT_EQ(plan().wake_at(), 1s + options.rest_max);
+}
+
+TEST_F(PlanTest, BatchesThatHang_MakeNoOtherPartitionRest) {
+  offer("hangs", {0, 1, 2});
+  ASSERT_EQ(act(0ms).size(), 3u);
+  offer("t", {0});
+  auto first = act(100ms);
+  act(102ms);
+  done(first[0]);
+  offer("t", {0});
+  EXPECT_EQ(act(102ms).size(), 1u);
+}
+
+TEST_F(PlanTest, PartitionThatGathersMuchWhileItRests_GetsItAtOnce) {
+  options.rest_records_max = 3;
+  offer("t", {0, 1, 2});
+  auto sends = act(0ms);
+  act(2ms);
+  done(sends[0]);
+  offer("t", {0, 0});
+  EXPECT_THAT(act(3ms), IsEmpty());
+  offer("t", {0});
+  auto next = act(3ms);
+  ASSERT_EQ(next.size(), 1u);
+  EXPECT_THAT(sequences(next[0]), ElementsAre(4, 5, 6));
 }
 
 TEST_F(PlanTest, PartitionServedAlone_GetsItsNextBatchAtOnce) {

@@ -35,7 +35,8 @@ Answer must(std::optional<Answer> answer, int status, const std::string& what) {
 void create(Cluster& cluster, const std::string& topic, int partitions) {
   Http http(cluster.node(0).port());
   must(http.post("/v1/topics", cat("{\"name\":\"", topic, "\",\"partitions\":", partitions,
-                                   ",\"max_in_flight_per_partition\":100000}")),
+                                   ",\"max_in_flight_per_partition\":100000"
+                                   ",\"max_acked_ahead_per_partition\":100000}")),
        201, "create");
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     if (!soon([&] { return knows_topic(cluster.node(i), topic); })) fail("a topic is not known");
