@@ -38,7 +38,13 @@ Task<http::Response> call_handler(const RouteSpec& spec, Context& context, http:
   // Made through another node a moment ago, perhaps: then it may be another's, too.
   const std::string_view topic = topic_needed(spec.right, request);
   if (!topic.empty() && !context.broker.view()->topics.contains(topic)) {
-    co_await context.broker.catch_up();
+    const Result<void> current = co_await context.broker.catch_up();
+    // Messages need no leader: what is known here has to do. A change that is refused as "no such
+    // topic" is not tried again.
+    const bool changes = spec.right == Right::manage || spec.right == Right::manage_when_read;
+    if (!current && changes && !context.broker.view()->topics.contains(topic)) {
+      co_return fail_write(context, call_of(request), "find topic", current.error());
+    }
     denied = check_right(spec.right, request, caller, *context.broker.view());
     if (denied) co_return std::move(*denied);
   }

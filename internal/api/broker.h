@@ -80,8 +80,8 @@ class Broker {
   virtual metastore::ViewPtr view() const = 0;
 
   // Waits until view() shows all that was answered as done anywhere before this call, or until it
-  // cannot be had soon (about a second): then what is known here has to do.
-  virtual Task<void> catch_up() { co_return; }
+  // cannot be had soon (about a second). Errors: unavailable, in that case.
+  virtual Task<Result<void>> catch_up() { co_return ok(); }
 
   // ---- topics. Durable and visible in view() when they answer.
   // Errors: exists, unavailable, unknown_outcome.

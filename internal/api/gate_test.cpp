@@ -338,6 +338,15 @@ TEST(TopicMadeElsewhere, RightsOnIt_AreJudgedOnceItIsKnown) {
   EXPECT_EQ(f.patch("/v1/topics/orders", R"({"partitions":9})").status, 403);
 }
 
+TEST(TopicMadeElsewhere, ChangeOnANodeThatIsCutOff_IsToBeTriedAgain) {
+  Behind f("owner");
+  f.as("admin");
+  f.broker.cut_off = true;
+  EXPECT_EQ(f.remove("/v1/topics/orders").status, 503);
+  EXPECT_EQ(f.patch("/v1/topics/orders", R"({"partitions":9})").status, 503);
+  EXPECT_EQ(f.get("/v1/topics/orders").status, 404) << "reads may be behind";
+}
+
 TEST(TopicMadeElsewhere, NothingElse_WaitsForNews) {
   Behind f("owner");
   f.add("svc", {});

@@ -55,6 +55,7 @@ class FakeBroker final : public Broker {
   Result<Explanation> explanation = Error(Errc::not_found, "topic not found");
   std::function<void()> on_catch_up;  // what this node had not heard of
   std::size_t catch_ups = 0;
+  bool cut_off = false;  // it cannot catch up
 
   metastore::CommandResult apply(const metastore::Command& command) {
     auto next = std::make_shared<metastore::State>(*view_);
@@ -76,10 +77,11 @@ class FakeBroker final : public Broker {
 
   // ---- Broker
   metastore::ViewPtr view() const override { return view_; }
-  Task<void> catch_up() override {
+  Task<Result<void>> catch_up() override {
     ++catch_ups;
+    if (cut_off) co_return Error(Errc::unavailable, "nobody leads the metadata now");
     if (on_catch_up) std::exchange(on_catch_up, {})();
-    co_return;
+    co_return ok();
   }
   Task<Result<Topic>> create_topic(metastore::TopicSpec spec) override {
     calls.push_back("create " + spec.name);

@@ -96,7 +96,7 @@ Task<http::Response> get_topic(Context& context, http::Request request) {
   if (!wanted) co_return fail(context.env.log, "get topic", wanted.error());
   const std::string name(request.match.param("topic"));
   // Made through another node a moment ago, perhaps.
-  if (!context.broker.view()->topics.contains(name)) co_await context.broker.catch_up();
+  if (!context.broker.view()->topics.contains(name)) (void)co_await context.broker.catch_up();
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRowPtr row = view->topics.get(name);
   if (row == nullptr) co_return not_found();

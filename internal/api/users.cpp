@@ -23,6 +23,15 @@ bool changed_meanwhile(const Result<User>& result) {
   return !result && result.error().code() == Errc::conflict;
 }
 
+// The user that a change is about; null if there is none. That this node knows of none proves
+// nothing: a 404 for a deletion would leave an account open that is believed to be closed.
+Task<Result<metastore::UserPtr>> user_to_change(Context& context, std::string name) {
+  if (!context.security.view()->users.contains(name)) {
+    NARAD_CO_TRY(co_await context.broker.catch_up());
+  }
+  co_return context.security.view()->users.get(name);
+}
+
 }  // namespace
 
 Task<http::Response> create_user(Context& context, http::Request request) {
@@ -31,6 +40,10 @@ Task<http::Response> create_user(Context& context, http::Request request) {
   if (!user) co_return fail(context.env.log, "create user", user.error());
   call.target = user.value().username;
   if (!security::may_hand_out(call.caller, user.value().grants)) co_return only_root(call.caller);
+  if (context.security.view()->users.contains(call.target)) {  // deleted elsewhere, perhaps
+    const Result<void> current = co_await context.broker.catch_up();
+    if (!current) co_return fail_write(context, call, "create user", current.error());
+  }
   auto created = co_await context.security.create_user(std::move(user.value()));
   if (!created) co_return fail_write(context, call, "create user", created.error());
   co_return http::json_response(201, user_body(created.value()));
@@ -51,7 +64,9 @@ Task<http::Response> delete_user(Context& context, http::Request request) {
   const security::Caller caller = call_of(request).caller;
   const std::string name(request.match.param("username"));
   for (int attempt = 1;; ++attempt) {
-    const metastore::UserPtr user = context.security.view()->users.get(name);
+    const auto found = co_await user_to_change(context, name);
+    if (!found) co_return fail_write(context, call_of(request), "delete user", found.error());
+    const metastore::UserPtr user = found.value();
     if (user == nullptr) co_return not_found();
     if (user->root) co_return forbidden("the root user cannot be deleted");
     if (security::name_of(caller) == name) co_return forbidden("nobody deletes the own account");
@@ -70,7 +85,9 @@ Task<http::Response> set_user_grants(Context& context, http::Request request) {
   if (security::name_of(caller) == name) co_return forbidden("nobody changes the own grants");
   if (!security::may_hand_out(caller, grants.value())) co_return only_root(caller);
   for (int attempt = 1;; ++attempt) {
-    const metastore::UserPtr user = context.security.view()->users.get(name);
+    const auto found = co_await user_to_change(context, name);
+    if (!found) co_return fail_write(context, call_of(request), "set grants", found.error());
+    const metastore::UserPtr user = found.value();
     if (user == nullptr) co_return not_found();
     if (user->root) co_return forbidden("the root user needs no grants");
     auto changed = co_await context.security.set_grants(user, grants.value());
@@ -86,7 +103,9 @@ Task<http::Response> set_user_password(Context& context, http::Request request) 
   const auto change = parse_password_change(std::move(request.body));
   if (!change) co_return fail(context.env.log, "set password", change.error());
   for (int attempt = 1;; ++attempt) {
-    const metastore::UserPtr user = context.security.view()->users.get(name);
+    const auto found = co_await user_to_change(context, name);
+    if (!found) co_return fail_write(context, call_of(request), "set password", found.error());
+    const metastore::UserPtr user = found.value();
     if (user == nullptr) co_return not_found();
     if (user->root && !security::is_root(caller)) {
       co_return forbidden("only root changes the password of root");

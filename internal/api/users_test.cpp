@@ -38,6 +38,40 @@ TEST(CreateUser, AnswersTheUserAndNeverAnythingOfThePassword) {
   EXPECT_TRUE(f.row("new")->password_hash.starts_with("$2b$10$"));
 }
 
+const std::tuple<http::Method, const char*, const char*, int> kChangesOfLate[] = {
+    {http::Method::delete_, "/v1/users/late", "", 204},
+    {http::Method::put, "/v1/users/late/grants", R"({"grants":[]})", 200},
+    {http::Method::put, "/v1/users/late/password", R"({"new_password":"other"})", 204}};
+
+TEST(UserMadeElsewhere, WhatChangesIt_FindsIt) {
+  for (const auto& [method, target, body, expected] : kChangesOfLate) {
+    Users f;
+    f.broker.on_catch_up = [&f] { f.add("late", {}); };
+    EXPECT_EQ(f.call(method, target, body).status, expected) << target;
+  }
+}
+
+TEST(UserMadeElsewhere, ChangeOnANodeThatIsCutOff_IsToBeTriedAgain) {
+  for (const auto& [method, target, body, expected] : kChangesOfLate) {
+    Users f;
+    f.broker.cut_off = true;
+    EXPECT_EQ(f.call(method, target, body).status, 503) << target;
+  }
+}
+
+TEST(UserDeletedElsewhere, ItsName_IsFreeAtOnce) {
+  Users f;
+  const std::string body = R"({"username":"svc","password":"pw"})";
+  f.broker.cut_off = true;
+  EXPECT_EQ(f.post("/v1/users", body).status, 503);
+  f.broker.cut_off = false;
+  EXPECT_EQ(f.post("/v1/users", body).status, 409);
+  f.broker.on_catch_up = [&f] {
+    ASSERT_TRUE(f.broker.apply(metastore::DeleteUser{"svc", f.row("svc")->changed_at}).done());
+  };
+  EXPECT_EQ(f.post("/v1/users", body).status, 201);
+}
+
 TEST(CreateUser, WithoutGrants_HasNoSuchField) {
   Users f;
   for (const char* grants : {"", R"(,"grants":null)", R"(,"grants":[])"}) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <numeric>
-#include <set>
 #include <utility>
 
 #include "internal/node/node_metrics.h"
@@ -71,9 +70,12 @@ Broker::Broker(Env& env, std::string node_id, Parts parts,
 metastore::ViewPtr Broker::view() const { return metastore_.view(); }
 
 // One round for all who wait for one: names that do not exist may be asked for by the thousand.
-Task<void> Broker::catch_up() {
-  if (metastore_.leader().node.empty()) co_return;  // nobody could say more than is known here
-  (void)co_await rounds_.confirmed();
+Task<Result<void>> Broker::catch_up() {
+  if (metastore_.leader().node.empty()) {
+    co_return Error(Errc::unavailable, "nobody leads the metadata now");
+  }
+  NARAD_CO_TRY(co_await rounds_.confirmed());
+  co_return ok();
 }
 
 api::Readiness Broker::readiness() const { return readiness_(); }
@@ -120,17 +122,15 @@ Result<std::string> Broker::owner_of(const metastore::TopicRow& row, PartitionId
 // Also those whose partitions were never used as far as is known here: the first message of one may
 // be there before this node hears of it.
 std::vector<std::string> Broker::owners_elsewhere(const metastore::TopicRow& row) const {
-  std::set<std::string> owners;
-  if (remote_ != nullptr) {
-    for (const Assignment& a : row.assignments) {
-      if (!a.owner_node.empty() && a.owner_node != node_id_) owners.insert(a.owner_node);
-    }
+  std::vector<std::string> owners;
+  if (remote_ == nullptr) return owners;
+  for (const Assignment& a : row.assignments) {
+    if (a.owner_node.empty() || a.owner_node == node_id_) continue;
+    const auto place = std::lower_bound(owners.begin(), owners.end(), a.owner_node);
+    if (place == owners.end() || *place != a.owner_node) owners.insert(place, a.owner_node);
   }
-  std::vector<std::string> alive;
-  for (const std::string& node : owners) {
-    if (is_alive(node)) alive.push_back(node);
-  }
-  return alive;
+  std::erase_if(owners, [this](const std::string& node) { return !is_alive(node); });
+  return owners;
 }
 
 Deadline Broker::patience() const { return Deadline::after(env_, kOwnerPatience); }

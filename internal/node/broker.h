@@ -50,7 +50,7 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
 
   // ---- api::Broker
   metastore::ViewPtr view() const override;
-  Task<void> catch_up() override;
+  Task<Result<void>> catch_up() override;
   Task<Result<Topic>> create_topic(metastore::TopicSpec spec) override;
   Task<Result<Topic>> alter_topic(std::string name, metastore::TopicPatch patch) override;
   Task<Result<void>> delete_topic(std::string name) override;

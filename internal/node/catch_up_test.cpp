@@ -19,8 +19,9 @@ Task<void> create(Running* r, std::string name, std::shared_ptr<bool> done) {
   *done = true;
 }
 
-Task<void> catch_up(Running* r, std::shared_ptr<int> done) {
-  co_await r->node.broker().catch_up();
+Task<void> catch_up(Running* r, bool possible, std::shared_ptr<int> done) {
+  const Result<void> current = co_await r->node.broker().catch_up();
+  EXPECT_EQ(current.has_value(), possible);
   ++*done;
 }
 
@@ -44,7 +45,7 @@ TEST(CatchUp, TopicThatAnotherNodeHasAnswered_IsKnownAfterIt) {
       ++behind;
       auto done = std::make_shared<int>(0);
       for (int k = 0; k < 5; ++k) {
-        c.running(i).tasks.spawn("catch up", catch_up(&c.running(i), done));
+        c.running(i).tasks.spawn("catch up", catch_up(&c.running(i), true, done));
       }
       ASSERT_TRUE(c.sim.run_until([&] { return *done == 5; }, 10s));
       EXPECT_TRUE(c.broker(i).view()->topics.contains(name)) << name << " on n" << i;
@@ -61,7 +62,7 @@ TEST(CatchUp, WithoutAMajority_EndsWithinASecond) {
   for (const Nanos later : {Nanos(0), Nanos(20s)}) {
     c.sim.run_for(later);
     auto done = std::make_shared<int>(0);
-    c.running(1).tasks.spawn("catch up", catch_up(&c.running(1), done));
+    c.running(1).tasks.spawn("catch up", catch_up(&c.running(1), false, done));
     EXPECT_TRUE(c.sim.run_until([&] { return *done == 1; }, 1s)) << format_duration(later);
   }
 }

@@ -54,6 +54,7 @@ struct Node::Impl {
   Task<void> serve_anyway();
   void become_ready();
   Task<http::Response> not_ready() const;
+  Task<std::optional<http::Response>> refuse_large_body() const;
   struct FoundDirectory {
     Disk disk;
     std::string topic;
@@ -531,14 +532,27 @@ Task<Result<void>> Node::Impl::start_answering(Endpoint at) {
     if (ready || answers_always(request.path())) return inner(std::move(request));
     return not_ready();
   };
+  // So would "no such user", which a large body is told before any handler.
+  auto admit = [this, inner = api->admit()](http::Request& request) {
+    http::Admission admission = inner(request);
+    if (!ready && admission.before_large_body) {
+      admission.before_large_body = [this](const http::Request&) { return refuse_large_body(); };
+    }
+    return admission;
+  };
   Env& doors = options.http_env != nullptr ? *options.http_env : env;
-  server = std::make_unique<http::Server>(doors, server_options, api->admit(), std::move(handler));
+  server =
+      std::make_unique<http::Server>(doors, server_options, std::move(admit), std::move(handler));
   co_return server->listen(at);
 }
 
 Task<http::Response> Node::Impl::not_ready() const {
   co_return http::error_response(503,
                                  cat("this node is not ready: ", joined(readiness().waiting_for)));
+}
+
+Task<std::optional<http::Response>> Node::Impl::refuse_large_body() const {
+  co_return co_await not_ready();
 }
 
 void Node::Impl::start_loops() {

@@ -1,12 +1,13 @@
 // Why a node is not ready, or not joined: what /readyz, its log and `narad cluster members` tell a
 // person, for each of the reasons. Another secret and another cluster: cluster_hostile_test.cpp.
-// Removed from the cluster: internal/cluster, since nothing removes a node by command yet.
+// Removed from the cluster: internal/cluster.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <thread>
 
 #include "cmd/narad/e2e/cluster.h"
+#include "cmd/narad/e2e/moves_for_test.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -86,7 +87,7 @@ TEST(ClusterReasons, MemberIsDown_TheOthersListItAndGoOn) {
       20s))
       << ran.out;
   EXPECT_THAT(ran.out, ContainsRegex(cat(Cluster::id(down), " .*dead +voter")));
-  // A consumer of its partitions is told, and produce goes on.
+  // Topics are made, and produce goes on.
   cluster.node(*leader).create_topic("orders", 3);
   EXPECT_EQ(Http(cluster.node(*leader).port()).post("/v1/topics/orders/produce?key=k", "x")->status,
             202);
@@ -95,6 +96,59 @@ TEST(ClusterReasons, MemberIsDown_TheOthersListItAndGoOn) {
     ran = members(cluster.node(*leader).port());
     return ran.out.find(" dead ") == std::string::npos;
   })) << ran.out;
+}
+
+// http-api 1.0.3 and 1.5.
+TEST(ClusterReasons, OwnerIsDown_WhoNeedsItIsToldWhetherItIsSilentOrDead) {
+  ClusterOptions options;
+  options.env["NARAD_TIMING_HEARTBEAT"] = "1s";
+  options.env["NARAD_TIMING_DEAD_AFTER"] = "6s";
+  Cluster cluster(std::move(options));
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  ASSERT_NO_FATAL_FAILURE(cluster.create_topic("orders", 3));
+  const auto leader = cluster.leader();
+  ASSERT_TRUE(leader);
+  const std::size_t down = (*leader + 1) % 3;
+  std::int64_t partition = -1;
+  for (const auto& [p, owner] : owners(cluster, *leader)) {
+    if (owner == Cluster::id(down)) partition = p;
+  }
+  ASSERT_GE(partition, 0);
+  Http http(cluster.node(*leader).port());
+  const auto expect_answers = [&](int of_messages, int of_topic) {
+    const std::string consume = cat("/v1/topics/orders/consume?partition=", partition);
+    const std::string ack = cat("/v1/topics/orders/ack?receipt_handle=", partition, ":0:1");
+    for (auto answer : {http.get(consume), http.get(consume + "&offset=0"), http.post(ack)}) {
+      ASSERT_TRUE(answer);
+      EXPECT_EQ(answer->status, of_messages) << answer->body;
+      EXPECT_THAT(answer->headers["content-type"], HasSubstr("text/plain"));
+      EXPECT_THAT(answer->body, HasSubstr(cat("node ", Cluster::id(down))));
+    }
+    EXPECT_EQ(http.get("/v1/topics/orders")->status, of_topic);
+    EXPECT_EQ(http.get("/v1/topics/orders/consume")->status, 204) << "the others have nothing";
+  };
+  cluster.node(down).kill9();
+  expect_answers(502, 500);
+  ASSERT_TRUE(soon(
+      [&] { return http.get("/v1/cluster/members")->body.find("\"dead\"") != std::string::npos; }));
+  expect_answers(503, 421);
+}
+
+TEST(ClusterReasons, NodeKnowsNoUsersYet_ALargeBodyIsToldToWaitLikeASmallOne) {
+  ClusterOptions options;
+  options.env["NARAD_SECURITY_ENABLED"] = "true";
+  Cluster cluster(std::move(options));
+  cluster.node(0).launch();
+  const std::uint16_t port = cluster.node(0).port();
+  ASSERT_TRUE(says(port, "waiting to hear from")) << waiting_for(port);
+  for (const std::size_t bytes : {100u, 5'000u}) {
+    const auto answer =
+        Http(port).request("POST", "/v1/topics/orders/produce", std::string(bytes, 'x'),
+                           {{"Authorization", "Basic c3ZjOnB3"}});  // svc:pw
+    ASSERT_TRUE(answer);
+    EXPECT_EQ(answer->status, 503) << bytes;
+    EXPECT_THAT(answer->body, HasSubstr("this node is not ready"));
+  }
 }
 
 TEST(ClusterReasons, NoSecret_TheNodeDoesNotStartAndSaysWhatToSet) {
