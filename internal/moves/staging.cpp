@@ -283,17 +283,13 @@ std::vector<StagedSegment> Staging::to_be_recognised(const wire::Listing& now) c
   return out;
 }
 
-std::vector<SegmentRange> Staging::missing(std::uint64_t range_bytes) const {
+std::vector<SegmentRange> Staging::missing() const {
   std::vector<SegmentRange> out;
   if (!reached_source()) return out;
   for (const wire::ListedSegment& s : newest().listing.segments) {
     const auto staged = segments_.find(s.base);
-    std::uint64_t from = staged == segments_.end() ? 0 : staged->second.bytes;
-    while (from < s.bytes) {
-      const std::uint64_t n = std::min(range_bytes, s.bytes - from);
-      out.push_back({s.base, from, n});
-      from += n;
-    }
+    const std::uint64_t from = staged == segments_.end() ? 0 : staged->second.bytes;
+    if (from < s.bytes) out.push_back({s.base, from, s.bytes - from});
   }
   return out;
 }

@@ -117,8 +117,8 @@ class Staging {
   Result<void> accept(wire::Listing listing, UnixMillis arrived_at,
                       Recorded recorded = Recorded::now, bool plant_believes_less = false);
 
-  // What the newest listing has and the files lack, in order, at most `range_bytes` each.
-  std::vector<SegmentRange> missing(std::uint64_t range_bytes) const;
+  // What the newest listing has and the files lack, in order: one range a segment.
+  std::vector<SegmentRange> missing() const;
   std::uint64_t bytes() const;         // staged
   std::uint64_t listed_bytes() const;  // of the newest listing
   // REQUIRES: `range` begins where the file ends, and lies within what is listed.

@@ -18,6 +18,17 @@ constexpr const char* kMoves = "/d/.moves";
 StagingOwner owner(RaftIndex move = RaftIndex(40)) { return {kPartition, kLife, move, "s"}; }
 std::string staged_path() { return join_path(kMoves, staging_name(kPartition)); }
 
+// What is missing, as a worker fetches it.
+std::vector<SegmentRange> pieces(const Staging& staging, std::uint64_t bytes_max) {
+  std::vector<SegmentRange> out;
+  for (const SegmentRange& r : staging.missing()) {
+    for (std::uint64_t done = 0; done < r.bytes; done += bytes_max) {
+      out.push_back({r.base, r.from + done, std::min(bytes_max, r.bytes - done)});
+    }
+  }
+  return out;
+}
+
 class StagingTest : public ::testing::Test {
  protected:
   StagingTest() {
@@ -41,12 +52,12 @@ class StagingTest : public ::testing::Test {
   Result<std::uint64_t> pass(std::uint64_t range = 1000) {
     NARAD_TRY(list());
     std::uint64_t copied = 0;
-    for (const SegmentRange& r : staging->missing(range)) {
+    for (const SegmentRange& r : pieces(*staging, range)) {
       NARAD_TRY(std::string bytes, source.chunk(r.base, r.from, r.bytes));
       NARAD_TRY(staging->append(r, bytes));
       copied += bytes.size();
       const bool last =
-          staging->missing(range).empty() || staging->missing(range)[0].base != r.base;
+          pieces(*staging, range).empty() || pieces(*staging, range)[0].base != r.base;
       if (last) {
         NARAD_TRY(digest(r.base));
         NARAD_TRY(sync_sealed(disk, *staging, r.base));
@@ -205,7 +216,7 @@ TEST_F(StagingTest, OnlyWhatIsRecordedAsSynced_CountsAfterARestart) {
   source.append(100);
   reopen();
   ASSERT_TRUE(list());
-  const auto ranges = staging->missing(600);
+  const auto ranges = pieces(*staging, 600);
   ASSERT_GT(ranges.size(), 3u);
   ASSERT_TRUE(staging->append(ranges[0], source.chunk(ranges[0].base, 0, 600).value()));
   ASSERT_TRUE(staging->sync());
@@ -241,7 +252,7 @@ TEST_F(StagingTest, RecordedFile_ThatIsNotThereAnyMore_IsFetchedAgain) {
   ASSERT_TRUE(pass());
   ASSERT_TRUE(disk.remove(file(Offset(0))));
   ASSERT_TRUE(staging->look_again());  // G27: sizes come from the files
-  EXPECT_FALSE(staging->missing(100000).empty());
+  EXPECT_FALSE(pieces(*staging, 100000).empty());
   ASSERT_TRUE(drain());
   EXPECT_EQ(problem(), "");
 }
@@ -252,7 +263,7 @@ TEST_F(StagingTest, CMT_5_NoMoreIsStagedThanWasListed) {
   ASSERT_TRUE(list());
   const std::uint64_t listed = staging->listed_bytes();
   source.append(40);  // after the listing
-  for (const SegmentRange& r : staging->missing(1000)) {
+  for (const SegmentRange& r : pieces(*staging, 1000)) {
     ASSERT_TRUE(staging->append(r, source.chunk(r.base, r.from, r.bytes).value()));
   }
   EXPECT_EQ(staging->bytes(), listed);
@@ -273,7 +284,7 @@ TEST_F(StagingTest, CMT_6_SegmentListedShorterLater_IsCutBack) {
   longer.segments.back().bytes = source.disk.seen_bytes(source_file(Offset(0)))->size();
   ASSERT_GT(longer.segments.back().bytes, committed);
   ASSERT_TRUE(staging->accept(longer, kNow));
-  for (const SegmentRange& r : staging->missing(1000)) {
+  for (const SegmentRange& r : pieces(*staging, 1000)) {
     ASSERT_TRUE(staging->append(r, source.chunk(r.base, r.from, r.bytes).value()));
   }
   source.log->abandon();
@@ -298,7 +309,7 @@ TEST_F(StagingTest, CMT_7_CMT_8_CopyPastTheHwm_IsCutBackBeforeTheVerify) {
   older.segments.back().bytes = source.listing().segments.back().bytes;
   reopen();
   ASSERT_TRUE(staging->accept(older, kNow));
-  for (const SegmentRange& r : staging->missing(1000)) {
+  for (const SegmentRange& r : pieces(*staging, 1000)) {
     ASSERT_TRUE(staging->append(r, source.chunk(r.base, r.from, r.bytes).value()));
   }
   EXPECT_NE(problem(false).find("past the high watermark 10"), std::string::npos);
@@ -369,7 +380,7 @@ TEST_F(StagingTest, BlockThatArrivedOtherwise_IsFetchedOnceMore) {
   source.append(20);
   reopen();
   ASSERT_TRUE(list());
-  const SegmentRange r = staging->missing(1 << 20).front();
+  const SegmentRange r = pieces(*staging, 1 << 20).front();
   std::string bytes = source.chunk(r.base, r.from, r.bytes).value();
   bytes[bytes.size() / 2] = static_cast<char>(bytes[bytes.size() / 2] ^ 0x40);
   ASSERT_TRUE(staging->append(r, bytes));
@@ -406,7 +417,7 @@ TEST_F(StagingTest, OfTwoBadReadings_TheOneWithMoreIntactFramesStays) {
   source.append(20);
   reopen();
   ASSERT_TRUE(list());
-  const SegmentRange r = staging->missing(1 << 20).front();
+  const SegmentRange r = pieces(*staging, 1 << 20).front();
   const std::string right = source.chunk(r.base, r.from, r.bytes).value();
   const auto spoil = [&](std::string bytes, std::initializer_list<std::size_t> at) {
     for (std::size_t i : at) bytes[i] = static_cast<char>(bytes[i] ^ 1);
@@ -462,7 +473,7 @@ TEST_F(StagingTest, Verify_ReadsNoPayload) {
   for (int i = 0; i < 12; ++i) large.append(5, 20'000);
   reopen();
   ASSERT_TRUE(staging->accept(large.listing(), kNow));
-  for (const SegmentRange& r : staging->missing(1 << 20)) {
+  for (const SegmentRange& r : pieces(*staging, 1 << 20)) {
     ASSERT_TRUE(staging->append(r, large.chunk(r.base, r.from, r.bytes).value()));
   }
   for (const Offset base : staging->undigested(true)) {
@@ -485,7 +496,7 @@ TEST_F(StagingTest, WalkedAhead_HeadersAreNotReadAgainUnderTheFreeze) {
   for (int i = 0; i < 30; ++i) large.append(5, 20'000);
   reopen();
   ASSERT_TRUE(staging->accept(large.listing(), kNow));
-  for (const SegmentRange& r : staging->missing(1 << 20)) {
+  for (const SegmentRange& r : pieces(*staging, 1 << 20)) {
     ASSERT_TRUE(staging->append(r, large.chunk(r.base, r.from, r.bytes).value()));
   }
   for (const Offset base : staging->undigested(true)) {
@@ -507,7 +518,7 @@ TEST_F(StagingTest, WalkedAhead_TheBeginningOfAFrameIsLookedAtAgain) {
   reopen();
   ASSERT_TRUE(list());
   // Piece by piece, most of which end within a frame.
-  for (const SegmentRange& r : staging->missing(37)) {
+  for (const SegmentRange& r : pieces(*staging, 37)) {
     ASSERT_TRUE(staging->append(r, source.chunk(r.base, r.from, r.bytes).value()));
     ASSERT_TRUE(staging->walk_ahead());
   }
@@ -754,7 +765,7 @@ TEST_F(StagingTest, DUR_2_SealedSegment_IsDurableAsItsLastChunkLands) {
   reopen();
   ASSERT_TRUE(list());
   const Offset second = source.listing().segments[1].base;
-  for (const SegmentRange& r : staging->missing(1000)) {
+  for (const SegmentRange& r : pieces(*staging, 1000)) {
     if (r.base == second) break;
     ASSERT_TRUE(staging->append(r, source.chunk(r.base, r.from, r.bytes).value()));
     ASSERT_TRUE(sync_sealed(disk, *staging, r.base));
@@ -768,7 +779,7 @@ TEST_F(StagingTest, G57_NeverUsedPartition_BecomesAnEmptyLog) {
   nothing.incarnation = kLife;
   reopen();
   ASSERT_TRUE(staging->accept(nothing, kNow));
-  EXPECT_TRUE(staging->missing(1000).empty());
+  EXPECT_TRUE(pieces(*staging, 1000).empty());
   EXPECT_EQ(problem(), "");
   auto copy = install();
   ASSERT_NE(copy, nullptr);
@@ -903,7 +914,7 @@ TEST_F(StagingTest, PowerCutAtEveryDiskCall_ResumesToTheSameCopy) {
             if (!more.value()) break;
           }
           if (!s.accept(source.listing(), kNow)) return false;
-          for (const SegmentRange& r : s.missing(1500)) {
+          for (const SegmentRange& r : pieces(s, 1500)) {
             if (!s.append(r, source.chunk(r.base, r.from, r.bytes).value())) return false;
           }
           for (const Offset base : s.undigested(true)) {

@@ -294,7 +294,7 @@ Task<Result<std::uint64_t>> Worker::copy_missing() {
   // More than a listing read before: a restart of the source may have made more of it readable.
   NARAD_CO_TRY(co_await read_back());
   auto fetch = std::make_shared<Fetch>(env_);
-  for (const SegmentRange& range : staging_->missing(UINT64_MAX)) fetch->left.push_back(range);
+  for (const SegmentRange& range : staging_->missing()) fetch->left.push_back(range);
   fetch->window = std::max<std::size_t>(1, shop_.timing.chunks_in_flight);
   const bool draining = mover_.phase() == "draining";
   fetch->frozen = draining;

@@ -129,7 +129,7 @@ Task<void> World::stage(RaftIndex move, std::uint64_t records) {
     wire::Listing listing = source.listing();
     listing.incarnation = topic.incarnation;
     NARAD_TRY(staging->accept(listing, UnixMillis(5)));
-    for (const auto& r : staging->missing(1 << 20)) {
+    for (const auto& r : staging->missing()) {
       NARAD_TRY(auto bytes, source.chunk(r.base, r.from, r.bytes));
       NARAD_TRY(staging->append(r, bytes));
     }
