@@ -146,11 +146,11 @@ void Cluster::create_topic(const std::string& name, int partitions) {
   }
 }
 
-bool soon(const std::function<bool()>& holds, Duration limit) {
+bool soon(const std::function<bool()>& holds, Duration limit, Duration look_every) {
   const auto until = Clock::now() + limit;
   do {
     if (holds()) return true;
-    std::this_thread::sleep_for(5ms);
+    std::this_thread::sleep_for(look_every);
   } while (Clock::now() < until);
   return false;
 }

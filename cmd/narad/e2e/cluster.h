@@ -71,7 +71,8 @@ class Cluster {
 };
 
 // Asks until `holds` says yes: what one node did becomes visible at another a moment later.
-bool soon(const std::function<bool()>& holds, Duration limit = std::chrono::seconds(20));
+bool soon(const std::function<bool()>& holds, Duration limit = std::chrono::seconds(20),
+          Duration look_every = std::chrono::milliseconds(5));
 
 bool knows_topic(Broker& node, const std::string& topic);
 

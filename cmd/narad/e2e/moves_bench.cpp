@@ -112,11 +112,11 @@ bool moved(Http& http, std::int64_t id) {
 // millisecond, look seldom.
 void await_moved(Cluster& cluster, Http& http, std::int64_t id, Duration limit,
                  Duration look_every = 5ms) {
-  for (const auto until = Clock::now() + limit; !moved(http, id);) {
-    if (Clock::now() > until) fail(cat("move ", id, " does not end"));
+  const auto ended = [&] {
     drain_output(cluster);
-    std::this_thread::sleep_for(look_every);
-  }
+    return moved(http, id);
+  };
+  if (!soon(ended, limit, look_every)) fail(cat("move ", id, " does not end"));
 }
 
 // ---- load --------------------------------------------------------------------------------------
