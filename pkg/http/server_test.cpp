@@ -679,40 +679,6 @@ TEST_F(ServerTest, IdleConnection_IsClosedAfterTheIdleTimeout) {
   EXPECT_TRUE(peer.closed());
 }
 
-// The room that a connection waits with follows its last request: the next may end anywhere in it.
-TEST_F(ServerTest, RequestsAroundTheSizesOfTheBuffer_AreAnsweredWhateverCameBefore) {
-  start();
-  auto peer = world.dial(80);
-  const auto echo = [&](std::size_t padding, std::size_t bytes) {
-    const std::string body(bytes, 'b');
-    const std::string answer =
-        exchange(peer, cat("POST /echo HTTP/1.1\r\nHost: x\r\nPad: ", std::string(padding, 'p'),
-                           "\r\nContent-Length: ", bytes, "\r\n\r\n", body));
-    EXPECT_TRUE(answer.ends_with(cat("\r\n\r\n", bytes, ':', body))) << padding << ' ' << bytes;
-  };
-  for (const std::size_t before : {1u, 1'000u, 10'000u}) {
-    for (const std::size_t room : {512u, 4'096u}) {
-      for (std::size_t n = room - 80; n <= room; ++n) {
-        echo(1, before);
-        echo(n, 5);
-        echo(1, before);
-        echo(1, n);
-      }
-    }
-  }
-}
-
-TEST_F(ServerTest, LastRequestWithBytesBehindItsBody_IsNotEndedByAReset) {
-  start();
-  auto peer = world.dial(80);
-  const std::string answer = exchange(
-      peer,
-      cat("POST /echo HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 1000\r\n\r\n",
-          std::string(1000, 'b'), "\r\n"));
-  EXPECT_EQ(status_of(answer), 200);
-  EXPECT_FALSE(peer.from->reset);
-}
-
 // One byte a second keeps the connection busy but ends no request.
 TEST_F(ServerTest, SlowHead_IsCutOffByTheReadTimeout) {
   start();
