@@ -37,7 +37,7 @@ TEST(Cluster, RandomFaults_KeepMetadataLinearizable) {
        {"partition", "one-way partition", "bridge", "power cut", "power cut in a disk call",
         "process killed", "sync failed", "disk full", "snapshot installed", "message lost",
         "message delayed", "proposal forwarded", "outcome unknown", "leadership handed over",
-        "disk replaced", "node removed", "node isolated"}) {
+        "disk replaced", "node removed", "node isolated", "slow disk"}) {
     EXPECT_GT(counters.all[mark], 0u) << mark;
   }
 }

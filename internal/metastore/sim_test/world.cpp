@@ -84,6 +84,7 @@ class World {
   Node* leader();
 
   void schedule_fault();
+  void slow_down_disk(sim::Machine& machine);
   void fault();
   void kill(std::size_t machine);
   void change_members();
@@ -471,10 +472,21 @@ void World::change_members() {
   asio::post(n->env.executor, [n, demote] { n->tasks.spawn("demote", try_change(*n, demote)); });
 }
 
+// For some seconds. The slowest make a leader give way.
+void World::slow_down_disk(sim::Machine& machine) {
+  counters_.hit("slow disk");
+  const std::uint64_t ms = rng_.below(3) == 0 ? rng_.range(500, 4'000) : rng_.range(20, 500);
+  machine.disk().faults.sync_latency = std::chrono::milliseconds(ms);
+  sim_.after(std::chrono::milliseconds(rng_.range(1'000, 8'000)), sim::kWorld, "disk recovers",
+             [&machine](bool) { machine.disk().faults.sync_latency = Nanos(0); });
+}
+
 void World::fault() {
   if (wish_.members_change && rng_.below(3) == 0) return change_members();
-  const std::uint64_t dice = rng_.below(20);
-  if (dice < 6) {
+  const std::uint64_t dice = rng_.below(22);
+  if (dice >= 20) {
+    slow_down_disk(*machines_[leader_or_any()]);
+  } else if (dice < 6) {
     kill(leader_or_any());
   } else if (dice < 11) {
     partition();
@@ -602,6 +614,7 @@ World::Finding World::settle(Nanos limit) {
   latency_ = 2ms;
   for (auto& m : machines_) {
     m->disk().clear_failures();
+    m->disk().faults.sync_latency = Nanos(0);
     m->disk().cancel_cut();
   }
   const auto all_up = [this] {
@@ -610,9 +623,8 @@ World::Finding World::settle(Nanos limit) {
     }
     return true;
   };
-  if (!sim_.run_until(all_up, 15s)) {
-    return "a node did not come back";
-  }
+  // A start that began on a slow disk has a dozen syncs of seconds each before it.
+  if (!sim_.run_until(all_up, 2min)) return "a node did not come back";
   auto probe = std::make_shared<Probe>();
   const auto ask = [this, probe](std::size_t i) {
     if (node(i) == nullptr || probe->asked[i] == machines_[i]->boots()) return;
