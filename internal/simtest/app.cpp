@@ -71,6 +71,7 @@ App::App(Env& env, World& world, int index)
 }
 
 Task<void> App::main() {
+  const RaftIndex applied_before = world_.newest_applied();
   auto started = co_await node_.start();
   if (!started) {
     world_.reach_.hit("start refused");
@@ -82,6 +83,7 @@ Task<void> App::main() {
     co_return;
   }
   ready_ = true;
+  if (world_.knobs_.nodes > 1) clients_.spawn("catching up", watch_catching_up(applied_before));
   if (world_.phase_ != Phase::faults) co_return;
   if (world_.scripted_) {
     if (machine().boots() == 1) clients_.spawn("script", script());
@@ -98,6 +100,24 @@ Task<void> App::main() {
   }
   if (index_ < 2) clients_.spawn("administrator", administrator());
   if (index_ < 2 && world_.knobs_.moves) clients_.spawn("mover", mover());
+}
+
+// A node that calls itself caught up has applied all that anybody had when it started, and when it
+// last knew of no leader: on that word it opens the gates of partitions that may have moved.
+Task<void> App::watch_catching_up(RaftIndex owed) {
+  metastore::Proposer& store = node_.metastore();
+  for (bool was_behind = false;; co_await store.changed().wait()) {
+    if (store.leader().node.empty()) owed = world_.newest_applied();
+    const RaftIndex applied = store.view()->applied;
+    if (!store.caught_up()) {
+      was_behind = was_behind || applied < owed;
+    } else if (applied < owed) {
+      co_return world_.oracle_.violation(cat(node_.node_id(), " calls itself caught up at entry ",
+                                             applied, ", and ", owed, " was applied before"));
+    } else if (std::exchange(was_behind, false)) {
+      world_.reach_.hit("caught up from behind");
+    }
+  }
 }
 
 MessagePtr App::make_message(Rng& random, const Topic& topic, std::uint64_t& id) {

@@ -67,6 +67,11 @@ class World {
   void watch_for_freezes(std::uint64_t number, int looks);
   void strike(const Assignment& frozen, std::uint64_t number);
 
+  // The highest entry that anybody was seen to have applied.
+  RaftIndex newest_applied() const {
+    return ownership_.newest() ? ownership_.newest()->applied : RaftIndex(0);
+  }
+
   // ---- nodes that nobody hears (silence.cpp)
   void pause(int node, Nanos length, bool suspended);
   void suspend(int node, Nanos length);
@@ -339,6 +344,7 @@ class App {
 
  private:
   Task<void> main();
+  Task<void> watch_catching_up(RaftIndex owed);
   Task<void> producer(std::uint32_t index);
   Task<void> consumer(std::uint32_t index);
   Task<void> administrator();

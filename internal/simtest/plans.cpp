@@ -201,6 +201,7 @@ std::vector<std::string> required_marks(std::string_view scenario) {
   }
   for (const char* mark : {"delivered by another node than the owner",
                            "rerouted",
+                           "caught up from behind",
                            "fault: isolate",
                            "fault: split",
                            "fault: one_way",

@@ -64,6 +64,16 @@ TEST(ClusterPlans, MostLastForSeconds_SomeForAMinute) {
   EXPECT_GE(unfounded, minutes + 80);
 }
 
+TEST(MembersWorld, PlannerLeftToItself_RestsEvenAndMovesNothingTwice) {
+  int runs = 0;
+  for (std::uint64_t seed = 1; runs < 8; ++seed) {
+    const sim::Plan plan = members_plan_of(seed);
+    if (plan.option("calm_changes", 0) == 0) continue;
+    ++runs;
+    EXPECT_EQ(run(plan).outcome.violation, "") << "seed " << seed;
+  }
+}
+
 TEST(MovesWorld, StruckAtItsSteps_PromisesHold) {
   std::uint64_t moved = 0, struck = 0, stranded = 0;
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
