@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "pkg/env/net.h"
 #include "pkg/json/document.h"
@@ -29,6 +30,18 @@ bool refuses_large(const RouteSpec& spec) {
   return spec.handler == produce || spec.handler == produce_batch;
 }
 
+// Whether the request needs a topic or a partition that is not in `view`.
+bool needs_news(const RouteSpec& spec, const http::Request& request, const metastore::State& view) {
+  const std::string_view topic = topic_needed(spec.right, request);
+  if (topic.empty()) return false;
+  const metastore::TopicRow* row = view.topics.find(topic);
+  if (row == nullptr) return true;
+  const std::string_view query = request.query();
+  if (query.find("partition=") == std::string_view::npos) return false;
+  const auto pinned = parse_stats_query(http::Query(query));
+  return pinned && pinned.value() && *pinned.value() >= row->topic.partitions;
+}
+
 // Rights first, so that who may not do a thing learns nothing else; then the handler, or 413 in its
 // place where the body is of no use.
 Task<http::Response> call_handler(const RouteSpec& spec, Context& context, http::Request request) {
@@ -36,14 +49,12 @@ Task<http::Response> call_handler(const RouteSpec& spec, Context& context, http:
   auto denied = check_right(spec.right, request, caller, *context.broker.view());
   if (denied) co_return std::move(*denied);
   // Made through another node a moment ago, perhaps: then it may be another's, too.
-  const std::string_view topic = topic_needed(spec.right, request);
-  if (!topic.empty() && !context.broker.view()->topics.contains(topic)) {
+  if (needs_news(spec, request, *context.broker.view())) {
     const Result<void> current = co_await context.broker.catch_up();
-    // Messages need no leader: what is known here has to do. A change that is refused as "no such
-    // topic" is not tried again.
-    const bool changes = spec.right == Right::manage || spec.right == Right::manage_when_read;
-    if (!current && changes && !context.broker.view()->topics.contains(topic)) {
-      co_return fail_write(context, call_of(request), "find topic", current.error());
+    // Nobody tries again after 404 or 400: those take the leader's word.
+    if (!current && needs_news(spec, request, *context.broker.view())) {
+      const Error unsure = current.error().with_context("no such topic or partition is known here");
+      co_return fail_write(context, call_of(request), "find topic", unsure);
     }
     denied = check_right(spec.right, request, caller, *context.broker.view());
     if (denied) co_return std::move(*denied);
@@ -57,8 +68,7 @@ bool goes_straight_through(const RouteSpec& spec, const Context& context,
                            const http::Request& request) {
   if (request.body_too_large) return false;
   const metastore::ViewPtr view = context.broker.view();
-  const std::string_view topic = topic_needed(spec.right, request);
-  if (!topic.empty() && !view->topics.contains(topic)) return false;
+  if (needs_news(spec, request, *view)) return false;
   return !check_right(spec.right, request, call_of(request).caller, *view);
 }
 

@@ -338,13 +338,39 @@ TEST(TopicMadeElsewhere, RightsOnIt_AreJudgedOnceItIsKnown) {
   EXPECT_EQ(f.patch("/v1/topics/orders", R"({"partitions":9})").status, 403);
 }
 
-TEST(TopicMadeElsewhere, ChangeOnANodeThatIsCutOff_IsToBeTriedAgain) {
+TEST(TopicMadeElsewhere, UseOnANodeThatIsCutOff_IsToBeTriedAgain) {
   Behind f("owner");
   f.as("admin");
   f.broker.cut_off = true;
   EXPECT_EQ(f.remove("/v1/topics/orders").status, 503);
   EXPECT_EQ(f.patch("/v1/topics/orders", R"({"partitions":9})").status, 503);
+  EXPECT_EQ(f.post("/v1/topics/orders/produce", "x").status, 503);
+  EXPECT_EQ(f.get("/v1/topics/orders/consume").status, 503);
   EXPECT_EQ(f.get("/v1/topics/orders").status, 404) << "reads may be behind";
+  f.topic("known");
+  EXPECT_EQ(f.post("/v1/topics/known/produce?partition=0", "x").status, 202);
+  EXPECT_EQ(f.post("/v1/topics/known/produce?partition=99", "x").status, 503);
+}
+
+TEST(PartitionAddedElsewhere, WhatIsPinnedToIt_FindsIt) {
+  for (const bool produces : {true, false}) {
+    Secured f;
+    f.as("admin");
+    f.topic("orders");
+    f.broker.on_catch_up = [&f] {
+      metastore::UpdateTopic c;
+      c.name = "orders";
+      c.incarnation = f.broker.view()->topics.find("orders")->topic.incarnation;
+      c.partitions = 20;
+      NARAD_ASSERT(f.broker.apply(c).done());
+    };
+    const auto use = [&](int partition) {
+      return produces ? f.post(cat("/v1/topics/orders/produce?partition=", partition), "x").status
+                      : f.get(cat("/v1/topics/orders/consume?partition=", partition)).status;
+    };
+    EXPECT_EQ(use(19), produces ? 202 : 204);
+    EXPECT_EQ(use(20), 400);
+  }
 }
 
 TEST(TopicMadeElsewhere, NothingElse_WaitsForNews) {
