@@ -84,7 +84,7 @@ class World {
   Node* leader();
 
   void schedule_fault();
-  void slow_down_disk(sim::Machine& machine);
+  void slow_down_disk(std::size_t index);
   void fault();
   void kill(std::size_t machine);
   void change_members();
@@ -347,6 +347,7 @@ void World::went_down(std::size_t machine) {
   const auto& exit = machines_[machine]->last_exit();
   if (exit && exit->code == kExitSyncFailed) counters_.hit("sync failed");
   machines_[machine]->disk().clear_failures();
+  machines_[machine]->disk().faults.sync_latency = Nanos(0);
   const Nanos delay = storm_ ? std::chrono::milliseconds(rng_.range(100, 8'000)) : 100ms;
   machines_[machine]->boot_after(delay);
 }
@@ -472,8 +473,11 @@ void World::change_members() {
   asio::post(n->env.executor, [n, demote] { n->tasks.spawn("demote", try_change(*n, demote)); });
 }
 
-// For some seconds. The slowest make a leader give way.
-void World::slow_down_disk(sim::Machine& machine) {
+// For some seconds, under a node that runs: a start is one job, which would stay slow after the
+// faults have ended.
+void World::slow_down_disk(std::size_t index) {
+  if (node(index) == nullptr) return;
+  sim::Machine& machine = *machines_[index];
   counters_.hit("slow disk");
   const std::uint64_t ms = rng_.below(3) == 0 ? rng_.range(500, 4'000) : rng_.range(20, 500);
   machine.disk().faults.sync_latency = std::chrono::milliseconds(ms);
@@ -485,7 +489,7 @@ void World::fault() {
   if (wish_.members_change && rng_.below(3) == 0) return change_members();
   const std::uint64_t dice = rng_.below(22);
   if (dice >= 20) {
-    slow_down_disk(*machines_[leader_or_any()]);
+    slow_down_disk(leader_or_any());
   } else if (dice < 6) {
     kill(leader_or_any());
   } else if (dice < 11) {
@@ -623,8 +627,7 @@ World::Finding World::settle(Nanos limit) {
     }
     return true;
   };
-  // A start that began on a slow disk has a dozen syncs of seconds each before it.
-  if (!sim_.run_until(all_up, 2min)) return "a node did not come back";
+  if (!sim_.run_until(all_up, 15s)) return "a node did not come back";
   auto probe = std::make_shared<Probe>();
   const auto ask = [this, probe](std::size_t i) {
     if (node(i) == nullptr || probe->asked[i] == machines_[i]->boots()) return;
