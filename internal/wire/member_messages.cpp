@@ -4,7 +4,7 @@
 #include <array>
 
 #include "internal/wire/json_fields.h"
-#include "internal/wire/room_fields.h"
+#include "internal/wire/member_fields.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
@@ -35,16 +35,6 @@ void write_member(json::Writer& w, const MemberInfo& m) {
   w.end_array().end_object();
 }
 
-void write_drain(json::Writer& w, const DrainStatus& d) {
-  w.member("id", d.drain_id)
-      .member("wal_records", d.wal_records)
-      .member("refuses_produce", d.refuses_produce)
-      .member("unanswered", d.unanswered)
-      .member("wal_open", d.wal_open);
-  if (d.unjudged_copies) w.member("unjudged_copies", true);
-  if (d.hold_id.value() != 0) w.member("hold_id", d.hold_id);
-}
-
 // ---- reading -----------------------------------------------------------------------------------
 
 template <class T, class F>
@@ -72,16 +62,6 @@ void read_member(Fields& outer, MemberInfo& m) {
   if (f.problem().empty() && m.id.empty()) f.fail("id", "is empty");
   if (f.problem().empty() && m.replica.value() == 0) f.fail("replica", "is 0");
   if (!f.problem().empty()) outer.fail(cat("member: ", f.problem()));
-}
-
-void read_drain(Fields& f, DrainStatus& d) {
-  f.number("id", d.drain_id).number("wal_records", d.wal_records);
-  if (!f.has("refuses_produce")) return;  // an older release
-  f.flag("refuses_produce", d.refuses_produce)
-      .number("unanswered", d.unanswered)
-      .flag("wal_open", d.wal_open);
-  if (f.has("unjudged_copies")) f.flag("unjudged_copies", d.unjudged_copies);
-  if (f.has("hold_id")) f.number("hold_id", d.hold_id);
 }
 
 raft::Member read_founder(Fields& outer, json::Value v) {
@@ -188,9 +168,7 @@ std::string encode(const HeartbeatRequest& m) {
   json::Writer w;
   w.begin_object();
   write_member(w, m.member);
-  w.key("drain").begin_object();
   write_drain(w, m.drain);
-  w.end_object();
   write_room(w, m.room);
   if (m.wall.value() != 0) w.member("wall_ms", m.wall);
   w.end_object();
@@ -258,11 +236,7 @@ Result<HeartbeatRequest> decode_heartbeat_request(std::string_view body) {
     if (f.problem().empty() && m.member.disks.empty()) f.fail("member: disks", "is empty");
     read_room(f, m.room);
     if (f.has("wall_ms")) f.number("wall_ms", m.wall);
-    const auto drain = f.object("drain");
-    if (!drain) return;
-    Fields d(*drain);
-    read_drain(d, m.drain);
-    if (!d.problem().empty()) f.fail(cat("drain: ", d.problem()));
+    read_drain(f, m.drain);
   });
 }
 

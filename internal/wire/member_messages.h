@@ -80,6 +80,7 @@ struct DrainStatus {
   // It drains, and may have copies of partitions that moved away which were not compared with their
   // owners since it lost the last one.
   bool unjudged_copies = false;
+  bool disk_missing = false;  // one of its own, so that it cannot look at the copies there
 
   // Nothing that was accepted there is anywhere but in partitions, and nothing more can come.
   bool empty_under(RaftIndex drain) const {

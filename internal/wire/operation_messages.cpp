@@ -1,7 +1,7 @@
 #include "internal/wire/operation_messages.h"
 
 #include "internal/wire/json_fields.h"
-#include "internal/wire/room_fields.h"
+#include "internal/wire/member_fields.h"
 #include "pkg/json/writer.h"
 
 namespace narad::wire {
@@ -22,18 +22,7 @@ void write_partition(json::Writer& w, const TopicPartition& tp) {
 
 void write_facts(json::Writer& w, const MemberFacts& m) {
   w.begin_object().member("id", m.id).member("silent_ms", m.silent_ms);
-  if (m.drain) {
-    w.key("drain")
-        .begin_object()
-        .member("id", m.drain->drain_id)
-        .member("refuses_produce", m.drain->refuses_produce)
-        .member("unanswered", m.drain->unanswered)
-        .member("wal_open", m.drain->wal_open)
-        .member("wal_records", m.drain->wal_records);
-    if (m.drain->unjudged_copies) w.member("unjudged_copies", true);
-    if (m.drain->hold_id.value() != 0) w.member("hold_id", m.drain->hold_id);
-    w.end_object();
-  }
+  if (m.drain) write_drain(w, *m.drain);
   write_room(w, m.room);
   w.end_object();
 }
@@ -46,23 +35,10 @@ void read_partition(Fields& f, TopicPartition& tp) {
   tp.partition = PartitionId(static_cast<std::uint32_t>(p));
 }
 
-void read_drain(Fields& f, DrainStatus& d) {
-  f.number("id", d.drain_id)
-      .flag("refuses_produce", d.refuses_produce)
-      .number("unanswered", d.unanswered)
-      .flag("wal_open", d.wal_open)
-      .number("wal_records", d.wal_records);
-  if (f.has("unjudged_copies")) f.flag("unjudged_copies", d.unjudged_copies);
-  if (f.has("hold_id")) f.number("hold_id", d.hold_id);
-}
-
 void read_facts(Fields& f, MemberFacts& m) {
   f.text("id", m.id, kNameBytesMax).number("silent_ms", m.silent_ms);
   read_room(f, m.room);
-  if (!f.has("drain")) return;
-  Fields d(f.object("drain"));
-  read_drain(d, m.drain.emplace());
-  if (!d.ok()) f.fail(cat("drain: ", d.problem()));
+  if (f.has("drain")) read_drain(f, m.drain.emplace());
 }
 
 void read_move(Fields& f, PlannedMove& m) {

@@ -11,7 +11,7 @@ LeaderFacts facts() {
   return {"narad-2",
           7,
           {{"narad-1", 1200, std::nullopt},
-           {"narad-3", 0, DrainStatus{RaftIndex(17), true, 2, true, 5}},
+           {"narad-3", 0, DrainStatus{RaftIndex(17), true, 2, true, 5, RaftIndex(0), true, true}},
            {"narad-4",
             10,
             DrainStatus{RaftIndex(0), false, 0, true, 0, RaftIndex(60)},

@@ -1,5 +1,5 @@
 #pragma once
-// MemberRoom as a field of the messages that carry it. Private to this directory.
+// MemberRoom and DrainStatus as fields of the messages that carry them. Private to this directory.
 #include "internal/wire/json_fields.h"
 #include "internal/wire/member_messages.h"
 #include "pkg/json/writer.h"
@@ -37,6 +37,36 @@ inline void read_room(Fields& outer, MemberRoom& m) {
     m.moves.emplace_back(id.value_or(0));
   });
   if (!f.ok()) outer.fail(cat("room: ", f.problem()));
+}
+
+inline void write_drain(json::Writer& w, const DrainStatus& d) {
+  w.key("drain")
+      .begin_object()
+      .member("id", d.drain_id)
+      .member("wal_records", d.wal_records)
+      .member("refuses_produce", d.refuses_produce)
+      .member("unanswered", d.unanswered)
+      .member("wal_open", d.wal_open);
+  if (d.unjudged_copies) w.member("unjudged_copies", true);
+  if (d.disk_missing) w.member("disk_missing", true);
+  if (d.hold_id.value() != 0) w.member("hold_id", d.hold_id);
+  w.end_object();
+}
+
+inline void read_drain(Fields& outer, DrainStatus& d) {
+  const auto object = outer.object("drain");
+  if (!object) return;
+  Fields f(*object);
+  f.number("id", d.drain_id).number("wal_records", d.wal_records);
+  if (f.has("refuses_produce")) {  // else an older release
+    f.flag("refuses_produce", d.refuses_produce)
+        .number("unanswered", d.unanswered)
+        .flag("wal_open", d.wal_open);
+  }
+  if (f.has("unjudged_copies")) f.flag("unjudged_copies", d.unjudged_copies);
+  if (f.has("disk_missing")) f.flag("disk_missing", d.disk_missing);
+  if (f.has("hold_id")) f.number("hold_id", d.hold_id);
+  if (!f.ok()) outer.fail(cat("drain: ", f.problem()));
 }
 
 }  // namespace narad::wire
