@@ -205,6 +205,13 @@ class Judge {
   void judge_copies() {
     if (dead() || asked_ == DrainAsked::before || !picture_.status) return;
     if (!picture_.status->unjudged_copies || verdict_.partitions + verdict_.inbound > 0) return;
+    if (picture_.status->disk_missing) {
+      keep(DrainRule::stale_copies,
+           cat("lacks one of its disks (its /readyz says which), which may hold records that the "
+               "owners of its former partitions do not have. Mount it and start ",
+               id(), " again; if it is gone for good, take it out of storage.data_dirs"));
+      return;
+    }
     keep(DrainRule::stale_copies,
          "looks whether the owners of the partitions that were here have everything that is left "
          "of them on its disks; while an owner does not answer it asks again, and its log says "

@@ -215,7 +215,9 @@ TEST(Decommission, SWP_2_CopiesThatAreNotJudgedYet_KeepIt) {
   EXPECT_THAT(t.rules("n4", before), IsEmpty());
   EXPECT_THAT(t.rules("n4", during), ElementsAre("stale_copies"));
   EXPECT_FALSE(may_leave(t.judge("n4", during)));
-  t.picture.status->unjudged_copies = false;
+  t.picture.status->disk_missing = true;
+  EXPECT_THAT(t.judge("n4", during).reasons.at(0).detail, HasSubstr("Mount it and start n4 again"));
+  t.picture.status->disk_missing = t.picture.status->unjudged_copies = false;
   EXPECT_TRUE(may_leave(t.judge("n4", during)));
 }
 

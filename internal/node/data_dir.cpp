@@ -1,6 +1,7 @@
 #include "internal/node/data_dir.h"
 
 #include <algorithm>
+#include <span>
 
 #include "internal/moves/quarantine_note.h"
 #include "internal/node/identity_file.h"
@@ -41,35 +42,114 @@ Result<bool> holds_anything(FileSystem& fs, const std::string& directory) {
   return false;
 }
 
-// Finds out which disk a directory is. A directory without disk.id is a new disk only if nothing is
-// stored on it; otherwise (say, an unmounted volume's neighbour) it is reported as missing.
-Result<Disk> identify_disk(FileSystem& fs, Random& random, const std::string& path,
-                           Identity& identity, bool& identity_changed) {
+bool lists(const std::vector<std::string>& ids, const std::string& id) {
+  return std::ranges::find(ids, id) != ids.end();
+}
+
+// Neither a disk nor in doubt: there is no disk.id, and nothing is stored.
+bool is_blank(const Disk& disk) { return disk.id.empty() && disk.missing.empty(); }
+
+// Finds out which disk a directory is.
+Result<Disk> identify_disk(FileSystem& fs, const std::string& path, const Identity& identity) {
   Disk disk;
   disk.path = path;
-  auto id = read_disk_id(fs, path);
+  auto made = make_directories(fs, path);
+  auto id = made ? read_disk_id(fs, path) : made.error();
   if (id) {
     disk.id = id.value();
-    if (std::find(identity.disk_ids.begin(), identity.disk_ids.end(), disk.id) ==
-        identity.disk_ids.end()) {
+    if (!lists(identity.disk_ids, disk.id)) {
       disk.missing = cat("disk.id in ", path, " names disk ", disk.id,
                          ", which node.json does not list: it belongs to another node");
     }
     return disk;
   }
-  if (id.error().code() != Errc::not_found) {
+  if (!made || id.error().code() != Errc::not_found) {
     disk.missing = id.error().text();
     return disk;
   }
   NARAD_TRY(bool used, holds_anything(fs, path));
   if (used) {
     disk.missing = cat(path, " holds data but no disk.id: restore the file before using the disk");
-    return disk;
   }
+  return disk;
+}
+
+// A volume that is not mounted looks like a new disk. What was put there would lie on the wrong
+// file system and be hidden by the next mount, and nobody would miss what the volume holds.
+void doubt_blank_disks(std::span<Disk> further, const Identity& identity) {
+  const auto absent = std::ranges::find_if(identity.expected_disk_ids, [&](const std::string& id) {
+    return std::ranges::find(further, id, &Disk::id) == further.end();
+  });
+  if (absent == identity.expected_disk_ids.end()) return;
+  for (Disk& disk : further) {
+    if (!is_blank(disk)) continue;
+    disk.missing = cat(disk.path, " is empty, and disk ", *absent,
+                       " of this node is nowhere: mount it and start the node again. If it is gone "
+                       "for good, start once without ",
+                       disk.path, " in storage.data_dirs; after that it counts as a new disk");
+  }
+}
+
+// node.json first: a disk.id that it does not list would be taken for another node's disk. The
+// other way round, a crash leaves a listed id that no disk carries, which nothing refers to.
+Result<void> adopt_disk(FileSystem& fs, Random& random, const std::string& identity_path,
+                        Identity& identity, Disk& disk) {
   disk.id = to_hex16(random.next());
   identity.disk_ids.push_back(disk.id);
-  identity_changed = true;
-  return disk;
+  NARAD_TRY(write_identity(fs, identity_path, identity));
+  return replace_file(fs, join_path(disk.path, "disk.id"), as_bytes(disk.id + "\n"));
+}
+
+// A disk is given up by a start that has every directory it was told of, and not that disk.
+std::vector<std::string> expected_from_now(std::span<const Disk> further, const Identity& was) {
+  std::vector<std::string> expected;
+  const auto usable = [](const Disk& disk) { return disk.missing.empty(); };
+  if (!std::ranges::all_of(further, usable)) expected = was.expected_disk_ids;
+  for (const Disk& disk : further) {
+    if (usable(disk) && !lists(expected, disk.id)) expected.push_back(disk.id);
+  }
+  return expected;
+}
+
+// The disks that `options` name, each ready for use or with the reason why not. Enters new ones in
+// `identity` and its file.
+Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataDirOptions& options,
+                                     Identity& identity) {
+  const std::string identity_path = join_path(options.data_dir, "node.json");
+  NARAD_TRY(Disk first, identify_disk(fs, options.data_dir, identity));
+  if (!first.missing.empty()) return Error(Errc::data_loss, first.missing);
+  std::vector<Disk> disks{std::move(first)};
+  for (const std::string& path : options.more_dirs) {
+    NARAD_TRY(Disk disk, identify_disk(fs, path, identity));
+    disks.push_back(std::move(disk));
+  }
+  const std::span<Disk> further = std::span(disks).subspan(1);
+  doubt_blank_disks(further, identity);
+  for (Disk& disk : disks) {
+    if (is_blank(disk) && &disk != &disks.front()) {  // it may just have got an id by another name
+      NARAD_TRY(disk, identify_disk(fs, disk.path, identity));
+    }
+    if (!disk.missing.empty()) continue;
+    if (is_blank(disk)) {
+      NARAD_TRY(adopt_disk(fs, random, identity_path, identity, disk));
+    }
+    if (const Disk& same = *std::ranges::find(disks, disk.id, &Disk::id); &same != &disk) {
+      return Error(Errc::invalid_argument,
+                   cat(same.path, " and ", disk.path, " are both disk ", disk.id,
+                       ": name each disk once. storage.data_dirs lists those beside "
+                       "storage.data_dir"));
+    }
+    for (const char* name : {"topics", ".quarantine", ".deleted"}) {
+      NARAD_TRY(make_directories(fs, join_path(disk.path, name)));
+    }
+  }
+  // Only now that each carries its id: a crash must not leave a disk expected that never was.
+  if (auto expected = expected_from_now(further, identity);
+      expected != identity.expected_disk_ids) {
+    identity.expected_disk_ids = std::move(expected);
+    NARAD_TRY(write_identity(fs, identity_path, identity));
+  }
+  return disks;
 }
 
 // A metastore that was emptied knows no topic: every directory would look like a leftover, every
@@ -126,7 +206,6 @@ Result<std::unique_ptr<DataDir>> DataDir::open(FileSystem& fs, Random& random, U
   }
 
   const std::string identity_path = join_path(dir->root_, "node.json");
-  bool changed = false;
   auto content = read_file(fs, identity_path, kSmallFileBytesMax);
   if (content) {
     NARAD_TRY(dir->identity_, parse_identity(identity_path, content.value()));
@@ -146,45 +225,12 @@ Result<std::unique_ptr<DataDir>> DataDir::open(FileSystem& fs, Random& random, U
                        "empty data directory."));
     }
     dir->identity_.node_id = options.node_id.empty() ? options.default_node_id : options.node_id;
-    dir->identity_.created_at = now;
-    changed = true;
+    dir->identity_.created_at = now;  // written with its first disk
   } else {
     return content.error();
   }
 
-  std::vector<std::string> paths{options.data_dir};
-  paths.insert(paths.end(), options.more_dirs.begin(), options.more_dirs.end());
-  std::vector<bool> fresh;
-  for (const std::string& path : paths) {
-    if (auto made = make_directories(fs, path); !made) {
-      dir->disks_.push_back(Disk{"", path, made.error().text()});
-      fresh.push_back(false);
-      continue;
-    }
-    bool is_new = false;
-    NARAD_TRY(Disk disk, identify_disk(fs, random, path, dir->identity_, is_new));
-    fresh.push_back(is_new);
-    changed = changed || is_new;
-    dir->disks_.push_back(std::move(disk));
-  }
-  if (!dir->disks_[0].missing.empty()) {
-    return Error(Errc::data_loss, dir->disks_[0].missing);
-  }
-  // node.json first: a disk.id that it does not list would be taken for another node's disk. The
-  // other way round, a crash leaves a listed id that no disk carries, which nothing refers to.
-  if (changed) {
-    NARAD_TRY(write_identity(fs, identity_path, dir->identity_));
-  }
-  for (std::size_t i = 0; i < dir->disks_.size(); ++i) {
-    const Disk& disk = dir->disks_[i];
-    if (!disk.missing.empty()) continue;
-    if (fresh[i]) {
-      NARAD_TRY(replace_file(fs, join_path(disk.path, "disk.id"), as_bytes(disk.id + "\n")));
-    }
-    for (const char* name : {"topics", ".quarantine", ".deleted"}) {
-      NARAD_TRY(make_directories(fs, join_path(disk.path, name)));
-    }
-  }
+  NARAD_TRY(dir->disks_, open_disks(fs, random, options, dir->identity_));
   NARAD_TRY(make_directories(fs, dir->ingress_path()));
   NARAD_TRY(make_directories(fs, dir->metastore_path()));
   NARAD_TRY(check_metastore_is_there(fs, *dir, options.may_rejoin));
@@ -208,6 +254,11 @@ Result<Identity> DataDir::adopt_cluster(FileSystem& fs, const std::string& data_
   identity.founding = std::move(adoption.founding);
   NARAD_TRY(write_identity(fs, join_path(data_dir, "node.json"), identity));
   return identity;
+}
+
+std::size_t DataDir::disks_missing() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(disks_, [](const Disk& disk) { return !disk.missing.empty(); }));
 }
 
 const Disk* DataDir::disk(const std::string& id) const {

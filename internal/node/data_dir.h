@@ -27,6 +27,9 @@ struct Identity {
   bool joined = false;  // a cluster of others
   UnixMillis created_at{0};
   std::vector<std::string> disk_ids;  // of every disk this node has ever had, in order of arrival
+  // Of the further disks, those that a start counts on. While one of them is not there, an empty
+  // directory is taken for its bare mount point, not for a new disk.
+  std::vector<std::string> expected_disk_ids;
 };
 
 struct Adoption {
@@ -56,8 +59,8 @@ class DataDir {
  public:
   // Locks the directory, reads or creates node.json and disk.id files, and makes the fixed
   // subdirectories. Errors: unavailable if another process holds LOCK (the text names it); conflict
-  // if node.json names another node id; data_loss if node.json is damaged. Nothing is changed on
-  // error but directories and the lock file that were missing.
+  // if node.json names another node id; data_loss if node.json is damaged; invalid_argument if two
+  // directories are one disk. No data is changed on error.
   static Result<std::unique_ptr<DataDir>> open(FileSystem& fs, Random& random, UnixMillis now,
                                                const DataDirOptions& options);
 
@@ -71,6 +74,7 @@ class DataDir {
                                         Identity identity, Adoption adoption);
   void set_identity(Identity identity) { identity_ = std::move(identity); }
   const std::vector<Disk>& disks() const { return disks_; }
+  std::size_t disks_missing() const;
   // The disk named by an assignment; an empty id means the first one. Null if unknown.
   const Disk* disk(const std::string& id) const;
 

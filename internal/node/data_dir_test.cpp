@@ -168,6 +168,7 @@ TEST_F(DataDirTest, DamagedIdentity_IsRefusedAndUntouched) {
   for (std::string_view text :
        {"", "{", "[]", "{\"format\":1}", "{\"format\":1,\"node_id\":\"\"}",
         "{\"format\":1,\"node_id\":\"a\",\"cluster_id\":\"xyz\"}",
+        R"({"format":1,"node_id":"a","cluster_id":"","disks":[],"expected_disks":[1]})",
         R"({"format":1,"node_id":"a","cluster_id":"","joined":1,"disks":[]})",
         R"({"format":1,"node_id":"a","cluster_id":"","founding":[{}],"disks":[]})"}) {
     write("/data/node.json", text);
@@ -242,7 +243,6 @@ TEST_F(DataDirTest, SecondDiskOfAnotherNode_IsReportedMissing) {
     ASSERT_TRUE(dir) << "the node starts without that disk";
     EXPECT_NE(dir.value()->disks()[1].missing.find("belongs to another node"), std::string::npos);
   }
-  // An unmounted volume: the mount point is empty, or gone.
   ASSERT_TRUE(fs.remove("/disk2/disk.id"));
   ASSERT_TRUE(fs.mkdir("/disk2/topics/left"));
   auto dir = open(o);
@@ -250,14 +250,95 @@ TEST_F(DataDirTest, SecondDiskOfAnotherNode_IsReportedMissing) {
   EXPECT_NE(dir.value()->disks()[1].missing.find("no disk.id"), std::string::npos);
 }
 
+// A node with the volumes /a and /b, of which /b can be taken away.
+class VolumesTest : public DataDirTest {
+ protected:
+  void SetUp() override {
+    ASSERT_EQ(start({"/a", "/b"}), 0u);
+    b_id = disks[2].id;
+  }
+  // How many disks are missing.
+  std::size_t start(std::vector<std::string> volumes) {
+    auto o = options();
+    o.more_dirs = std::move(volumes);
+    const auto dir = open(o);
+    disks = dir.value()->disks();
+    return dir.value()->disks_missing();
+  }
+  void unmount() {
+    ASSERT_TRUE(fs.rename("/b", "/away"));
+    ASSERT_TRUE(fs.mkdir("/b"));
+  }
+  void mount() {
+    ASSERT_TRUE(remove_tree(fs, "/b"));
+    ASSERT_TRUE(fs.rename("/away", "/b"));
+  }
+  std::vector<Disk> disks;
+  std::string b_id;
+};
+
+TEST_F(VolumesTest, BareMountPoint_IsNoNewDisk) {
+  unmount();
+  for (int again = 0; again < 2; ++again) {
+    ASSERT_EQ(start({"/a", "/b"}), 1u);
+    EXPECT_TRUE(disks[2].missing.starts_with(cat("/b is empty, and disk ", b_id)))
+        << disks[2].missing;
+    EXPECT_TRUE(fs.list("/b").value().empty());
+  }
+  mount();
+  EXPECT_EQ(start({"/a", "/b"}), 0u);
+  EXPECT_EQ(disks[2].id, b_id);
+}
+
+TEST_F(VolumesTest, StartWithoutIt_GivesItUp) {
+  unmount();
+  EXPECT_EQ(start({"/a"}), 0u);
+  EXPECT_EQ(start({"/a", "/b"}), 0u);
+  EXPECT_NE(disks[2].id, b_id);
+}
+
+TEST_F(VolumesTest, OneThatWasGivenUpAndComesBack_IsCountedOnAgain) {
+  EXPECT_EQ(start({"/a"}), 0u);
+  EXPECT_EQ(start({"/a", "/b"}), 0u);
+  EXPECT_EQ(disks[2].id, b_id);
+  unmount();
+  EXPECT_EQ(start({"/a", "/b"}), 1u);
+}
+
+TEST_F(VolumesTest, MountedElsewhere_LeavesItsPlaceToANewDisk) {
+  unmount();
+  EXPECT_EQ(start({"/a", "/b", "/away"}), 0u);
+  EXPECT_EQ(disks[3].id, b_id);
+}
+
+TEST_F(VolumesTest, UnreadableAtOneStart_IsNotGivenUp) {
+  write("/b/disk.id", "damaged");
+  EXPECT_EQ(start({"/a", "/b"}), 1u);
+  unmount();
+  EXPECT_EQ(start({"/a", "/b"}), 1u);
+}
+
+TEST_F(DataDirTest, DiskNamedTwice_IsRefused) {
+  auto o = options();
+  o.more_dirs = {"/data"};
+  for (int again = 0; again < 2; ++again) {
+    const auto dir = open(o);
+    ASSERT_FALSE(dir);
+    EXPECT_NE(dir.error().text().find("name each disk once"), std::string::npos);
+  }
+  const auto dir = open(options());
+  ASSERT_TRUE(dir) << dir.error().text();
+  EXPECT_EQ(dir.value()->identity().disk_ids.size(), 1u);
+}
+
 TEST_F(DataDirTest, EveryCrashPointOfTheFirstStart_LeadsToAStart) {
-  for (std::uint64_t call = 1; call < 60; ++call) {
+  bool whole = false;
+  for (std::uint64_t call = 1; !whole; ++call) {
     for (auto how : {sim::SimFs::Cut::before_call, sim::SimFs::Cut::during_call}) {
       sim::SimFs disk(call);
       auto o = options();
       o.more_dirs = {"/disk2"};
       disk.cut_power_at(call, {}, how);
-      bool whole = false;
       {
         sim::Rng r(call);
         auto dir = DataDir::open(disk, r, UnixMillis(1), o);

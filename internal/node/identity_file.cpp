@@ -40,6 +40,15 @@ Result<void> parse_founding(const json::value& list, std::vector<raft::Member>& 
   return raft::Configuration::make(out) ? Result<void>(ok()) : Result<void>(bad);
 }
 
+bool parse_disk_ids(const json::value& list, std::vector<std::string>& out) {
+  if (!list.is_array()) return false;
+  for (const auto& id : list.get_array()) {
+    if (!id.is_string() || !parse_hex16(std::string_view(id.get_string()))) return false;
+    out.emplace_back(id.get_string());
+  }
+  return true;
+}
+
 }  // namespace
 
 Result<Identity> parse_identity(const std::string& path, ByteView content) {
@@ -81,24 +90,24 @@ Result<Identity> parse_identity(const std::string& path, ByteView content) {
   if (created != nullptr && created->is_int64())
     identity.created_at = UnixMillis(created->get_int64());
   if (disks == nullptr || !disks->is_array()) return damaged(path, "no disks");
-  for (const auto& id : disks->get_array()) {
-    if (!id.is_string() || !parse_hex16(std::string_view(id.get_string()))) {
-      return damaged(path, "a disk id is not 16 hex digits");
-    }
-    identity.disk_ids.emplace_back(id.get_string());
+  const auto* expected = object.if_contains("expected_disks");
+  if (!parse_disk_ids(*disks, identity.disk_ids) ||
+      (expected != nullptr && !parse_disk_ids(*expected, identity.expected_disk_ids))) {
+    return damaged(path, "a disk id is not 16 hex digits");
   }
   return identity;
 }
 
 std::string encode_identity(const Identity& identity) {
-  json::array disks;
-  for (const auto& id : identity.disk_ids) disks.emplace_back(id);
   json::object object{
       {"format", kFormatVersion},
       {"node_id", identity.node_id},
       {"cluster_id", identity.cluster_id == 0 ? std::string() : to_hex16(identity.cluster_id)},
       {"created_at_ms", identity.created_at.value()},
-      {"disks", std::move(disks)}};
+      {"disks", json::value_from(identity.disk_ids)}};
+  if (!identity.expected_disk_ids.empty()) {
+    object["expected_disks"] = json::value_from(identity.expected_disk_ids);
+  }
   if (identity.joined) object["joined"] = true;
   if (!identity.founding.empty()) {
     json::array founding;

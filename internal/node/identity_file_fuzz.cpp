@@ -23,5 +23,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   NARAD_ASSERT(second.node_id == first.node_id && second.cluster_id == first.cluster_id);
   NARAD_ASSERT(second.founding == first.founding && second.joined == first.joined);
   NARAD_ASSERT(second.created_at == first.created_at && second.disk_ids == first.disk_ids);
+  NARAD_ASSERT(second.expected_disk_ids == first.expected_disk_ids);
   return 0;
 }

@@ -327,6 +327,7 @@ Task<Result<void>> Node::Impl::open_data() {
                       {"path", disk.path}, {"why", disk.missing});
     }
   }
+  registry.gauge("narad_disks_missing").set(static_cast<double>(data->disks_missing()));
   co_return ok();
 }
 
@@ -354,6 +355,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
     plane->attach(*metastore, [this] {
       wire::DrainStatus status = drain ? drain->status() : wire::DrainStatus{};
       status.unjudged_copies = moves && moves->has_unjudged_copies(status.drain_id);
+      status.disk_missing = data->disks_missing() > 0;
       return status;
     });
     co_return ok();

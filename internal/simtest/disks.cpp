@@ -243,12 +243,14 @@ void World::mount() {
   machines_[static_cast<std::size_t>(*unmounted_)]->kill(sim::Machine::Kill::process_exit);
 }
 
-// The bare mount point is a new disk to the node. What it puts there is kept as a further one.
+// The bare mount point is a new disk to a node that never saw its volume, and then stays one.
 std::vector<std::string> World::volumes_of(int node) const {
   if (!knobs_.volume) return {};
   if (unmounted_ != node) return {"/volume"};
   if (!mounted_again_) return {"/bare"};
-  return {"/bare", "/volume"};
+  const sim::SimFs& disk = machines_[static_cast<std::size_t>(node)]->disk();
+  if (disk.seen_bytes("/bare/disk.id")) return {"/bare", "/volume"};
+  return {"/volume"};
 }
 
 // One bit of a sealed segment flips, on that node or the next that has one. It may cost the records
