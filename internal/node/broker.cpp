@@ -448,7 +448,11 @@ Task<Result<void>> Broker::settle(std::string topic, Incarnation incarnation, Re
   for (;;) {
     NARAD_CO_TRY(auto found, row(topic, incarnation));
     auto owner = owner_of(*found, handle.partition);
-    if (!owner && owner.error().code() == Errc::not_found) co_return stale_handle();
+    if (!owner && owner.error().code() == Errc::not_found) {  // rare: as one of a batch
+      std::vector<ReceiptHandle> one{handle};
+      auto outcomes = co_await settle_batch(std::move(topic), incarnation, std::move(one), mode);
+      co_return std::move(outcomes.front());
+    }
     if (!owner) co_return owner.error();
     std::vector<ReceiptHandle> one{handle};
     auto outcomes =
@@ -486,6 +490,15 @@ Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
                                                             SettleMode mode) {
   std::vector<Routed<void>> results(handles.size(), Routed<void>{ok()});
   auto found = row(topic, incarnation);
+  // The topic may have grown. Nobody tries again after "no such lease": it takes the leader's word.
+  const auto unknown = [&](const ReceiptHandle& handle) {
+    return handle.partition.value() >= found.value()->assignments.size();
+  };
+  Result<void> current = ok();
+  if (found && std::ranges::any_of(handles, unknown)) {
+    current = co_await catch_up();
+    found = row(topic, incarnation);
+  }
   if (!found) {
     results.assign(handles.size(), Routed<void>{found.error()});
     co_return results;
@@ -496,7 +509,8 @@ Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
     if (owner) {
       by_owner[owner.value()].push_back(i);
     } else if (owner.error().code() == Errc::not_found) {
-      results[i].result = stale_handle();
+      results[i].result = current ? stale_handle()
+                                  : current.error().with_context("no such partition is known here");
     } else {
       results[i].result = owner.error();
     }

@@ -54,6 +54,54 @@ TEST(CatchUp, TopicThatAnotherNodeHasAnswered_IsKnownAfterIt) {
   EXPECT_GT(behind, 0) << "a test of nothing";
 }
 
+// A node that is cut off has not heard that the topic has grown. "No such lease" is final, so it
+// takes the leader's word.
+class AckAhead : public testing::TestWithParam<bool> {
+ protected:
+  Result<void> ack(int node, const ReceiptHandle& handle) {
+    api::Broker& broker = c.broker(node);
+    const Incarnation life = topic.incarnation;
+    if (!GetParam()) return c.on(node, broker.settle("t", life, handle, SettleMode::ack));
+    return c.on(node, broker.settle_batch("t", life, {handle}, SettleMode::ack)).at(0);
+  }
+  Cluster c{5};
+  Topic topic;
+};
+
+TEST_P(AckAhead, OfWhatTheNodeKnows_IsNotTakenForStale) {
+  ASSERT_NO_FATAL_FAILURE(form(c));
+  const int leader = c.broker(1).cluster_info().leader.back() - '0';
+  const int behind = leader % 3 + 1;
+  api::Broker& there = c.broker(leader);
+  topic = c.on(leader, there.create_topic(topic_spec("t", 1))).value();
+  ASSERT_TRUE(c.on(behind, c.broker(behind).catch_up()));
+  c.net.partition({behind - 1});
+  metastore::TopicPatch patch;
+  patch.partitions = 4;
+  ASSERT_TRUE(c.on(leader, there.alter_topic("t", patch)));
+  api::ConsumeRequest request;
+  request.topic = "t";
+  request.incarnation = topic.incarnation;
+  request.partition = PartitionId(1);
+  while (there.view()->assignment("t", *request.partition)->owner_node != cat("n", leader)) {
+    request.partition = PartitionId(request.partition->value() + 1);
+  }
+  request.wait = 1s;
+  ASSERT_TRUE(c.on(leader, there.produce(message_for(topic, *request.partition, "m"))));
+  const ReceiptHandle handle = c.on(leader, there.consume(request)).value().at(0).handle;
+
+  EXPECT_EQ(ack(behind, handle).error().code(), Errc::unavailable);
+  c.net.heal();
+  Result<void> acked = ack(behind, handle);
+  for (; !acked && acked.error().code() == Errc::unavailable; acked = ack(behind, handle)) {
+    ASSERT_LT(c.sim.now(), 5min);
+    c.sim.run_for(10ms);
+  }
+  EXPECT_TRUE(acked) << acked.error().text();
+  EXPECT_EQ(ack(behind, {PartitionId(4), Offset(0), 1}).error().code(), Errc::gone);
+}
+INSTANTIATE_TEST_SUITE_P(SingleAndBatch, AckAhead, testing::Bool());
+
 TEST(CatchUp, WithoutAMajority_EndsWithinASecond) {
   Cluster c(2);
   ASSERT_NO_FATAL_FAILURE(form(c));
