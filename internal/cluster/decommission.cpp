@@ -98,7 +98,7 @@ class Judge {
            cat(id(), " owns ", counted(stranded_, "partition", "partitions"), " with messages (",
                first_stranded_, stranded_ > 1 ? " and more" : "",
                ") on disks that it does not have: nobody can copy them. Mount those disks and "
-               "start it again"),
+               "start it again; if they are gone for good, delete those topics"),
            true);
     }
     if (!has_receiver()) {
@@ -203,15 +203,16 @@ class Judge {
 
   // The node takes its disks along, and with them what only a stale copy has (SWP).
   void judge_copies() {
-    if (dead() || asked_ == DrainAsked::before || !picture_.status) return;
-    if (!picture_.status->unjudged_copies || verdict_.partitions + verdict_.inbound > 0) return;
+    if (dead() || !picture_.status) return;
     if (picture_.status->disk_missing) {
       keep(DrainRule::stale_copies,
            cat("lacks one of its disks (its /readyz says which), which may hold records that the "
                "owners of its former partitions do not have. Mount it and start ",
-               id(), " again; if it is gone for good, take it out of storage.data_dirs"));
+               id(), " again; if it is gone for good, name it in storage.lost_disks"));
       return;
     }
+    if (asked_ == DrainAsked::before || !picture_.status->unjudged_copies) return;
+    if (verdict_.partitions + verdict_.inbound > 0) return;
     keep(DrainRule::stale_copies,
          "looks whether the owners of the partitions that were here have everything that is left "
          "of them on its disks; while an owner does not answer it asks again, and its log says "

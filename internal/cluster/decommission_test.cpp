@@ -215,10 +215,19 @@ TEST(Decommission, SWP_2_CopiesThatAreNotJudgedYet_KeepIt) {
   EXPECT_THAT(t.rules("n4", before), IsEmpty());
   EXPECT_THAT(t.rules("n4", during), ElementsAre("stale_copies"));
   EXPECT_FALSE(may_leave(t.judge("n4", during)));
-  t.picture.status->disk_missing = true;
-  EXPECT_THAT(t.judge("n4", during).reasons.at(0).detail, HasSubstr("Mount it and start n4 again"));
-  t.picture.status->disk_missing = t.picture.status->unjudged_copies = false;
+  t.picture.status->unjudged_copies = false;
   EXPECT_TRUE(may_leave(t.judge("n4", during)));
+}
+
+TEST(Decommission, DiskThatIsMissing_KeepsItAndIsNamedBeforehand) {
+  Draining t(4);
+  t.drain("n4");
+  t.empty_wal("n4");
+  t.picture.status->disk_missing = true;
+  EXPECT_THAT(t.rules("n4", before), ElementsAre("stale_copies"));
+  const DrainVerdict verdict = t.judge("n4", during);
+  ASSERT_FALSE(may_leave(verdict));
+  EXPECT_THAT(verdict.reasons.at(0).detail, HasSubstr("Mount it and start n4 again"));
 }
 
 TEST(Decommission, DEC_8_Leader_IsKeptByThatAlone) {

@@ -74,20 +74,25 @@ Result<Disk> identify_disk(FileSystem& fs, const std::string& path, const Identi
   return disk;
 }
 
-// A volume that is not mounted looks like a new disk. What was put there would lie on the wrong
-// file system and be hidden by the next mount, and nobody would miss what the volume holds.
-void doubt_blank_disks(std::span<Disk> further, const Identity& identity) {
-  const auto absent = std::ranges::find_if(identity.expected_disk_ids, [&](const std::string& id) {
-    return std::ranges::find(further, id, &Disk::id) == further.end();
-  });
-  if (absent == identity.expected_disk_ids.end()) return;
-  for (Disk& disk : further) {
-    if (!is_blank(disk)) continue;
-    disk.missing = cat(disk.path, " is empty, and disk ", *absent,
-                       " of this node is nowhere: mount it and start the node again. If it is gone "
-                       "for good, start once without ",
-                       disk.path, " in storage.data_dirs; after that it counts as a new disk");
+// Reports the disks that are `expected` and in none of the directories. A volume that is not
+// mounted looks like a new disk: what was put there would lie on the wrong file system, and be
+// hidden by the next mount.
+void note_absent_disks(std::vector<Disk>& disks, std::vector<std::string> expected) {
+  for (const Disk& disk : disks) std::erase(expected, disk.id);
+  if (expected.empty()) return;
+  std::string absent;
+  for (const std::string& id : expected) absent += cat("disk ", id, " of this node is nowhere; ");
+  absent +=
+      "mount it at a directory of storage.data_dirs and start the node again, or, if it is gone "
+      "for good, name its id in storage.lost_disks";
+  std::size_t accounted_for = 0;  // by directories that are of no use
+  for (Disk& disk : std::span(disks).subspan(1)) {
+    if (is_blank(disk)) disk.missing = cat(disk.path, " is empty");
+    if (disk.missing.empty()) continue;
+    disk.missing += cat(": ", absent);
+    ++accounted_for;
   }
+  for (std::size_t i = accounted_for; i < expected.size(); ++i) disks.push_back({"", "", absent});
 }
 
 // node.json first: a disk.id that it does not list would be taken for another node's disk. The
@@ -98,17 +103,6 @@ Result<void> adopt_disk(FileSystem& fs, Random& random, const std::string& ident
   identity.disk_ids.push_back(disk.id);
   NARAD_TRY(write_identity(fs, identity_path, identity));
   return replace_file(fs, join_path(disk.path, "disk.id"), as_bytes(disk.id + "\n"));
-}
-
-// A disk is given up by a start that has every directory it was told of, and not that disk.
-std::vector<std::string> expected_from_now(std::span<const Disk> further, const Identity& was) {
-  std::vector<std::string> expected;
-  const auto usable = [](const Disk& disk) { return disk.missing.empty(); };
-  if (!std::ranges::all_of(further, usable)) expected = was.expected_disk_ids;
-  for (const Disk& disk : further) {
-    if (usable(disk) && !lists(expected, disk.id)) expected.push_back(disk.id);
-  }
-  return expected;
 }
 
 // The disks that `options` name, each ready for use or with the reason why not. Enters new ones in
@@ -123,10 +117,12 @@ Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataD
     NARAD_TRY(Disk disk, identify_disk(fs, path, identity));
     disks.push_back(std::move(disk));
   }
-  const std::span<Disk> further = std::span(disks).subspan(1);
-  doubt_blank_disks(further, identity);
+  std::vector<std::string> expected = identity.expected_disk_ids;
+  for (const std::string& id : options.lost_disks) std::erase(expected, id);
+  note_absent_disks(disks, expected);
   for (Disk& disk : disks) {
-    if (is_blank(disk) && &disk != &disks.front()) {  // it may just have got an id by another name
+    const bool further = &disk != &disks.front();
+    if (further && is_blank(disk)) {  // it may just have got an id by another name
       NARAD_TRY(disk, identify_disk(fs, disk.path, identity));
     }
     if (!disk.missing.empty()) continue;
@@ -142,10 +138,10 @@ Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataD
     for (const char* name : {"topics", ".quarantine", ".deleted"}) {
       NARAD_TRY(make_directories(fs, join_path(disk.path, name)));
     }
+    if (further && !lists(expected, disk.id)) expected.push_back(disk.id);
   }
   // Only now that each carries its id: a crash must not leave a disk expected that never was.
-  if (auto expected = expected_from_now(further, identity);
-      expected != identity.expected_disk_ids) {
+  if (expected != identity.expected_disk_ids) {
     identity.expected_disk_ids = std::move(expected);
     NARAD_TRY(write_identity(fs, identity_path, identity));
   }

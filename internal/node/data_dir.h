@@ -27,8 +27,7 @@ struct Identity {
   bool joined = false;  // a cluster of others
   UnixMillis created_at{0};
   std::vector<std::string> disk_ids;  // of every disk this node has ever had, in order of arrival
-  // Of the further disks, those that a start counts on. While one of them is not there, an empty
-  // directory is taken for its bare mount point, not for a new disk.
+  // Of the further disks, those that every start counts on, until an operator gives one up.
   std::vector<std::string> expected_disk_ids;
 };
 
@@ -40,17 +39,18 @@ struct Adoption {
 
 // One directory that holds partitions. `missing` says why it cannot be used; empty if it can.
 struct Disk {
-  std::string id;  // 16 hex digits, from disk.id
-  std::string path;
+  std::string id;    // 16 hex digits, from disk.id
+  std::string path;  // empty for one that is counted on and in no directory
   std::string missing;
 };
 
 struct DataDirOptions {
   std::string data_dir;                // holds LOCK, node.json, ingress/, metastore/ and partitions
   std::vector<std::string> more_dirs;  // storage.data_dirs: further disks for partitions
-  std::string node_id;                 // configured id; empty: keep or take `default_node_id`
-  std::string default_node_id;         // host name
-  std::string holder;                  // written into LOCK, for whoever finds it taken
+  std::vector<std::string> lost_disks;  // storage.lost_disks: ids that are not counted on any more
+  std::string node_id;                  // configured id; empty: keep or take `default_node_id`
+  std::string default_node_id;          // host name
+  std::string holder;                   // written into LOCK, for whoever finds it taken
   // An empty metastore is filled by a cluster that this node belongs to, or not at all.
   bool may_rejoin = false;
 };

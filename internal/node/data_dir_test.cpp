@@ -258,8 +258,9 @@ class VolumesTest : public DataDirTest {
     b_id = disks[2].id;
   }
   // How many disks are missing.
-  std::size_t start(std::vector<std::string> volumes) {
+  std::size_t start(std::vector<std::string> volumes, std::vector<std::string> lost = {}) {
     auto o = options();
+    o.lost_disks = std::move(lost);
     o.more_dirs = std::move(volumes);
     const auto dir = open(o);
     disks = dir.value()->disks();
@@ -281,8 +282,7 @@ TEST_F(VolumesTest, BareMountPoint_IsNoNewDisk) {
   unmount();
   for (int again = 0; again < 2; ++again) {
     ASSERT_EQ(start({"/a", "/b"}), 1u);
-    EXPECT_TRUE(disks[2].missing.starts_with(cat("/b is empty, and disk ", b_id)))
-        << disks[2].missing;
+    EXPECT_TRUE(disks[2].missing.starts_with(cat("/b is empty: disk ", b_id))) << disks[2].missing;
     EXPECT_TRUE(fs.list("/b").value().empty());
   }
   mount();
@@ -290,19 +290,26 @@ TEST_F(VolumesTest, BareMountPoint_IsNoNewDisk) {
   EXPECT_EQ(disks[2].id, b_id);
 }
 
-TEST_F(VolumesTest, StartWithoutIt_GivesItUp) {
-  unmount();
-  EXPECT_EQ(start({"/a"}), 0u);
+TEST_F(VolumesTest, LeftOutOfTheSettings_IsMissed) {
+  ASSERT_EQ(start({"/a"}), 1u);
+  EXPECT_TRUE(disks[2].missing.starts_with(cat("disk ", b_id))) << disks[2].missing;
+  EXPECT_EQ(start({}), 2u);
   EXPECT_EQ(start({"/a", "/b"}), 0u);
-  EXPECT_NE(disks[2].id, b_id);
 }
 
-TEST_F(VolumesTest, OneThatWasGivenUpAndComesBack_IsCountedOnAgain) {
-  EXPECT_EQ(start({"/a"}), 0u);
+TEST_F(VolumesTest, NamedAsLost_IsForgottenAndLeavesItsPlaceToANewDisk) {
+  unmount();
+  EXPECT_EQ(start({"/a", "/b"}, {"another"}), 1u);
+  EXPECT_EQ(start({"/a", "/b"}, {b_id}), 0u);
+  EXPECT_NE(disks[2].id, b_id);
+  EXPECT_EQ(start({"/a", "/b"}), 0u);
+}
+
+TEST_F(VolumesTest, NamedAsLostAndBack_IsCountedOnAgain) {
+  EXPECT_EQ(start({"/a"}, {b_id}), 0u);
   EXPECT_EQ(start({"/a", "/b"}), 0u);
   EXPECT_EQ(disks[2].id, b_id);
-  unmount();
-  EXPECT_EQ(start({"/a", "/b"}), 1u);
+  EXPECT_EQ(start({"/a"}), 1u);
 }
 
 TEST_F(VolumesTest, MountedElsewhere_LeavesItsPlaceToANewDisk) {

@@ -58,7 +58,8 @@ moves::MoveDisk CopyPlace::disk(const std::string& id) const {
 
 std::vector<moves::MoveDisk> CopyPlace::disks() const {
   std::vector<moves::MoveDisk> out;
-  for (const Disk& disk : data_.disks()) out.push_back(this->disk(disk.id));
+  // Not by way of disk(): a missing one may have no id, which there means the first.
+  for (const Disk& disk : data_.disks()) out.push_back({disk.id, disk.path, disk.missing.empty()});
   return out;
 }
 

@@ -144,7 +144,7 @@ Task<void> MoveParts::sweep_loop() {
     if (!left) {
       NARAD_LOG_WARN(env_.log, "copies of partitions that live elsewhere were not looked at",
                      {"error", left.error()});
-    } else if (left.value() == 0 && emptied != RaftIndex(0) && data_.disks_missing() == 0) {
+    } else if (left.value() == 0 && emptied != RaftIndex(0)) {
       judged_under_ = emptied;
     }
   }

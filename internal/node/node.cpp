@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "internal/api/api.h"
+#include "internal/cluster/placement.h"
 #include "internal/cluster/raft_consensus.h"
 #include "internal/dispatch/source.h"
 #include "internal/node/balance_metrics.h"
@@ -45,6 +46,7 @@ struct Node::Impl {
   Task<Result<void>> open_data();
   Task<Result<void>> open_metastore();
   Task<Result<void>> found_alone();
+  Task<Result<void>> enter(metastore::Command command);
   Task<void> start_clock();
   Task<Result<void>> open_parts();
   Task<Result<void>> start_answering(Endpoint at);
@@ -313,6 +315,7 @@ Task<Result<void>> Node::Impl::open_data() {
   DataDirOptions where;
   where.data_dir = config.storage.data_dir;
   where.more_dirs = config.storage.data_dirs;
+  where.lost_disks = config.storage.lost_disks;
   where.node_id = config.cluster.node_id;
   where.default_node_id = options.default_node_id;
   where.holder = env.process.describe();
@@ -395,8 +398,7 @@ Task<Result<void>> Node::Impl::found_alone() {
     metastore::FoundCluster found;
     found.cluster_id = cluster_id;
     metastore::Command command = found;
-    NARAD_CO_TRY(auto result, co_await metastore->propose(std::move(command)));
-    if (!result.done()) co_return metastore::to_error(result);
+    NARAD_CO_TRY(co_await enter(std::move(command)));
   }
   metastore::RegisterMember member;
   member.id = data->identity().node_id;
@@ -408,6 +410,16 @@ Task<Result<void>> Node::Impl::found_alone() {
   }
   member.now = env.clock.wall_millis();
   metastore::Command command = std::move(member);
+  NARAD_CO_TRY(co_await enter(std::move(command)));
+  // It has no controller to give a home to what was never used and lies on a disk that it lacks.
+  for (auto& assignment : cluster::assign_unassigned(*metastore->view(), SIZE_MAX)) {
+    command = std::move(assignment);
+    NARAD_CO_TRY(co_await enter(std::move(command)));
+  }
+  co_return ok();
+}
+
+Task<Result<void>> Node::Impl::enter(metastore::Command command) {
   NARAD_CO_TRY(auto result, co_await metastore->propose(std::move(command)));
   if (!result.done()) co_return metastore::to_error(result);
   co_return ok();

@@ -89,6 +89,7 @@ class Schema {
     list("cluster.initial_members", "NARAD_CLUSTER_INITIAL_MEMBERS", c.cluster.initial_members);
     text("storage.data_dir", "NARAD_DATA_DIR", c.storage.data_dir);
     list("storage.data_dirs", "NARAD_STORAGE_DATA_DIRS", c.storage.data_dirs);
+    list("storage.lost_disks", "NARAD_STORAGE_LOST_DISKS", c.storage.lost_disks);
     text("storage.codec", "", c.storage.codec);
     text("storage.compression_level", "", c.storage.compression_level);
     number("storage.idle_log_eviction_ms", "", c.storage.idle_log_eviction_ms);

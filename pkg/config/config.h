@@ -53,8 +53,9 @@ struct Config {
   } cluster;
   struct Storage {
     std::string data_dir = "data";
-    std::vector<std::string> data_dirs;  // further disks for partitions
-    std::string codec = "none";          // none, zstd
+    std::vector<std::string> data_dirs;   // further disks for partitions
+    std::vector<std::string> lost_disks;  // ids of further disks that are gone for good
+    std::string codec = "none";           // none, zstd
     std::string compression_level = "fastest";
     std::int64_t idle_log_eviction_ms = 1'800'000;  // 0: off
   } storage;

@@ -32,6 +32,7 @@ constexpr Row kRows[] = {
     {"cluster.initial_members", "NARAD_CLUSTER_INITIAL_MEMBERS", ""},
     {"storage.data_dir", "NARAD_DATA_DIR", "data"},
     {"storage.data_dirs", "NARAD_STORAGE_DATA_DIRS", ""},
+    {"storage.lost_disks", "NARAD_STORAGE_LOST_DISKS", ""},
     {"storage.codec", "", "none"},
     {"storage.compression_level", "", "fastest"},
     {"storage.idle_log_eviction_ms", "", "1800000"},

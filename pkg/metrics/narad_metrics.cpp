@@ -47,7 +47,7 @@ void declare_narad_metrics(Registry& r) {
   add("narad_idle_logs_evicted_total", counter, "Partition logs closed because nobody used them.");
   add("narad_data_dir_size_bytes", gauge, "Regular files under the data directory.");
   add("narad_data_dir_available_bytes", gauge, "Bytes available on the data directory's disk.");
-  add("narad_disks_missing", gauge, "Directories of storage.data_dirs that cannot be used.");
+  add("narad_disks_missing", gauge, "Disks of this node that it has started without.");
   add("narad_topic_bytes", gauge, "Sum of partition sizes on this node.", {"topic"});
   add("narad_partition_size_bytes", gauge, "Size of the partition's segments.", tp);
   add("narad_segments", gauge, "Segment files.", tp);
