@@ -160,8 +160,8 @@ Task<Result<void>> Broker::delete_topic(std::string name) {
   NARAD_CO_TRY(Incarnation incarnation, co_await metastore::delete_topic(metastore_, name));
   // Proof for the removal: the metastore has just applied the deletion of this incarnation.
   if (auto removed = co_await partitions_.remove_topic(name, incarnation); !removed) {
-    NARAD_LOG_ERROR(env_.log, "data of a deleted topic not removed; the next start removes it",
-                    {"topic", name}, {"error", removed.error()});
+    NARAD_LOG_ERROR(env_.log, "data of a deleted topic not removed; trying again", {"topic", name},
+                    {"error", removed.error()});
   }
   co_return ok();
 }

@@ -66,7 +66,7 @@ struct Node::Impl {
   Task<Result<void>> sweep_directory(const FoundDirectory& found);
   Task<void> sweep_when_caught_up();
   Task<void> purge_loop();
-  Task<void> purge(std::string deleted_id);
+  Task<bool> purge(std::string deleted_id);
   Task<void> stop();
   Task<void> close_parts();
 
@@ -161,6 +161,7 @@ namespace {
 
 constexpr Nanos kBarrierDeadline = std::chrono::seconds(5);
 constexpr Nanos kSweepRetry = std::chrono::seconds(1);
+constexpr Nanos kPurgeRetry = std::chrono::seconds(10);
 constexpr Nanos kPeerGrace = std::chrono::seconds(2);  // for requests of other nodes
 constexpr Nanos kReadyAnyway = std::chrono::seconds(60);
 constexpr Nanos kLookAtMembership = std::chrono::seconds(1);
@@ -685,31 +686,45 @@ Task<void> Node::Impl::sweep_when_caught_up() {
   }
 }
 
-// Removes the data of topics as their deletions are applied here, whoever asked for them.
+// Removes the data of topics as their deletions are applied here, whoever asked for them. What a
+// disk refuses is tried again: the room may be what it lacks.
 Task<void> Node::Impl::purge_loop() {
   metastore::ViewPtr seen = metastore->view();
+  std::vector<std::string> refused;
+  Nanos again{0};
   for (;;) {
-    const metastore::ViewPtr now = metastore->view();
     std::vector<std::string> deleted;
+    if (env.clock.mono() >= again) deleted.swap(refused);
+    const metastore::ViewPtr now = metastore->view();
     seen->deleted.diff(now->deleted, [&](const auto* before, const auto* after) {
       if (before == nullptr && after != nullptr) deleted.push_back(after->id);
     });
     seen = now;
-    for (const std::string& id : deleted) co_await purge(id);
-    if (metastore->view() == seen) co_await metastore->changed().wait();
+    for (const std::string& id : deleted) {
+      if (co_await purge(id)) continue;
+      if (refused.empty()) again = env.clock.mono() + kPurgeRetry;
+      refused.push_back(id);
+    }
+    if (metastore->view() != seen) continue;
+    if (refused.empty()) {
+      co_await metastore->changed().wait();
+    } else {
+      (void)co_await metastore->changed().wait_for(again - env.clock.mono());
+    }
   }
 }
 
-Task<void> Node::Impl::purge(std::string deleted_id) {
+Task<bool> Node::Impl::purge(std::string deleted_id) {
   const auto life = metastore::parse_deleted_id(deleted_id);
   NARAD_ASSERT(life.has_value(), deleted_id);  // checked where it was read
   const auto& [topic, incarnation] = *life;
   // Proof: this node has applied the deletion of this very incarnation.
   auto removed = co_await partitions->remove_topic(topic, incarnation);
   if (!removed) {
-    NARAD_LOG_ERROR(env.log, "data of a deleted topic not removed; the next start removes it",
-                    {"topic", topic}, {"error", removed.error()});
+    NARAD_LOG_ERROR(env.log, "data of a deleted topic not removed; trying again", {"topic", topic},
+                    {"error", removed.error()});
   }
+  co_return removed.has_value();
 }
 
 api::Readiness Node::Impl::readiness() const {
