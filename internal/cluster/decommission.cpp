@@ -208,7 +208,9 @@ class Judge {
       keep(DrainRule::stale_copies,
            cat("lacks one of its disks (its /readyz says which), which may hold records that the "
                "owners of its former partitions do not have. Mount it and start ",
-               id(), " again; if it is gone for good, name it in storage.lost_disks"));
+               id(),
+               " again; if it is gone for good, name it in storage.lost_disks and take "
+               "its directory out of storage.data_dirs"));
       return;
     }
     if (asked_ == DrainAsked::before || !picture_.status->unjudged_copies) return;

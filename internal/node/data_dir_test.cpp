@@ -325,6 +325,12 @@ TEST_F(VolumesTest, UnreadableAtOneStart_IsNotGivenUp) {
   EXPECT_EQ(start({"/a", "/b"}), 1u);
 }
 
+TEST_F(VolumesTest, NamedAsLostAndUnreadable_IsMissingWhileItsDirectoryIsListed) {
+  write("/b/disk.id", "damaged");
+  EXPECT_EQ(start({"/a", "/b"}, {b_id}), 1u);
+  EXPECT_EQ(start({"/a"}, {b_id}), 0u);
+}
+
 TEST_F(DataDirTest, DiskNamedTwice_IsRefused) {
   auto o = options();
   o.more_dirs = {"/data"};

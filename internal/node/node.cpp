@@ -687,7 +687,7 @@ Task<void> Node::Impl::sweep_when_caught_up() {
 }
 
 // Removes the data of topics as their deletions are applied here, whoever asked for them. What a
-// disk refuses is tried again: the room may be what it lacks.
+// disk refuses is tried again.
 Task<void> Node::Impl::purge_loop() {
   metastore::ViewPtr seen = metastore->view();
   std::vector<std::string> refused;
