@@ -16,6 +16,7 @@
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/figures.h"
 #include "pkg/base/text.h"
+#include "pkg/env/real/test_certificates.h"
 
 namespace narad::e2e {
 namespace {
@@ -85,8 +86,7 @@ class Crowd {
   std::vector<int> fds_;
 };
 
-// For 10,000 connections and the test's own; the nodes inherit it. False if the machine says no.
-// Raises the limit of open files as far as it goes; answers it.
+// Raises the limit of open files as far as it goes, and answers it. The nodes inherit it.
 std::size_t open_files() {
   rlimit limit{};
   ::getrlimit(RLIMIT_NOFILE, &limit);
@@ -162,6 +162,36 @@ TEST(ClusterHostile, TenThousandIdleConnectionsOnBothPlanes_CostLittleMemoryAndD
     EXPECT_TRUE(soon([&] { return strangers.closed() == strangers.size(); }, 15s))
         << strangers.closed();
   }
+}
+
+TEST(ClusterHostile, SilentAndSlowCallersOfATlsPort_CostLittleMemory) {
+  constexpr std::size_t kMany = 2'000;
+  ASSERT_GE(open_files(), kMany + 1'000) << "raise the limit of open files (ulimit -Hn)";
+  testing::CertificateAuthority ca("crowd");
+  const TlsFiles files = ca.issue("server");
+  TempDir directory;
+  BrokerOptions options;
+  options.env["NARAD_HTTP_TLS_CERT_FILE"] = files.cert_file;
+  options.env["NARAD_HTTP_TLS_KEY_FILE"] = files.key_file;
+  options.env["NARAD_HTTP_READ_TIMEOUT"] = "100s";
+  Broker broker(directory / "data", options);
+  ASSERT_TRUE(broker.start()) << broker.why();
+  const pid_t pid = broker.child().pid();
+  const double before = usage(pid).rss_mib;
+  // Who speaks no TLS is cut off: by then the node has seen to all who came before.
+  const auto kib_each = [&] {
+    Crowd last;
+    EXPECT_TRUE(last.join(broker.port()));
+    last.all_say("GET /healthz HTTP/1.1\r\n\r\n");
+    EXPECT_TRUE(soon([&] { return last.closed() == 1; }));
+    return (usage(pid).rss_mib - before) * 1024 / kMany;
+  };
+  Crowd crowd;
+  for (std::size_t i = 0; i < kMany; ++i) ASSERT_TRUE(crowd.join(broker.port())) << i;
+  EXPECT_LE(kib_each(), 16) << "silent";
+  crowd.all_say(std::string("\x16\x03\x01\x02\x00\x01", 6) + std::string(300, '\0'));
+  EXPECT_LE(kib_each(), 16) << "in the midst of a hello of 512 bytes";
+  EXPECT_EQ(crowd.closed(), 0u);
 }
 
 TEST(ClusterHostile, RefusedBodies_HoldNoMemoryWhileTheirConnectionsLast) {

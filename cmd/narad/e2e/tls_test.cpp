@@ -1,6 +1,7 @@
 // TLS of the built binary: for clients, with certificates renewed on SIGHUP, and between nodes.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <openssl/ssl.h>
 #include <signal.h>
 
 #include <deque>
@@ -143,14 +144,17 @@ TEST(TlsOfClients, IdleConnection_KeepsNothingOfWhatItCarried) {
   options.env["NARAD_HTTP_TLS_KEY_FILE"] = files.key_file;
   Broker broker(directory / "data", options);
   ASSERT_TRUE(broker.start()) << broker.why();
+  // OpenSSL keeps the keys of the exchange; which group a client prefers varies with its system.
+  const auto context = TlsContext::load(files).value();
+  ASSERT_EQ(SSL_CTX_set1_groups_list(static_cast<SSL_CTX*>(context->native()), "X25519"), 1);
   Runtime runtime;
-  TlsNet net(runtime.env().net, runtime.env().executor, TlsContext::load(files).value());
+  TlsNet net(runtime.env().net, runtime.env().executor, context);
   Env env = with_net(runtime.env(), net);
   double each = 0;
   EXPECT_EQ(runtime.run(measure_idle(env, broker, each)), 0);
   runtime.shutdown();
   std::printf("an idle client connection with TLS: %.1f KiB\n", each);
-  EXPECT_LE(each, 22);  // 13 are OpenSSL's
+  EXPECT_LE(each, 20);  // 14 are OpenSSL's
 }
 
 TEST(TlsOfClients, CertificateThatCannotBeRead_RefusesTheStart) {

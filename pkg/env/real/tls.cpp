@@ -44,6 +44,17 @@ struct Sealed {
     filled -= std::exchange(taken, 0);
     return asio::buffer(arrived) + filled;
   }
+  // Whether what is not read yet is no more than a part of one record of the handshake (RFC 8446,
+  // 5.1: type, version, length).
+  bool lacks_a_handshake_record() const {
+    if (filled - taken < SSL3_RT_HEADER_LENGTH) return true;
+    const auto byte = [this](std::size_t i) -> std::size_t {
+      return static_cast<unsigned char>(arrived[taken + i]);
+    };
+    const std::size_t length = byte(3) << 8 | byte(4);
+    return byte(0) == SSL3_RT_HANDSHAKE && length <= kRecordBytes &&
+           filled - taken < SSL3_RT_HEADER_LENGTH + length;
+  }
   // A BIO over this, which outlives it.
   BIO* bio() {
     static BIO_METHOD* const method = [] {
@@ -127,14 +138,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Engine(std::unique_ptr<Stream> under, LoopExecutor executor,
          std::shared_ptr<const TlsContext> context, TlsSide side)
       : under_(std::move(under)), executor_(std::move(executor)), context_(std::move(context)) {
-    ssl_ = SSL_new(static_cast<SSL_CTX*>(context_->native()));
-    NARAD_ASSERT(ssl_ != nullptr, "out of memory for TLS");
-    BIO* bio = wire_.bio();
-    SSL_set_bio(ssl_, bio, bio);  // takes it over
-    side == TlsSide::accepts ? SSL_set_accept_state(ssl_) : SSL_set_connect_state(ssl_);
-    if (side == TlsSide::connects && !context_->server_name().empty()) {
-      SSL_set_tlsext_host_name(ssl_, context_->server_name().c_str());
-    }
+    if (side == TlsSide::connects) begin(side);
   }
   ~Engine() { SSL_free(ssl_); }
   Engine(const Engine&) = delete;
@@ -170,7 +174,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void shutdown_write() {
     if (closed_ || failed_) return;
     half_closed_ = true;
-    if (SSL_is_init_finished(ssl_)) SSL_shutdown(ssl_);
+    if (established()) SSL_shutdown(ssl_);
     ERR_clear_error();
     pump();
   }
@@ -179,7 +183,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void close() {
     if (closed_) return;
     closed_ = true;
-    if (!failed_ && !writing_ && SSL_is_init_finished(ssl_)) {
+    if (!failed_ && !writing_ && established()) {
       SSL_shutdown(ssl_);
       ERR_clear_error();
       flush();
@@ -192,6 +196,18 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Endpoint peer() const { return under_->peer(); }
 
  private:
+  void begin(TlsSide side) {
+    ssl_ = SSL_new(static_cast<SSL_CTX*>(context_->native()));
+    NARAD_ASSERT(ssl_ != nullptr, "out of memory for TLS");
+    BIO* bio = wire_.bio();
+    SSL_set_bio(ssl_, bio, bio);  // takes it over
+    side == TlsSide::accepts ? SSL_set_accept_state(ssl_) : SSL_set_connect_state(ssl_);
+    if (side == TlsSide::connects && !context_->server_name().empty()) {
+      SSL_set_tlsext_host_name(ssl_, context_->server_name().c_str());
+    }
+  }
+  bool established() const { return ssl_ != nullptr && SSL_is_init_finished(ssl_); }
+
   void cancel(Operation& operation) {
     if (!failed_) failed_ = asio::error::operation_aborted;
     operation.finish(asio::error::operation_aborted, 0);
@@ -208,8 +224,14 @@ class Engine : public std::enable_shared_from_this<Engine> {
     if (failed_ || closed_) return;
     error_code trouble;
     bool hungry = false;
-    if (!SSL_is_init_finished(ssl_)) judge(SSL_do_handshake(ssl_), hungry, trouble);
-    if (!trouble && SSL_is_init_finished(ssl_)) {
+    // A handshake holds 40 KiB: not for a caller that is silent, or takes its time to say hello.
+    if (ssl_ == nullptr && !wire_.lacks_a_handshake_record()) begin(TlsSide::accepts);
+    if (ssl_ == nullptr) {
+      hungry = true;
+    } else if (!established()) {
+      judge(SSL_do_handshake(ssl_), hungry, trouble);
+    }
+    if (!trouble && established()) {
       if (writer_ && sealed_ == 0 && !to_seal_.empty()) seal(hungry, trouble);
       if (!trouble && reader_) open(hungry, trouble);
     }
@@ -303,7 +325,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   const std::unique_ptr<Stream> under_;
   const LoopExecutor executor_;
   const std::shared_ptr<const TlsContext> context_;
-  SSL* ssl_ = nullptr;
+  SSL* ssl_ = nullptr;  // on the accepting side, from the first whole record on
   Sealed wire_;
 
   Operation reader_, writer_;
