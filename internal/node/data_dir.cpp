@@ -315,15 +315,17 @@ Result<std::string> free_name(FileSystem& fs, const std::string& wanted) {
   }
 }
 
+// A directory name may not pass 255 bytes; "@", 16 digits and a number are added to the topic.
+std::string name_of_life(const std::string& topic, std::string_view suffix) {
+  return cat(topic.size() + 1 + suffix.size() + 4 <= 255 ? topic : topic.substr(0, 200), "@",
+             suffix);
+}
+
 Result<std::string> move_topic(FileSystem& fs, const Disk& disk, const std::string& topic,
                                std::string_view where, std::string_view suffix) {
   const std::string from = topic_path(disk, topic);
   const std::string parent = join_path(disk.path, where);
-  // A directory name may not pass 255 bytes; "@" and 16 digits are added to the topic.
-  std::string name = topic.size() + 1 + suffix.size() + 4 <= 255
-                         ? cat(topic, "@", suffix)
-                         : cat(topic.substr(0, 200), "@", suffix);
-  NARAD_TRY(std::string to, free_name(fs, join_path(parent, name)));
+  NARAD_TRY(std::string to, free_name(fs, join_path(parent, name_of_life(topic, suffix))));
   NARAD_TRY(fs.rename(from, to));
   NARAD_TRY(fs.sync_dir(parent));
   NARAD_TRY(fs.sync_dir(parent_path(from)));
@@ -341,6 +343,19 @@ Result<std::string> set_aside_topic(FileSystem& fs, const Disk& disk, const std:
 
 Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
                                const std::string& topic, Incarnation incarnation) {
+  const std::string life = to_hex16(incarnation.value());
+  const std::string where = join_path(disk.path, ".deleted");
+  const auto remove = [&](const std::string& moved) -> Result<void> {
+    // Proof: the caller saw the deletion of this very incarnation applied, and the directory
+    // carried it when it was given this name.
+    NARAD_TRY(remove_tree(fs, moved));
+    return fs.sync_dir(where);
+  };
+  const std::string left = join_path(where, name_of_life(topic, life));
+  NARAD_TRY(const bool failed_half_way, exists(fs, left));
+  if (failed_half_way) {
+    NARAD_TRY(remove(left));
+  }
   auto present = read_topic_incarnation(fs, topic_path(disk, topic));
   if (!present) {
     if (present.error().code() == Errc::not_found) return ok();
@@ -356,12 +371,8 @@ Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
     NARAD_LOG_WARN(log, "a quarantined copy is removed: its topic was deleted", {"topic", topic},
                    {"path", copy.path}, {"bytes", copy.bytes}, {"why", copy.why});
   }
-  NARAD_TRY(std::string moved,
-            move_topic(fs, disk, topic, ".deleted", to_hex16(incarnation.value())));
-  // Proof: the caller saw the deletion of this very incarnation applied, and the directory carried
-  // it.
-  NARAD_TRY(remove_tree(fs, moved));
-  return fs.sync_dir(parent_path(moved));
+  NARAD_TRY(const std::string moved, move_topic(fs, disk, topic, ".deleted", life));
+  return remove(moved);
 }
 
 Result<std::vector<PartitionId>> list_partition_directories(FileSystem& fs, const Disk& disk,

@@ -106,9 +106,9 @@ Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::s
 Result<std::string> set_aside_topic(FileSystem& fs, const Disk& disk, const std::string& topic);
 
 // Removes the data of a deleted topic: the directory is first renamed into .deleted/, so that a
-// crash half-way is finished by finish_deletes(). REQUIRES (proof): the deletion of exactly this
-// incarnation has been applied by the metastore, behind a barrier. Does nothing if the directory is
-// absent or belongs to another incarnation. Quarantined copies in it go with it; `log` is told of
+// crash half-way is finished by finish_deletes(), an error by calling again. REQUIRES (proof): the
+// deletion of exactly this incarnation has been applied by the metastore, behind a barrier. Leaves
+// a directory of another incarnation alone. Quarantined copies in it go with it; `log` is told of
 // each before (G19).
 Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
                                const std::string& topic, Incarnation incarnation);

@@ -405,6 +405,25 @@ TEST_F(DataDirTest, DeletedTopic_IsGoneAlsoAfterACrashHalfWay) {
   }
 }
 
+TEST_F(DataDirTest, DeletedTopic_AfterAnErrorHalfWay_IsGoneWithTheNextAttempt) {
+  auto dir = open(options());
+  ASSERT_TRUE(dir);
+  const Disk disk = dir.value()->disks()[0];
+  for (const std::string& topic : {std::string("t"), std::string(249, 't')}) {
+    ASSERT_TRUE(make_topic_directory(fs, disk, topic, Incarnation(1)));
+    write(topic_path(disk, topic) + "/a", "old");
+    fs.fail_call(sim::FsCall::remove, 1);
+    ASSERT_FALSE(delete_topic_data(fs, log, disk, topic, Incarnation(1)));
+    fs.clear_failures();
+    ASSERT_EQ(fs.list("/data/.deleted").value().size(), 1u);
+    ASSERT_TRUE(make_topic_directory(fs, disk, topic, Incarnation(2)));
+    write(topic_path(disk, topic) + "/a", "of the next life");
+    ASSERT_TRUE(delete_topic_data(fs, log, disk, topic, Incarnation(1)));
+    EXPECT_EQ(fs.list("/data/.deleted").value().size(), 0u);
+    EXPECT_TRUE(fs.seen_bytes(topic_path(disk, topic) + "/a"));
+  }
+}
+
 // Nobody but who deletes the topic may take them away: that they were there is said.
 TEST_F(DataDirTest, DeletedTopic_NamesTheQuarantinedCopiesThatGoWithIt) {
   auto dir = open(options());
