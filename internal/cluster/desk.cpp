@@ -112,8 +112,8 @@ Task<Result<metastore::Member>> Desk::registered(const wire::MemberInfo& info) {
   entry.disks = info.disks;
   entry.now = env_.clock.wall_millis();
   metastore::Command command = std::move(entry);
-  NARAD_CO_TRY(auto result, co_await consensus_.propose(std::move(command)));
-  if (!result.done()) co_return metastore::to_error(result);
+  NARAD_CO_TRY(auto result,
+               metastore::require_done(co_await consensus_.propose(std::move(command))));
   co_return std::get<metastore::Member>(std::move(result.row));
 }
 

@@ -289,8 +289,7 @@ Task<Result<DrainOutcome>> Operations::decommission(std::string node, bool wal_l
   }
   if (!member->draining && out.verdict.hopeless()) co_return out;
   metastore::Command entry = metastore::SetDraining{node, true, wal_lost};
-  NARAD_CO_TRY(auto result, co_await propose(std::move(entry)));
-  if (!result.done()) co_return metastore::to_error(result);
+  NARAD_CO_TRY(metastore::require_done(co_await propose(std::move(entry))));
   out.accepted = true;
   out.verdict.draining = true;
   co_return out;
@@ -306,8 +305,7 @@ Task<Result<>> Operations::cancel(std::string node) {
   if (!member->draining) co_return ok();
   const RaftIndex drain_id = member->drain_id;
   metastore::Command entry = metastore::SetDraining{node, false};
-  NARAD_CO_TRY(auto result, co_await propose(std::move(entry)));
-  if (!result.done()) co_return metastore::to_error(result);
+  NARAD_CO_TRY(metastore::require_done(co_await propose(std::move(entry))));
   co_await clear_moves_of(std::move(node), drain_id);
   co_return ok();
 }
@@ -375,8 +373,7 @@ Task<Result<StopVerdict>> Operations::wait_until_empty(Member held) {
       continue;
     }
     metastore::Command entry = metastore::ReleaseMember{held.id, held.hold_id};
-    NARAD_CO_TRY(auto released, co_await propose(std::move(entry)));
-    if (!released.done()) co_return metastore::to_error(released);
+    NARAD_CO_TRY(metastore::require_done(co_await propose(std::move(entry))));
     co_return verdict;
   }
 }
@@ -387,8 +384,7 @@ Task<Result<>> Operations::release(std::string node) {
   if (member == nullptr) co_return no_member(node);
   if (!member->held()) co_return ok();
   metastore::Command entry = metastore::ReleaseMember{node, member->hold_id};
-  NARAD_CO_TRY(auto result, co_await propose(std::move(entry)));
-  if (!result.done()) co_return metastore::to_error(result);
+  NARAD_CO_TRY(metastore::require_done(co_await propose(std::move(entry))));
   co_return ok();
 }
 

@@ -395,6 +395,11 @@ std::string_view to_string(ResultCode code) {
   NARAD_ASSERT(false, "unknown result code");
 }
 
+Result<CommandResult> require_done(Result<CommandResult> outcome) {
+  if (outcome && !outcome.value().done()) return to_error(outcome.value());
+  return outcome;
+}
+
 Error to_error(const CommandResult& result) {
   switch (result.code) {
     case ResultCode::done:

@@ -336,5 +336,7 @@ struct CommandResult {
 // The refusal as an Error (invalid_argument, not_found, exists, conflict, or internal for
 // unsupported). REQUIRES: not done.
 Error to_error(const CommandResult& result);
+// What came of a proposal, for a caller to whom a refusal is one more error.
+Result<CommandResult> require_done(Result<CommandResult> outcome);
 
 }  // namespace narad::metastore

@@ -14,10 +14,10 @@ Incarnation draw_incarnation(Env& env) {
 
 Error no_such_topic() { return Error(Errc::not_found, "topic not found"); }
 
-// The topic that a done result carries.
-Result<Topic> topic_of(CommandResult result) {
-  if (!result.done()) return to_error(result);
-  return std::get<Topic>(std::move(result.row));
+// The topic as that entry leaves it.
+Task<Result<Topic>> topic_after(Proposer& proposer, Command command) {
+  NARAD_CO_TRY(CommandResult result, require_done(co_await proposer.propose(std::move(command))));
+  co_return std::get<Topic>(std::move(result.row));
 }
 
 }  // namespace
@@ -35,8 +35,7 @@ Task<Result<Topic>> create_topic(Env& env, Proposer& proposer, TopicSpec spec) {
   c.owner = std::move(spec.owner);
   c.schema = std::move(spec.schema);
   Command command = std::move(c);
-  NARAD_CO_TRY(CommandResult result, co_await proposer.propose(std::move(command)));
-  co_return topic_of(std::move(result));
+  co_return co_await topic_after(proposer, std::move(command));
 }
 
 Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch patch) {
@@ -52,8 +51,7 @@ Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch
   c.max_acked_ahead_per_partition = patch.max_acked_ahead_per_partition;
   c.partitions = patch.partitions;
   Command command = std::move(c);
-  NARAD_CO_TRY(CommandResult result, co_await proposer.propose(std::move(command)));
-  co_return topic_of(std::move(result));
+  co_return co_await topic_after(proposer, std::move(command));
 }
 
 Task<Result<Incarnation>> delete_topic(Proposer& proposer, std::string name) {
@@ -62,16 +60,14 @@ Task<Result<Incarnation>> delete_topic(Proposer& proposer, std::string name) {
   if (row == nullptr) co_return no_such_topic();
   const Incarnation incarnation = row->topic.incarnation;
   Command command = DeleteTopic{std::move(name), incarnation};
-  NARAD_CO_TRY(CommandResult result, co_await proposer.propose(std::move(command)));
-  if (!result.done()) co_return to_error(result);
+  NARAD_CO_TRY(require_done(co_await proposer.propose(std::move(command))));
   co_return incarnation;
 }
 
 Task<Result<void>> put_schema(Proposer& proposer, std::string name, Incarnation incarnation,
                               std::uint32_t version, std::string schema) {
   Command command = PutSchema{std::move(name), incarnation, version, std::move(schema)};
-  NARAD_CO_TRY(CommandResult result, co_await proposer.propose(std::move(command)));
-  if (!result.done()) co_return to_error(result);
+  NARAD_CO_TRY(require_done(co_await proposer.propose(std::move(command))));
   co_return ok();
 }
 

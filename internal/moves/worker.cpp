@@ -253,8 +253,7 @@ Task<void> Worker::freeze() {
     metastore::Command arm =
         metastore::ArmFreeze{key_.partition.topic, key_.incarnation, key_.partition.partition,
                              key_.source, key_.move_id};
-    auto armed = co_await shop_.metastore.propose(std::move(arm));
-    if (armed && !armed.value().done()) armed = metastore::to_error(armed.value());
+    auto armed = metastore::require_done(co_await shop_.metastore.propose(std::move(arm)));
     if (!armed) {
       fail(armed.error());
       co_return;

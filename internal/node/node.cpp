@@ -421,8 +421,7 @@ Task<Result<void>> Node::Impl::found_alone() {
 }
 
 Task<Result<void>> Node::Impl::enter(metastore::Command command) {
-  NARAD_CO_TRY(auto result, co_await metastore->propose(std::move(command)));
-  if (!result.done()) co_return metastore::to_error(result);
+  NARAD_CO_TRY(metastore::require_done(co_await metastore->propose(std::move(command))));
   co_return ok();
 }
 

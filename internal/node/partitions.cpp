@@ -243,8 +243,7 @@ Task<Result<void>> Partitions::mark_used(TopicPartition id, Assignment row) {
   command.node = row.owner_node;
   command.disk = row.owner_disk;
   metastore::Command entry = std::move(command);
-  NARAD_CO_TRY(auto result, co_await metastore_.propose(std::move(entry)));
-  if (!result.done()) co_return metastore::to_error(result);
+  NARAD_CO_TRY(metastore::require_done(co_await metastore_.propose(std::move(entry))));
   co_return ok();
 }
 

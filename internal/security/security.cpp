@@ -129,8 +129,8 @@ Task<Result<User>> Security::seed(std::string password, std::string& hashed) {
 }
 
 Task<Result<User>> Security::propose(metastore::Command command) {
-  NARAD_CO_TRY(auto result, co_await proposer_.propose(std::move(command)));
-  if (!result.done()) co_return metastore::to_error(result);
+  NARAD_CO_TRY(auto result,
+               metastore::require_done(co_await proposer_.propose(std::move(command))));
   co_return std::get<User>(std::move(result.row));
 }
 
