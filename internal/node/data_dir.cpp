@@ -354,6 +354,9 @@ Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
   const std::string left = join_path(where, name_of_life(topic, life));
   NARAD_TRY(const bool failed_half_way, exists(fs, left));
   if (failed_half_way) {
+    // Perhaps at these: a power cut must not bring back a directory that was emptied.
+    NARAD_TRY(fs.sync_dir(where));
+    NARAD_TRY(fs.sync_dir(parent_path(topic_path(disk, topic))));
     NARAD_TRY(remove(left));
   }
   auto present = read_topic_incarnation(fs, topic_path(disk, topic));

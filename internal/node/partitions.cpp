@@ -379,12 +379,14 @@ Task<Result<void>> Partitions::remove_whole_topic(std::string topic, Incarnation
   slot->waiters->wake_all(false);
   auto remove = [&fs = env_.fs, &log = env_.log, disks = data_.disks(), topic,
                  incarnation]() -> Result<void> {
+    Result<void> all = ok();  // a disk that fails does not keep the others full
     for (const Disk& disk : disks) {
       if (!disk.missing.empty()) continue;  // doubt keeps data: found again when the disk is back
       // Proof: our REQUIRES; delete_topic_data checks that the directory is of this incarnation.
-      NARAD_TRY(delete_topic_data(fs, log, disk, topic, incarnation));
+      auto removed = delete_topic_data(fs, log, disk, topic, incarnation);
+      if (all) all = std::move(removed);
     }
-    return ok();
+    return all;
   };
   co_return co_await blocking(env_, "topic removal", std::move(remove));
 }
