@@ -117,37 +117,56 @@ set(_pch <algorithm> <array> <atomic> <charconv> <chrono> <cstdint> <cstdlib> <c
   <boost/asio/bind_executor.hpp> <boost/asio/buffer.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp>
   <boost/asio/post.hpp> <boost/asio/this_coro.hpp> <boost/asio/use_awaitable.hpp> <boost/json.hpp>
   <boost/system/system_error.hpp> <fmt/format.h>)
-# narad_pch(NAME OPTIONS... HEADERS...): what a target compiled with these options can share.
+# narad_pch(NAME HEADERS...)
 function(narad_pch name)
-  set(options ${ARGN})
-  list(FILTER options EXCLUDE REGEX "^<")
-  set(headers ${ARGN})
-  list(FILTER headers INCLUDE REGEX "^<")
-  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/${name}.cpp CONTENT "")
-  add_library(${name} OBJECT ${CMAKE_BINARY_DIR}/${name}.cpp)
-  target_compile_options(${name} PRIVATE ${options})
-  target_precompile_headers(${name} PRIVATE ${headers})
+  set(stem ${CMAKE_BINARY_DIR}/${name})
+  set(pch ${CMAKE_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx.pch)
+  file(CONFIGURE OUTPUT ${stem}.cpp CONTENT "")
+  add_library(${name} OBJECT ${stem}.cpp)
+  target_precompile_headers(${name} PRIVATE ${ARGN})
   # The file itself names this checkout. ccache does not keep it, and knows it by what the headers say.
   set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER "")
-  list(JOIN headers "\n#include " text)
-  file(WRITE ${CMAKE_BINARY_DIR}/${name}.h "#include ${text}\n")
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -E -P -x c++ ${CMAKE_BINARY_DIR}/${name}.h
+  list(JOIN ARGN "\n#include " text)
+  file(WRITE ${stem}.h "#include ${text}\n")
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -E -P -MD -MF ${stem}.d -x c++ ${stem}.h
     OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
   string(SHA256 sum "${text}")
-  file(WRITE ${CMAKE_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx.pch.sum ${sum})
+  file(WRITE ${pch}.sum ${sum})
+  # Clang refuses the file once the time of any header in it has changed. A package upgrade installs
+  # headers with times in the past, which Ninja takes for no change, so the times are compared here.
+  file(READ ${stem}.d headers)
+  string(REGEX MATCHALL "/[^ \n]+" headers "${headers}")
+  list(FILTER headers EXCLUDE REGEX "/${name}\\.h$")
+  set(state ${sum})
+  foreach(header ${headers})
+    file(TIMESTAMP ${header} time "%s" UTC)
+    string(APPEND state " ${time}")
+  endforeach()
+  string(SHA256 state "${state}")
+  if(NOT state STREQUAL "${NARAD_PCH_STATE_${name}}")
+    file(REMOVE ${pch})
+    set(NARAD_PCH_STATE_${name} ${state} CACHE INTERNAL "")
+  endif()
 endfunction()
+# Test sources are not optimised, which halves the time they take to compile. The libraries that
+# they test are the ones that ship.
+set(NARAD_TEST_OPTIONS -O0 -fno-sanitize=fuzzer-no-link)
 if(NARAD_PCH)
   narad_pch(pch_library ${_pch})
-  narad_pch(pch_small $<$<CONFIG:Release>:-Oz> ${_pch})
-  narad_pch(pch_executable ${_pch} <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>)
-  set_target_properties(pch_executable PROPERTIES POSITION_INDEPENDENT_CODE OFF)
-  target_compile_options(pch_executable PRIVATE -fPIE)
+  narad_pch(pch_test ${_pch} <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>)
+  target_compile_options(pch_test PRIVATE ${NARAD_TEST_OPTIONS})
 endif()
 # Asio's headers want its library, so only what has it among its dependencies takes part. The path is
 # relative to the build directory: CMake's own way to reuse the file would tell ccache of this checkout.
 function(narad_use_pch target pch)
   if(NARAD_PCH AND has_asio)
     set(file CMakeFiles/${pch}.dir/cmake_pch.hxx.pch)
+    get_target_property(type ${target} TYPE)
+    if(type STREQUAL EXECUTABLE)
+      # As the header was compiled, instead of -fPIE.
+      set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
+      target_compile_options(${target} PRIVATE -fPIC)
+    endif()
     target_compile_options(${target} PRIVATE "SHELL:-Winvalid-pch -include-pch ${file}")
     get_target_property(sources ${target} SOURCES)
     set_property(SOURCE ${sources} APPEND PROPERTY OBJECT_DEPENDS ${CMAKE_BINARY_DIR}/${file})
@@ -159,7 +178,10 @@ endfunction()
 #   foo.cpp        -> static library <path_with_underscores>
 #   foo_test.cpp   -> one test executable <lib>_test, each case a CTest test, run in the source
 #                     root (testdata/...) with NARAD_BUILD_DIR in its environment; its label is
-#                     unit unless TEST_LABELS (one of unit, sim, e2e, long) says otherwise
+#                     unit unless TEST_LABELS (one of unit, sim, e2e) says otherwise. Cases that
+#                     the GoogleTest patterns EXTRA_TESTS match are labelled extra instead and run
+#                     in `./dev ci-extra`; those of LONG_TESTS, long, and run in `./dev long`.
+#                     OPTIMISED_TESTS: for tests that compute for long
 #   foo_fuzz.cpp   -> libFuzzer target <lib>_foo_fuzz (preset fuzz)
 #   foo_bench.cpp  -> benchmark executable <lib>_foo_bench (NARAD_BENCH)
 # DEPS are directories of this repository ("pkg/base"); internal/tidy holds every include
@@ -168,7 +190,7 @@ enable_testing()
 include(GoogleTest)
 set_property(GLOBAL PROPERTY NARAD_GRAPH "")
 function(narad_directory)
-  cmake_parse_arguments(D "" "TEST_TIMEOUT" "DEPS;EXT;TEST_DEPS;TEST_EXT;EXCLUDE;TEST_LABELS" ${ARGN})
+  cmake_parse_arguments(D "OPTIMISED_TESTS" "TEST_TIMEOUT" "DEPS;EXT;TEST_DEPS;TEST_EXT;EXCLUDE;TEST_LABELS;EXTRA_TESTS;LONG_TESTS" ${ARGN})
   file(RELATIVE_PATH dir ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
   string(REPLACE "/" "_" name ${dir})
   set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "${dir}: ${D_DEPS} | ${D_TEST_DEPS}\n")
@@ -215,12 +237,7 @@ function(narad_directory)
 
   if(sources)
     add_library(${name} STATIC ${sources})
-    if(name IN_LIST NARAD_SMALL)
-      target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-Oz>)
-      narad_use_pch(${name} pch_small)
-    else()
-      narad_use_pch(${name} pch_library)
-    endif()
+    narad_use_pch(${name} pch_library)
     target_link_libraries(${name} PUBLIC ${links})
   else()
     add_library(${name} INTERFACE)
@@ -229,23 +246,41 @@ function(narad_directory)
   if(tests)
     add_executable(${name}_test ${tests})
     target_link_libraries(${name}_test PRIVATE ${name} ${test_links} ext_gtest)
-    narad_use_pch(${name}_test pch_executable)
+    if(D_OPTIMISED_TESTS)
+      narad_use_pch(${name}_test pch_library)
+    else()
+      target_compile_options(${name}_test PRIVATE ${NARAD_TEST_OPTIONS})
+      narad_use_pch(${name}_test pch_test)
+    endif()
     if(NOT D_TEST_TIMEOUT)
       set(D_TEST_TIMEOUT 120)
     endif()
     if(NOT D_TEST_LABELS)
       set(D_TEST_LABELS unit)
     endif()
-    gtest_discover_tests(${name}_test TEST_PREFIX "${dir}/" DISCOVERY_MODE PRE_TEST
-      DISCOVERY_TIMEOUT 60 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
-      PROPERTIES TIMEOUT ${D_TEST_TIMEOUT} LABELS ${D_TEST_LABELS}
-        ENVIRONMENT NARAD_BUILD_DIR=${CMAKE_BINARY_DIR})
+    list(JOIN D_EXTRA_TESTS ":" extra)
+    list(JOIN D_LONG_TESTS ":" long)
+    set(filter_extra "${extra}-${long}")
+    set(filter_long "${long}")
+    set(filter_${D_TEST_LABELS} "*-${extra}:${long}")
+    set(labels ${D_TEST_LABELS})
+    foreach(label extra long)
+      if(${label})
+        list(APPEND labels ${label})
+      endif()
+    endforeach()
+    foreach(label ${labels})
+      gtest_discover_tests(${name}_test TEST_PREFIX "${dir}/" DISCOVERY_MODE PRE_TEST
+        DISCOVERY_TIMEOUT 60 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} TEST_FILTER "${filter_${label}}"
+        PROPERTIES TIMEOUT ${D_TEST_TIMEOUT} LABELS ${label}
+          ENVIRONMENT NARAD_BUILD_DIR=${CMAKE_BINARY_DIR})
+    endforeach()
   endif()
   if(NARAD_FUZZ)
     foreach(f ${fuzzers})
       get_filename_component(stem ${f} NAME_WE)
       add_executable(${name}_${stem} ${f})
-      narad_use_pch(${name}_${stem} pch_executable)
+      narad_use_pch(${name}_${stem} pch_library)
       target_link_libraries(${name}_${stem} PRIVATE ${name} ${test_links})
       target_link_options(${name}_${stem} PRIVATE -fsanitize=fuzzer)
       set_property(GLOBAL APPEND PROPERTY NARAD_FUZZERS ${name}_${stem})
@@ -258,14 +293,12 @@ function(narad_directory)
     foreach(f ${benches})
       get_filename_component(stem ${f} NAME_WE)
       add_executable(${name}_${stem} ${f})
-      narad_use_pch(${name}_${stem} pch_executable)
+      narad_use_pch(${name}_${stem} pch_library)
       target_link_libraries(${name}_${stem} PRIVATE ${name} ${test_links})
     endforeach()
   endif()
 endfunction()
 
-# What is not on the way of a message is compiled for size: the stripped binary stays below 15 MB.
-set(NARAD_SMALL cmd_narad internal_cluster internal_moves internal_metastore internal_security internal_fsck)
 foreach(dir
     pkg/base pkg/json pkg/env pkg/async pkg/env/real pkg/sim pkg/sqlite pkg/seglog pkg/http pkg/jsonschema
     pkg/raft pkg/raft/sim_test pkg/metrics pkg/config pkg/client

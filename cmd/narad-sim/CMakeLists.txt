@@ -5,14 +5,12 @@ if(NARAD_STATIC)
   target_link_libraries(narad-sim PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,${LIB_tcmalloc_minimal}>)
 endif()
 set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "cmd/narad-sim: internal/simtest |\n")
-# The budgeted run of `./dev test`: red below the floor of seeds, or if a mark was never reached.
-add_test(NAME cmd/narad-sim/Simulation.Budget_FloorAndMarksReached
-  COMMAND narad-sim --budget --floors ${CMAKE_SOURCE_DIR}/.ci/floors)
-add_test(NAME cmd/narad-sim/ClusterSimulation.Budget_FloorAndMarksReached
-  COMMAND narad-sim --scenario cluster --budget --floors ${CMAKE_SOURCE_DIR}/.ci/floors)
-add_test(NAME cmd/narad-sim/MembersSimulation.Budget_FloorAndMarksReached
-  COMMAND narad-sim --scenario members --budget --floors ${CMAKE_SOURCE_DIR}/.ci/floors)
-set_tests_properties(cmd/narad-sim/Simulation.Budget_FloorAndMarksReached
-  cmd/narad-sim/ClusterSimulation.Budget_FloorAndMarksReached
-  cmd/narad-sim/MembersSimulation.Budget_FloorAndMarksReached PROPERTIES
-  LABELS sim TIMEOUT 1700 RUN_SERIAL ON)
+# The fixed seeds of each scenario. A test fails if a required mark was never reached.
+foreach(pair Simulation:single-node ClusterSimulation:cluster MembersSimulation:members)
+  string(REPLACE ":" ";" pair ${pair})
+  list(GET pair 0 suite)
+  list(GET pair 1 scenario)
+  set(test cmd/narad-sim/${suite}.ListedSeeds_HoldAndReachEveryMark)
+  add_test(NAME ${test} COMMAND narad-sim --scenario ${scenario} --seed-list ${CMAKE_SOURCE_DIR}/.ci/seeds)
+  set_tests_properties(${test} PROPERTIES LABELS sim TIMEOUT 1700 RUN_SERIAL ON)
+endforeach()

@@ -7,12 +7,14 @@
 //   narad-sim --scenario moves ...         one partition that moves under load, struck at its steps
 //   narad-sim --scenario walk --every K    one move, something done at each step that matters and
 //                                          at every K-th of the others (simulation.md)
-//   narad-sim --budget --floors FILE       as many as fit the time budget, on all processors
+//   narad-sim --seed-list FILE             the seeds that FILE lists for the scenario, on all
+//                                          processors; every required mark must be reached
+//   narad-sim --seconds 600 [--from 1]     as many seeds as fit that time, on all processors
 //   narad-sim --plan FILE                  a plan from a file instead of one drawn from a seed
 //   --defect NAME plants a bug (--defects lists them; with --scenario moves those of moves only).
 //
 // Exit status: 0 all held, 1 a promise was broken or a run did not repeat, 2 usage, 4 a mark was
-// never reached or fewer seeds ran than the floor.
+// never reached.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -23,8 +25,8 @@
 #include <fstream>
 #include <functional>
 #include <iterator>
-#include <map>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <thread>
 #include <vector>
@@ -42,11 +44,13 @@ struct Arguments {
   std::uint64_t seeds = 0;
   std::uint64_t from = 1;
   std::string plan_file;
-  std::string floors;
+  std::string seed_list;
+  std::uint64_t seconds = 0;
+  std::string mark;  // seeds that reach it are printed
   std::optional<std::uint64_t> every;
   std::uint64_t start = 0;
   std::optional<simtest::Deed> deed;
-  bool budget = false, trace = false, echo = false;
+  bool trace = false, echo = false;
   std::string scenario = "single-node";
   simtest::Defect defect = simtest::Defect::none;
 };
@@ -58,7 +62,8 @@ struct Arguments {
                "       narad-sim --seed N [--trace] [--log] [--defect NAME]\n"
                "       narad-sim --plan FILE [--trace] [--log] [--defect NAME]\n"
                "       narad-sim --seeds N [--from N] [--defect NAME]\n"
-               "       narad-sim --budget --floors FILE\n"
+               "       narad-sim --seed-list FILE\n"
+               "       narad-sim --seconds N [--from N] [--mark NAME]\n"
                "       narad-sim --scenario walk --every K [--start S] [--seed N] [--deed NAME]\n"
                "       narad-sim --defects\n",
                why.c_str());
@@ -99,10 +104,12 @@ Arguments parse(int argc, char** argv) {
       a.start = number();
     } else if (word == "--plan") {
       a.plan_file = value();
-    } else if (word == "--floors") {
-      a.floors = value();
-    } else if (word == "--budget") {
-      a.budget = true;
+    } else if (word == "--seed-list") {
+      a.seed_list = value();
+    } else if (word == "--seconds") {
+      a.seconds = number();
+    } else if (word == "--mark") {
+      a.mark = value();
     } else if (word == "--trace") {
       a.trace = true;
     } else if (word == "--log") {
@@ -161,11 +168,6 @@ sim::Plan (*plans_of(const Arguments& a))(std::uint64_t) {
   return a.scenario == simtest::kClusterScenario ? simtest::cluster_plan_of : simtest::plan_of;
 }
 
-// The prefix of its lines in .ci/floors.
-std::string floors_of(const Arguments& a) {
-  return a.scenario == "single-node" ? "simulation" : a.scenario;
-}
-
 sim::Scenario scenario_of(const Arguments& a) {
   return [defect = a.defect](const sim::Plan& plan, const sim::RunWish& wish) {
     return simtest::run(plan, wish, defect).outcome;
@@ -205,14 +207,27 @@ int run_single(const Arguments& a) {
   return 1;
 }
 
-std::map<std::string, std::uint64_t> read_floors(const std::string& path) {
-  std::map<std::string, std::uint64_t> floors;
-  std::ifstream in(path);
-  if (!in) usage("cannot read " + path);
-  for (std::string name, value; in >> name >> value;) {
-    floors[name] = parse_number<std::uint64_t>(value).value_or(0);
+// Lines of "SCENARIO SEED FIRST-LAST ...". Lines of other scenarios, and so comments, are skipped.
+std::vector<std::uint64_t> read_seed_list(const std::string& path, const std::string& scenario) {
+  std::vector<std::uint64_t> seeds;
+  std::istringstream lines(read_text(path));
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream words(line);
+    std::string word;
+    if (!(words >> word) || word != scenario) continue;
+    while (words >> word) {
+      const std::size_t dash = word.find('-');
+      const auto first = parse_number<std::uint64_t>(word.substr(0, dash));
+      const auto last =
+          dash == word.npos ? first : parse_number<std::uint64_t>(word.substr(dash + 1));
+      if (!first || !last || *last < *first) {
+        usage(cat(path, ": \"", word, "\" is neither a seed nor a range such as 1-100"));
+      }
+      for (std::uint64_t i = 0; i <= *last - *first; ++i) seeds.push_back(*first + i);
+    }
   }
-  return floors;
+  if (seeds.empty()) usage(cat(path, " lists no seeds for ", scenario));
+  return seeds;
 }
 
 // What a worker process tells its parent, a line a number.
@@ -284,42 +299,61 @@ int in_workers(unsigned workers, const std::function<Work(unsigned)>& work,
 
 unsigned processors() { return std::max(1u, std::thread::hardware_concurrency()); }
 
-constexpr std::uint64_t kSeedsApart = 2000;
-
-// One process per processor; each begins at a seed of its own and goes on until the time is up.
-int run_budget(const Arguments& a) {
-  auto floors = read_floors(a.floors);
-  // A shorter budget (by hand) has no floor.
-  const char* given = std::getenv("NARAD_SIM_SECONDS");
-  const auto budget = given != nullptr ? parse_number<std::uint64_t>(given).value_or(0)
-                                       : floors[cat(floors_of(a), "_budget_seconds")];
-  const std::uint64_t floor = given != nullptr ? 0 : floors[cat(floors_of(a), "_seeds")];
+// Runs seed_at(0), seed_at(1), ... up to the first that is empty, shared among one process for
+// each processor. A process stops at its first failure. Answers the worst exit status.
+int run_shared(const Arguments& a,
+               const std::function<std::optional<std::uint64_t>(std::uint64_t)>& seed_at,
+               sim::Report& total) {
   const unsigned workers = processors();
-  const auto until = Clock::now() + std::chrono::seconds(budget);
   const auto work = [&](unsigned w) {
+    sim::Report sum;
     sim::RunOptions options = options_of(a);
-    // Enough to pass the floor; by hand (no floor) as many as the time allows.
-    options.seeds = floor > 0 ? (floor + workers - 1) / workers : 1'000'000;
-    // As far apart as a worker can go, so that no seed runs twice and counts for two. At least a
-    // fixed step, so that a floor that moves a little does not change which seeds are run.
-    options.first_seed = a.from + w * std::max<std::uint64_t>(kSeedsApart, options.seeds);
-    options.go_on = [until] { return Clock::now() < until; };
-    const sim::Report report = sim::run_seeds(plans_of(a), scenario_of(a), options);
-    if (!report.failures.empty()) std::printf("%s", report.text().c_str());
-    return Work{summary(report), report.failures.empty() ? 0 : 1};
+    options.seeds = 1;
+    for (std::uint64_t i = w; const auto seed = seed_at(i); i += workers) {
+      options.first_seed = *seed;
+      const sim::Report report = sim::run_seeds(plans_of(a), scenario_of(a), options);
+      add_summary(sum, summary(report));
+      if (!report.failures.empty()) {
+        std::printf("%s", report.text().c_str());
+        return Work{summary(sum), 1};
+      }
+      if (report.reach.count(a.mark) > 0) {
+        std::printf("%s\n", cat("seed ", *seed, " reaches: ", a.mark).c_str());
+      }
+    }
+    return Work{summary(sum), 0};
   };
   std::vector<std::string> summaries;
   const int worst = in_workers(workers, work, summaries);
-  sim::Report total;
   for (const std::string& text : summaries) add_summary(total, text);
-  if (floor > 0) total.never_reached = total.reach.missing(simtest::required_marks(a.scenario));
+  return worst;
+}
+
+// The outcome depends neither on the speed of the machine nor on its number of processors.
+int run_listed(const Arguments& a) {
+  const std::vector<std::uint64_t> seeds = read_seed_list(a.seed_list, a.scenario);
+  const auto seed_at = [&](std::uint64_t i) {
+    return i < seeds.size() ? std::optional(seeds[i]) : std::nullopt;
+  };
+  sim::Report total;
+  const int worst = run_shared(a, seed_at, total);
+  if (worst == 0) total.never_reached = total.reach.missing(simtest::required_marks(a.scenario));
   std::printf("%s", total.text().c_str());
-  if (worst != 0) return worst;
-  if (total.seeds < floor) {
-    std::printf("%s\n", cat("only ", total.seeds, " seeds ran; the floor is ", floor).c_str());
-    return 4;
-  }
-  return total.never_reached.empty() ? 0 : 4;
+  if (total.never_reached.empty()) return worst;
+  std::printf("find a seed with --seconds N --mark NAME, and add it to %s\n", a.seed_list.c_str());
+  return 4;
+}
+
+int run_for_a_time(const Arguments& a) {
+  const auto until = Clock::now() + std::chrono::seconds(a.seconds);
+  const auto seed_at = [&](std::uint64_t i) {
+    return Clock::now() < until ? std::optional(a.from + i) : std::nullopt;
+  };
+  std::printf("%s\n", cat(a.scenario, ": seeds from ", a.from, " on").c_str());
+  sim::Report total;
+  const int worst = run_shared(a, seed_at, total);
+  std::printf("%s", total.text().c_str());
+  return worst;
 }
 
 // Every so many steps of one move, each in a run of its own.
@@ -377,9 +411,10 @@ int run_walk(const Arguments& a) {
 int main(int argc, char** argv) {
   const Arguments a = parse(argc, argv);
   if (a.every && a.scenario != simtest::kWalkScenario) usage("--every is for --scenario walk");
-  if (a.budget) return run_budget(a);
+  if (!a.seed_list.empty()) return run_listed(a);
+  if (a.seconds > 0) return run_for_a_time(a);
   if (a.every) return run_walk(a);
   if (a.seed || !a.plan_file.empty()) return run_single(a);
-  if (a.seeds == 0) usage("give --seed, --seeds, --plan or --budget");
+  if (a.seeds == 0) usage("give --seed, --seeds, --seed-list, --seconds or --plan");
   return run_many(a);
 }

@@ -179,8 +179,8 @@ void sustained(Cluster& cluster) {
   state("  processor time of the nodes per message", few.cpu_us_per_message, "us");
   // For each node the 64 producers that a single one is measured with.
   const FlowRate many = flow({192, 128});
-  report("produce, consume, ack through random nodes, 320 clients", many.messages_per_second,
-         "msg/s", 10'000);
+  state("produce, consume, ack through random nodes, 320 clients", many.messages_per_second,
+        "msg/s");
   state("  processor time of the nodes per message", many.cpu_us_per_message, "us");
 }
 

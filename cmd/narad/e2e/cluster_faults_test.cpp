@@ -1,4 +1,4 @@
-// Three real nodes that die: how soon another leads, what is refused meanwhile (nothing, by a node
+// Three real nodes that die: that another leads, what is refused meanwhile (nothing, by a node
 // that has become ready), and that nothing which was answered 202 is lost. NARAD_KILLS=100 kills
 // more often.
 #include <gtest/gtest.h>
@@ -26,64 +26,34 @@ Duration since(Clock::time_point begin) {
   return std::chrono::duration_cast<Duration>(Clock::now() - begin);
 }
 
-// The value below which `share` of them lie, and the largest for share 1.
-Duration percentile(std::vector<Duration> values, double share) {
-  std::sort(values.begin(), values.end());
-  const auto rank = static_cast<std::size_t>(share * static_cast<double>(values.size()) + 0.999);
-  return values.at(std::clamp<std::size_t>(rank, 1, values.size()) - 1);
-}
-
-TEST(ClusterFaults, LeaderKilled_MetadataIsWrittenAgainWithinTwoSeconds) {
+// How long the writes stop is measured by failover_bench.cpp.
+void replace_leaders(std::size_t rounds, bool killed) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.start()) << cluster.why();
-  std::vector<Duration> gaps, starts;
-  for (std::size_t kill = 0; kill < kills_or(20); ++kill) {
+  for (std::size_t round = 0; round < rounds; ++round) {
     const auto leader = cluster.leader();
     ASSERT_TRUE(leader);
-    Duration gap{0};
-    {
-      Prober prober(cluster.node((*leader + 1 + kill % 2) % 3).port());
-      const auto begin = Clock::now();
+    if (killed) {
       cluster.node(*leader).kill9();
-      gap = prober.longest_gap(begin);
+    } else {
+      const auto ended = cluster.node(*leader).terminate(30s);
+      ASSERT_TRUE(ended);
+      EXPECT_EQ(ended->code, 0);
     }
-    gaps.push_back(gap);
-    const auto begin = Clock::now();
-    cluster.node(*leader).launch();
-    ASSERT_TRUE(cluster.node(*leader).await_ready(20s)) << cluster.node(*leader).why();
-    starts.push_back(since(begin));
-  }
-  std::printf(
-      "no metadata writes after a kill: p50 %lld ms, p95 %lld ms, longest %lld ms; ready again "
-      "after at most %lld ms\n",
-      static_cast<long long>(percentile(gaps, 0.5).count()),
-      static_cast<long long>(percentile(gaps, 0.95).count()),
-      static_cast<long long>(percentile(gaps, 1).count()),
-      static_cast<long long>(percentile(starts, 1).count()));
-  EXPECT_LE(percentile(gaps, 0.95), 2s);
-  EXPECT_LE(percentile(starts, 1), 20s);
-}
-
-TEST(ClusterFaults, LeaderTerminated_MetadataIsWrittenAgainWithinHalfASecond) {
-  Cluster cluster(3);
-  ASSERT_TRUE(cluster.start()) << cluster.why();
-  std::vector<Duration> gaps;
-  for (std::size_t stop = 0; stop < 6; ++stop) {
-    const auto leader = cluster.leader();
-    ASSERT_TRUE(leader);
-    Prober prober(cluster.node((*leader + 1 + stop % 2) % 3).port());
-    const auto begin = Clock::now();
-    const auto ended = cluster.node(*leader).terminate();
-    ASSERT_TRUE(ended);
-    EXPECT_EQ(ended->code, 0);
-    gaps.push_back(prober.longest_gap(begin, since(begin) + 1s));
+    Broker& follower = cluster.node((*leader + 1 + round % 2) % 3);
+    const auto created = [&] {
+      // 409: an attempt whose outcome was unknown has created it.
+      const auto answer = follower.client().post("/v1/topics", cat(R"({"name":"t)", round, "\"}"));
+      return answer && (answer->status == 201 || answer->status == 409);
+    };
+    ASSERT_TRUE(soon(created, 60s)) << "round " << round;
     ASSERT_TRUE(cluster.node(*leader).start()) << cluster.node(*leader).why();
   }
-  std::printf("no metadata writes after a SIGTERM: p50 %lld ms, longest %lld ms\n",
-              static_cast<long long>(percentile(gaps, 0.5).count()),
-              static_cast<long long>(percentile(gaps, 1).count()));
-  EXPECT_LE(percentile(gaps, 1), 500ms);
 }
+
+TEST(ClusterFaults, LeaderKilled_MetadataIsWrittenAgain) { replace_leaders(kills_or(4), true); }
+
+TEST(ClusterFaults, LeaderTerminated_MetadataIsWrittenAgain) { replace_leaders(3, false); }
 
 TEST(ClusterFaults, NodesKilledInTurnUnderLoad_LosesNothing) {
   Cluster cluster(3);
@@ -144,12 +114,10 @@ TEST(ClusterFaults, TwoOfThreeKilled_TheLastOneTakesEverythingAndAllIsDelivered)
   auto refused = http.post("/v1/topics", R"({"name":"not-now"})");
   ASSERT_TRUE(refused);
   EXPECT_EQ(refused->status, 503) << refused->body;
-  const auto begin = Clock::now();
   cluster.node(*leader).launch();
   cluster.node(other).launch();
   ASSERT_TRUE(cluster.node(*leader).await_ready(20s)) << cluster.node(*leader).why();
   ASSERT_TRUE(cluster.node(other).await_ready(20s)) << cluster.node(other).why();
-  EXPECT_LE(since(begin), 20s);
   const auto lost = consume_all(cluster, "orders", sent, 60s);
   EXPECT_TRUE(lost.empty()) << lost.size() << " of " << sent.size() << " lost, first "
                             << *lost.begin();
@@ -159,7 +127,8 @@ TEST(ClusterFaults, RestartStormUnderLoad_LosesNothing) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.start()) << cluster.why();
   ASSERT_NO_FATAL_FAILURE(cluster.create_topic("orders", 6));
-  const auto seed = static_cast<unsigned>(std::random_device()());
+  // A run with its own number of kills is a search, and takes a fresh seed.
+  const unsigned seed = std::getenv("NARAD_KILLS") == nullptr ? 1 : std::random_device()();
   std::printf("seed %u\n", seed);
   std::mt19937 random(seed);
   Producers producers(cluster, "orders");

@@ -103,10 +103,10 @@ TEST_F(Errors, DirectoryInUse_NamesTheHolder) {
 }
 
 TEST_F(Errors, NoPermission_NamesTheDirectory) {
-  ASSERT_EQ(::mkdir((dir / "closed").c_str(), 0700), 0);
+  ASSERT_EQ(::mkdir((dir / "closed").c_str(), 0500), 0);
   ASSERT_EQ(::chmod(dir.path().c_str(), 0755), 0);
   auto r = refusal({"serve", "--addr", "127.0.0.1:0", "--data-dir", (dir / "closed") + "/data"}, {},
-                   65534);
+                   ::geteuid() == 0 ? 65534 : 0);
   EXPECT_EQ(r.code, 1);
   expect_says(r, {"closed", "Permission denied"});
 }

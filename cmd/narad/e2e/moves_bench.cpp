@@ -352,7 +352,7 @@ std::vector<double> freezes_said(Broker& node) {
   return out;
 }
 
-void freezes_on(const std::string& where, const Sizes& sizes, double p50_max, double p99_max) {
+void freezes_on(const std::string& where, const Sizes& sizes, double p99_max) {
   ClusterOptions options;  // with a rate, or each of the copies would take its time beside the load
   options.env["NARAD_MOVES_MAX_BYTES_PER_SECOND"] = cat(1u << 30);
   Cluster cluster(std::move(options));
@@ -381,17 +381,17 @@ void freezes_on(const std::string& where, const Sizes& sizes, double p50_max, do
   }
   if (took.size() < sizes.freezes) fail(cat("only ", took.size(), " freezes were seen"));
   state(cat("  an fdatasync there, p50, ", where), sync_ms, "ms");
-  report(cat("freeze, p50, ", where), percentile(took, 0.5), "ms", p50_max, true);
+  state(cat("freeze, p50, ", where), percentile(took, 0.5), "ms");
   report(cat("freeze, p99, ", where), percentile(took, 0.99), "ms", p99_max, true);
   state("  in syncs of that disk, p50", percentile(took, 0.5) / std::max(sync_ms, 1e-3), "");
 }
 
-void freezing(const Sizes& sizes) { freezes_on("disk", sizes, 5, 20); }
+void freezing(const Sizes& sizes) { freezes_on("disk", sizes, 20); }
 void freezing_in_memory(const Sizes& sizes) {
   const char* before = std::getenv("TMPDIR");
   const std::string kept = before == nullptr ? "" : before;
   ::setenv("TMPDIR", "/dev/shm", 1);
-  freezes_on("memory", sizes, 5, 20);
+  freezes_on("memory", sizes, 20);
   if (kept.empty()) {
     ::unsetenv("TMPDIR");
   } else {

@@ -3,8 +3,8 @@
 // Whatever it is: the move ends and the history says how, the partition has one owner and lies on
 // that one's disk only, every message that was accepted is there, and no client was refused.
 //
-// The matrix is phases times blows. NARAD_MATRIX: "eight" (unless it is set; from another case on
-// with every commit, or from NARAD_MATRIX_START), "all", or a part of a case's name.
+// The matrix is phases times blows. NARAD_MATRIX: "eight" (unless it is set; always the same,
+// or from NARAD_MATRIX_START on), "all", or a part of a case's name.
 // NARAD_MATRIX_SCALE: of the time constants, 0.1 unless it is set.
 // NARAD_MATRIX_CLIENTS: producers for each node, 1 unless it is set; 16 saturate two cores.
 #include <gtest/gtest.h>
@@ -114,14 +114,7 @@ std::string setting(const char* name, const char* otherwise) {
   return value != nullptr ? value : otherwise;
 }
 
-// Where the eight begin: another place for each commit.
-std::size_t start_of_eight() {
-  const std::string given = setting("NARAD_MATRIX_START", "");
-  if (!given.empty()) return std::stoul(given);
-  const std::string here = std::filesystem::current_path();
-  const Ran head = run({"git", "-C", here, "rev-parse", "--short=6", "HEAD"});
-  return head.exit.code == 0 ? std::stoul(head.out.substr(0, 6), nullptr, 16) : 0;
-}
+std::size_t start_of_eight() { return std::stoul(setting("NARAD_MATRIX_START", "0")); }
 
 // Spread over the matrix, whose order is blow by blow: another blow and another phase each time.
 std::vector<Case> eight_of(const std::vector<Case>& all, std::size_t start) {
@@ -183,7 +176,7 @@ class Drill {
     if (deed == Deed::fill) {
       for (std::size_t i = 0; i < kNodes; ++i) {
         disks_.push_back(std::make_unique<Tmpfs>(directory(i), "64m"));
-        must(disks_.back()->error() == 0, "this mounts a tmpfs: run it as root");
+        must(disks_.back()->error() == 0, "a tmpfs cannot be mounted");
       }
     }
   }
@@ -617,10 +610,13 @@ TEST(MovesMatrix, TheChosenCases_LoseNothingAndRefuseNobody) {
   ASSERT_FALSE(cases.empty()) << "no case has such a name";
   const double scale = std::stod(setting("NARAD_MATRIX_SCALE", "0.1"));
   const std::string no_network = no_networks();
+  const TempDir probe;
+  const bool may_mount = !Tmpfs(probe / "tmpfs", "1m").not_permitted();
   std::size_t passed = 0, failed = 0, not_run = 0;
   for (const Case& c : cases) {
-    if (needs_network(c.blow.deed) && !no_network.empty()) {
-      std::cout << cat(c.name, ": not run: ", no_network) << std::endl;
+    const bool no_mount = c.blow.deed == Deed::fill && !may_mount;
+    if (no_mount || (needs_network(c.blow.deed) && !no_network.empty())) {
+      std::cout << cat(c.name, ": not run: ", no_mount ? kNeedsMount : no_network) << std::endl;
       ++not_run;
       continue;
     }

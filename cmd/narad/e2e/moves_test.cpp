@@ -243,7 +243,8 @@ TEST(Moves, Trap66_TheDestinationsDiskIsFull_ItGivesItsMovesBackAndServesOn) {
   }
   const std::string place = cat(cluster.directory(), "/", Cluster::id(3));
   Tmpfs disk(place, "24m");
-  ASSERT_EQ(disk.error(), 0) << "this test mounts a tmpfs: run it as root";
+  if (disk.not_permitted()) GTEST_SKIP() << kNeedsMount;
+  ASSERT_EQ(disk.error(), 0);
   const std::string ballast = place + "/ballast";
   std::ofstream(ballast) << std::string(21u << 20, 'b');
   ASSERT_TRUE(cluster.add()) << cluster.why();

@@ -9,6 +9,8 @@
 
 namespace narad::e2e {
 
+inline constexpr const char* kNeedsMount = "needs root, to mount a tmpfs";
+
 class Tmpfs {
  public:
   Tmpfs(std::string path, const std::string& size) : path_(std::move(path)) {
@@ -17,6 +19,7 @@ class Tmpfs {
   }
   ~Tmpfs() { ::umount2(path_.c_str(), MNT_DETACH); }
   int error() const { return error_; }
+  bool not_permitted() const { return error_ == EPERM || error_ == EACCES; }
   bool resize(const std::string& size) {
     return ::mount("tmpfs", path_.c_str(), "tmpfs", MS_REMOUNT, ("size=" + size).c_str()) == 0;
   }

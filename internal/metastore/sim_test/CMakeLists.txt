@@ -1,10 +1,10 @@
 narad_directory(DEPS pkg/base pkg/env pkg/async pkg/sim pkg/sqlite pkg/raft internal/model internal/raftnode internal/metastore internal/wire
-  TEST_LABELS unit TEST_TIMEOUT 600)
+  OPTIMISED_TESTS TEST_LABELS unit TEST_TIMEOUT 600)
 
-# What CI owes: an optimised build runs more of them.
+# For `./dev long many-seeds`: an optimised build runs more of them.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   add_test(NAME internal/metastore/sim_test/five_hundred_seeds COMMAND internal_metastore_sim_test_test
     --gtest_filter=Cluster.RandomFaults_*:Cluster.Trap36_*)
-  set_tests_properties(internal/metastore/sim_test/five_hundred_seeds PROPERTIES LABELS sim TIMEOUT 900
+  set_tests_properties(internal/metastore/sim_test/five_hundred_seeds PROPERTIES LABELS long TIMEOUT 900
     ENVIRONMENT "NARAD_METASTORE_SEEDS=500")
 endif()
