@@ -1,6 +1,7 @@
 narad_directory(
   DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client pkg/config internal/node internal/fsck
   EXT asio openssl
+  TEST_DEPS internal/api pkg/metrics
   EXCLUDE main.cpp)
 set_source_files_properties(cmd_version.cpp PROPERTIES COMPILE_DEFINITIONS NARAD_VERSION="${NARAD_VERSION}")
 

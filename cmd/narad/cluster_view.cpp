@@ -156,6 +156,8 @@ Result<std::vector<MemberView>> read_members(std::string body) {
     m.disk_available = f.count("disk_available_bytes");
     m.disk_total = f.count("disk_total_bytes");
     m.held_until = f.time("held_until");
+    m.version = f.text("version");
+    m.data_missing = f.count("partitions_data_missing");
     if (const auto drain = f.object("drain")) m.drain = read_drain(*drain);
     out.push_back(std::move(m));
   }
@@ -167,16 +169,21 @@ std::string members_table(const std::vector<MemberView>& members) {
                               {"DRAINING"}, {"PARTITIONS", true}, {"MOVES OUT", true}};
   const bool detail = std::ranges::any_of(members, [](const auto& m) { return m.disk_total > 0; });
   if (detail) columns.insert(columns.end(), {{"IN", true}, {"DATA", true}, {"DISK FREE", true}});
+  const bool versions =
+      std::ranges::any_of(members, [](const auto& m) { return !m.version.empty(); });
+  if (versions) columns.push_back({"VERSION"});
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
   std::vector<Row> rows;
   for (const MemberView& m : members) {
     rows.push_back({m.id, or_dash(m.addr), or_dash(m.status), or_dash(m.role),
                     m.draining ? "yes" : "no", cat(m.owned), cat(m.outbound)});
-    if (!detail) continue;
     const bool said = m.disk_total > 0;
     const std::string free = cat(short_bytes(m.disk_available), " of ", short_bytes(m.disk_total));
-    rows.back().insert(rows.back().end(),
-                       {cat(m.inbound), said ? short_bytes(m.data_bytes) : "-", said ? free : "-"});
+    if (detail) {
+      rows.back().insert(rows.back().end(), {cat(m.inbound), said ? short_bytes(m.data_bytes) : "-",
+                                             said ? free : "-"});
+    }
+    if (versions) rows.back().push_back(or_dash(m.version));
   }
   std::string out = together(align(columns, rows));
   for (const MemberView& m : members) {
@@ -184,6 +191,12 @@ std::string members_table(const std::vector<MemberView>& members) {
   }
   for (const MemberView& m : members) {
     if (m.held_until != 0) out += cat("\n", m.id, held_text(m.id, m.held_until));
+  }
+  for (const MemberView& m : members) {
+    if (m.data_missing == 0) continue;
+    out +=
+        cat("\n", m.id, " is missing the data of ", partitions_text(m.data_missing),
+            " (data_missing; its /readyz names them). Mount the right disk or restore the files\n");
   }
   for (const MemberView& m : members) {
     if (m.status != "dead" || m.owned == 0) continue;

@@ -33,6 +33,8 @@ struct MemberView {
   std::uint64_t data_bytes = 0, disk_available = 0, disk_total = 0;  // all 0 if it has not said
   std::int64_t held_until = 0;     // Unix seconds; 0: it is not held for a stop
   std::optional<DrainView> drain;  // what it waits for, if the server says so
+  std::string version = {};        // empty: not known
+  std::uint64_t data_missing = 0;  // partitions whose files it cannot find
 };
 // data_loss if that is no such answer; so are the others.
 Result<std::vector<MemberView>> read_members(std::string body);

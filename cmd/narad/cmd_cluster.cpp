@@ -38,7 +38,7 @@ Task<std::string> kept_aside(Session& s, std::vector<std::string> leaving) {
   if (leaving.empty()) co_return std::string();
   std::string target = "/v1/cluster/quarantine";
   if (leaving.size() == 1) target += cat("?node=", http::encode_component(leaving.front()));
-  auto answer = co_await s.client.call(Method::get, std::move(target));
+  auto answer = co_await s.client.call(client::kOk, Method::get, std::move(target));
   // It has left meanwhile, or the server is of a release that does not tell.
   if (!answer && answer.error().code() == Errc::not_found) co_return std::string();
   Result<QuarantineView> seen = QuarantineView();
@@ -84,7 +84,7 @@ Task<Result<int>> members(Session& s) {
     WatchedMembers what;
     co_return co_await watch(s, what);
   }
-  NARAD_CO_TRY(auto answer, co_await s.client.call(Method::get, kMembersInDetail));
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, kMembersInDetail));
   if (!wants_text(s)) {
     print_json(s.terminal, answer.body);
     co_return 0;
@@ -111,7 +111,7 @@ class Wait {
     const Nanos began = s_.env.clock.mono();
     heard_ = began;
     for (;;) {
-      auto answer = co_await s_.client.call(Method::get, "/v1/cluster/members");
+      auto answer = co_await s_.client.call(client::kOk, Method::get, "/v1/cluster/members");
       const Nanos now = s_.env.clock.mono();
       if (!answer) {
         NARAD_CO_TRY(bear(answer.error(), now));
@@ -149,7 +149,7 @@ class Wait {
   // A server that does not answer is dealt with by the next look at the members.
   Task<void> say_progress() {
     std::string target = cat("/v1/cluster/moves?detail=1&node=", http::encode_component(node_));
-    auto answer = co_await s_.client.call(Method::get, std::move(target));
+    auto answer = co_await s_.client.call(client::kOk, Method::get, std::move(target));
     progress_due_ = s_.env.clock.mono() + kProgressEvery;
     if (!answer) co_return;
     const auto view = read_moves(std::move(answer.value().body));
@@ -201,7 +201,7 @@ Task<Result<int>> wait_until_gone(Session& s) {
 }
 
 Task<Result<int>> show_verdict(Session& s, std::string target) {
-  auto answer = co_await s.client.call(Method::post, std::move(target));
+  auto answer = co_await s.client.call(client::kOk, Method::post, std::move(target));
   if (!answer) co_return with_next(answer.error(), "");
   NARAD_CO_TRY(const VerdictView verdict, read_verdict(answer.value().body));
   if (wants_text(s)) {
@@ -226,7 +226,8 @@ std::string misfit(const Arguments& a) {
 
 // What an order to leave that succeeds has not changed, in a line; its answer does not tell.
 Task<Result<std::string>> holds_already(Session& s, std::string node) {
-  NARAD_CO_TRY(auto answer, co_await s.client.call(Method::get, "/v1/cluster/members"));
+  NARAD_CO_TRY(auto answer,
+               co_await s.client.call(client::kOk, Method::get, "/v1/cluster/members"));
   NARAD_CO_TRY(const auto list, read_members(std::move(answer.body)));
   const auto at = std::ranges::find(list, node, &MemberView::id);
   if (at == list.end()) co_return cat(node, " has left the cluster already\n");
@@ -245,7 +246,8 @@ Task<Result<int>> decommission(Session& s) {
   if (!cancel) {
     if (auto known = co_await holds_already(s, node)) already = std::move(known.value());
   }
-  auto answer = co_await s.client.call(cancel ? Method::delete_ : Method::post, std::move(target));
+  auto answer = co_await s.client.call(client::kNoContent, cancel ? Method::delete_ : Method::post,
+                                       std::move(target));
   if (!answer) {
     const std::string next = cat("narad cluster decommission ", node, " --dry-run");
     co_return with_next(answer.error(), cancel ? std::string_view() : std::string_view(next));
@@ -268,12 +270,13 @@ Task<Result<int>> safe_to_stop(Session& s) {
   const bool hold = s.args.given("hold");
   if (s.args.flag("release")) {
     if (hold) co_return usage(s, "--hold and --release are opposites");
-    auto released = co_await s.client.call(Method::delete_, std::move(target));
+    auto released = co_await s.client.call(client::kNoContent, Method::delete_, std::move(target));
     if (!released) co_return with_next(released.error(), "");
     co_return 0;
   }
   if (hold) target += cat("?hold_ms=", s.args.duration("hold") / std::chrono::milliseconds(1));
-  auto answer = co_await s.client.call(hold ? Method::post : Method::get, std::move(target));
+  auto answer =
+      co_await s.client.call(client::kOk, hold ? Method::post : Method::get, std::move(target));
   if (!answer) co_return with_next(answer.error(), "");
   NARAD_CO_TRY(const StopView verdict, read_stop(answer.value().body));
   NARAD_CO_TRY(show_answer(s, std::move(answer.value().body), read_stop, stop_page));
@@ -291,7 +294,7 @@ Task<Result<int>> quarantine(Session& s) {
   if (const std::string node = s.args.text("node"); !node.empty()) {
     target += cat("?node=", http::encode_component(node));
   }
-  auto answer = co_await s.client.call(Method::get, std::move(target));
+  auto answer = co_await s.client.call(client::kOk, Method::get, std::move(target));
   if (!answer) co_return with_next(answer.error(), "");
   NARAD_CO_TRY(const QuarantineView seen, read_quarantine(answer.value().body));
   NARAD_CO_TRY(show_answer(s, std::move(answer.value().body), read_quarantine, quarantine_page));
@@ -305,7 +308,7 @@ Task<Result<int>> quarantine(Session& s) {
 Task<Result<int>> rebalance(Session& s) {
   std::string target = "/v1/cluster/rebalance";
   if (s.args.flag("dry-run")) target += "?dry_run=1";
-  NARAD_CO_TRY(auto answer, co_await s.client.call(Method::post, std::move(target)));
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::post, std::move(target)));
   co_return show_answer(s, std::move(answer.body), read_rebalance, rebalance_page);
 }
 
@@ -313,8 +316,9 @@ Task<Result<int>> explain(Session& s) {
   const auto partition = partition_operand(s);
   if (!partition) co_return kUsage;
   const std::string topic = http::encode_component(s.args.operand(0));
-  NARAD_CO_TRY(auto answer, co_await s.client.call(
-                                Method::get, cat("/v1/cluster/explain/", topic, '/', *partition)));
+  NARAD_CO_TRY(auto answer,
+               co_await s.client.call(client::kOk, Method::get,
+                                      cat("/v1/cluster/explain/", topic, '/', *partition)));
   co_return show_answer(s, std::move(answer.body), read_explanation, explanation_page);
 }
 

@@ -42,7 +42,7 @@ Task<Result<int>> list(Session& s) {
   // A table without phases and bytes would say little: the destinations are asked for it.
   const bool detail = s.args.flag("detail") || (wants_text(s) && !history);
   std::string target = list_target(s, detail, history);
-  NARAD_CO_TRY(auto answer, co_await s.client.call(Method::get, std::move(target)));
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, std::move(target)));
   co_return show_answer(s, std::move(answer.body), read_moves, [&](const MovesView& view) {
     if (history) return history_table(view.history);
     std::string page = moves_table(view.moves, s.args.flag("detail"));
@@ -81,7 +81,8 @@ class WatchedMoves final : public Watched {
 
  private:
   Task<std::string> end_of(MoveView move) {
-    auto answer = co_await s_.client.call(Method::get, cat("/v1/cluster/moves/", move.id));
+    auto answer =
+        co_await s_.client.call(client::kOk, Method::get, cat("/v1/cluster/moves/", move.id));
     if (answer) {
       auto one = read_move(std::move(answer.value().body));
       if (one && one.value().ended) co_return end_line(*one.value().ended);
@@ -111,7 +112,8 @@ Task<Result<int>> show(Session& s) {
   if (!parse_number<std::uint64_t>(s.args.operand(0))) {
     co_return usage(s, cat("a move has a number, which ", s.args.operand(0), " is not"));
   }
-  auto answer = co_await s.client.call(Method::get, cat("/v1/cluster/moves/", s.args.operand(0)));
+  auto answer = co_await s.client.call(client::kOk, Method::get,
+                                       cat("/v1/cluster/moves/", s.args.operand(0)));
   if (!answer) co_return with_next(answer.error(), "narad cluster moves --history");
   co_return show_answer(s, std::move(answer.value().body), read_move, [](const OneMove& move) {
     return move.running ? move_page(*move.running) : move_page(*move.ended);
@@ -132,8 +134,8 @@ Task<Result<int>> start(Session& s) {
     w.member("max_bytes_per_second", rate.value());
   }
   w.end_object();
-  auto answer =
-      co_await s.client.call(Method::post, "/v1/cluster/moves", w.take(), "application/json");
+  auto answer = co_await s.client.call(client::Success{202, 200}, Method::post, "/v1/cluster/moves",
+                                       w.take(), "application/json");
   if (!answer) co_return with_next(answer.error(), "narad cluster members");
   co_return show_answer(s, std::move(answer.value().body), read_started, started_text);
 }
@@ -153,7 +155,7 @@ Task<Result<std::vector<AbortedMove>>> abort_each(Session& s, std::vector<MoveVi
   for (MoveView& move : moves) out.push_back({std::move(move), AbortEnd::untried, {}});
   for (AbortedMove& one : out) {
     std::string target = abort_target(one.move.topic, one.move.partition, one.move.to);
-    auto answer = co_await s.client.call(Method::post, std::move(target));
+    auto answer = co_await s.client.call(client::kAccepted, Method::post, std::move(target));
     if (answer) {
       one.end = AbortEnd::aborted;
       continue;
@@ -178,7 +180,7 @@ Task<Result<int>> abort_many(Session& s) {
   if (const std::string node = s.args.text("node"); !node.empty()) {
     all += cat("?node=", http::encode_component(node));
   }
-  NARAD_CO_TRY(auto answer, co_await s.client.call(Method::get, std::move(all)));
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, std::move(all)));
   NARAD_CO_TRY(MovesView view, read_moves(std::move(answer.body)));
   if (!view.moves.empty() && !s.args.flag("yes")) {
     const std::string asked = cat(moves_table(view.moves, false), "abort ",
@@ -219,7 +221,7 @@ Task<Result<int>> abort(Session& s) {
   if (!partition) co_return kUsage;
   const std::string& topic = s.args.operand(0);
   std::string target = abort_target(topic, *partition, s.args.text("target"));
-  auto answer = co_await s.client.call(Method::post, std::move(target));
+  auto answer = co_await s.client.call(client::kOk, Method::post, std::move(target));
   if (!answer) co_return with_next(answer.error(), see_moves_of(topic));
   co_return show_answer(s, std::move(answer.value().body), read_started, aborted_text);
 }
@@ -251,7 +253,7 @@ Task<Result<int>> pause_or_resume(Session& s, std::string verb) {
   if (const std::string node = s.args.text("node"); !node.empty()) {
     target += cat("?node=", http::encode_component(node));
   }
-  auto answer = co_await s.client.call(Method::post, std::move(target));
+  auto answer = co_await s.client.call(client::kOk, Method::post, std::move(target));
   if (!answer) co_return with_next(answer.error(), see);
   co_return show_answer(s, std::move(answer.value().body), read_pause, pause_text);
 }
@@ -268,19 +270,19 @@ Task<Result<int>> throttle(Session& s) {
     co_return usage(s, "give show, set RATE or clear");
   }
   if (words.empty() || words.front() == "show") {
-    NARAD_CO_TRY(auto answer, co_await s.client.call(Method::get, target));
+    NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, target));
     co_return show_answer(s, std::move(answer.body), read_throttle, throttle_text);
   }
   if (words.front() == "clear") {
-    NARAD_CO_TRY(auto answer, co_await s.client.call(Method::delete_, target));
+    NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::delete_, target));
     co_return show_answer(s, std::move(answer.body), read_throttle, throttle_text);
   }
   const auto rate = parse_rate(words.back());
   if (!rate) co_return usage(s, rate.error().text());
   json::Writer w;
   w.begin_object().member("max_bytes_per_second", rate.value()).end_object();
-  NARAD_CO_TRY(auto answer,
-               co_await s.client.call(Method::put, target, w.take(), "application/json"));
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::put, target, w.take(),
+                                                   "application/json"));
   co_return show_answer(s, std::move(answer.body), read_throttle, throttle_text);
 }
 

@@ -6,10 +6,12 @@
 #include "cmd/narad/commands.h"
 #include "cmd/narad/file.h"
 #include "cmd/narad/session.h"
+#include "internal/node/disk_reserve.h"
 #include "internal/node/node.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"
 #include "pkg/config/config.h"
+#include "pkg/env/real/real_fs.h"
 #include "pkg/env/real/runtime.h"
 #include "pkg/env/real/tls.h"
 
@@ -151,10 +153,10 @@ struct Greeting {
 
 // One run of a node. Lives in serve_until_told()'s frame, which waits for its tasks.
 struct Serving {
-  Serving(Runtime& r, Certificates& c, Layers l, Greeting g, Config config,
+  Serving(Runtime& r, Env& e, Certificates& c, Layers l, Greeting g, Config config,
           node::NodeOptions options)
       : runtime(r),
-        env(r.env()),
+        env(e),
         certificates(c),
         layers(std::move(l)),
         greeting(std::move(g)),
@@ -242,22 +244,30 @@ int run_node(Layers layers, Terminal& terminal, Greeting greeting = {}) {
   options.log.level = level_of(config.value().log.level);
   options.log.format =
       config.value().log.format == "text" ? LogOptions::Format::text : LogOptions::Format::json;
+  // Before the runtime: its jobs use them until it is gone.
+  const Config::Storage& storage = config.value().storage;
+  std::vector<std::string> disks = storage.data_dirs;
+  disks.push_back(storage.data_dir);
+  RealFs files;
+  node::DiskReserve reserve(files, std::move(disks), storage.reserve_bytes);
   Runtime runtime(options);
+  Env env = with_fs(runtime.env(), reserve);
   node::NodeOptions node_options;
-  node_options.version = version_text();
+  node_options.release.version = version_text();
+  node_options.reserve = &reserve;
   node_options.default_node_id = host_name();
   node_options.started_at = runtime.env().clock.mono();
   Certificates certificates;
-  for (auto opened : {certificates.http.open(runtime.env(), http_files(config.value())),
-                      certificates.cluster.open(runtime.env(), cluster_files(config.value()))}) {
+  for (auto opened : {certificates.http.open(env, http_files(config.value())),
+                      certificates.cluster.open(env, cluster_files(config.value()))}) {
     if (opened) continue;
     terminal.err(cat("narad: ", opened.error().text(), "\n"));
     return kExitFailure;
   }
   node_options.http_env = certificates.http.env();
   node_options.cluster_env = certificates.cluster.env();
-  Serving serving(runtime, certificates, std::move(layers), std::move(greeting), config.value(),
-                  std::move(node_options));
+  Serving serving(runtime, env, certificates, std::move(layers), std::move(greeting),
+                  config.value(), std::move(node_options));
   return runtime.run(serve_until_told(serving));
 }
 

@@ -88,9 +88,17 @@ Task<Result<void>> consume_forever(Session& s, Printer& printer) {
   if (std::int64_t p = s.args.integer("partition"); p >= 0) {
     options.partition = PartitionId(static_cast<std::uint32_t>(p));
   }
+  std::uint32_t unavailable = 0;
+  options.unavailable_partitions = &unavailable;
   Patience patience(s);
   while (!printer.closed()) {
+    const std::uint32_t reported = unavailable;
     auto messages = co_await s.client.consume(s.args.operand(0), options);
+    if (unavailable > 0 && unavailable != reported) {
+      complain(s.terminal, cat(unavailable,
+                               " of the topic's partitions cannot be read now; see "
+                               "narad cluster members"));
+    }
     if (!messages) {
       Error error = messages.error();
       if (!may_pass(error)) co_return error;

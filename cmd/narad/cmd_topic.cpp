@@ -21,10 +21,11 @@ std::int64_t millis(std::chrono::nanoseconds d) {
 Error refuse(std::string_view text) { return {Errc::invalid_argument, std::string(text)}; }
 
 // Sends one request and prints the answer's JSON.
-Task<Result<int>> show(Session& s, Method method, std::string target, std::string body = {}) {
+Task<Result<int>> show(Session& s, client::Success success, Method method, std::string target,
+                       std::string body = {}) {
   std::string type = body.empty() ? "" : "application/json";
-  NARAD_CO_TRY(auto answer,
-               co_await s.client.call(method, std::move(target), std::move(body), std::move(type)));
+  NARAD_CO_TRY(auto answer, co_await s.client.call(success, method, std::move(target),
+                                                   std::move(body), std::move(type)));
   print_json(s.terminal, answer.body);
   co_return 0;
 }
@@ -52,7 +53,7 @@ Task<Result<int>> add(Session& s) {
     co_return refuse("--delay needs --parent");
   }
   std::string body = w.take();
-  co_return co_await show(s, Method::post, "/v1/topics", std::move(body));
+  co_return co_await show(s, client::kCreated, Method::post, "/v1/topics", std::move(body));
 }
 
 std::string role_text(const client::TopicInfo& t) {
@@ -107,7 +108,9 @@ Task<Result<int>> ls(Session& s) {
   co_return 0;
 }
 
-Task<Result<int>> info(Session& s) { return show(s, Method::get, topic_path(s.args.operand(0))); }
+Task<Result<int>> info(Session& s) {
+  return show(s, client::kOk, Method::get, topic_path(s.args.operand(0)));
+}
 
 Task<Result<int>> edit(Session& s) {
   bool retention = s.args.given("retention");
@@ -124,7 +127,8 @@ Task<Result<int>> edit(Session& s) {
   if (visibility) w.member("visibility_timeout_ms", millis(s.args.duration("visibility")));
   w.end_object();
   std::string body = w.take();
-  co_return co_await show(s, Method::patch, topic_path(s.args.operand(0)), std::move(body));
+  co_return co_await show(s, client::kOk, Method::patch, topic_path(s.args.operand(0)),
+                          std::move(body));
 }
 
 Task<Result<int>> rm(Session& s) {
@@ -145,16 +149,18 @@ Task<Result<int>> attach(Session& s) {
   if (millis(s.args.duration("delay")) > 0) w.member("delay_ms", millis(s.args.duration("delay")));
   w.end_object();
   std::string body = w.take();
-  return show(s, Method::post, topic_path(s.args.operand(0), "/children"), std::move(body));
+  return show(s, client::kOk, Method::post, topic_path(s.args.operand(0), "/children"),
+              std::move(body));
 }
 
 Task<Result<int>> detach(Session& s) {
   std::string child = http::encode_component(s.args.operand(1));
-  return show(s, Method::delete_, topic_path(s.args.operand(0), cat("/children/", child)));
+  return show(s, client::kNoContent, Method::delete_,
+              topic_path(s.args.operand(0), cat("/children/", child)));
 }
 
 Task<Result<int>> children(Session& s) {
-  return show(s, Method::get, topic_path(s.args.operand(0), "/children"));
+  return show(s, client::kOk, Method::get, topic_path(s.args.operand(0), "/children"));
 }
 
 }  // namespace

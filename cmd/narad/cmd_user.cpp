@@ -50,10 +50,11 @@ std::string user_path(std::string_view name, std::string_view rest = {}) {
   return cat("/v1/users/", http::encode_component(name), rest);
 }
 
-Task<Result<int>> show(Session& s, Method method, std::string target, std::string body = {}) {
+Task<Result<int>> show(Session& s, client::Success success, Method method, std::string target,
+                       std::string body = {}) {
   std::string type = body.empty() ? "" : "application/json";
-  NARAD_CO_TRY(auto answer,
-               co_await s.client.call(method, std::move(target), std::move(body), std::move(type)));
+  NARAD_CO_TRY(auto answer, co_await s.client.call(success, method, std::move(target),
+                                                   std::move(body), std::move(type)));
   print_json(s.terminal, answer.body);
   co_return 0;
 }
@@ -69,7 +70,7 @@ Task<Result<int>> add(Session& s) {
   }
   w.end_object();
   std::string body = w.take();
-  co_return co_await show(s, Method::post, "/v1/users", std::move(body));
+  co_return co_await show(s, client::kCreated, Method::post, "/v1/users", std::move(body));
 }
 
 Task<Result<int>> grant(Session& s) {
@@ -78,11 +79,14 @@ Task<Result<int>> grant(Session& s) {
   NARAD_CO_TRY(write_grants(w, s.args.list("grant")));
   w.end_object();
   std::string body = w.take();
-  co_return co_await show(s, Method::put, user_path(s.args.operand(0), "/grants"), std::move(body));
+  co_return co_await show(s, client::kOk, Method::put, user_path(s.args.operand(0), "/grants"),
+                          std::move(body));
 }
 
-Task<Result<int>> ls(Session& s) { return show(s, Method::get, "/v1/users"); }
-Task<Result<int>> rm(Session& s) { return show(s, Method::delete_, user_path(s.args.operand(0))); }
+Task<Result<int>> ls(Session& s) { return show(s, client::kOk, Method::get, "/v1/users"); }
+Task<Result<int>> rm(Session& s) {
+  return show(s, client::kNoContent, Method::delete_, user_path(s.args.operand(0)));
+}
 
 }  // namespace
 

@@ -47,6 +47,8 @@ int cluster_quarantine(const Arguments&, Terminal&);
 int cluster_rebalance(const Arguments&, Terminal&);
 int cluster_explain(const Arguments&, Terminal&);
 int cluster_throttle(const Arguments&, Terminal&);
+int cluster_features(const Arguments&, Terminal&);
+int cluster_features_raise(const Arguments&, Terminal&);
 int server_start(const Arguments&, Terminal&);
 int server_report(const Arguments&, Terminal&);
 int serve(const Arguments&, Terminal&);

@@ -11,6 +11,8 @@
 #include "cmd/narad/file.h"
 #include "cmd/narad/terminal.h"
 #include "pkg/base/text.h"
+#include "pkg/client/server_url.h"
+#include "pkg/http/ascii.h"
 #include "pkg/json/document.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
@@ -124,6 +126,14 @@ Result<void> save_contexts(const std::string& path, const ContextStore& store) {
   return ok();
 }
 
+bool same_server(std::string_view a, std::string_view b) {
+  const auto x = client::parse_server_url(a), y = client::parse_server_url(b);
+  if (!x || !y) return false;
+  const Endpoint &p = x.value().endpoint, &q = y.value().endpoint;
+  return http::equal_ignoring_case(p.host, q.host) && p.port == q.port &&
+         x.value().tls == y.value().tls && x.value().base == y.value().base;
+}
+
 Connection resolve_connection(const Arguments& args) {
   Connection stored;
   if (auto path = context_path()) {
@@ -140,8 +150,11 @@ Connection resolve_connection(const Arguments& args) {
   };
   Connection c;
   c.server = pick(args.text("server"), "NARAD_ADDR", stored.server, kDefaultServer);
-  c.user = pick(args.text("user"), "NARAD_USER", stored.user, "");
-  c.password = pick(args.text("password"), "NARAD_PASS", stored.password, "");
+  const bool own = same_server(c.server, stored.server.empty() ? kDefaultServer : stored.server);
+  c.password = pick(args.text("password"), "NARAD_PASS", own ? stored.password : "", "");
+  c.login_withheld = c.password.empty() && !stored.password.empty();
+  // The context's user name is no secret, and still goes with a password that was given.
+  c.user = pick(args.text("user"), "NARAD_USER", c.login_withheld ? "" : stored.user, "");
   c.ca_file = pick(args.text("cafile"), "NARAD_CAFILE", stored.ca_file, "");
   return c;
 }

@@ -12,8 +12,12 @@ struct Connection {
   std::string server;
   std::string user;
   std::string password;
-  std::string ca_file = {};  // of an https:// server; empty: whom the system believes
+  std::string ca_file = {};     // of an https:// server; empty: whom the system believes
+  bool login_withheld = false;  // the current context has a login, but for another server
 };
+
+// Whether two addresses name the same scheme, host, port and base path.
+bool same_server(std::string_view a, std::string_view b);
 
 struct ContextStore {
   std::string current;  // empty: none

@@ -82,5 +82,21 @@ TEST_F(Contexts, EachField_ComesFromTheHighestSource) {
   EXPECT_EQ(resolve({"--server", "http://flag"}).server, "http://flag");
 }
 
+TEST_F(Contexts, AnotherServer_DoesNotGetTheLoginOfTheContext) {
+  ContextStore store;
+  store.current = "c";
+  store.contexts["c"] = {"https://broker.example", "admin", "secret"};
+  ASSERT_TRUE(save_contexts(context_path().value(), store));
+  for (const char* other : {"https://other.example", "http://broker.example",
+                            "https://broker.example:8443", "https://broker.example/proxy"}) {
+    const Connection connection = resolve({"--server", other});
+    EXPECT_EQ(connection.password, "") << other;
+    EXPECT_TRUE(connection.login_withheld) << other;
+  }
+  EXPECT_EQ(resolve({"--server", "https://BROKER.example:443/"}).password, "secret");
+  ::setenv("NARAD_ADDR", "https://other.example", 1);
+  EXPECT_EQ(resolve({}).password, "");
+}
+
 }  // namespace
 }  // namespace narad::cli

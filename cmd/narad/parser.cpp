@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <list>
 
+#include "cmd/narad/suggest.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -117,9 +118,17 @@ class Parser {
 
   Parsed run() {
     const CommandSpec& command = arguments_.command();
+    const bool is_group = command.run == nullptr;
+    // Before the flags: those of the command that was meant are unknown to its group.
+    if (const auto word = first_operand(); is_group && word && *word != "help") {
+      return usage(unknown_command(arguments_.path_, *word));
+    }
     if (auto read = read_words(); !read) return usage(read.error().text());
-    if (help_ || command.run == nullptr) return help_or_refusal();
+    if (help_ || is_group) return help();
     std::size_t n = arguments_.operands_.size();
+    if (n > 0 && command.operands_max == 0 && !command.children.empty()) {
+      return usage(unknown_command(arguments_.path_, arguments_.operands_[0]));
+    }
     if (n < command.operands_min || n > command.operands_max) return usage(operand_problem(n));
     Parsed parsed;
     parsed.arguments = std::move(arguments_);
@@ -193,11 +202,16 @@ class Parser {
     return std::nullopt;
   }
 
-  Parsed help_or_refusal() {
-    bool at_root = arguments_.path_.steps.size() == 1;
-    if (at_root && !help_ && !arguments_.operands_.empty()) {
-      return usage(cat("unknown command \"", arguments_.operands_[0], "\" for \"narad\""));
+  // Of a group, which takes no flags but those for connecting.
+  std::optional<std::string> first_operand() const {
+    for (std::size_t i = 0; i < rest_.size(); ++i) {
+      if (rest_[i].size() < 2 || rest_[i][0] != '-') return rest_[i];
+      if (takes_next_word(rest_[i])) ++i;
     }
+    return std::nullopt;
+  }
+
+  Parsed help() const {
     Parsed parsed;
     parsed.out = help_text(arguments_.path_);
     return parsed;

@@ -115,7 +115,7 @@ TEST(Parser, ContextFlags_AreItsOwn) {
 }
 
 TEST(Parser, GroupWithoutCommand_PrintsHelpAndSucceeds) {
-  for (const char* line : {"", "topic", "topic nonsense", "cluster", "--help", "topic --help"}) {
+  for (const char* line : {"", "topic", "cluster", "--help", "topic --help"}) {
     Parsed p = parse_line(line);
     EXPECT_FALSE(p.arguments) << line;
     EXPECT_EQ(p.status, 0) << line;
@@ -330,6 +330,20 @@ TEST(Help, OfServe_ListsEverySetting) {
   for (const SettingInfo& setting : describe_settings()) {
     EXPECT_THAT(text, HasSubstr(setting.path));
   }
+}
+
+TEST(Parser, MistypedCommand_IsAUsageErrorThatSuggestsTheWord) {
+  for (const auto& [line, meant] : {std::pair{"cluster decomission n2", "decommission"},
+                                    {"topci ls", "topic"},
+                                    {"cluster moves abrot t 0", "abort"},
+                                    {"cluster decomission n2 --wait", "decommission"}}) {
+    const Parsed p = parse_line(line);
+    EXPECT_FALSE(p.arguments) << line;
+    EXPECT_NE(p.status, 0) << line;
+    EXPECT_THAT(p.err, HasSubstr(cat("did you mean \"", meant, "\"?"))) << line;
+  }
+  EXPECT_THAT(parse_line("cluster zzzzzz").err, ::testing::Not(HasSubstr("did you mean")));
+  EXPECT_EQ(parse_line("cluster").status, 0) << "a group alone still prints its help";
 }
 
 }  // namespace

@@ -15,10 +15,16 @@ namespace {
 
 constexpr Nanos kTimeoutMax = std::chrono::days(365);  // so that no deadline overflows
 
-Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&)) {
+Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&), bool login_withheld) {
   auto result = co_await body(session);
   if (result) co_return result.value();
-  co_return report(session.terminal, result.error(), session.args.command().manners);
+  const int status = report(session.terminal, result.error(), session.args.command().manners);
+  if (login_withheld && result.error().code() == Errc::unauthenticated) {
+    complain(session.terminal,
+             "the current context's login is sent only to that context's server; give --user and "
+             "--password, or add a context for this server");
+  }
+  co_return status;
 }
 
 }  // namespace
@@ -76,7 +82,8 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
   }
   Env env = tls ? with_net(runtime.env(), *tls) : runtime.env();
   Client client(env, connection.server, connection.user, connection.password, client_options);
-  return runtime.run(run_body(Session{args, terminal, runtime.env(), client}, body));
+  return runtime.run(
+      run_body(Session{args, terminal, runtime.env(), client}, body, connection.login_withheld));
 }
 
 void print_json(Terminal& terminal, std::string_view body) {

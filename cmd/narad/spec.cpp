@@ -403,6 +403,34 @@ CommandSpec safe_to_stop_command(const FlagSpec& output) {
       .run = cluster_safe_to_stop};
 }
 
+CommandSpec features_group(const FlagSpec& output) {
+  return {
+      .name = "features",
+      .summary = "Show the cluster feature level and the version of each node",
+      .details =
+          "The feature level says which features and formats the cluster may use. The leader "
+          "raises "
+          "it once every member runs a release that supports the new level. Until then a node can "
+          "still be rolled back to the older release.",
+      .flags = {output},
+      .children =
+          {{.name = "raise",
+            .summary = "Raise the feature level now",
+            .details = "Needed only when a dead member keeps the leader from raising the level. It "
+                       "cannot be undone: an older release is refused afterwards. Exits 0 if the "
+                       "level was raised or had been reached already, and 1 if nodes must be "
+                       "upgraded first.",
+            .flags = {{"skip-dead", 0, boolean, "false", "",
+                       "do not wait for dead members; they must be upgraded to return"},
+                      output},
+            .connects = true,
+            .manners = Manners::operators,
+            .run = cluster_features_raise}},
+      .connects = true,
+      .manners = Manners::operators,
+      .run = cluster_features};
+}
+
 CommandSpec cluster_group() {
   FlagSpec output = {"output", 'o',         choice,
                      "",       "text|json", "how to print (json when not on a terminal)"};
@@ -419,6 +447,7 @@ CommandSpec cluster_group() {
       moves_group(output),
       decommission_command(),
       safe_to_stop_command(output),
+      features_group(output),
       {.name = "throttle",
        .operands = "[show | set RATE | clear]",
        .operands_max = 2,

@@ -27,7 +27,7 @@ class Watch {
   Task<Result<void>> run() {
     Nanos pause = kWatchEvery;
     for (bool first = true; !s_.terminal.out_failed(); first = false) {
-      auto answer = co_await s_.client.call(http::Method::get, what_.target());
+      auto answer = co_await s_.client.call(client::kOk, http::Method::get, what_.target());
       if (!answer && (first || !may_pass(answer.error()))) co_return answer.error();
       if (!answer) {
         say(cat(answer.error().text(), "; trying again"));

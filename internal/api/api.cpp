@@ -2,8 +2,11 @@
 
 #include <algorithm>
 
+#include "internal/api/browser_guard.h"
+#include "internal/api/dry_run.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
+#include "internal/api/status.h"
 #include "pkg/env/net.h"
 #include "pkg/json/document.h"
 #include "pkg/json/text.h"
@@ -12,6 +15,7 @@ namespace narad::api {
 namespace {
 
 constexpr std::uint64_t kJsonBodyMax = kMessageBytesMax;
+constexpr bool kHasDryRun = true;
 
 http::RouteOptions body_of(std::uint64_t bytes_max) {
   http::RouteOptions options;
@@ -24,6 +28,10 @@ http::RouteOptions long_poll() {
   options.serves_head = false;  // a HEAD never takes a lease
   options.cancel_when_gone = true;
   return options;
+}
+
+bool is_read(http::Method method) {
+  return method == http::Method::get || method == http::Method::head;
 }
 
 bool refuses_large(const RouteSpec& spec) {
@@ -48,6 +56,17 @@ Task<http::Response> call_handler(const RouteSpec& spec, Context& context, http:
   const security::Caller& caller = call_of(request).caller;
   auto denied = check_right(spec.right, request, caller, *context.broker.view());
   if (denied) co_return std::move(*denied);
+  if (!spec.audit.empty()) {
+    const auto checked = check_dry_run(request, spec.has_dry_run);
+    if (!checked) co_return fail(context.env.log, spec.audit, checked.error());
+    if (const std::string why = context.broker.readiness().data_lost; !why.empty()) {
+      co_return http::error_response(503, cat(why, ": nothing was changed; use another node"));
+    }
+  }
+  if (spec.feature_level > context.broker.view()->feature_level) {
+    auto refusal = co_await refuse_below_level(context, spec.feature_level);
+    if (refusal) co_return std::move(*refusal);
+  }
   // Made through another node a moment ago, perhaps: then it may be another's, too.
   if (needs_news(spec, request, *context.broker.view())) {
     const Result<void> current = co_await context.broker.catch_up();
@@ -66,9 +85,9 @@ Task<http::Response> call_handler(const RouteSpec& spec, Context& context, http:
 // Whether call_handler() would do nothing but call it.
 bool goes_straight_through(const RouteSpec& spec, const Context& context,
                            const http::Request& request) {
-  if (request.body_too_large) return false;
+  if (request.body_too_large || !spec.audit.empty()) return false;
   const metastore::ViewPtr view = context.broker.view();
-  if (needs_news(spec, request, *view)) return false;
+  if (spec.feature_level > view->feature_level || needs_news(spec, request, *view)) return false;
   return !check_right(spec.right, request, call_of(request).caller, *view);
 }
 
@@ -119,7 +138,7 @@ std::vector<RouteSpec> route_table(const Options& options) {
        "set_password"},
       {"GET /v1/cluster/members", list_members, json, Right::any_user},
       {"POST /v1/cluster/members/{id}/decommission", decommission, json, Right::admin,
-       "cluster.decommission"},
+       "cluster.decommission", kHasDryRun},
       {"DELETE /v1/cluster/members/{id}/decommission", cancel_decommission, json, Right::admin,
        "cluster.decommission.cancel"},
       {"GET /v1/cluster/members/{id}/safe-to-stop", safe_to_stop, json, Right::any_user},
@@ -127,7 +146,8 @@ std::vector<RouteSpec> route_table(const Options& options) {
        "cluster.member.hold"},
       {"DELETE /v1/cluster/members/{id}/safe-to-stop", release_member, json, Right::admin,
        "cluster.member.release"},
-      {"POST /v1/cluster/rebalance", rebalance, json, Right::admin, "cluster.rebalance"},
+      {"POST /v1/cluster/rebalance", rebalance, json, Right::admin, "cluster.rebalance",
+       kHasDryRun},
       {"GET /v1/cluster/explain/{topic}/{partition}", explain, json, Right::any_user},
       {"GET /v1/cluster/moves", list_moves, json, Right::any_user},
       {"GET /v1/cluster/moves/{id}", get_move, json, Right::any_user},
@@ -144,6 +164,9 @@ std::vector<RouteSpec> route_table(const Options& options) {
       {"PUT /v1/cluster/throttle", set_throttle, json, Right::admin, "cluster.throttle.set"},
       {"DELETE /v1/cluster/throttle", clear_throttle, json, Right::admin, "cluster.throttle.clear"},
       {"GET /v1/cluster/quarantine", list_quarantine, json, Right::any_user},
+      {"GET /v1/cluster/features", get_features, json, Right::any_user},
+      {"POST /v1/cluster/features/raise", raise_features, json, Right::admin,
+       "cluster.features.raise"},
       {"GET /healthz", healthz, json, Right::anybody},
       {"GET /readyz", readyz, json, Right::anybody},
       {"GET /metrics", metrics_text, json, Right::anybody},
@@ -166,8 +189,12 @@ std::string media_type(std::string_view header) {
 
 Api::Api(Env& env, Broker& broker, security::Security& security, metrics::Registry& registry,
          Options options)
-    : context_(std::make_unique<Context>(env, broker, security, registry, options)),
-      routes_(route_table(options)) {
+    : Api(env, broker, security, registry, options, route_table(options)) {}
+
+Api::Api(Env& env, Broker& broker, security::Security& security, metrics::Registry& registry,
+         Options options, std::vector<RouteSpec> routes)
+    : context_(std::make_unique<Context>(env, broker, security, registry, std::move(options))),
+      routes_(std::move(routes)) {
   for (std::size_t i = 0; i < routes_.size(); ++i) {
     router_.add(routes_[i].pattern, static_cast<int>(i), routes_[i].options);
   }
@@ -224,6 +251,22 @@ Task<http::Response> Api::recorded(const RouteSpec& spec, http::Request request)
   co_return response;
 }
 
+// Before the login, so that a foreign page gets no prompt for one. A consume counts as a write: it
+// takes leases.
+std::optional<http::Response> Api::refuse_browser(const http::Request& request) const {
+  const Options& options = context_->options;
+  if (options.local_hosts_only) {
+    if (const auto why = check_host(request.headers, options)) return forbidden(*why);
+  }
+  const http::Route* route = request.match.route;
+  if (route == nullptr) return std::nullopt;
+  if (is_read(request.method) && routes_[static_cast<std::size_t>(route->id)].handler != consume) {
+    return std::nullopt;
+  }
+  const auto why = check_origin(request.headers, options);
+  return why ? std::optional(forbidden(*why)) : std::nullopt;
+}
+
 // No coroutine of its own: each costs a request as much as some handlers do.
 Task<http::Response> Api::dispatch(const http::Route& route, http::Request& request) {
   const RouteSpec& spec = routes_[static_cast<std::size_t>(route.id)];
@@ -247,8 +290,8 @@ Task<http::Response> Api::handle(http::Request&& request) {
   const auto call = std::make_shared<Call>();
   request.context = call;
   http::Response response;
-  std::optional<http::Response> refusal;
-  if (asks_who(security, request)) {
+  std::optional<http::Response> refusal = refuse_browser(request);
+  if (!refusal && asks_who(security, request)) {
     refusal = co_await let_in(security, context_->env, request, *call);
   }
   if (refusal) {
@@ -258,6 +301,10 @@ Task<http::Response> Api::handle(http::Request&& request) {
     response = router_.refuse(method, request.target);
   } else {
     response = co_await dispatch(*route, request);
+    // The answer to a write is never withheld: the write has happened.
+    if (is_read(method) && !context_->responses.charge(response)) {
+      response = ResponseBudget::refusal();
+    }
   }
   const Nanos now = context_->env.clock.mono();
   if (route != nullptr && call->caller != nullptr) {

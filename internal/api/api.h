@@ -23,6 +23,9 @@ class Api {
   // REQUIRES: metrics::declare_narad_metrics(registry) was called.
   Api(Env& env, Broker& broker, security::Security& security, metrics::Registry& registry,
       Options options);
+  // With other routes than those of route_table().
+  Api(Env& env, Broker& broker, security::Security& security, metrics::Registry& registry,
+      Options options, std::vector<RouteSpec> routes);
   Api(const Api&) = delete;
   ~Api();
 
@@ -36,6 +39,7 @@ class Api {
   Task<http::Response> handle(http::Request&& request);
 
  private:
+  std::optional<http::Response> refuse_browser(const http::Request& request) const;
   Task<http::Response> dispatch(const http::Route& route, http::Request& request);
   Task<http::Response> recorded(const RouteSpec& spec, http::Request request);
 

@@ -94,6 +94,7 @@ class NullBroker final : public Broker {
   Task<Result<StopVerdict>> safe_to_stop(std::string) override { co_return no(); }
   Task<Result<StopVerdict>> hold_for_stop(std::string, std::uint64_t) override { co_return no(); }
   Task<Result<>> release(std::string) override { co_return no(); }
+  Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel) override { co_return no(); }
   Task<Result<RebalanceOutcome>> rebalance(bool) override { co_return no(); }
   Task<Result<Explanation>> explain(TopicPartition) override { co_return no(); }
   Readiness readiness() const override { return {}; }

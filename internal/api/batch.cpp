@@ -19,17 +19,19 @@ Error bad_record(std::size_t number, std::string_view why) {
   return bad(cat("record ", number, ": ", why));
 }
 
+Error too_large(std::size_t number) {
+  return Error(Errc::too_large,
+               cat("record ", number, ": message over ", kMessageBytesMax, " bytes"));
+}
+
 // The rules that hold for a record however it was written.
-Result<void> check_record(std::size_t number, const BatchRecord& record) {
-  if (record.key.size() > kKeyBytesMax) {
+Result<void> check_record(std::size_t number, std::string_view key, std::string_view value) {
+  if (key.size() > kKeyBytesMax) {
     return bad_record(number, cat("key over ", kKeyBytesMax, " bytes"));
   }
-  if (!is_utf8(record.key)) return bad_record(number, "key is not valid UTF-8");
-  if (record.value.empty()) return bad_record(number, "message required");
-  if (record.value.size() > kMessageBytesMax) {
-    return Error(Errc::too_large,
-                 cat("record ", number, ": message over ", kMessageBytesMax, " bytes"));
-  }
+  if (!is_utf8(key)) return bad_record(number, "key is not valid UTF-8");
+  if (value.empty()) return bad_record(number, "message required");
+  if (value.size() > kMessageBytesMax) return too_large(number);
   return ok();
 }
 
@@ -45,7 +47,30 @@ bool same_name(std::string_view a, std::string_view b) {
   return true;
 }
 
+// Refuses a line that cannot hold a record within the limits, before a tree is built of it: a tree
+// takes up to forty times the size of its text. Blanks count for nothing, and a byte of a string
+// may be written as an escape of six.
+Result<void> check_line_size(std::size_t number, std::string_view line) {
+  constexpr std::size_t kEnvelopeBytes = 256;
+  if (line.size() <= kMessageBytesMax) return ok();
+  std::size_t structure = 0, text = 0;
+  bool in_string = false, escaped = false;
+  for (const char c : line) {
+    if (in_string && (escaped || c != '"')) {
+      escaped = !escaped && c == '\\';
+      ++text;
+    } else if (c != ' ' && c != '\t' && c != '\r') {
+      in_string = in_string != (c == '"');
+      ++structure;
+    }
+  }
+  const bool fits = structure <= kMessageBytesMax + kEnvelopeBytes &&
+                    text <= 6 * (kMessageBytesMax + kKeyBytesMax) + kEnvelopeBytes;
+  return fits ? ok() : Result<void>(too_large(number));
+}
+
 Result<BatchRecord> parse_line(std::size_t number, std::string_view line) {
+  NARAD_TRY(check_line_size(number, line));
   auto document = json::Document::parse(std::string(line), json::kPayloadDepthMax);
   if (!document) return bad_record(number, cat("invalid json: ", document.error().text()));
   const json::Value object = document.value().root();
@@ -100,9 +125,8 @@ Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body) {
     const ByteView key = reader.bytes(key_bytes);
     const ByteView value = reader.bytes(value_bytes);
     if (!reader.ok()) return bad_record(number, "the body ends within it");
-    BatchRecord record{to_text(key), to_text(value)};
-    NARAD_TRY(check_record(number, record));
-    records.push_back(std::move(record));
+    NARAD_TRY(check_record(number, as_chars(key), as_chars(value)));
+    records.push_back({to_text(key), to_text(value)});
   }
   if (reader.remaining() != 0) {
     return bad(cat(reader.remaining(), " bytes follow the last record"));
@@ -120,7 +144,7 @@ Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body) {
     const std::size_t number = records.size() + 1;
     if (number > kBatchRecordsMax) return too_many();
     NARAD_TRY(BatchRecord record, parse_line(number, line));
-    NARAD_TRY(check_record(number, record));
+    NARAD_TRY(check_record(number, record.key, record.value));
     records.push_back(std::move(record));
   }
   if (records.empty()) return none();

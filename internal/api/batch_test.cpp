@@ -83,5 +83,17 @@ TEST(LineBatch, MalformedLines_AreNamed) {
             "invalid_argument: a batch has at most 10000 records");
 }
 
+TEST(NdjsonBatch, LineThatCannotFit_IsRefusedBeforeItIsParsed) {
+  // Not JSON, so only a check that comes before the parser can say that it is too large.
+  std::string numbers = R"({"value":[)";
+  while (numbers.size() < 2 * kMessageBytesMax) numbers += "1,";
+  for (const std::string& line :
+       {numbers, R"({"value":")" + std::string(8 * kMessageBytesMax, 'x')}) {
+    const auto parsed = parse_ndjson_batch(line);
+    ASSERT_FALSE(parsed);
+    EXPECT_EQ(parsed.error().code(), Errc::too_large);
+  }
+}
+
 }  // namespace
 }  // namespace narad::api

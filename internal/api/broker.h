@@ -28,6 +28,8 @@ struct ConsumeRequest {
   std::uint32_t max = 1;                 // 1 to kConsumeMax
   Nanos wait{0};                         // long-poll budget, already clamped
   bool local_only = false;               // only partitions of this node, never waits
+  // With an empty result, receives the number of partitions that could not be read. May be null.
+  std::uint32_t* unavailable = nullptr;
 };
 
 struct LeasedMessage {
@@ -57,6 +59,7 @@ struct Readiness {
   bool ready = false;
   bool shutting_down = false;
   std::vector<std::string> waiting_for;  // why not ready, in words
+  std::string data_lost = {};            // why nothing that this node writes would last; or empty
 };
 
 // Who does what in the cluster, as this node knows it.
@@ -103,7 +106,8 @@ class Broker {
   // unavailable (disk full or failing, backlog over its limit, shutting down).
   virtual Task<Result<void>> produce(MessagePtr message) = 0;
   virtual Task<Result<void>> produce_batch(std::vector<MessagePtr> messages) = 0;
-  // Empty: nothing within the wait. Errors: not_found, not_owner, unavailable, data_loss.
+  // Empty: nothing within the wait. Errors: not_found, not_owner, data_loss, and unavailable, also
+  // when none of the partitions that it may read is available.
   virtual Task<Result<std::vector<LeasedMessage>>> consume(ConsumeRequest request) = 0;
   // Nothing at or past the high watermark. Errors: not_found, gone (below the oldest, or
   // unreadable), not_owner, unavailable.
@@ -143,6 +147,8 @@ class Broker {
   virtual Task<Result<>> release(std::string node) = 0;
   virtual Task<Result<RebalanceOutcome>> rebalance(bool dry_run) = 0;
   virtual Task<Result<Explanation>> explain(TopicPartition partition) = 0;
+  // Errors: conflict (the members have changed), unavailable, unknown_outcome.
+  virtual Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) = 0;
 
   virtual Readiness readiness() const = 0;
   virtual ClusterInfo cluster_info() const { return {}; }

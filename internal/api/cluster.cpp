@@ -35,9 +35,23 @@ Task<ReportsByNode> ask_members(Broker& broker) {
   return broker.move_reports(std::move(alive), std::chrono::milliseconds(400));
 }
 
+// As it reports now, or else as its row has it.
+void write_release_of(json::Writer& w, const metastore::Member& member,
+                      const ReportsByNode& reports) {
+  if (const auto at = reports.find(member.id); at != reports.end() && at->second) {
+    const NodeRelease& release = at->second.value().release;
+    w.member("version", release.version).member("feature_level", release.feature_level);
+  } else if (member.feature_level != 0) {
+    w.member("version", member.version).member("feature_level", member.feature_level);
+  }
+}
+
 void write_disk_of(json::Writer& w, const std::string& node, const ReportsByNode& reports) {
   const auto at = reports.find(node);
   if (at == reports.end() || !at->second) return;
+  if (const std::uint64_t missing = at->second.value().partitions_missing; missing > 0) {
+    w.member("partitions_data_missing", missing);
+  }
   const wire::DiskUse& disk = at->second.value().disk;
   if (disk.total == 0) return;
   w.member("data_bytes", disk.data).member("disk_available_bytes", disk.available);
@@ -91,6 +105,7 @@ Task<http::Response> list_members(Context& context, http::Request request) {
     if (m->held()) w.member("held_until", m->held_until().value() / 1000);
     if (detail.value()) w.member("inbound_moves", load.inbound);
     write_disk_of(w, m->id, reports);
+    write_release_of(w, *m, reports);
     write_drain_of(w, *m, drains);
     w.end_object();
   });

@@ -17,26 +17,49 @@ bool accepts_lines(const http::Request& request) {
   return lines.value_or(0) > 0 && *lines >= json.value_or(0);
 }
 
-// 200 with the messages: one object, a list, or lines.
-http::Response messages_response(std::string_view topic, const std::vector<LeasedMessage>& messages,
-                                 bool list, MessageFormat format) {
+// 200 with the messages: one object, a list, or lines. Those that do not fit into `room` bytes are
+// left out and stay in `messages`; the others are taken off it.
+http::Response messages_response(std::string_view topic, std::vector<LeasedMessage>& messages,
+                                 bool list, MessageFormat format, std::uint64_t room) {
+  constexpr std::size_t kEndBytes = 2;
   std::size_t bytes = 64;
   for (const LeasedMessage& m : messages) {
     bytes += m.record.payload.size() + m.record.key.size() + topic.size() + 160;
   }
   std::string body;
-  body.reserve(bytes);
+  body.reserve(std::min<std::uint64_t>(bytes, room));
   if (list && !format.lines) body += '[';
-  bool first = true;
-  for (const LeasedMessage& m : messages) {
-    if (!first) body += format.lines ? '\n' : ',';
-    first = false;
-    append_message(body, topic, m.handle.partition, m.record, &m.handle, format);
+  auto m = messages.begin();
+  for (; m != messages.end(); ++m) {
+    const std::size_t before = body.size();
+    if (m != messages.begin()) body += format.lines ? '\n' : ',';
+    append_message(body, topic, m->handle.partition, m->record, &m->handle, format);
+    if (body.size() + kEndBytes <= room) continue;
+    body.resize(before);
+    break;
   }
+  messages.erase(messages.begin(), m);
   if (list && !format.lines) body += ']';
   body += '\n';
   http::Response response = http::json_response(200, std::move(body));
   if (format.lines) response.content_type = kLines;
+  return response;
+}
+
+// Ends the leases of messages that the response had no room for. One that cannot be ended expires.
+Task<void> give_back(Context& context, metastore::TopicRowPtr row,
+                     std::vector<LeasedMessage> messages) {
+  std::vector<ReceiptHandle> handles;
+  handles.reserve(messages.size());
+  for (const LeasedMessage& m : messages) handles.push_back(m.handle);
+  messages.clear();
+  (void)co_await context.broker.settle_batch(row->topic.name, row->topic.incarnation,
+                                             std::move(handles), SettleMode::nack);
+}
+
+http::Response nothing_response(std::uint32_t unavailable) {
+  http::Response response = http::empty_response(204);
+  if (unavailable > 0) response.headers.add("X-Narad-Unavailable-Partitions", cat(unavailable));
   return response;
 }
 
@@ -86,10 +109,20 @@ Task<http::Response> consume(Context& context, http::Request request) {
   wanted.max = query.max.value_or(1);
   wanted.local_only = query.local_only;
   wanted.wait = query.local_only ? Nanos(0) : query.wait;
-  auto messages = co_await context.broker.consume(std::move(wanted));
-  if (!messages) co_return fail(log, "consume", messages.error());
-  if (messages.value().empty()) co_return http::empty_response(204);
-  co_return messages_response(name, messages.value(), query.max.has_value(), format);
+  std::uint32_t unavailable = 0;
+  wanted.unavailable = &unavailable;
+  auto found = co_await context.broker.consume(std::move(wanted));
+  if (!found) co_return fail(log, "consume", found.error());
+  std::vector<LeasedMessage>& messages = found.value();
+  if (messages.empty()) co_return nothing_response(unavailable);
+  const std::size_t leased = messages.size();
+  http::Response response =
+      messages_response(name, messages, query.max.has_value(), format, context.responses.room());
+  if (messages.size() == leased || !context.responses.charge(response)) {
+    response = ResponseBudget::refusal();
+  }
+  if (!messages.empty()) co_await give_back(context, row, std::move(messages));
+  co_return response;
 }
 
 }  // namespace narad::api

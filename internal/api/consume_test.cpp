@@ -201,5 +201,47 @@ TEST(Timestamp, Milliseconds_AreFloored) {
   EXPECT_EQ(stamp(-1), "timestamp\":-1}");
 }
 
+TEST(Consume, NothingWhileSomePartitionsAreUnavailable_SaysHowMany) {
+  Fixture f;
+  f.topic("t");
+  EXPECT_FALSE(f.get("/v1/topics/t/consume").headers.get("X-Narad-Unavailable-Partitions"));
+  f.broker.unavailable_partitions = 2;
+  const auto response = f.get("/v1/topics/t/consume");
+  EXPECT_EQ(response.status, 204);
+  EXPECT_EQ(response.headers.get("X-Narad-Unavailable-Partitions"), "2");
+}
+
+TEST(Consume, ResponsesThatAreNotRead_StayWithinTheBudgetAndTheRestIsGivenBack) {
+  Options options;
+  options.response_bytes_max = 4u << 20;
+  Fixture f(options);
+  f.topic("t");
+  const auto consume = [&] {
+    for (std::uint64_t i = 0; i < 10; ++i) {
+      f.broker.queue.push_back(leased(0, i, i + 1, "k", std::string(500'000, 'x')));
+    }
+    f.broker.settled.clear();
+    return f.get("/v1/topics/t/consume?max=10");
+  };
+  std::vector<http::Response> unread;
+  std::size_t held = 0;
+  for (;;) {
+    http::Response response = consume();
+    EXPECT_EQ(response.body.size() / 500'000 + f.broker.settled.size(), 10u);
+    for (const auto& [handle, mode] : f.broker.settled) EXPECT_EQ(mode, SettleMode::nack);
+    if (response.status != 200) {
+      EXPECT_EQ(response.status, 503);
+      EXPECT_EQ(response.headers.get("Retry-After"), "1");
+      break;
+    }
+    held += response.body.size();
+    ASSERT_LE(held, options.response_bytes_max);
+    unread.push_back(std::move(response));
+  }
+  EXPECT_EQ(f.get("/v1/topics").status, 200) << "small responses always go out";
+  unread.clear();
+  EXPECT_EQ(consume().status, 200);
+}
+
 }  // namespace
 }  // namespace narad::api

@@ -217,6 +217,8 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
       {"PUT /v1/cluster/throttle", "/v1/cluster/throttle", R"({"max_bytes_per_second":0})", {}},
       {"DELETE /v1/cluster/throttle", "/v1/cluster/throttle", "", {}},
       {"GET /v1/cluster/quarantine", "/v1/cluster/quarantine", "", everybody},
+      {"GET /v1/cluster/features", "/v1/cluster/features", "", everybody},
+      {"POST /v1/cluster/features/raise", "/v1/cluster/features/raise", "", {}},
       {"GET /v1/cluster/moves", "/v1/cluster/moves", "", everybody},
       {"GET /v1/cluster/moves/{id}", "/v1/cluster/moves/7", "", everybody},
       {"POST /v1/cluster/moves",

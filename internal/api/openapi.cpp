@@ -172,7 +172,7 @@ constexpr std::string_view kBeginning = R"json({
           "application/json": {"schema": {"oneOf": [{"$ref": "#/components/schemas/Message"}, {"type": "array", "items": {"$ref": "#/components/schemas/Message"}}]}},
           "application/x-ndjson": {"schema": {"$ref": "#/components/schemas/Message"}}
         }},
-        "204": {"description": "No message within the wait."},
+        "204": {"description": "No message within the wait. If no partition at all can be read, the answer is 503.", "headers": {"X-Narad-Unavailable-Partitions": {"description": "How many partitions could not be read and may hold messages. Absent if all were read.", "schema": {"type": "integer", "minimum": 1}}}},
         "400": {"$ref": "#/components/responses/BadRequest"},
         "401": {"$ref": "#/components/responses/Unauthenticated"},
         "403": {"$ref": "#/components/responses/Forbidden"},

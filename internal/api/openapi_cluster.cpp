@@ -143,6 +143,35 @@ constexpr std::string_view kPaths = R"json(  "/v1/cluster/members": {
       }
     }
   },
+  "/v1/cluster/features": {
+    "get": {
+      "tags": ["cluster"], "operationId": "getFeatures", "summary": "The cluster feature level, and the release of each member",
+      "description": "Every member is asked. One that does not answer within 1.5 s is listed without a version.",
+      "responses": {
+        "200": {"description": "The level and the members.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Features"}}}},
+        "401": {"$ref": "#/components/responses/Unauthenticated"},
+        "429": {"$ref": "#/components/responses/TooManyRequests"}
+      }
+    }
+  },
+  "/v1/cluster/features/raise": {
+    "post": {
+      "tags": ["cluster"], "operationId": "raiseFeatures", "summary": "Raise the feature level to the highest that this node supports",
+      "description": "The leader does this by itself once every member supports the level. It cannot be undone: older releases are refused afterwards.",
+      "parameters": [
+        {"name": "skip_dead", "in": "query", "description": "1: do not wait for dead members. They must be upgraded before they can return.", "schema": {"type": "string", "enum": ["1", "0", "true", "false"]}}
+      ],
+      "responses": {
+        "200": {"description": "The level was raised, or had been reached already.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Features"}}}},
+        "400": {"$ref": "#/components/responses/BadRequest"},
+        "401": {"$ref": "#/components/responses/Unauthenticated"},
+        "403": {"$ref": "#/components/responses/Forbidden"},
+        "409": {"description": "Some members are not known to support the level. The error names them."},
+        "429": {"$ref": "#/components/responses/TooManyRequests"},
+        "503": {"$ref": "#/components/responses/Unavailable"}
+      }
+    }
+  },
   "/v1/cluster/quarantine": {
     "get": {
       "tags": ["cluster"], "operationId": "listQuarantine", "summary": "Copies that nodes keep aside instead of deleting them",
@@ -373,6 +402,9 @@ constexpr std::string_view kSchemas = R"json(    "Members": {
           "data_bytes": {"type": "integer", "minimum": 0, "description": "Of the files in its data directory, up to 30 s ago."},
           "disk_available_bytes": {"type": "integer", "minimum": 0},
           "disk_total_bytes": {"type": "integer", "minimum": 0},
+          "partitions_data_missing": {"type": "integer", "minimum": 1, "description": "With detail=1: how many of its partitions have lost their files. Absent if none has."},
+          "version": {"type": "string", "description": "The release that it runs. Below feature level 2 only with detail=1."},
+          "feature_level": {"type": "integer", "minimum": 1, "description": "The highest feature level that its release supports."},
           "role": {"type": "string", "enum": ["leader", "voter", "non-voter", "none"]},
           "cluster_addr": {"type": "string", "description": "Where other nodes reach it."},
           "last_seen_ms": {"type": "integer", "description": "When the leader last stored that it was heard, by the leader's clock; stored every 10 s."},
@@ -419,6 +451,22 @@ constexpr std::string_view kSchemas = R"json(    "Members": {
             "error": {"type": "string", "description": "Alone: why it is not known."}
           }
         }
+      }
+    },
+    "Features": {
+      "type": "object", "required": ["feature_level", "supported_feature_level", "members"],
+      "properties": {
+        "feature_level": {"type": "integer", "minimum": 1, "description": "The level of the cluster."},
+        "supported_feature_level": {"type": "integer", "minimum": 1, "description": "The highest level that the answering node supports."},
+        "members": {"type": "array", "items": {
+          "type": "object", "required": ["id", "status"],
+          "properties": {
+            "id": {"type": "string"},
+            "status": {"type": "string", "enum": ["alive", "dead"]},
+            "version": {"type": "string"},
+            "feature_level": {"type": "integer", "minimum": 1, "description": "The highest level that it supports."}
+          }
+        }}
       }
     },
     "StopVerdict": {

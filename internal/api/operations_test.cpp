@@ -429,5 +429,44 @@ TEST(OperationAnswers, EveryRule_IsInTheDocument) {
   }
 }
 
+TEST(DryRun, Unsupported_Is400OnEveryRouteThatChangesTheCluster) {
+  Fixture f;
+  f.topic("x");
+  f.broker.calls.clear();
+  int routes = 0;
+  for (const RouteSpec& route : route_table({})) {
+    if (route.audit.empty() || route.has_dry_run) continue;
+    const std::string pattern(route.pattern);
+    const std::string method = pattern.substr(0, pattern.find(' '));
+    std::string path = pattern.substr(pattern.find(' ') + 1);
+    for (std::size_t at = 0; (at = path.find('{')) != path.npos;) {
+      path.replace(at, path.find('}') - at + 1, "x");
+    }
+    const std::string target = path + "?dry_run=true";
+    const auto response = method == "POST"    ? f.post(target)
+                          : method == "PUT"   ? f.put(target, "")
+                          : method == "PATCH" ? f.patch(target, "")
+                                              : f.remove(target);
+    EXPECT_EQ(f.error(response), "this request has no dry run; nothing was changed") << pattern;
+    EXPECT_EQ(response.status, 400) << pattern;
+    ++routes;
+  }
+  EXPECT_GT(routes, 15);
+  EXPECT_TRUE(f.broker.calls.empty());
+}
+
+TEST(DryRun, MisspeltOrMisplaced_Is400AndNothingRuns) {
+  Fixture f;
+  for (const char* query : {"dryrun=1", "dry-run=true", "DRY_RUN=1", "dryRun=1", "dry%2Drun=1",
+                            "dry_run", "dry_run=false&dryrun=1"}) {
+    EXPECT_EQ(f.post(cat("/v1/cluster/rebalance?", query)).status, 400) << query;
+  }
+  EXPECT_EQ(f.post("/v1/cluster/rebalance", R"({"dry_run":true})").status, 400);
+  EXPECT_EQ(f.post("/v1/cluster/rebalance", "dry_run=1").status, 400);
+  EXPECT_TRUE(f.broker.calls.empty());
+  EXPECT_EQ(f.post("/v1/cluster/rebalance?dry_run=true").status, 200);
+  EXPECT_EQ(f.broker.calls, std::vector<std::string>{"rebalance dry"});
+}
+
 }  // namespace
 }  // namespace narad::api

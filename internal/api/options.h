@@ -2,6 +2,8 @@
 // What the API takes from the configuration (http-api 4). Values; set once at start.
 #include <chrono>
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "pkg/base/text.h"
 
@@ -23,6 +25,9 @@ struct Options {
   std::int64_t default_max_acked_ahead = 1024;
   Nanos max_consume_wait = std::chrono::seconds(10);  // 0: kWaitCeiling
   std::uint64_t max_batch_bytes = std::uint64_t{16} << 20;
+  std::uint64_t response_bytes_max = std::uint64_t{256} << 20;  // of all unsent responses together
+  std::vector<std::string> trusted_origins;
+  bool local_hosts_only = false;
 };
 
 inline constexpr Nanos kWaitCeiling = std::chrono::seconds(30);

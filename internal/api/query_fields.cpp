@@ -212,6 +212,8 @@ Result<std::uint64_t> parse_hold_query(http::Query query) {
                      metastore::kHoldMsMax));
 }
 
+Result<bool> parse_raise_query(http::Query query) { return parse_order_switch(query, "skip_dead"); }
+
 Result<bool> parse_rebalance_query(http::Query query) {
   return parse_order_switch(query, "dry_run");
 }

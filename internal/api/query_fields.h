@@ -60,6 +60,8 @@ Result<DrainQuery> parse_drain_query(http::Query query);
 Result<bool> parse_members_query(http::Query query);
 // `hold_ms`: how long a member is to be held for a stop.
 Result<std::uint64_t> parse_hold_query(http::Query query);
+// `skip_dead` of a raise of the feature level.
+Result<bool> parse_raise_query(http::Query query);
 // `dry_run` of a rebalance.
 Result<bool> parse_rebalance_query(http::Query query);
 // The node that a move must go to if it is to be aborted; nothing: wherever it goes.

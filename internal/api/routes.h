@@ -6,6 +6,7 @@
 #include "internal/api/gate.h"
 #include "internal/api/http_metrics.h"
 #include "internal/api/options.h"
+#include "internal/api/response_budget.h"
 #include "internal/api/schemas.h"
 #include "pkg/http/message.h"
 #include "pkg/http/query.h"
@@ -14,7 +15,7 @@ namespace narad::api {
 
 struct Context {
   Context(Env& e, Broker& b, security::Security& s, metrics::Registry& r, Options o)
-      : env(e), broker(b), security(s), registry(r), options(o), http_metrics(r) {}
+      : env(e), broker(b), security(s), registry(r), options(std::move(o)), http_metrics(r) {}
   Env& env;
   Broker& broker;
   security::Security& security;
@@ -22,6 +23,7 @@ struct Context {
   const Options options;
   HttpMetrics http_metrics;
   SchemaCache schemas;
+  ResponseBudget responses{options.response_bytes_max};
   std::uint64_t generated_keys = 0;  // since the start of the process
 };
 
@@ -35,6 +37,9 @@ struct RouteSpec {
   http::RouteOptions options;
   Right right = Right::unset;
   std::string_view audit{};  // the name of an administrative write in the record; empty: none
+  bool has_dry_run = false;  // it takes ?dry_run=
+  // Below this cluster feature level it answers 409 and names the nodes to upgrade.
+  std::uint64_t feature_level = kBaseFeatureLevel;
 };
 // All of them; a route's id is its index here. Batch bodies are limited by `options`.
 std::vector<RouteSpec> route_table(const Options& options);
@@ -55,6 +60,11 @@ Task<http::Response> ack(Context& context, http::Request request);
 Task<http::Response> ack_batch(Context& context, http::Request request);
 // cluster.cpp
 Task<http::Response> list_members(Context& context, http::Request request);
+// features.cpp
+Task<http::Response> get_features(Context& context, http::Request request);
+Task<http::Response> raise_features(Context& context, http::Request request);
+// The 409 of a route that needs `level`; nothing if the cluster has reached it after all.
+Task<std::optional<http::Response>> refuse_below_level(Context& context, std::uint64_t level);
 // moves.cpp
 Task<http::Response> list_moves(Context& context, http::Request request);
 Task<http::Response> get_move(Context& context, http::Request request);

@@ -27,6 +27,7 @@ class FakeBroker final : public Broker {
   std::optional<Error> refuse_produce, refuse_write, refuse_stats;
   std::vector<ConsumeRequest> consumes;
   std::optional<Error> refuse_consume;
+  std::uint32_t unavailable_partitions = 0;
   std::function<Task<void>()> before_consume;  // a long poll
   std::deque<LeasedMessage> queue;             // consume takes from its front
   std::vector<ReplayRequest> replays;
@@ -159,6 +160,7 @@ class FakeBroker final : public Broker {
     consumes.push_back(request);
     if (before_consume) co_await before_consume();
     if (refuse_consume) co_return *refuse_consume;
+    *request.unavailable = unavailable_partitions;
     std::vector<LeasedMessage> out;
     while (out.size() < request.max && !queue.empty()) {
       out.push_back(std::move(queue.front()));
@@ -234,6 +236,10 @@ class FakeBroker final : public Broker {
   Task<Result<StopVerdict>> safe_to_stop(std::string node) override {
     calls.push_back(cat("safe_to_stop ", node));
     co_return stop_verdict;
+  }
+  Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) override {
+    calls.push_back(cat("raise to ", raise.level));
+    co_return ok();
   }
   Task<Result<RebalanceOutcome>> rebalance(bool dry_run) override {
     calls.push_back(dry_run ? "rebalance dry" : "rebalance");

@@ -300,5 +300,14 @@ TEST(Routing, UnknownPathsAndMethods_AreAnsweredAsText) {
   EXPECT_EQ(f.error(f.get("/v1/topics/a%2Fb")), "topic not found");
 }
 
+TEST(AdministrativeWrite, DataDirectoryIsGone_Is503AndNothingIsChanged) {
+  Fixture f;
+  f.broker.ready.data_lost = "/data was removed";
+  const auto response = f.post("/v1/topics", R"({"name":"t"})");
+  EXPECT_EQ(response.status, 503);
+  EXPECT_TRUE(f.error(response).starts_with("/data was removed"));
+  EXPECT_TRUE(f.broker.calls.empty());
+}
+
 }  // namespace
 }  // namespace narad::api

@@ -1,6 +1,9 @@
 #include "internal/cluster/controller.h"
 
+#include <algorithm>
+
 #include "internal/cluster/placement.h"
+#include "internal/metastore/features.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {
@@ -72,6 +75,7 @@ Task<void> Controller::lead(std::uint64_t term) {
   leadership_.liveness.elected(env_.clock.mono());
   leadership_.drains.clear();
   leadership_.rooms.clear();
+  leadership_.releases.clear();
   leadership_.clocks = {};
   leadership_.term = term;
   leadership_.began.notify_all();
@@ -87,6 +91,7 @@ Task<void> Controller::lead(std::uint64_t term) {
       co_await depart();
       co_await release();
       co_await assign();
+      co_await raise_feature_level();
     }
     co_await sleep_for(env_, options_.look);
     leadership_.liveness.awake(env_.clock.mono());
@@ -207,6 +212,24 @@ Task<void> Controller::release() {
                    {"node", entry.id});
     metastore::Command command = std::move(entry);
     co_await propose(std::move(command), "release member");
+  }
+}
+
+// Once every member is alive and has reported, in this term, that it supports this release's level.
+Task<void> Controller::raise_feature_level() {
+  const metastore::ViewPtr view = consensus_.view();
+  if (view->feature_level >= kSupportedFeatureLevel) co_return;
+  const RaftView raft = consensus_.raft();
+  std::vector<std::string> configured;
+  for (const raft::Member& member : raft.configuration.members()) configured.push_back(member.node);
+  const auto members = metastore::member_support(*view, configured, leadership_.releases);
+  if (std::ranges::any_of(members, &metastore::MemberSupport::dead)) co_return;
+  if (!metastore::lacking(members, kSupportedFeatureLevel, false).empty()) co_return;
+  metastore::Command entry =
+      metastore::RaiseFeatureLevel{kSupportedFeatureLevel, view->versions.members};
+  co_await propose(std::move(entry), "raise the feature level");
+  if (consensus_.view()->feature_level == kSupportedFeatureLevel) {
+    NARAD_LOG_INFO(env_.log, "feature level raised", {"level", kSupportedFeatureLevel});
   }
 }
 

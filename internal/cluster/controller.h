@@ -1,8 +1,9 @@
 #pragma once
 // What the leader does by itself: founding entry, stamps, dead marks, promotions, departures,
-// partitions that nobody owns, and (balancer.h) those that are to live elsewhere. On gaining
-// leadership at once and then every second: a look costs next to nothing when nothing is to be
-// done. Lives on the node's loop of every node and sleeps where that does not lead.
+// partitions that nobody owns, the feature level, and (balancer.h) those that are to live
+// elsewhere. On gaining leadership at once and then every second: a look costs next to nothing when
+// nothing is to be done. Lives on the node's loop of every node and sleeps where that does not
+// lead.
 //
 // Everything it does is an entry whose preconditions apply() checks again, or one membership change
 // of Raft; it repeats what is not done at its next look, so no outcome needs to be remembered.
@@ -47,6 +48,7 @@ class Controller {
   Task<void> depart();
   Task<void> release();
   Task<void> assign();
+  Task<void> raise_feature_level();
   Task<void> propose(metastore::Command entry, const char* what);
   bool leads(std::uint64_t term) const;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/cluster/reasons.h"
+#include "internal/metastore/features.h"
 #include "internal/peer/server.h"
 #include "pkg/base/text.h"
 
@@ -30,7 +31,11 @@ http::Response respond(const std::variant<Answer, MemberRefusal>& outcome) {
   return http::json_response(200, wire::encode(std::get<Answer>(outcome)) + "\n");
 }
 
-bool says_something_new(const metastore::Member& m, const wire::MemberInfo& info) {
+bool says_something_new(const metastore::State& state, const metastore::Member& m,
+                        const wire::MemberInfo& info) {
+  metastore::RegisterMember stored;
+  metastore::set_release(stored, state, info.release);
+  if (m.version != stored.version || m.feature_level != stored.feature_level) return true;
   return m.status == metastore::MemberStatus::dead || m.http_addr != info.http_addr ||
          m.cluster_addr != info.cluster_addr || m.boot_id != info.boot_id || m.disks != info.disks;
 }
@@ -103,6 +108,15 @@ std::optional<MemberRefusal> Desk::refuse_removed(const std::string& id) const {
   return r;
 }
 
+// The level never falls, so any applied state is enough to refuse.
+std::optional<MemberRefusal> Desk::refuse_too_old(const wire::MemberInfo& info) const {
+  const std::uint64_t level = consensus_.view()->feature_level;
+  if (info.release.feature_level >= level) return std::nullopt;
+  return refusal(Refused::too_old, cat("node ", info.id, " runs version ", info.release.version,
+                                       ", which is too old for this cluster (feature level ", level,
+                                       "): upgrade it"));
+}
+
 Task<Result<metastore::Member>> Desk::registered(const wire::MemberInfo& info) {
   metastore::RegisterMember entry;
   entry.id = info.id;
@@ -111,6 +125,7 @@ Task<Result<metastore::Member>> Desk::registered(const wire::MemberInfo& info) {
   entry.boot_id = info.boot_id;
   entry.disks = info.disks;
   entry.now = env_.clock.wall_millis();
+  metastore::set_release(entry, *consensus_.view(), info.release);
   metastore::Command command = std::move(entry);
   NARAD_CO_TRY(auto result,
                metastore::require_done(co_await consensus_.propose(std::move(command))));
@@ -120,6 +135,7 @@ Task<Result<metastore::Member>> Desk::registered(const wire::MemberInfo& info) {
 Task<HeartbeatOutcome> Desk::heartbeat(wire::HeartbeatRequest request) {
   const std::string& id = request.member.id;
   if (auto removed = refuse_removed(id)) co_return *removed;
+  if (auto old = refuse_too_old(request.member)) co_return *old;
   if (auto elsewhere = not_here()) co_return *elsewhere;
   const RaftView raft = consensus_.raft();
   const raft::Member* configured = raft.configuration.find_node(id);
@@ -135,6 +151,7 @@ Task<HeartbeatOutcome> Desk::heartbeat(wire::HeartbeatRequest request) {
   }
   leadership_.liveness.heard(id, env_.clock.mono());
   leadership_.drains[id] = request.drain;
+  leadership_.releases[id] = request.member.release;
   leadership_.rooms.erase(id);
   if (!request.room.disks.empty()) leadership_.rooms.emplace(id, request.room);
   if (request.wall.value() != 0) leadership_.clocks.heard(id, env_.clock.boot(), request.wall);
@@ -144,12 +161,13 @@ Task<HeartbeatOutcome> Desk::heartbeat(wire::HeartbeatRequest request) {
   // A dead mark on its way may commit after that round: its outcome comes first.
   while (leadership_.liveness.marking(id)) co_await leadership_.settled.wait();
   if (auto removed = refuse_removed(id)) co_return *removed;
+  if (auto old = refuse_too_old(request.member)) co_return *old;
 
   wire::HeartbeatAnswer answer;
   answer.index = round.value();
   const metastore::ViewPtr view = consensus_.view();
   const metastore::Member* member = view->members.find(id);
-  if (member == nullptr || says_something_new(*member, request.member)) {
+  if (member == nullptr || says_something_new(*view, *member, request.member)) {
     auto row = co_await registered(request.member);
     if (!row) {
       if (auto removed = refuse_removed(id)) co_return *removed;
@@ -222,6 +240,8 @@ Task<JoinOutcome> Desk::join(wire::JoinRequest request) {
                       cat("this is cluster ", cluster, ", not ", to_hex16(request.cluster_id)));
   }
   if (auto removed = refuse_removed(info.id)) co_return *removed;
+  if (auto old = refuse_too_old(info)) co_return *old;
+  leadership_.releases.erase(info.id);  // until its first heartbeat
   if (auto let = co_await let_in(info); !let) {
     if (let.error().code() == Errc::conflict) {
       co_return refusal(Refused::replaced, let.error().text());

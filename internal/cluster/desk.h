@@ -60,6 +60,7 @@ class Desk {
   Task<Result<>> let_in(const wire::MemberInfo& info);
   std::optional<wire::MemberRefusal> not_here() const;
   std::optional<wire::MemberRefusal> refuse_removed(const std::string& id) const;
+  std::optional<wire::MemberRefusal> refuse_too_old(const wire::MemberInfo& info) const;
 
   static Task<http::Response> serve_heartbeat(Desk* self, peer::Sender sender, http::Request r);
   static Task<http::Response> serve_join(Desk* self, peer::Sender sender, http::Request r);

@@ -20,6 +20,7 @@ struct Leadership {
   // By member, as last heard in this term.
   std::map<std::string, wire::DrainStatus> drains;
   std::map<std::string, wire::MemberRoom> rooms;
+  std::map<std::string, NodeRelease> releases;
   MemberClocks clocks;
   Event settled;  // after each Liveness::mark_ended()
   Event began;    // this node leads, since now

@@ -62,7 +62,7 @@ class DataDirCheck {
     for (const std::string& name : *names) {
       static constexpr std::string_view kKnown[] = {
           "LOCK",   "node.json", "disk.id",     "topics",     "ingress", "metastore", ".deleted",
-          ".moves", "audit",     ".quarantine", "lost+found", "clock",   "draining"};
+          ".moves", "audit",     ".quarantine", "lost+found", "clock",   "draining",  ".reserve"};
       if (std::find(std::begin(kKnown), std::end(kKnown), name) == std::end(kKnown)) {
         report_stray_name(in_, root_, name);
       }
@@ -163,6 +163,7 @@ class DataDirCheck {
     const auto topics = names_in(in_, topics_path);
     if (!topics) return;
     for (const std::string& topic : *topics) {
+      if (is_volume_entry(topic)) continue;
       const std::string path = join_path(topics_path, topic);
       if (!validate_topic_name(topic)) {
         in_.report.problem(path, "is not named like a topic").remedy = "move it away";
@@ -193,7 +194,7 @@ class DataDirCheck {
     const auto names = names_in(in_, path);
     if (!names) return;
     for (const std::string& name : *names) {
-      if (name == "topic.incarnation") continue;
+      if (name == "topic.incarnation" || is_volume_entry(name)) continue;
       const std::string inner = join_path(path, name);
       const std::size_t digits = std::min(name.find('.'), name.size());
       const auto number = name.starts_with('p')

@@ -21,6 +21,7 @@ class ReadOnlyFs final : public FileSystem {
     return fs_.list(directory);
   }
   Result<FileStat> stat(const std::string& path) override { return fs_.stat(path); }
+  Result<FileStat> stat_link(const std::string& path) override { return fs_.stat_link(path); }
   Result<DiskSpace> space(const std::string& path) override { return fs_.space(path); }
 
   Result<void> remove(const std::string& path) override;

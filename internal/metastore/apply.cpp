@@ -286,6 +286,7 @@ std::string member_problem(const RegisterMember& c) {
     if (disk.empty()) return "a disk needs an id";
     if (disk.size() > kMemberIdBytesMax) return "the id of a disk is too long";
   }
+  if (c.version.size() > kVersionBytesMax) return "the version of the member is too long";
   for (const std::string* text : {&c.http_addr, &c.cluster_addr, &c.boot_id}) {
     if (text->size() > kMemberAddressBytesMax) return "an address of the member is too long";
   }
@@ -601,6 +602,8 @@ CommandResult run(State& state, RaftIndex index, const RegisterMember& c) {
   member.cluster_addr = c.cluster_addr;
   member.boot_id = c.boot_id;
   member.disks = c.disks;
+  member.version = c.version;
+  member.feature_level = c.feature_level;
   member.status = MemberStatus::alive;
   member.dead_mark = RaftIndex(0);
   member.wal_lost = false;  // it is back, and so is its WAL
@@ -808,6 +811,15 @@ CommandResult run(State& state, RaftIndex index, const DeleteUser& c) {
   state.users.erase(c.username);
   state.versions.users = index;
   return done(std::move(user));
+}
+
+CommandResult run(State& state, RaftIndex, const RaiseFeatureLevel& c) {
+  if (c.level <= state.feature_level) return done();
+  if (c.members != state.versions.members) {
+    return refuse(ResultCode::conflict, "the members changed while their releases were checked");
+  }
+  state.feature_level = c.level;
+  return done();
 }
 
 CommandResult run(State&, RaftIndex, const Unsupported& c) {

@@ -1,5 +1,6 @@
 #include "internal/metastore/codec.h"
 
+#include "internal/metastore/features.h"
 #include "internal/metastore/fields.h"
 
 namespace narad::metastore {
@@ -19,6 +20,7 @@ struct Summary {
   std::uint64_t placed = 0;
   std::optional<std::uint64_t> move_rate;
   bool moves_paused = false;
+  std::uint64_t feature_level = 0;  // 0: the base level, which is not written
 };
 
 template <Described<Summary> C, class F>
@@ -33,6 +35,7 @@ void describe(C& s, F& f) {
   f("placed", s.placed);
   f("move_rate", s.move_rate);
   f.later("moves_paused", s.moves_paused);
+  f.later("feature_level", s.feature_level);
 }
 
 template <Described<DecodedTopic> C, class F>
@@ -98,6 +101,8 @@ void describe(C& m, F& f) {
   f.later("hold_id", m.hold_id);
   f.later("hold_ms", m.hold_ms);
   f.later("held_at_ms", m.held_at);
+  f.later("version", m.version);
+  f.later("feature_level", m.feature_level);
   f("changed_at", m.changed_at);
 }
 
@@ -171,8 +176,8 @@ Result<T> decode(std::string_view what, std::string_view text) {
 }  // namespace
 
 std::string encode_summary(const State& s) {
-  return encode(
-      Summary{s.cluster_id, s.applied, s.versions, s.placed, s.move_rate, s.moves_paused});
+  return encode(Summary{s.cluster_id, s.applied, s.versions, s.placed, s.move_rate, s.moves_paused,
+                        s.feature_level == kBaseFeatureLevel ? 0 : s.feature_level});
 }
 std::string encode_topic(const Topic& topic, RaftIndex changed_at) {
   return encode(DecodedTopic{topic, changed_at});
@@ -193,7 +198,8 @@ Result<void> decode_summary(std::string_view text, State& out) {
   out.placed = s.placed;
   out.move_rate = s.move_rate;
   out.moves_paused = s.moves_paused;
-  return ok();
+  out.feature_level = s.feature_level == 0 ? kBaseFeatureLevel : s.feature_level;
+  return check_supported(out.feature_level);
 }
 Result<DecodedTopic> decode_topic(std::string_view text) {
   return decode<DecodedTopic>("topic", text);

@@ -72,6 +72,8 @@ template <>
 constexpr std::string_view kOp<HoldMember> = "hold_member";
 template <>
 constexpr std::string_view kOp<ReleaseMember> = "release_member";
+template <>
+constexpr std::string_view kOp<RaiseFeatureLevel> = "raise_feature_level";
 
 // The partition that a command about a move is about.
 template <class C, class F>
@@ -239,6 +241,14 @@ void describe(C& c, F& f) {
   f("boot_id", c.boot_id);
   f("disks", c.disks);
   f("now_ms", c.now);
+  f.later("version", c.version);
+  f.later("feature_level", c.feature_level);
+}
+
+template <Described<RaiseFeatureLevel> C, class F>
+void describe(C& c, F& f) {
+  f("level", c.level);
+  f("members", c.members);
 }
 
 template <Described<Heartbeats> C, class F>

@@ -87,6 +87,9 @@ struct RegisterMember {
   std::string boot_id;
   std::vector<std::string> disks;
   UnixMillis now{0};  // the leader's clock
+  // Its release. Needs feature level 2; see set_release() in features.h.
+  std::string version = {};
+  std::uint64_t feature_level = 0;
 };
 
 // Stamps the live ones among `ids`; dead and unknown ones are left alone.
@@ -278,6 +281,13 @@ struct ReleaseMember {
   RaftIndex hold_id{0};
 };
 
+// Raises the cluster's feature level. Refused if the members have changed since version `members`,
+// at which their releases were checked. A level that was reached already changes nothing.
+struct RaiseFeatureLevel {
+  std::uint64_t level = 0;
+  RaftIndex members{0};  // Versions::members
+};
+
 // Anything this build cannot apply.
 struct Unsupported {
   std::string op;  // as far as it could be read
@@ -289,7 +299,7 @@ using Command =
                  MarkUsed, RegisterMember, Heartbeats, MarkDead, SetDraining, Leaving, RemoveMember,
                  CreateUser, SetUserGrants, SetUserPassword, DeleteUser, SetTarget, ArmFreeze,
                  VoidFreeze, CompleteMove, ForcePromote, ClearTarget, SetMoveRate, PauseMove,
-                 PauseMoves, HoldMember, ReleaseMember, Unsupported>;
+                 PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel, Unsupported>;
 
 // Bounds of what a member says of itself.
 inline constexpr std::size_t kMemberIdBytesMax = 255;

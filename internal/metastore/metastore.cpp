@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "internal/metastore/apply.h"
+#include "internal/metastore/features.h"
 #include "internal/metastore/outcome.h"
 #include "internal/metastore/snapshot.h"
 #include "internal/metastore/storage.h"
@@ -86,7 +87,8 @@ struct Metastore::Impl final : raftnode::StateMachine {
   std::map<raft::ProposalId, ProposalPtr> waiting;
   bool closing = false;
   bool stop_writer = false, writer_ended = false;
-  bool dead = false;  // a sync failed: the process is about to end
+  bool dead = false;     // a sync failed: the process is about to end
+  bool too_old = false;  // for the cluster's feature level: likewise
 
   // Who leads, counted: what was true under one says nothing under the next.
   std::uint64_t leader_epoch = 1;
@@ -129,6 +131,7 @@ struct Metastore::Impl final : raftnode::StateMachine {
 // ---- the applied state --------------------------------------------------------------------------
 
 void Metastore::Impl::apply(std::span<const raft::Entry> entries) {
+  if (too_old) return;
   auto after = std::make_shared<State>(*view);
   std::vector<std::pair<raft::ProposalId, CommandResult>> results;
   for (const raft::Entry& e : entries) {
@@ -140,6 +143,12 @@ void Metastore::Impl::apply(std::span<const raft::Entry> entries) {
     }
     const raft::ProposalId id{e.index, e.term};
     if (waiting.contains(id)) results.emplace_back(id, std::move(result));
+  }
+  if (const auto supported = check_supported(after->feature_level); !supported) {
+    // The entries that follow may mean nothing to this release, so none of this is published.
+    too_old = dead = true;
+    env.process.exit(kExitFailure, supported.error().text());
+    return;
   }
   view = after;
   for (auto& [id, result] : results) {
@@ -473,6 +482,10 @@ Task<Result<CommandResult>> Metastore::propose(Command command) {
   if (std::holds_alternative<Unsupported>(command)) {
     State scratch;
     co_return apply(scratch, RaftIndex(1), command);
+  }
+  if (const std::uint64_t level = level_needed(command); level > impl_->view->feature_level) {
+    co_return Error(Errc::conflict, cat(op_name(command), " needs cluster feature level ", level,
+                                        "; see narad cluster features"));
   }
   std::string encoded = encode(command);
   if (encoded.size() > kCommandBytesMax) co_return too_large(encoded.size());

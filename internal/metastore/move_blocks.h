@@ -44,6 +44,9 @@ inline constexpr std::array kBlockTexts{
         "source_data_missing",
         "FROM does not find its files of the partition, and TO has copied nothing: stop FROM, "
         "mount the right disk and start it again. If that disk is lost, abort the move"},
+    BlockText{"repeated_failure",
+              "the same step has failed five times in the same way on TO. TO keeps trying: fix the "
+              "cause that the last error names. If FROM is alive, the move can also be aborted"},
 };
 
 // The text of a word, with the nodes' names; empty for one that is not known here, such as that of

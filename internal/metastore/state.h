@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "internal/metastore/row_map.h"
+#include "internal/model/feature_level.h"
 #include "internal/model/topic.h"
 #include "internal/model/user.h"
 
@@ -61,6 +62,9 @@ struct Member {
   RaftIndex hold_id{0};       // entry; 0: it is not held
   std::uint64_t hold_ms = 0;  // counted by the leader
   UnixMillis held_at{0};      // by the proposer's clock: for people
+  // Its release as of its last start; stored from feature level 2 on, and empty and 0 before.
+  std::string version = {};
+  std::uint64_t feature_level = 0;
 
   std::string_view key() const { return id; }
   bool held() const { return hold_id.value() != 0; }
@@ -164,6 +168,7 @@ struct State {
   // limit. Nothing: each node goes by its own configuration.
   std::optional<std::uint64_t> move_rate;
   bool moves_paused = false;  // all of them are to wait
+  std::uint64_t feature_level = kBaseFeatureLevel;
   RowMap<TopicRow> topics;
   RowMap<Member> members;
   RowMap<Tombstone> tombstones;

@@ -14,6 +14,8 @@ constexpr std::string_view kName = kStateName;
 // PRAGMA user_version. Format 1 had the log of a lone voter in a table of its own.
 constexpr std::int64_t kFormatVersion = 2;
 constexpr std::int64_t kFormatWithLog = 1;
+// The same tables once the feature level has been raised, so that release 0.1.0 refuses them.
+constexpr std::int64_t kFormatWithLevel = 3;
 // Not synced commit by commit: what is missing after a power cut is applied again from the log.
 constexpr sqlite::Options kOptions{sqlite::OpenAs::create, sqlite::Synchronous::normal, 1000};
 
@@ -92,10 +94,10 @@ Error damaged(const std::string& path, const Error& why) {
 
 Result<std::int64_t> read_version(sqlite::Database& db) {
   NARAD_TRY(auto version, db.query_int64("PRAGMA user_version"));
-  if (version == kFormatVersion || version == kFormatWithLog) return version;
+  if (version >= kFormatWithLog && version <= kFormatWithLevel) return version;
   return Error(Errc::internal,
                cat("metastore: ", db.path(), " has format ", version, "; this release reads ",
-                   kFormatVersion, ". Nothing was changed. Start the release that wrote it"));
+                   kFormatWithLevel, ". Nothing was changed. Start the release that wrote it"));
 }
 
 Error inconsistent(std::string text) { return Error(Errc::data_loss, std::move(text)); }
@@ -295,6 +297,9 @@ Result<void> write_difference(Statements& sql, const State& before, const State&
     note(b != nullptr ? sql.move.run(b->id, encode_move(*b)) : sql.drop_move.run(a->id));
   });
   if (failure) return *failure;
+  if (after.feature_level != before.feature_level) {
+    NARAD_TRY(sql.db.exec(cat("PRAGMA user_version = ", kFormatWithLevel)));
+  }
   return sql.summary.run(encode_summary(after));
 }
 

@@ -464,7 +464,7 @@ TEST(Store, FormatOfAnotherRelease_IsRefusedUnchanged) {
   auto f = Fixture::open(fs);
   ASSERT_FALSE(f);
   EXPECT_EQ(f.error().code(), Errc::internal);
-  EXPECT_NE(f.error().text().find("has format 9; this release reads 2"), std::string::npos);
+  EXPECT_NE(f.error().text().find("has format 9; this release reads 3"), std::string::npos);
 }
 
 }  // namespace

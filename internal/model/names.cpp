@@ -23,6 +23,10 @@ Result<void> validate_topic_name(std::string_view name) {
                "invalid topic name: use 1 to 255 of A-Z a-z 0-9 . _ - (and not \".\" or \"..\")");
 }
 
+bool is_volume_entry(std::string_view name) {
+  return name.starts_with('@') || name == "lost+found";
+}
+
 PartitionId partition_of_key(std::string_view key, std::uint32_t partitions) {
   NARAD_ASSERT(partitions > 0);
   return PartitionId(fnv1a32(key) % partitions);

@@ -29,4 +29,8 @@ std::string partition_directory_name(PartitionId partition);
 // among them).
 std::optional<PartitionId> parse_partition_directory_name(std::string_view name);
 
+// Whether an entry of `topics/` or of a topic's directory belongs to a volume that is mounted
+// there, and not to a topic: `lost+found`, or a work directory such as `@moves`.
+bool is_volume_entry(std::string_view name);
+
 }  // namespace narad

@@ -28,6 +28,8 @@ class SourceCalls {
   // At most `length` committed bytes from `from`; fewer at the end of what is committed.
   virtual Task<Result<std::string>> chunk(std::string node, wire::MoveRef move, Offset base,
                                           std::uint64_t from, std::uint64_t length) = 0;
+  // Within a move: the digests of the bytes as they were written. With move_id 0: of the bytes as
+  // the owner reads them from its device now.
   virtual Task<Result<wire::SegmentDigests>> digests(std::string node, wire::MoveRef move,
                                                      Offset base) = 0;
   virtual Task<Result<wire::FreezeAnswer>> freeze(std::string node,

@@ -7,13 +7,11 @@
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
-#include "pkg/seglog/origin_table.h"
 
 namespace narad::moves {
 namespace {
 
 constexpr std::size_t kScanWindow = 1u << 20;
-constexpr std::size_t kControlBytesMax = seglog::kHeaderBytes + 12 + 24 * seglog::kOriginsMax;
 
 Result<void> find_segments(FileSystem& fs, const std::string& directory, LocalCopy& copy) {
   NARAD_TRY(auto names, fs.list(directory));
@@ -43,23 +41,23 @@ Result<void> read_hwm(FileSystem& fs, const std::string& directory, LocalCopy& c
   return ok();
 }
 
-Result<void> identify(FileSystem& fs, const std::string& directory, LocalCopy& copy) {
-  for (std::size_t i = copy.segments.size(); i-- > 0 && !copy.log;) {
+// Each control frame names the log, and the last commit of the segment before it.
+Result<void> read_controls(FileSystem& fs, const std::string& directory, LocalCopy& copy) {
+  for (std::size_t i = copy.segments.size(); i-- > 0;) {
     const std::string path = join_path(directory, seglog::segment_name(copy.segments[i].base));
-    NARAD_TRY(auto file, fs.open(path, OpenMode::read));
-    Bytes head(kControlBytesMax);
-    NARAD_TRY(std::size_t n, read_up_to(*file, head, 0));
-    const auto check = seglog::decode_control_frame(ByteView(head).first(n));
+    NARAD_TRY(const auto check, seglog::read_control(fs, path));
     if (check.status == seglog::HeaderStatus::unsupported) {
       return Error(Errc::unavailable, cat(path, " was written by a newer release; upgrade"));
     }
-    if (check.status == seglog::HeaderStatus::good) copy.log = check.control.log;
+    const bool good = check.status == seglog::HeaderStatus::good;
+    if (good && !copy.log) copy.log = check.control.log;
+    if (good && i > 0) copy.segments[i - 1].last_commit = check.control.commit_time;
   }
   return ok();
 }
 
 Result<void> find_end(FileSystem& fs, const std::string& directory, LocalCopy& copy) {
-  const LocalSegment& last = copy.segments.back();
+  LocalSegment& last = copy.segments.back();
   copy.end = std::max(copy.end, last.base);
   if (!copy.log) return ok();
   const std::string path = join_path(directory, seglog::segment_name(last.base));
@@ -75,7 +73,9 @@ Result<void> find_end(FileSystem& fs, const std::string& directory, LocalCopy& c
     NARAD_TRY(bool more, scanner.next());
     if (!more) return ok();
     const seglog::ScanItem& item = scanner.item();
-    if (item.kind == seglog::ScanItem::Kind::frame) copy.end = std::max(copy.end, item.to);
+    if (item.kind != seglog::ScanItem::Kind::frame) continue;
+    copy.end = std::max(copy.end, item.to);
+    last.last_commit = item.header.commit_time;
   }
 }
 
@@ -86,7 +86,7 @@ Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory) 
   NARAD_TRY(find_segments(fs, directory, copy));
   NARAD_TRY(read_hwm(fs, directory, copy));
   if (copy.segments.empty()) return copy;
-  NARAD_TRY(identify(fs, directory, copy));
+  NARAD_TRY(read_controls(fs, directory, copy));
   NARAD_TRY(find_end(fs, directory, copy));
   return copy;
 }

@@ -134,6 +134,7 @@ Step Mover::next(Nanos now) {
     return step;
   }
   step.what = stage_;
+  acting_ = {stage_, draining_};
   step.frozen = stage_ == Do::pass && draining_ && round_passes_ == 0;
   if (freeze_) step.epoch = freeze_->epoch;
   if (forced_) step.epoch = 0;
@@ -191,7 +192,30 @@ void Mover::begin_attempt(Nanos now) {
   forced_ = false;
 }
 
+// Failures that already have a reason of their own to be shown as blocked are not counted: a dead
+// source, and those of blocked().
+void Mover::count_failure(const std::string& why) {
+  step_failed_ = true;
+  if (dead_ || over_ || blocked_went_back_) {
+    failures_ = {};
+    return;
+  }
+  std::string message = why;
+  std::erase_if(message, [](char c) { return c >= '0' && c <= '9'; });
+  if (failures_.step != acting_ || failures_.message != message) {
+    failures_ = {acting_, std::move(message), 0};
+  }
+  if (failures_.count < kSameFailuresMax && ++failures_.count == kSameFailuresMax) {
+    note(Note::keeps_failing);
+  }
+}
+
+void Mover::on_step_ended() {
+  if (!std::exchange(step_failed_, false) && failures_.step == acting_) failures_ = {};
+}
+
 void Mover::retry_from(Do what, Nanos now, Nanos jitter, std::string why) {
+  count_failure(why);
   last_error_ = std::move(why);
   stage_ = what;
   wait_until_ = now + timing_.retry + jitter;
@@ -199,6 +223,7 @@ void Mover::retry_from(Do what, Nanos now, Nanos jitter, std::string why) {
 
 // The attempt failed: the freeze is not held while nothing comes of it.
 void Mover::pause(Nanos now, Nanos jitter, std::string why) {
+  count_failure(why);
   last_error_ = std::move(why);
   forced_ = false;
   forced_tried_ = false;
@@ -465,7 +490,30 @@ void Mover::count_verify_failure(Nanos now) {
   after_let_go_ = Do::wait;
 }
 
-void Mover::on_started_over(Nanos now) { begin_attempt(now); }
+// No freeze has to vouch for this finding: it does not depend on what the source lists.
+void Mover::on_copy_damaged(Nanos now, Nanos jitter, std::string why) {
+  const bool known = std::exchange(copy_damaged_, true);
+  if (dead_) {
+    // It may be the last copy, so it stays. It is fetched anew if the source returns.
+    if (!known) note(Note::unverifiable);
+    if (!forced_) {
+      pause(now, jitter, std::move(why));
+      return;
+    }
+    last_error_ = std::move(why);
+    forced_tried_ = true;
+    start_copying();
+    return;
+  }
+  last_error_ = std::move(why);
+  count_verify_failure(now);
+  if (!freeze_) on_let_go(now);
+}
+
+void Mover::on_started_over(Nanos now) {
+  copy_damaged_ = false;
+  begin_attempt(now);
+}
 
 // ---- fence, install, flip
 // ------------------------------------------------------------------------------
@@ -660,6 +708,7 @@ void Mover::on_refused(Nanos now, Nanos jitter, std::string why) {
 void Mover::on_data_missing(Nanos now, Nanos jitter, std::string why) {
   on_failed(now, jitter, std::move(why));
   data_missing_ = true;
+  failures_ = {};
 }
 
 void Mover::on_failed(Nanos now, Nanos jitter, std::string why) {
@@ -736,6 +785,11 @@ void Mover::on_rearm_refused(Nanos) {
   if (freeze_) freeze_->lost = true;
 }
 
+void Mover::on_copied(Nanos now) {
+  if (failures_.step.first == Do::pass && !failures_.step.second) failures_ = {};
+  on_progress(now);
+}
+
 void Mover::on_progress(Nanos now) {
   waits_for_source_ = false;  // not only at the end of a pass, which may take hours
   if (freeze_) freeze_->progress_at = now;
@@ -773,9 +827,11 @@ std::string_view Mover::phase() const {
 
 std::string_view Mover::blocked() const {
   if (blocked_unverifiable_ || unverifiable_without_source_) return "copy_unverifiable";
+  if (copy_damaged_ && dead_) return "copy_unverifiable";
   if (behind_) return "source_dead_copy_behind";
   if (blocked_went_back_) return "source_went_back";
   if (waits_for_source_ && data_missing_) return "source_data_missing";
+  if (failures_.count == kSameFailuresMax && !dead_ && !resting_) return "repeated_failure";
   return {};
 }
 

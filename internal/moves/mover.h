@@ -99,7 +99,7 @@ enum class Do : std::uint8_t {
   resolve,     // a barrier, then the row [on_row]
   pass,        // list, and fetch what lacks [on_pass, on_overtaken, on_went_back]
   prepare,     // the topic's directory, of this incarnation [on_prepared]
-  freeze,      // [on_frozen, on_refused]
+  freeze,      // read the copy back, then freeze [on_frozen, on_refused, on_copy_damaged]
   verify,      // [on_verified]
   fence,       // [on_fenced, on_refused]
   start_over,  // throw away what is staged, if the source has it [on_started_over, on_refused]
@@ -138,7 +138,10 @@ enum class Note : std::uint8_t {
   prepare_refused,   // INC-4
   flip_unresolved,   // FLP-10: no more proposals
   take_off_refused,  // INS-8
+  keeps_failing,     // the same step failed in the same way kSameFailuresMax times
 };
+
+inline constexpr std::uint32_t kSameFailuresMax = 5;
 
 enum class ProposalOutcome : std::uint8_t { done, refused, unknown, not_applied };
 
@@ -176,6 +179,9 @@ class Mover {
   // `highest_hwm`: that the source ever named; nothing if it was never reached.
   void on_verified(Nanos now, Nanos jitter, std::string problem, Offset end,
                    std::optional<Offset> highest_hwm);
+  // A staged file differs from the bytes that were received. It ends a pass, the freeze step before
+  // the source is asked, or a verify without the source, and counts as a failed verify.
+  void on_copy_damaged(Nanos now, Nanos jitter, std::string why);
   void on_fenced(Nanos now);
   void on_started_over(Nanos now);
   void on_finished(Nanos now);
@@ -192,6 +198,9 @@ class Mover {
   // A failure for which the source gives the reason that its files are gone.
   void on_data_missing(Nanos now, Nanos jitter, std::string why);
 
+  // After the outcome of each step. A step that did not fail ends its own series of failures.
+  void on_step_ended();
+
   // ---- the freeze, kept beside the steps
   enum class Keep : std::uint8_t { nothing, wait, rearm, let_go };
   struct Keeping {
@@ -204,6 +213,8 @@ class Mover {
   void on_rearm_refused(Nanos now);
   // Bytes landed, a sync ended: the drain lives.
   void on_progress(Nanos now);
+  // The copy has grown, so a pass that fails next does not fail at the same place as before.
+  void on_copied(Nanos now);
 
   // ---- what is reported
   std::string_view phase() const;
@@ -213,7 +224,8 @@ class Mover {
   std::uint32_t passes() const { return passes_total_; }
   // The first pass of a round, over all that is missing, unless retention has overtaken one.
   bool bulk() const { return !draining_ && round_passes_ == 0 && least_lack_ == UINT64_MAX; }
-  Nanos frozen_for(Nanos now) const;  // the freeze in force, or the last one
+  Nanos frozen_for(Nanos now) const;           // the freeze in force, or the last one
+  bool draining() const { return draining_; }  // traffic waits for the present pass
   bool holds_freeze() const { return freeze_.has_value(); }
   bool forced() const { return forced_; }
   bool flipped() const { return flipped_; }
@@ -240,6 +252,15 @@ class Mover {
     bool lost = false;  // the source refused to extend it
     bool hung = false;  // let go
   };
+  // A step, and whether it runs under a freeze.
+  using StepKind = std::pair<Do, bool>;
+  // Consecutive failures of one kind of step with one message, numbers aside.
+  struct Failures {
+    StepKind step;
+    std::string message;
+    std::uint32_t count = 0;
+  };
+  void count_failure(const std::string& why);
   void begin_attempt(Nanos now);
   void pause(Nanos now, Nanos jitter, std::string why);
   void retry_from(Do what, Nanos now, Nanos jitter, std::string why);
@@ -291,6 +312,7 @@ class Mover {
   bool checks_hold_ = false;  // the fence is to tell whether the freeze of a failed verify held
   std::uint32_t verify_failures_ = 0;
   bool blocked_unverifiable_ = false;
+  bool copy_damaged_ = false;  // until it is thrown away
   bool blocked_went_back_ = false;
   bool no_room_noted_ = false;
 
@@ -314,6 +336,9 @@ class Mover {
   bool prepare_noted_ = false;
   Offset copy_end_{0};
 
+  StepKind acting_;
+  bool step_failed_ = false;
+  Failures failures_;
   std::string last_error_;
   std::vector<Note> notes_;
   Nanos began_;

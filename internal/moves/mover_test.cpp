@@ -130,10 +130,22 @@ TEST_F(MoverTest, RUN_11_FailedAttempt_IsTriedAgain) {
     m.on_failed(now, 300ms, "no answer");
     EXPECT_EQ(step().what, Do::wait);
     EXPECT_EQ(step().until, now + 2300ms);
+    EXPECT_EQ(m.phase(), i < 4 ? "waiting_for_source" : "blocked");
   }
   EXPECT_EQ(m.last_error(), "no answer");
-  EXPECT_EQ(m.phase(), "waiting_for_source");
+  EXPECT_EQ(m.blocked(), "repeated_failure");
+  EXPECT_EQ(times(Note::keeps_failing), 1u);
   EXPECT_EQ(m.attempts(), 500u);
+}
+
+TEST_F(MoverTest, FailuresThatDifferOrComeWithProgress_DoNotBlock) {
+  for (int i = 0; i < 20; ++i) {
+    nothing_installed();
+    ASSERT_EQ(what(), Do::pass);
+    if (i >= 10) m.on_copied(now);
+    m.on_failed(now, 0s, i < 10 && i % 2 == 0 ? "no answer" : "connection reset");
+    EXPECT_EQ(m.blocked(), "");
+  }
 }
 
 TEST_F(MoverTest, INC_4_INC_5_RefusedPreparation_IsSaidOnceAndRetriedForEver) {

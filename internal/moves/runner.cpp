@@ -157,11 +157,10 @@ Task<bool> Runner::Impl::take_stock_of(MoveDisk disk) {
     NARAD_LOG_WARN(env.log, "move: staging of earlier moves could not be looked at; trying again",
                    {"path", path}, {"why", why});
   };
-  const std::string staging = join_path(disk.path, ".moves");
-  auto find = [&fs = env.fs, staging] { return find_staging(fs, staging); };
+  auto find = [&fs = env.fs, path = disk.path] { return find_staging(fs, path); };
   auto places = co_await blocking(env, "find staging", std::move(find));
   if (!places) {
-    unread(staging, places.error());
+    unread(disk.path, places.error());
     co_return false;
   }
   bool all = true;
@@ -182,10 +181,9 @@ Task<bool> Runner::Impl::take_stock_of(MoveDisk disk) {
 
 // Whether the place is a living worker's own: that one sees to what it finds there.
 bool Runner::Impl::at_work(const MoveDisk& disk, const std::string& directory) const {
-  const std::string staging = join_path(disk.path, ".moves");
   return std::any_of(workers.begin(), workers.end(), [&](const auto& w) {
     const MoveKey& key = w.second->key();
-    return key.disk == disk.id && directory == join_path(staging, staging_name(key.partition));
+    return key.disk == disk.id && directory.ends_with(cat("/", staging_name(key.partition)));
   });
 }
 
@@ -294,6 +292,7 @@ RunnerStats Runner::stats() const {
     if (why == "source_dead_copy_behind") ++stats.blocked_copy_behind;
     if (why == "source_went_back") ++stats.blocked_went_back;
     if (why == "source_data_missing") ++stats.blocked_data_missing;
+    if (why == "repeated_failure") ++stats.blocked_failing;
   }
   return stats;
 }

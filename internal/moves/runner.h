@@ -68,7 +68,7 @@ struct RunnerStats {
   std::uint64_t bytes = 0;  // received
   std::uint64_t full_passes = 0, skipped_ticks = 0;
   std::uint64_t blocked_unverifiable = 0, blocked_copy_behind = 0, blocked_went_back = 0;  // now
-  std::uint64_t blocked_data_missing = 0;                                                  // now
+  std::uint64_t blocked_data_missing = 0, blocked_failing = 0;                             // now
   std::uint64_t set_aside = 0;  // copies put in quarantine by this runner
 };
 

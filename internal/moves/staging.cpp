@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "pkg/base/assert.h"
+#include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
 #include "pkg/seglog/format.h"
@@ -35,6 +36,30 @@ bool same_bytes(const wire::Listing& a, const wire::Listing& b) {
 }
 
 }  // namespace
+
+std::vector<std::uint64_t> Staging::Segment::all_digests() const {
+  std::vector<std::uint64_t> all = digests;
+  if (tail) all.push_back(tail->digests().front());
+  return all;
+}
+
+std::uint64_t Staging::Segment::whole_digest() const {
+  Bytes all;
+  ByteWriter w(all);
+  for (const std::uint64_t digest : all_digests()) w.u64(digest);
+  return xxh3(all, bytes);
+}
+
+bool Staging::Segment::confirmed() const {
+  return std::ranges::all_of(blocks,
+                             [](const Block& b) { return b.state == Block::State::confirmed; });
+}
+
+bool Staging::Segment::compared() const {
+  return std::ranges::all_of(blocks, [](const Block& b) {
+    return b.state == Block::State::confirmed || b.state == Block::State::damaged;
+  });
+}
 
 Staging::Staging(FileSystem& fs, std::string directory, StagingOwner owner)
     : fs_(fs), directory_(std::move(directory)), owner_(std::move(owner)) {
@@ -95,6 +120,7 @@ Result<void> Staging::load_segments(const std::vector<std::string>& names) {
     }
     Segment segment;
     segment.bytes = segment.synced = known->bytes;
+    segment.synced_digest = known->digest;
     segment.read_back = false;
     if (stat.size > known->bytes) {
       // Proof: as above, for the bytes behind.
@@ -111,6 +137,9 @@ Result<bool> Staging::read_back_one() {
   for (auto& [base, segment] : segments_) {
     if (segment.read_back) continue;
     NARAD_TRY(read_digests(base, segment));
+    if (segment.synced == segment.bytes && segment.synced_digest) {
+      segment.changed_while_down = segment.whole_digest() != segment.synced_digest;
+    }
     return true;
   }
   return false;
@@ -126,6 +155,7 @@ Result<void> Staging::read_digests(Offset base, Segment& segment) {
   fresh.digests.clear();
   fresh.tail.reset();
   fresh.blocks.clear();
+  fresh.read = {};
   Bytes chunk(static_cast<std::size_t>(std::min<std::uint64_t>(kReadBytes, segment.bytes)));
   for (std::uint64_t at = 0; at < segment.bytes;) {
     const auto n =
@@ -168,7 +198,7 @@ Result<void> Staging::write_record() {
   record_.synced.clear();
   for (const auto& [base, segment] : segments_) {
     if (segment.synced > 0 || (segment.bytes == 0 && !segment.dirty)) {
-      record_.synced.push_back({base, segment.synced});
+      record_.synced.push_back({base, segment.synced, segment.synced_digest});
     }
   }
   const std::string text = encode_staging_record(record_);
@@ -195,6 +225,7 @@ Result<void> Staging::cut(Offset base, std::uint64_t to) {
   Segment& segment = segments_.at(base);
   NARAD_ASSERT(to <= segment.bytes);
   segment.synced = std::min(segment.synced, to);
+  segment.synced_digest.reset();
   segment.dirty = true;
   segment.summed = false;
   segment.walked = 0;
@@ -235,7 +266,10 @@ Result<void> Staging::accept(wire::Listing listing, UnixMillis arrived_at, Recor
   if (!why.empty() && !plant_believes_less) return Error(Errc::conflict, why);
 
   if (listing.log != log_) {
-    for (auto& [base, segment] : segments_) segment.read_back = false;
+    for (auto& [base, segment] : segments_) {
+      segment.read_back = false;
+      segment.synced_digest.reset();  // digests are seeded with the log id
+    }
     log_ = listing.log;
   }
   const Offset first = listing.segments.empty() ? Offset(0) : listing.segments.front().base;
@@ -409,18 +443,20 @@ Result<void> Staging::sync_segment(Offset base, Segment& segment) {
 void Staging::count_synced(Segment& segment) {
   unrecorded_ += std::max<std::uint64_t>(segment.bytes - segment.synced, 1);
   segment.synced = segment.bytes;
+  // Digests of a file that changed unnoticed are not those of the bytes as received.
+  if (segment.compared()) segment.changed_while_down = false;
+  if (segment.read_back && !segment.changed_while_down) {
+    segment.synced_digest = segment.whole_digest();
+  }
   segment.dirty = false;
 }
 
 // Only of what is known to be what the source wrote: a digest of rotten bytes would hide the rot.
 Result<void> Staging::write_sum(Offset base, Segment& segment) {
-  for (const Block& block : segment.blocks) {
-    if (block.state != Block::State::confirmed) return ok();
-  }
+  if (!segment.confirmed()) return ok();
   seglog::Sum sum;
   sum.segment_bytes = segment.bytes;
-  sum.digests = segment.digests;
-  if (segment.tail) sum.digests.push_back(segment.tail->digests().front());
+  sum.digests = segment.all_digests();
   const std::string name = seglog::log_file_name(base, seglog::kSumSuffix);
   NARAD_TRY(replace_file(fs_, join_path(directory_, name), seglog::encode_sum(sum, log_)));
   segment.summed = true;

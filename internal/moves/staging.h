@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/moves/read_check.h"
 #include "internal/moves/staging_rules.h"
 #include "pkg/env/fs.h"
 #include "pkg/seglog/digest.h"
@@ -47,13 +48,19 @@ struct StagingFound {
 };
 Result<StagingFound> inspect_staging(FileSystem& fs, const std::string& directory);
 
-// Every staging directory in a disk's `.moves`, by its path; what was set aside is none. An error
-// only if the list itself cannot be read.
+// Where a partition is staged on a disk: on the volume of its topic's directory, so that it can be
+// renamed there (work_directories.h). With `left_behind`, a staging directory of the partition that
+// exists on any volume comes first.
+Result<std::string> locate_staging(FileSystem& fs, const std::string& disk,
+                                   const TopicPartition& partition, bool left_behind);
+
+// Every staging directory of a disk, by its path; what was set aside is none. An error only if a
+// list cannot be read.
 struct StagingPlace {
   std::string directory;
   Result<StagingFound> found;
 };
-Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string& moves_directory);
+Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string& disk);
 
 // Renames it to `<directory>.quarantine[.N]`; answers the new path. Keeps every byte (QUA-4).
 Result<std::string> set_aside_staging(FileSystem& fs, const std::string& directory);
@@ -149,17 +156,30 @@ class Staging {
   // is gone, and is fetched anew.
   Result<void> sync();
 
+  // ---- Reading the copy back (read_check.h). A mismatch stays until the segment is fetched anew.
+  // The check of one segment that still lies ahead, to be run beside other jobs, and its outcome.
+  // REQUIRES: the segment does not change in between.
+  ReadCheck begin_check(Offset base) const;
+  void end_check(Offset base, ReadCheck check);
+  // Marks segments whose files were modified since their check as unchecked.
+  Result<void> recheck_modified();
+  // Checks the unchecked bytes of one segment; false if none was left. REQUIRES: all_read_back().
+  Result<bool> check_one();
+  // Describes the first mismatch found; empty if there is none.
+  std::string mismatch() const;
+
   // Walks the headers of the last segment as far as they are intact now, so that verify() begins
   // there: it is called under a freeze.
   Result<void> walk_ahead();
 
   // Cuts frames at or past the HWM off the last segment: an older source lists file sizes (CMT-7).
   Result<void> cut_to_hwm();
-  // Why the copy is not the newest listing, or empty. Read-only; reads headers of the last segment
-  // alone. `digests`: blocks that were never compared count as a reason.
+  // Why the copy is not the newest listing, or empty; a mismatch() counts. Read-only; reads headers
+  // of the last segment alone. `digests`: blocks that were never compared count as a reason.
   struct Verdict {
     std::string problem;
-    Offset end{0};  // of the last intact frame, or the highest base
+    Offset end{0};         // of the last intact frame, or the highest base
+    bool damaged = false;  // the problem is that a file differs from what was received
   };
   Result<Verdict> verify(bool digests) const;
   // The end that verify() would find, whatever is listed.
@@ -216,6 +236,16 @@ class Staging {
     std::vector<std::uint64_t> digests;  // of blocks, as they lie in the file
     std::optional<seglog::BlockDigester> tail;
     std::vector<Block> blocks;
+    ReadProgress read;  // how far the file was compared with `digests` and `tail`
+    // The digest of the first `synced` bytes as received, for staging.json.
+    std::optional<std::uint64_t> synced_digest;
+    // After a restart the file did not match that. Only the source's digests can clear it.
+    bool changed_while_down = false;
+
+    std::vector<std::uint64_t> all_digests() const;  // `digests`, and that of `tail`
+    std::uint64_t whole_digest() const;
+    bool confirmed() const;  // every block matches the source's digest
+    bool compared() const;   // every block does, or was fetched a second time
   };
 
   Staging(FileSystem& fs, std::string directory, StagingOwner owner);

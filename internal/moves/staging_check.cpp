@@ -15,7 +15,6 @@ namespace narad::moves {
 namespace {
 
 constexpr std::size_t kScanWindow = 256u << 10;
-constexpr std::size_t kHeadBytes = 64u << 10;  // more than the largest control frame
 
 std::uint64_t block_bytes(std::uint64_t segment_bytes, std::size_t block) {
   const std::uint64_t begin = block * seglog::kBlockBytes;
@@ -154,6 +153,11 @@ Result<void> Staging::replace(SegmentRange range, const std::string& bytes) {
   if (take) {
     segment.walked = 0;
     segment.synced = std::min(segment.synced, range.from);
+    segment.synced_digest.reset();
+    if (segment.read.bytes > range.from) {
+      segment.read.bytes = range.from;
+      segment.read.tail.reset();
+    }
     segment.dirty = true;
     segment.summed = false;
     NARAD_TRY(write_record());
@@ -171,6 +175,46 @@ Result<void> Staging::replace(SegmentRange range, const std::string& bytes) {
   }
   block.state = good ? Block::State::confirmed : Block::State::damaged;
   return ok();
+}
+
+ReadCheck Staging::begin_check(Offset base) const {
+  const Segment& segment = segments_.at(base);
+  NARAD_ASSERT(segment.read_back);
+  return {path(base), log_, segment.bytes, segment.all_digests(), segment.read};
+}
+
+void Staging::end_check(Offset base, ReadCheck check) {
+  if (const auto at = segments_.find(base); at != segments_.end()) {
+    at->second.read = std::move(check.progress);
+  }
+}
+
+Result<void> Staging::recheck_modified() {
+  for (auto& [base, segment] : segments_) {
+    if (segment.read.bytes == 0 || !segment.read.mismatch.empty()) continue;
+    const auto stat = fs_.stat(path(base));
+    if (!stat && stat.error().code() != Errc::not_found) return stat.error();
+    if (!stat || stat.value().mtime != segment.read.mtime) segment.read = {};
+  }
+  return ok();
+}
+
+Result<bool> Staging::check_one() {
+  for (auto& [base, segment] : segments_) {
+    if (segment.read.bytes == segment.bytes || !segment.read.mismatch.empty()) continue;
+    ReadCheck check = begin_check(base);
+    NARAD_TRY(check.run(fs_));
+    segment.read = std::move(check.progress);
+    return true;
+  }
+  return false;
+}
+
+std::string Staging::mismatch() const {
+  for (const auto& [base, segment] : segments_) {
+    if (!segment.read.mismatch.empty()) return segment.read.mismatch;
+  }
+  return {};
 }
 
 std::uint64_t Staging::damaged_blocks() const {
@@ -247,10 +291,7 @@ Result<void> Staging::walk_ahead() {
 Result<LogId> Staging::known_log() const {
   if (log_ != LogId(0)) return log_;
   for (auto s = segments_.rbegin(); s != segments_.rend(); ++s) {
-    NARAD_TRY(auto file, fs_.open(path(s->first), OpenMode::read));
-    Bytes head(kHeadBytes);
-    NARAD_TRY(std::size_t n, read_up_to(*file, head, 0));
-    const auto check = seglog::decode_control_frame(ByteView(head).first(n));
+    NARAD_TRY(const auto check, seglog::read_control(fs_, path(s->first)));
     if (check.status == seglog::HeaderStatus::good) return check.control.log;
   }
   return LogId(0);
@@ -285,6 +326,14 @@ Result<Staging::Verdict> Staging::verify(bool digests) const {
     return verdict;
   };
   NARAD_TRY(verdict.end, end());
+  verdict.damaged = true;
+  if (std::string why = mismatch(); !why.empty()) return wrong(std::move(why));
+  for (const auto& [base, segment] : segments_) {
+    if (segment.changed_while_down && !segment.compared()) {
+      return wrong(cat(path(base), " changed while this node was not running"));
+    }
+  }
+  verdict.damaged = false;
   for (const auto& [base, segment] : segments_) {
     if (listed(base) == nullptr) return wrong(cat("segment ", base, " is not listed"));
   }
@@ -300,7 +349,11 @@ Result<Staging::Verdict> Staging::verify(bool digests) const {
       return wrong(cat("segment ", s.base, " was not held against the source's digests"));
     }
   }
-  if (verdict.end < highest_hwm()) {
+  // The last frames are unreadable at the source too: opening the copy reports them as lost.
+  const auto is_damaged = [](const Block& b) { return b.state == Block::State::damaged; };
+  const bool lost_at_source = digests && !segments_.empty() &&
+                              std::ranges::any_of(segments_.rbegin()->second.blocks, is_damaged);
+  if (verdict.end < highest_hwm() && !lost_at_source) {
     return wrong(
         cat("the copy ends at ", verdict.end, ", before the high watermark ", highest_hwm()));
   }

@@ -5,6 +5,7 @@
 #include "internal/moves/cursor_rules.h"
 #include "internal/moves/quarantine_note.h"
 #include "internal/moves/staging.h"
+#include "internal/moves/work_directories.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -19,14 +20,10 @@ namespace narad::moves {
 namespace {
 
 constexpr std::size_t kScanWindow = 256u << 10;
-constexpr std::size_t kHeadBytes = 64u << 10;  // more than the largest control frame
 constexpr std::uint64_t kReceiptSeed = 0;
 
 Result<std::optional<LogId>> log_of(FileSystem& fs, const std::string& path) {
-  NARAD_TRY(auto file, fs.open(path, OpenMode::read));
-  Bytes head(kHeadBytes);
-  NARAD_TRY(std::size_t n, read_up_to(*file, head, 0));
-  const auto check = seglog::decode_control_frame(ByteView(head).first(n));
+  NARAD_TRY(const auto check, seglog::read_control(fs, path));
   if (check.status != seglog::HeaderStatus::good) return std::optional<LogId>();
   return std::optional<LogId>(check.control.log);
 }
@@ -106,19 +103,37 @@ Result<StagingFound> inspect_staging(FileSystem& fs, const std::string& director
   return found;
 }
 
-Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string& moves_directory) {
+Result<std::string> locate_staging(FileSystem& fs, const std::string& disk,
+                                   const TopicPartition& partition, bool left_behind) {
+  const std::string name = staging_name(partition);
+  if (left_behind) {
+    NARAD_TRY(const auto places, work_directories(fs, disk, WorkKind::staging));
+    for (const std::string& place : places) {
+      NARAD_TRY(const bool there, exists(fs, join_path(place, name)));
+      if (there) return join_path(place, name);
+    }
+  }
+  const std::string topic = join_path(join_path(disk, "topics"), partition.topic);
+  NARAD_TRY(const std::string place, work_directory(fs, disk, WorkKind::staging, topic));
+  return join_path(place, name);
+}
+
+Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string& disk) {
   std::vector<StagingPlace> out;
-  auto names = fs.list(moves_directory);
-  if (!names && names.error().code() == Errc::not_found) return out;
-  if (!names) return names.error();
-  for (const std::string& name : names.value()) {
-    if (name.find(".quarantine") != std::string::npos) continue;
-    const std::string directory = join_path(moves_directory, name);
-    const auto stat = fs.stat(directory);
-    if (!stat) {
-      out.push_back({directory, stat.error()});
-    } else if (stat.value().is_directory) {
-      out.push_back({directory, inspect_staging(fs, directory)});
+  NARAD_TRY(const auto places, work_directories(fs, disk, WorkKind::staging));
+  for (const std::string& place : places) {
+    auto names = fs.list(place);
+    if (!names && names.error().code() == Errc::not_found) continue;
+    if (!names) return names.error();
+    for (const std::string& name : names.value()) {
+      if (name.find(".quarantine") != std::string::npos) continue;
+      const std::string directory = join_path(place, name);
+      const auto stat = fs.stat(directory);
+      if (!stat) {
+        out.push_back({directory, stat.error()});
+      } else if (stat.value().is_directory) {
+        out.push_back({directory, inspect_staging(fs, directory)});
+      }
     }
   }
   return out;
@@ -168,6 +183,7 @@ Result<void> Staging::set_ages(UnixMillis now) {
     const auto mtime = copied_mtime(s, newest().listing.listed_at, newest().arrived_at, now);
     if (!mtime) continue;
     NARAD_TRY(fs_.set_mtime(path(s.base), *mtime));
+    segments_.at(s.base).read.mtime = *mtime;
   }
   return ok();
 }
@@ -247,8 +263,7 @@ wire::Receipt Staging::receipt(wire::Receipt r) const {
   Bytes all;
   ByteWriter w(all);
   for (const auto& [base, segment] : segments_) {
-    for (const std::uint64_t digest : segment.digests) w.u64(digest);
-    if (segment.tail) w.u64(segment.tail->digests().front());
+    for (const std::uint64_t digest : segment.all_digests()) w.u64(digest);
   }
   r.digest = xxh3(all, kReceiptSeed);
   return r;
@@ -286,7 +301,9 @@ Result<std::vector<std::string>> Staging::begin_finish(const FinishPlan& plan) {
 
   StagingRecord record = record_;
   record.synced.clear();
-  for (const auto& [base, segment] : segments_) record.synced.push_back({base, segment.bytes});
+  for (const auto& [base, segment] : segments_) {
+    record.synced.push_back({base, segment.bytes, segment.whole_digest()});
+  }
   NARAD_TRY(write_beside(kStagingRecordName, as_bytes(encode_staging_record(record))));
 
   std::vector<std::string> files;

@@ -29,22 +29,70 @@ struct Readings {
   }
 };
 
-// The first staged frame that verifies and reads otherwise at the owner.
-Result<std::string> frame_that_differs(File& file, const seglog::ScanOptions& options,
-                                       const Readings& readings) {
+// The frames of one block that verify here.
+struct BlockFrames {
+  std::optional<seglog::LostRange> all;
+  std::optional<seglog::LostRange> differing;  // from the owner's bytes
+  bool intact = true;                          // the whole block is here, and none of it is damaged
+};
+
+void extend(std::optional<seglog::LostRange>& range, const seglog::ScanItem& frame) {
+  range = seglog::LostRange{range ? range->from : frame.from, frame.to};
+}
+
+Result<BlockFrames> scan_block(File& file, const seglog::ScanOptions& options,
+                               const Readings& readings) {
   seglog::FileSource source(file, kScanWindow, options.bytes);
   seglog::SegmentScanner scanner(source, options);
+  BlockFrames found;
+  found.intact = readings.staged.size() == readings.owner.size();
   while (true) {
     NARAD_TRY(bool more, scanner.next());
     const seglog::ScanItem& item = scanner.item();
-    if (!more || item.at >= readings.from + readings.staged.size()) return std::string();
-    if (item.kind != seglog::ScanItem::Kind::frame) continue;
-    if (!readings.differ(item.at, item.at + item.bytes)) continue;
-    return cat("it has other records from offset ", item.from, " on");
+    if (!more || item.at >= readings.from + readings.staged.size()) return found;
+    if (item.at + item.bytes <= readings.from) continue;
+    if (item.kind != seglog::ScanItem::Kind::frame) {
+      found.intact = false;
+      continue;
+    }
+    extend(found.all, item);
+    if (readings.differ(item.at, item.at + item.bytes)) extend(found.differing, item);
   }
 }
 
+enum class Scan : std::uint8_t { always, if_bytes_differ };
+
+Result<BlockFrames> compare_block(FileSystem& fs, const std::string& directory, LogId log,
+                                  const BlockInDoubt& block, const std::string& read, Scan scan) {
+  const std::string path = join_path(directory, seglog::segment_name(block.base));
+  NARAD_TRY(auto file, fs.open(path, OpenMode::read));
+  Bytes mine(read.size());
+  NARAD_TRY(const std::size_t n, read_up_to(*file, mine, block.from));
+  mine.resize(n);
+  const Readings readings{block.from, to_text(mine), read};
+  if (scan == Scan::if_bytes_differ && !readings.differ(block.from, block.from + n)) {
+    return BlockFrames{};
+  }
+  seglog::ScanOptions options;
+  options.log = log;
+  options.expected = block.base;
+  NARAD_TRY(const FileStat stat, fs.stat(path));
+  options.bytes = stat.size;
+  options.name = path;
+  return scan_block(*file, options, readings);
+}
+
 }  // namespace
+
+Result<std::optional<seglog::LostRange>> intact_only_here(FileSystem& fs,
+                                                          const std::string& directory, LogId log,
+                                                          const BlockInDoubt& block,
+                                                          const std::string& read) {
+  NARAD_TRY(const BlockFrames frames, compare_block(fs, directory, log, block, read, Scan::always));
+  // The owner found damage and then sent intact bytes: its disk reads differently each time.
+  if (!frames.differing && frames.intact) return frames.all;
+  return frames.differing;
+}
 
 Result<std::string> parting(FileSystem& fs, const std::string& directory, LogId log,
                             const BlockInDoubt& block, const std::string& read) {
@@ -53,20 +101,10 @@ Result<std::string> parting(FileSystem& fs, const std::string& directory, LogId 
   const bool vouched =
       read.size() == block.bytes && !read.empty() && digester.digests().front() == block.digest;
   if (!vouched) return std::string();
-  const std::string path = join_path(directory, seglog::segment_name(block.base));
-  NARAD_TRY(auto file, fs.open(path, OpenMode::read));
-  Bytes mine(read.size());
-  NARAD_TRY(const std::size_t n, read_up_to(*file, mine, block.from));
-  mine.resize(n);
-  const Readings readings{block.from, to_text(mine), read};
-  if (!readings.differ(block.from, block.from + n)) return std::string();
-  seglog::ScanOptions options;
-  options.log = log;
-  options.expected = block.base;
-  NARAD_TRY(const FileStat stat, fs.stat(path));
-  options.bytes = stat.size;
-  options.name = path;
-  return frame_that_differs(*file, options, readings);
+  NARAD_TRY(const BlockFrames frames,
+            compare_block(fs, directory, log, block, read, Scan::if_bytes_differ));
+  if (!frames.differing) return std::string();
+  return cat("it has other records from offset ", frames.differing->from, " on");
 }
 
 Result<std::vector<StagedSegment>> read_staged(FileSystem& fs, const std::string& directory,

@@ -26,7 +26,9 @@ std::string encode_staging_record(const StagingRecord& record) {
       .member("highest_hwm", record.highest_hwm);
   w.key("synced").begin_array();
   for (const SyncedSegment& s : record.synced) {
-    w.begin_object().member("base", s.base).member("bytes", s.bytes).end_object();
+    w.begin_object().member("base", s.base).member("bytes", s.bytes);
+    if (s.digest) w.member("digest", to_hex16(*s.digest));
+    w.end_object();
   }
   w.end_array();
   if (record.newest) {
@@ -62,6 +64,7 @@ std::optional<StagingRecord> decode_staging_record(std::string_view file) {
       SyncedSegment& s = r.synced.emplace_back();
       wire::Fields item(v);
       item.number("base", s.base).number("bytes", s.bytes);
+      if (item.has("digest")) item.id("digest", s.digest.emplace());
       if (!item.ok()) f.fail("synced", item.problem());
     });
     if (!f.has("listing")) return;

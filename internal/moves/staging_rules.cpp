@@ -111,13 +111,14 @@ std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const wire::Segm
   return out;
 }
 
-std::string damaged_there(const StagedSegment& here, const wire::SegmentDigests& now) {
+std::vector<BlockInDoubt> damaged_there(const StagedSegment& here,
+                                        const wire::SegmentDigests& now) {
+  std::vector<BlockInDoubt> out;
   for (std::size_t b = 0; b < here.blocks.size() && b < now.blocks.size(); ++b) {
-    if (!here.blocks[b] || now.blocks[b]) continue;
-    return cat("segment ", here.base, " is damaged there from byte ", b * seglog::kBlockBytes,
-               " on, and whole here");
+    if (now.blocks[b]) continue;
+    out.push_back({here.base, b * seglog::kBlockBytes, block_bytes(now.segment_bytes, b)});
   }
-  return {};
+  return out;
 }
 
 Disposal judge_disposal(const DisposalCase& c) {

@@ -27,6 +27,7 @@ struct TakenListing {
 struct SyncedSegment {
   Offset base{0};
   std::uint64_t bytes = 0;
+  std::optional<std::uint64_t> digest = {};  // of those bytes as they were received, if known
   friend bool operator==(const SyncedSegment&, const SyncedSegment&) = default;
 };
 
@@ -92,8 +93,8 @@ struct BlockInDoubt {
 };
 std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const wire::SegmentDigests& now);
 
-// The first block that verifies here and is damaged at the owner; empty if there is none.
-std::string damaged_there(const StagedSegment& here, const wire::SegmentDigests& now);
+// The blocks of a local segment for which the owner has no digest, because they are damaged there.
+std::vector<BlockInDoubt> damaged_there(const StagedSegment& here, const wire::SegmentDigests& now);
 
 // ---- staging that no running move wants (FLP-21, QUA-4 to QUA-6)
 

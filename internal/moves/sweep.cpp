@@ -85,7 +85,8 @@ Task<Judgement> Sweep::judge_by_owner(StaleCopy copy, LocalCopy& seen) {
 }
 
 // What the owner lists may be as long and have other records in it: this disk was set back to an
-// earlier state and written on, and the owner was promoted without it.
+// earlier state and written on, and the owner was promoted without it. Or it was damaged after it
+// arrived: to answer, the owner reads its segments from the device again.
 Task<Judgement> Sweep::confirm_history(StaleCopy copy, const LocalCopy& seen, Judgement judged) {
   if (!seen.log || !holds_wanted_records(seen, terms(copy))) co_return judged;
   auto read = [&fs = env_.fs, directory = copy.directory, log = *seen.log] {
@@ -100,8 +101,7 @@ Task<Judgement> Sweep::confirm_history(StaleCopy copy, const LocalCopy& seen, Ju
   auto parts = co_await compare_histories(env_, owners_, std::move(question), go_on);
   if (!parts) co_return Judgement{SweepVerdict::defer, std::string(parts.error().text())};
   if (parts.value().empty()) co_return judged;
-  co_return Judgement{SweepVerdict::quarantine,
-                      cat("the owner has another history: ", parts.value())};
+  co_return Judgement{SweepVerdict::quarantine, cat("the owner's copy differs: ", parts.value())};
 }
 
 Task<bool> Sweep::look_at(StaleCopy copy) {

@@ -4,6 +4,7 @@
 
 #include "pkg/base/text.h"
 #include "pkg/seglog/format.h"
+#include "pkg/seglog/segment_age.h"
 
 namespace narad::moves {
 namespace {
@@ -17,8 +18,9 @@ constexpr std::int64_t kNearExpiryMs = 5 * 60 * 1000;
 constexpr std::uint64_t kBytesBeforeARecord = 2 * seglog::kHeaderBytes;
 
 bool expired(const LocalSegment& s, const SweepTerms& t, std::int64_t ahead_ms) {
-  if (t.retention_ms <= 0 || !t.clock_trusted || s.mtime > t.now) return false;
-  return t.now.value() - s.mtime.value() > t.retention_ms - ahead_ms;
+  const UnixMillis written = seglog::written_at({s.mtime, s.last_commit}, t.now);
+  if (t.retention_ms <= 0 || !t.clock_trusted || written > t.now) return false;
+  return t.now.value() - written.value() > t.retention_ms - ahead_ms;
 }
 
 bool has_records(const LocalCopy& copy, std::size_t i) {

@@ -20,6 +20,7 @@ struct LocalSegment {
   std::uint64_t bytes = 0;
   bool sealed = false;
   UnixMillis mtime{0};
+  UnixMillis last_commit{0};  // of its records; 0: unknown
   friend bool operator==(const LocalSegment&, const LocalSegment&) = default;
 };
 

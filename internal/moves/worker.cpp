@@ -40,11 +40,6 @@ std::string Worker::path() const {
   return shop_.place.partition_directory(key_.disk, key_.partition);
 }
 
-std::string Worker::staged_path() const {
-  return join_path(join_path(shop_.place.disk(key_.disk).path, ".moves"),
-                   staging_name(key_.partition));
-}
-
 Nanos Worker::jitter() {
   const auto spread = static_cast<std::uint64_t>(shop_.timing.retry.count() / 2 + 1);
   return Nanos(static_cast<Nanos::rep>(env_.random.next() % spread));
@@ -102,6 +97,7 @@ Task<void> Worker::run() {
     if (co_await hold()) continue;
     const Nanos began = now();
     co_await act(step);
+    mover_.on_step_ended();
     NARAD_LOG_DEBUG(env_.log, "move: a step is over", {"partition", to_string(key_.partition)},
                     {"step", to_string(step.what)},
                     {"took_us", (now() - began) / std::chrono::microseconds(1)});
@@ -180,6 +176,14 @@ Task<void> Worker::look() {
     co_return;
   }
   look_again_ = true;
+  auto locate = [&fs = env_.fs, disk = disk.path, partition = key_.partition,
+                 ended = mover_.ended()] { return locate_staging(fs, disk, partition, ended); };
+  auto located = co_await blocking(env_, "locate staging", std::move(locate));
+  if (!located) {
+    fail(located.error());
+    co_return;
+  }
+  if (std::exchange(staged_path_, located.value()) != located.value()) staging_.reset();
   auto read = [&fs = env_.fs, path = path()] { return read_marker(fs, path); };
   auto marker = co_await blocking(env_, "move marker", std::move(read));
   if (!marker) {
@@ -233,6 +237,12 @@ Task<void> Worker::prepare() {
 }
 
 Task<void> Worker::freeze() {
+  // Before traffic has to wait: under the freeze only what arrives from now on is read back.
+  if (auto checked = co_await check_copy(true); !checked) {
+    end_pass(checked.error());
+    co_return;
+  }
+  if (report_mismatch()) co_return;
   const Nanos sent = now();
   wire::FreezeRequest request;
   request.move = ref();
@@ -314,6 +324,11 @@ Task<void> Worker::verify() {
     mover_.on_verified(now(), jitter(), "the source was never reached", Offset(0), std::nullopt);
     co_return;
   }
+  if (auto checked = co_await check_copy(forced); !checked) {
+    fail(checked.error());
+    co_return;
+  }
+  if (report_mismatch()) co_return;
   auto check = [forced](Staging& staging) -> Result<Staging::Verdict> {
     NARAD_TRY(staging.cut_to_hwm());
     return staging.verify(!forced);
@@ -321,6 +336,10 @@ Task<void> Worker::verify() {
   auto verdict = co_await job("verify copy", std::move(check));
   if (!verdict) {
     fail(verdict.error());
+    co_return;
+  }
+  if (verdict.value().damaged) {
+    mover_.on_copy_damaged(now(), jitter(), verdict.value().problem);
     co_return;
   }
   mover_.on_verified(now(), jitter(), verdict.value().problem, verdict.value().end,
@@ -593,6 +612,11 @@ void Worker::tell_notes() {
         NARAD_LOG_WARN(env_.log, "move: the flip is not proposed any more; its freeze is ended",
                        {"partition", partition});
         break;
+      case Note::keeps_failing:
+        NARAD_LOG_ERROR(env_.log, "move: blocked by an error that keeps recurring; still retrying",
+                        {"partition", partition}, {"source", key_.source},
+                        {"why", mover_.last_error()});
+        break;
       case Note::take_off_refused:
         NARAD_LOG_WARN(env_.log, "move: the installed copy is left where it is",
                        {"partition", partition}, {"why", mover_.last_error()});
@@ -610,7 +634,7 @@ void Worker::count_landed(std::uint64_t bytes) {
   if (auto it = shop_.reserved.find(key_.move_id); it != shop_.reserved.end()) {
     it->second.bytes -= std::min(bytes, it->second.bytes);
   }
-  mover_.on_progress(last_landed_);
+  mover_.on_copied(last_landed_);
 }
 
 std::uint64_t Worker::bytes_per_second() const {

@@ -100,6 +100,11 @@ class Worker {
   // ---- parts of a pass (worker_copy.cpp)
   Task<Result<void>> open_staging();
   Task<Result<void>> read_back();
+  // Compares what was not compared yet with the bytes as received; Staging::mismatch() tells the
+  // outcome. `modified_too`: files that were modified since their check are read again.
+  Task<Result<void>> check_copy(bool modified_too);
+  // Reports a mismatch to the mover; false if there is none.
+  bool report_mismatch();
   Task<Result<wire::Listing>> take_listing(Step step);
   Task<Result<void>> reserve_room();
   // Before a listing of another opening of the source's log is accepted: whether that is still the
@@ -114,7 +119,8 @@ class Worker {
   Task<Result<std::uint64_t>> copy_ranges(std::shared_ptr<Fetch> fetch);
   Task<Result<void>> take_chunk(SegmentRange range, std::string bytes, bool frozen);
   Task<Result<void>> segment_landed(Offset base);
-  // Syncs a staged file beside what goes on; one at a time. `whole`: all of it has landed.
+  // Syncs a staged file beside what goes on; one at a time. `whole`: all of it has landed, and
+  // it is read back too, unless traffic waits.
   Task<Result<void>> begin_sync(Offset base, bool whole);
   // The bulk of the copy is under way while records are written to this node, and nobody has named
   // a rate. The passes that follow have to overtake the partition's own traffic: they wait for
@@ -166,7 +172,7 @@ class Worker {
   Nanos jitter();
   wire::MoveRef ref() const { return {key_.partition, key_.incarnation, key_.move_id}; }
   std::string path() const;
-  std::string staged_path() const;
+  const std::string& staged_path() const { return staged_path_; }
 
   Workshop& shop_;
   Env& env_;
@@ -175,6 +181,7 @@ class Worker {
   Throttle own_;    // the move's, beside that of all moves to this node
   Throttle& from_;  // and that of all from its source to this node
   Event wake_;
+  std::string staged_path_;  // found by look(), which is the first step
   std::shared_ptr<Staging> staging_;
   bool held_ = false;        // the phase that tests hold open was
   bool look_again_ = false;  // the files may have changed since the staging was opened

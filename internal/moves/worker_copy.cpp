@@ -115,6 +115,28 @@ Task<Result<void>> Worker::read_back() {
   co_return Error(Errc::cancelled, "the move is over, or paused");
 }
 
+Task<Result<void>> Worker::check_copy(bool modified_too) {
+  NARAD_CO_TRY(co_await read_back());
+  if (modified_too) {
+    auto recheck = [](Staging& staging) { return staging.recheck_modified(); };
+    NARAD_CO_TRY(co_await job("look at staging", std::move(recheck)));
+  }
+  auto check = [](Staging& staging) { return staging.check_one(); };
+  while (!broken_off()) {
+    NARAD_CO_TRY(const bool more, co_await job("check staged segment", check));
+    if (!more) co_return ok();
+    mover_.on_progress(now());
+  }
+  co_return Error(Errc::cancelled, "the move is over, or paused");
+}
+
+bool Worker::report_mismatch() {
+  std::string why = staging_->mismatch();
+  if (why.empty()) return false;
+  mover_.on_copy_damaged(now(), jitter(), std::move(why));
+  return true;
+}
+
 Task<Result<wire::Listing>> Worker::take_listing(Step step) {
   if (step.frozen && frozen_listing_) {
     wire::Listing listing = std::move(*frozen_listing_);
@@ -200,7 +222,7 @@ void Worker::end_pass(const Error& error) {
 }
 
 void Worker::fail_pass(const Error& error) {
-  if (error.os_errno() == ENOSPC || error.os_errno() == EDQUOT) {
+  if (is_disk_full(error)) {
     mover_.on_no_room(now(), jitter(), error.text());
   } else {
     fail(error);
@@ -212,7 +234,7 @@ void Worker::fail_pass(const Error& error) {
 Task<Result<void>> Worker::reserve_room() {
   const std::uint64_t lacks = figures_.listed - std::min(figures_.staged, figures_.listed);
   shop_.reserved[key_.move_id] = {key_.disk, lacks};
-  const std::string disk = shop_.place.disk(key_.disk).path;
+  const std::string disk = staged_path();
   auto ask = [&fs = env_.fs, disk] { return fs.space(disk); };
   NARAD_CO_TRY(const DiskSpace space, co_await blocking(env_, "room for a move", std::move(ask)));
   std::uint64_t promised = 0;
@@ -245,7 +267,7 @@ Task<void> Worker::pass(Step step) {
     co_return;
   }
   if (staging_->opened_anew(listing.value())) {
-    if (mover_.phase() == "draining") {
+    if (mover_.draining()) {
       // To recognise a log takes as long as it is large: not while traffic waits for it.
       frozen_listing_ = std::move(listing.value());  // for record_drain()
       fail(Error(Errc::unavailable, "the source has opened its log anew under the freeze"));
@@ -259,7 +281,7 @@ Task<void> Worker::pass(Step step) {
   }
   const UnixMillis arrived = env_.clock.wall_millis();
   const auto recorded =
-      mover_.phase() == "draining" ? Staging::Recorded::with_the_copy : Staging::Recorded::now;
+      mover_.draining() ? Staging::Recorded::with_the_copy : Staging::Recorded::now;
   auto take = [listing = std::move(listing.value()), arrived, recorded,
                believe = shop_.timing.plant_believes_less](Staging& staging) mutable {
     return staging.accept(std::move(listing), arrived, recorded, believe);
@@ -274,13 +296,17 @@ Task<void> Worker::pass(Step step) {
     take_figures();
     // No room is reserved under a freeze: each chunk leaves free what is kept free.
     Result<void> ready = ok();
-    if (mover_.phase() != "draining") {
+    if (!mover_.draining()) {
       ready = co_await reserve_room();
     } else if (figures_.listed > figures_.staged + shop_.timing.lag_bytes) {
       ready = co_await record_staging();  // a long drain: much to forget, and one sync adds little
     }
     copied = ready ? co_await copy_missing() : Result<std::uint64_t>(ready.error());
     take_figures();
+  }
+  if (accepted && went_back_.empty() && report_mismatch()) {
+    overtaken_ = false;
+    co_return;
   }
   if (!copied) {
     end_pass(copied.error());
@@ -296,7 +322,7 @@ Task<Result<std::uint64_t>> Worker::copy_missing() {
   auto fetch = std::make_shared<Fetch>(env_);
   for (const SegmentRange& range : staging_->missing()) fetch->left.push_back(range);
   fetch->window = std::max<std::size_t>(1, shop_.timing.chunks_in_flight);
-  const bool draining = mover_.phase() == "draining";
+  const bool draining = mover_.draining();
   fetch->frozen = draining;
   start_fetching(fetch);
   unsynced_ = 0;
@@ -332,6 +358,7 @@ Task<Result<std::uint64_t>> Worker::copy_ranges(std::shared_ptr<Fetch> fetch) {
     if (n < range.bytes) break;  // the rest is asked for after the next listing
     if (chunk.ends_segment) {
       NARAD_CO_TRY(co_await segment_landed(range.base));
+      if (!staging_->mismatch().empty()) break;  // all of it is going to be copied again
     }
   }
   co_return copied;
@@ -339,10 +366,8 @@ Task<Result<std::uint64_t>> Worker::copy_ranges(std::shared_ptr<Fetch> fetch) {
 
 Task<Result<void>> Worker::take_chunk(SegmentRange range, std::string bytes, bool frozen) {
   const std::uint64_t n = bytes.size();
-  const std::string disk = shop_.place.disk(key_.disk).path;
-  auto write = [&fs = env_.fs, disk, range,
-                bytes = std::move(bytes)](Staging& staging) -> Result<void> {
-    NARAD_TRY(check_spare(fs, disk, bytes.size()));
+  auto write = [&fs = env_.fs, range, bytes = std::move(bytes)](Staging& staging) -> Result<void> {
+    NARAD_TRY(check_spare(fs, staging.directory(), bytes.size()));
     return staging.append(range, bytes);
   };
   NARAD_CO_TRY(co_await job("write chunk", std::move(write)));
@@ -362,6 +387,7 @@ struct Worker::Sync {
   const bool whole;  // all of it had landed when it began
   const std::string path;
   std::optional<Result<void>> outcome;
+  std::shared_ptr<ReadCheck> check;  // of a whole segment, after its sync
   Event ended;
 };
 
@@ -369,6 +395,9 @@ Task<Result<void>> Worker::begin_sync(Offset base, bool whole) {
   NARAD_CO_TRY(co_await end_sync());
   unsynced_ = 0;
   sync_ = std::make_shared<Sync>(env_, base, whole, staging_->path(base));
+  if (whole && !mover_.draining()) {
+    sync_->check = std::make_shared<ReadCheck>(staging_->begin_check(base));
+  }
   tasks_.spawn("sync copy", sync_beside(this, sync_));
   co_return ok();
 }
@@ -405,8 +434,15 @@ Task<void> Worker::sync_beside(Worker* self, std::shared_ptr<Sync> sync) {
   const auto to_disk = gives_way && !sync->whole ? write_back : sync_file;
   auto work = [&fs = self->env_.fs, path = sync->path, to_disk] { return to_disk(fs, path); };
   const Nanos began = self->now();
-  sync->outcome.emplace(co_await blocking(self->env_, "sync copy", std::move(work)));
+  Result<void> synced = co_await blocking(self->env_, "sync copy", std::move(work));
   if (gives_way) pace.on_synced(began, self->now());
+  guard.release();
+  if (synced && sync->check) {
+    // What cannot be read now stays unchecked, and fails before the freeze.
+    auto read = [&fs = self->env_.fs, check = sync->check] { return check->run(fs); };
+    (void)co_await blocking(self->env_, "check staged segment", std::move(read));
+  }
+  sync->outcome.emplace(std::move(synced));
   sync->ended.notify_all();
 }
 
@@ -416,7 +452,9 @@ Task<Result<void>> Worker::end_sync() {
   if (!sync) co_return ok();
   while (!sync->outcome) co_await sync->ended.wait();
   mover_.on_progress(now());
-  auto take = [base = sync->base, whole = sync->whole, outcome = *sync->outcome](Staging& staging) {
+  auto take = [base = sync->base, whole = sync->whole, outcome = *sync->outcome,
+               check = sync->check](Staging& staging) {
+    if (check) staging.end_check(base, std::move(*check));
     return staging.after_sync(base, whole, outcome);
   };
   co_return co_await job("take sync", std::move(take));

@@ -40,6 +40,11 @@ bool sees_it_otherwise(const Result<T>& result) {
   return says_not_owner(result) || (!result && result.error().code() == Errc::not_found);
 }
 
+std::uint32_t owned_by(const metastore::TopicRow& row, const std::string& node) {
+  return static_cast<std::uint32_t>(
+      std::ranges::count(row.assignments, node, &Assignment::owner_node));
+}
+
 }  // namespace
 
 Broker::Broker(Env& env, std::string node_id, Parts parts,
@@ -59,7 +64,7 @@ Broker::Broker(Env& env, std::string node_id, Parts parts,
       readiness_(std::move(readiness)),
       reports_(env, parts.peers, node_id_, std::move(parts.own_moves)),
       peers_(parts.peers),
-      replaced_(std::move(parts.replaced)),
+      unfit_(std::move(parts.unfit)),
       own_quarantine_(std::move(parts.own_quarantine)),
       quarantine_(env, [this](std::string node,
                               Nanos deadline) { return quarantine_of(std::move(node), deadline); }),
@@ -233,10 +238,8 @@ Task<Broker::Routed<Broker::PartitionStats>> Broker::gather_stats(std::string to
 // ---- messages --------------------------------------------------------------------------------
 
 Result<Drain::Admitted> Broker::admit() {
-  // No owner takes commits from it, and no decommission would wait for its WAL.
-  if (replaced_ && replaced_()) {
-    return Error(Errc::unavailable, cat("another disk has taken the place of this one as node ",
-                                        node_id_, ": produce to another node"));
+  if (const std::string why = unfit_ ? unfit_() : std::string(); !why.empty()) {
+    return Error(Errc::unavailable, cat(why, ": produce to another node"));
   }
   if (drain_ == nullptr) return Drain::Admitted();
   return drain_->admit();
@@ -266,18 +269,23 @@ Task<Result<Broker::Messages>> Broker::consume(api::ConsumeRequest request) {
   };
   try {
     for (;;) {
-      auto found = co_await look(request, ticket);
+      Unavailable unavailable;
+      auto found = co_await look(request, ticket, unavailable);
       if (!found) co_return found;
       if (!found.value().empty()) {
         count(ConsumeEnd::hit);
         co_return found;
       }
+      NARAD_CO_TRY(check_available(request, unavailable));
+      if (request.unavailable != nullptr) *request.unavailable = unavailable.partitions;
       if (request.local_only || waits_ended_ || deadline.passed(env_)) break;
       const Next next = co_await prepare_to_wait(request);
       if (next == Next::give_up) break;
       if (next == Next::look_again) continue;
       Nanos patience = deadline.left(env_);
-      if (remote_ != nullptr) {
+      if (unavailable.partitions > 0) {
+        patience = std::min(patience, kLookAgainUncovered);  // nothing announces their return
+      } else if (remote_ != nullptr) {
         patience = std::min(patience, next == Next::wait ? kLookAgain : kLookAgainUncovered);
       }
       const bool woken = co_await ticket.wait(Deadline::after(env_, patience));
@@ -295,27 +303,59 @@ Task<Result<Broker::Messages>> Broker::consume(api::ConsumeRequest request) {
   co_return Messages();
 }
 
+void Broker::Unavailable::add(std::uint32_t count, const Error& error) {
+  if (error.code() == Errc::not_owner || error.code() == Errc::not_found) return;
+  partitions += count;
+  if (why.empty()) why = error.text();
+}
+
+// Adds the partitions of dead owners, which nobody was asked about.
+Result<void> Broker::check_available(const api::ConsumeRequest& request,
+                                     Unavailable& unavailable) const {
+  const auto topic = view()->topics.get(request.topic);
+  if (request.partition || !topic) return ok();
+  std::uint32_t readable = owned_by(*topic, node_id_);
+  if (!request.local_only) {
+    readable = static_cast<std::uint32_t>(topic->assignments.size());
+    for (const Assignment& a : topic->assignments) {
+      if (a.owner_node.empty() || a.owner_node == node_id_ || is_alive(a.owner_node)) continue;
+      unavailable.add(1, Error(Errc::owner_down, cat("node ", a.owner_node, " is down")));
+    }
+  }
+  if (unavailable.partitions == 0 || unavailable.partitions < readable) return ok();
+  return Error(Errc::unavailable,
+               cat("no partition of topic ", request.topic, " is available: ", unavailable.why));
+}
+
 Task<Result<Broker::Messages>> Broker::look(const api::ConsumeRequest& request,
-                                            delivery::Waiters::Ticket& ticket) {
+                                            delivery::Waiters::Ticket& ticket,
+                                            Unavailable& unavailable) {
   if (request.partition) {
     auto found = co_await look_pinned(request);
     if (found && !found.value().empty()) ticket.used();
     co_return found;
   }
-  auto here =
-      co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max);
-  if (here && !here.value().empty()) ticket.used();
-  if (request.local_only || (here && !here.value().empty())) co_return here;
-  bool all_answered = true;
-  Messages there = co_await look_elsewhere(request, ticket.told_by(), all_answered);
-  // Nothing anywhere: there is nothing for the others either.
-  if (!there.empty() || (here && all_answered)) ticket.used();
-  if (!there.empty()) co_return there;
-  // What landed here while others were asked must not be missed at the last look.
-  if (!ticket.woken()) co_return here;
-  here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max);
-  if (here && !here.value().empty()) ticket.used();
-  co_return here;
+  std::uint32_t failed = 0;
+  auto here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
+                                      &failed);
+  const auto found_here = [&here] { return here && !here.value().empty(); };
+  if (!request.local_only && !found_here()) {
+    bool all_answered = true;
+    Messages there = co_await look_elsewhere(request, ticket.told_by(), all_answered, unavailable);
+    // Nothing anywhere: there is nothing for the others either.
+    if (!there.empty() || (here && all_answered)) ticket.used();
+    if (!there.empty()) co_return there;
+    // What landed here while others were asked must not be missed at the last look.
+    if (ticket.woken()) {
+      failed = 0;
+      here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
+                                     &failed);
+    }
+  }
+  if (found_here()) ticket.used();
+  if (here || failed == 0) co_return here;
+  unavailable.add(failed, here.error());
+  co_return Messages();
 }
 
 Task<Result<Broker::Messages>> Broker::look_pinned(const api::ConsumeRequest& request) {
@@ -349,7 +389,7 @@ Task<Broker::Routed<Broker::Messages>> Broker::look_at_owner(const api::ConsumeR
 // Asks the other owners in turn until one has something, the one `first` before the others. One
 // that does not answer keeps nobody from the messages of the others.
 Task<Broker::Messages> Broker::look_elsewhere(const api::ConsumeRequest& request, std::string first,
-                                              bool& all_answered) {
+                                              bool& all_answered, Unavailable& unavailable) {
   auto topic = row(request.topic, request.incarnation);
   if (!topic) co_return Messages{};
   std::vector<std::string> owners = owners_elsewhere(*topic.value());
@@ -362,13 +402,17 @@ Task<Broker::Messages> Broker::look_elsewhere(const api::ConsumeRequest& request
     const std::string& owner = owners[(begin + i) % owners.size()];
     if (silent_.contains(owner)) {
       all_answered = false;
+      unavailable.add(owned_by(*topic.value(), owner),
+                      Error(Errc::unreachable, cat("node ", owner, " does not answer")));
       continue;
     }
     wire::ConsumeCall call{request.topic, request.incarnation, std::nullopt, request.max};
     const Deadline soon = Deadline::after(env_, kSilence);
     // Cut short it would leave leases behind that nobody has: it is given the time it needs.
-    auto part = co_await remote_->consume(owner, std::move(call), kAskDeadline);
+    std::uint32_t failed = 0;
+    auto part = co_await remote_->consume(owner, std::move(call), kAskDeadline, &failed);
     if (part && !part.value().empty()) co_return std::move(part.value());
+    if (!part) unavailable.add(failed > 0 ? failed : owned_by(*topic.value(), owner), part.error());
     all_answered = all_answered && part;
     const bool in_vain = !part && part.error().code() == Errc::unreachable && soon.passed(env_);
     if (in_vain && !tasks_.stopping() && silent_.insert(owner).second) {
@@ -626,6 +670,12 @@ Task<Result<RebalanceOutcome>> Broker::rebalance(bool dry_run) {
 
 Task<Result<Explanation>> Broker::explain(TopicPartition partition) {
   return operations_.explain(std::move(partition));
+}
+
+Task<Result<>> Broker::raise_feature_level(metastore::RaiseFeatureLevel raise) {
+  metastore::Command command = raise;
+  NARAD_CO_TRY(metastore::require_done(co_await metastore_.propose(std::move(command))));
+  co_return ok();
 }
 
 Task<void> Broker::stop() {

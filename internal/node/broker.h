@@ -43,8 +43,9 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
     std::function<wire::MoveReports()> own_moves = {};  // that this node works on; empty: none
     // What it keeps aside; empty: not known.
     std::function<Task<Result<wire::SetAsideCopies>>()> own_quarantine = {};
-    NodeMetrics* metrics = nullptr;       // null: nothing is counted
-    std::function<bool()> replaced = {};  // by another disk under its id; empty: never
+    NodeMetrics* metrics = nullptr;  // null: nothing is counted
+    // Why this node must not accept messages, such as a lost data directory; empty if it may.
+    std::function<std::string()> unfit = {};
   };
   Broker(Env& env, std::string node_id, Parts parts, std::function<api::Readiness()> readiness);
 
@@ -85,6 +86,7 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   Task<Result<>> release(std::string node) override;
   Task<Result<RebalanceOutcome>> rebalance(bool dry_run) override;
   Task<Result<Explanation>> explain(TopicPartition partition) override;
+  Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) override;
   api::Readiness readiness() const override;
   api::ClusterInfo cluster_info() const override;
 
@@ -124,12 +126,21 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   Task<bool> ask_again(Deadline patience);
   Deadline patience() const;
 
-  Task<Result<Messages>> look(const api::ConsumeRequest& request,
-                              delivery::Waiters::Ticket& ticket);
+  // The partitions that one look of an unpinned consume could not read, and one of the reasons.
+  struct Unavailable {
+    std::uint32_t partitions = 0;
+    std::string why;
+    // Counts an owner's error, unless it only means that partitions have changed their owner.
+    void add(std::uint32_t count, const Error& error);
+  };
+  Task<Result<Messages>> look(const api::ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
+                              Unavailable& unavailable);
+  // unavailable if those are all the partitions that the request may read.
+  Result<void> check_available(const api::ConsumeRequest& request, Unavailable& unavailable) const;
   Task<Result<Messages>> look_pinned(const api::ConsumeRequest& request);
   Task<Routed<Messages>> look_at_owner(const api::ConsumeRequest& request);
   Task<Messages> look_elsewhere(const api::ConsumeRequest& request, std::string first,
-                                bool& all_answered);
+                                bool& all_answered, Unavailable& unavailable);
   Task<void> listen_for(std::string silent_owner);
   // What to do before waiting.
   enum class Next : std::uint8_t { wait, wait_briefly, look_again, give_up };
@@ -159,7 +170,7 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   std::function<api::Readiness()> readiness_;
   MoveReportDesk reports_;
   peer::Caller* const peers_;
-  const std::function<bool()> replaced_;
+  const std::function<std::string()> unfit_;
   const std::function<Task<Result<wire::SetAsideCopies>>()> own_quarantine_;
   AskAll<wire::SetAsideCopies> quarantine_;
   cluster::Rounds rounds_;  // of catch_up()

@@ -99,11 +99,12 @@ cluster::MembershipOptions membership_options(const Config& config) {
 
 }  // namespace
 
-ClusterPlane::ClusterPlane(Env& env, const Config& config, DataDir& data)
+ClusterPlane::ClusterPlane(Env& env, const Config& config, DataDir& data, NodeRelease release)
     : env_(env),
       config_(config),
       data_(data),
       boot_id_(to_hex16(env.random.next())),
+      release_(std::move(release)),
       configured_(peer_addresses(config, data.identity().node_id)),
       peers_(env, peers_options(config), *this, *this),
       server_(env, server_options(config), *this),
@@ -281,6 +282,7 @@ wire::MemberInfo ClusterPlane::member_info() const {
   info.id = self;
   info.replica = metastore_->replica();
   info.boot_id = boot_id_;
+  info.release = release_;
   info.http_addr = cluster::advertised(config_.http.addr, own, self);
   info.cluster_addr = cluster::advertised(config_.cluster.addr, own, self);
   for (const Disk& disk : data_.disks()) {

@@ -48,7 +48,7 @@ class ClusterPlane final : public raftnode::Transport,
   static Result<void> check(const Config& config);
 
   // `data` outlives this. REQUIRES: wanted(), check() passed.
-  ClusterPlane(Env& env, const Config& config, DataDir& data);
+  ClusterPlane(Env& env, const Config& config, DataDir& data, NodeRelease release);
   ~ClusterPlane() override;  // REQUIRES: stop() has returned, or the node was killed
 
   // `metastore` outlives the use of this, up to stop(). `drain`: what heartbeats say of this node's
@@ -108,6 +108,7 @@ class ClusterPlane final : public raftnode::Transport,
   const Config& config_;
   DataDir& data_;
   const std::string boot_id_;
+  const NodeRelease release_;
   metastore::Metastore* metastore_ = nullptr;
   std::unique_ptr<cluster::RaftConsensus> consensus_;  // from attach() on
   std::map<std::string, Endpoint> configured_;         // where each peer listens, by cluster.peers

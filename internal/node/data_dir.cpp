@@ -4,6 +4,7 @@
 #include <span>
 
 #include "internal/moves/quarantine_note.h"
+#include "internal/moves/work_directories.h"
 #include "internal/node/identity_file.h"
 #include "internal/node/quarantine.h"
 #include "pkg/base/text.h"
@@ -13,22 +14,19 @@
 namespace narad::node {
 namespace {
 
+using moves::WorkKind;
+
 constexpr std::uint64_t kSmallFileBytesMax = 64 * 1024;
+
+// The names in a directory, without those that any volume mounted there may have.
+Result<std::vector<std::string>> list_content(FileSystem& fs, const std::string& directory) {
+  NARAD_TRY(auto names, fs.list(directory));
+  std::erase_if(names, is_volume_entry);
+  return names;
+}
 
 Result<void> write_identity(FileSystem& fs, const std::string& path, const Identity& identity) {
   return replace_file(fs, path, as_bytes(encode_identity(identity)));
-}
-
-// The id in <directory>/disk.id; not_found if there is none yet.
-Result<std::string> read_disk_id(FileSystem& fs, const std::string& directory) {
-  const std::string path = join_path(directory, "disk.id");
-  NARAD_TRY(Bytes content, read_file(fs, path, kSmallFileBytesMax));
-  std::string_view text = as_chars(content);
-  if (!text.empty() && text.back() == '\n') text.remove_suffix(1);
-  if (!parse_hex16(text)) {
-    return Error(Errc::data_loss, cat(path, " is damaged: 16 hex digits expected"));
-  }
-  return std::string(text);
 }
 
 Result<bool> holds_anything(FileSystem& fs, const std::string& directory) {
@@ -36,7 +34,7 @@ Result<bool> holds_anything(FileSystem& fs, const std::string& directory) {
     const std::string path = join_path(directory, name);
     NARAD_TRY(bool there, exists(fs, path));
     if (!there) continue;
-    NARAD_TRY(auto names, fs.list(path));
+    NARAD_TRY(auto names, list_content(fs, path));
     if (!names.empty()) return true;
   }
   return false;
@@ -154,14 +152,14 @@ Result<void> check_metastore_is_there(FileSystem& fs, const DataDir& dir, bool m
   // A cluster of others knows the metadata; until they have told it, nothing here is touched.
   const Identity& self = dir.identity();
   if (may_rejoin && (self.joined || self.founding.size() > 1)) return ok();
-  NARAD_TRY(auto stores, fs.list(dir.metastore_path()));
+  NARAD_TRY(auto stores, list_content(fs, dir.metastore_path()));
   if (!stores.empty()) return ok();
   std::string witness;
-  NARAD_TRY(auto wal, fs.list(dir.ingress_path()));
+  NARAD_TRY(auto wal, list_content(fs, dir.ingress_path()));
   if (!wal.empty()) witness = join_path(dir.ingress_path(), wal.front());
   for (const Disk& disk : dir.disks()) {
     if (!disk.missing.empty()) continue;
-    NARAD_TRY(auto topics, fs.list(join_path(disk.path, "topics")));
+    NARAD_TRY(auto topics, list_content(fs, join_path(disk.path, "topics")));
     if (!topics.empty()) witness = join_path(join_path(disk.path, "topics"), topics.front());
   }
   if (witness.empty()) return ok();
@@ -265,6 +263,17 @@ const Disk* DataDir::disk(const std::string& id) const {
   return nullptr;
 }
 
+Result<std::string> read_disk_id(FileSystem& fs, const std::string& directory) {
+  const std::string path = join_path(directory, "disk.id");
+  NARAD_TRY(Bytes content, read_file(fs, path, kSmallFileBytesMax));
+  std::string_view text = as_chars(content);
+  if (!text.empty() && text.back() == '\n') text.remove_suffix(1);
+  if (!parse_hex16(text)) {
+    return Error(Errc::data_loss, cat(path, " is damaged: 16 hex digits expected"));
+  }
+  return std::string(text);
+}
+
 std::string topic_path(const Disk& disk, const std::string& topic) {
   return join_path(join_path(disk.path, "topics"), topic);
 }
@@ -295,7 +304,7 @@ Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::s
   }
   if (present.error().code() != Errc::not_found) return present.error();
   NARAD_TRY(make_directories(fs, path));
-  NARAD_TRY(auto names, fs.list(path));
+  NARAD_TRY(auto names, list_content(fs, path));
   for (const std::string& name : names) {
     // A crash between mkdir and the incarnation file leaves at most the temporary.
     if (name != "topic.incarnation.tmp") {
@@ -310,8 +319,9 @@ namespace {
 Result<std::string> free_name(FileSystem& fs, const std::string& wanted) {
   for (int n = 0;; ++n) {
     std::string path = n == 0 ? wanted : cat(wanted, ".", n);
-    NARAD_TRY(bool taken, exists(fs, path));
-    if (!taken) return path;
+    const auto taken = fs.stat_link(path);
+    if (!taken && taken.error().code() == Errc::not_found) return path;
+    if (!taken) return taken.error();
   }
 }
 
@@ -321,44 +331,107 @@ std::string name_of_life(const std::string& topic, std::string_view suffix) {
              suffix);
 }
 
-Result<std::string> move_topic(FileSystem& fs, const Disk& disk, const std::string& topic,
-                               std::string_view where, std::string_view suffix) {
-  const std::string from = topic_path(disk, topic);
-  const std::string parent = join_path(disk.path, where);
-  NARAD_TRY(std::string to, free_name(fs, join_path(parent, name_of_life(topic, suffix))));
+// A free path like `name` in the work directory on the volume of `parent`, which is made if absent.
+Result<std::string> claim_name(FileSystem& fs, const Disk& disk, WorkKind kind,
+                               const std::string& parent, const std::string& name) {
+  NARAD_TRY(const std::string where, moves::work_directory(fs, disk.path, kind, parent));
+  NARAD_TRY(const bool there, exists(fs, where));
+  if (!there) {
+    NARAD_TRY(make_directories(fs, where));
+  }
+  return free_name(fs, join_path(where, name));
+}
+
+Result<void> rename_durably(FileSystem& fs, const std::string& from, const std::string& to) {
   NARAD_TRY(fs.rename(from, to));
-  NARAD_TRY(fs.sync_dir(parent));
-  NARAD_TRY(fs.sync_dir(parent_path(from)));
+  NARAD_TRY(fs.sync_dir(parent_path(to)));
+  return fs.sync_dir(parent_path(from));
+}
+
+// A mount point cannot be renamed, so its content is. `topic.incarnation` goes last: after a crash
+// the rest is still known to belong to that incarnation. Returns an empty path if it has no
+// content.
+Result<std::string> move_content(FileSystem& fs, const Disk& disk, WorkKind kind,
+                                 const std::string& from, const std::string& name) {
+  NARAD_TRY(auto names, list_content(fs, from));
+  if (names.empty()) return std::string();
+  std::ranges::partition(names, [](const auto& n) { return n != "topic.incarnation"; });
+  NARAD_TRY(const std::string to, claim_name(fs, disk, kind, from, name));
+  NARAD_TRY(make_directories(fs, to));
+  for (const std::string& entry : names) {
+    NARAD_TRY(rename_durably(fs, join_path(from, entry), join_path(to, entry)));
+  }
   return to;
+}
+
+// If the topic's directory is a symbolic link, the link is what moves.
+Result<std::string> move_topic(FileSystem& fs, const Disk& disk, const std::string& topic,
+                               WorkKind kind, std::string_view suffix) {
+  const std::string from = topic_path(disk, topic);
+  const std::string name = name_of_life(topic, suffix);
+  NARAD_TRY(const FileStat directory, fs.stat_link(from));
+  NARAD_TRY(const FileStat parent, fs.stat(parent_path(from)));
+  if (directory.is_directory && directory.volume != parent.volume) {
+    return move_content(fs, disk, kind, from, name);
+  }
+  NARAD_TRY(std::string to, claim_name(fs, disk, kind, parent_path(from), name));
+  NARAD_TRY(rename_durably(fs, from, to));
+  return to;
+}
+
+// Removes an entry of a work directory for deletions. REQUIRES (proof): delete_topic_data() or
+// delete_partition_data() put it there, each after its caller had proven that it may go.
+Result<void> remove_deleted(FileSystem& fs, const std::string& path) {
+  // Proof: our REQUIRES.
+  NARAD_TRY(remove_tree(fs, path));
+  return fs.sync_dir(parent_path(path));
+}
+
+// Removes the entries of the disk's work directories for deletions whose names begin with `prefix`.
+// One that cannot be removed does not keep the others.
+Result<void> remove_leftovers(FileSystem& fs, const Disk& disk, std::string_view prefix) {
+  NARAD_TRY(const auto places, moves::work_directories(fs, disk.path, WorkKind::deleted));
+  const auto remove = [&](const std::string& where, const std::string& name) -> Result<void> {
+    // The attempt may have failed at these: a power cut must not bring back a directory that was
+    // emptied.
+    NARAD_TRY(fs.sync_dir(where));
+    NARAD_TRY(fs.sync_dir(join_path(disk.path, "topics")));
+    return remove_deleted(fs, join_path(where, name));
+  };
+  Result<void> all = ok();
+  for (const std::string& where : places) {
+    const auto names = fs.list(where);
+    if (!names && names.error().code() != Errc::not_found && all) all = names.error();
+    if (!names) continue;
+    for (const std::string& name : names.value()) {
+      if (!name.starts_with(prefix)) continue;
+      if (auto removed = remove(where, name); all) all = std::move(removed);
+    }
+  }
+  return all;
+}
+
+void warn_if_link(FileSystem& fs, LogSink& log, const std::string& path) {
+  const auto stat = fs.stat_link(path);
+  if (!stat || !stat.value().is_link) return;
+  NARAD_LOG_WARN(log, "a symbolic link is removed; the files that it points to are not",
+                 {"path", path});
 }
 }  // namespace
 
 Result<std::string> set_aside_topic(FileSystem& fs, const Disk& disk, const std::string& topic) {
   auto incarnation = read_topic_incarnation(fs, topic_path(disk, topic));
   const std::string suffix = incarnation ? to_hex16(incarnation.value().value()) : "unknown";
-  NARAD_TRY(std::string to, move_topic(fs, disk, topic, ".quarantine", suffix));
-  moves::note_quarantine(fs, to, "the metadata does not know this life of the topic");
+  NARAD_TRY(std::string to, move_topic(fs, disk, topic, WorkKind::quarantine, suffix));
+  if (!to.empty())
+    moves::note_quarantine(fs, to, "the metadata does not know this life of the topic");
   return to;
 }
 
 Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
                                const std::string& topic, Incarnation incarnation) {
   const std::string life = to_hex16(incarnation.value());
-  const std::string where = join_path(disk.path, ".deleted");
-  const auto remove = [&](const std::string& moved) -> Result<void> {
-    // Proof: the caller saw the deletion of this very incarnation applied, and the directory
-    // carried it when it was given this name.
-    NARAD_TRY(remove_tree(fs, moved));
-    return fs.sync_dir(where);
-  };
-  const std::string left = join_path(where, name_of_life(topic, life));
-  NARAD_TRY(const bool failed_half_way, exists(fs, left));
-  if (failed_half_way) {
-    // Perhaps at these: a power cut must not bring back a directory that was emptied.
-    NARAD_TRY(fs.sync_dir(where));
-    NARAD_TRY(fs.sync_dir(parent_path(topic_path(disk, topic))));
-    NARAD_TRY(remove(left));
-  }
+  NARAD_TRY(remove_leftovers(fs, disk, name_of_life(topic, life)));
   auto present = read_topic_incarnation(fs, topic_path(disk, topic));
   if (!present) {
     if (present.error().code() == Errc::not_found) return ok();
@@ -374,8 +447,11 @@ Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
     NARAD_LOG_WARN(log, "a quarantined copy is removed: its topic was deleted", {"topic", topic},
                    {"path", copy.path}, {"bytes", copy.bytes}, {"why", copy.why});
   }
-  NARAD_TRY(const std::string moved, move_topic(fs, disk, topic, ".deleted", life));
-  return remove(moved);
+  warn_if_link(fs, log, topic_path(disk, topic));
+  NARAD_TRY(const std::string moved, move_topic(fs, disk, topic, WorkKind::deleted, life));
+  // Proof: the caller saw the deletion of this very incarnation applied, and the directory carried
+  // it when it was moved.
+  return remove_deleted(fs, moved);
 }
 
 Result<std::vector<PartitionId>> list_partition_directories(FileSystem& fs, const Disk& disk,
@@ -418,6 +494,8 @@ Result<void> set_aside_without(FileSystem& fs, LogSink& log, const Disk& disk,
   NARAD_TRY(
       const std::string aside,
       set_aside_partition(fs, disk, tp, "only what recovery had cut off its log is nowhere else"));
+  NARAD_TRY(const FileStat stat, fs.stat_link(aside));
+  if (stat.is_link) return ok();  // nothing is removed through a link
   NARAD_LOG_WARN(log, "a copy is removed, but for what recovery had cut off its log",
                  {"partition", to_string(tp)}, {"path", aside});
   for (const std::string& name : proven) {
@@ -436,35 +514,28 @@ Result<void> delete_partition_data(FileSystem& fs, LogSink& log, const Disk& dis
   NARAD_TRY(auto names, fs.list(from));
   const auto unproven = [&](const std::string& name) { return may_be_salvaged(fs, from, name); };
   if (std::erase_if(names, unproven) > 0) return set_aside_without(fs, log, disk, tp, names);
-  const std::string where = join_path(disk.path, ".deleted");
   const std::string name = cat(tp.topic.substr(0, 200), "-", tp.partition);
-  NARAD_TRY(std::string moved, free_name(fs, join_path(where, name)));
-  NARAD_TRY(fs.rename(from, moved));
-  NARAD_TRY(fs.sync_dir(where));
-  NARAD_TRY(fs.sync_dir(parent_path(from)));
+  NARAD_TRY(const std::string moved,
+            claim_name(fs, disk, WorkKind::deleted, parent_path(from), name));
+  warn_if_link(fs, log, from);
+  NARAD_TRY(rename_durably(fs, from, moved));
   // Proof: our REQUIRES.
-  NARAD_TRY(remove_tree(fs, moved));
-  return fs.sync_dir(where);
+  return remove_deleted(fs, moved);
 }
 
 Result<void> finish_deletes(FileSystem& fs, const Disk& disk) {
-  const std::string where = join_path(disk.path, ".deleted");
-  NARAD_TRY(auto names, fs.list(where));
-  for (const std::string& name : names) {
-    // Proof: only delete_topic_data and delete_partition_data put directories here, each after
-    // their caller had proven that they may go.
-    NARAD_TRY(remove_tree(fs, join_path(where, name)));
-  }
-  return fs.sync_dir(where);
+  return remove_leftovers(fs, disk, "");
 }
 
 Result<std::vector<std::string>> list_topic_directories(FileSystem& fs, const Disk& disk) {
   const std::string where = join_path(disk.path, "topics");
-  NARAD_TRY(auto names, fs.list(where));
+  NARAD_TRY(auto names, list_content(fs, where));
   std::vector<std::string> directories;
   for (std::string& name : names) {
-    NARAD_TRY(FileStat st, fs.stat(join_path(where, name)));
-    if (st.is_directory) directories.push_back(std::move(name));
+    const auto stat = fs.stat(join_path(where, name));
+    // A link to a volume that is not mounted: its partitions answer `data_missing`.
+    if (!stat && stat.error().code() != Errc::not_found) return stat.error();
+    if (stat && stat.value().is_directory) directories.push_back(std::move(name));
   }
   return directories;
 }

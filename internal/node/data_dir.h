@@ -89,6 +89,9 @@ class DataDir {
   std::vector<Disk> disks_;
 };
 
+// The id in <directory>/disk.id; not_found if there is none.
+Result<std::string> read_disk_id(FileSystem& fs, const std::string& directory);
+
 // <disk>/topics/<topic>; names are at most 255 characters, which every supported file system takes.
 std::string topic_path(const Disk& disk, const std::string& topic);
 std::string partition_path(const Disk& disk, const TopicPartition& tp);
@@ -102,7 +105,8 @@ Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::s
                                   Incarnation incarnation);
 
 // Renames a topic directory to .quarantine/<topic>@<incarnation>[.N]; answers the new path. Keeps
-// every byte. `incarnation` empty if unknown.
+// every byte. On another volume it goes to the quarantine there (moves/work_directories.h). The
+// path is empty if the directory is a mount point that holds nothing.
 Result<std::string> set_aside_topic(FileSystem& fs, const Disk& disk, const std::string& topic);
 
 // Removes the data of a deleted topic: the directory is first renamed into .deleted/, so that a

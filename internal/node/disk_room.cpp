@@ -6,7 +6,8 @@ std::vector<FreeDisk> free_space(FileSystem& fs, const std::vector<Disk>& disks)
   std::vector<FreeDisk> out;
   for (const Disk& disk : disks) {
     if (!disk.missing.empty()) continue;
-    if (auto space = fs.space(disk.path)) out.push_back({disk.id, space.value()});
+    const auto space = fs.space(join_path(disk.path, "topics"));  // it may be a volume of its own
+    if (space) out.push_back({disk.id, space.value()});
   }
   return out;
 }

@@ -25,6 +25,7 @@ TEST(DiskRoom, Trap66_WhatIsPromisedAndWhatStaysFree_IsNoRoom) {
 
 TEST(DiskRoom, DisksThatAreNotThere_AreLeftOut) {
   sim::SimFs fs(1);
+  ASSERT_TRUE(fs.mkdir("/topics"));
   Disk there, missing;
   there.id = "d1";
   there.path = "/";

@@ -53,7 +53,7 @@ CopyPlace::CopyPlace(Env& env, std::string node_id, const DataDir& data, Partiti
 moves::MoveDisk CopyPlace::disk(const std::string& id) const {
   const Disk* disk = data_.disk(id);
   if (disk == nullptr) return {id, {}, false};
-  return {disk->id, disk->path, disk->missing.empty()};
+  return {disk->id, disk->path, partitions_.why_unusable(*disk).empty()};
 }
 
 std::vector<moves::MoveDisk> CopyPlace::disks() const {
@@ -74,7 +74,9 @@ Result<Disk> CopyPlace::usable(const std::string& disk_id) const {
   if (disk == nullptr) {
     return Error(Errc::unavailable, cat("this node does not have disk ", disk_id));
   }
-  if (!disk->missing.empty()) return Error(Errc::unavailable, disk->missing);
+  if (const std::string why = partitions_.why_unusable(*disk); !why.empty()) {
+    return Error(Errc::unavailable, why);
+  }
   return *disk;
 }
 

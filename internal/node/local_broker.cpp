@@ -77,8 +77,8 @@ Result<void> LocalBroker::may_settle(const TopicPartition& id, Incarnation incar
 // ---- reading ---------------------------------------------------------------------------------
 
 Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
-    std::string name, Incarnation incarnation, std::optional<PartitionId> pinned,
-    std::uint32_t max) {
+    std::string name, Incarnation incarnation, std::optional<PartitionId> pinned, std::uint32_t max,
+    std::uint32_t* unavailable) {
   NARAD_CO_TRY(auto topic, row(name, incarnation));
   const auto count = static_cast<std::uint32_t>(topic->assignments.size());
   std::uint32_t begin = 0, looks = count;
@@ -95,6 +95,7 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
     begin = count == 0 ? 0 : rotation_.next(*metastore_.view(), incarnation) % count;
   }
   std::optional<Error> trouble;
+  std::uint32_t failed = 0;
   std::vector<api::LeasedMessage> messages;
   Nanos first_lease{0};
   std::uint64_t bytes = 0;
@@ -111,7 +112,9 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
     if (!part) {
       // One bad partition does not keep the messages of the others back, and one that has just
       // moved away is nobody's trouble here.
-      if (pinned || part.error().code() != Errc::not_owner) trouble = part.error();
+      if (!pinned && part.error().code() == Errc::not_owner) continue;
+      trouble = part.error();
+      ++failed;
       continue;
     }
     if (messages.empty()) first_lease = env_.clock.mono();
@@ -119,8 +122,9 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
     std::move(part.value().begin(), part.value().end(), std::back_inserter(messages));
     if (messages.size() >= max) break;
   }
-  if (messages.empty() && trouble) co_return *trouble;
-  co_return messages;
+  if (!messages.empty() || !trouble) co_return messages;
+  if (unavailable != nullptr) *unavailable = failed;
+  co_return *trouble;
 }
 
 Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(TopicPartition id,
@@ -131,9 +135,18 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(TopicPar
   std::vector<api::LeasedMessage> messages;
   if (auto may = may_lease(id, life); !may) {
     if (may.error().code() == Errc::not_owner) co_return may.error();
+    // No freeze: the node has not heard from a leader since it started, which may last.
+    if (!metastore_.caught_up() && !may_settle(id, life)) co_return may.error();
     co_return messages;  // whoever waits is woken when that is over
   }
-  NARAD_CO_TRY(Pin pin, co_await partitions_.open(id, life, OpenFor::read));
+  // A partition that was closed because it has just moved is not unavailable.
+  const auto unless_moved = [&](const Error& error) {
+    const auto may = may_lease(id, life);
+    return !may && may.error().code() == Errc::not_owner ? may.error() : error;
+  };
+  auto opened = co_await partitions_.open(id, life, OpenFor::read);
+  if (!opened) co_return unless_moved(opened.error());
+  const Pin& pin = opened.value();
   delivery::ConsumeOptions options;
   options.records_max = max;
   options.bytes_max = bytes_max;
@@ -142,13 +155,7 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(TopicPar
   // Asked when leases are taken, so that a freeze which began meanwhile counts.
   if (moves_ != nullptr) options.may_lease = [this, &id, life] { return !!may_lease(id, life); };
   auto result = co_await pin->delivery->consume(std::move(options));
-  if (!result) {
-    // Closed under our hands because it moved?
-    if (auto may = may_lease(id, life); !may && may.error().code() == Errc::not_owner) {
-      co_return may.error();
-    }
-    co_return result.error();
-  }
+  if (!result) co_return unless_moved(result.error());
   messages.reserve(result.value().records.size());
   for (auto& leased : result.value().records) {
     api::LeasedMessage message;

@@ -23,10 +23,13 @@ class LocalBroker {
 
   // Leases up to `max` records of `partition`, or of any that lives here, from a rotating start. A
   // partition that is frozen for a move has nothing at the moment.
-  // Errors: not_found, not_owner (pinned only), unavailable, data_loss.
+  // Errors: not_found, not_owner (pinned only), unavailable, data_loss. If nothing was found and
+  // some partitions could not be read, the error is that of one of them, and `unavailable` (which
+  // may be null) receives their number.
   Task<Result<std::vector<api::LeasedMessage>>> consume(std::string topic, Incarnation incarnation,
                                                         std::optional<PartitionId> partition,
-                                                        std::uint32_t max);
+                                                        std::uint32_t max,
+                                                        std::uint32_t* unavailable = nullptr);
   // As api::Broker::replay.
   Task<Result<std::optional<StoredRecord>>> replay(TopicPartition id, Incarnation incarnation,
                                                    Offset offset);

@@ -29,6 +29,7 @@ void MoveMetrics::publish(const moves::RunnerStats& stats,
   blocked("source_dead_copy_behind", stats.blocked_copy_behind);
   blocked("source_went_back", stats.blocked_went_back);
   blocked("source_data_missing", stats.blocked_data_missing);
+  blocked("repeated_failure", stats.blocked_failing);
   registry_.gauge("narad_moves_inflight").set(static_cast<double>(in_flight.size()));
   registry_.clear("narad_move_bytes_remaining");
   for (const wire::MoveReport& r : in_flight) {

@@ -8,16 +8,21 @@
 #include "internal/cluster/placement.h"
 #include "internal/cluster/raft_consensus.h"
 #include "internal/dispatch/source.h"
+#include "internal/metastore/features.h"
 #include "internal/node/balance_metrics.h"
 #include "internal/node/broker.h"
 #include "internal/node/clock_watch.h"
 #include "internal/node/cluster_plane.h"
+#include "internal/node/descriptor_budget.h"
+#include "internal/node/disk_reserve.h"
 #include "internal/node/disk_room.h"
 #include "internal/node/drain.h"
 #include "internal/node/move_metrics.h"
 #include "internal/node/move_parts.h"
 #include "internal/node/node_metrics.h"
 #include "internal/node/quarantine.h"
+#include "internal/node/storage_watch.h"
+#include "internal/node/topic_cleanup.h"
 #include "internal/security/security.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/assert.h"
@@ -32,12 +37,7 @@ using Source = dispatch::SourceOf<ingress::Ingress>;
 // Members are in the order of start(); stop() goes through them backwards.
 struct Node::Impl {
   Impl(Env& e, Config c, NodeOptions o)
-      : env(e),
-        config(std::move(c)),
-        options(std::move(o)),
-        stop_ended(e),
-        first_sweep_ended(e),
-        tasks(e) {
+      : env(e), config(std::move(c)), options(std::move(o)), stop_ended(e), tasks(e) {
     metrics::declare_narad_metrics(registry);
   }
 
@@ -57,20 +57,15 @@ struct Node::Impl {
   void become_ready();
   Task<http::Response> not_ready() const;
   Task<std::optional<http::Response>> refuse_large_body() const;
-  struct FoundDirectory {
-    Disk disk;
-    std::string topic;
-  };
-  Task<Result<void>> find_directories();
-  Task<Result<void>> sweep_directories();
-  Task<Result<void>> sweep_directory(const FoundDirectory& found);
-  Task<void> sweep_when_caught_up();
-  Task<void> purge_loop();
-  Task<bool> purge(std::string deleted_id);
   Task<void> stop();
   Task<void> close_parts();
 
-  wire::MoveReports move_reports() const { return {moves->reports(), disk_use}; }
+  wire::MoveReports move_reports() const {
+    return {moves->reports(), disk_use, options.release, storage->missing().size()};
+  }
+  Task<void> storage_loop();
+  Task<void> refill_reserve();
+  std::string why_unfit() const;
   MoveDesk move_desk();
   Task<bool> retention_waits();
   Task<void> retention_loop();
@@ -108,17 +103,19 @@ struct Node::Impl {
   bool shutting_down = false;
   bool stopped = false;
   Event stop_ended;
-  std::vector<FoundDirectory> directories;  // of topics, not yet swept
-  bool first_sweep = true;                  // not every one of them was looked at yet
-  Event first_sweep_ended;
+  const DescriptorBudget descriptors{
+      std::max(env.process.descriptor_limit(), DescriptorBudget::kLimitMin)};
+  bool reserve_in_use = false;
 
   std::unique_ptr<DataDir> data;
   std::unique_ptr<ClusterPlane> plane;  // null on a node without peers
   std::unique_ptr<metastore::Metastore> metastore;
+  std::unique_ptr<TopicCleanup> cleanup;
   std::unique_ptr<ClockWatch> clock;
   std::unique_ptr<Alone> alone;      // null on a node with peers: the plane has its operations
   std::unique_ptr<MoveParts> moves;  // gates of partitions: outlives them
   std::unique_ptr<Partitions> partitions;
+  std::unique_ptr<StorageWatch> storage;
   std::unique_ptr<ingress::Ingress> ingress;
   std::unique_ptr<LocalBroker> local;
   std::unique_ptr<Wakes> wakes;
@@ -159,9 +156,7 @@ std::vector<Endpoint> Node::http_endpoints() const {
 
 namespace {
 
-constexpr Nanos kBarrierDeadline = std::chrono::seconds(5);
-constexpr Nanos kSweepRetry = std::chrono::seconds(1);
-constexpr Nanos kPurgeRetry = std::chrono::seconds(10);
+constexpr std::uint64_t kChecksPerRefill = 5;
 constexpr Nanos kPeerGrace = std::chrono::seconds(2);  // for requests of other nodes
 constexpr Nanos kReadyAnyway = std::chrono::seconds(60);
 constexpr Nanos kLookAtMembership = std::chrono::seconds(1);
@@ -212,6 +207,8 @@ api::Options api_options(const Config& config) {
   options.default_max_acked_ahead = config.topic.default_max_acked_ahead_per_partition;
   options.max_consume_wait = config.http.max_consume_wait;
   options.max_batch_bytes = config.http.max_batch_bytes;
+  options.trusted_origins = config.http.trusted_origins;
+  options.local_hosts_only = config.http.local_hosts_only;
   return options;
 }
 
@@ -271,6 +268,12 @@ Task<Result<void>> Node::Impl::look_for_wal(std::string directory) {
 }
 
 Task<Result<void>> Node::Impl::start() {
+  if (const std::uint64_t limit = env.process.descriptor_limit();
+      limit < DescriptorBudget::kLimitMin) {
+    co_return Error(Errc::invalid_argument,
+                    cat("this process may open only ", limit, " files, and a node needs at least ",
+                        DescriptorBudget::kLimitMin, ": raise the limit (ulimit -n)"));
+  }
   Endpoint at;
   if (options.serve_http) {
     NARAD_CO_TRY(at, http_endpoint(env, config));
@@ -309,7 +312,7 @@ void Node::Impl::become_ready() {
                  {"cluster", to_hex16(data->identity().cluster_id)}, {"data_dir", data->root()},
                  {"listen", server ? to_string(server->local().front()) : std::string("none")},
                  {"security", config.security.enabled ? "on" : "off"},
-                 {"version", options.version});
+                 {"version", options.release.version});
 }
 
 Task<Result<void>> Node::Impl::open_data() {
@@ -339,7 +342,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
   NARAD_CO_TRY(check_tls(config, options));
   if (ClusterPlane::wanted(config)) {
     Env& doors = options.cluster_env != nullptr ? *options.cluster_env : env;
-    plane = std::make_unique<ClusterPlane>(doors, config, *data);
+    plane = std::make_unique<ClusterPlane>(doors, config, *data, options.release);
   }
   metastore::MetastoreOptions how;
   how.node_id = data->identity().node_id;
@@ -401,7 +404,13 @@ Task<Result<void>> Node::Impl::found_alone() {
     metastore::Command command = found;
     NARAD_CO_TRY(co_await enter(std::move(command)));
   }
+  if (metastore->view()->feature_level < options.release.feature_level) {
+    metastore::Command raise = metastore::RaiseFeatureLevel{options.release.feature_level,
+                                                            metastore->view()->versions.members};
+    NARAD_CO_TRY(co_await enter(std::move(raise)));
+  }
   metastore::RegisterMember member;
+  metastore::set_release(member, *metastore->view(), options.release);
   member.id = data->identity().node_id;
   member.http_addr = config.http.addr;
   member.cluster_addr = config.cluster.addr;
@@ -432,7 +441,7 @@ Task<void> Node::Impl::start_clock() {
     return plane->membership().heartbeats().last();
   };
   clock = std::make_unique<ClockWatch>(env, data->root(), alone_now, heard);
-  co_await clock->start(!directories.empty());
+  co_await clock->start(cleanup->found_any());
   if (plane) {
     plane->membership().heartbeats().tell_time([this] { return clock->told_to_others(); });
   }
@@ -441,7 +450,8 @@ Task<void> Node::Impl::start_clock() {
 // Everything between the metastore and HTTP.
 Task<Result<void>> Node::Impl::open_parts() {
   const std::string node_id = data->identity().node_id;
-  NARAD_CO_TRY(co_await find_directories());
+  cleanup = std::make_unique<TopicCleanup>(env, *data, *metastore);
+  NARAD_CO_TRY(co_await cleanup->find_directories());
   co_await start_clock();
   PartitionsOptions partition_options;
   partition_options.node_id = node_id;
@@ -452,6 +462,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   partition_options.idle_close = std::chrono::milliseconds(config.storage.idle_log_eviction_ms);
   partition_options.read_ahead_bytes = options.read_ahead_bytes;
   partition_options.cache_bytes = options.cache_bytes;
+  partition_options.open_max = [this] {
+    return descriptors.partitions_max(server ? server->stats().connections : 0);
+  };
   partition_options.handed_over = [this](OriginId origin, Sequence sequence) {
     return ingress && ingress->handed_over().covers(origin, sequence);
   };
@@ -462,15 +475,14 @@ Task<Result<void>> Node::Impl::open_parts() {
     return moves->gate(id, row);
   };
   partitions = std::make_unique<Partitions>(env, std::move(partition_options), *data, *metastore);
+  storage = std::make_unique<StorageWatch>(env, *data, *partitions, *metastore);
   // A stale copy that was written while the clock was behind may not be as old as it looks.
   moves->attach(
       *partitions, [this] { return clock->trusted() && clock->misdated().by == Nanos(0); },
       [this] { return clock->misdated(); });
   // A lone node is its own majority. Others wait for theirs, and go on meanwhile.
-  if (plane) {
-    tasks.spawn("directory sweep", sweep_when_caught_up());
-  } else {
-    NARAD_CO_TRY(co_await sweep_directories());
+  if (plane || !co_await cleanup->sweep(*partitions)) {
+    tasks.spawn("directory sweep", cleanup->sweep_until_done(*partitions));
   }
 
   ingress::Options ingress_options = options.ingress;
@@ -480,6 +492,8 @@ Task<Result<void>> Node::Impl::open_parts() {
   NARAD_CO_TRY(co_await look_for_wal(ingress_options.directory));
   ingress = std::make_unique<ingress::Ingress>(env, std::move(ingress_options));
   NARAD_CO_TRY(co_await ingress->start());
+  co_await storage->check(ingress->is_open());
+  co_await refill_reserve();
 
   local = std::make_unique<LocalBroker>(env, node_id, *metastore, *partitions, &moves->source());
   if (plane) {
@@ -500,8 +514,8 @@ Task<Result<void>> Node::Impl::open_parts() {
     parts.remote = &plane->owners();
     parts.cluster_info = [this] { return plane->cluster_info(); };
     parts.peers = &plane->caller();
-    parts.replaced = [this] { return replaced(); };
   }
+  parts.unfit = [this] { return why_unfit(); };
   parts.own_moves = [this] { return move_reports(); };
   parts.metrics = &publisher;
   parts.own_quarantine = [this] { return list_quarantined(env, data->disks()); };
@@ -536,6 +550,17 @@ Task<Result<void>> Node::Impl::start_answering(Endpoint at) {
   server_options.write_timeout = config.http.write_timeout;
   server_options.idle_timeout = config.http.idle_timeout;
   server_options.connections_max = config.http.max_connections;
+  server_options.connections_allowed = [this] {
+    return descriptors.connections_max(partitions->open_count());
+  };
+  server_options.turned_away_max = descriptors.turned_away_max();
+  server_options.served_when_full = answers_always;
+  if (const std::uint64_t most = descriptors.connections_max(0);
+      most < config.http.max_connections) {
+    NARAD_LOG_INFO(env.log,
+                   "the limit on open files allows fewer connections than http.max_connections",
+                   {"open_files", env.process.descriptor_limit()}, {"connections", most});
+  }
   // Three batches of the largest size at once always find room (http/server.h).
   server_options.buffered_bytes_max =
       std::max<std::size_t>(server_options.buffered_bytes_max,
@@ -570,7 +595,8 @@ Task<std::optional<http::Response>> Node::Impl::refuse_large_body() const {
 }
 
 void Node::Impl::start_loops() {
-  tasks.spawn("deleted topics", purge_loop());
+  tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
+  tasks.spawn("storage watch", storage_loop());
   tasks.spawn("retention", retention_loop());
   tasks.spawn("idle partitions", idle_loop());
   tasks.spawn("metrics", metrics_loop());
@@ -594,7 +620,7 @@ Task<void> Node::Impl::become_member() {
     (void)co_await metastore->changed().wait_for(kLookAtMembership);
   }
   // SWP-20: no topic is made here before what lies about was looked at.
-  while (first_sweep) co_await first_sweep_ended.wait();
+  co_await cleanup->wait_for_first_sweep();
   become_ready();
 }
 
@@ -611,126 +637,49 @@ Task<void> Node::Impl::serve_anyway() {
   become_ready();
 }
 
-// Finishes removals that a crash interrupted, and notes which topic directories there are.
-Task<Result<void>> Node::Impl::find_directories() {
-  struct Found {
-    std::vector<FoundDirectory> topics;
-    std::vector<SetAsideCopy> quarantined;
-  };
-  auto job = [&fs = env.fs, disks = data->disks()]() -> Result<Found> {
-    Found found;
-    for (const Disk& disk : disks) {
-      if (!disk.missing.empty()) continue;
-      NARAD_TRY(finish_deletes(fs, disk));
-      NARAD_TRY(auto topics, list_topic_directories(fs, disk));
-      for (std::string& topic : topics) found.topics.push_back({disk, std::move(topic)});
-    }
-    NARAD_TRY(found.quarantined, find_quarantined(fs, disks));
-    return found;
-  };
-  NARAD_CO_TRY(auto found, co_await blocking(env, "directory search", std::move(job)));
-  directories = std::move(found.topics);
-  for (const SetAsideCopy& copy : found.quarantined) {
-    NARAD_LOG_ERROR(env.log,
-                    "a copy is in quarantine: Narad never removes it. See whether its records are "
-                    "wanted, bring them back, then remove it",
-                    {"path", copy.path}, {"bytes", copy.bytes}, {"why", copy.why});
-  }
-  co_return ok();
+// Why this node must not accept messages; empty if it may.
+std::string Node::Impl::why_unfit() const {
+  // No owner takes commits from it, and no decommission would wait for its WAL.
+  if (replaced()) return cat("another disk has taken the place of this one as node ", node_id());
+  return storage ? storage->data_dir_lost() : std::string();
 }
 
-// Carries deletions out that the metastore holds and that were not, and sets aside directories of
-// which it knows neither the topic nor its deletion: those are never removed, since an emptied or
-// an older metastore must not take the data along. Judges by the state behind a barrier that was
-// made after the directories were found; before that, none of them is touched. One that a bad disk
-// holds up is left to the next time.
-Task<Result<void>> Node::Impl::sweep_directories() {
-  Result<void> outcome = ok();
-  if (!directories.empty()) {
-    NARAD_CO_TRY(co_await metastore->barrier(kBarrierDeadline));
-  }
-  const std::vector<FoundDirectory> found = std::exchange(directories, {});
-  for (const FoundDirectory& next : found) {
-    auto swept = co_await sweep_directory(next);
-    if (swept) continue;
-    outcome = swept.error();
-    directories.push_back(next);
-  }
-  first_sweep = false;
-  first_sweep_ended.notify_all();
-  co_return outcome;
-}
-
-Task<Result<void>> Node::Impl::sweep_directory(const FoundDirectory& found) {
-  auto swept = co_await partitions->sweep_directory(found.disk, found.topic);
-  if (!swept && swept.error().code() == Errc::data_loss) {
-    // It waits for a person, and the other topics do not wait for that.
-    NARAD_LOG_ERROR(env.log, "topic directory is damaged and stays as it is",
-                    {"topic", found.topic}, {"why", swept.error()});
-    co_return ok();
-  }
-  NARAD_CO_TRY(const std::string aside, std::move(swept));
-  if (!aside.empty()) {
-    NARAD_LOG_WARN(env.log, "topic directory unknown to the metastore set aside", {"path", aside});
-  }
-  co_return ok();
-}
-
-Task<void> Node::Impl::sweep_when_caught_up() {
-  for (;;) {
-    auto swept = co_await sweep_directories();
-    if (swept) co_return;
-    NARAD_LOG_INFO(env.log, "start-up sweep waits", {"why", swept.error()});
-    co_await sleep_for(env, kSweepRetry);
+Task<void> Node::Impl::storage_loop() {
+  for (std::uint64_t round = 1;; ++round) {
+    registry.gauge("narad_partitions_data_missing")
+        .set(static_cast<double>(storage->missing().size()));
+    co_await sleep_for(env, StorageWatch::kInterval);
+    co_await storage->check(ingress->is_open());
+    (void)co_await partitions->make_room(0);  // connections may have grown
+    if (round % kChecksPerRefill == 0) co_await refill_reserve();
   }
 }
 
-// Removes the data of topics as their deletions are applied here, whoever asked for them. What a
-// disk refuses is tried again.
-Task<void> Node::Impl::purge_loop() {
-  metastore::ViewPtr seen = metastore->view();
-  std::vector<std::string> refused;
-  Nanos again{0};
-  for (;;) {
-    std::vector<std::string> deleted;
-    if (env.clock.mono() >= again) deleted.swap(refused);
-    const metastore::ViewPtr now = metastore->view();
-    seen->deleted.diff(now->deleted, [&](const auto* before, const auto* after) {
-      if (before == nullptr && after != nullptr) deleted.push_back(after->id);
-    });
-    seen = now;
-    for (const std::string& id : deleted) {
-      if (co_await purge(id)) continue;
-      if (refused.empty()) again = env.clock.mono() + kPurgeRetry;
-      refused.push_back(id);
-    }
-    if (metastore->view() != seen) continue;
-    if (refused.empty()) {
-      co_await metastore->changed().wait();
-    } else {
-      (void)co_await metastore->changed().wait_for(again - env.clock.mono());
-    }
+Task<void> Node::Impl::refill_reserve() {
+  if (options.reserve == nullptr) co_return;
+  DiskReserve::Level sum;
+  for (const Disk& disk : data->disks()) {
+    if (!partitions->why_unusable(disk).empty()) continue;
+    auto job = [reserve = options.reserve, path = disk.path] { return reserve->refill(path); };
+    // A disk that refuses this is reported by the writes that matter.
+    const auto level = co_await blocking(env, "disk reserve", std::move(job));
+    if (!level) continue;
+    sum.held += level.value().held;
+    sum.wanted += level.value().wanted;
   }
-}
-
-Task<bool> Node::Impl::purge(std::string deleted_id) {
-  const auto life = metastore::parse_deleted_id(deleted_id);
-  NARAD_ASSERT(life.has_value(), deleted_id);  // checked where it was read
-  const auto& [topic, incarnation] = *life;
-  // Proof: this node has applied the deletion of this very incarnation.
-  auto removed = co_await partitions->remove_topic(topic, incarnation);
-  if (!removed) {
-    NARAD_LOG_ERROR(env.log, "data of a deleted topic not removed; trying again", {"topic", topic},
-                    {"error", removed.error()});
+  registry.gauge("narad_disk_reserve_bytes").set(static_cast<double>(sum.held));
+  if (!std::exchange(reserve_in_use, sum.held < sum.wanted) && reserve_in_use) {
+    NARAD_LOG_WARN(env.log, "a disk is full and its reserve is in use: free some space",
+                   {"reserve_bytes", sum.held}, {"wanted_bytes", sum.wanted});
   }
-  co_return removed.has_value();
 }
 
 api::Readiness Node::Impl::readiness() const {
   api::Readiness r;
   const raftnode::Status replica = metastore ? metastore->raft_status() : raftnode::Status();
-  r.ready = ready && !shutting_down && !replica.fault && !replaced();
+  r.ready = ready && !shutting_down && !replica.fault && why_unfit().empty();
   r.shutting_down = shutting_down;
+  if (storage) r.data_lost = storage->data_dir_lost();
   // A replica in trouble knows no leader, or is behind it, however well the others are.
   if (replica.fault) {
     r.waiting_for.push_back(cat("metastore: ", replica.fault->text()));
@@ -743,7 +692,7 @@ api::Readiness Node::Impl::readiness() const {
   } else if (plane) {
     r.waiting_for = plane->why_not_ready();
   }
-  if (!ready && belongs && first_sweep) {
+  if (!ready && belongs && !cleanup->swept_once()) {
     r.waiting_for.emplace_back("directories of topics on the disks have not been looked at yet");
   }
   if (!ready && r.waiting_for.empty()) r.waiting_for.emplace_back("start-up has not finished");
@@ -770,6 +719,9 @@ api::Readiness Node::Impl::readiness() const {
     for (const Disk& disk : data->disks()) {
       if (!disk.missing.empty()) r.waiting_for.push_back("disk: " + disk.missing);
     }
+  }
+  if (storage) {
+    for (std::string& trouble : storage->troubles()) r.waiting_for.push_back(std::move(trouble));
   }
   return r;
 }
@@ -830,6 +782,8 @@ Task<void> Node::Impl::metrics_loop() {
     balance_publisher.publish(plane ? plane->balance() : cluster::BalancerReport{});
     publisher.publish(*metastore->view(), *partitions, *ingress, *dispatcher, clock->trusted());
     publisher.publish_raft(metastore->raft_status());
+    registry.gauge("narad_cluster_feature_level")
+        .set(static_cast<double>(metastore->view()->feature_level));
     auto space = [&fs = env.fs, root = data->root()] { return fs.space(root); };
     if (auto available = co_await blocking(env, "disk space", std::move(space)); available) {
       registry.gauge("narad_data_dir_available_bytes")
@@ -926,10 +880,12 @@ Task<void> Node::Impl::close_parts() {
   wakes.reset();
   local.reset();
   ingress.reset();
+  storage.reset();
   partitions.reset();
   moves.reset();
   alone.reset();
   clock.reset();
+  cleanup.reset();
   metastore.reset();
   plane.reset();
   data.reset();

@@ -17,9 +17,11 @@
 
 namespace narad::node {
 
+class DiskReserve;
+
 // What is not configuration: sizes that simulation and tests draw small, and facts about the host.
 struct NodeOptions {
-  std::string version = "dev";
+  NodeRelease release{"dev", kSupportedFeatureLevel};
   std::string default_node_id = "narad";  // host name
   bool serve_http = true;                 // false: only broker() answers (simulation)
   seglog::Knobs log;
@@ -37,6 +39,8 @@ struct NodeOptions {
   // of the node.
   Env* http_env = nullptr;
   Env* cluster_env = nullptr;
+  // The file system of the node's Env, if that keeps a reserve: the node refills it. Null: none.
+  DiskReserve* reserve = nullptr;
   Nanos started_at{0};  // mono clock at process start, for narad_boot_duration_seconds
 };
 

@@ -23,11 +23,11 @@ Task<std::optional<UnixMillis>> committed_at(std::shared_ptr<Partition> log, Off
   co_return std::nullopt;
 }
 
-// Of the files at and below `path`, but for temporary ones. What goes away meanwhile, or may not be
-// looked at (lost+found), counts as nothing.
+// Of the files at and below `path`, but for temporary ones and the reserve. What goes away
+// meanwhile, or may not be looked at (lost+found), counts as nothing.
 std::uint64_t bytes_below(FileSystem& fs, const std::string& path, int depth_max) {
   const auto stat = fs.stat(path);
-  if (!stat) return 0;
+  if (!stat || path.ends_with("/.reserve") || path.ends_with("/@reserve")) return 0;
   if (!stat.value().is_directory) return path.ends_with(".tmp") ? 0 : stat.value().size;
   const auto names = fs.list(path);
   if (!names || depth_max == 0) return 0;

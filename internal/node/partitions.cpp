@@ -161,6 +161,13 @@ Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, O
     co_return Error(Errc::unavailable, cat("partition ", to_string(id),
                                            " was never used, and nobody leads the metadata now"));
   }
+  const bool has_files = row.used || purpose == OpenFor::commit;
+  if (has_files && !open_.contains(id) && !co_await make_room(1)) {
+    co_return Error(Errc::unavailable,
+                    cat("partition ", to_string(id), " cannot be opened: ", open_count(),
+                        " busy partitions use up the file descriptors of this node. Raise its "
+                        "limit (ulimit -n)"));
+  }
   Task<Result<Pin>> opening = open_now_or_wait(std::move(id), incarnation, purpose);
   co_return co_await shield_.run("open partition", std::move(opening));
 }
@@ -190,7 +197,11 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
     co_await close(there);
   }
   NARAD_CO_TRY(Assignment row, check(id, incarnation));
+  ++opening_;
   auto files = co_await open_files(id, row, slot);
+  --opening_;
+  missing_.erase(id);
+  if (!files && row.used && wire::is_data_missing(files.error())) missing_.emplace(id, row);
   if (!files) co_return blame_disk(files.error());
   auto opened = std::move(files).value();
   if (!row.used) {
@@ -254,9 +265,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     co_return wire::data_missing(cat("partition ", to_string(id), " lies on disk ", row.owner_disk,
                                      ", which its owner ", options_.node_id, " does not have"));
   }
-  if (!disk->missing.empty()) {
-    co_return wire::data_missing(disk->missing);
-  }
+  if (const std::string why = why_unusable(*disk); !why.empty()) co_return wire::data_missing(why);
   auto opened = std::make_shared<OpenPartition>();
   opened->id = id;
   opened->opening = ++openings_;
@@ -377,6 +386,7 @@ Task<Result<void>> Partitions::remove_whole_topic(std::string topic, Incarnation
   auto guard = co_await slot->lock.lock();
   co_await close_lives(topic, [&](Incarnation life) { return life == incarnation; });
   slot->waiters->wake_all(false);
+  std::erase_if(missing_, [&](const auto& item) { return item.second.incarnation == incarnation; });
   auto remove = [&fs = env_.fs, &log = env_.log, disks = data_.disks(), topic,
                  incarnation]() -> Result<void> {
     Result<void> all = ok();  // a disk that fails does not keep the others full
@@ -527,19 +537,19 @@ Task<Result<seglog::RetentionOutcome>> Partitions::retain(TopicPartition id, Ass
   co_return co_await blocking(env_, "cold retention", std::move(job));
 }
 
-bool Partitions::is_idle(const OpenPartition& partition) const {
+bool Partitions::is_idle(const OpenPartition& partition, Nanos unused_for) const {
   auto it = open_.find(partition.id);
   if (it == open_.end() || it->second.get() != &partition || partition.pins != 0) return false;
-  if (env_.clock.mono() - partition.last_used < options_.idle_close) return false;
+  if (env_.clock.mono() - partition.last_used < unused_for) return false;
   // Closing forgets leases, and acks that the disk has not taken yet.
   const auto stats = partition.delivery->stats();
   return stats.in_flight == 0 && stats.unsaved_acks == 0;
 }
 
-Task<bool> Partitions::close_if_idle(std::shared_ptr<OpenPartition> partition) {
+Task<bool> Partitions::close_if_idle(std::shared_ptr<OpenPartition> partition, Nanos unused_for) {
   auto slot = topic_slot(partition->id.topic);
   auto guard = co_await slot->lock.lock();
-  if (!is_idle(*partition)) co_return false;
+  if (!is_idle(*partition, unused_for)) co_return false;
   open_.erase(partition->id);  // nobody finds it any more; opening it again waits for the lock
   co_await close(partition);
   co_return true;
@@ -571,25 +581,50 @@ Task<std::size_t> Partitions::close_idle() {
   if (options_.idle_close <= Nanos(0)) co_return 0;
   std::size_t closed = 0;
   for (auto& partition : open_now()) {
-    if (!is_idle(*partition)) continue;
-    Task<bool> closing = close_if_idle(partition);
+    if (!is_idle(*partition, options_.idle_close)) continue;
+    Task<bool> closing = close_if_idle(partition, options_.idle_close);
     closed += co_await shield_.run("close idle partition", std::move(closing)) ? 1 : 0;
   }
   co_return closed;
 }
 
+Task<bool> Partitions::make_room(std::size_t wanted) {
+  while (options_.open_max && !closing_ && open_count() + wanted > options_.open_max()) {
+    std::shared_ptr<OpenPartition> oldest;
+    for (const auto& [id, partition] : open_) {
+      if (oldest && partition->last_used >= oldest->last_used) continue;
+      if (is_idle(*partition, Nanos(0))) oldest = partition;
+    }
+    if (!oldest) co_return false;
+    Task<bool> closing = close_if_idle(std::move(oldest), Nanos(0));
+    (void)co_await shield_.run("close idle partition", std::move(closing));
+  }
+  co_return true;
+}
+
+std::string Partitions::why_unusable(const Disk& disk) const {
+  const auto gone = vanished_.find(disk.id);
+  return gone == vanished_.end() ? disk.missing : gone->second;
+}
+
+Task<void> Partitions::close_vanished(std::shared_ptr<OpenPartition> partition) {
+  Task<bool> closing = close_if_open(std::move(partition));
+  (void)co_await shield_.run("close partition", std::move(closing));
+}
+
+Task<bool> Partitions::close_if_open(std::shared_ptr<OpenPartition> partition) {
+  auto slot = topic_slot(partition->id.topic);
+  auto guard = co_await slot->lock.lock();
+  if (find_open(partition->id) != partition) co_return false;
+  open_.erase(partition->id);
+  co_await close(partition);
+  co_return true;
+}
+
 Task<void> Partitions::close_all() {
   closing_ = true;
   co_await shield_.drain();
-  while (!open_.empty()) {
-    auto partition = open_.begin()->second;
-    auto slot = topic_slot(partition->id.topic);
-    auto guard = co_await slot->lock.lock();
-    auto it = open_.find(partition->id);
-    if (it == open_.end() || it->second != partition) continue;
-    open_.erase(it);
-    co_await close(partition);
-  }
+  while (!open_.empty()) (void)co_await close_if_open(open_.begin()->second);
 }
 
 }  // namespace narad::node

@@ -63,6 +63,8 @@ struct PartitionsOptions {
   Nanos idle_close{0};                         // 0: never
   std::uint64_t read_ahead_bytes = 64u << 20;  // of all deliveries together
   std::size_t cache_bytes = 128u << 20;        // of recent records, of all partitions together
+  // How many partitions may be open now; idle ones are closed to keep to it. Empty: any number.
+  std::function<std::uint64_t()> open_max;
   std::function<bool(OriginId, Sequence)> handed_over;  // PartitionOptions::handed_over
   // The gate of the ownership that the row shows; empty: partitions have none.
   std::function<std::shared_ptr<CommitGate>(const TopicPartition&, const Assignment&)> gate;
@@ -118,6 +120,8 @@ class Partitions {
 
   // What is open now, in order. Pointers stay valid; the partitions may close.
   std::vector<std::shared_ptr<OpenPartition>> open_now() const;
+  // Also counts those that are being opened.
+  std::size_t open_count() const { return open_.size() + opening_; }
   // Null if it is not open.
   std::shared_ptr<OpenPartition> find_open(const TopicPartition& id) const;
 
@@ -149,7 +153,20 @@ class Partitions {
   Task<std::size_t> close_elsewhere();
   // Closes what nobody has used for the idle time; answers how many.
   Task<std::size_t> close_idle();
+  // Closes idle partitions, least recently used first, until `wanted` more may be opened; false if
+  // too few are idle.
+  Task<bool> make_room(std::size_t wanted);
   Task<void> close_all();
+
+  // ---- files that have vanished (storage_watch.h)
+  // By disk id, why its partitions must not be opened. Replaces the earlier list.
+  void set_vanished_disks(std::map<std::string, std::string> why) { vanished_ = std::move(why); }
+  // Why the disk cannot be used; empty if it can.
+  std::string why_unusable(const Disk& disk) const;
+  // Closes a partition whose files are gone, so that nothing is committed to files without a name.
+  Task<void> close_vanished(std::shared_ptr<OpenPartition> partition);
+  // Those whose last opening failed with `data_missing`, under the ownership of that time.
+  const std::map<TopicPartition, Assignment>& failed_as_missing() const { return missing_; }
 
  private:
   struct TopicSlot {
@@ -162,8 +179,9 @@ class Partitions {
   Task<Result<Pin>> open_now_or_wait(TopicPartition id, Incarnation incarnation, OpenFor purpose);
   Task<Result<void>> remove_whole_topic(std::string topic, Incarnation incarnation);
   Task<Result<std::string>> work_closed(TopicPartition id, Check may, Work work, std::string on);
-  Task<bool> close_if_idle(std::shared_ptr<OpenPartition> partition);
-  bool is_idle(const OpenPartition& partition) const;
+  Task<bool> close_if_idle(std::shared_ptr<OpenPartition> partition, Nanos unused_for);
+  bool is_idle(const OpenPartition& partition, Nanos unused_for) const;
+  Task<bool> close_if_open(std::shared_ptr<OpenPartition> partition);
   Task<bool> close_if_elsewhere(std::shared_ptr<OpenPartition> partition);
   // Whether the applied state still shows the ownership it was opened under.
   bool still_here(const OpenPartition& partition) const;
@@ -201,6 +219,9 @@ class Partitions {
   // Shared with the waiters, which may outlive this.
   std::shared_ptr<WakeListener> wake_listener_ = std::make_shared<WakeListener>();
   std::uint64_t openings_ = 0;
+  std::size_t opening_ = 0;  // partitions whose files are being opened
+  std::map<std::string, std::string> vanished_;
+  std::map<TopicPartition, Assignment> missing_;
   bool closing_ = false;
   Event marked_;  // after each attempt to mark a first use
   Shield shield_;

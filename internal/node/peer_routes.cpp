@@ -14,8 +14,9 @@ http::Response answer(std::string body) {
   response.content_type = "application/octet-stream";
   return response;
 }
-http::Response refuse(const Error& error) {
-  return http::json_response(api::status_of(error.code()), wire::encode_error(error));
+http::Response refuse(const Error& error, std::uint32_t unavailable_partitions = 0) {
+  return http::json_response(api::status_of(error.code()),
+                             wire::encode_error(error, unavailable_partitions));
 }
 
 Task<http::Response> commit(LocalBroker* local, http::Request request) {
@@ -32,8 +33,10 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   auto call = wire::decode_consume(request.body);
   if (!call) co_return refuse(call.error());
   wire::ConsumeCall& c = call.value();
-  auto found = co_await local->consume(std::move(c.topic), c.incarnation, c.partition, c.max);
-  if (!found) co_return refuse(found.error());
+  std::uint32_t unavailable = 0;
+  auto found =
+      co_await local->consume(std::move(c.topic), c.incarnation, c.partition, c.max, &unavailable);
+  if (!found) co_return refuse(found.error(), unavailable);
   std::vector<wire::LeasedRecord> records;
   records.reserve(found.value().size());
   for (auto& m : found.value()) records.push_back({m.handle, std::move(m.record)});

@@ -1,8 +1,10 @@
 #include "internal/node/quarantine.h"
 
 #include <algorithm>
+#include <cerrno>
 
 #include "internal/moves/quarantine_note.h"
+#include "internal/moves/work_directories.h"
 #include "pkg/base/text.h"
 
 namespace narad::node {
@@ -10,22 +12,12 @@ namespace {
 
 constexpr std::string_view kSuffix = ".quarantine";
 
-Result<std::uint64_t> bytes_in(FileSystem& fs, const std::string& path) {
-  NARAD_TRY(FileStat stat, fs.stat(path));
-  if (!stat.is_directory) return stat.size;
-  NARAD_TRY(auto names, fs.list(path));
-  std::uint64_t bytes = 0;
-  for (const std::string& name : names) {
-    NARAD_TRY(std::uint64_t more, bytes_in(fs, join_path(path, name)));
-    bytes += more;
-  }
-  return bytes;
-}
-
 // Names in a directory that may be absent.
 Result<std::vector<std::string>> names_in(FileSystem& fs, const std::string& directory) {
   auto names = fs.list(directory);
-  if (!names && names.error().code() == Errc::not_found) return std::vector<std::string>{};
+  const bool absent =
+      !names && (names.error().code() == Errc::not_found || names.error().os_errno() == ENOTDIR);
+  if (absent) return std::vector<std::string>{};
   return names;
 }
 
@@ -62,11 +54,12 @@ class Finder {
 
   Result<void> look_at(const Disk& disk) {
     disk_ = disk.id;
-    NARAD_TRY(look_in(join_path(disk.path, kSuffix), SetAsideKind::topic));
-    NARAD_TRY(look_in(join_path(disk.path, ".moves"), SetAsideKind::staged));
+    NARAD_TRY(look_in_all(disk, moves::WorkKind::quarantine, SetAsideKind::topic));
+    NARAD_TRY(look_in_all(disk, moves::WorkKind::staging, SetAsideKind::staged));
     const std::string topics = join_path(disk.path, "topics");
     NARAD_TRY(auto names, names_in(fs_, topics));
     for (const std::string& topic : names) {
+      if (is_volume_entry(topic)) continue;
       NARAD_TRY(look_in(join_path(topics, topic), SetAsideKind::partition, topic));
     }
     return ok();
@@ -82,6 +75,13 @@ class Finder {
   }
 
  private:
+  Result<void> look_in_all(const Disk& disk, moves::WorkKind where, SetAsideKind kind) {
+    NARAD_TRY(const auto directories, moves::work_directories(fs_, disk.path, where));
+    for (const std::string& directory : directories) {
+      NARAD_TRY(look_in(directory, kind));
+    }
+    return ok();
+  }
   Result<void> look_in(const std::string& directory, SetAsideKind kind,
                        const std::string& topic = {}) {
     NARAD_TRY(auto names, names_in(fs_, directory));
@@ -91,7 +91,7 @@ class Finder {
       copy.kind = kind;
       copy.disk = disk_;
       copy.path = join_path(directory, name);
-      auto bytes = bytes_in(fs_, copy.path);
+      auto bytes = tree_bytes(fs_, copy.path);
       // An operator may take one away while it is looked at.
       if (!bytes && bytes.error().code() == Errc::not_found) continue;
       if (!bytes) return bytes.error();

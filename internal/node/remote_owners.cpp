@@ -31,7 +31,8 @@ Error refusal(const http::Response& response) {
 }  // namespace
 
 Task<Result<std::string>> RemoteOwners::ask(std::string node, peer::Lane lane, std::string target,
-                                            std::string body, Nanos deadline) {
+                                            std::string body, Nanos deadline,
+                                            std::uint32_t* unavailable) {
   if (lane == peer::Lane::quick && body.size() > kQuickBytes) lane = peer::Lane::data;
   peer::Call call(http::Method::post, std::move(target), std::move(body));
   if (call.target == "/peer/v1/wake") call.otherwise = peer::Lane::control;
@@ -41,6 +42,9 @@ Task<Result<std::string>> RemoteOwners::ask(std::string node, peer::Lane lane, s
                     cat("node ", node, " did not answer: ", answer.error().text()));
   }
   if (answer.value().status == 200) co_return std::move(answer.value().body);
+  if (unavailable != nullptr) {
+    *unavailable = wire::decode_unavailable_partitions(answer.value().body).value_or(*unavailable);
+  }
   co_return refusal(answer.value());
 }
 
@@ -52,10 +56,11 @@ Task<Result<CommitOutcome>> RemoteOwners::commit(std::string node, wire::CommitC
 
 Task<Result<std::vector<api::LeasedMessage>>> RemoteOwners::consume(std::string node,
                                                                     wire::ConsumeCall call,
-                                                                    Nanos deadline) {
+                                                                    Nanos deadline,
+                                                                    std::uint32_t* unavailable) {
   const auto lane = call.max <= kQuickRecords ? peer::Lane::quick : peer::Lane::data;
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), lane, "/peer/v1/consume",
-                                       wire::encode(call), deadline));
+                                       wire::encode(call), deadline, unavailable));
   NARAD_CO_TRY(auto records, wire::decode_leased(body));
   std::vector<api::LeasedMessage> messages;
   messages.reserve(records.size());

@@ -20,8 +20,11 @@ class RemoteOwners {
   explicit RemoteOwners(peer::Caller& caller) : caller_(caller) {}
 
   Task<Result<CommitOutcome>> commit(std::string node, wire::CommitCall call);
+  // With an error, `unavailable` (which may be null) receives how many partitions the owner could
+  // not read, if it says so.
   Task<Result<std::vector<api::LeasedMessage>>> consume(std::string node, wire::ConsumeCall call,
-                                                        Nanos deadline);
+                                                        Nanos deadline,
+                                                        std::uint32_t* unavailable = nullptr);
   Task<Result<std::vector<Result<void>>>> settle(std::string node, wire::SettleCall call);
   Task<Result<std::optional<StoredRecord>>> replay(std::string node, wire::ReplayCall call);
   Task<Result<std::vector<api::PartitionStat>>> stats(std::string node, wire::StatsCall call);
@@ -30,7 +33,8 @@ class RemoteOwners {
 
  private:
   Task<Result<std::string>> ask(std::string node, peer::Lane lane, std::string target,
-                                std::string body, Nanos deadline);
+                                std::string body, Nanos deadline,
+                                std::uint32_t* unavailable = nullptr);
 
   peer::Caller& caller_;
 };

@@ -151,18 +151,19 @@ Task<Result<std::string>> SourcePartitions::read(wire::MoveRef move, Offset base
             " is beyond the ", segment->bytes, " that are committed"));
   }
   const std::uint64_t size = std::min({length, wire::kChunkBytesMax, segment->bytes - from});
+  // Bytes that the file has lost are sent as zeros. The copy then has the listed size, and its
+  // readers skip the same records as readers here.
   auto job = [&fs = env_.fs, path = join_path(pin->directory, seglog::segment_name(base)), from,
               size]() -> Result<std::string> {
     std::string out(static_cast<std::size_t>(size), '\0');
     NARAD_TRY(auto file, fs.open(path, OpenMode::read));
-    NARAD_TRY(read_exact(*file, std::as_writable_bytes(std::span(out)), from));
+    NARAD_TRY(read_up_to(*file, std::as_writable_bytes(std::span(out)), from));
     return out;
   };
   auto bytes = co_await blocking(env_, "move: read a segment", std::move(job));
   if (bytes) co_return std::move(bytes.value());
-  // Retention may have come first; anything else is the disk's fault.
-  const bool gone = find_segment(*pin->log->view(), base) == nullptr;
-  co_return gone ? segment_gone(move, base) : as_unavailable(bytes.error());
+  NARAD_CO_TRY(co_await confirm_lost(pin, std::move(move), base, bytes.error()));
+  co_return std::string(static_cast<std::size_t>(size), '\0');
 }
 
 Task<Result<wire::SegmentDigests>> SourcePartitions::digests(wire::MoveRef move, Offset base) {
@@ -170,26 +171,44 @@ Task<Result<wire::SegmentDigests>> SourcePartitions::digests(wire::MoveRef move,
   NARAD_CO_TRY(auto active, co_await pin->log->active_digests());
   const seglog::SegmentInfo* segment = find_segment(*active.view, base);
   if (segment == nullptr) co_return segment_gone(move, base);
+  // Outside of a move the caller is about to delete its own copy, so only the device counts.
+  const bool reread = move.move_id == RaftIndex(0);
   wire::SegmentDigests out;
   out.segment_bytes = segment->bytes;
-  if (segment == &active.view->active && active.blocks) {
+  if (!reread && segment == &active.view->active && active.blocks) {
     out.blocks.assign(active.blocks->begin(), active.blocks->end());
     co_return out;
   }
-  auto job = [&fs = env_.fs, directory = pin->directory, log = active.view->log,
-              segment = *segment] { return seglog::read_digests(fs, directory, log, segment); };
+  auto job = [&fs = env_.fs, directory = pin->directory, log = active.view->log, segment = *segment,
+              reread] {
+    return (reread ? seglog::reread_digests : seglog::read_digests)(fs, directory, log, segment);
+  };
   auto read = co_await blocking(env_, "move: digests of a segment", std::move(job));
-  if (read) {
-    // Asked again under the freeze, they are not read again from the whole file. What fails here
-    // shows there.
-    if (read.value().digester) {
-      (void)co_await pin->log->adopt_digests(base, std::move(*read.value().digester));
-    }
-    out.blocks = std::move(read.value().blocks);
+  if (!read) {
+    NARAD_CO_TRY(co_await confirm_lost(pin, std::move(move), base, read.error()));
+    out.blocks.resize((out.segment_bytes + seglog::kBlockBytes - 1) / seglog::kBlockBytes);
     co_return out;
   }
-  const bool gone = find_segment(*pin->log->view(), base) == nullptr;
-  co_return gone ? segment_gone(move, base) : as_unavailable(read.error());
+  // Asked again under the freeze, they are not read again from the whole file. What fails here
+  // shows there.
+  if (read.value().digester) {
+    (void)co_await pin->log->adopt_digests(base, std::move(*read.value().digester));
+  }
+  out.blocks = std::move(read.value().blocks);
+  co_return out;
+}
+
+// Retention removes a file before the view shows that, so the view is taken behind it. If the
+// active segment is gone too, the disk may merely be unmounted, and the move has to wait.
+Task<Result<void>> SourcePartitions::confirm_lost(const Pin& pin, wire::MoveRef move, Offset base,
+                                                  Error why) {
+  NARAD_CO_TRY(const seglog::LogViewPtr view, co_await pin->log->settled_view());
+  if (find_segment(*view, base) == nullptr) co_return segment_gone(move, base);
+  if (why.code() != Errc::not_found) co_return as_unavailable(why);
+  auto stat = [&fs = env_.fs, path = active_path(pin, *view)] { return fs.stat(path); };
+  const auto active = co_await blocking(env_, "move: the active segment", std::move(stat));
+  if (!active) co_return as_unavailable(why);
+  co_return ok();
 }
 
 Task<void> SourcePartitions::wait_for_leases(TopicPartition partition, Nanos at_most) {

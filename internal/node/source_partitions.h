@@ -39,6 +39,9 @@ class SourcePartitions final : public moves::SourcePartitions {
 
  private:
   Task<Result<Pin>> open(wire::MoveRef move);
+  // Succeeds if the read error `why` means that this one sealed segment has vanished, which a move
+  // carries along as damage. Otherwise returns the error to answer with.
+  Task<Result<void>> confirm_lost(const Pin& pin, wire::MoveRef move, Offset base, Error why);
 
   Env& env_;
   Partitions& partitions_;

@@ -366,7 +366,8 @@ TEST_F(MoveSource, G33_ARestartedOwner_VoidsTheFreezeBeforeItsFirstCommit) {
   settle(10s);
   expect_error(produce(0, 1), Errc::unavailable);  // it knows nothing yet
   expect_error(produce(1, 1), Errc::unavailable);  // of any partition
-  EXPECT_TRUE(consume(1, 1).empty());
+  expect_error(run(life->broker->consume("orders", topic.incarnation, PartitionId(1), 1)),
+               Errc::unavailable);
   expect_error(extend(token), Errc::conflict);
   EXPECT_TRUE(row().freeze_armed);
   life->reins->reachable = true;

@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/raft pkg/sqlite TEST_DEPS pkg/sim)
+narad_directory(DEPS pkg/base pkg/env pkg/async pkg/raft pkg/sqlite internal/model TEST_DEPS pkg/sim)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "internal/model/feature_level.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -18,6 +19,9 @@ using raft::Term;
 namespace {
 
 constexpr std::int64_t kFormatVersion = 1;  // PRAGMA user_version
+// The same tables once they have held an entry that raises the feature level, committed or not.
+// Release 0.1.0 refuses them, and so never applies that entry.
+constexpr std::int64_t kFormatWithLevel = 2;
 // SQLite's log is soon written over instead of growing, and a sync then has no size to record.
 constexpr std::uint32_t kCheckpointPages = 128;
 constexpr std::size_t kBlockBytes = 256u << 10;
@@ -250,10 +254,10 @@ Result<std::shared_ptr<LogStore>> LogStore::open(FileSystem& fs, std::string dir
   if (!db) return explain(db.error());
   if (auto sound = db.value().quick_check(); !sound) return explain(sound.error());
   NARAD_TRY(auto version, db.value().query_int64("PRAGMA user_version"));
-  if (version != kFormatVersion) {
+  if (version != kFormatVersion && version != kFormatWithLevel) {
     return Error(Errc::internal,
                  cat("metastore: ", path, " has format ", version, "; this release reads ",
-                     kFormatVersion, ". Nothing was changed. Start the release that wrote it"));
+                     kFormatWithLevel, ". Nothing was changed. Start the release that wrote it"));
   }
   auto impl =
       std::make_unique<Impl>(fs, std::move(directory), std::move(store), std::move(db.value()));
@@ -339,6 +343,9 @@ Result<void> LogStore::write(const std::vector<const raft::Ready*>& readies) {
     for (const raft::Entry& e : r->entries) {
       NARAD_TRY(sql.add.run(e.index, e.term, static_cast<std::int32_t>(e.kind),
                             ByteView(*e.payload), sum_of(e)));
+      if (raises_feature_level(as_chars(*e.payload))) {
+        NARAD_TRY(impl_->db.exec(cat("PRAGMA user_version = ", kFormatWithLevel)));
+      }
     }
   }
   if (hard_state != nullptr) {

@@ -228,8 +228,10 @@ TEST(LogStore, StagedSnapshot_IsAcceptedOnlyIfItIsTheOneNamed) {
 // The log and the applied state change one after the other: whatever the cut leaves, they agree.
 TEST(LogStore, InstallCutAtAnyPoint_IsFinishedOrForgotten) {
   std::size_t forgotten = 0, finished = 0;
-  for (std::uint64_t op = 1;; ++op) {
-    sim::SimFs fs(op);
+  // Each cut twice: the state gets there, or not.
+  for (std::uint64_t run = 2, uncut = 0; uncut < 2; ++run) {
+    const std::uint64_t op = run / 2;
+    sim::SimFs fs(run);
     std::uint64_t applied = 3;  // what the other database holds, durably
     {
       auto store = open_store(fs);
@@ -241,7 +243,7 @@ TEST(LogStore, InstallCutAtAnyPoint_IsFinishedOrForgotten) {
       ASSERT_TRUE(stage(*store.value(), meta, "s"));
       fs.cut_power_at(fs.ops() + op);
       if (store.value()->accept_staged(meta) && store.value()->begin_install(meta)) {
-        applied = op % 2 == 0 ? 8 : 3;  // the state got there, or not
+        applied = run % 2 == 0 ? 8 : 3;
         if (applied == 8) (void)store.value()->finish_install(meta).has_value();
         if (applied == 3) (void)store.value()->cancel_install().has_value();
       }
@@ -259,7 +261,7 @@ TEST(LogStore, InstallCutAtAnyPoint_IsFinishedOrForgotten) {
           << "cut at " << op;
       ++forgotten;
     }
-    if (!cut) break;
+    uncut = cut ? 0 : uncut + 1;
   }
   EXPECT_GT(finished, 3u);
   EXPECT_GT(forgotten, 5u);

@@ -33,6 +33,7 @@ class DefectiveFile final : public File {
     return ignored() ? Result<std::uint64_t>(std::uint64_t{0}) : inner_->size();
   }
   Result<bool> try_lock() override { return inner_->try_lock(); }
+  void drop_cache() override { inner_->drop_cache(); }
 
  private:
   bool ignored() const {
@@ -84,6 +85,7 @@ class DefectiveFs final : public FileSystem {
     return inner_.list(path);
   }
   Result<FileStat> stat(const std::string& path) override { return inner_.stat(path); }
+  Result<FileStat> stat_link(const std::string& path) override { return inner_.stat_link(path); }
   Result<void> set_mtime(const std::string& path, UnixMillis mtime) override {
     return inner_.set_mtime(path, mtime);
   }

@@ -274,4 +274,18 @@ void World::rot(int node, std::uint64_t number) {
   }
 }
 
+// One of the next writes to a staged segment, on any node, is stored with a flipped bit. This
+// excuses no loss: the destination has to find the damage and copy again.
+void World::rot_staging(std::uint64_t number) {
+  auto writes_left = std::make_shared<std::uint64_t>(number % 4 + 1);
+  const auto damage = [this, number, writes_left](const std::string& path,
+                                                  std::span<std::byte> bytes) {
+    if (path.find("/.moves/") == path.npos || !path.ends_with(seglog::kSegmentSuffix)) return;
+    if (*writes_left == 0 || --*writes_left > 0) return;
+    bytes[number % bytes.size()] ^= std::byte{1} << (number % 8);
+    reach_.hit("staged segment damaged");
+  };
+  for (const auto& machine : machines_) machine->disk().set_write_filter(damage);
+}
+
 }  // namespace narad::simtest

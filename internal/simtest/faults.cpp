@@ -120,6 +120,8 @@ void World::apply_to_network(const sim::Fault& fault) {
     wipe(static_cast<int>(node));
   } else if (fault.kind == "rot") {
     rot(node, number);
+  } else if (fault.kind == "staging_rot") {
+    rot_staging(number);
   } else if (fault.kind == "join") {
     join();
   } else if (fault.kind == "decommission") {
@@ -277,6 +279,7 @@ void World::heal() {
     auto& disk = machine->disk();
     disk.cancel_cut();
     disk.clear_failures();
+    disk.set_write_filter({});
     disk.faults = sim::FsFaults{};
     if (machine->up() && machine->paused()) machine->resume();
   }

@@ -91,6 +91,7 @@ class World {
   void mount();
   std::vector<std::string> volumes_of(int node) const;  // beside its data directory
   void rot(int node, std::uint64_t number);
+  void rot_staging(std::uint64_t number);
 
   // ---- who belongs to the cluster (members.cpp)
   void boot(int node);  // for the first time

@@ -52,6 +52,14 @@ void draw_snapshots(sim::Plan& plan) {
   if (sim::derive(plan.seed, "snapshots") % 4 == 0) plan.options["snapshot_entries"] = 20;
 }
 
+// In a quarter of the runs with moves, and once only: a copy that is damaged twice blocks its move.
+void draw_staging_rot(sim::Plan& plan, std::int64_t within_ms) {
+  sim::Rng random(sim::derive(plan.seed, "staging rot"));
+  if (random.below(4) != 0) return;
+  const auto at = static_cast<std::int64_t>(random.below(static_cast<std::uint64_t>(within_ms)));
+  add_fault(plan, {at, "staging_rot", 0, static_cast<std::int64_t>(random.below(100'000))});
+}
+
 void prepare_for_faults(sim::Plan& plan) {
   // Early enough for the source to be replaced.
   for (sim::Fault fault : std::exchange(plan.faults, {})) {
@@ -101,7 +109,10 @@ sim::Plan cluster_plan_of(std::uint64_t seed) {
   const bool moves = seed % 4 != 0;
   shape.kinds = cluster_faults(seconds, moves);
   sim::Plan plan = sim::draw_plan(shape, seed);
-  if (moves) plan.options["moves"] = 1;
+  if (moves) {
+    plan.options["moves"] = 1;
+    draw_staging_rot(plan, shape.duration_ms / 2);
+  }
   draw_snapshots(plan);
   prepare_for_faults(plan);
   if (!minute) {
@@ -126,6 +137,7 @@ sim::Plan members_plan_of(std::uint64_t seed) {
   shape.kinds.push_back({"rot", 5, 999});
   shape.kinds.push_back({"cancel_decommission", 2, 0});
   sim::Plan plan = sim::draw_plan(shape, seed);
+  draw_staging_rot(plan, shape.duration_ms / 2);
   draw_snapshots(plan);
   prepare_for_faults(plan);
   plan.options["seconds"] = kSeconds;
@@ -155,6 +167,7 @@ sim::Plan moves_plan_of(std::uint64_t seed) {
   const sim::Fault early{3'000, "strike", static_cast<int>(first.below(3)),
                          static_cast<std::int64_t>(first.below(1'000'000))};
   add_fault(plan, early);
+  draw_staging_rot(plan, 10'000);
   plan.options["workload"] = 300;
   return plan;
 }
@@ -220,6 +233,7 @@ std::vector<std::string> required_marks(std::string_view scenario) {
                            "fault: unmount",
                            "Raft store emptied",
                            "only copy looked for",
+                           "staged segment damaged",
                            "move lease ran out",
                            "partition moved",
                            "partition promoted",

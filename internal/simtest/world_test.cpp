@@ -50,6 +50,21 @@ TEST(ClusterWorld, UnderRandomFaults_PromisesHold) {
 }
 
 // What a seed costs follows from how long it lasts; what only a long one finds is to be found, too.
+TEST(ClusterWorld, StagedSegmentRots_ItIsCopiedAgainAndNothingIsLost) {
+  std::uint64_t copied_again = 0;
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    sim::Plan plan = moves_plan_of(seed);
+    // The strike is what makes the operator move the partition.
+    plan.faults = {{0, "staging_rot", 0, static_cast<std::int64_t>(1000 * seed)},
+                   {3'000, "strike", 0, static_cast<std::int64_t>(seed)}};
+    const RunResult r = run(plan);
+    EXPECT_EQ(r.outcome.violation, "") << "seed " << seed;
+    copied_again +=
+        r.outcome.reach.count("log: move: staged copy cannot be verified; copying all of it again");
+  }
+  EXPECT_GT(copied_again, 0u);
+}
+
 TEST(ClusterPlans, MostLastForSeconds_SomeForAMinute) {
   int minutes = 0, unfounded = 0;
   for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
@@ -76,7 +91,7 @@ TEST(MembersWorld, PlannerLeftToItself_RestsEvenAndMovesNothingTwice) {
 
 TEST(MovesWorld, StruckAtItsSteps_PromisesHold) {
   std::uint64_t moved = 0, struck = 0, stranded = 0;
-  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 14; ++seed) {
     const RunResult r = run(moves_plan_of(seed));
     EXPECT_EQ(r.outcome.violation, "") << "seed " << seed << " (" << r.options << ")\n"
                                        << sim::plan_text(moves_plan_of(seed));

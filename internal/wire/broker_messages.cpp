@@ -441,11 +441,23 @@ Result<WakeCall> decode_wake(std::string_view body) {
   return call;
 }
 
-std::string encode_error(const Error& error) {
+std::string encode_error(const Error& error) { return encode_error(error, 0); }
+
+std::optional<std::uint32_t> decode_unavailable_partitions(std::string_view body) {
+  auto document = json::Document::parse(std::string(body), 4);
+  if (!document || !document.value().root().is(json::Kind::object)) return std::nullopt;
+  const auto field = document.value().root().find("unavailable_partitions");
+  const auto count = field && field->is(json::Kind::number) ? field->as_uint64() : std::nullopt;
+  if (!count || *count > UINT32_MAX) return std::nullopt;
+  return static_cast<std::uint32_t>(*count);
+}
+
+std::string encode_error(const Error& error, std::uint32_t unavailable_partitions) {
   json::Writer w;
   w.begin_object();
   w.member("code", to_string(error.code())).member("error", error.text());
   if (is_data_missing(error)) w.member("cause", "data_missing");
+  if (unavailable_partitions > 0) w.member("unavailable_partitions", unavailable_partitions);
   w.end_object();
   return w.take();
 }

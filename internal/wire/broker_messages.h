@@ -108,6 +108,10 @@ Result<WakeCall> decode_wake(std::string_view body);
 // An error as the body of a refusal: {"code":"not_owner","error":"…"}. A body of another shape
 // reads as `internal` with the bytes as text (shortened).
 std::string encode_error(const Error& error);
+// The refusal of an unpinned consume that found no message and could not read that many of the
+// owner's partitions. Release 0.1.0 names no number.
+std::string encode_error(const Error& error, std::uint32_t unavailable_partitions);
+std::optional<std::uint32_t> decode_unavailable_partitions(std::string_view body);
 Error decode_error(std::string_view body);
 
 }  // namespace narad::wire

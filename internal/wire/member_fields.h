@@ -1,5 +1,6 @@
 #pragma once
-// MemberRoom and DrainStatus as fields of the messages that carry them. Private to this directory.
+// NodeRelease, MemberRoom and DrainStatus as fields of the messages that carry them. Private to
+// this directory.
 #include "internal/wire/json_fields.h"
 #include "internal/wire/member_messages.h"
 #include "pkg/json/writer.h"
@@ -8,6 +9,18 @@ namespace narad::wire {
 
 inline constexpr std::size_t kRoomDisksMax = 256;
 inline constexpr std::size_t kRoomMovesMax = 4096;
+
+// Left out for the base level, as release 0.1.0 does.
+inline void write_release(json::Writer& w, const NodeRelease& r) {
+  if (r == NodeRelease{}) return;
+  w.member("version", r.version).member("feature_level", r.feature_level);
+}
+
+inline void read_release(Fields& f, NodeRelease& r) {
+  if (!f.has("feature_level")) return;
+  f.text("version", r.version, kVersionBytesMax)
+      .number("feature_level", r.feature_level, UINT32_MAX);
+}
 
 // Left out if nothing is said.
 inline void write_room(json::Writer& w, const MemberRoom& m) {

@@ -32,7 +32,9 @@ void write_member(json::Writer& w, const MemberInfo& m) {
       .key("disks")
       .begin_array();
   for (const std::string& disk : m.disks) w.value(disk);
-  w.end_array().end_object();
+  w.end_array();
+  write_release(w, m.release);
+  w.end_object();
 }
 
 // ---- reading -----------------------------------------------------------------------------------
@@ -59,6 +61,7 @@ void read_member(Fields& outer, MemberInfo& m) {
         }
         m.disks.emplace_back(v.as_string());
       });
+  read_release(f, m.release);
   if (f.problem().empty() && m.id.empty()) f.fail("id", "is empty");
   if (f.problem().empty() && m.replica.value() == 0) f.fail("replica", "is 0");
   if (!f.problem().empty()) outer.fail(cat("member: ", f.problem()));
@@ -85,7 +88,7 @@ MemberAddress read_address(Fields& outer, json::Value v) {
 
 constexpr std::array kReasons{Refused::not_leader, Refused::unavailable,   Refused::unknown,
                               Refused::replaced,   Refused::other_cluster, Refused::removed,
-                              Refused::invalid};
+                              Refused::invalid,    Refused::too_old};
 
 }  // namespace
 
@@ -105,6 +108,8 @@ std::string_view to_string(Refused reason) {
       return "removed";
     case Refused::invalid:
       return "invalid";
+    case Refused::too_old:
+      return "too_old";
   }
   NARAD_ASSERT(false, "unknown reason");
 }
@@ -124,6 +129,8 @@ int status_of(Refused reason) {
       return 410;
     case Refused::invalid:
       return 400;
+    case Refused::too_old:
+      return 426;
   }
   NARAD_ASSERT(false, "unknown reason");
 }

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "internal/model/feature_level.h"
 #include "pkg/base/result.h"
 #include "pkg/raft/configuration.h"
 
@@ -47,6 +48,7 @@ struct MemberInfo {
   std::string http_addr;
   std::string cluster_addr;
   std::vector<std::string> disks;
+  NodeRelease release = {};
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
 };
 
@@ -134,6 +136,7 @@ enum class Refused : std::uint8_t {
   other_cluster,  // 409
   removed,        // 410: see removed_at
   invalid,        // 400
+  too_old,        // 426: its release does not support the cluster's feature level
 };
 std::string_view to_string(Refused reason);
 int status_of(Refused reason);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/wire/json_fields.h"
+#include "internal/wire/member_fields.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/shorten.h"
 #include "pkg/json/writer.h"
@@ -447,6 +448,8 @@ std::string encode(const MoveReports& m) {
     w.member("data_bytes", m.disk.data).member("available_bytes", m.disk.available);
     w.member("total_bytes", m.disk.total);
   }
+  write_release(w, m.release);
+  if (m.partitions_missing != 0) w.member("partitions_missing", m.partitions_missing);
   w.end_object();
   return w.take();
 }
@@ -507,6 +510,8 @@ Result<MoveReports> decode_move_reports(std::string_view body) {
     f.each("moves", kMoveReportsMax, [&](json::Value v) {
       f.nested("moves", v, [&](MoveFields& r) { read(r, m.moves.emplace_back()); });
     });
+    read_release(f, m.release);
+    if (f.has("partitions_missing")) f.count("partitions_missing", m.partitions_missing);
     if (!f.has("total_bytes")) return;
     f.count("data_bytes", m.disk.data).count("available_bytes", m.disk.available);
     f.count("total_bytes", m.disk.total);

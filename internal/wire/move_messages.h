@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "internal/model/feature_level.h"
 #include "internal/model/names.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
@@ -199,6 +200,8 @@ struct DiskUse {
 struct MoveReports {
   std::vector<MoveReport> moves;
   DiskUse disk = {};
+  NodeRelease release = {};
+  std::uint64_t partitions_missing = 0;  // that the node owns, and whose files it cannot find
   friend bool operator==(const MoveReports&, const MoveReports&) = default;
 };
 

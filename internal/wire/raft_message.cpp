@@ -1,5 +1,6 @@
 #include "internal/wire/raft_message.h"
 
+#include "internal/model/feature_level.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -22,6 +23,16 @@ Error malformed(std::string_view what) {
 
 // ---- writing ------------------------------------------------------------------------------------
 
+// The kind of a command that raises the feature level. Release 0.1.0 rejects a message with it, so
+// that release's log never gets past the raise.
+constexpr std::uint8_t kRaiseKind = 0x80;
+
+std::uint8_t kind_byte(const raft::Entry& e) {
+  const bool raises =
+      e.kind == raft::EntryKind::command && raises_feature_level(as_chars(*e.payload));
+  return raises ? kRaiseKind : static_cast<std::uint8_t>(e.kind);
+}
+
 void put_entries(const raft::Message& m, ByteWriter& out) {
   out.u32(static_cast<std::uint32_t>(m.entries.size()));
   raft::Index expected = m.index;
@@ -29,7 +40,7 @@ void put_entries(const raft::Message& m, ByteWriter& out) {
     expected = expected.next();
     NARAD_ASSERT(e.index == expected, "entries are in a row");
     out.u64(e.term.value());
-    out.u8(static_cast<std::uint8_t>(e.kind));
+    out.u8(kind_byte(e));
     out.u32(static_cast<std::uint32_t>(e.payload->size()));
     out.bytes(*e.payload);
   }
@@ -154,13 +165,14 @@ Result<void> read_entries(raft::Message& m, ByteReader& in) {
     e.index = m.index.plus(i + 1);
     e.term = read_term(in);
     const std::uint8_t kind = in.u8();
-    if (kind > static_cast<std::uint8_t>(raft::EntryKind::configuration)) {
+    if (kind > static_cast<std::uint8_t>(raft::EntryKind::configuration) && kind != kRaiseKind) {
       return malformed("an entry of unknown kind");
     }
-    e.kind = static_cast<raft::EntryKind>(kind);
+    e.kind = kind == kRaiseKind ? raft::EntryKind::command : static_cast<raft::EntryKind>(kind);
     const ByteView bytes = in.bytes(in.u32());
     if (!in.ok()) return malformed("an entry is cut short");
     e.payload = payload(bytes);
+    if (kind != kind_byte(e)) return malformed("an entry is not of its kind");
     m.entries.push_back(std::move(e));
   }
   return ok();

@@ -243,5 +243,20 @@ TEST(RaftMessage, LengthsThatLie_AreRefusedBeforeAnythingIsAllocated) {
   refused(std::string(kRaftBodyMax + 1, '\0'), "too large");
 }
 
+// Release 0.1.0 would skip this command and carry on, but it rejects an entry of an unknown kind.
+TEST(RaftMessage, CommandThatRaisesTheFeatureLevel_TravelsAsAKindOfItsOwn) {
+  const std::string command = R"({"v":1,"op":"raise_feature_level","level":2})";
+  Message append = plain(MessageKind::append);
+  append.entries = {{append.index.next(), Term(1), EntryKind::command, raft::payload_of(command)}};
+  std::string body = only_body({append});
+  const auto read = decode_raft_body(as_bytes(body));
+  ASSERT_TRUE(read) << read.error().text();
+  EXPECT_EQ(read.value().at(0).entries.at(0).kind, EntryKind::command);
+  char& kind = body.at(body.find(command) - 5);  // before the length of the payload
+  EXPECT_EQ(kind, '\x80');
+  kind = static_cast<char>(EntryKind::command);
+  EXPECT_FALSE(decode_raft_body(as_bytes(body)));
+}
+
 }  // namespace
 }  // namespace narad::wire

@@ -12,12 +12,18 @@
 namespace narad {
 
 using client::Answer;
+using client::kAccepted;
+using client::kCreated;
+using client::kNoContent;
+using client::kOk;
 using http::encode_component;
 using http::Method;
 
 namespace {
 
 constexpr std::uint32_t kPageMax = 1000;
+constexpr std::size_t kLocationShownMax = 200;
+constexpr client::Success kMessageOrNone{200, 204};
 
 Errc code_of(int status) {
   switch (status) {
@@ -54,6 +60,36 @@ bool is_unrouted(int status, std::string_view body) {
   return text == "404 page not found" || text == "Method Not Allowed";
 }
 
+// Why an answer below 400 is not the broker's report of success; nothing if it is.
+std::optional<Error> not_a_success(const http::ClientResponse& r, std::string_view what,
+                                   std::optional<client::Success> success) {
+  if (r.status >= 300) {
+    const auto location = r.headers.get("Location");
+    return Error(Errc::invalid_argument,
+                 cat("http ", r.status, ": ", what, " was redirected",
+                     location ? cat(" to ", location->substr(0, kLocationShownMax)) : "",
+                     " and not carried out; check the names, and give the broker's own address"));
+  }
+  if (!success) return std::nullopt;
+  const bool expected = r.status == success->status || r.status == success->or_status;
+  const std::size_t first = r.body.find_first_not_of(" \t\r\n");
+  const bool json = first != r.body.npos && (r.body[first] == '{' || r.body[first] == '[');
+  if (expected && (json || r.status > 201)) return std::nullopt;
+  return Error(Errc::data_loss,
+               cat("http ", r.status, ": this is not a broker's answer to ", what, " (",
+                   expected ? "it is not JSON" : cat("expected ", success->status),
+                   "); check the server address and any proxy in front of it"));
+}
+
+http::ClientRequest request_of(Method method, std::string target, std::string body,
+                               const std::string& content_type) {
+  http::ClientRequest request(method, std::move(target));
+  if (!content_type.empty()) request.headers.add("Content-Type", content_type);
+  request.repeatable = method == Method::get && body.empty();
+  request.body = std::move(body);
+  return request;
+}
+
 std::string topic_target(std::string_view topic, std::string_view rest = {}) {
   return cat("/v1/topics/", encode_component(topic), rest);
 }
@@ -79,10 +115,14 @@ Client::Client(Env& env, std::string server, std::string user, std::string passw
   base_ = url.value().base;
 }
 
-Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout) {
+Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout,
+                                      std::optional<client::Success> success) {
   if (bad_server_) co_return *bad_server_;
   std::string what =
       cat(http::to_string(request.method), ' ', request.target.substr(0, request.target.find('?')));
+  if (what.find("//") != what.npos || what.ends_with('/')) {
+    co_return Error(Errc::invalid_argument, cat("a name is empty in ", what));
+  }
   request.target = base_ + request.target;
   if (!authorization_.empty()) request.headers.add("Authorization", authorization_);
   Deadline deadline = Deadline::after(env_, timeout);
@@ -94,29 +134,35 @@ Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout
     if (is_unrouted(r.status, r.body)) text += cat("; this server does not offer ", what);
     co_return Error(code_of(r.status), std::move(text));
   }
-  co_return Answer{r.status, std::move(r.body)};
+  if (auto error = not_a_success(r, what, success)) co_return std::move(*error);
+  const auto unavailable = r.headers.get("X-Narad-Unavailable-Partitions").value_or("0");
+  co_return Answer{r.status, std::move(r.body),
+                   parse_number<std::uint32_t>(unavailable).value_or(0)};
 }
 
 Task<Result<Answer>> Client::call(Method method, std::string target, std::string body,
                                   std::string content_type) {
-  http::ClientRequest request(method, std::move(target));
-  if (!content_type.empty()) request.headers.add("Content-Type", content_type);
-  request.repeatable = method == Method::get && body.empty();
-  request.body = std::move(body);
-  co_return co_await exchange(std::move(request), options_.timeout);
+  return exchange(request_of(method, std::move(target), std::move(body), content_type),
+                  options_.timeout, std::nullopt);
+}
+
+Task<Result<Answer>> Client::call(client::Success success, Method method, std::string target,
+                                  std::string body, std::string content_type) {
+  return exchange(request_of(method, std::move(target), std::move(body), content_type),
+                  options_.timeout, success);
 }
 
 Task<Result<client::TopicInfo>> Client::create_topic(client::NewTopic topic) {
   std::string body = client::encode_new_topic(topic);
-  NARAD_CO_TRY(auto answer,
-               co_await call(Method::post, "/v1/topics", std::move(body), "application/json"));
+  NARAD_CO_TRY(auto answer, co_await call(kCreated, Method::post, "/v1/topics", std::move(body),
+                                          "application/json"));
   co_return client::decode_topic(std::move(answer.body));
 }
 
 Task<Result<client::TopicPage>> Client::list_topics(std::uint32_t limit, std::string page_token) {
   std::string target = cat("/v1/topics?limit=", limit);
   if (!page_token.empty()) target += cat("&page_token=", encode_component(page_token));
-  NARAD_CO_TRY(auto answer, co_await call(Method::get, std::move(target)));
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, std::move(target)));
   co_return client::decode_topic_page(std::move(answer.body));
 }
 
@@ -135,19 +181,19 @@ Task<Result<std::vector<client::TopicInfo>>> Client::all_topics() {
 }
 
 Task<Result<client::TopicInfo>> Client::topic(std::string name) {
-  NARAD_CO_TRY(auto answer, co_await call(Method::get, topic_target(name)));
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, topic_target(name)));
   co_return client::decode_topic(std::move(answer.body));
 }
 
 Task<Result<client::TopicInfo>> Client::change_topic(std::string name, client::TopicChange change) {
   std::string body = client::encode_topic_change(change);
-  NARAD_CO_TRY(auto answer, co_await call(Method::patch, topic_target(name), std::move(body),
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::patch, topic_target(name), std::move(body),
                                           "application/json"));
   co_return client::decode_topic(std::move(answer.body));
 }
 
 Task<Result<void>> Client::delete_topic(std::string name) {
-  NARAD_CO_TRY(co_await call(Method::delete_, topic_target(name)));
+  NARAD_CO_TRY(co_await call(kNoContent, Method::delete_, topic_target(name)));
   co_return ok();
 }
 
@@ -160,7 +206,7 @@ Task<Result<void>> Client::produce(std::string topic, std::string payload,
     separator = '&';
   }
   if (options.partition) target += cat(separator, "partition=", *options.partition);
-  NARAD_CO_TRY(co_await call(Method::post, std::move(target), std::move(payload),
+  NARAD_CO_TRY(co_await call(kAccepted, Method::post, std::move(target), std::move(payload),
                              "application/octet-stream"));
   co_return ok();
 }
@@ -175,8 +221,8 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
   std::string target = topic_target(topic, "/produce:batch");
   if (partition) target += cat("?partition=", *partition);
   std::string body = client::encode_batch(records);
-  NARAD_CO_TRY(auto answer, co_await call(Method::post, std::move(target), std::move(body),
-                                          "application/vnd.narad.batch"));
+  NARAD_CO_TRY(auto answer, co_await call(kAccepted, Method::post, std::move(target),
+                                          std::move(body), "application/vnd.narad.batch"));
   auto document = json::Document::parse(std::move(answer.body), json::kBodyDepthMax);
   if (document && document.value().root().is(json::Kind::object)) {
     auto accepted = document.value().root().find("accepted");
@@ -195,9 +241,14 @@ Task<Result<std::vector<client::Received>>> Client::consume(std::string topic,
   if (options.partition) target += cat("&partition=", *options.partition);
   http::ClientRequest request(Method::get, std::move(target));
   Nanos timeout = options_.timeout + options.wait;
-  NARAD_CO_TRY(auto answer, co_await exchange(std::move(request), timeout));
+  NARAD_CO_TRY(auto answer, co_await exchange(std::move(request), timeout, kMessageOrNone));
   std::vector<client::Received> messages;
-  if (answer.status == 204) co_return messages;
+  if (answer.status == 204) {
+    if (options.unavailable_partitions != nullptr) {
+      *options.unavailable_partitions = answer.unavailable_partitions;
+    }
+    co_return messages;
+  }
   if (options.max > 1) co_return client::decode_received_list(std::move(answer.body));
   NARAD_CO_TRY(auto message, client::decode_received(std::move(answer.body)));
   messages.push_back(std::move(message));
@@ -208,7 +259,7 @@ Task<Result<std::optional<client::Received>>> Client::replay(std::string topic,
                                                              PartitionId partition, Offset offset) {
   std::string target = topic_target(
       topic, cat("/consume?encoding=base64&partition=", partition, "&offset=", offset));
-  NARAD_CO_TRY(auto answer, co_await call(Method::get, std::move(target)));
+  NARAD_CO_TRY(auto answer, co_await call(kMessageOrNone, Method::get, std::move(target)));
   if (answer.status == 204) co_return std::optional<client::Received>();
   NARAD_CO_TRY(auto message, client::decode_received(std::move(answer.body)));
   co_return std::optional<client::Received>(std::move(message));
@@ -218,7 +269,7 @@ Task<Result<void>> Client::settle_one(std::string topic, std::string handle,
                                       std::string_view extend) {
   std::string target =
       topic_target(topic, cat("/ack?receipt_handle=", encode_component(handle), extend));
-  NARAD_CO_TRY(co_await call(Method::post, std::move(target)));
+  NARAD_CO_TRY(co_await call(kNoContent, Method::post, std::move(target)));
   co_return ok();
 }
 
@@ -244,12 +295,12 @@ Task<Result<std::vector<client::AckResult>>> Client::settle(std::string topic, c
   w.end_array().end_object();
   std::string target = topic_target(topic, "/ack:batch");
   NARAD_CO_TRY(auto answer,
-               co_await call(Method::post, std::move(target), w.take(), "application/json"));
+               co_await call(kOk, Method::post, std::move(target), w.take(), "application/json"));
   co_return client::decode_ack_results(std::move(answer.body));
 }
 
 Task<Result<std::vector<client::MemberInfo>>> Client::members() {
-  NARAD_CO_TRY(auto answer, co_await call(Method::get, "/v1/cluster/members"));
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, "/v1/cluster/members"));
   co_return client::decode_members(std::move(answer.body));
 }
 

@@ -41,11 +41,21 @@ struct ConsumeOptions {
   std::uint32_t max = 1;  // up to kConsumeMax; above 1 the answer is a batch
   Nanos wait{0};          // long-poll time; the server clamps it (10 s by default)
   std::optional<PartitionId> partition{};
+  // With an empty result, receives the number of partitions that could not be read. May be null.
+  std::uint32_t* unavailable_partitions = nullptr;
 };
 
+// The statuses with which the broker reports the success of one call.
+struct Success {
+  int status = 200;
+  int or_status = 0;
+};
+inline constexpr Success kOk{200}, kCreated{201}, kAccepted{202}, kNoContent{204};
+
 struct Answer {
-  int status = 0;  // below 400
+  int status = 0;  // 200 to 299
   std::string body;
+  std::uint32_t unavailable_partitions = 0;  // X-Narad-Unavailable-Partitions
 };
 
 }  // namespace client
@@ -90,12 +100,19 @@ class Client {
 
   Task<Result<std::vector<client::MemberInfo>>> members();
 
-  // Any call: `target` begins with "/v1/". An empty `content_type` sends none.
+  // Any call: `target` begins with "/v1/". An empty `content_type` sends none. Every 2xx status is
+  // a success; a redirect is an error, and is not followed.
   Task<Result<client::Answer>> call(http::Method method, std::string target, std::string body = {},
+                                    std::string content_type = {});
+  // The same, but only a status of `success` counts, and 200 and 201 need a JSON body. Anything
+  // else, such as the login page of a proxy, is Errc::data_loss.
+  Task<Result<client::Answer>> call(client::Success success, http::Method method,
+                                    std::string target, std::string body = {},
                                     std::string content_type = {});
 
  private:
-  Task<Result<client::Answer>> exchange(http::ClientRequest request, Nanos timeout);
+  Task<Result<client::Answer>> exchange(http::ClientRequest request, Nanos timeout,
+                                        std::optional<client::Success> success);
   Task<Result<void>> settle_one(std::string topic, std::string handle, std::string_view extend);
 
   Env& env_;

@@ -236,5 +236,30 @@ TEST(Client, PagesOfTopics_AreFollowedButNotInCircles) {
   });
 }
 
+TEST(Client, AnswerThatIsNotTheCallsOwnSuccess_IsAnError) {
+  run([](Client& client, Script& script) -> Task<void> {
+    for (const int status : {200, 204, 301, 302, 307}) {
+      script.answer = http::empty_response(status);
+      script.answer.headers.add("Location", "https://login.example/");
+      auto sent = co_await client.produce("orders", "m", {});
+      EXPECT_FALSE(sent) << status;
+      if (!sent && status >= 300) EXPECT_THAT(sent.error().text(), HasSubstr("login.example"));
+    }
+    script.answer = http::text_response(200, "<html>Please sign in</html>");
+    EXPECT_FALSE(co_await client.delete_topic("orders"));
+    EXPECT_FALSE(co_await client.call(client::kOk, http::Method::post, "/v1/cluster/rebalance"));
+    script.answer = http::empty_response(302);
+    EXPECT_FALSE(co_await client.call(http::Method::get, "/v1/topics"));
+  });
+}
+
+TEST(Client, EmptyTopicName_IsRefusedWithoutARequest) {
+  run([](Client& client, Script& script) -> Task<void> {
+    EXPECT_FALSE(co_await client.produce("", "m", {}));
+    EXPECT_FALSE(co_await client.delete_topic(""));
+    EXPECT_TRUE(script.seen.empty());
+  });
+}
+
 }  // namespace
 }  // namespace narad

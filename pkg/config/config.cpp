@@ -67,6 +67,15 @@ std::vector<std::string> split_list(std::string_view text) {
   return parts;
 }
 
+// As a browser sends it in the Origin header.
+bool is_origin(std::string_view text) {
+  const std::size_t scheme_end = text.find("://");
+  if (scheme_end == 0 || scheme_end == text.npos) return false;
+  const std::string_view host = text.substr(scheme_end + 3);
+  return !host.empty() && text.find_first_of("*?#@, \t") == text.npos &&
+         host.find('/') == host.npos;
+}
+
 class Schema {
  public:
   explicit Schema(Config& config) {
@@ -83,6 +92,7 @@ class Schema {
     number("http.max_batch_bytes", "NARAD_HTTP_MAX_BATCH_BYTES", c.http.max_batch_bytes);
     text("http.tls_cert_file", "NARAD_HTTP_TLS_CERT_FILE", c.http.tls_cert_file);
     text("http.tls_key_file", "NARAD_HTTP_TLS_KEY_FILE", c.http.tls_key_file);
+    list("http.trusted_origins", "NARAD_HTTP_TRUSTED_ORIGINS", c.http.trusted_origins);
     text("cluster.addr", "NARAD_CLUSTER_ADDR", c.cluster.addr);
     text("cluster.node_id", "NARAD_NODE_ID", c.cluster.node_id);
     peers("cluster.peers", "NARAD_CLUSTER_PEERS", c.cluster.peers);
@@ -93,6 +103,7 @@ class Schema {
     text("storage.codec", "", c.storage.codec);
     text("storage.compression_level", "", c.storage.compression_level);
     number("storage.idle_log_eviction_ms", "", c.storage.idle_log_eviction_ms);
+    number("storage.reserve_bytes", "NARAD_STORAGE_RESERVE_BYTES", c.storage.reserve_bytes);
     number("ingress.max_backlog_bytes", "NARAD_INGRESS_MAX_BACKLOG_BYTES",
            c.ingress.max_backlog_bytes);
     number("topic.default_partitions", "NARAD_TOPIC_DEFAULT_PARTITIONS",
@@ -446,6 +457,12 @@ void validate(Config& c, Problems& problems) {
   require(c.fanout.max_batch_bytes > 0, "fanout.max_batch_bytes: must be above 0");
   require(c.moves.max_disk_percent >= 1 && c.moves.max_disk_percent <= 100,
           "moves.max_disk_percent: must be from 1 to 100");
+  for (const std::string& origin : c.http.trusted_origins) {
+    require(is_origin(origin),
+            cat("http.trusted_origins: \"", origin,
+                "\" is not an origin: write scheme://host or scheme://host:port, without a path or "
+                "a wildcard"));
+  }
   lower(c.log.level);
   require(one_of(c.log.level, {"debug", "info", "warn", "error"}),
           "log.level: use debug, info, warn or error");
@@ -505,6 +522,7 @@ Result<Config> load_config(const ConfigInput& input) {
   config.cluster.secret = secret_of("NARAD_CLUSTER_SECRET");
   config.security.admin_password = secret_of("NARAD_ADMIN_PASSWORD");
   config.cluster.bootstrap = input.bootstrap;
+  config.http.local_hosts_only = input.dev;
   for (const auto& [path, value] : input.flags) {
     Setting* setting = schema.find(path);
     NARAD_ASSERT(setting != nullptr, path);

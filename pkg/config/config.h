@@ -41,6 +41,8 @@ struct Config {
     std::uint64_t max_batch_bytes = 16u << 20;
     std::string tls_cert_file;
     std::string tls_key_file;
+    std::vector<std::string> trusted_origins;  // web pages that may write and consume
+    bool local_hosts_only = false;             // --dev only: the Host header is checked
   } http;
   struct Cluster {
     std::string addr = ":7943";
@@ -58,6 +60,7 @@ struct Config {
     std::string codec = "none";           // none, zstd
     std::string compression_level = "fastest";
     std::int64_t idle_log_eviction_ms = 1'800'000;  // 0: off
+    std::uint64_t reserve_bytes = 64u << 20;  // kept on each disk for when it is full; 0: none
   } storage;
   struct Ingress {
     std::uint64_t max_backlog_bytes = 10ull << 30;

@@ -29,4 +29,10 @@ struct Env {
   Parking& parking;
 };
 
+// The same environment with another file system, which outlives it.
+inline Env with_fs(const Env& env, FileSystem& fs) {
+  return Env{env.executor, env.clock, env.timers,  env.random,  fs,         env.blocking,
+             env.net,      env.log,   env.process, env.signals, env.parking};
+}
+
 }  // namespace narad

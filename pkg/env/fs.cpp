@@ -1,6 +1,7 @@
 #include "pkg/env/fs.h"
 
 #include <cerrno>
+#include <optional>
 
 #include "pkg/base/text.h"
 
@@ -76,10 +77,12 @@ Result<void> make_directories(FileSystem& fs, const std::string& path) {
   NARAD_TRY(bool there, exists(fs, path));
   const std::string parent = parent_path(path);
   if (there) {
-    // An earlier call may have made it and failed to sync. Whoever may not even read the parent did
-    // not make it.
-    if (auto r = fs.sync_dir(parent); !r && r.error().code() != Errc::forbidden) return r.error();
-    return ok();
+    // An earlier call may have made it and failed to sync. That cannot be so if the parent is
+    // unreadable or on a read-only file system, some of which answer EINVAL to a sync.
+    auto synced = fs.sync_dir(parent);
+    if (synced || synced.error().code() == Errc::forbidden) return ok();
+    const int why = synced.error().os_errno();
+    return why == EINVAL || why == EROFS ? ok() : synced;
   }
   if (parent != path) {
     NARAD_TRY(make_directories(fs, parent));
@@ -88,14 +91,52 @@ Result<void> make_directories(FileSystem& fs, const std::string& path) {
   return fs.sync_dir(parent);
 }
 
-Result<void> remove_tree(FileSystem& fs, const std::string& path) {
-  NARAD_TRY(FileStat st, fs.stat(path));
+namespace {
+
+Result<void> remove_entry(FileSystem& fs, const std::string& path,
+                          std::optional<std::uint64_t> parent_volume) {
+  NARAD_TRY(const FileStat st, fs.stat_link(path));
   if (!st.is_directory) return fs.remove(path);
-  NARAD_TRY(auto names, fs.list(path));
-  for (const std::string& name : names) {
-    NARAD_TRY(remove_tree(fs, join_path(path, name)));
+  if (parent_volume && st.volume != *parent_volume) {
+    return Error(Errc::unavailable, cat(path, " is a mount point and is not emptied: unmount it"),
+                 EBUSY);
   }
-  return fs.rmdir(path);
+  NARAD_TRY(auto names, fs.list(path));
+  Result<void> all = ok();
+  for (const std::string& name : names) {
+    auto removed = remove_entry(fs, join_path(path, name), st.volume);
+    if (all) all = std::move(removed);
+  }
+  return all ? fs.rmdir(path) : all;
+}
+
+Result<std::uint64_t> entry_bytes(FileSystem& fs, const std::string& path, const FileStat& st) {
+  if (!st.is_directory) return st.is_link ? 0 : st.size;
+  NARAD_TRY(auto names, fs.list(path));
+  std::uint64_t bytes = 0;
+  for (const std::string& name : names) {
+    const std::string child = join_path(path, name);
+    auto stat = fs.stat_link(child);
+    auto more = stat ? entry_bytes(fs, child, stat.value()) : stat.error();
+    if (!more && more.error().code() != Errc::not_found) return more;  // else removed meanwhile
+    if (more) bytes += more.value();
+  }
+  return bytes;
+}
+
+}  // namespace
+
+Result<void> remove_tree(FileSystem& fs, const std::string& path) {
+  return remove_entry(fs, path, std::nullopt);
+}
+
+Result<std::uint64_t> tree_bytes(FileSystem& fs, const std::string& path) {
+  NARAD_TRY(const FileStat st, fs.stat(path));
+  return entry_bytes(fs, path, st);
+}
+
+bool is_disk_full(const Error& error) {
+  return error.os_errno() == ENOSPC || error.os_errno() == EDQUOT;
 }
 
 std::string join_path(std::string_view directory, std::string_view name) {

@@ -42,6 +42,12 @@ class File {
   virtual Result<std::uint64_t> size() = 0;
   // Exclusive advisory lock for the lifetime of this File; false if another process holds it.
   virtual Result<bool> try_lock() = 0;
+  // The same for a byte range, as the record lock that programs such as SQLite honour. REQUIRES:
+  // the file is open for writing.
+  virtual Result<bool> try_lock_range(std::uint64_t offset, std::uint64_t bytes) { return true; }
+  // Evicts the file's synced pages from the page cache, so that the next read comes from the
+  // device. Best effort.
+  virtual void drop_cache() {}
 };
 
 enum class OpenMode : std::uint8_t {
@@ -53,9 +59,13 @@ enum class OpenMode : std::uint8_t {
 
 struct FileStat {
   bool is_directory = false;
+  bool is_link = false;    // a symbolic link; only stat_link() reports one
   std::uint64_t size = 0;  // bytes; 0 for a directory
   UnixMillis mtime{0};     // last modification
   std::uint64_t id = 0;    // identity within the file system (inode): the same after a rename
+  // Of a directory: identifies its mounted file system. A rename between two volumes fails with
+  // EXDEV.
+  std::uint64_t volume = 0;
 };
 
 struct DiskSpace {
@@ -76,6 +86,8 @@ class FileSystem {
   // Names (not paths), sorted bytewise, without "." and "..".
   virtual Result<std::vector<std::string>> list(const std::string& directory) = 0;
   virtual Result<FileStat> stat(const std::string& path) = 0;
+  // As stat(), but describes a symbolic link itself and not its target.
+  virtual Result<FileStat> stat_link(const std::string& path) = 0;
   virtual Result<void> set_mtime(const std::string& path, UnixMillis mtime) = 0;
   virtual Result<void> sync_dir(const std::string& directory) = 0;
   virtual Result<DiskSpace> space(const std::string& path) = 0;
@@ -100,8 +112,15 @@ Result<bool> exists(FileSystem& fs, const std::string& path);
 // mkdir of every missing level, each followed by sync_dir of its parent. If nothing is missing, the
 // name itself is still made durable (the call that made it may have failed after that).
 Result<void> make_directories(FileSystem& fs, const std::string& path);
-// Removes a tree. REQUIRES proof that the data may go: every call site names it in a comment.
+// Removes a tree. A symbolic link is removed and its target is left alone. A mount point inside the
+// tree is not entered. After an error the rest of the tree is still removed, and the first error is
+// returned. REQUIRES proof that the data may go: every call site names it in a comment.
 Result<void> remove_tree(FileSystem& fs, const std::string& path);
+// The total size of the files in a tree. Symbolic links inside it are not followed.
+Result<std::uint64_t> tree_bytes(FileSystem& fs, const std::string& path);
+
+// Whether the error is ENOSPC or EDQUOT.
+bool is_disk_full(const Error& error);
 
 std::string join_path(std::string_view directory, std::string_view name);
 // "/a/b" -> "/a"; "a" -> ".".

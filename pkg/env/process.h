@@ -1,5 +1,6 @@
 #pragma once
 // The process door: leaving, and being asked to leave.
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,8 @@ class Process {
   virtual void exit(int code, std::string_view why) = 0;
   // For people: "pid 4711 on vm-3". Simulated processes have a name of their own.
   virtual std::string describe() const { return "unnamed process"; }
+  // How many file descriptors the process may have open (RLIMIT_NOFILE).
+  virtual std::uint64_t descriptor_limit() const { return UINT64_MAX; }
 };
 
 enum class Signal { terminate, reload };

@@ -67,6 +67,8 @@ struct Response {
   std::string_view content_type = "application/json";
   Headers headers;     // besides Content-Type, Content-Length and Connection
   bool close = false;  // end the connection after this response
+  // Released with the response, once it has been written: a share of a memory budget.
+  std::shared_ptr<const void> charge = {};
 };
 
 // 2xx JSON answer; `body` ends with '\n'.

@@ -57,6 +57,15 @@ bool matches(std::string_view raw_name, std::string_view name) {
 std::optional<std::string> decode_path(std::string_view text) { return decode(text, false); }
 std::optional<std::string> decode_query(std::string_view text) { return decode(text, true); }
 
+std::vector<std::string> Query::names() const {
+  std::vector<std::string> out;
+  Pair pair;
+  for (std::string_view rest = raw_; next_pair(rest, pair);) {
+    out.push_back(decode_query(pair.name).value_or(std::string(pair.name)));
+  }
+  return out;
+}
+
 Result<std::optional<std::string>> Query::get(std::string_view name) const {
   std::string_view rest = raw_;
   Pair pair;

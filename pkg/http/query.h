@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "pkg/base/result.h"
 
@@ -21,6 +22,8 @@ class Query {
   // The first occurrence that decodes; nothing otherwise. For routes that overlook bad escapes.
   std::optional<std::string> first(std::string_view name) const;
   std::size_t count(std::string_view name) const;
+  // The names of all pairs, decoded; one with a bad escape as it stands.
+  std::vector<std::string> names() const;
   // Whether the name of any pair has a bad escape.
   bool has_bad_name() const;
   std::string_view raw() const { return raw_; }

@@ -11,8 +11,6 @@ namespace {
 constexpr Nanos kTickMin = std::chrono::milliseconds(10);
 constexpr Nanos kTickMax = std::chrono::seconds(1);
 constexpr Nanos kAcceptPause = std::chrono::milliseconds(50);
-// Connections over the cap that get an answer at once; further ones are just closed.
-constexpr std::size_t kTurnedAwayMax = 64;
 // A connection that is idle for less is in use: closing it would likely cross a request.
 constexpr Nanos kGivesWayAfter = std::chrono::seconds(2);
 
@@ -54,16 +52,27 @@ void start(const std::shared_ptr<ServerState>& state, std::unique_ptr<Stream> st
            std::shared_ptr<const void> context = nullptr) {
   if (state->sessions.empty()) state->now = state->env.clock.mono();
   ++state->stats.accepted;
-  const std::size_t open = state->sessions.size();
-  if (open < state->options.connections_max || make_room(*state)) {
+  const std::size_t open = state->sessions.size() - state->turned_away;
+  const ServerOptions& options = state->options;
+  const std::size_t limit =
+      std::min(options.connections_max,
+               options.connections_allowed ? options.connections_allowed() : SIZE_MAX);
+  if (open < limit || make_room(*state)) {
     auto session = std::make_shared<Session>(state, std::move(stream), std::move(context));
     session->set_task(state->tasks.spawn_one("http session", Session::run(session)));
     return;
   }
   ++state->stats.refused;
-  if (open >= state->options.connections_max + kTurnedAwayMax) return;
+  if (state->turned_away >= options.turned_away_max) {
+    // The newcomer may be a health check, which silent connections must not keep out.
+    if (!options.served_when_full || state->idle_over_limit.empty()) return;
+    state->idle_over_limit.front().session->cut_off();
+  }
   auto session = std::make_shared<Session>(state, std::move(stream));
-  state->tasks.spawn("http refusal", Session::turn_away(std::move(session)));
+  session->set_over_limit();
+  state->tasks.spawn("http refusal", options.served_when_full
+                                         ? Session::run(std::move(session))
+                                         : Session::turn_away(std::move(session)));
 }
 
 Task<void> accept_all(std::shared_ptr<ServerState> state, Listener* listener) {

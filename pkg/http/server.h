@@ -16,7 +16,8 @@
 // sends more before it reads sees a reset.
 //
 // At `connections_max` a new connection takes the place of the one that has waited longest for a
-// request, if that is two seconds or more; else it is refused.
+// request, if that is two seconds or more; else it is refused, unless it asks for a path of
+// `served_when_full` within two seconds.
 //
 // Memory for bodies: `buffered_bytes_max` for all connections together. A body grows with what has
 // arrived, and only while it leaves as much for the others as it takes itself: n large bodies at
@@ -47,6 +48,14 @@ struct ServerOptions {
   std::size_t connections_max = 10'000;            // none idle: further ones 503
   std::size_t header_bytes_max = 64 * 1024;        // request line and fields; over: 431
   std::size_t buffered_bytes_max = 256u << 20;     // bodies of all connections together; over: 503
+  // A further, changing limit on connections; empty: none.
+  std::function<std::size_t()> connections_allowed = {};
+  // Connections over the limit that get an answer; further ones are just closed. With
+  // `served_when_full`, the oldest of them that is silent gives way to a new one.
+  std::size_t turned_away_max = 64;
+  // Paths that are served even over the limit, once for each connection. Empty: a connection over
+  // the limit is answered 503 before it has sent anything.
+  std::function<bool(std::string_view path)> served_when_full = {};
 };
 
 // What the admission callback decides once the headers are there.

@@ -33,5 +33,31 @@ TEST(ServerAtTheCap, NewConnection_TakesThePlaceOfTheLongestIdle) {
   EXPECT_TRUE(world.run(server.stop(Nanos(0))));
 }
 
+TEST(ServerAtTheCap, LimitThatChanges_IsObeyedAndProbesAreStillServed) {
+  TestWorld world;
+  std::size_t allowed = 1;
+  ServerOptions options;
+  options.connections_allowed = [&] { return allowed; };
+  options.served_when_full = [](std::string_view path) { return path == "/healthz"; };
+  Server server(world.env, options, [](Request&) { return Admission{}; }, accepted);
+  ASSERT_TRUE(server.listen(Endpoint{"", 80}));
+  const auto ask = [&](TestWorld::Peer peer, const std::string& path) {
+    peer.send("GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n");
+    world.poll();
+    return peer.take().substr(0, 12);
+  };
+  EXPECT_EQ(ask(world.dial(80), "/"), "HTTP/1.1 202");
+  EXPECT_EQ(ask(world.dial(80), "/"), "HTTP/1.1 503");
+  EXPECT_EQ(ask(world.dial(80), "/healthz"), "HTTP/1.1 202");
+  for (std::size_t n = 0; n < 2 * options.turned_away_max; ++n) {
+    world.dial(80);
+    world.poll();
+  }
+  EXPECT_EQ(ask(world.dial(80), "/healthz"), "HTTP/1.1 202") << "beside silent connections";
+  allowed = 2;
+  EXPECT_EQ(ask(world.dial(80), "/"), "HTTP/1.1 202");
+  EXPECT_TRUE(world.run(server.stop(Nanos(0))));
+}
+
 }  // namespace
 }  // namespace narad::http

@@ -91,7 +91,16 @@ Session::~Session() {
   charge(0);
   server_->sessions.erase(place_);
   --server_->stats.connections;
+  if (over_limit_) --server_->turned_away;
   if (server_->sessions.empty()) server_->sessions_changed.notify_all();
+}
+
+void Session::set_over_limit() {
+  over_limit_ = true;
+  ++server_->turned_away;
+  idle_.unlink();  // closing it would make no room within the limit
+  server_->idle_over_limit.push_back(idle_);
+  deadline_ = std::min(deadline_, server_->now + server_->tick + kLingerSilence);
 }
 
 void Session::enter(Phase phase) {
@@ -101,6 +110,8 @@ void Session::enter(Phase phase) {
   if (waits_for_a_request()) {
     idle_.since = in(Nanos(0));
     server_->idle.push_back(idle_);
+  } else if (over_limit_ && phase == Phase::closing) {
+    server_->idle_over_limit.push_back(idle_);
   }
   switch (phase) {
     case Phase::first:
@@ -180,6 +191,10 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   s.request_bytes_ += parser.content_bytes();
 
   Request& request = parser.request();
+  if (s.over_limit_ && !s.server_->options.served_when_full(request.path())) {
+    co_await turn_away(self);
+    co_return false;
+  }
   request.peer = s.peer_;
   request.context = s.context_;
   const bool head_only = request.method == Method::head;
@@ -205,7 +220,7 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
       co_return false;
     }
   }
-  const bool must_close = body == Body::too_large || !parser.keep_alive();
+  const bool must_close = body == Body::too_large || !parser.keep_alive() || s.over_limit_;
 
   s.enter(Phase::handling);
   if (admission.cancel_when_gone) watch(self);

@@ -38,12 +38,15 @@ struct ServerState {
   const Handler handler;
   ServerStats stats;
   bool draining = false;
+  std::size_t turned_away = 0;  // sessions over the limit on connections
   // Coarse time for time-outs: the sweeper sets it every tick, and a deadline is checked every
   // tick, so that a request costs no timer and no look at the clock.
   Nanos now{0};
   Nanos tick{0};
   std::list<Session*> sessions;
   boost::intrusive::list<Idle, boost::intrusive::constant_time_size<false>> idle;  // longest first
+  // Sessions over the limit that have sent nothing yet, or have had their answer. Oldest first.
+  decltype(idle) idle_over_limit;
   Event sessions_changed;  // the first came, or the last left
   Event body_overdue;      // some connection's body did: each looks whether it is its own
   std::vector<std::unique_ptr<Listener>> listeners;
@@ -60,6 +63,8 @@ class Session {
   static Task<void> run(std::shared_ptr<Session> self);
   // The task of run(), to be cancelled if the client hangs up.
   void set_task(std::weak_ptr<asio::cancellation_signal> task) { task_ = std::move(task); }
+  // Gives it two seconds for one request, which is refused unless it is served_when_full.
+  void set_over_limit();
   // Answers 503 and closes: over the cap.
   static Task<void> turn_away(std::shared_ptr<Session> self);
 
@@ -109,6 +114,7 @@ class Session {
   std::list<Session*>::iterator place_;
   Idle idle_;
   Phase phase_ = Phase::first;
+  bool over_limit_ = false;
   Nanos deadline_;
   Nanos linger_end_{0};
   std::weak_ptr<asio::cancellation_signal> task_;

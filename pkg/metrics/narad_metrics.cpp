@@ -18,13 +18,14 @@ std::vector<double> powers(double first, double factor, int count) {
 
 }  // namespace
 
-void declare_narad_metrics(Registry& r) {
+std::vector<Family> narad_families() {
   using enum Type;
+  std::vector<Family> families;
   const std::vector<std::string_view> tp{"topic", "partition"};
   const auto add = [&](std::string_view name, Type type, std::string_view help,
                        std::vector<std::string_view> labels = {},
                        std::vector<double> buckets = {}) {
-    r.declare(Family{name, type, help, std::move(labels), std::move(buckets)});
+    families.push_back(Family{name, type, help, std::move(labels), std::move(buckets)});
   };
   add("narad_http_requests_total", counter, "HTTP requests.", {"route", "method", "status"});
   add("narad_http_request_duration_seconds", histogram, "Time from request to response.",
@@ -47,6 +48,11 @@ void declare_narad_metrics(Registry& r) {
   add("narad_idle_logs_evicted_total", counter, "Partition logs closed because nobody used them.");
   add("narad_data_dir_size_bytes", gauge, "Regular files under the data directory.");
   add("narad_data_dir_available_bytes", gauge, "Bytes available on the data directory's disk.");
+  add("narad_partitions_data_missing", gauge,
+      "Partitions that this node owns and whose files it cannot find.");
+  add("narad_disk_reserve_bytes", gauge, "Space reserved for use when a disk is full.");
+  add("narad_cluster_feature_level", gauge,
+      "The cluster feature level that this node has applied.");
   add("narad_disks_missing", gauge, "Disks of this node that it has started without.");
   add("narad_topic_bytes", gauge, "Sum of partition sizes on this node.", {"topic"});
   add("narad_partition_size_bytes", gauge, "Size of the partition's segments.", tp);
@@ -126,6 +132,11 @@ void declare_narad_metrics(Registry& r) {
   add("process_open_fds", gauge, "Number of open file descriptors.");
   add("process_max_fds", gauge, "Maximum number of open file descriptors.");
   add("process_start_time_seconds", gauge, "Start time of the process since the Unix epoch.");
+  return families;
+}
+
+void declare_narad_metrics(Registry& r) {
+  for (const Family& family : narad_families()) r.declare(family);
 }
 
 void remove_topic(Registry& r, std::string_view topic) {

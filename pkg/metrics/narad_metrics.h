@@ -7,6 +7,7 @@ namespace narad::metrics {
 
 // The 49 of the contract, present whether or not this release counts them, those it adds, and
 // `process_*`.
+std::vector<Family> narad_families();
 void declare_narad_metrics(Registry& registry);
 
 // Drops every series of a deleted topic, as topic, parent or child.

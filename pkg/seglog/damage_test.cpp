@@ -242,7 +242,7 @@ TEST(FreshCopy, ThatDoesNotFit_GivesItsRoomBack) {
   const Made made(false, true);
   const std::uint64_t used = made.fs->used_bytes();
   made.fs->faults.capacity_bytes = used + 50;
-  EXPECT_FALSE(SegmentedLog::open(*made.fs, options()));
+  EXPECT_FALSE(append(*open_log(*made.fs), recs(99, 1, 1)));
   EXPECT_FALSE(made.fs->stat(file_path(made.segments.back().base, kFreshSuffix)));
   made.fs->faults = {};
   EXPECT_EQ(open_log(*made.fs)->hwm(), Offset(made.all.size()));

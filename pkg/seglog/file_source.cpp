@@ -8,6 +8,14 @@ namespace {
 constexpr std::size_t kHopBytes = 4096;  // read for a header that stands alone
 }  // namespace
 
+Result<ControlCheck> read_control(FileSystem& fs, const std::string& path) {
+  constexpr std::size_t kControlBytesMax = kHeaderBytes + 12 + 24 * kOriginsMax;
+  NARAD_TRY(auto file, fs.open(path, OpenMode::read));
+  Bytes head(kControlBytesMax);
+  NARAD_TRY(std::size_t n, read_up_to(*file, head, 0));
+  return decode_control_frame(ByteView(head).first(n));
+}
+
 Result<ByteView> FileSource::at(std::uint64_t at, std::size_t want, bool sequential) {
   if (at >= end_) return ByteView{};
   const std::uint64_t end = begin_ + buffered_;

@@ -1,6 +1,7 @@
 #pragma once
 // A ByteSource over an open file, with one read-ahead window. Blocks.
 #include "pkg/env/fs.h"
+#include "pkg/seglog/control.h"
 #include "pkg/seglog/scan.h"
 
 namespace narad::seglog {
@@ -21,5 +22,8 @@ class FileSource final : public ByteSource {
   std::uint64_t begin_ = 0;  // position of the first buffered byte
   std::size_t buffered_ = 0;
 };
+
+// Reads the control frame at the start of a segment file.
+Result<ControlCheck> read_control(FileSystem& fs, const std::string& path);
 
 }  // namespace narad::seglog

@@ -1,6 +1,7 @@
 #include "pkg/seglog/fresh_copy.h"
 
 #include <algorithm>
+#include <cerrno>
 
 #include "pkg/base/text.h"
 
@@ -27,6 +28,12 @@ Result<BlockDigester> copy_fresh(FileSystem& fs, File& source, std::uint64_t beg
                                  std::uint64_t end, const std::string& temporary,
                                  const std::string& path, UnixMillis mtime, LogId seed) {
   NARAD_TRY(auto file, open_temporary(fs, temporary));
+  // A copy that cannot fit must not fill the disk, not even for a moment.
+  NARAD_TRY(const DiskSpace space, fs.space(temporary));
+  if (space.available < end - begin) {
+    (void)fs.remove(temporary);  // Proof: made above, and empty.
+    return Error::system(ENOSPC, cat("copy ", end - begin, " bytes of ", path));
+  }
   BlockDigester written(seed);
   Bytes chunk(static_cast<std::size_t>(std::min<std::uint64_t>(kChunk, end - begin)));
   for (std::uint64_t at = begin; at < end;) {

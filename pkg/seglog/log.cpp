@@ -339,7 +339,8 @@ Result<void> SegmentedLog::repair() {
             copy_fresh(fs_, *file_, 0, active_.bytes, path(active_.base, kFreshSuffix), name,
                        stat.mtime, id_));
   NARAD_TRY(file_, fs_.open(name, OpenMode::read_write));
-  digester_ = std::move(digester);
+  // A segment that is about to be sealed may be damaged, which digests of the copy would hide.
+  if (!rolling_) digester_ = std::move(digester);
   active_.generation = ++generations_;
   truncated_ = false;
   latched_.reset();

@@ -12,7 +12,8 @@
 // whole prefix, with its origin in the table. See recovery.h for what damage costs.
 //
 // A failed sync, or a failed truncation, latches the active segment: stage() is refused until
-// repair() has copied it, up to the HWM, to a fresh file. Views and reads go on.
+// repair() has copied it, up to the HWM, to a fresh file. Views and reads go on. A log opens in
+// this state if the disk has no room for the copy that recovery makes.
 #include <memory>
 #include <optional>
 #include <string>

@@ -545,6 +545,7 @@ TEST(ReadBack, DiskDamagesWhatItWrites_CommitFailsAndNothingIsVisible) {
     Result<void> rmdir(const std::string& p) override { return fs_.rmdir(p); }
     Result<std::vector<std::string>> list(const std::string& p) override { return fs_.list(p); }
     Result<FileStat> stat(const std::string& p) override { return fs_.stat(p); }
+    Result<FileStat> stat_link(const std::string& p) override { return fs_.stat_link(p); }
     Result<void> set_mtime(const std::string& p, UnixMillis t) override {
       return fs_.set_mtime(p, t);
     }
@@ -826,7 +827,7 @@ TEST(Retention, ColdPartition_AgesByTheSameRuleWithoutBeingOpened) {
     ASSERT_TRUE(log->close());
   }
   for (const SegmentInfo& s : sealed) {
-    ASSERT_TRUE(fs->set_mtime(file_path(s.base), UnixMillis(1000)));
+    ASSERT_TRUE(fs->set_mtime(file_path(s.base), UnixMillis(kNow.value() - 5000)));
   }
   EXPECT_EQ(retain_cold(*fs, kDir, {kNow, 1000, false}).value().segments, 0u);
   auto r = retain_cold(*fs, kDir, {kNow, 1000, true});
@@ -836,6 +837,41 @@ TEST(Retention, ColdPartition_AgesByTheSameRuleWithoutBeingOpened) {
   EXPECT_EQ(retain_cold(*fs, kDir, {kNow, 1000, true}).value().segments, 0u);
   auto log = open_log(*fs, small());
   EXPECT_EQ(log->view()->oldest(), sealed[2].end);
+}
+
+TEST(Retention, FileTimeMoreThanADayBeforeTheLastCommit_IsNotBelieved) {
+  constexpr std::int64_t kDay = 24 * 3600 * 1000;
+  for (const bool next_header_damaged : {false, true}) {
+    auto fs = new_disk();
+    auto log = open_log(*fs, small());
+    fill(*log, 3);
+    const auto sealed = *log->view()->sealed;
+    if (next_header_damaged) ASSERT_TRUE(fs->corrupt(file_path(sealed[1].base), 9, std::byte{1}));
+    const auto expired = [&](std::size_t i, std::int64_t age, std::int64_t later) {
+      EXPECT_TRUE(fs->set_mtime(file_path(sealed[i].base), UnixMillis(kNow.value() - age)));
+      return log->retain({UnixMillis(kNow.value() + later), 1000, true}).value().segments;
+    };
+    EXPECT_EQ(expired(0, kDay + 1, 0), 0u);
+    EXPECT_EQ(expired(0, kDay, 0), 1u) << "within a day, the file time counts";
+    EXPECT_EQ(expired(1, 1000 * kDay, 1000), 0u);
+    EXPECT_EQ(expired(1, 1000 * kDay, 1001), 1u) << "it expires by its commit time";
+  }
+}
+
+TEST(Recovery, NoRoomForTheFreshCopy_RecordsAreReadAndCommitsWaitForRoom) {
+  auto fs = new_disk();
+  auto log = open_log(*fs);
+  ASSERT_TRUE(append(*log, recs(1, 1, 50, 1000)));
+  log.reset();
+  fs->process_restart();
+  fs->faults.capacity_bytes = fs->used_bytes() + 4096;
+  log = open_log(*fs);
+  expect_content(*fs, *log, recs(1, 1, 50, 1000));
+  EXPECT_FALSE(append(*log, recs(1, 51, 51)));
+  fs->faults = {};
+  ASSERT_TRUE(log->repair());
+  ASSERT_TRUE(append(*log, recs(1, 51, 51, 1000)));
+  expect_content(*fs, *log, recs(1, 1, 51, 1000));
 }
 
 TEST(Digests, OfSealedAndActiveSegments_EqualTheBytesWrittenAndAreRecomputedIfMissing) {

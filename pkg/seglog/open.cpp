@@ -15,16 +15,7 @@ namespace {
 
 constexpr std::size_t kScanWindow = 256u << 10;
 constexpr std::uint64_t kCutBytesMax = 1u << 30;
-// The smallest and the largest control frame there can be.
-constexpr std::size_t kControlBytesMin = kHeaderBytes + 12;
-constexpr std::size_t kControlBytesMax = kHeaderBytes + 12 + 24 * kOriginsMax;
-
-Result<ControlCheck> read_control(FileSystem& fs, const std::string& path) {
-  NARAD_TRY(auto file, fs.open(path, OpenMode::read));
-  Bytes head(kControlBytesMax);
-  NARAD_TRY(std::size_t n, read_up_to(*file, head, 0));
-  return decode_control_frame(ByteView(head).first(n));
-}
+constexpr std::size_t kControlBytesMin = kHeaderBytes + 12;  // the smallest control frame
 
 }  // namespace
 
@@ -339,10 +330,12 @@ class SegmentedLog::Opener {
       NARAD_TRY(log_->begin_segment(active.base));
       return log_->write_hwm(false);
     }
-    NARAD_TRY(BlockDigester digester, copy_fresh(fs_, *log_->file_, 0, plan.keep_bytes, fresh,
-                                                 path_of(active.base), active.mtime, log_->id_));
-    NARAD_TRY(log_->file_, fs_.open(path_of(active.base), OpenMode::read_write));
     active.bytes = plan.keep_bytes;
+    auto copied = copy_fresh(fs_, *log_->file_, 0, active.bytes, fresh, path_of(active.base),
+                             active.mtime, log_->id_);
+    if (!copied && is_disk_full(copied.error())) return open_latched(active, plan, copied.error());
+    NARAD_TRY(BlockDigester digester, std::move(copied));
+    NARAD_TRY(log_->file_, fs_.open(path_of(active.base), OpenMode::read_write));
     activate(active, plan);
     if (!plan.damaged) log_->digester_ = std::move(digester);
     NARAD_TRY(log_->write_hwm(false));
@@ -352,6 +345,17 @@ class SegmentedLog::Opener {
       log_->add_sealed(active);
       NARAD_TRY(log_->begin_segment(log_->hwm_));
     }
+    return ok();
+  }
+
+  // The disk has no room for the fresh copy. Consumers are served from the old file, since reading
+  // the backlog is how an operator gets the room back. No commit is acknowledged, so senders keep
+  // their records, until repair() has made the copy.
+  Result<void> open_latched(const SegmentInfo& active, const RecoveryPlan& plan, const Error& why) {
+    NARAD_TRY(log_->file_->datasync());
+    activate(active, plan);
+    log_->rolling_ = plan.seal;
+    log_->latch(why, "no room to recover it after an unclean stop");
     return ok();
   }
 

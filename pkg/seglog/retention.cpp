@@ -2,10 +2,14 @@
 
 #include <algorithm>
 
+#include "pkg/seglog/file_source.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/segment_age.h"
 
 namespace narad::seglog {
 namespace {
+
+constexpr std::size_t kScanWindow = 256u << 10;
 
 Result<void> remove_if_there(FileSystem& fs, const std::string& path) {
   auto r = fs.remove(path);
@@ -18,6 +22,31 @@ bool has_expired(UnixMillis mtime, const RetentionRule& rule) {
   return mtime <= rule.now && rule.now.value() - mtime.value() > rule.retention_ms;
 }
 
+// The commit time of a sealed segment's last frame, which the next segment's control frame repeats.
+// If that is damaged the segment's own headers are read. 0 if neither can be read.
+Result<UnixMillis> last_commit_of(FileSystem& fs, const std::string& directory,
+                                  const SegmentInfo& segment, std::uint64_t bytes) {
+  const auto next = read_control(fs, join_path(directory, segment_name(segment.end)));
+  if (!next && next.error().code() != Errc::not_found) return next.error();
+  if (next && next.value().status == HeaderStatus::good) return next.value().control.commit_time;
+  ScanOptions options;
+  options.name = join_path(directory, segment_name(segment.base));
+  NARAD_TRY(const ControlCheck own, read_control(fs, options.name));
+  if (own.status != HeaderStatus::good) return UnixMillis(0);
+  options.log = own.control.log;
+  options.expected = segment.base;
+  options.bytes = bytes;
+  options.verify_from = kNoOffset;
+  NARAD_TRY(auto file, fs.open(options.name, OpenMode::read));
+  FileSource source(*file, kScanWindow, bytes);
+  SegmentScanner scanner(source, options);
+  for (UnixMillis last{0};;) {
+    NARAD_TRY(const bool more, scanner.next());
+    if (!more) return last;
+    if (scanner.item().kind == ScanItem::Kind::frame) last = scanner.item().header.commit_time;
+  }
+}
+
 }  // namespace
 
 Result<void> remove_expired(FileSystem& fs, const std::string& directory,
@@ -28,6 +57,8 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
     const std::string path = join_path(directory, segment_name(segment.base));
     NARAD_TRY(FileStat stat, fs.stat(path));
     if (!has_expired(stat.mtime, rule)) return ok();
+    NARAD_TRY(const UnixMillis last_commit, last_commit_of(fs, directory, segment, stat.size));
+    if (!has_expired(written_at({stat.mtime, last_commit}, rule.now), rule)) return ok();
     // Proof that it may go: it is sealed, the oldest that is left, and by a clock that the cluster
     // agrees on it has not been written to for longer than the topic asks to keep records.
     NARAD_TRY(remove_if_there(fs, path));

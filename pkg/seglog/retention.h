@@ -1,6 +1,7 @@
 #pragma once
 // Retention: whole sealed segments, oldest first and only as a prefix, whose files were last
-// modified longer ago than the retention. Never the active segment. Blocks.
+// modified longer ago than the retention. Never the active segment. A file time long before the
+// segment's last commit is not believed (segment_age.h). Blocks.
 #include <string>
 #include <vector>
 

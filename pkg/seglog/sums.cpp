@@ -24,37 +24,35 @@ std::optional<Sum> read_sum(FileSystem& fs, const std::string& directory, LogId 
   return sum;
 }
 
-}  // namespace
-
-Result<SegmentDigests> read_digests(FileSystem& fs, const std::string& directory, LogId log,
-                                    const SegmentInfo& segment) {
+Result<SegmentDigests> digest_file(File& file, const std::string& path, LogId log,
+                                   const SegmentInfo& segment) {
   SegmentDigests out;
-  if (const auto sum = read_sum(fs, directory, log, segment)) {
-    out.blocks.assign(sum->digests.begin(), sum->digests.end());
-    return out;
-  }
-  const std::string path = join_path(directory, segment_name(segment.base));
-  NARAD_TRY(auto file, fs.open(path, OpenMode::read));
+  NARAD_TRY(const std::uint64_t file_bytes, file.size());
+  const std::uint64_t present = std::min(file_bytes, segment.bytes);
   BlockDigester digester(log);
-  Bytes chunk(static_cast<std::size_t>(std::min<std::uint64_t>(kWindow, segment.bytes)));
-  while (digester.bytes() < segment.bytes) {
-    const auto n = static_cast<std::size_t>(
-        std::min<std::uint64_t>(chunk.size(), segment.bytes - digester.bytes()));
-    NARAD_TRY(read_exact(*file, std::span(chunk).first(n), digester.bytes()));
+  Bytes chunk(static_cast<std::size_t>(std::min<std::uint64_t>(kWindow, present)));
+  while (digester.bytes() < present) {
+    const auto n =
+        static_cast<std::size_t>(std::min<std::uint64_t>(chunk.size(), present - digester.bytes()));
+    NARAD_TRY(read_exact(file, std::span(chunk).first(n), digester.bytes()));
     digester.update(ByteView(chunk).first(n));
   }
   const auto digests = digester.digests();
   out.blocks.assign(digests.begin(), digests.end());
+  bool whole = present == segment.bytes;
+  if (!whole) {
+    out.blocks.resize(static_cast<std::size_t>(present / kBlockBytes));
+    out.blocks.resize(static_cast<std::size_t>((segment.bytes + kBlockBytes - 1) / kBlockBytes));
+  }
 
   ScanOptions options;
   options.log = log;
   options.expected = segment.base;
-  options.bytes = segment.bytes;
+  options.bytes = present;
   options.end = segment.end;
   options.name = path;
-  FileSource source(*file, kWindow, segment.bytes);
+  FileSource source(file, kWindow, present);
   SegmentScanner scanner(source, options);
-  bool whole = true;
   while (true) {
     NARAD_TRY(bool more, scanner.next());
     if (!more) break;
@@ -69,6 +67,28 @@ Result<SegmentDigests> read_digests(FileSystem& fs, const std::string& directory
   }
   if (whole) out.digester = std::move(digester);
   return out;
+}
+
+}  // namespace
+
+Result<SegmentDigests> read_digests(FileSystem& fs, const std::string& directory, LogId log,
+                                    const SegmentInfo& segment) {
+  if (const auto sum = read_sum(fs, directory, log, segment)) {
+    SegmentDigests out;
+    out.blocks.assign(sum->digests.begin(), sum->digests.end());
+    return out;
+  }
+  const std::string path = join_path(directory, segment_name(segment.base));
+  NARAD_TRY(auto file, fs.open(path, OpenMode::read));
+  return digest_file(*file, path, log, segment);
+}
+
+Result<SegmentDigests> reread_digests(FileSystem& fs, const std::string& directory, LogId log,
+                                      const SegmentInfo& segment) {
+  const std::string path = join_path(directory, segment_name(segment.base));
+  NARAD_TRY(auto file, fs.open(path, OpenMode::read));
+  file->drop_cache();
+  return digest_file(*file, path, log, segment);
 }
 
 Result<std::vector<std::optional<std::uint64_t>>> block_digests(FileSystem& fs,

@@ -19,9 +19,13 @@ struct SegmentDigests {
 
 // One digest per 1 MiB block of the first `segment.bytes` bytes. A .sum beside a sealed segment is
 // taken if it fits; otherwise the bytes are read, and a block that touches bytes that do not verify
-// has no digest: there is no telling what was written there.
+// has no digest: there is no telling what was written there. Nor has a block that is missing
+// because the file is too short.
 Result<SegmentDigests> read_digests(FileSystem& fs, const std::string& directory, LogId log,
                                     const SegmentInfo& segment);
+// The same, but from the bytes on the device: the .sum is ignored and the page cache is dropped.
+Result<SegmentDigests> reread_digests(FileSystem& fs, const std::string& directory, LogId log,
+                                      const SegmentInfo& segment);
 // The blocks alone.
 Result<std::vector<std::optional<std::uint64_t>>> block_digests(FileSystem& fs,
                                                                 const std::string& directory,

@@ -10,6 +10,7 @@ namespace narad::sim {
 
 namespace {
 constexpr std::size_t kNameBytesMax = 255;
+constexpr int kLinksMax = 40;
 }  // namespace
 
 void FsInode::land(const Write& write) {
@@ -117,7 +118,17 @@ void FsImage::reap(std::uint64_t id) {
   inodes.erase(it);
 }
 
-int FsImage::resolve(std::string_view path, FsPlace& place) const {
+int FsImage::resolve(std::string_view path, FsPlace& place, bool follow_last) const {
+  return walk(path, place, follow_last, kLinksMax);
+}
+
+std::uint64_t FsImage::volume_of_parent(const FsPlace& place) const {
+  const auto mount = std::find_if(place.passed.rbegin(), place.passed.rend(),
+                                  [this](std::uint64_t id) { return find(id)->mount_point; });
+  return mount == place.passed.rend() ? kRootInode : *mount;
+}
+
+int FsImage::walk(std::string_view path, FsPlace& place, bool follow_last, int links_left) const {
   if (path.empty()) return ENOENT;
   std::vector<std::string_view> parts;
   parts.reserve(8);
@@ -144,6 +155,12 @@ int FsImage::resolve(std::string_view path, FsPlace& place) const {
     place.name = parts[i];
     auto it = dir->names.find(place.name);
     place.id = it == dir->names.end() ? 0 : it->second;
+    if (!has_links || place.id == 0 || (i + 1 == parts.size() && !follow_last)) continue;
+    std::string rest = find(place.id)->link;
+    if (rest.empty()) continue;
+    if (links_left == 0) return ELOOP;
+    while (++i < parts.size()) rest = join_path(rest, parts[i]);
+    return walk(rest, place, follow_last, links_left - 1);
   }
   return 0;
 }

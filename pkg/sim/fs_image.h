@@ -26,6 +26,8 @@ struct FsInode {
 
   std::uint64_t id = 0;
   bool directory = false;
+  bool mount_point = false;
+  std::string link;  // the target, if it is a symbolic link
   UnixMillis mtime{0}, durable_mtime{0};
   // A file.
   Pages seen, durable;
@@ -66,6 +68,7 @@ struct FsImage {
   std::vector<FsNameOp> pending;
   std::uint64_t last_id = kRootInode;
   std::uint64_t used = 0;  // bytes of files that are linked or open
+  bool has_links = false;  // spares most runs a lookup for each part of a path
 
   FsImage();
   FsInode& at(std::uint64_t id);
@@ -84,10 +87,13 @@ struct FsImage {
   // Power cut: the first `keep` pending operations survive, the rest never happened. What durable
   // names do not reach is gone.
   void cut_names(std::size_t keep);
-  // 0 or an errno.
-  int resolve(std::string_view path, FsPlace& place) const;
+  // 0 or an errno. `follow_last`: a symbolic link at the end of the path is followed too.
+  int resolve(std::string_view path, FsPlace& place, bool follow_last = true) const;
+  // The volume of the directory that holds `place`: the inode of its mount point.
+  std::uint64_t volume_of_parent(const FsPlace& place) const;
 
  private:
+  int walk(std::string_view path, FsPlace& place, bool follow_last, int links_left) const;
   void reap(std::uint64_t id);
   void unlink_seen(FsInode& inode);
   void record(FsNameOp op);

@@ -29,6 +29,7 @@ const char* to_string(FsCall call) {
 SimFs::Stats& SimFs::Stats::operator+=(const Stats& o) {
   writes += o.writes;
   syncs += o.syncs;
+  bytes_read += o.bytes_read;
   cuts += o.cuts;
   kept += o.kept;
   dropped += o.dropped;
@@ -77,6 +78,7 @@ class SimFile final : public File {
       ++fs_.stats.short_reads;
     }
     inode.seen.read(offset, buffer.first(n));
+    fs_.stats.bytes_read += n;
     return n;
   }
 
@@ -112,6 +114,12 @@ class SimFile final : public File {
     if (inode.lock != nullptr && inode.lock != this) return false;
     inode.lock = this;
     return true;
+  }
+  void drop_cache() override {
+    if (epoch_ != fs_.epoch_ || fs_.frozen_) return;
+    auto& inode = this->inode();
+    if (inode.dirty.empty() && inode.seen.size() == inode.durable.size())
+      inode.seen = inode.durable;
   }
 
  private:
@@ -152,6 +160,7 @@ class SimFile final : public File {
       ++fs_.stats.short_writes;
     }
     bytes.resize(static_cast<std::size_t>(n));
+    if (fs_.write_filter_) fs_.write_filter_(path_, bytes);
     if (offset + n > inode.seen.size()) fs_.image_->resize_seen(inode, offset + n);
     inode.seen.write(offset, bytes);
     inode.mtime = fs_.now();
@@ -314,6 +323,30 @@ bool SimFs::corrupt(const std::string& path, std::uint64_t offset, std::byte xor
   inode.durable.flip(offset, xor_mask);
   if (offset < inode.seen.size()) inode.seen.flip(offset, xor_mask);
   return true;
+}
+
+bool SimFs::corrupt_below_cache(const std::string& path, std::uint64_t offset, std::byte xor_mask) {
+  FsPlace place;
+  if (!corrupt(path, offset, xor_mask) || image_->resolve(path, place) != 0) return false;
+  FsInode& inode = image_->at(place.id);
+  if (offset < inode.seen.size()) inode.seen.flip(offset, xor_mask);
+  return true;
+}
+
+void SimFs::make_link(const std::string& target, const std::string& path) {
+  FsPlace place;
+  NARAD_ASSERT(target.starts_with('/'), target);
+  NARAD_ASSERT(image_->resolve(path, place, false) == 0 && place.id == 0, path);
+  image_->create(place, false, now()).link = target;
+  image_->has_links = true;
+  image_->sync_all_names();
+}
+
+void SimFs::make_mount_point(const std::string& directory) {
+  FsPlace place;
+  NARAD_ASSERT(image_->resolve(directory, place) == 0 && place.id != 0, directory);
+  image_->at(place.id).mount_point = true;
+  image_->sync_all_names();
 }
 
 std::optional<std::uint64_t> SimFs::flip_bit(const std::string& path) {
@@ -502,7 +535,7 @@ Result<void> SimFs::mkdir(const std::string& path) {
   const int e = enter_mutating(FsCall::mkdir, path, &torn);
   if (e != 0 && !torn) return failed("mkdir", path, e);
   FsPlace place;
-  if (int bad = image_->resolve(path, place)) return failed("mkdir", path, bad);
+  if (int bad = image_->resolve(path, place, false)) return failed("mkdir", path, bad);
   if (place.id != 0) return failed("mkdir", path, EEXIST);
   const FsInode& inode = image_->create(place, true, now());
   mix(FsCall::mkdir, inode.id, place.dir);
@@ -515,7 +548,7 @@ Result<void> SimFs::remove(const std::string& path) {
   const int e = enter_mutating(FsCall::remove, path, &torn);
   if (e != 0 && !torn) return failed("remove", path, e);
   FsPlace place;
-  if (int bad = image_->resolve(path, place)) return failed("remove", path, bad);
+  if (int bad = image_->resolve(path, place, false)) return failed("remove", path, bad);
   if (place.id == 0) return failed("remove", path, ENOENT);
   FsInode& inode = image_->at(place.id);
   if (inode.directory) return failed("remove", path, EISDIR);
@@ -530,11 +563,12 @@ Result<void> SimFs::rmdir(const std::string& path) {
   const int e = enter_mutating(FsCall::rmdir, path, &torn);
   if (e != 0 && !torn) return failed("rmdir", path, e);
   FsPlace place;
-  if (int bad = image_->resolve(path, place)) return failed("rmdir", path, bad);
+  if (int bad = image_->resolve(path, place, false)) return failed("rmdir", path, bad);
   if (place.id == 0) return failed("rmdir", path, ENOENT);
   if (place.id == kRootInode) return failed("rmdir", path, EBUSY);
   FsInode& inode = image_->at(place.id);
   if (!inode.directory) return failed("rmdir", path, ENOTDIR);
+  if (inode.mount_point) return failed("rmdir", path, EBUSY);
   if (!inode.names.empty()) return failed("rmdir", path, ENOTEMPTY);
   image_->unlink(place, now());
   mix(FsCall::rmdir, place.id, place.dir);
@@ -550,17 +584,20 @@ Result<void> SimFs::rename(const std::string& from, const std::string& to) {
   };
   if (e != 0 && !torn) return fail(e);
   FsPlace source, target;
-  if (int bad = image_->resolve(from, source)) return fail(bad);
-  if (int bad = image_->resolve(to, target)) return fail(bad);
+  if (int bad = image_->resolve(from, source, false)) return fail(bad);
+  if (int bad = image_->resolve(to, target, false)) return fail(bad);
   if (source.id == 0) return fail(ENOENT);
   if (source.id == kRootInode || target.id == kRootInode) return fail(EBUSY);
   if (source.id == target.id) return torn ? Result<void>(fail(e)) : Result<void>(ok());
   const FsInode& child = image_->at(source.id);
+  if (image_->volume_of_parent(source) != image_->volume_of_parent(target)) return fail(EXDEV);
+  if (child.mount_point) return fail(EBUSY);
   if (std::find(target.passed.begin(), target.passed.end(), source.id) != target.passed.end()) {
     return fail(EINVAL);  // into itself
   }
   if (target.id != 0) {
     const FsInode& old = image_->at(target.id);
+    if (old.mount_point) return fail(EBUSY);
     if (child.directory && !old.directory) return fail(ENOTDIR);
     if (!child.directory && old.directory) return fail(EISDIR);
     if (old.directory && !old.names.empty()) return fail(ENOTEMPTY);
@@ -588,10 +625,13 @@ Result<std::vector<std::string>> SimFs::list(const std::string& directory) {
   return names;
 }
 
-Result<FileStat> SimFs::stat(const std::string& path) {
+Result<FileStat> SimFs::stat(const std::string& path) { return describe(path, true); }
+Result<FileStat> SimFs::stat_link(const std::string& path) { return describe(path, false); }
+
+Result<FileStat> SimFs::describe(const std::string& path, bool follow_link) {
   if (int e = enter(FsCall::stat, path)) return failed("stat", path, e);
   FsPlace place;
-  if (int e = image_->resolve(path, place)) return failed("stat", path, e);
+  if (int e = image_->resolve(path, place, follow_link)) return failed("stat", path, e);
   if (place.id == 0) return failed("stat", path, ENOENT);
   const FsInode& inode = image_->at(place.id);
   FileStat out;
@@ -599,6 +639,8 @@ Result<FileStat> SimFs::stat(const std::string& path) {
   out.size = inode.seen.size();
   out.mtime = inode.mtime;
   out.id = inode.id;
+  out.is_link = !inode.link.empty();
+  if (inode.directory) out.volume = inode.mount_point ? inode.id : image_->volume_of_parent(place);
   return out;
 }
 

@@ -87,7 +87,7 @@ class SimFs final : public FileSystem {
   FsFaults faults;
 
   struct Stats {
-    std::uint64_t writes = 0, syncs = 0;
+    std::uint64_t writes = 0, syncs = 0, bytes_read = 0;
     std::uint64_t cuts = 0;                                      // power cycles
     std::uint64_t kept = 0, dropped = 0, torn = 0, garbage = 0;  // fates of unsynced writes
     std::uint64_t names_kept = 0, names_lost = 0;  // fates of unsynced directory operations
@@ -104,6 +104,9 @@ class SimFs final : public FileSystem {
   void set_trace(std::function<void(std::uint64_t)> mix);
   // Called with each mutating call, which ops() counts already.
   void set_watch(std::function<void(FsCall, const std::string& path)> watch);
+  // Called with the bytes of each write that is stored, and may damage them. The write succeeds.
+  using WriteFilter = std::function<void(const std::string& path, std::span<std::byte> bytes)>;
+  void set_write_filter(WriteFilter filter) { write_filter_ = std::move(filter); }
 
   // ---- crashes --------------------------------------------------------------------------------
   // From now on every call fails with EIO and changes nothing: the machine lost its power, or the
@@ -143,9 +146,18 @@ class SimFs final : public FileSystem {
   bool failure_fired() const;
   // Bit rot: changes the byte in both views, unsynced writes aside. False if there is no such byte.
   bool corrupt(const std::string& path, std::uint64_t offset, std::byte xor_mask);
+  // Bit rot that the page cache hides until File::drop_cache() or a power cut.
+  bool corrupt_below_cache(const std::string& path, std::uint64_t offset, std::byte xor_mask);
   // Flips one random bit of a file; answers its byte offset, or nothing if the file is
   // empty/absent.
   std::optional<std::uint64_t> flip_bit(const std::string& path);
+
+  // ---- layouts that an operator makes; durable at once ----------------------------------------
+  // A symbolic link. REQUIRES: `target` is absolute, and `path` is a free name in a directory.
+  void make_link(const std::string& target, const std::string& path);
+  // Makes a directory the root of a volume of its own: renames across it fail with EXDEV, and it
+  // cannot be renamed or removed (EBUSY). All volumes share the capacity. REQUIRES: it exists.
+  void make_mount_point(const std::string& directory);
 
   // The time asked for by calls since the last take.
   Nanos take_latency();
@@ -178,6 +190,7 @@ class SimFs final : public FileSystem {
   Result<void> rmdir(const std::string& path) override;
   Result<std::vector<std::string>> list(const std::string& directory) override;
   Result<FileStat> stat(const std::string& path) override;
+  Result<FileStat> stat_link(const std::string& path) override;
   Result<void> set_mtime(const std::string& path, UnixMillis mtime) override;
   Result<void> sync_dir(const std::string& directory) override;
   Result<DiskSpace> space(const std::string& path) override;
@@ -197,6 +210,7 @@ class SimFs final : public FileSystem {
   int enter(FsCall call, const std::string& path);
   // The same for mutating calls; sets *torn when the power goes during the call.
   int enter_mutating(FsCall call, const std::string& path, bool* torn);
+  Result<FileStat> describe(const std::string& path, bool follow_link);
   UnixMillis now() const;
   void mix(FsCall call, std::uint64_t a, std::uint64_t b);
   Result<void> sync_file(FsInode& inode, const std::string& path, const char* verb, bool data_only);
@@ -218,6 +232,7 @@ class SimFs final : public FileSystem {
   std::function<UnixMillis()> wall_;
   std::function<void(std::uint64_t)> trace_;
   std::function<void(FsCall, const std::string&)> watch_;
+  WriteFilter write_filter_;
 };
 
 }  // namespace narad::sim

@@ -14,9 +14,8 @@ constexpr std::size_t kReservedBytesAt = 20;  // in the header of a database
 constexpr std::byte kChecksumMark{kPageChecksumBytes};
 
 constexpr std::uint32_t kLogMagic = 0x377f0682;  // sums are over little-endian words
-constexpr std::size_t kLogHeaderBytes = 32, kLogSaltAt = 16, kLogSumAt = 24;
-constexpr std::size_t kFrameHeaderBytes = 24, kFrameSaltAt = 8, kFrameSumAt = 16;
-constexpr std::size_t kFrameBytes = kFrameHeaderBytes + kPageBytes;
+constexpr std::size_t kLogSaltAt = 16, kLogSumAt = 24;
+constexpr std::size_t kFrameSaltAt = 8;
 
 std::uint64_t page_checksum(ByteView page, std::uint64_t offset) {
   return xxh3(page.first(page.size() - kPageChecksumBytes), offset);
@@ -105,6 +104,16 @@ bool lost_checksum_mark(ByteView first_page) {
   Bytes marked(first_page.begin(), first_page.end());
   marked.at(kReservedBytesAt) = kChecksumMark;
   return page_verifies(marked, 0);
+}
+
+void put_frame_checksums(std::span<std::byte, kFrameBytes> bytes,
+                         std::span<const std::byte, kLogSumBytes> sum_before) {
+  const Frame frame{bytes};
+  put_page_checksum(bytes.subspan(kFrameHeaderBytes),
+                    std::uint64_t{frame.page_number() - 1} * kPageBytes);
+  const LogSum sum = LogSum::stored(sum_before, 0).with(frame.numbers()).with(frame.page());
+  store_le(&bytes[kFrameSumAt], __builtin_bswap32(sum.first));
+  store_le(&bytes[kFrameSumAt + 4], __builtin_bswap32(sum.second));
 }
 
 std::optional<std::uint64_t> find_log_damage(ByteView log) {

@@ -30,6 +30,17 @@ bool page_verifies(ByteView page, std::uint64_t offset);
 // For a first page that says there are no checksums: whether only damage makes it say so.
 bool lost_checksum_mark(ByteView first_page);
 
+inline constexpr std::size_t kLogHeaderBytes = 32;
+inline constexpr std::size_t kFrameHeaderBytes = 24;
+inline constexpr std::size_t kFrameBytes = kFrameHeaderBytes + kPageBytes;
+inline constexpr std::size_t kLogSumBytes = 8;
+inline constexpr std::size_t kFrameSumAt = kFrameHeaderBytes - kLogSumBytes;
+
+// Puts the checksum into the page of a write-ahead log frame, and corrects the frame's running
+// checksum for it. `sum_before`: the running checksum as stored in the preceding frame or header.
+void put_frame_checksums(std::span<std::byte, kFrameBytes> frame,
+                         std::span<const std::byte, kLogSumBytes> sum_before);
+
 // Of a write-ahead log whose every commit was synced before the next began: the byte at which the
 // header or frame begins that does not verify although a later commit proves that it was durable.
 // The last commit has no such witness, nor has the very end of the one before it.

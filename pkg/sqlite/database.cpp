@@ -147,6 +147,7 @@ Result<Database> Database::open(FileSystem& fs, const std::string& path, const O
     NARAD_TRY(database.query_int64("PRAGMA schema_version"));
     return database;
   }
+  NARAD_TRY(database.exec("PRAGMA cache_spill=OFF"));  // frame_writer.h relies on it
   NARAD_TRY(std::string mode, database.query_text("PRAGMA journal_mode=WAL"));
   if (mode != "wal") {
     return Error(Errc::internal, cat(path, ": SQLite chose journal mode ", mode, ", not wal"));

@@ -124,10 +124,8 @@ Result<void> GenerationStore::sweep() {
     }
     // Proof: CURRENT was read and verified, and names another generation, so this file is either an
     // unfinished copy or was replaced by a durable one; or it is a temporary of a process that is
-    // gone.
-    if (goes) {
-      NARAD_TRY(fs_->remove(join_path(directory_, file)));
-    }
+    // gone. A file that cannot be removed does no harm, and the next start tries again.
+    if (goes) (void)fs_->remove(join_path(directory_, file));
   }
   return ok();
 }
@@ -214,10 +212,9 @@ Result<void> GenerationStore::install(std::string_view name, Database& fresh) {
   next[std::string(name)] = old + 1;
   NARAD_TRY(write_current(next));
   trusted_[std::string(name)] = true;
-  // Proof: CURRENT durably names the next generation, which is durable itself.
-  if (old != 0) {
-    NARAD_TRY(remove_files(path_of(name, old)));
-  }
+  // Proof: CURRENT durably names the next generation, which is durable itself. What cannot be
+  // removed now is left to sweep().
+  if (old != 0) (void)remove_files(path_of(name, old));
   return ok();
 }
 

@@ -4,10 +4,12 @@
 #include <cerrno>
 #include <cstring>
 #include <memory>
+#include <utility>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/sqlite/damage.h"
+#include "pkg/sqlite/frame_writer.h"
 
 namespace narad::sqlite {
 namespace {
@@ -33,8 +35,14 @@ class EmptyFile final : public File {
   static Error refused() { return Error::system(EROFS, "write to a database opened for reading"); }
 };
 
-bool is_full(const Error& error) {
-  return error.os_errno() == ENOSPC || error.os_errno() == EDQUOT;
+// Locks the bytes on which every SQLite takes its locks, so that another program gets "database is
+// locked". It would otherwise fold the write-ahead log and delete it while it is in use here.
+Result<void> lock_out_others(File& database, const std::string& path) {
+  constexpr std::uint64_t kLockBytesAt = 0x4000'0000, kLockBytes = 512;
+  NARAD_TRY(const bool locked, database.try_lock_range(kLockBytesAt, kLockBytes));
+  if (locked) return ok();
+  return Error(Errc::unavailable,
+               cat(path, " is open in another program, such as the sqlite3 shell: close it there"));
 }
 
 // A name no other live Vfs has: SQLite keeps them in one list for the process.
@@ -48,11 +56,13 @@ std::string unique_name(const void* owner) {
 struct Vfs::Handle {
   sqlite3_file base;
   Vfs* vfs;
-  File* file;       // owned
-  char* temporary;  // owned: the path to remove at close, or null
-  char* directory;  // owned: to be synced with the first sync, or null
-  bool database;    // no journal, no log
-  bool checksums;   // in its pages; known from its header, which SQLite reads first
+  File* file;           // owned
+  char* temporary;      // owned: the path to remove at close, or null
+  char* directory;      // owned: to be synced with the first sync, or null
+  bool database;        // no journal, no log
+  bool checksums;       // in its pages; known from its header, which SQLite reads first
+  FrameWriter* frames;  // owned: of a write-ahead log, or null
+  bool sync_deferred;   // a sync was asked for in the middle of a frame
   static Handle& of(sqlite3_file* file) { return *reinterpret_cast<Handle*>(file); }
 };
 
@@ -97,12 +107,20 @@ struct Vfs::Calls {
     std::string path = name != nullptr ? name : "";
     auto file = name != nullptr ? open_file(me, path, flags) : open_temporary(me, path);
     if (!file) {
-      return me.fail(file.error(), is_full(file.error()) ? SQLITE_FULL : SQLITE_CANTOPEN);
+      return me.fail(file.error(), is_disk_full(file.error()) ? SQLITE_FULL : SQLITE_CANTOPEN);
+    }
+    if ((flags & SQLITE_OPEN_MAIN_DB) != 0 && !me.protects(path)) {
+      if (auto locked = lock_out_others(*file.value(), path); !locked) {
+        return me.fail(locked.error(), SQLITE_CANTOPEN);
+      }
     }
     const bool removed_at_close = name == nullptr || (flags & SQLITE_OPEN_DELETEONCLOSE) != 0;
     handle.vfs = &me;
     handle.database = (flags & SQLITE_OPEN_MAIN_DB) != 0;
     handle.checksums = false;
+    handle.frames = (flags & SQLITE_OPEN_WAL) != 0 ? new FrameWriter : nullptr;
+    handle.sync_deferred = false;
+    if (handle.database && path == me.path_) me.database_ = &handle;
     handle.file = std::move(file).value().release();
     handle.temporary = removed_at_close ? copy(path) : nullptr;
     handle.directory = removed_at_close ? nullptr : copy(parent_path(path));
@@ -169,7 +187,9 @@ struct Vfs::Calls {
 
   static int close(sqlite3_file* file) noexcept {
     Handle& handle = Handle::of(file);
+    if (handle.vfs->database_ == &handle) handle.vfs->database_ = nullptr;
     delete handle.file;
+    delete handle.frames;
     int code = SQLITE_OK;
     if (handle.temporary != nullptr) {
       // Proof: created by this handle, nameless for SQLite.
@@ -212,6 +232,9 @@ struct Vfs::Calls {
     Vfs& me = *handle.vfs;
     if (me.sync_failure_) return me.fail(*me.sync_failure_, SQLITE_IOERR_WRITE);
     ByteView view(static_cast<const std::byte*>(bytes), static_cast<std::size_t>(size));
+    if (handle.frames != nullptr && me.database_ != nullptr && me.database_->checksums) {
+      return write_log(handle, view, static_cast<std::uint64_t>(offset));
+    }
     if (handle.database && offset == 0 && has_page_checksums(view)) handle.checksums = true;
     std::array<std::byte, kPageBytes> page;
     if (handle.checksums) {
@@ -224,9 +247,19 @@ struct Vfs::Calls {
       view = page;
     }
     if (auto r = write_all(*handle.file, view, static_cast<std::uint64_t>(offset)); !r) {
-      return me.fail(r.error(), is_full(r.error()) ? SQLITE_FULL : SQLITE_IOERR_WRITE);
+      return me.fail(r.error(), is_disk_full(r.error()) ? SQLITE_FULL : SQLITE_IOERR_WRITE);
     }
     return SQLITE_OK;
+  }
+
+  static int write_log(Handle& handle, ByteView bytes, std::uint64_t offset) {
+    if (auto r = handle.frames->write(*handle.file, bytes, offset); !r) {
+      handle.sync_deferred = false;
+      return handle.vfs->fail(r.error(),
+                              is_disk_full(r.error()) ? SQLITE_FULL : SQLITE_IOERR_WRITE);
+    }
+    if (handle.frames->in_frame() || !std::exchange(handle.sync_deferred, false)) return SQLITE_OK;
+    return sync(&handle.base, SQLITE_SYNC_FULL);
   }
 
   static int truncate(sqlite3_file* file, sqlite3_int64 size) noexcept {
@@ -241,6 +274,12 @@ struct Vfs::Calls {
     Handle& handle = Handle::of(file);
     Vfs& me = *handle.vfs;
     if (me.sync_failure_) return me.fail(*me.sync_failure_, SQLITE_IOERR_FSYNC);
+    // SQLite pads a commit to a sector boundary with a repeated frame, syncs at that boundary, and
+    // writes the rest of the frame before the commit returns. The sync is made with that write.
+    if (handle.frames != nullptr && handle.frames->in_frame()) {
+      handle.sync_deferred = true;
+      return SQLITE_OK;
+    }
     // Whatever the flags say, as SQLite's own VFS does: it needs bytes and size, never times.
     auto r = handle.file->datasync();
     if (!r) return me.fail_sync(r.error(), SQLITE_IOERR_FSYNC);
@@ -273,7 +312,7 @@ struct Vfs::Calls {
       m.xTruncate = truncate;
       m.xSync = sync;
       m.xFileSize = file_size;
-      // One connection per file, one process per directory: there is nobody to lock out.
+      // One connection per file; other programs are locked out when it is opened.
       m.xLock = [](sqlite3_file*, int) noexcept { return SQLITE_OK; };
       m.xUnlock = [](sqlite3_file*, int) noexcept { return SQLITE_OK; };
       m.xCheckReservedLock = [](sqlite3_file*, int* out) noexcept {

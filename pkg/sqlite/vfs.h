@@ -3,8 +3,9 @@
 //
 // Version 1 of the interface: no shared memory, so a write-ahead log needs locking_mode=EXCLUSIVE,
 // which suits one connection per file. Sectors of 512 bytes and no promise about the device, so
-// SQLite assumes the worst. Locks and sleeps do nothing, and SQL sees the year 1970: nothing here
-// may depend on a clock. Pages of a database get and are held to their checksums (damage.h).
+// SQLite assumes the worst. A database that is open for writing is locked against other programs.
+// Sleeps do nothing, and SQL sees the year 1970: nothing here may depend on a clock. Pages of a
+// database get and are held to their checksums (damage.h).
 #include <sqlite3.h>
 
 #include <optional>
@@ -45,6 +46,7 @@ class Vfs {
   bool read_only_;
   std::string name_;
   sqlite3_vfs vfs_{};
+  const Handle* database_ = nullptr;  // of the file at `path_`, while it is open
   std::uint64_t temporaries_ = 0;
   std::optional<Error> error_;
   std::optional<Error> sync_failure_;

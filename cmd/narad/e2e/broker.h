@@ -38,6 +38,7 @@ class Broker {
   Http client() const { return Http(port_, options_.host); }
   // Of the next start.
   std::map<std::string, std::string>& env() { return options_.env; }
+  void set_binary(std::string path) { options_.binary = std::move(path); }
   // All that it has printed so far, in all its lives.
   std::string log();
   std::string why() const { return why_; }  // what it printed instead of becoming ready

@@ -4,8 +4,9 @@
 #include <signal.h>
 
 #include <boost/json.hpp>
+#include <filesystem>
 
-#include "cmd/narad/e2e/broker.h"
+#include "cmd/narad/e2e/cluster.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -386,11 +387,40 @@ TEST_F(Cli, Throttle_IsSetShownAndCleared) {
 
 TEST_F(Cli, Timeout_EndsTheWaitForAServerThatHangs) {
   broker_.child().signal(SIGSTOP);
-  const auto began = Clock::now();
-  const Ran ran = narad({"cluster", "members", "--timeout", "100ms"});
+  // Killed before the default timeout of a minute, if the flag has no effect.
+  const Ran ran = run(command({"cluster", "members", "--timeout", "100ms"}), options(),
+                      std::chrono::seconds(50));
   broker_.child().signal(SIGCONT);
   EXPECT_EQ(ran.exit.code, 3) << ran.err;
-  EXPECT_LT(Clock::now() - began, std::chrono::seconds(50)) << "the default is a minute";
+}
+
+TEST_F(Cli, EmptyNameOrMistypedCommand_FailsWithoutClaimingSuccess) {
+  const Ran published = narad({"pub", "", "hello"});
+  EXPECT_EQ(published.exit.code, 1);
+  EXPECT_THAT(published.out, Not(HasSubstr("accepted")));
+  const Ran mistyped = narad({"cluster", "decomission", "n2"});
+  EXPECT_EQ(mistyped.exit.code, 2);
+  EXPECT_THAT(mistyped.err, HasSubstr("did you mean \"decommission\"?"));
+}
+
+TEST_F(Cli, SubWhileAPartitionIsUnavailable_SaysSo) {
+  good({"topic", "add", "t", "--partitions", "2"});
+  good({"pub", "t", "--partition", "0", "m"});
+  ASSERT_TRUE(await_records(broker_.port(), "t", 1, std::chrono::seconds(30)));
+  std::filesystem::remove_all(directory_ / "data/topics/t/p00000");
+  ASSERT_TRUE(soon([&] {
+    return broker_.client().get("/readyz")->body.find("data_missing") != std::string::npos;
+  }));
+  Child sub(command({"sub", "t"}), options());
+  EXPECT_TRUE(
+      soon([&] { return sub.err().find("1 of the topic's partitions") != std::string::npos; },
+           std::chrono::seconds(60)));
+}
+
+TEST_F(Cli, Features_ShowsTheLevelAndRaisingItAgainSucceeds) {
+  EXPECT_EQ(json::parse(good({"cluster", "features"})).at("feature_level"), 2);
+  EXPECT_EQ(json::parse(good({"cluster", "features", "raise"})).at("feature_level"), 2);
+  EXPECT_THAT(good({"cluster", "members", "-o", "text"}), HasSubstr("VERSION"));
 }
 
 // Under a simulated clock no time passes within a job.

@@ -142,7 +142,7 @@ TEST(ClusterHostile, TenThousandIdleConnectionsOnBothPlanes_CostLittleMemoryAndD
     // They hold every place, and give up as many as others need.
     std::deque<Http> others;
     ASSERT_TRUE(soon([&] {
-      const auto answer = others.emplace_back(cluster.node(0).port()).get("/healthz");
+      const auto answer = others.emplace_back(cluster.node(0).port()).get("/v1/topics");
       if (!answer || answer->status != 200) others.pop_back();
       return others.size() == 20;
     }));

@@ -18,8 +18,8 @@ namespace {
 TEST(FullDisk, Produce_IsRefusedCleanlyAndRecoversWithoutARestart) {
   TempDir dir;
   Tmpfs disk(dir / "disk", "24m");
-  ASSERT_EQ(disk.error(), 0) << std::strerror(disk.error())
-                             << " (this test mounts a tmpfs: run it as root)";
+  if (disk.not_permitted()) GTEST_SKIP() << kNeedsMount;
+  ASSERT_EQ(disk.error(), 0) << std::strerror(disk.error());
   Broker broker((dir / "disk") + "/data");
   ASSERT_TRUE(broker.start()) << broker.why();
   broker.create_topic("t", 1);
@@ -68,6 +68,33 @@ TEST(FullDisk, Produce_IsRefusedCleanlyAndRecoversWithoutARestart) {
   EXPECT_TRUE(payloads.contains("after"));
 }
 
+TEST(FullDisk, NoByteIsFree_TheNodeRestartsAndAnOperatorCanAckAndDelete) {
+  TempDir dir;
+  Tmpfs disk(dir / "disk", "64m");
+  if (disk.not_permitted()) GTEST_SKIP() << kNeedsMount;
+  ASSERT_EQ(disk.error(), 0) << std::strerror(disk.error());
+  Broker broker(dir / "disk/data");
+  ASSERT_TRUE(broker.start()) << broker.why();
+  broker.create_topic("t", 1);
+  for (int n = 0; n < 8; ++n) {
+    ASSERT_EQ(broker.client().post("/v1/topics/t/produce", std::string(1 << 19, 'm'))->status, 202);
+  }
+  ASSERT_TRUE(await_records(broker.port(), "t", 8, std::chrono::seconds(30)));
+  broker.kill9();
+  write_text(dir / "disk/ballast", std::string(64u << 20, 'b'));
+  ASSERT_EQ(std::filesystem::space(dir / "disk").available, 0u);
+
+  ASSERT_TRUE(broker.start()) << broker.why();
+  Http http(broker.port());
+  const auto got = http.get("/v1/topics/t/consume?wait=5s");
+  ASSERT_EQ(got->status, 200) << got->body;
+  const std::string handle = url_encode(text_field(got->body, "receipt_handle"));
+  EXPECT_EQ(http.post("/v1/topics/t/ack?receipt_handle=" + handle)->status, 204);
+  EXPECT_EQ(http.request("PATCH", "/v1/topics/t", R"({"retention_ms":3600000})")->status, 200);
+  EXPECT_EQ(http.request("DELETE", "/v1/topics/t")->status, 204);
+  EXPECT_TRUE(soon([&] { return !std::filesystem::exists(dir / "disk/data/topics/t"); }));
+}
+
 TEST(Codec, Zstd_TakesAFractionOfTheRoom) {
   TempDir dir;
   const std::string config = dir / "narad.json";
@@ -92,6 +119,7 @@ TEST(Codec, Zstd_TakesAFractionOfTheRoom) {
 TEST(ReadOnlyDisk, Start_IsRefusedWithAReason) {
   TempDir dir;
   Tmpfs disk(dir / "disk", "16m");
+  if (disk.not_permitted()) GTEST_SKIP() << kNeedsMount;
   ASSERT_EQ(disk.error(), 0) << std::strerror(disk.error());
   {
     Broker broker((dir / "disk") + "/data");

@@ -121,6 +121,22 @@ class RealFile final : public File {
     return failed("lock", path_);
   }
 
+  // The lock belongs to this descriptor, so closing another one of the same file does not drop it.
+  Result<bool> try_lock_range(std::uint64_t offset, std::uint64_t bytes) override {
+    NARAD_TRY(check("lock", offset, bytes));
+    struct flock range{};
+    range.l_type = F_WRLCK;
+    range.l_whence = SEEK_SET;
+    range.l_start = static_cast<off_t>(offset);
+    range.l_len = static_cast<off_t>(bytes);
+    if (uninterrupted([&] { return ::fcntl(fd_, F_OFD_SETLK, &range); }) == 0) return true;
+    if (errno == EAGAIN || errno == EACCES) return false;
+    if (errno == EINVAL || errno == ENOLCK) return true;  // no record locks here, for anybody
+    return failed("lock", path_);
+  }
+
+  void drop_cache() override { ::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED); }
+
  private:
   // The kernel takes signed offsets; a larger number comes from damaged metadata.
   Result<void> check(std::string_view verb, std::uint64_t offset, std::uint64_t bytes) const {
@@ -158,6 +174,28 @@ int flags_of(OpenMode mode) {
       return O_RDWR | O_CREAT | O_EXCL;
   }
   return O_RDONLY;
+}
+
+// Two bind mounts of one device differ in the mount id, two Btrfs subvolumes in the device.
+std::uint64_t volume_of(const std::string& path, int flags, dev_t device) {
+  struct statx more{};
+  const bool known = ::statx(AT_FDCWD, path.c_str(), flags, STATX_MNT_ID, &more) == 0 &&
+                     (more.stx_mask & STATX_MNT_ID) != 0;
+  return (known ? more.stx_mnt_id << 32 : 0) ^ device;
+}
+
+Result<FileStat> stat_with(const std::string& path, int flags) {
+  struct stat st;
+  if (::fstatat(AT_FDCWD, path.c_str(), &st, flags) < 0) return failed("stat", path);
+  FileStat out;
+  out.is_directory = S_ISDIR(st.st_mode);
+  out.is_link = S_ISLNK(st.st_mode);
+  out.size = out.is_directory ? 0 : static_cast<std::uint64_t>(st.st_size);
+  out.mtime = UnixMillis(static_cast<std::int64_t>(st.st_mtim.tv_sec) * 1000 +
+                         st.st_mtim.tv_nsec / 1'000'000);
+  out.id = st.st_ino;
+  if (out.is_directory) out.volume = volume_of(path, flags, st.st_dev);
+  return out;
 }
 
 struct CloseDirectory {
@@ -216,16 +254,10 @@ Result<std::vector<std::string>> RealFs::list(const std::string& directory) {
   return names;
 }
 
-Result<FileStat> RealFs::stat(const std::string& path) {
-  struct stat st;
-  if (::stat(path.c_str(), &st) < 0) return failed("stat", path);
-  FileStat out;
-  out.is_directory = S_ISDIR(st.st_mode);
-  out.size = out.is_directory ? 0 : static_cast<std::uint64_t>(st.st_size);
-  out.mtime = UnixMillis(static_cast<std::int64_t>(st.st_mtim.tv_sec) * 1000 +
-                         st.st_mtim.tv_nsec / 1'000'000);
-  out.id = st.st_ino;
-  return out;
+Result<FileStat> RealFs::stat(const std::string& path) { return stat_with(path, 0); }
+
+Result<FileStat> RealFs::stat_link(const std::string& path) {
+  return stat_with(path, AT_SYMLINK_NOFOLLOW);
 }
 
 Result<void> RealFs::set_mtime(const std::string& path, UnixMillis mtime) {

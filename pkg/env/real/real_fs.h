@@ -14,6 +14,7 @@ class RealFs final : public FileSystem {
   Result<void> rmdir(const std::string& path) override;
   Result<std::vector<std::string>> list(const std::string& directory) override;
   Result<FileStat> stat(const std::string& path) override;
+  Result<FileStat> stat_link(const std::string& path) override;
   Result<void> set_mtime(const std::string& path, UnixMillis mtime) override;
   Result<void> sync_dir(const std::string& directory) override;
   Result<DiskSpace> space(const std::string& path) override;

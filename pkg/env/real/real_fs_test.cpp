@@ -81,4 +81,20 @@ TEST(RealFs, SymlinkedDirectory_IsFollowed) {
   EXPECT_TRUE(world.fs().sync_dir(link));
 }
 
+TEST(RealFs, RemoveTree_RemovesLinksAndNotWhatTheyPointTo) {
+  RealWorld world;
+  const std::string tree = join_path(world.root(), "tree");
+  const std::string outside = join_path(world.root(), "outside");
+  ASSERT_TRUE(world.fs().mkdir(tree) && world.fs().mkdir(outside));
+  ASSERT_TRUE(replace_file(world.fs(), join_path(outside, "file"), as_bytes("keep")));
+  ASSERT_EQ(::symlink("../outside", join_path(tree, "link").c_str()), 0);
+  ASSERT_EQ(::symlink("../nowhere", join_path(tree, "dangling").c_str()), 0);
+  ASSERT_EQ(::symlink("outside", join_path(world.root(), "top").c_str()), 0);
+  for (const char* name : {"tree", "top"}) {
+    ASSERT_TRUE(remove_tree(world.fs(), join_path(world.root(), name)));
+    EXPECT_FALSE(world.fs().stat_link(join_path(world.root(), name)));
+    EXPECT_TRUE(world.fs().stat(join_path(outside, "file")));
+  }
+}
+
 }  // namespace narad

@@ -1,6 +1,7 @@
 #include "pkg/env/real/real_process.h"
 
 #include <signal.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <array>
@@ -22,6 +23,11 @@ std::string RealProcess::describe() const {
   std::array<char, 256> host{};
   if (::gethostname(host.data(), host.size() - 1) != 0) return cat("pid ", ::getpid());
   return cat("pid ", ::getpid(), " on ", host.data());
+}
+
+std::uint64_t RealProcess::descriptor_limit() const {
+  rlimit files{};
+  return ::getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : UINT64_MAX;
 }
 
 RealSignals::RealSignals(asio::io_context& context, Parking& parking, bool handle)

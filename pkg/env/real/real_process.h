@@ -15,6 +15,7 @@ class RealProcess final : public Process {
   // Gives the log half a second, then _exit.
   void exit(int code, std::string_view why) override;
   std::string describe() const override;
+  std::uint64_t descriptor_limit() const override;
 
  private:
   LogWriter& log_;

@@ -1,0 +1,145 @@
+// What each release stored opens whole (testdata/compat/README.md describes the stores).
+#include <gtest/gtest.h>
+
+#include <boost/json.hpp>
+#include <filesystem>
+
+#include "cmd/narad/e2e/cluster.h"
+#include "pkg/base/text.h"
+
+namespace narad::e2e {
+namespace {
+
+namespace json = boost::json;
+using namespace std::chrono_literals;
+
+std::string text_of(const json::value& value) { return std::string(value.as_string()); }
+
+class StoredRelease : public testing::TestWithParam<std::string> {
+ protected:
+  void SetUp() override {
+    // With today's file times (-m), so that retention takes nothing however old the archive is.
+    const Ran unpacked =
+        run({"tar", "-xmJf",
+             std::filesystem::absolute(cat("testdata/compat/store-", GetParam(), ".tar.xz")),
+             "--no-same-owner", "-C", dir_.path()});
+    ASSERT_EQ(unpacked.exit.code, 0) << unpacked.err;
+    expected_ = json::parse(read_text(dir_ / "expected.json"));
+    const std::vector<std::uint16_t> ports = free_ports(6);
+    std::string peers;
+    for (std::size_t i = 0; i < 3; ++i) {
+      peers += cat(i == 0 ? "" : ",", "n", i + 1, "@127.0.0.1:", ports[i]);
+    }
+    for (std::size_t i = 0; i < 3; ++i) {
+      BrokerOptions options;
+      options.addr = cat("127.0.0.1:", ports[3 + i]);
+      options.env = {{"NARAD_NODE_ID", cat("n", i + 1)},
+                     {"NARAD_CLUSTER_ADDR", cat("127.0.0.1:", ports[i])},
+                     {"NARAD_CLUSTER_PEERS", peers},
+                     {"NARAD_CLUSTER_SECRET", Cluster::kSecret},
+                     {"NARAD_SECURITY_ENABLED", "true"}};
+      nodes_.push_back(std::make_unique<Broker>(dir_ / cat("n", i + 1), std::move(options)));
+    }
+    start();
+  }
+  void start() {
+    for (const auto& node : nodes_) node->launch();
+    for (const auto& node : nodes_) ASSERT_TRUE(node->await_ready()) << node->why();
+  }
+  Answer as(const std::string& login, const std::string& method, const std::string& target,
+            const std::string& body = "") {
+    const Http::Headers headers{{"Authorization", "Basic " + to_base64(as_bytes(login))}};
+    return nodes_[0]->client().request(method, target, body, headers).value_or(Answer{});
+  }
+  Answer admin(const std::string& method, const std::string& target, const std::string& body = "") {
+    return as("admin:" + text_of(expected_.at("admin_password")), method, target, body);
+  }
+  json::value get(const std::string& target) {
+    Answer answer;
+    EXPECT_TRUE(soon([&] { return (answer = admin("GET", target)).status == 200; }, 60s))
+        << target << ": " << answer.status << " " << answer.body;
+    return json::parse(answer.body);
+  }
+
+  void expect_every_record() {
+    for (const auto& [topic, partitions] : expected_.at("records").as_object()) {
+      for (const auto& [partition, records] : partitions.as_object()) {
+        const std::string target =
+            cat("/v1/topics/", std::string(topic),
+                "/consume?encoding=base64&partition=", std::string(partition), "&offset=");
+        std::size_t offset = 0;
+        for (const json::value& record : records.as_array()) {
+          const json::value got = get(cat(target, offset++));
+          ASSERT_EQ(got.at("key"), record.at("key")) << target << offset - 1;
+          ASSERT_EQ(got.at("payload"), record.at("payload")) << target << offset - 1;
+        }
+        EXPECT_EQ(admin("GET", cat(target, offset)).status, 204) << "a record too many";
+      }
+    }
+  }
+
+  void expect_only_unacked_orders() {
+    for (const auto& [partition, acked] : expected_.at("acked_orders").as_object()) {
+      std::set<std::size_t> wanted;
+      const std::size_t count =
+          expected_.at("records").at("orders").at(partition).as_array().size();
+      for (std::size_t offset = 0; offset < count; ++offset) wanted.insert(offset);
+      for (const json::value& offset : acked.as_array())
+        wanted.erase(offset.to_number<std::size_t>());
+      const std::string target =
+          "/v1/topics/orders/consume?max=100&partition=" + std::string(partition);
+      std::set<std::size_t> delivered;
+      for (Answer got; (got = admin("GET", target)).status == 200;) {
+        const json::value messages = json::parse(got.body);
+        for (const json::value& m : messages.as_array()) {
+          delivered.insert(m.at("offset").to_number<std::size_t>());
+        }
+      }
+      EXPECT_EQ(delivered, wanted) << "partition " << partition;
+    }
+  }
+
+  void finish_paused_move() {
+    const json::value& move = expected_.at("paused_move");
+    const std::string topic = text_of(move.at("topic"));
+    const auto partition = move.at("partition").to_number<std::size_t>();
+    const auto owner = [&] {
+      return get("/v1/topics/" + topic).at("partition_stats").at(partition).at("owner_node");
+    };
+    ASSERT_NE(owner(), move.at("to"));
+    const Answer resumed =
+        admin("POST", cat("/v1/cluster/moves/", topic, "/", partition, "/resume"));
+    ASSERT_EQ(resumed.status / 100, 2) << resumed.body;
+    ASSERT_TRUE(soon([&] { return owner() == move.at("to"); }, 120s, 100ms));
+  }
+
+  TempDir dir_;
+  json::value expected_;
+  std::vector<std::unique_ptr<Broker>> nodes_;
+};
+
+TEST_P(StoredRelease, Opens_WithEverythingInIt) {
+  ASSERT_NO_FATAL_FAILURE(expect_every_record());
+  expect_only_unacked_orders();
+  EXPECT_EQ(get("/v1/cluster/moves?history=1").at("history").as_array().size(), 1u);
+  ASSERT_NO_FATAL_FAILURE(finish_paused_move());
+
+  // Also after the feature level has risen, and through the files that this release has written.
+  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 1; },
+                   60s, 100ms));
+  for (const auto& node : nodes_) node->kill9();
+  ASSERT_NO_FATAL_FAILURE(start());
+  ASSERT_NO_FATAL_FAILURE(expect_every_record());
+
+  const json::value& user = expected_.at("user");
+  const std::string login = cat(text_of(user.at(0)), ":", text_of(user.at(1)));
+  EXPECT_EQ(as(login, "POST", "/v1/topics/orders/produce", R"({"id":1})").status, 202);
+  EXPECT_EQ(as(login, "POST", "/v1/topics/orders/produce", R"({"id":"one"})").status, 400);
+  EXPECT_EQ(as(login, "POST", "/v1/topics/Blobs.raw/produce", "x").status, 403);
+}
+
+INSTANTIATE_TEST_SUITE_P(All, StoredRelease, testing::Values("bccbb52", "level2"),
+                         [](const auto& info) { return info.param; });
+
+}  // namespace
+}  // namespace narad::e2e

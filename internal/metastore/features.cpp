@@ -1,0 +1,62 @@
+#include "internal/metastore/features.h"
+
+#include <set>
+
+#include "pkg/base/text.h"
+
+namespace narad::metastore {
+
+std::uint64_t level_needed(const Command& command) {
+  const auto* member = std::get_if<RegisterMember>(&command);
+  const bool names_release =
+      member != nullptr && (member->feature_level != 0 || !member->version.empty());
+  return names_release ? 2 : kBaseFeatureLevel;
+}
+
+void set_release(RegisterMember& command, const State& state, const NodeRelease& release) {
+  if (state.feature_level < 2) return;
+  command.version = release.version;
+  command.feature_level = release.feature_level;
+}
+
+Result<void> check_supported(std::uint64_t level) {
+  if (level <= kSupportedFeatureLevel) return ok();
+  return Error(Errc::internal,
+               cat("the cluster is at feature level ", level, ", and this release supports ",
+                   kSupportedFeatureLevel, ": upgrade this node. Its data was not changed"));
+}
+
+std::vector<MemberSupport> member_support(const State& state,
+                                          const std::vector<std::string>& configured,
+                                          const std::map<std::string, NodeRelease>& reported) {
+  std::set<std::string> ids(configured.begin(), configured.end());
+  state.members.for_each([&](const auto& member) { ids.insert(member->id); });
+  std::vector<MemberSupport> out;
+  for (const std::string& id : ids) {
+    const Member* row = state.members.find(id);
+    const auto said = reported.find(id);
+    out.push_back({id, row != nullptr && row->status == MemberStatus::dead,
+                   said == reported.end() ? std::nullopt : std::optional(said->second)});
+  }
+  return out;
+}
+
+std::vector<MemberSupport> lacking(std::vector<MemberSupport> members, std::uint64_t level,
+                                   bool skip_dead) {
+  std::erase_if(members, [&](const MemberSupport& m) {
+    return m.release ? m.release->feature_level >= level : m.dead && skip_dead;
+  });
+  return members;
+}
+
+std::string names_of(const std::vector<MemberSupport>& members) {
+  std::string out;
+  for (const MemberSupport& m : members) {
+    const std::string silent = m.dead ? "dead" : "not answering";
+    out += cat(out.empty() ? "" : ", ", m.id, " (",
+               m.release ? cat("version ", m.release->version) : silent, ")");
+  }
+  return out;
+}
+
+}  // namespace narad::metastore

@@ -1,0 +1,42 @@
+#pragma once
+// The rules of the cluster feature level (model/feature_level.h): which commands need which level,
+// and when the level may rise. Pure.
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/metastore/command.h"
+
+namespace narad::metastore {
+
+// The lowest level at which a command may be written to the log. A command or field that an earlier
+// release cannot read must be entered here.
+std::uint64_t level_needed(const Command& command);
+
+// Puts the member's release into the command if the cluster's level allows it.
+void set_release(RegisterMember& command, const State& state, const NodeRelease& release);
+
+// An error that says what to do if this binary does not support that cluster level.
+Result<void> check_supported(std::uint64_t level);
+
+struct MemberSupport {
+  std::string id;
+  bool dead = false;
+  std::optional<NodeRelease> release;  // as it reports it now; nothing if it has not answered
+};
+
+// One entry for each member and each node of the Raft configuration, by id.
+std::vector<MemberSupport> member_support(const State& state,
+                                          const std::vector<std::string>& configured,
+                                          const std::map<std::string, NodeRelease>& reported);
+
+// The nodes that are not known to support `level`. With `skip_dead`, a dead member that has not
+// answered is left out.
+std::vector<MemberSupport> lacking(std::vector<MemberSupport> members, std::uint64_t level,
+                                   bool skip_dead);
+
+// "n2 (version 0.1.0), n3 (dead)".
+std::string names_of(const std::vector<MemberSupport>& members);
+
+}  // namespace narad::metastore
