@@ -299,11 +299,31 @@ function(narad_directory)
   endif()
 endfunction()
 
+# narad_embed(TARGET FILE NAMESPACE FUNCTION)
+# Adds `std::string_view NAMESPACE::FUNCTION()` to TARGET. The function returns the bytes of FILE.
+function(narad_embed target file namespace function)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  file(READ ${file} bytes HEX)
+  string(REGEX REPLACE "(..)" "\\\\x\\1" bytes "${bytes}")
+  file(CONFIGURE OUTPUT ${function}.cpp @ONLY CONTENT [[
+#include <string_view>
+namespace @namespace@ {
+std::string_view @function@() {
+  static constexpr char kBytes[] = "@bytes@";
+  return {kBytes, sizeof(kBytes) - 1};
+}
+}
+]])
+  target_sources(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${function}.cpp)
+endfunction()
+
 foreach(dir
     pkg/base pkg/json pkg/env pkg/async pkg/env/real pkg/sim pkg/sqlite pkg/seglog pkg/http pkg/jsonschema
     pkg/raft pkg/raft/sim_test pkg/metrics pkg/config pkg/client
     internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
-    internal/wire internal/metastore/sim_test internal/peer internal/cluster internal/moves internal/dispatch internal/security internal/api internal/node internal/fsck internal/simtest internal/tidy
+    internal/wire internal/metastore/sim_test internal/peer internal/cluster internal/datadir internal/moves
+    internal/dispatch internal/security internal/api internal/storage internal/broker internal/moves/host
+    internal/node internal/fsck internal/simtest internal/tidy
     cmd/narad cmd/narad/e2e cmd/narad-demo cmd/narad-sim)
   if(EXISTS ${CMAKE_SOURCE_DIR}/${dir}/CMakeLists.txt)
     add_subdirectory(${dir})

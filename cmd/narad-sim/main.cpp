@@ -169,7 +169,7 @@ sim::Plan (*plans_of(const Arguments& a))(std::uint64_t) {
 }
 
 sim::Scenario scenario_of(const Arguments& a) {
-  return [defect = a.defect](const sim::Plan& plan, const sim::RunWish& wish) {
+  return [defect = a.defect](const sim::Plan& plan, const sim::RunRequest& wish) {
     return simtest::run(plan, wish, defect).outcome;
   };
 }
@@ -191,7 +191,7 @@ int run_single(const Arguments& a) {
     if (!parsed) usage(parsed.error().text());
     plan = std::move(parsed.value());
   }
-  sim::RunWish wish;
+  sim::RunRequest wish;
   wish.trace_lines = a.trace ? 20000 : 0;
   const simtest::RunResult r = simtest::run(plan, wish, a.defect, a.echo);
   for (const std::string& line : r.outcome.trace_lines) std::printf("  %s\n", line.c_str());

@@ -12,7 +12,7 @@
 namespace narad::cli {
 namespace {
 
-constexpr std::size_t kKeptAsideShown = 5;
+constexpr std::size_t kQuarantinedShown = 5;
 
 Error no_answer(std::string_view what) {
   return Error(Errc::data_loss, cat("the server's answer is no ", what));
@@ -39,13 +39,13 @@ DrainView read_drain(const Fields& f) {
   return d;
 }
 
-SetAsideView read_copy(const Fields& f) {
+QuarantinedCopyView read_copy(const Fields& f) {
   return {f.text("node"), f.text("kind"),       f.text("topic"),  f.text("path"),
           f.text("why"),  f.maybe("partition"), f.count("bytes"), f.time("since")};
 }
 
-KeptAsideView read_kept_aside(const Fields& f) {
-  KeptAsideView kept;
+QuarantineSummaryView read_quarantined(const Fields& f) {
+  QuarantineSummaryView kept;
   kept.count = f.count("count");
   kept.bytes = f.count("bytes");
   kept.error = f.text("error");
@@ -122,7 +122,7 @@ std::string held_text(const std::string& node, std::int64_t until) {
              ", or until it is back; narad cluster safe-to-stop ", node, " --release ends that\n");
 }
 
-std::string copy_name(const SetAsideView& c) {
+std::string copy_name(const QuarantinedCopyView& c) {
   std::string name = c.partition ? cat(c.topic, '/', *c.partition) : c.topic;
   if (c.kind != "partition") name += cat(" (", c.kind, ')');
   return name;
@@ -263,13 +263,13 @@ Result<VerdictView> read_verdict(std::string body) {
   v.possible = f.flag("possible");
   v.draining = f.flag("draining");
   v.drain = read_drain(f);
-  if (const auto kept = f.object("quarantine")) v.quarantine = read_kept_aside(*kept);
+  if (const auto kept = f.object("quarantine")) v.quarantine = read_quarantined(*kept);
   if (v.node.empty()) return no_answer("verdict");
   return v;
 }
 
 std::string verdict_page(const VerdictView& v) {
-  const std::string kept = kept_aside_lines(v.node, v.quarantine);
+  const std::string kept = quarantine_lines(v.node, v.quarantine);
   if (v.drain.leaving) return cat(v.node, " is empty and leaves the cluster\n", kept);
   const std::string never = reasons_of(v.drain, true);
   const std::string passing = reasons_of(v.drain, false);
@@ -334,7 +334,7 @@ Result<QuarantineView> read_quarantine(std::string body) {
 std::string quarantine_page(const QuarantineView& q) {
   std::vector<Row> rows;
   std::uint64_t bytes = 0;
-  for (const SetAsideView& c : q.copies) {
+  for (const QuarantinedCopyView& c : q.copies) {
     bytes += c.bytes;
     rows.push_back({c.node, copy_name(c), short_bytes(c.bytes), time_text(c.since), c.path,
                     c.why.empty() ? "-" : c.why});
@@ -355,24 +355,24 @@ std::string quarantine_page(const QuarantineView& q) {
   return out;
 }
 
-KeptAsideView kept_aside_by(const std::string& node, const QuarantineView& q) {
-  KeptAsideView kept;
+QuarantineSummaryView quarantined_by(const std::string& node, const QuarantineView& q) {
+  QuarantineSummaryView kept;
   for (const auto& [silent, why] : q.unanswered) {
     if (silent == node) kept.error = why;
   }
   bool alone = true;
-  for (const SetAsideView& c : q.copies) {
+  for (const QuarantinedCopyView& c : q.copies) {
     alone = alone && c.node == node;
     if (c.node != node) continue;
     ++kept.count;
     kept.bytes += c.bytes;
-    if (kept.copies.size() < kKeptAsideShown) kept.copies.push_back(c);
+    if (kept.copies.size() < kQuarantinedShown) kept.copies.push_back(c);
   }
   if (alone) kept.count += q.left_out;
   return kept;
 }
 
-std::string kept_aside_lines(const std::string& node, const KeptAsideView& kept) {
+std::string quarantine_lines(const std::string& node, const QuarantineSummaryView& kept) {
   const std::string see = cat("narad cluster quarantine --node ", node);
   if (!kept.error.empty()) {
     return cat("what ", node, " keeps in quarantine, and takes along, is not known: ", kept.error,
@@ -382,7 +382,7 @@ std::string kept_aside_lines(const std::string& node, const KeptAsideView& kept)
   std::string out =
       cat(node, " keeps ", counted(kept.count, "copy", "copies"), " in quarantine (",
           short_bytes(kept.bytes), "), which may hold the last of something and leave with it\n");
-  for (const SetAsideView& c : kept.copies) {
+  for (const QuarantinedCopyView& c : kept.copies) {
     out += cat("    ", copy_name(c), ": ", short_bytes(c.bytes), " in ", c.path, "\n");
   }
   if (kept.count > kept.copies.size()) {

@@ -42,14 +42,14 @@ Result<std::vector<MemberView>> read_members(std::string body);
 std::string members_table(const std::vector<MemberView>& members);
 
 // What nodes keep aside.
-struct SetAsideView {
+struct QuarantinedCopyView {
   std::string node, kind, topic, path, why;
   std::optional<std::uint64_t> partition;
   std::uint64_t bytes = 0;
   std::int64_t since = 0;  // Unix seconds; 0: not said
 };
 struct QuarantineView {
-  std::vector<SetAsideView> copies;
+  std::vector<QuarantinedCopyView> copies;
   std::uint64_t left_out = 0;
   std::vector<std::pair<std::string, std::string>> unanswered;  // node, why
 };
@@ -58,21 +58,21 @@ Result<QuarantineView> read_quarantine(std::string body);
 std::string quarantine_page(const QuarantineView& quarantine);
 
 // What one that leaves keeps aside, and takes along.
-struct KeptAsideView {
+struct QuarantineSummaryView {
   std::uint64_t count = 0, bytes = 0;
-  std::vector<SetAsideView> copies;  // the first of them
-  std::string error;                 // why it is not known
+  std::vector<QuarantinedCopyView> copies;  // the first of them
+  std::string error;                        // why it is not known
 };
-KeptAsideView kept_aside_by(const std::string& node, const QuarantineView& quarantine);
+QuarantineSummaryView quarantined_by(const std::string& node, const QuarantineView& quarantine);
 // That it is so, and what to do before the machine goes, in lines; empty if there is nothing.
-std::string kept_aside_lines(const std::string& node, const KeptAsideView& kept);
+std::string quarantine_lines(const std::string& node, const QuarantineSummaryView& kept);
 
 // What a drain that was or is to be begun comes to.
 struct VerdictView {
   std::string node;
   bool possible = false, draining = false;
   DrainView drain;
-  KeptAsideView quarantine;
+  QuarantineSummaryView quarantine;
 };
 Result<VerdictView> read_verdict(std::string body);
 std::string verdict_page(const VerdictView& verdict);

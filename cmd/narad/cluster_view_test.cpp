@@ -148,20 +148,20 @@ TEST(VerdictPage, QUA_7_WhatLeavesWithTheNode_IsNamedWithWhatToDo) {
             "    look before its disks go: narad cluster quarantine --node n3\n");
 }
 
-TEST(KeptAside, OfOneNode_IsTakenFromTheListOfAll) {
+TEST(QuarantineSummary, OfOneNode_IsTakenFromTheListOfAll) {
   const auto all = read_quarantine(
       R"({"copies":[{"node":"n1","kind":"staged","topic":"a","partition":0,"path":"/x","bytes":1},
                     {"node":"n3","kind":"staged","topic":"a","partition":1,"path":"/y","bytes":2}],
           "left_out":4,"unanswered":[{"node":"n2","error":"away"}]})");
-  const KeptAsideView n3 = kept_aside_by("n3", all.value());
+  const QuarantineSummaryView n3 = quarantined_by("n3", all.value());
   EXPECT_EQ(n3.count, 1u) << "whose those are that were left out is not said";
   EXPECT_EQ(n3.bytes, 2u);
   EXPECT_EQ(n3.copies.size(), 1u);
-  EXPECT_EQ(kept_aside_by("n2", all.value()).error, "away");
-  EXPECT_EQ(kept_aside_lines("n4", kept_aside_by("n4", all.value())), "");
+  EXPECT_EQ(quarantined_by("n2", all.value()).error, "away");
+  EXPECT_EQ(quarantine_lines("n4", quarantined_by("n4", all.value())), "");
   const auto one = read_quarantine(
       R"({"copies":[{"node":"n3","kind":"topic","topic":"a","path":"/y","bytes":2}],"left_out":4})");
-  EXPECT_EQ(kept_aside_by("n3", one.value()).count, 5u);
+  EXPECT_EQ(quarantined_by("n3", one.value()).count, 5u);
 }
 
 TEST(StopPage, SaysYesOrEveryReason) {

@@ -34,7 +34,7 @@ Error with_next(Error error, std::string_view on_conflict) {
 }
 
 // What members that leave take along, in lines; empty if there is nothing to be said.
-Task<std::string> kept_aside(Session& s, std::vector<std::string> leaving) {
+Task<std::string> quarantined(Session& s, std::vector<std::string> leaving) {
   if (leaving.empty()) co_return std::string();
   std::string target = "/v1/cluster/quarantine";
   if (leaving.size() == 1) target += cat("?node=", http::encode_component(leaving.front()));
@@ -49,10 +49,10 @@ Task<std::string> kept_aside(Session& s, std::vector<std::string> leaving) {
   }
   std::string lines;
   for (const std::string& node : leaving) {
-    KeptAsideView kept;
-    if (seen) kept = kept_aside_by(node, seen.value());
+    QuarantineSummaryView kept;
+    if (seen) kept = quarantined_by(node, seen.value());
     if (!seen) kept.error = std::string(seen.error().text());
-    lines += kept_aside_lines(node, kept);
+    lines += quarantine_lines(node, kept);
   }
   co_return lines;
 }
@@ -94,7 +94,7 @@ Task<Result<int>> members(Session& s) {
   for (const MemberView& m : list) {
     if (m.draining) leaving.push_back(m.id);
   }
-  const std::string kept = co_await kept_aside(s, std::move(leaving));
+  const std::string kept = co_await quarantined(s, std::move(leaving));
   print_out(s.terminal, cat(members_table(list), kept.empty() ? "" : "\n", kept));
   co_return 0;
 }
@@ -256,7 +256,7 @@ Task<Result<int>> decommission(Session& s) {
   if (!cancel) {
     print_err(s.terminal, already);
     std::vector<std::string> leaving{node};
-    print_err(s.terminal, co_await kept_aside(s, std::move(leaving)));
+    print_err(s.terminal, co_await quarantined(s, std::move(leaving)));
   }
   if (!s.args.flag("wait")) co_return 0;
   co_return co_await wait_until_gone(s);

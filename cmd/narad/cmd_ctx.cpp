@@ -17,7 +17,7 @@ int with_store(const Arguments& args, Terminal& terminal, const F& change) {
     NARAD_TRY(auto store, load_contexts(path));
     return change(path, store);
   }();
-  if (!outcome) return report(terminal, outcome.error(), args.command().manners);
+  if (!outcome) return report(terminal, outcome.error(), args.command().exit_style);
   terminal.out(outcome.value());
   return 0;
 }

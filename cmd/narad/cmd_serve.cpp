@@ -6,7 +6,7 @@
 #include "cmd/narad/commands.h"
 #include "cmd/narad/file.h"
 #include "cmd/narad/session.h"
-#include "internal/node/disk_reserve.h"
+#include "internal/datadir/disk_reserve.h"
 #include "internal/node/node.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"
@@ -109,7 +109,7 @@ TlsFiles cluster_files(const Config& config) {
 }
 
 // A network with TLS, and the doors with it, if certificates are configured.
-class TlsDoors {
+class TlsEnv {
  public:
   // Reads the files (blocks).
   Result<void> open(Env& env, const TlsFiles& files) {
@@ -123,7 +123,7 @@ class TlsDoors {
   Env* env() { return env_ ? &*env_ : nullptr; }
   // Certificates that were renewed, for connections from now on. Whether there is TLS at all, and
   // on which side, stays as at start.
-  static Task<Result<void>> renew(Env& env, TlsDoors* doors, TlsFiles files) {
+  static Task<Result<void>> renew(Env& env, TlsEnv* doors, TlsFiles files) {
     if (!doors->net_ || files.cert_file.empty()) co_return ok();
     auto job = [files = std::move(files)] { return TlsContext::load(files); };
     NARAD_CO_TRY(auto context, co_await blocking(env, "tls files", std::move(job)));
@@ -137,7 +137,7 @@ class TlsDoors {
 };
 
 struct Certificates {
-  TlsDoors http, cluster;
+  TlsEnv http, cluster;
 };
 
 // What is said once the node listens; empty: nothing.
@@ -189,9 +189,9 @@ Task<void> reload(Serving& s) {
     co_return;
   }
   s.runtime.set_log_level(level_of(fresh.value().log.level));
-  auto http = co_await TlsDoors::renew(s.env, &s.certificates.http, http_files(fresh.value()));
+  auto http = co_await TlsEnv::renew(s.env, &s.certificates.http, http_files(fresh.value()));
   auto cluster =
-      co_await TlsDoors::renew(s.env, &s.certificates.cluster, cluster_files(fresh.value()));
+      co_await TlsEnv::renew(s.env, &s.certificates.cluster, cluster_files(fresh.value()));
   for (const auto& renewed : {http, cluster}) {
     if (!renewed)
       NARAD_LOG_ERROR(s.env.log, "the certificates in force stay", {"error", renewed.error()});
@@ -249,7 +249,7 @@ int run_node(Layers layers, Terminal& terminal, Greeting greeting = {}) {
   std::vector<std::string> disks = storage.data_dirs;
   disks.push_back(storage.data_dir);
   RealFs files;
-  node::DiskReserve reserve(files, std::move(disks), storage.reserve_bytes);
+  datadir::DiskReserve reserve(files, std::move(disks), storage.reserve_bytes);
   Runtime runtime(options);
   Env env = with_fs(runtime.env(), reserve);
   node::NodeOptions node_options;

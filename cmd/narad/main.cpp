@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "cmd/narad/go_flags.h"
 #include "cmd/narad/parser.h"
-#include "cmd/narad/serve_words.h"
 #include "cmd/narad/terminal.h"
 #include "pkg/base/text.h"
 

@@ -11,11 +11,11 @@
 namespace narad::cli {
 namespace {
 
-int usage_status(Manners manners) {
-  switch (manners) {
-    case Manners::operators:
+int usage_status(ExitCodeStyle exit_style) {
+  switch (exit_style) {
+    case ExitCodeStyle::operators:
       return 2;
-    case Manners::fsck:
+    case ExitCodeStyle::fsck:
       return 16;
     default:
       return 1;
@@ -219,7 +219,7 @@ class Parser {
 
   Parsed usage(std::string text) const {
     Parsed parsed;
-    parsed.status = usage_status(arguments_.command().manners);
+    parsed.status = usage_status(arguments_.command().exit_style);
     parsed.err = cat(text, "\nRun '", arguments_.path_.text(), " --help' for usage.");
     return parsed;
   }

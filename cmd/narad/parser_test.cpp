@@ -9,7 +9,7 @@
 #include <set>
 #include <sstream>
 
-#include "cmd/narad/serve_words.h"
+#include "cmd/narad/go_flags.h"
 #include "pkg/base/text.h"
 #include "pkg/config/config.h"
 
@@ -180,8 +180,8 @@ std::vector<std::string> words_of(const CommandPath& path) {
 }
 
 int usage_status(const CommandSpec& command) {
-  if (command.manners == Manners::fsck) return 16;
-  return command.manners == Manners::operators ? 2 : 1;
+  if (command.exit_style == ExitCodeStyle::fsck) return 16;
+  return command.exit_style == ExitCodeStyle::operators ? 2 : 1;
 }
 
 // Values that a flag of that kind must refuse, and some that it must take.

@@ -18,7 +18,7 @@ constexpr Nanos kTimeoutMax = std::chrono::days(365);  // so that no deadline ov
 Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&), bool login_withheld) {
   auto result = co_await body(session);
   if (result) co_return result.value();
-  const int status = report(session.terminal, result.error(), session.args.command().manners);
+  const int status = report(session.terminal, result.error(), session.args.command().exit_style);
   if (login_withheld && result.error().code() == Errc::unauthenticated) {
     complain(session.terminal,
              "the current context's login is sent only to that context's server; give --user and "
@@ -43,9 +43,9 @@ void complain(Terminal& terminal, std::string_view text) {
   print_err(terminal, cat("narad: ", text, "\n"));
 }
 
-int report(Terminal& terminal, const Error& error, Manners manners) {
+int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style) {
   complain(terminal, error.text());
-  if (manners == Manners::classic) return 1;
+  if (exit_style == ExitCodeStyle::classic) return 1;
   bool unknown = error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome ||
                  error.code() == Errc::data_loss;
   return unknown ? kUnknown : 1;
@@ -72,11 +72,11 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
     const Error error(Errc::invalid_argument,
                       cat("--cafile is for servers at https://, and ", connection.server,
                           " is asked without encryption"));
-    return report(terminal, error, args.command().manners);
+    return report(terminal, error, args.command().exit_style);
   }
   if (url && url.value().tls) {
     auto context = TlsContext::trust({url.value().endpoint.host, connection.ca_file});
-    if (!context) return report(terminal, context.error(), args.command().manners);
+    if (!context) return report(terminal, context.error(), args.command().exit_style);
     tls = std::make_unique<TlsNet>(runtime.env().net, runtime.env().executor, context.value());
     client_options.tls = true;
   }

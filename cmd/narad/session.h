@@ -35,7 +35,7 @@ void print_err(Terminal& terminal, std::string_view text);
 void complain(Terminal& terminal, std::string_view text);
 
 // Prints the error; the exit status that fits it.
-int report(Terminal& terminal, const Error& error, Manners manners);
+int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style);
 
 // The answer re-indented with two spaces and a newline; nothing for an empty one; what is not JSON
 // as it is.

@@ -79,7 +79,7 @@ void warn_hostile(Terminal& t) { print_err(t, kHostile); }
 void complain_hostile(Terminal& t) { complain(t, kHostile.substr(0, kHostile.size() - 1)); }
 void report_hostile(Terminal& t) {
   report(t, Error(Errc::internal, std::string(kHostile.substr(0, kHostile.size() - 1))),
-         Manners::classic);
+         ExitCodeStyle::classic);
 }
 void print_body(Terminal& t) { print_json(t, kHostile); }
 

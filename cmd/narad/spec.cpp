@@ -281,7 +281,7 @@ CommandSpec moves_group(const FlagSpec& output) {
                 {"topic", 0, text, "", "TOPIC", "only of this topic"},
                 output},
       .connects = true,
-      .manners = Manners::operators,
+      .exit_style = ExitCodeStyle::operators,
       .run = cluster_moves};
   group.children = {
       {.name = "show",
@@ -291,7 +291,7 @@ CommandSpec moves_group(const FlagSpec& output) {
        .summary = "Show one move, under way or ended, with all that is known of it",
        .flags = {output},
        .connects = true,
-       .manners = Manners::operators,
+       .exit_style = ExitCodeStyle::operators,
        .run = cluster_moves_show},
       {.name = "start",
        .operands = "TOPIC PARTITION",
@@ -308,7 +308,7 @@ CommandSpec moves_group(const FlagSpec& output) {
                   "no faster than that, such as 5MB/s; beside cluster throttle"},
                  output},
        .connects = true,
-       .manners = Manners::operators,
+       .exit_style = ExitCodeStyle::operators,
        .run = cluster_moves_start},
       {.name = "abort",
        .operands = "[TOPIC PARTITION]",
@@ -327,7 +327,7 @@ CommandSpec moves_group(const FlagSpec& output) {
                  {"yes", 'y', boolean, "false", "", "do not ask"},
                  output},
        .connects = true,
-       .manners = Manners::operators,
+       .exit_style = ExitCodeStyle::operators,
        .run = cluster_moves_abort},
       {.name = "pause",
        .operands = "[TOPIC PARTITION]",
@@ -339,7 +339,7 @@ CommandSpec moves_group(const FlagSpec& output) {
            "later, too, until they are resumed. Answers 0 also if it was so before, and says so.",
        .flags = pause_flags(output),
        .connects = true,
-       .manners = Manners::operators,
+       .exit_style = ExitCodeStyle::operators,
        .run = cluster_moves_pause},
       {.name = "resume",
        .operands = "[TOPIC PARTITION]",
@@ -350,7 +350,7 @@ CommandSpec moves_group(const FlagSpec& output) {
            "makes wait goes on waiting, and it is said what.",
        .flags = pause_flags(output),
        .connects = true,
-       .manners = Manners::operators,
+       .exit_style = ExitCodeStyle::operators,
        .run = cluster_moves_resume},
   };
   return group;
@@ -378,7 +378,7 @@ CommandSpec decommission_command() {
                 {"output", 'o', choice, "", "text|json",
                  "how to print a dry run (json when not on a terminal)"}},
       .connects = true,
-      .manners = Manners::operators,
+      .exit_style = ExitCodeStyle::operators,
       .run = cluster_decommission};
 }
 
@@ -399,7 +399,7 @@ CommandSpec safe_to_stop_command(const FlagSpec& output) {
                 {"release", 0, boolean, "false", "", "it is not to stop after all: end the hold"},
                 output},
       .connects = true,
-      .manners = Manners::operators,
+      .exit_style = ExitCodeStyle::operators,
       .run = cluster_safe_to_stop};
 }
 
@@ -424,10 +424,10 @@ CommandSpec features_group(const FlagSpec& output) {
                        "do not wait for dead members; they must be upgraded to return"},
                       output},
             .connects = true,
-            .manners = Manners::operators,
+            .exit_style = ExitCodeStyle::operators,
             .run = cluster_features_raise}},
       .connects = true,
-      .manners = Manners::operators,
+      .exit_style = ExitCodeStyle::operators,
       .run = cluster_features};
 }
 
@@ -436,13 +436,13 @@ CommandSpec cluster_group() {
                      "",       "text|json", "how to print (json when not on a terminal)"};
   CommandSpec group = {.name = "cluster",
                        .summary = "Look at and change the cluster",
-                       .manners = Manners::operators};
+                       .exit_style = ExitCodeStyle::operators};
   group.children = {
       {.name = "members",
        .summary = "Show the nodes, and what those wait for that are to leave",
        .flags = {{"watch", 'w', boolean, "false", "", "go on showing them"}, output},
        .connects = true,
-       .manners = Manners::operators,
+       .exit_style = ExitCodeStyle::operators,
        .run = cluster_members},
       moves_group(output),
       decommission_command(),
@@ -463,14 +463,14 @@ CommandSpec cluster_group() {
            "Answers 0 also if it was so before, and says so.",
        .flags = {output},
        .connects = true,
-       .manners = Manners::operators,
+       .exit_style = ExitCodeStyle::operators,
        .run = cluster_throttle},
       {.name = "rebalance",
        .summary = "Plan moves now, so that every node has its share of the partitions",
        .details = "The leader does so by itself every few seconds and when nodes come or go.",
        .flags = {{"dry-run", 0, boolean, "false", "", "only say what would move"}, output},
        .connects = true,
-       .manners = Manners::operators,
+       .exit_style = ExitCodeStyle::operators,
        .run = cluster_rebalance},
       {.name = "quarantine",
        .summary = "List copies that nodes keep aside instead of deleting them",
@@ -479,7 +479,7 @@ CommandSpec cluster_group() {
            "wanted, then remove it. 3 if a node did not say what it has.",
        .flags = {{"node", 0, text, "", "NODE", "only of this node"}, output},
        .connects = true,
-       .manners = Manners::operators,
+       .exit_style = ExitCodeStyle::operators,
        .run = cluster_quarantine},
       {.name = "explain",
        .operands = "TOPIC PARTITION",
@@ -488,7 +488,7 @@ CommandSpec cluster_group() {
        .summary = "Say why a partition is where it is, and where it would go",
        .flags = {output},
        .connects = true,
-       .manners = Manners::operators,
+       .exit_style = ExitCodeStyle::operators,
        .run = cluster_explain},
   };
   return group;
@@ -532,7 +532,7 @@ CommandSpec serve_command() {
                      "found a cluster without waiting for peers that are silent (on one node, if "
                      "their disks are gone for good)"},
                     {"pprof-addr", 0, text, "", "ADDR", "accepted for compatibility; ignored"}},
-          .manners = Manners::operators,
+          .exit_style = ExitCodeStyle::operators,
           .run = serve};
 }
 
@@ -553,7 +553,7 @@ CommandSpec fsck_group() {
           "status is a sum: 0 clean, 4 problems found, 8 something could not be checked, 16 "
           "usage, 32 interrupted.",
       .flags = {quick, live, output},
-      .manners = Manners::fsck,
+      .exit_style = ExitCodeStyle::fsck,
       .run = fsck};
   group.children = {{.name = "wal",
                      .operands = "DIR",
@@ -561,7 +561,7 @@ CommandSpec fsck_group() {
                      .operands_max = 1,
                      .summary = "Check an ingress WAL, all of it",
                      .flags = {quick, live, output},
-                     .manners = Manners::fsck,
+                     .exit_style = ExitCodeStyle::fsck,
                      .run = fsck_wal}};
   return group;
 }

@@ -32,7 +32,7 @@ struct FlagSpec {
 };
 
 // How a command answers a shell.
-enum class Manners : std::uint8_t {
+enum class ExitCodeStyle : std::uint8_t {
   classic,    // 0, or 1 for every failure: what scripts of release 2.x rely on
   operators,  // 0 yes, 1 no or refused, 2 usage, 3 could not find out
   fsck,       // fsck(8)'s bits; 16 usage
@@ -49,7 +49,7 @@ struct CommandSpec {
   std::vector<FlagSpec> flags = {};
   std::vector<CommandSpec> children = {};
   bool connects = false;  // takes --server, --user, --password
-  Manners manners = Manners::classic;
+  ExitCodeStyle exit_style = ExitCodeStyle::classic;
   int (*run)(const Arguments&, Terminal&) = nullptr;  // the exit status; null for a group
 };
 

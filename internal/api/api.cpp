@@ -187,13 +187,14 @@ std::string media_type(std::string_view header) {
   return out;
 }
 
-Api::Api(Env& env, Broker& broker, security::Security& security, metrics::Registry& registry,
-         Options options)
-    : Api(env, broker, security, registry, options, route_table(options)) {}
+Api::Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
+         metrics::Registry& registry, Options options)
+    : Api(env, broker, admin, security, registry, options, route_table(options)) {}
 
-Api::Api(Env& env, Broker& broker, security::Security& security, metrics::Registry& registry,
-         Options options, std::vector<RouteSpec> routes)
-    : context_(std::make_unique<Context>(env, broker, security, registry, std::move(options))),
+Api::Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
+         metrics::Registry& registry, Options options, std::vector<RouteSpec> routes)
+    : context_(
+          std::make_unique<Context>(env, broker, admin, security, registry, std::move(options))),
       routes_(std::move(routes)) {
   for (std::size_t i = 0; i < routes_.size(); ++i) {
     router_.add(routes_[i].pattern, static_cast<int>(i), routes_[i].options);

@@ -3,10 +3,11 @@
 // loop; the owner stops the server before it destroys this, and keeps the broker, security and
 // the registry alive.
 //
-//   Api api(env, broker, security, registry, options);
+//   Api api(env, broker, admin, security, registry, options);
 //   http::Server server(env, server_options, api.admit(), api.handler());
 #include <memory>
 
+#include "internal/api/admin.h"
 #include "internal/api/broker.h"
 #include "internal/api/options.h"
 #include "internal/security/security.h"
@@ -21,11 +22,11 @@ struct RouteSpec;
 class Api {
  public:
   // REQUIRES: metrics::declare_narad_metrics(registry) was called.
-  Api(Env& env, Broker& broker, security::Security& security, metrics::Registry& registry,
-      Options options);
+  Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
+      metrics::Registry& registry, Options options);
   // With other routes than those of route_table().
-  Api(Env& env, Broker& broker, security::Security& security, metrics::Registry& registry,
-      Options options, std::vector<RouteSpec> routes);
+  Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
+      metrics::Registry& registry, Options options, std::vector<RouteSpec> routes);
   Api(const Api&) = delete;
   ~Api();
 

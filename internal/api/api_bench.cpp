@@ -18,7 +18,7 @@
 namespace narad::api {
 namespace {
 
-class NullBroker final : public Broker {
+class NullBroker final : public Broker, public Admin {
  public:
   NullBroker() {
     auto state = std::make_shared<metastore::State>();
@@ -68,17 +68,19 @@ class NullBroker final : public Broker {
                                                SettleMode) override {
     co_return std::vector<Result<void>>(handles.size(), ok());
   }
-  Task<Result<metastore::StartAnswer>> start_move(metastore::MoveWish) override { co_return no(); }
+  Task<Result<metastore::StartAnswer>> start_move(metastore::MoveRequest) override {
+    co_return no();
+  }
   Task<std::optional<std::uint64_t>> write_rate(TopicPartition, Nanos) override {
     co_return std::nullopt;
   }
-  Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortWish, std::string) override {
+  Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortRequest, std::string) override {
     co_return no();
   }
   Task<Result<metastore::RateAnswer>> set_move_rate(std::optional<std::uint64_t>) override {
     co_return no();
   }
-  Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseWish) override {
+  Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest) override {
     co_return no();
   }
   Task<ReportsByNode> move_reports(std::vector<std::string>, Nanos) override {
@@ -132,8 +134,8 @@ struct Bench {
     proposer.apply(metastore::CreateUser{"svc", security::hash_password("pw", {1, 2}).value(),
                                          grants, false, UnixMillis(1)});
     metrics::declare_narad_metrics(registry);
-    api = std::make_unique<Api>(solo.env(), broker, off, registry, Options{});
-    guarded = std::make_unique<Api>(solo.env(), broker, on, registry, Options{});
+    api = std::make_unique<Api>(solo.env(), broker, broker, off, registry, Options{});
+    guarded = std::make_unique<Api>(solo.env(), broker, broker, on, registry, Options{});
     const std::string header = security::basic_header("svc", "pw");
     const auto user =
         solo.run([&](Env&) { return on.authenticator().identify(header, peer->host); });

@@ -27,12 +27,12 @@ void write_drain_of(json::Writer& w, const metastore::Member& member, const Drai
 }
 
 // With what drains() may take, the list comes within two seconds.
-Task<ReportsByNode> ask_members(Broker& broker) {
+Task<ReportsByNode> ask_members(Context& context) {
   std::vector<std::string> alive;
-  broker.view()->members.for_each([&](const auto& m) {
+  context.broker.view()->members.for_each([&](const auto& m) {
     if (m->status == metastore::MemberStatus::alive) alive.push_back(m->id);
   });
-  return broker.move_reports(std::move(alive), std::chrono::milliseconds(400));
+  return context.admin.move_reports(std::move(alive), std::chrono::milliseconds(400));
 }
 
 // As it reports now, or else as its row has it.
@@ -64,8 +64,8 @@ Task<http::Response> list_members(Context& context, http::Request request) {
   const auto detail = parse_members_query(http::Query(request.query()));
   if (!detail) co_return fail(context.env.log, "list members", detail.error());
   ReportsByNode reports;
-  if (detail.value()) reports = co_await ask_members(context.broker);
-  const std::vector<DrainVerdict> verdicts = co_await context.broker.drains();
+  if (detail.value()) reports = co_await ask_members(context);
+  const std::vector<DrainVerdict> verdicts = co_await context.admin.drains();
   Drains drains;
   for (const DrainVerdict& v : verdicts) drains.emplace(v.node, &v);
   const metastore::ViewPtr view = context.broker.view();
@@ -83,7 +83,7 @@ Task<http::Response> list_members(Context& context, http::Request request) {
       ++loads[a.target_node].inbound;
     }
   });
-  const ClusterInfo info = context.broker.cluster_info();
+  const ClusterInfo info = context.admin.cluster_info();
   const auto role_of = [&](const std::string& id) {
     const auto at = info.roles.find(id);
     return at == info.roles.end() ? std::string_view("none") : std::string_view(at->second);

@@ -16,7 +16,7 @@ Task<std::optional<TooSlow>> too_slow(Context& context, TopicPartition partition
   TooSlow slow;
   slow.budget = metastore::budget_of(*view, receivers, move);
   if (slow.budget == 0) co_return std::nullopt;
-  const auto written = co_await context.broker.write_rate(std::move(partition), kRateDeadline);
+  const auto written = co_await context.admin.write_rate(std::move(partition), kRateDeadline);
   if (!written || *written < slow.budget) co_return std::nullopt;
   slow.written = *written;
   co_return slow;

@@ -19,13 +19,13 @@ struct Survey {
 };
 
 // Every node is asked directly, because the leader may run a release that keeps no such record.
-Task<Survey> survey(Broker& broker) {
-  const metastore::ViewPtr view = broker.view();
+Task<Survey> survey(Context& context) {
+  const metastore::ViewPtr view = context.broker.view();
   std::vector<std::string> nodes;
-  for (const auto& [node, role] : broker.cluster_info().roles) nodes.push_back(node);
+  for (const auto& [node, role] : context.admin.cluster_info().roles) nodes.push_back(node);
   std::vector<std::string> asked;
   for (const MemberSupport& m : metastore::member_support(*view, nodes, {})) asked.push_back(m.id);
-  const ReportsByNode reports = co_await broker.move_reports(std::move(asked), kAskDeadline);
+  const ReportsByNode reports = co_await context.admin.move_reports(std::move(asked), kAskDeadline);
   std::map<std::string, NodeRelease> reported;
   for (const auto& [node, report] : reports) {
     if (report) reported.emplace(node, report.value().release);
@@ -65,7 +65,7 @@ http::Response refuse_for(const std::vector<MemberSupport>& nodes, std::string_v
 }  // namespace
 
 Task<http::Response> get_features(Context& context, http::Request) {
-  const Survey found = co_await survey(context.broker);
+  const Survey found = co_await survey(context);
   co_return http::json_response(200, features_body(found.view->feature_level, found.members));
 }
 
@@ -78,7 +78,7 @@ Task<http::Response> raise_features(Context& context, http::Request request) {
   if (const auto current = co_await context.broker.catch_up(); !current) {
     co_return fail_order(context, call, "raise feature level", current.error());
   }
-  const Survey found = co_await survey(context.broker);
+  const Survey found = co_await survey(context);
   if (found.view->feature_level < kSupportedFeatureLevel) {
     const auto nodes = metastore::lacking(found.members, kSupportedFeatureLevel, skip_dead.value());
     if (!nodes.empty()) {
@@ -86,7 +86,7 @@ Task<http::Response> raise_features(Context& context, http::Request request) {
                            cat("cannot raise the feature level to ", kSupportedFeatureLevel));
     }
     const metastore::RaiseFeatureLevel raise{kSupportedFeatureLevel, found.view->versions.members};
-    const auto raised = co_await context.broker.raise_feature_level(raise);
+    const auto raised = co_await context.admin.raise_feature_level(raise);
     if (!raised) co_return fail_order(context, call, "raise feature level", raised.error());
   }
   co_return http::json_response(200, features_body(kSupportedFeatureLevel, found.members));
@@ -95,7 +95,7 @@ Task<http::Response> raise_features(Context& context, http::Request request) {
 Task<std::optional<http::Response>> refuse_below_level(Context& context, std::uint64_t level) {
   (void)co_await context.broker.catch_up();  // without a leader, the local state decides
   if (context.broker.view()->feature_level >= level) co_return std::nullopt;
-  const Survey found = co_await survey(context.broker);
+  const Survey found = co_await survey(context);
   co_return refuse_for(metastore::lacking(found.members, level, false),
                        cat("this request needs cluster feature level ", level));
 }

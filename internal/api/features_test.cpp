@@ -66,7 +66,8 @@ TEST(Features, RouteOfAHigherLevel_Is409AndNamesTheNodesUntilTheLevelRises) {
   for (RouteSpec& route : routes) {
     if (route.pattern == "GET /v1/topics") route.feature_level = 2;
   }
-  f.api = std::make_unique<Api>(f.solo.env(), f.broker, f.security, f.registry, Options{}, routes);
+  f.api = std::make_unique<Api>(f.solo.env(), f.broker, f.broker, f.security, f.registry, Options{},
+                                routes);
   const auto refused = f.get("/v1/topics");
   EXPECT_EQ(refused.status, 409);
   EXPECT_THAT(refused.body, HasSubstr("upgrade or start n2 (version 0.1.0)"));

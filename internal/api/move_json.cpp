@@ -314,7 +314,7 @@ Result<std::uint64_t> parse_throttle(std::string body) {
   return *rate;
 }
 
-std::string pause_body(const State& state, const metastore::PauseWish& wish,
+std::string pause_body(const State& state, const metastore::PauseRequest& wish,
                        const metastore::PauseAnswer& answer) {
   json::Writer w;
   w.begin_object();
@@ -330,8 +330,8 @@ std::string pause_body(const State& state, const metastore::PauseWish& wish,
   return w.take() + "\n";
 }
 
-Result<metastore::MoveWish> parse_move_wish(std::string body) {
-  metastore::MoveWish wish;
+Result<metastore::MoveRequest> parse_move_request(std::string body) {
+  metastore::MoveRequest wish;
   std::optional<std::uint32_t> partition;
   NARAD_TRY(auto document, json::parse_body(std::move(body)));
   json::Decoder d(document.root());

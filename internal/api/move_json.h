@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "internal/api/admin.h"
 #include "internal/api/broker.h"
 #include "internal/metastore/state.h"
 
@@ -59,11 +60,11 @@ Result<std::uint64_t> parse_throttle(std::string body);
 
 // What an order to hold moves back, or not to, came to: as `state` shows it; and a newline.
 // REQUIRES: it was not refused.
-std::string pause_body(const metastore::State& state, const metastore::PauseWish& wish,
+std::string pause_body(const metastore::State& state, const metastore::PauseRequest& wish,
                        const metastore::PauseAnswer& answer);
 
 // `{"topic":…,"partition":…,"to":…[,"disk":…][,"max_bytes_per_second":…]}`. All errors are
 // invalid_argument.
-Result<metastore::MoveWish> parse_move_wish(std::string body);
+Result<metastore::MoveRequest> parse_move_request(std::string body);
 
 }  // namespace narad::api

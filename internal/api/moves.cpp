@@ -30,9 +30,9 @@ std::string aborted_by(const security::Caller& caller) {
 }
 
 Task<http::Response> pause_or_resume(Context& context, const Call& call,
-                                     metastore::PauseWish wish) {
+                                     metastore::PauseRequest wish) {
   const std::string_view op = wish.pause ? "pause moves" : "resume moves";
-  auto answer = co_await context.broker.pause_moves(wish);
+  auto answer = co_await context.admin.pause_moves(wish);
   if (!answer) co_return fail_order(context, call, op, answer.error());
   const metastore::PauseAnswer& a = answer.value();
   if (a.refusal) co_return refuse_order(*a.refusal, a.now);
@@ -41,7 +41,7 @@ Task<http::Response> pause_or_resume(Context& context, const Call& call,
 
 Task<http::Response> pause_one(Context& context, http::Request request, bool pause) {
   const Call& call = call_of(request);
-  metastore::PauseWish wish;
+  metastore::PauseRequest wish;
   wish.pause = pause;
   wish.partition.emplace().topic = std::string(request.match.param("topic"));
   call.target = cat(wish.partition->topic, '/', request.match.param("partition"));
@@ -55,7 +55,7 @@ Task<http::Response> pause_many(Context& context, http::Request request, bool pa
   const Call& call = call_of(request);
   auto node = parse_pause_query(http::Query(request.query()));
   if (!node) co_return fail(context.env.log, "pause moves", node.error());
-  metastore::PauseWish wish;
+  metastore::PauseRequest wish;
   wish.pause = pause;
   wish.node = std::move(node.value());
   call.target = wish.node.empty() ? std::string("all") : wish.node;
@@ -76,7 +76,7 @@ Task<http::Response> list_moves(Context& context, http::Request request) {
   if (query.value().detail) {
     const auto nodes = destinations(*view, shown);
     std::vector<std::string> asked(nodes.begin(), nodes.end());
-    reports = co_await context.broker.move_reports(std::move(asked), kReportDeadline);
+    reports = co_await context.admin.move_reports(std::move(asked), kReportDeadline);
     shown.reports = &reports;
   }
   co_return http::json_response(200, moves_body(*view, shown));
@@ -90,7 +90,7 @@ Task<http::Response> get_move(Context& context, http::Request request) {
   ReportsByNode reports;
   if (std::string node = destination_of(*view, move_id); !node.empty()) {
     std::vector<std::string> asked{std::move(node)};
-    reports = co_await context.broker.move_reports(std::move(asked), kReportDeadline);
+    reports = co_await context.admin.move_reports(std::move(asked), kReportDeadline);
   }
   const auto body = move_body(*view, move_id, reports);
   if (body) co_return http::json_response(200, *body);
@@ -100,11 +100,11 @@ Task<http::Response> get_move(Context& context, http::Request request) {
 
 Task<http::Response> start_move(Context& context, http::Request request) {
   const Call& call = call_of(request);
-  auto wish = parse_move_wish(std::move(request.body));
+  auto wish = parse_move_request(std::move(request.body));
   if (!wish) co_return fail(context.env.log, "start move", wish.error());
   const TopicPartition partition = wish.value().partition;
   call.target = cat(to_string(partition), " to ", wish.value().to);
-  auto answer = co_await context.broker.start_move(std::move(wish.value()));
+  auto answer = co_await context.admin.start_move(std::move(wish.value()));
   if (!answer) co_return fail_order(context, call, "start move", answer.error());
   using metastore::StartOutcome;
   const metastore::StartAnswer& a = answer.value();
@@ -117,7 +117,7 @@ Task<http::Response> start_move(Context& context, http::Request request) {
 
 Task<http::Response> abort_move(Context& context, http::Request request) {
   const Call& call = call_of(request);
-  metastore::AbortWish wish;
+  metastore::AbortRequest wish;
   wish.partition.topic = std::string(request.match.param("topic"));
   call.target = cat(wish.partition.topic, '/', request.match.param("partition"));
   const auto index = parse_number<std::uint32_t>(request.match.param("partition"));
@@ -127,7 +127,7 @@ Task<http::Response> abort_move(Context& context, http::Request request) {
   if (!target) co_return fail(context.env.log, "abort move", target.error());
   wish.target = std::move(target.value());
   const TopicPartition partition = wish.partition;
-  auto answer = co_await context.broker.abort_move(std::move(wish), aborted_by(call.caller));
+  auto answer = co_await context.admin.abort_move(std::move(wish), aborted_by(call.caller));
   if (!answer) co_return fail_order(context, call, "abort move", answer.error());
   const metastore::AbortAnswer& a = answer.value();
   if (!a.read.target_node.empty()) {

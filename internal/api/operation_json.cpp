@@ -28,7 +28,7 @@ void write_partition(json::Writer& w, const TopicPartition& partition) {
   w.member("topic", partition.topic).member("partition", partition.partition);
 }
 
-void write_copy(json::Writer& w, const std::string& node, const SetAsideCopy& copy) {
+void write_copy(json::Writer& w, const std::string& node, const QuarantinedCopy& copy) {
   w.begin_object().member("node", node).member("kind", to_string(copy.kind));
   w.member("topic", copy.topic);
   if (copy.partition) w.member("partition", *copy.partition);
@@ -39,19 +39,19 @@ void write_copy(json::Writer& w, const std::string& node, const SetAsideCopy& co
 }
 
 // What goes with a member that leaves, since nobody else has it (QUA-7).
-void write_kept_aside(json::Writer& w, const std::string& node,
-                      const Result<wire::SetAsideCopies>& kept) {
+void write_quarantined(json::Writer& w, const std::string& node,
+                       const Result<wire::QuarantinedCopies>& kept) {
   w.key("quarantine").begin_object();
   if (!kept) {
     w.member("error", kept.error().text()).end_object();
     return;
   }
-  const std::vector<SetAsideCopy>& copies = kept.value().copies;
+  const std::vector<QuarantinedCopy>& copies = kept.value().copies;
   std::uint64_t bytes = 0;
-  for (const SetAsideCopy& copy : copies) bytes += copy.bytes;
+  for (const QuarantinedCopy& copy : copies) bytes += copy.bytes;
   w.member("count", copies.size() + kept.value().left_out).member("bytes", bytes);
   w.key("copies").begin_array();
-  const std::size_t shown = std::min(copies.size(), kKeptAsideShown);
+  const std::size_t shown = std::min(copies.size(), kQuarantinedShown);
   for (std::size_t i = 0; i < shown; ++i) write_copy(w, node, copies[i]);
   w.end_array().end_object();
 }
@@ -77,7 +77,7 @@ std::string verdict_body(const DrainVerdict& verdict, const QuarantineByNode& qu
   write_counts(w, verdict);
   write_reasons(w, verdict);
   const auto kept = quarantined.find(verdict.node);
-  if (kept != quarantined.end()) write_kept_aside(w, verdict.node, kept->second);
+  if (kept != quarantined.end()) write_quarantined(w, verdict.node, kept->second);
   w.end_object();
   return w.take() + "\n";
 }
@@ -118,7 +118,7 @@ std::string quarantine_body(const QuarantineByNode& quarantined) {
   for (const auto& [node, answer] : quarantined) {
     if (!answer) continue;
     left_out += answer.value().left_out;
-    for (const SetAsideCopy& copy : answer.value().copies) write_copy(w, node, copy);
+    for (const QuarantinedCopy& copy : answer.value().copies) write_copy(w, node, copy);
   }
   w.end_array().member("left_out", left_out).key("unanswered").begin_array();
   for (const auto& [node, answer] : quarantined) {

@@ -3,6 +3,7 @@
 // write_drain(). Pure.
 #include <string>
 
+#include "internal/api/admin.h"
 #include "internal/api/broker.h"
 #include "internal/api/move_json.h"
 #include "internal/api/status.h"
@@ -19,7 +20,7 @@ namespace narad::api {
 void write_drain(json::Writer& w, const DrainVerdict& verdict);
 
 // So many of the copies that a member keeps aside are named in a verdict; the rest is counted.
-inline constexpr std::size_t kKeptAsideShown = 5;
+inline constexpr std::size_t kQuarantinedShown = 5;
 // A verdict by itself, `possible` if a drain would be accepted; with what the member keeps in
 // quarantine, as far as it was asked.
 std::string verdict_body(const DrainVerdict& verdict, const QuarantineByNode& quarantined);

@@ -22,14 +22,14 @@ http::Response refuse_with(std::string_view rule, const Error& why) {
 
 Task<http::Response> show_verdict(Context& context, const Call& call, std::string node,
                                   bool wal_lost) {
-  auto verdict = co_await context.broker.drain_verdict(std::move(node), wal_lost);
+  auto verdict = co_await context.admin.drain_verdict(std::move(node), wal_lost);
   if (!verdict && verdict.error().code() == Errc::conflict) {
     co_return refuse_with("alive", verdict.error());  // as the order
   }
   if (!verdict) co_return fail_order(context, call, "look at member", verdict.error());
   std::vector<std::string> asked{verdict.value().node};
   const QuarantineByNode kept =
-      co_await context.broker.quarantine(std::move(asked), kQuarantineDeadline);
+      co_await context.admin.quarantine(std::move(asked), kQuarantineDeadline);
   co_return http::json_response(200, verdict_body(verdict.value(), kept));
 }
 
@@ -46,7 +46,7 @@ Task<http::Response> decommission(Context& context, http::Request request) {
     co_return co_await show_verdict(context, call, std::move(node), wal_lost);
   }
   if (wal_lost) call.target = cat(node, ", giving up its ingress WAL");
-  auto outcome = co_await context.broker.decommission(std::move(node), wal_lost);
+  auto outcome = co_await context.admin.decommission(std::move(node), wal_lost);
   if (!outcome && outcome.error().code() == Errc::conflict) {
     co_return refuse_with("alive", outcome.error());
   }
@@ -59,7 +59,7 @@ Task<http::Response> cancel_decommission(Context& context, http::Request request
   const Call& call = call_of(request);
   std::string node(request.match.param("id"));
   std::string asked = node;
-  auto cancelled = co_await context.broker.cancel_decommission(std::move(asked));
+  auto cancelled = co_await context.admin.cancel_decommission(std::move(asked));
   if (!cancelled && cancelled.error().code() == Errc::conflict) {
     const bool there = context.broker.view()->members.contains(node);
     co_return refuse_with(there ? "leaving" : "left", cancelled.error());
@@ -70,7 +70,7 @@ Task<http::Response> cancel_decommission(Context& context, http::Request request
 
 Task<http::Response> safe_to_stop(Context& context, http::Request request) {
   std::string node(request.match.param("id"));
-  auto verdict = co_await context.broker.safe_to_stop(std::move(node));
+  auto verdict = co_await context.admin.safe_to_stop(std::move(node));
   if (!verdict) co_return fail_write(context, call_of(request), "look at member", verdict.error());
   co_return http::json_response(200, stop_body(verdict.value()));
 }
@@ -81,7 +81,7 @@ Task<http::Response> hold_for_stop(Context& context, http::Request request) {
   const auto hold_ms = parse_hold_query(http::Query(request.query()));
   if (!hold_ms) co_return fail(context.env.log, "hold member", hold_ms.error());
   call.target = cat(node, " for ", hold_ms.value(), " ms");
-  auto verdict = co_await context.broker.hold_for_stop(std::move(node), hold_ms.value());
+  auto verdict = co_await context.admin.hold_for_stop(std::move(node), hold_ms.value());
   if (!verdict) co_return fail_order(context, call, "hold member", verdict.error());
   co_return http::json_response(200, stop_body(verdict.value()));
 }
@@ -89,7 +89,7 @@ Task<http::Response> hold_for_stop(Context& context, http::Request request) {
 Task<http::Response> release_member(Context& context, http::Request request) {
   const Call& call = call_of(request);
   std::string node(request.match.param("id"));
-  auto released = co_await context.broker.release(std::move(node));
+  auto released = co_await context.admin.release(std::move(node));
   if (!released) co_return fail_order(context, call, "release member", released.error());
   co_return http::empty_response(204);
 }
@@ -99,7 +99,7 @@ Task<http::Response> rebalance(Context& context, http::Request request) {
   auto dry_run = parse_rebalance_query(http::Query(request.query()));
   if (!dry_run) co_return fail(context.env.log, "rebalance", dry_run.error());
   call.target = dry_run.value() ? "all partitions (dry run)" : "all partitions";
-  auto outcome = co_await context.broker.rebalance(dry_run.value());
+  auto outcome = co_await context.admin.rebalance(dry_run.value());
   if (!outcome) co_return fail_order(context, call, "rebalance", outcome.error());
   co_return http::json_response(200, rebalance_body(outcome.value(), dry_run.value()));
 }
@@ -108,7 +108,7 @@ Task<http::Response> explain(Context& context, http::Request request) {
   const auto index = parse_number<std::uint32_t>(request.match.param("partition"));
   if (!index) co_return http::error_response(400, "invalid partition");
   TopicPartition partition{std::string(request.match.param("topic")), PartitionId(*index)};
-  auto explanation = co_await context.broker.explain(partition);
+  auto explanation = co_await context.admin.explain(partition);
   if (!explanation) co_return fail_write(context, call_of(request), "explain", explanation.error());
   const Explanation& e = explanation.value();
   // Of the move that is under way, or of the one that the next pass would begin.

@@ -112,11 +112,11 @@ TEST(Decommission, DEC_18_DryRun_AnswersTheVerdictAndOrdersNothing) {
   EXPECT_EQ(f.broker.calls, (std::vector<std::string>{"verdict n3 wal_lost", "verdict n3"}));
 }
 
-wire::SetAsideCopies two_copies() {
-  return {{{SetAsideKind::partition, "orders", PartitionId(3), "d1",
+wire::QuarantinedCopies two_copies() {
+  return {{{QuarantineKind::partition, "orders", PartitionId(3), "d1",
             "/d/topics/orders/p00003.quarantine", 4096, "the owner has less",
             UnixMillis(1'783'615'000'500)},
-           {SetAsideKind::topic, "gone", std::nullopt, "d2", "/e/.quarantine/gone@1", 0, "",
+           {QuarantineKind::topic, "gone", std::nullopt, "d2", "/e/.quarantine/gone@1", 0, "",
             UnixMillis(0)}},
           1};
 }
@@ -125,7 +125,7 @@ wire::SetAsideCopies two_copies() {
 TEST(Decommission, QUA_7_DryRun_NamesWhatTheMemberKeepsInQuarantine) {
   Fixture f;
   f.broker.verdict = waiting_n3();
-  wire::SetAsideCopies kept = two_copies();
+  wire::QuarantinedCopies kept = two_copies();
   f.broker.quarantined.emplace("n3", kept);
   const std::string body = f.post(cat(kN3, "?dry_run=1")).body;
   EXPECT_EQ(f.broker.asked_for_quarantine, std::vector<std::string>{"n3"});
@@ -135,9 +135,9 @@ TEST(Decommission, QUA_7_DryRun_NamesWhatTheMemberKeepsInQuarantine) {
                         R"("path":"/d/topics/orders/p00003.quarantine","bytes":4096,)"))
       << body;
   expect_fits("DrainVerdict", body);
-  kept.copies.resize(kKeptAsideShown + 2, kept.copies.front());
+  kept.copies.resize(kQuarantinedShown + 2, kept.copies.front());
   const std::string many = verdict_body(waiting_n3(), {{"n3", kept}});
-  EXPECT_TRUE(has(many, cat(R"("quarantine":{"count":)", kKeptAsideShown + 3, ",")));
+  EXPECT_TRUE(has(many, cat(R"("quarantine":{"count":)", kQuarantinedShown + 3, ",")));
   expect_fits("DrainVerdict", many);
   const Error silent(Errc::unreachable, "node n3 did not answer in 1.5s");
   const std::string unknown = verdict_body(waiting_n3(), {{"n3", silent}});
@@ -329,7 +329,7 @@ TEST(ListQuarantine, EveryMemberIsAsked_AndOneThatDoesNotAnswerIsNamed) {
 
 TEST(ListQuarantine, OfOneNode_AsksOnlyIt) {
   Fixture f;
-  f.broker.quarantined.emplace("n1", wire::SetAsideCopies{});
+  f.broker.quarantined.emplace("n1", wire::QuarantinedCopies{});
   EXPECT_EQ(f.get("/v1/cluster/quarantine?node=n1").body,
             R"({"copies":[],"left_out":0,"unanswered":[]})"
             "\n");
@@ -422,8 +422,8 @@ TEST(OperationAnswers, EveryRule_IsInTheDocument) {
   for (const StopRule rule : kStopRules) {
     expect_fits("StopVerdict", stop_body({"n3", {{rule, "so it is"}}, UnixMillis(5000)}));
   }
-  for (const SetAsideKind kind : kSetAsideKinds) {
-    wire::SetAsideCopies copies = two_copies();
+  for (const QuarantineKind kind : kQuarantineKinds) {
+    wire::QuarantinedCopies copies = two_copies();
     copies.copies[0].kind = kind;
     expect_fits("Quarantine", quarantine_body({{"n1", copies}}));
   }

@@ -21,7 +21,7 @@ Task<http::Response> list_quarantine(Context& context, http::Request request) {
         [&](const std::shared_ptr<const metastore::Member>& m) { nodes.push_back(m->id); });
   }
   const QuarantineByNode found =
-      co_await context.broker.quarantine(std::move(nodes), kQuarantineDeadline);
+      co_await context.admin.quarantine(std::move(nodes), kQuarantineDeadline);
   co_return http::json_response(200, quarantine_body(found));
 }
 

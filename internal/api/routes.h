@@ -2,6 +2,7 @@
 // The table of routes, and what every handler may use. Private to this directory.
 #include <span>
 
+#include "internal/api/admin.h"
 #include "internal/api/broker.h"
 #include "internal/api/gate.h"
 #include "internal/api/http_metrics.h"
@@ -14,10 +15,17 @@
 namespace narad::api {
 
 struct Context {
-  Context(Env& e, Broker& b, security::Security& s, metrics::Registry& r, Options o)
-      : env(e), broker(b), security(s), registry(r), options(std::move(o)), http_metrics(r) {}
+  Context(Env& e, Broker& b, Admin& a, security::Security& s, metrics::Registry& r, Options o)
+      : env(e),
+        broker(b),
+        admin(a),
+        security(s),
+        registry(r),
+        options(std::move(o)),
+        http_metrics(r) {}
   Env& env;
   Broker& broker;
+  Admin& admin;
   security::Security& security;
   metrics::Registry& registry;
   const Options options;
@@ -101,7 +109,7 @@ Task<http::Response> readyz(Context& context, http::Request request);
 Task<http::Response> metrics_text(Context& context, http::Request request);
 Task<http::Response> openapi(Context& context, http::Request request);
 
-// The OpenAPI 3.1 document (openapi.cpp).
+// The OpenAPI 3.1 document (openapi.json, embedded by the build).
 std::string_view openapi_document();
 
 // As fail(), for writes of metadata: when the consensus is not to be had, the contract has a

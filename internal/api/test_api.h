@@ -14,7 +14,7 @@
 
 namespace narad::api {
 
-class FakeBroker final : public Broker {
+class FakeBroker final : public Broker, public Admin {
  public:
   FakeBroker() {
     apply(metastore::RegisterMember{
@@ -186,10 +186,10 @@ class FakeBroker final : public Broker {
     for (const ReceiptHandle& h : handles) out.push_back(settle_one(h, mode));
     co_return out;
   }
-  Task<Result<metastore::StartAnswer>> start_move(metastore::MoveWish wish) override {
+  Task<Result<metastore::StartAnswer>> start_move(metastore::MoveRequest wish) override {
     return metastore::start_move(*env, *proposer, std::move(wish));
   }
-  Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortWish wish,
+  Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortRequest wish,
                                                   std::string why) override {
     return metastore::abort_move(*env, *proposer, std::move(wish), std::move(why));
   }
@@ -197,7 +197,7 @@ class FakeBroker final : public Broker {
       std::optional<std::uint64_t> bytes_per_second) override {
     return metastore::set_move_rate(*proposer, bytes_per_second);
   }
-  Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseWish wish) override {
+  Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest wish) override {
     return metastore::pause_moves(*proposer, std::move(wish));
   }
   Task<std::optional<std::uint64_t>> write_rate(TopicPartition partition, Nanos) override {
@@ -324,7 +324,7 @@ struct Fixture {
     metrics::declare_narad_metrics(registry);
     broker.env = &solo.env();
     broker.proposer = &proposer;
-    api = std::make_unique<Api>(solo.env(), broker, security, registry, options);
+    api = std::make_unique<Api>(solo.env(), broker, broker, security, registry, options);
   }
   ~Fixture() {
     solo.run([this](Env&) { return security.stop(); });

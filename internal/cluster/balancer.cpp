@@ -39,9 +39,9 @@ Task<void> Balancer::run() {
 
 Task<void> Balancer::serve(std::uint64_t term) {
   while (leads(term)) {
-    const bool founded = !consensus_.view()->cluster_id.empty();
+    const bool bootstrapped = !consensus_.view()->cluster_id.empty();
     bool made = false;
-    if (founded) {
+    if (bootstrapped) {
       auto outcome = co_await pass_alone();
       made = outcome.has_value();
       if (!made && leads(term)) {
@@ -125,11 +125,11 @@ Task<Result<RebalanceOutcome>> Balancer::pass() {
 }
 
 Task<void> Balancer::clear_targets(RebalanceOutcome& out) {
-  const Silence silence = [this](const std::string& node) {
-    return leadership_.liveness.silence(node, env_.clock.mono());
+  const HeartbeatAge heartbeat_age = [this](const std::string& node) {
+    return leadership_.liveness.heartbeat_age(node, env_.clock.mono());
   };
   std::vector<metastore::ClearTarget> clears = targets_to_clear(
-      *consensus_.view(), consensus_.raft().configuration, silence, options_.targets);
+      *consensus_.view(), consensus_.raft().configuration, heartbeat_age, options_.targets);
   if (clears.empty()) co_return;
   for (metastore::ClearTarget& c : clears) c.now = env_.clock.wall_millis();
   std::vector<metastore::Command> entries(clears.begin(), clears.end());
@@ -148,7 +148,8 @@ Task<void> Balancer::set_targets(RebalanceOutcome& out) {
   const metastore::ViewPtr view = consensus_.view();
   PlannerLimits limits =
       with_orders(options_.planner, *view, env_.clock.wall_millis(), options_.hold_aborted);
-  MovePlan plan = co_await plan_with_rooms(view, std::move(limits), leadership_.rooms, ask_size_);
+  MovePlan plan =
+      co_await plan_with_capacities(view, std::move(limits), leadership_.capacities, ask_size_);
   for (metastore::SetTarget& m : plan.moves) m.now = env_.clock.wall_millis();
   out.wanted = plan.wanted;
   watched_ = moves_under_way(*view);
@@ -211,9 +212,9 @@ Task<Balancer::Results> Balancer::propose_all(std::vector<metastore::Command> en
 
 // ---- departures ------------------------------------------------------------------------------
 
-DrainPicture Balancer::picture(const std::string& node) const {
+DrainInputs Balancer::inputs(const std::string& node) const {
   const RaftView raft = consensus_.raft();
-  DrainPicture p;
+  DrainInputs p;
   p.configuration = raft.configuration;
   p.leader = raft.leader;
   const auto at = leadership_.drains.find(node);
@@ -228,7 +229,7 @@ Task<void> Balancer::retire() {
   {
     const metastore::ViewPtr view = consensus_.view();
     for (const std::string& id : draining_members(*view)) {
-      DrainVerdict verdict = judge_drain(*view, id, picture(id), DrainAsked::during);
+      DrainVerdict verdict = check_drain(*view, id, inputs(id), DrainAsked::during);
       tell_of_drain(verdict);
       if (next.empty() && may_leave(verdict)) next = id;
       hand_over = hand_over || (verdict.reasons.size() == 1 && verdict.has(DrainRule::is_leader));
@@ -240,21 +241,21 @@ Task<void> Balancer::retire() {
   // One at a time: the guards of the next count this one as gone.
   if (!next.empty()) {
     // A pass may hold the lock for long; the controller has more to do than wait for it.
-    if (!std::exchange(letting_go_, true)) tasks_.spawn("let go", let_go_once(this, next));
+    if (!std::exchange(letting_go_, true)) tasks_.spawn("let go", try_remove_member(this, next));
   } else if (hand_over) {
     (void)co_await hand_over_leadership(env_, consensus_, options_.hand_over_deadline);
   }
 }
 
-Task<void> Balancer::let_go_once(Balancer* self, std::string id) {
-  (void)co_await self->let_go(std::move(id));
+Task<void> Balancer::try_remove_member(Balancer* self, std::string id) {
+  (void)co_await self->remove_member(std::move(id));
   self->letting_go_ = false;
 }
 
 // The step from which there is no way back. Judged once more, behind a barrier, under the lock that
 // keeps passes out; apply() refuses it if a partition names the member by then, or if its drain is
 // another one.
-Task<bool> Balancer::let_go(std::string id) {
+Task<bool> Balancer::remove_member(std::string id) {
   Mutex::Guard guard = co_await placement_.lock();
   const std::uint64_t term = leadership_.term;
   if (!leads(term)) co_return false;
@@ -263,7 +264,7 @@ Task<bool> Balancer::let_go(std::string id) {
   const metastore::ViewPtr view = consensus_.view();
   const metastore::Member* member = view->members.find(id);
   if (member == nullptr) co_return false;
-  const DrainVerdict verdict = judge_drain(*view, id, picture(id), DrainAsked::during);
+  const DrainVerdict verdict = check_drain(*view, id, inputs(id), DrainAsked::during);
   if (!may_leave(verdict)) co_return false;
   metastore::Command entry = metastore::Leaving{id, member->drain_id, member->dead_mark};
   auto result = co_await consensus_.propose(std::move(entry));

@@ -14,10 +14,10 @@
 #include <string>
 #include <vector>
 
+#include "internal/cluster/capacity.h"
 #include "internal/cluster/consensus.h"
 #include "internal/cluster/decommission.h"
 #include "internal/cluster/leadership.h"
-#include "internal/cluster/rooms.h"
 #include "internal/cluster/targets.h"
 #include "internal/model/operations.h"
 #include "pkg/async/task_group.h"
@@ -79,9 +79,9 @@ class Balancer {
   bool something_ended() const;
   void tell_of_blocks();
   void tell_of_drain(const DrainVerdict& verdict);
-  DrainPicture picture(const std::string& node) const;
-  static Task<void> let_go_once(Balancer* self, std::string id);
-  Task<bool> let_go(std::string id);
+  DrainInputs inputs(const std::string& node) const;
+  static Task<void> try_remove_member(Balancer* self, std::string id);
+  Task<bool> remove_member(std::string id);
 
   Env& env_;
   Consensus& consensus_;

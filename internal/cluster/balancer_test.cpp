@@ -24,21 +24,21 @@ class Balance : public ::testing::Test {
   void begin(int nodes, std::uint64_t seed = 1) {
     world = std::make_unique<World>(nodes, seed);
     ASSERT_TRUE(world->form());
-    ASSERT_EQ(world->sky.leader, "n1");
+    ASSERT_EQ(world->raft_group.leader, "n1");
     world->sim.run_for(2s);
   }
   World& w() { return *world; }
-  metastore::State& state() { return world->sky.state; }
+  metastore::State& state() { return world->raft_group.state; }
   void create(const std::string& name, std::uint32_t partitions, bool used = true) {
     metastore::CreateTopic c;
     c.name = name;
     c.incarnation = Incarnation(100 + state().applied.value());
     c.partitions = partitions;
     c.max_in_flight_per_partition = c.max_acked_ahead_per_partition = 1;
-    ASSERT_TRUE(w().sky.apply(c).done());
+    ASSERT_TRUE(w().raft_group.apply(c).done());
     for (std::uint32_t p = 0; used && p < partitions; ++p) {
       const Assignment& a = *state().assignment(name, PartitionId(p));
-      w().sky.apply(
+      w().raft_group.apply(
           metastore::MarkUsed{name, a.incarnation, PartitionId(p), a.owner_node, a.owner_disk});
     }
   }
@@ -48,7 +48,7 @@ class Balance : public ::testing::Test {
     ASSERT_TRUE(w().until([&] { return w().setup(id).started && w().member(id) != nullptr; }));
   }
   void drain(const std::string& id) {
-    ASSERT_TRUE(w().sky.apply(metastore::SetDraining{id, true}).done());
+    ASSERT_TRUE(w().raft_group.apply(metastore::SetDraining{id, true}).done());
   }
   // What that node says of its drain from now on: nothing left.
   void empty(const std::string& id) {
@@ -68,15 +68,17 @@ class Balance : public ::testing::Test {
     if (now.empty()) return false;
     const TopicPartition tp = now.front().partition;
     const Assignment a = *state().assignment(tp.topic, tp.partition);
-    w().sky.apply(
+    w().raft_group.apply(
         metastore::ArmFreeze{tp.topic, a.incarnation, tp.partition, a.owner_node, a.move_id});
     return w()
-        .sky
+        .raft_group
         .apply(metastore::CompleteMove{tp.topic, a.incarnation, tp.partition, a.owner_node,
                                        a.move_id, a.freeze_epoch + 1})
         .done();
   }
-  const BalancerReport& report() { return w().node(w().sky.leader).membership.balancer().report(); }
+  const BalancerReport& report() {
+    return w().node(w().raft_group.leader).membership.balancer().report();
+  }
   bool until(const std::function<bool()>& done, Nanos limit = 60s) {
     return w().until(done, limit);
   }
@@ -89,13 +91,13 @@ TEST_F(Balance, PLN_10_OWN_4_NodeThatJoins_GetsTargetsAndNothingElseIsWritten) {
   create("orders", 12);
   w().sim.run_for(15s);
   EXPECT_THAT(moves(), IsEmpty());
-  w().sky.proposals.clear();
+  w().raft_group.proposals.clear();
   join("n4");
   ASSERT_TRUE(until([&] { return moves().size() == 3; }, 3s)) << "the tick is ten seconds away";
   for (const MoveUnderWay& m : moves()) EXPECT_EQ(m.to, "n4");
   w().sim.run_for(30s);
   EXPECT_EQ(moves().size(), 3u) << "nobody copies, so nothing changes";
-  EXPECT_THAT(w().sky.proposals,
+  EXPECT_THAT(w().raft_group.proposals,
               Each(::testing::AnyOf("set_target", "register_member", "heartbeats")));
   EXPECT_EQ(owned("n4"), 0u);
 }
@@ -106,12 +108,12 @@ TEST_F(Balance, OWN_3_AJoinAndADrain_AreBegunByTheSameEntry) {
   join("n4");
   ASSERT_TRUE(until([&] { return moves().size() == 3; }, 3s));
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(finish_one());
-  w().sky.proposals.clear();
+  w().raft_group.proposals.clear();
   drain("n4");
   ASSERT_TRUE(until([&] { return moves().size() == 3; }, 3s));
-  EXPECT_THAT(w().sky.proposals,
+  EXPECT_THAT(w().raft_group.proposals,
               Each(::testing::AnyOf("set_target", "set_draining", "heartbeats")));
-  EXPECT_THAT(w().sky.proposals, ::testing::Contains("set_target").Times(3));
+  EXPECT_THAT(w().raft_group.proposals, ::testing::Contains("set_target").Times(3));
 }
 
 TEST_F(Balance, PLN_6_SlotsOfFinishedMoves_AreRefilledWithoutWaitingForATick) {
@@ -133,25 +135,25 @@ TEST_F(Balance, PLN_6_SlotsOfFinishedMoves_AreRefilledWithoutWaitingForATick) {
 TEST_F(Balance, PLN_7_WithoutABarrier_NothingIsPlanned) {
   begin(3);
   create("orders", 12);
-  w().sky.proposals.clear();
-  w().sky.quorum = false;
-  w().sky.state.members.put(std::make_shared<const metastore::Member>([&] {
+  w().raft_group.proposals.clear();
+  w().raft_group.quorum = false;
+  w().raft_group.state.members.put(std::make_shared<const metastore::Member>([&] {
     metastore::Member m = *w().member("n3");
     m.id = "n4";
     return m;
   }()));
-  w().sky.tell_all();
+  w().raft_group.tell_all();
   w().sim.run_for(30s);
-  EXPECT_THAT(w().sky.proposals, Not(Contains("set_target")));
-  w().sky.quorum = true;
-  w().sky.tell_all();
+  EXPECT_THAT(w().raft_group.proposals, Not(Contains("set_target")));
+  w().raft_group.quorum = true;
+  w().raft_group.tell_all();
   ASSERT_TRUE(until([&] { return !moves().empty(); }, 15s));
 }
 
 TEST_F(Balance, PLN_7_PassesDoNotInterleave) {
   begin(3);
   create("orders", 60);
-  w().sky.entry_takes = 40ms;
+  w().raft_group.entry_takes = 40ms;
   w().add("n4", {"n1", "n2", "n3", "n4"});
   w().boot("n4");
   // An operator asks for passes all the time while the leader makes its own.
@@ -180,13 +182,13 @@ TEST_F(Balance, PLN_7_PassesDoNotInterleave) {
   EXPECT_EQ(most, 8u);
 }
 
-TEST_F(Balance, G57_ThreeThousandNeverUsed_LeaveADrainingNodeInAFewPasses) {
+TEST_F(Balance, ThreeThousandNeverUsed_LeaveADrainingNodeInAFewPasses) {
   begin(4);
-  w().sky.entry_takes = 50us;
-  w().sky.checks = false;
+  w().raft_group.entry_takes = 50us;
+  w().raft_group.checks = false;
   for (const char* id : {"n1", "n2", "n3"}) drain(id);  // so that all are made on n4
   for (int t = 0; t < 30; ++t) create(cat("empty", t), 100, false);
-  for (const char* id : {"n1", "n2", "n3"}) w().sky.apply(metastore::SetDraining{id, false});
+  for (const char* id : {"n1", "n2", "n3"}) w().raft_group.apply(metastore::SetDraining{id, false});
   ASSERT_EQ(owned("n4"), 3000u);
   drain("n4");
   ASSERT_TRUE(until([&] { return owned("n4") == 0; }, 20s)) << owned("n4");
@@ -215,7 +217,7 @@ TEST_F(Balance, TGT_3_TGT_4_DeadTarget_IsClearedAfterTwoMinutesOfThisLeadersCloc
   EXPECT_GT(aimed(), 0u) << "110 seconds: it may still come back";
   // Another leader has not waited yet, whatever the stamps say.
   const std::string next = target == "n2" ? "n3" : "n2";
-  w().sky.elect(next);
+  w().raft_group.elect(next);
   w().sim.run_for(115s);
   EXPECT_GT(aimed(), 0u) << "it leads for less than two minutes";
   ASSERT_TRUE(until([&] { return aimed() == 0; }, 20s));
@@ -245,7 +247,7 @@ TEST_F(Balance, TGT_1_TGT_8_SlotsOfClearedMoves_AreRefilledInTheSamePass) {
   drain("n3");  // and two of this one's eight
   ASSERT_TRUE(until([&] { return moves().size() == 8; }, 5s));
   w().kill("n6");
-  w().sky.proposals.clear();
+  w().raft_group.proposals.clear();
   const auto to_dead = [&] {
     std::size_t n = 0;
     for (const MoveUnderWay& m : moves()) n += m.to == "n6" ? 1 : 0;
@@ -255,7 +257,7 @@ TEST_F(Balance, TGT_1_TGT_8_SlotsOfClearedMoves_AreRefilledInTheSamePass) {
   ASSERT_TRUE(until([&] { return to_dead() == 0; }, 200s));
   ASSERT_TRUE(until([&] { return moves().size() == 8; }, 50ms)) << "not a pass later";
   std::size_t clears = 0, after = 0;
-  for (const std::string& op : w().sky.proposals) {
+  for (const std::string& op : w().raft_group.proposals) {
     if (op == "clear_target") ++clears;
     if (op == "set_target" && clears > 0) ++after;
   }
@@ -278,10 +280,10 @@ TEST_F(Balance, DEC_11_WhatLandsOnItWhileItIsLetGo_KeepsIt) {
   begin(4);
   drain("n4");
   bool raced = false;
-  w().sky.before_apply = [&](const metastore::Command& c) {
+  w().raft_group.before_apply = [&](const metastore::Command& c) {
     if (raced || std::get_if<metastore::Leaving>(&c) == nullptr) return;
     raced = true;
-    EXPECT_TRUE(w().sky.apply(metastore::SetDraining{"n4", false}).done());
+    EXPECT_TRUE(w().raft_group.apply(metastore::SetDraining{"n4", false}).done());
     create("orders", 8);
     drain("n4");
   };
@@ -289,7 +291,7 @@ TEST_F(Balance, DEC_11_WhatLandsOnItWhileItIsLetGo_KeepsIt) {
   ASSERT_TRUE(until([&] { return raced; }));
   EXPECT_EQ(owned("n4"), 2u);
   w().sim.run_for(20s);
-  w().sky.before_apply = nullptr;
+  w().raft_group.before_apply = nullptr;
   ASSERT_NE(w().member("n4"), nullptr);
   EXPECT_FALSE(w().member("n4")->leaving);
   EXPECT_EQ(owned("n4"), 2u) << "nobody copies";
@@ -362,7 +364,7 @@ TEST_F(Balance, DEC_8_LeaderThatDrains_HandsOverAndIsRemovedByTheNext) {
   drain("n1");
   empty("n1");
   ASSERT_TRUE(until([&] { return w().member("n1") == nullptr; }, 40s));
-  EXPECT_NE(w().sky.leader, "n1");
+  EXPECT_NE(w().raft_group.leader, "n1");
   EXPECT_EQ(w().roles(), "n2 n3 n4") << "n4 took the vote over before";
 }
 
@@ -385,11 +387,11 @@ TEST_F(Balance, DEC_7_OfTwoThatMayGo_TheDeadOneGoesFirst) {
   w().kill("n5");
   ASSERT_TRUE(until([&] { return w().member("n5")->status == MemberStatus::dead; }));
   std::vector<std::string> gone;
-  w().sky.before_apply = [&](const metastore::Command& c) {
+  w().raft_group.before_apply = [&](const metastore::Command& c) {
     if (const auto* leaving = std::get_if<metastore::Leaving>(&c)) gone.push_back(leaving->id);
   };
   drain("n4");
-  w().sky.apply(metastore::SetDraining{"n5", true, true});
+  w().raft_group.apply(metastore::SetDraining{"n5", true, true});
   w().sim.run_for(1s);
   empty("n4");
   ASSERT_TRUE(until([&] { return w().member("n5") == nullptr; }, 30s));
@@ -419,28 +421,28 @@ TEST_F(Balance, ABT_5_AbortedMove_IsPlannedAgainOnlyLater) {
   ASSERT_TRUE(until([&] { return moves().size() == 3; }, 5s));
   const MoveUnderWay aborted = moves().front();
   const Incarnation life = state().topics.find("orders")->topic.incarnation;
-  w().sky.apply(metastore::ClearTarget{"orders", life, aborted.partition.partition, aborted.to,
-                                       aborted.move_id, "aborted by admin",
-                                       w().machine("n1").clock().wall_millis()});
+  w().raft_group.apply(metastore::ClearTarget{"orders", life, aborted.partition.partition,
+                                              aborted.to, aborted.move_id, "aborted by admin",
+                                              w().machine("n1").clock().wall_millis()});
   w().sim.run_for(60s);
   for (const MoveUnderWay& m : moves()) EXPECT_NE(m.partition, aborted.partition);
   EXPECT_EQ(moves().size(), 3u) << "another one goes in its place";
   // Once nothing else is left to choose, its time comes.
   for (const MoveUnderWay& m : moves()) {
-    w().sky.apply(metastore::ClearTarget{"orders", life, m.partition.partition, m.to, m.move_id,
-                                         "aborted by admin"});
+    w().raft_group.apply(metastore::ClearTarget{"orders", life, m.partition.partition, m.to,
+                                                m.move_id, "aborted by admin"});
     w().sim.run_for(1s);
   }
   w().sim.run_for(6min);
   EXPECT_EQ(moves().size(), 3u);
 }
 
-TEST_F(Balance, G48_NewLeader_StartsItsReportAfresh) {
+TEST_F(Balance, NewLeader_StartsItsReportAfresh) {
   begin(3);
   drain("n3");
   w().sim.run_for(5s);
   ASSERT_EQ(report().drains.size(), 1u);
-  w().sky.elect("n2");
+  w().raft_group.elect("n2");
   w().sim.run_for(5s);
   EXPECT_THAT(w().node("n1").membership.balancer().report().drains, IsEmpty());
   EXPECT_EQ(w().node("n2").membership.balancer().report().drains.size(), 1u);

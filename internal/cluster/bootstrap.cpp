@@ -78,7 +78,7 @@ std::string twins(const std::vector<PeerReport>& reports) {
 // A peer's cluster that this node belongs to or may join; several different ones are a mistake.
 struct Known {
   std::map<std::uint64_t, std::vector<std::string>> members;  // cluster id -> who knows it
-  const wire::WhoAnswer* founded_with_us = nullptr;
+  const wire::WhoAnswer* bootstrapped_with_us = nullptr;
 };
 
 Known look_around(const OwnDisk& own, const std::vector<PeerReport>& reports) {
@@ -86,7 +86,7 @@ Known look_around(const OwnDisk& own, const std::vector<PeerReport>& reports) {
   for (const PeerReport& r : reports) {
     if (r.kind != Kind::answered || r.who.cluster_id == 0) continue;
     known.members[r.who.cluster_id].push_back(r.id);
-    if (names(r.who.founding, own.node, own.replica)) known.founded_with_us = &r.who;
+    if (names(r.who.bootstrap_members, own.node, own.replica)) known.bootstrapped_with_us = &r.who;
   }
   return known;
 }
@@ -94,17 +94,18 @@ Known look_around(const OwnDisk& own, const std::vector<PeerReport>& reports) {
 // This node belongs to a cluster by node.json, but its Raft store is empty.
 Decision come_back(const BootstrapRules& rules, const OwnDisk& own, const Known& known) {
   // Founding is written to node.json before the Raft store: it was interrupted there.
-  if (names(own.founding, own.node, own.replica)) return Found{own.cluster_id, own.founding};
-  const wire::WhoAnswer* founded = known.founded_with_us;
-  if (founded != nullptr && founded->cluster_id == own.cluster_id) {
-    return Found{founded->cluster_id, founded->founding};
+  if (names(own.bootstrap_members, own.node, own.replica))
+    return Bootstrap{own.cluster_id, own.bootstrap_members};
+  const wire::WhoAnswer* bootstrapped = known.bootstrapped_with_us;
+  if (bootstrapped != nullptr && bootstrapped->cluster_id == own.cluster_id) {
+    return Bootstrap{bootstrapped->cluster_id, bootstrapped->bootstrap_members};
   }
   if (rules.peers.empty()) {
     // A node that never had others may begin again under its id; its data is looked after by the
     // check that refuses data without metadata.
-    const bool was_alone = !own.joined && own.founding.size() <= 1;
+    const bool was_alone = !own.joined && own.bootstrap_members.size() <= 1;
     if (was_alone || rules.forced) {
-      return Found{own.cluster_id, {{own.replica, own.node, raft::MemberRole::voter}}};
+      return Bootstrap{own.cluster_id, {{own.replica, own.node, raft::MemberRole::voter}}};
     }
     return Wait{cat("this node belongs to cluster ", to_hex16(own.cluster_id),
                     ", but its Raft store is empty and cluster.peers names nobody to join: give "
@@ -121,24 +122,24 @@ std::vector<std::string> missing_answers(const std::vector<PeerReport>& reports)
   return missing;
 }
 
-Found found_from(const BootstrapRules& rules, const OwnDisk& own,
-                 const std::vector<PeerReport>& reports) {
+Bootstrap found_from(const BootstrapRules& rules, const OwnDisk& own,
+                     const std::vector<PeerReport>& reports) {
   std::vector<raft::Member> nodes{{own.replica, own.node, raft::MemberRole::voter}};
   for (const PeerReport& r : reports) {
-    if (r.kind != Kind::answered || !contains(rules.founders, r.id)) continue;
+    if (r.kind != Kind::answered || !contains(rules.bootstrap_nodes, r.id)) continue;
     nodes.push_back({r.who.replica, r.id, raft::MemberRole::voter});
   }
-  return Found{0, founding_configuration(std::move(nodes), rules.voters_max)};
+  return Bootstrap{0, bootstrap_configuration(std::move(nodes), rules.voters_max)};
 }
 
 // Nobody who answered knows a cluster, and this node has none.
 Decision out_of_nothing(const BootstrapRules& rules, const OwnDisk& own,
                         const std::vector<PeerReport>& reports) {
   const std::vector<std::string> missing = missing_answers(reports);
-  const bool may = contains(rules.founders, own.node);
+  const bool may = contains(rules.bootstrap_nodes, own.node);
   if (rules.forced) {
     // The operator answers for the silent ones. They join, whatever they are.
-    return Found{0, {{own.replica, own.node, raft::MemberRole::voter}}};
+    return Bootstrap{0, {{own.replica, own.node, raft::MemberRole::voter}}};
   }
   if (!may) {
     return Wait{cat("waiting for a cluster to join: this node is not in cluster.initial_members",
@@ -151,14 +152,14 @@ Decision out_of_nothing(const BootstrapRules& rules, const OwnDisk& own,
             " before a new cluster is founded, since they may know one. If their disks are gone "
             "for good: narad serve --bootstrap on one node")};
   }
-  for (const std::string& id : rules.founders) {
+  for (const std::string& id : rules.bootstrap_nodes) {
     if (id != own.node && !contains(rules.peers, id)) {
       return Wait{cat("cluster.initial_members names ", id,
                       ", which cluster.peers does not: add its address there")};
     }
   }
-  if (rules.founders.front() != own.node) {
-    return Wait{cat("waiting for ", rules.founders.front(), " to found the cluster")};
+  if (rules.bootstrap_nodes.front() != own.node) {
+    return Wait{cat("waiting for ", rules.bootstrap_nodes.front(), " to found the cluster")};
   }
   return found_from(rules, own, reports);
 }
@@ -169,20 +170,20 @@ BootstrapRules rules_of(const std::string& self, std::vector<std::string> peer_i
                         std::vector<std::string> initial_members, bool forced) {
   BootstrapRules rules;
   rules.forced = forced;
-  rules.founders = initial_members.empty() ? peer_ids : std::move(initial_members);
+  rules.bootstrap_nodes = initial_members.empty() ? peer_ids : std::move(initial_members);
   rules.peers = std::move(peer_ids);
   std::erase(rules.peers, self);
   sort_unique(rules.peers);
-  if (rules.founders.empty()) rules.founders.push_back(self);
-  sort_unique(rules.founders);
+  if (rules.bootstrap_nodes.empty()) rules.bootstrap_nodes.push_back(self);
+  sort_unique(rules.bootstrap_nodes);
   return rules;
 }
 
-std::vector<raft::Member> founding_configuration(std::vector<raft::Member> nodes,
-                                                 std::size_t voters_max) {
+std::vector<raft::Member> bootstrap_configuration(std::vector<raft::Member> nodes,
+                                                  std::size_t voters_max) {
   std::sort(nodes.begin(), nodes.end(),
             [](const raft::Member& a, const raft::Member& b) { return a.node < b.node; });
-  if (nodes.size() > wire::kFoundersMax) nodes.resize(wire::kFoundersMax);
+  if (nodes.size() > wire::kBootstrapNodesMax) nodes.resize(wire::kBootstrapNodesMax);
   std::size_t voters = std::min(nodes.size(), voters_max);
   if (voters % 2 == 0 && voters > 0) --voters;
   for (std::size_t i = 0; i < nodes.size(); ++i) {
@@ -210,8 +211,9 @@ Decision decide_bootstrap(const BootstrapRules& rules, const OwnDisk& own,
     return Wait{cat("the peers belong to different clusters: ", join_words(parts),
                     ". Correct cluster.peers, or empty the nodes that should join")};
   }
-  if (known.founded_with_us != nullptr) {
-    return Found{known.founded_with_us->cluster_id, known.founded_with_us->founding};
+  if (known.bootstrapped_with_us != nullptr) {
+    return Bootstrap{known.bootstrapped_with_us->cluster_id,
+                     known.bootstrapped_with_us->bootstrap_members};
   }
   if (!known.members.empty()) {
     return Join{known.members.begin()->first, known.members.begin()->second};

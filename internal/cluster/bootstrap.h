@@ -21,9 +21,9 @@ using raft::ReplicaId;
 
 // What the configuration says.
 struct BootstrapRules {
-  std::vector<std::string> peers;     // node ids of all the others, sorted, unique
-  std::vector<std::string> founders;  // who may found, this node included if it may; sorted
-  bool forced = false;                // --bootstrap: do not wait for peers that are silent
+  std::vector<std::string> peers;            // node ids of all the others, sorted, unique
+  std::vector<std::string> bootstrap_nodes;  // who may found, this node included if it may; sorted
+  bool forced = false;                       // --bootstrap: do not wait for peers that are silent
   std::size_t voters_max = 5;
 };
 
@@ -34,11 +34,11 @@ BootstrapRules rules_of(const std::string& self, std::vector<std::string> peer_i
 // What lies on the disk of this node.
 struct OwnDisk {
   std::string node;
-  ReplicaId replica;                   // of its Raft store; drawn when that was created
-  bool raft_empty = true;              // the Raft store holds no configuration
-  std::uint64_t cluster_id = 0;        // of node.json; 0: none
-  std::vector<raft::Member> founding;  // of node.json: it founded, or meant to
-  bool joined = false;                 // of node.json: it belongs to a cluster of others
+  ReplicaId replica;                            // of its Raft store; drawn when that was created
+  bool raft_empty = true;                       // the Raft store holds no configuration
+  std::uint64_t cluster_id = 0;                 // of node.json; 0: none
+  std::vector<raft::Member> bootstrap_members;  // of node.json: it founded, or meant to
+  bool joined = false;                          // of node.json: it belongs to a cluster of others
 };
 
 // What one configured peer said when last asked.
@@ -53,7 +53,7 @@ struct PeerReport {
 // The Raft store holds a past: go on.
 struct Resume {};
 // Write this configuration as the beginning of the log. cluster_id 0: draw one.
-struct Found {
+struct Bootstrap {
   std::uint64_t cluster_id = 0;
   std::vector<raft::Member> configuration;
 };
@@ -66,7 +66,7 @@ struct Join {
 struct Wait {
   std::string reason;
 };
-using Decision = std::variant<Resume, Found, Join, Wait>;
+using Decision = std::variant<Resume, Bootstrap, Join, Wait>;
 
 // REQUIRES: one report per peer of the rules.
 Decision decide_bootstrap(const BootstrapRules& rules, const OwnDisk& own,
@@ -74,8 +74,8 @@ Decision decide_bootstrap(const BootstrapRules& rules, const OwnDisk& own,
 
 // Voters and learners of a new cluster: an odd number of voters, at most voters_max, the first ones
 // by node id; the rest begin as learners, up to as many as others can be told of
-// (wire::kFoundersMax): whoever is beyond joins what was founded.
-std::vector<raft::Member> founding_configuration(std::vector<raft::Member> nodes,
-                                                 std::size_t voters_max);
+// (wire::kBootstrapNodesMax): whoever is beyond joins what was founded.
+std::vector<raft::Member> bootstrap_configuration(std::vector<raft::Member> nodes,
+                                                  std::size_t voters_max);
 
 }  // namespace narad::cluster

@@ -37,13 +37,16 @@ PeerReport empty(const std::string& id) {
   return {id, Kind::answered, "", {id, replica_of(id), 0, {}, "", {}}};
 }
 PeerReport member(const std::string& id, std::uint64_t cluster = kCluster,
-                  std::vector<raft::Member> founding = {}) {
-  return {id, Kind::answered, "", {id, replica_of(id), cluster, std::move(founding), "n2", {}}};
+                  std::vector<raft::Member> bootstrap_members = {}) {
+  return {id,
+          Kind::answered,
+          "",
+          {id, replica_of(id), cluster, std::move(bootstrap_members), "n2", {}}};
 }
 
 std::string name_of(const Decision& d) {
   if (std::holds_alternative<Resume>(d)) return "resume";
-  if (const auto* f = std::get_if<Found>(&d)) {
+  if (const auto* f = std::get_if<Bootstrap>(&d)) {
     std::string out = cat("found ", f->cluster_id);
     for (const raft::Member& m : f->configuration) {
       out += cat(" ", m.node, m.role == MemberRole::voter ? "" : "L");
@@ -79,33 +82,33 @@ TEST(Bootstrap, AllEmpty_TheFirstFoundsAndTheOthersWaitForIt) {
 }
 
 TEST(Bootstrap, PeerThatFoundedWithThisReplica_IsFollowed) {
-  const std::vector<raft::Member> founding{voter("n1"), voter("n2"), voter("n3")};
+  const std::vector<raft::Member> bootstrap_members{voter("n1"), voter("n2"), voter("n3")};
   const auto d = decide_bootstrap(three("n2"), empty_disk("n2"),
-                                  {member("n1", kCluster, founding), silent("n3")});
+                                  {member("n1", kCluster, bootstrap_members), silent("n3")});
   EXPECT_EQ(name_of(d), cat("found ", kCluster, " n1 n2 n3"));
 }
 
 TEST(Bootstrap, PeerThatFoundedWithAnEarlierLifeOfThisNode_IsJoined) {
-  std::vector<raft::Member> founding{voter("n1"), voter("n2"), voter("n3")};
-  founding[1].replica = ReplicaId(7);
+  std::vector<raft::Member> bootstrap_members{voter("n1"), voter("n2"), voter("n3")};
+  bootstrap_members[1].replica = ReplicaId(7);
   const auto d = decide_bootstrap(three("n2"), empty_disk("n2"),
-                                  {member("n1", kCluster, founding), silent("n3")});
+                                  {member("n1", kCluster, bootstrap_members), silent("n3")});
   EXPECT_EQ(name_of(d), cat("join ", kCluster));
 }
 
 // traps.md 34: a wiped majority that comes up first must not begin a second cluster.
-TEST(Bootstrap, Trap34_WipedMajorityWithASilentPeer_Waits) {
+TEST(Bootstrap, WipedMajorityWithASilentPeer_Waits) {
   const auto d = decide_bootstrap(three("n1"), empty_disk("n1"), {empty("n2"), silent("n3")});
   EXPECT_THAT(reason(d), HasSubstr("n3 (no route)"));
   EXPECT_THAT(reason(d), HasSubstr("narad serve --bootstrap"));
 }
 
-TEST(Bootstrap, Trap34_WipedMajorityWithAPeerThatRemembers_Joins) {
+TEST(Bootstrap, WipedMajorityWithAPeerThatRemembers_Joins) {
   const auto d = decide_bootstrap(three("n1"), empty_disk("n1"), {empty("n2"), member("n3")});
   EXPECT_EQ(name_of(d), cat("join ", kCluster));
 }
 
-TEST(Bootstrap, Trap34_ForcedNodeStillJoinsAClusterThatAnswers) {
+TEST(Bootstrap, ForcedNode_StillJoinsAClusterThatAnswers) {
   const auto rules = three("n1", {}, true);
   EXPECT_EQ(name_of(decide_bootstrap(rules, empty_disk("n1"), {silent("n2"), member("n3")})),
             cat("join ", kCluster));
@@ -145,7 +148,7 @@ TEST(Bootstrap, EvenNumberOfFounders_BeginsWithAnOddNumberOfVoters) {
       "found 0 n1 n2 n3 n4L");
   std::vector<raft::Member> seven;
   for (const char* n : {"n7", "n6", "n5", "n4", "n3", "n2", "n1"}) seven.push_back(learner(n));
-  const auto made = founding_configuration(seven, 5);
+  const auto made = bootstrap_configuration(seven, 5);
   EXPECT_EQ(std::count_if(made.begin(), made.end(),
                           [](const auto& m) { return m.role == MemberRole::voter; }),
             5);
@@ -163,13 +166,13 @@ TEST(Bootstrap, MoreFoundersThanOthersCanBeToldOf_TheRestJoins) {
     reports.back().who.replica = ReplicaId(1000 + i);
   }
   const auto d = decide_bootstrap(rules, empty_disk(ids.front()), reports);
-  ASSERT_TRUE(std::holds_alternative<Found>(d)) << reason(d);
+  ASSERT_TRUE(std::holds_alternative<Bootstrap>(d)) << reason(d);
   // What the founder says of itself from then on.
   wire::WhoAnswer who{
-      ids.front(), replica_of(ids.front()), kCluster, std::get<Found>(d).configuration, "", {}};
+      ids.front(), replica_of(ids.front()), kCluster, std::get<Bootstrap>(d).configuration, "", {}};
   const auto told = wire::decode_who_answer(wire::encode(who));
   ASSERT_TRUE(told) << told.error().text();
-  EXPECT_EQ(told.value().founding.size(), wire::kFoundersMax);
+  EXPECT_EQ(told.value().bootstrap_members.size(), wire::kBootstrapNodesMax);
   // The last one is not among them.
   const auto last = rules_of(ids.back(), ids, {}, false);
   std::vector<PeerReport> seen(69);
@@ -204,7 +207,7 @@ TEST(Bootstrap, CopiedDirectory_IsNamed) {
 TEST(Bootstrap, FoundingInterruptedBeforeTheRaftStore_IsFinished) {
   OwnDisk own = empty_disk("n1");
   own.cluster_id = kCluster;
-  own.founding = {voter("n1"), voter("n2"), voter("n3")};
+  own.bootstrap_members = {voter("n1"), voter("n2"), voter("n3")};
   const auto d = decide_bootstrap(three("n1"), own, {silent("n2"), silent("n3")});
   EXPECT_EQ(name_of(d), cat("found ", kCluster, " n1 n2 n3"));
 }
@@ -212,14 +215,14 @@ TEST(Bootstrap, FoundingInterruptedBeforeTheRaftStore_IsFinished) {
 TEST(Bootstrap, FounderWhoseRaftStoreWasEmptied_OnlyJoins) {
   OwnDisk own = empty_disk("n1");
   own.cluster_id = kCluster;
-  own.founding = {voter("n1"), voter("n2"), voter("n3")};
-  own.founding[0].replica = ReplicaId(7);
+  own.bootstrap_members = {voter("n1"), voter("n2"), voter("n3")};
+  own.bootstrap_members[0].replica = ReplicaId(7);
   EXPECT_EQ(name_of(decide_bootstrap(three("n1"), own, {silent("n2"), silent("n3")})),
             cat("join ", kCluster));
   // Nobody to ask: it must not begin anew what others may hold.
   const auto alone = decide_bootstrap(rules_of("n1", {}, {}, false), own, {});
   EXPECT_THAT(reason(alone), HasSubstr("names nobody to join"));
-  own.founding.clear();
+  own.bootstrap_members.clear();
   own.joined = true;
   EXPECT_EQ(name_of(decide_bootstrap(rules_of("n1", {}, {}, false), own, {})), "wait");
 }
@@ -240,7 +243,7 @@ class World {
     bool up = true;
     bool raft = false;
     std::uint64_t cluster = 0;
-    std::vector<raft::Member> founding;
+    std::vector<raft::Member> bootstrap_members;
   };
   World(int disks, int hears) {
     for (int i = 0; i < 3; ++i) {
@@ -255,7 +258,7 @@ class World {
     hears_ = hears;
   }
   bool remembered() const { return remembered_; }
-  int founded() const { return founded_; }
+  int bootstrapped() const { return bootstrapped_; }
 
   // Lets node `i` look around and act. The cut of links heals after the first round.
   void act(int i, bool healed) {
@@ -264,7 +267,7 @@ class World {
     OwnDisk own = empty_disk(id(i));
     own.raft_empty = !me.raft;
     own.cluster_id = me.cluster;
-    own.founding = me.founding;
+    own.bootstrap_members = me.bootstrap_members;
     std::vector<PeerReport> reports;
     for (int j = 0; j < 3; ++j) {
       if (j == i) continue;
@@ -272,13 +275,14 @@ class World {
       reports.push_back(!heard ? silent(id(j))
                         : nodes_[j].cluster == 0
                             ? empty(id(j))
-                            : member(id(j), nodes_[j].cluster, nodes_[j].founding));
+                            : member(id(j), nodes_[j].cluster, nodes_[j].bootstrap_members));
     }
     const Decision d = decide_bootstrap(three(id(i)), own, reports);
-    if (const auto* f = std::get_if<Found>(&d)) {
+    if (const auto* f = std::get_if<Bootstrap>(&d)) {
       me.raft = true;
-      me.cluster = f->cluster_id != 0 ? f->cluster_id : 1000u + static_cast<unsigned>(++founded_);
-      me.founding = f->configuration;
+      me.cluster =
+          f->cluster_id != 0 ? f->cluster_id : 1000u + static_cast<unsigned>(++bootstrapped_);
+      me.bootstrap_members = f->configuration;
     } else if (const auto* j = std::get_if<Join>(&d)) {
       me.cluster = j->cluster_id;
       me.raft = true;
@@ -300,13 +304,13 @@ class World {
   std::array<Node, 3> nodes_;
   int hears_ = 0;
   bool remembered_ = false;
-  int founded_ = 0;
+  int bootstrapped_ = 0;
 };
 
-TEST(Bootstrap, Trap34_EveryStateOfThreeNodes_EndsInOneCluster) {
+TEST(Bootstrap, EveryStateOfThreeNodes_EndsInOneCluster) {
   const std::vector<std::array<int, 3>> orders{{0, 1, 2}, {0, 2, 1}, {1, 0, 2},
                                                {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
-  int founded = 0, cases = 0;
+  int bootstrapped = 0, cases = 0;
   for (int disks = 0; disks < 27; ++disks) {
     for (int hears = 0; hears < 512; ++hears) {
       if ((hears & 0b100'010'001) != 0) continue;  // a node need not hear itself
@@ -318,17 +322,17 @@ TEST(Bootstrap, Trap34_EveryStateOfThreeNodes_EndsInOneCluster) {
           for (int i : order) world.act(i, true);
         }
         ++cases;
-        founded += world.founded();
+        bootstrapped += world.bootstrapped();
         ASSERT_EQ(world.clusters().size(), 1u) << disks << " " << hears;
         if (world.remembered()) {
-          ASSERT_EQ(world.founded(), 0) << disks << " " << hears;
+          ASSERT_EQ(world.bootstrapped(), 0) << disks << " " << hears;
         } else {
-          ASSERT_EQ(world.founded(), 1) << disks << " " << hears;
+          ASSERT_EQ(world.bootstrapped(), 1) << disks << " " << hears;
         }
       }
     }
   }
-  EXPECT_EQ(founded, 64 * 6) << "only where all disks are empty";
+  EXPECT_EQ(bootstrapped, 64 * 6) << "only where all disks are empty";
   EXPECT_EQ(cases, 27 * 64 * 6);
 }
 

@@ -28,7 +28,7 @@ struct Setup {
   std::uint16_t port = kPort;                  // of its own
   int life = 0;                                // of the disk: another directory after each wipe
   std::uint64_t cluster_id = 0;
-  std::vector<raft::Member> founding;
+  std::vector<raft::Member> bootstrap_members;
   bool joined = false;
   bool started = false;
   std::optional<Formed> formed;
@@ -63,7 +63,7 @@ class Node final : public FormationHost,
     own.replica = store->replica();
     own.raft_empty = store->empty();
     own.cluster_id = setup.cluster_id;
-    own.founding = setup.founding;
+    own.bootstrap_members = setup.bootstrap_members;
     own.joined = setup.joined;
     return own;
   }
@@ -77,16 +77,17 @@ class Node final : public FormationHost,
   }
   std::string leader() const override { return store->leader().node; }
   std::string data_dir() const override { return "/data"; }
-  Task<Result<>> adopt(std::uint64_t cluster_id, std::vector<raft::Member> founding) override {
+  Task<Result<>> adopt(std::uint64_t cluster_id,
+                       std::vector<raft::Member> bootstrap_members) override {
     co_await sleep_for(env, 1ms);
     setup.cluster_id = cluster_id;
-    setup.joined = founding.empty();
-    setup.founding = std::move(founding);
+    setup.joined = bootstrap_members.empty();
+    setup.bootstrap_members = std::move(bootstrap_members);
     co_return ok();
   }
-  Task<Result<>> found(std::vector<raft::Member> configuration) override {
+  Task<Result<>> bootstrap(std::vector<raft::Member> configuration) override {
     NARAD_CO_TRY(auto made, raft::Configuration::make(std::move(configuration)));
-    co_return co_await store->found(std::move(made));
+    co_return co_await store->bootstrap(std::move(made));
   }
 
   // ---- Self, AddressBook
@@ -149,7 +150,7 @@ class Node final : public FormationHost,
   static Task<void> run(Node* n) {
     metastore::MetastoreOptions options;
     options.node_id = n->setup.node;
-    options.found_alone = false;
+    options.bootstrap_alone = false;
     options.raft.transport = n;
     options.raft.promote_learners = false;
     options.forwarder = n;
@@ -213,7 +214,7 @@ class Cluster {
     Setup& s = setup(id);
     ++s.life;
     s.cluster_id = 0;
-    s.founding.clear();
+    s.bootstrap_members.clear();
     s.joined = false;
   }
   bool until(const std::function<bool()>& done, Nanos limit = 60s) {
@@ -360,7 +361,7 @@ TEST(ClusterSim, LoneNode_FoundsAndIsReady) {
   EXPECT_EQ(c.roles(), "n1");
 }
 
-TEST(ClusterSim, Trap28_Newcomers_BeginAsNonVotersAndMakeTheNumberOdd) {
+TEST(ClusterSim, Newcomers_BeginAsNonVotersAndMakeTheNumberOdd) {
   Cluster c(3);
   ASSERT_TRUE(c.form());
   c.add("n4", {"n1", "n2", "n3", "n4"});
@@ -386,7 +387,7 @@ TEST(ClusterSim, EmptiedDisk_RejoinsAsANewReplicaAndVotesAgain) {
   EXPECT_EQ(c.setup(victim).formed, Formed::joined);
 }
 
-TEST(ClusterSim, Trap34_WipedMajority_FoundsNoSecondCluster) {
+TEST(ClusterSim, WipedMajority_FoundsNoSecondCluster) {
   Cluster c(3);
   ASSERT_TRUE(c.form());
   const std::uint64_t id = c.setup("n3").cluster_id;
@@ -458,7 +459,7 @@ TEST(ClusterSim, EmptiedDiskWhoseLeaderIsNoConfiguredPeer_LearnsItsAddress) {
   ASSERT_TRUE(c.until([&] { return c.all_well(); })) << c.state();
 }
 
-TEST(ClusterSim, Trap27_NewLeader_MarksNobodyOnInheritedStamps) {
+TEST(ClusterSim, NewLeader_MarksNobodyOnInheritedStamps) {
   Cluster c(3);
   ASSERT_TRUE(c.form());
   // No majority for long: no stamp is written for minutes.
@@ -476,7 +477,7 @@ TEST(ClusterSim, Trap27_NewLeader_MarksNobodyOnInheritedStamps) {
   ASSERT_TRUE(c.until([&] { return c.alive(first); }, 20s));
 }
 
-TEST(ClusterSim, Trap27_PausedMember_IsMarkedDeadAndRevivedBeforeItIsAnswered) {
+TEST(ClusterSim, PausedMember_IsMarkedDeadAndRevivedBeforeItIsAnswered) {
   Cluster c(3);
   ASSERT_TRUE(c.form());
   const std::string victim = another(c.leader(), {"n3", "n2"});
@@ -526,7 +527,7 @@ TEST(ClusterSim, Stop_HandsLeadershipOverWithinHalfASecond) {
   ASSERT_TRUE(c.until([&] { return !c.leader().empty(); }, 500ms));
 }
 
-TEST(ClusterSim, Trap33_RemovedMember_IsToldAndNeverComesBack) {
+TEST(ClusterSim, RemovedMember_IsToldAndNeverComesBack) {
   Cluster c(4);
   ASSERT_TRUE(c.form());
   const std::string victim = another(c.leader(), {"n4", "n3"});
@@ -545,7 +546,7 @@ TEST(ClusterSim, Trap33_RemovedMember_IsToldAndNeverComesBack) {
   EXPECT_EQ(c.truth()->members.size(), 3u);
 }
 
-TEST(ClusterSim, Trap36_LeaderThatIsRemoved_GivesWayAndNothingAnsweredIsLost) {
+TEST(ClusterSim, LeaderThatIsRemoved_GivesWayAndNothingAnsweredIsLost) {
   Cluster c(3);
   ASSERT_TRUE(c.form());
   const std::string first = c.leader();

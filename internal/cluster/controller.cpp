@@ -8,21 +8,21 @@
 
 namespace narad::cluster {
 
-VoterPicture picture_of(const RaftView& raft, std::size_t voters_max) {
-  VoterPicture picture;
-  picture.configuration = raft.configuration;
-  picture.self = raft.self;
-  picture.reachable = raft.reachable;
-  picture.reachable.insert(raft.self);
-  picture.caught_up = raft.caught_up;
-  picture.voters_max = voters_max;
-  return picture;
+VoterInputs inputs_of(const RaftView& raft, std::size_t voters_max) {
+  VoterInputs inputs;
+  inputs.configuration = raft.configuration;
+  inputs.self = raft.self;
+  inputs.reachable = raft.reachable;
+  inputs.reachable.insert(raft.self);
+  inputs.caught_up = raft.caught_up;
+  inputs.voters_max = voters_max;
+  return inputs;
 }
 
 Task<bool> hand_over_leadership(Env& env, Consensus& consensus, Nanos limit) {
   const RaftView raft = consensus.raft();
   if (!raft.leads) co_return true;
-  const ReplicaId to = heir(picture_of(raft, 5), *consensus.view());
+  const ReplicaId to = transferee(inputs_of(raft, 5), *consensus.view());
   const raft::Member* member = raft.configuration.find(to);
   if (member == nullptr) co_return false;
   std::string node = member->node;
@@ -74,7 +74,7 @@ Task<void> Controller::run() {
 Task<void> Controller::lead(std::uint64_t term) {
   leadership_.liveness.elected(env_.clock.mono());
   leadership_.drains.clear();
-  leadership_.rooms.clear();
+  leadership_.capacities.clear();
   leadership_.releases.clear();
   leadership_.clocks = {};
   leadership_.term = term;
@@ -113,7 +113,7 @@ Task<void> Controller::propose(metastore::Command entry, const char* what) {
 Task<bool> Controller::found_entry() {
   if (!consensus_.view()->cluster_id.empty()) co_return true;
   if (cluster_id_() == 0) co_return false;
-  metastore::FoundCluster entry;
+  metastore::BootstrapCluster entry;
   entry.cluster_id = to_hex16(cluster_id_());
   metastore::Command command = std::move(entry);
   co_await propose(std::move(command), "founding entry");
@@ -164,7 +164,7 @@ Task<void> Controller::mark_dead() {
 
 Task<void> Controller::promote() {
   const auto change =
-      next_promotion(picture_of(consensus_.raft(), options_.voters_max), *consensus_.view());
+      next_promotion(inputs_of(consensus_.raft(), options_.voters_max), *consensus_.view());
   if (!change) co_return;
   auto done = co_await consensus_.propose_change(*change);
   if (done) {
@@ -175,7 +175,7 @@ Task<void> Controller::promote() {
 }
 
 Task<void> Controller::depart() {
-  const Departure next = next_departure(picture_of(consensus_.raft(), options_.voters_max),
+  const Departure next = next_departure(inputs_of(consensus_.raft(), options_.voters_max),
                                         *consensus_.view(), env_.clock.wall_millis());
   if (const auto* replica = std::get_if<RemoveReplica>(&next)) {
     const raft::ConfigurationChange change{raft::ConfigurationChange::Kind::remove,

@@ -64,7 +64,7 @@ class Controller {
   TaskGroup tasks_;
 };
 
-VoterPicture picture_of(const RaftView& raft, std::size_t voters_max);
+VoterInputs inputs_of(const RaftView& raft, std::size_t voters_max);
 
 // Before a stop: lets the best other voter lead, within `limit`. True if this node does not lead
 // when it answers.

@@ -18,9 +18,9 @@ using raft::MemberRole;
 
 class Judge {
  public:
-  Judge(const State& state, const Member& member, const DrainPicture& picture, DrainAsked asked,
+  Judge(const State& state, const Member& member, const DrainInputs& inputs, DrainAsked asked,
         bool wal_lost)
-      : state_(state), member_(member), picture_(picture), asked_(asked), wal_lost_(wal_lost) {
+      : state_(state), member_(member), inputs_(inputs), asked_(asked), wal_lost_(wal_lost) {
     verdict_.node = member.id;
     verdict_.draining = member.draining;
     verdict_.leaving = member.leaving;
@@ -29,12 +29,12 @@ class Judge {
   DrainVerdict run() {
     if (member_.leaving) return std::move(verdict_);
     look_at_partitions();
-    judge_partitions();
-    judge_inbound();
-    judge_messages();
-    judge_copies();
-    judge_leadership();
-    judge_voters();
+    check_partitions();
+    check_inbound();
+    check_messages();
+    check_copies();
+    check_leadership();
+    check_voters();
     return std::move(verdict_);
   }
 
@@ -82,7 +82,7 @@ class Judge {
     }
   }
 
-  void judge_partitions() {
+  void check_partitions() {
     if (verdict_.partitions == 0) return;
     const std::uint64_t used = verdict_.partitions - verdict_.unused;
     if (dead() && used > 0) {
@@ -155,7 +155,7 @@ class Judge {
     return found;
   }
 
-  void judge_inbound() {
+  void check_inbound() {
     if (verdict_.inbound == 0) return;
     if (rescues_ == 0) {
       keep(DrainRule::move_target,
@@ -171,7 +171,7 @@ class Judge {
   }
 
   // What it took from clients and has not handed over.
-  void judge_messages() {
+  void check_messages() {
     if (dead()) {
       if (wal_lost_ || member_.wal_lost) return;
       keep(DrainRule::unreachable,
@@ -180,13 +180,13 @@ class Judge {
                "handed over is not known. Start it again, or give them up with --wal-lost"));
       return;
     }
-    if (asked_ == DrainAsked::before || !picture_.leader_told) return;
-    if (!picture_.status) {
+    if (asked_ == DrainAsked::before || !inputs_.leader_told) return;
+    if (!inputs_.status) {
       keep(DrainRule::unreachable, cat("the leader has not heard from ", id(),
                                        " what its ingress WAL holds; it says so every 5 s"));
       return;
     }
-    const wire::DrainStatus& s = *picture_.status;
+    const wire::DrainStatus& s = *inputs_.status;
     if (s.empty_under(member_.drain_id)) return;
     if (s.drain_id != member_.drain_id || !s.refuses_produce) {
       keep(DrainRule::ingress_backlog, cat(id(), " has not said yet that it refuses messages"));
@@ -202,9 +202,9 @@ class Judge {
   }
 
   // The node takes its disks along, and with them what only a stale copy has (SWP).
-  void judge_copies() {
-    if (dead() || !picture_.status) return;
-    if (picture_.status->disk_missing) {
+  void check_copies() {
+    if (dead() || !inputs_.status) return;
+    if (inputs_.status->disk_missing) {
       keep(DrainRule::stale_copies,
            cat("lacks one of its disks (its /readyz says which), which may hold records that the "
                "owners of its former partitions do not have. Mount it and start ",
@@ -213,7 +213,7 @@ class Judge {
                "its directory out of storage.data_dirs"));
       return;
     }
-    if (asked_ == DrainAsked::before || !picture_.status->unjudged_copies) return;
+    if (asked_ == DrainAsked::before || !inputs_.status->unchecked_copies) return;
     if (verdict_.partitions + verdict_.inbound > 0) return;
     keep(DrainRule::stale_copies,
          "looks whether the owners of the partitions that were here have everything that is left "
@@ -221,8 +221,8 @@ class Judge {
          "whom");
   }
 
-  void judge_leadership() {
-    if (picture_.leader != id()) return;
+  void check_leadership() {
+    if (inputs_.leader != id()) return;
     keep(DrainRule::is_leader, "leads the cluster, and hands that over once nothing else keeps it");
   }
 
@@ -234,7 +234,7 @@ class Judge {
   };
   Rest rest() const {
     Rest r;
-    for (const raft::Member& m : picture_.configuration.members()) {
+    for (const raft::Member& m : inputs_.configuration.members()) {
       if (m.node == id()) continue;
       const Member* row = state_.members.find(m.node);
       if (row == nullptr && state_.tombstones.contains(m.node)) continue;
@@ -254,8 +254,8 @@ class Judge {
     return r;
   }
 
-  void judge_voters() {
-    const raft::Member* own = picture_.configuration.find_node(id());
+  void check_voters() {
+    const raft::Member* own = inputs_.configuration.find_node(id());
     if (own == nullptr || own->role != MemberRole::voter) return;
     Rest r = rest();
     // Once nothing else keeps it, only votes that are there count.
@@ -289,7 +289,7 @@ class Judge {
 
   const State& state_;
   const Member& member_;
-  const DrainPicture& picture_;
+  const DrainInputs& inputs_;
   const DrainAsked asked_;
   const bool wal_lost_;
   std::uint64_t outbound_ = 0, rescues_ = 0;
@@ -302,11 +302,11 @@ class Judge {
 
 }  // namespace
 
-DrainVerdict judge_drain(const State& state, const std::string& node, const DrainPicture& picture,
+DrainVerdict check_drain(const State& state, const std::string& node, const DrainInputs& inputs,
                          DrainAsked asked, bool wal_lost) {
   const Member* member = state.members.find(node);
   NARAD_ASSERT(member != nullptr, node);
-  return Judge(state, *member, picture, asked, wal_lost).run();
+  return Judge(state, *member, inputs, asked, wal_lost).run();
 }
 
 bool may_leave(const DrainVerdict& verdict) {

@@ -16,7 +16,7 @@ namespace narad::cluster {
 inline constexpr std::size_t kMinVoters = 3;
 
 // What the state does not hold.
-struct DrainPicture {
+struct DrainInputs {
   raft::Configuration configuration;  // the newest
   std::string leader;                 // node id
   // What the member last told this leader of its drain; nothing: it told nothing yet.
@@ -31,8 +31,8 @@ enum class DrainAsked : std::uint8_t {
 
 // REQUIRES: `node` is a member. `wal_lost`: what its ingress WAL holds is given up if it is dead
 // (besides the member's own mark).
-DrainVerdict judge_drain(const metastore::State& state, const std::string& node,
-                         const DrainPicture& picture, DrainAsked asked, bool wal_lost = false);
+DrainVerdict check_drain(const metastore::State& state, const std::string& node,
+                         const DrainInputs& inputs, DrainAsked asked, bool wal_lost = false);
 
 // It may be told to leave now: it drains, and nothing keeps it.
 bool may_leave(const DrainVerdict& verdict);

@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "internal/cluster/members_for_test.h"
 #include "internal/cluster/planner.h"
-#include "internal/cluster/town_for_test.h"
 
 namespace narad::cluster {
 namespace {
@@ -15,13 +15,13 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 // With what a drain is judged by.
-struct Draining : Town {
-  using Town::Town;
+struct Draining : MembersFixture {
+  using MembersFixture::MembersFixture;
   void empty_wal(const std::string& id) {
-    picture.status = wire::DrainStatus{member(id).drain_id, true, 0, true, 0};
+    inputs.status = wire::DrainStatus{member(id).drain_id, true, 0, true, 0};
   }
   DrainVerdict judge(const std::string& id, DrainAsked asked, bool wal_lost = false) const {
-    return judge_drain(state, id, picture, asked, wal_lost);
+    return check_drain(state, id, inputs, asked, wal_lost);
   }
   std::vector<std::string> rules(const std::string& id, DrainAsked asked,
                                  bool wal_lost = false) const {
@@ -179,7 +179,7 @@ TEST(Decommission, DEC_13_DEC_15_MessagesItTook_KeepIt) {
   const RaftIndex drain = t.member("n4").drain_id;
   EXPECT_THAT(t.rules("n4", during), ElementsAre("unreachable"));
   const auto detail = [&](wire::DrainStatus s) {
-    t.picture.status = s;
+    t.inputs.status = s;
     EXPECT_THAT(t.rules("n4", during), ElementsAre("ingress_backlog"));
     return t.judge("n4", during).reasons[0].detail;
   };
@@ -188,7 +188,7 @@ TEST(Decommission, DEC_13_DEC_15_MessagesItTook_KeepIt) {
   EXPECT_THAT(detail({drain, true, 0, false, 0}), HasSubstr("cannot open its ingress WAL"));
   EXPECT_THAT(detail({drain, true, 0, true, 1}), HasSubstr("holds 1 message that is not handed"));
   EXPECT_THAT(detail({drain, true, 2, true, 0}), HasSubstr("2 being accepted"));
-  t.picture.leader_told = false;
+  t.inputs.leader_told = false;
   EXPECT_THAT(t.rules("n4", during), IsEmpty()) << "the leader knows, and was not asked";
 }
 
@@ -211,11 +211,11 @@ TEST(Decommission, SWP_2_CopiesThatAreNotJudgedYet_KeepIt) {
   Draining t(4);
   t.drain("n4");
   t.empty_wal("n4");
-  t.picture.status->unjudged_copies = true;
+  t.inputs.status->unchecked_copies = true;
   EXPECT_THAT(t.rules("n4", before), IsEmpty());
   EXPECT_THAT(t.rules("n4", during), ElementsAre("stale_copies"));
   EXPECT_FALSE(may_leave(t.judge("n4", during)));
-  t.picture.status->unjudged_copies = false;
+  t.inputs.status->unchecked_copies = false;
   EXPECT_TRUE(may_leave(t.judge("n4", during)));
 }
 
@@ -223,7 +223,7 @@ TEST(Decommission, DiskThatIsMissing_KeepsItAndIsNamedBeforehand) {
   Draining t(4);
   t.drain("n4");
   t.empty_wal("n4");
-  t.picture.status->disk_missing = true;
+  t.inputs.status->disk_missing = true;
   EXPECT_THAT(t.rules("n4", before), ElementsAre("stale_copies"));
   const DrainVerdict verdict = t.judge("n4", during);
   ASSERT_FALSE(may_leave(verdict));
@@ -236,7 +236,7 @@ TEST(Decommission, DEC_8_Leader_IsKeptByThatAlone) {
   t.empty_wal("n1");
   EXPECT_THAT(t.rules("n1", during), ElementsAre("is_leader"));
   EXPECT_FALSE(may_leave(t.judge("n1", during)));
-  t.picture.leader = "n2";
+  t.inputs.leader = "n2";
   EXPECT_TRUE(may_leave(t.judge("n1", during)));
 }
 

@@ -1,6 +1,6 @@
 #include "internal/cluster/formation.h"
 
-#include "internal/cluster/desk.h"
+#include "internal/cluster/membership_service.h"
 #include "internal/peer/server.h"
 #include "pkg/base/text.h"
 
@@ -33,7 +33,7 @@ wire::WhoAnswer Formation::who() const {
   who.node = own.node;
   who.replica = own.replica;
   who.cluster_id = own.cluster_id;
-  if (own.cluster_id != 0) who.founding = own.founding;
+  if (own.cluster_id != 0) who.bootstrap_members = own.bootstrap_members;
   who.leader = host_.leader();
   who.members = known_();
   return who;
@@ -113,12 +113,12 @@ Task<std::vector<PeerReport>> Formation::look_around() {
   co_return std::move(round->reports);
 }
 
-Task<Result<>> Formation::found(Found decision) {
-  say(Phase::founding, "founding a cluster");
+Task<Result<>> Formation::bootstrap(Bootstrap decision) {
+  say(Phase::bootstrapping, "founding a cluster");
   const bool draws = decision.cluster_id == 0;
   while (decision.cluster_id == 0) decision.cluster_id = env_.random.next();
   NARAD_CO_TRY(co_await host_.adopt(decision.cluster_id, decision.configuration));
-  auto begun = co_await host_.found(decision.configuration);
+  auto begun = co_await host_.bootstrap(decision.configuration);
   if (!begun && begun.error().code() != Errc::exists) co_return begun.error();
   NARAD_LOG_INFO(env_.log, draws ? "cluster founded" : "founding of the cluster followed",
                  {"cluster", to_hex16(decision.cluster_id)},
@@ -181,10 +181,10 @@ Task<Result<Formed>> Formation::run() {
       say(Phase::member, "going on as a member");
       co_return Formed::resumed;
     }
-    if (auto* founds = std::get_if<Found>(&decision)) {
-      NARAD_CO_TRY(co_await found(std::move(*founds)));
+    if (auto* founds = std::get_if<Bootstrap>(&decision)) {
+      NARAD_CO_TRY(co_await bootstrap(std::move(*founds)));
       say(Phase::member, "member");
-      co_return Formed::founded;
+      co_return Formed::bootstrapped;
     }
     if (auto* joins = std::get_if<Join>(&decision)) {
       if (host_.disk().cluster_id == 0) {

@@ -29,15 +29,16 @@ class FormationHost {
   virtual std::string leader() const = 0;    // node id; empty: none known
   virtual std::string data_dir() const = 0;  // for people
   // Durable in node.json when it answers. `founding` empty: it joins.
-  virtual Task<Result<>> adopt(std::uint64_t cluster_id, std::vector<raft::Member> founding) = 0;
+  virtual Task<Result<>> adopt(std::uint64_t cluster_id,
+                               std::vector<raft::Member> bootstrap_members) = 0;
   // The Raft store begins with this configuration; durable when it answers. `exists` counts as
   // done.
-  virtual Task<Result<>> found(std::vector<raft::Member> configuration) = 0;
+  virtual Task<Result<>> bootstrap(std::vector<raft::Member> configuration) = 0;
 };
 
 enum class Formed : std::uint8_t {
   resumed,
-  founded,
+  bootstrapped,
   joined,
   removed,  // the process is ending with kExitRemoved
 };
@@ -74,7 +75,7 @@ class Formation {
  private:
   struct Probe;
   Task<void> probe(std::size_t index, std::shared_ptr<Probe> round);
-  Task<Result<>> found(Found decision);
+  Task<Result<>> bootstrap(Bootstrap decision);
   Task<bool> try_join(Join decision);  // true: admitted, or phase_ is removed
   void say(Standing::Phase phase, std::string detail);
   void removed(const wire::MemberRefusal& refusal);

@@ -10,13 +10,13 @@ namespace narad::cluster {
 using wire::MemberRefusal;
 using wire::Refused;
 
-Heartbeater::Heartbeater(Env& env, Consensus& consensus, peer::Caller& caller, Desk& desk,
-                         Info info, Drain drain, Others others, OnRemoved on_removed,
-                         HeartbeatOptions options)
+Heartbeater::Heartbeater(Env& env, Consensus& consensus, peer::Caller& caller,
+                         MembershipService& service, Info info, Drain drain, Others others,
+                         OnRemoved on_removed, HeartbeatOptions options)
     : env_(env),
       consensus_(consensus),
       caller_(caller),
-      desk_(desk),
+      service_(service),
       info_(std::move(info)),
       drain_(std::move(drain)),
       others_(std::move(others)),
@@ -61,7 +61,8 @@ std::string Heartbeater::next_other() {
 }
 
 Task<bool> Heartbeater::beat(std::string leader) {
-  const wire::HeartbeatRequest request{info_(), drain_(), room_ ? room_() : wire::MemberRoom{},
+  const wire::HeartbeatRequest request{info_(), drain_(),
+                                       capacity_ ? capacity_() : wire::MemberCapacity{},
                                        time_ ? time_() : UnixMillis(0)};
   told_ = request.drain;
   // It would never learn of a partition that it is given: better that it counts as dead.
@@ -78,7 +79,8 @@ Task<bool> Heartbeater::beat(std::string leader) {
   }
   Answered answered;
   answered.sent_boot = env_.clock.boot();
-  Task<HeartbeatOutcome> asking = leader == self ? ask_own(desk_, request) : ask(leader, request);
+  Task<HeartbeatOutcome> asking =
+      leader == self ? ask_own(service_, request) : ask(leader, request);
   std::optional<HeartbeatOutcome> outcome =
       co_await with_timeout(env_, options_.deadline, std::move(asking));
   if (!outcome) {
@@ -104,8 +106,9 @@ Task<bool> Heartbeater::beat(std::string leader) {
   co_return true;
 }
 
-Task<HeartbeatOutcome> Heartbeater::ask_own(Desk& desk, wire::HeartbeatRequest request) {
-  co_return co_await desk.heartbeat(std::move(request));
+Task<HeartbeatOutcome> Heartbeater::ask_own(MembershipService& service,
+                                            wire::HeartbeatRequest request) {
+  co_return co_await service.heartbeat(std::move(request));
 }
 
 Task<HeartbeatOutcome> Heartbeater::ask(std::string leader, wire::HeartbeatRequest request) {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "internal/cluster/consensus.h"
-#include "internal/cluster/desk.h"
+#include "internal/cluster/membership_service.h"
 #include "internal/peer/peers.h"
 #include "internal/wire/member_messages.h"
 #include "pkg/async/task_group.h"
@@ -37,11 +37,14 @@ class Heartbeater {
 
   // `desk` is this node's own, asked while it leads itself. `others`: node ids to ask while no
   // leader is known.
-  Heartbeater(Env& env, Consensus& consensus, peer::Caller& caller, Desk& desk, Info info,
-              Drain drain, Others others, OnRemoved on_removed, HeartbeatOptions options = {});
+  Heartbeater(Env& env, Consensus& consensus, peer::Caller& caller, MembershipService& service,
+              Info info, Drain drain, Others others, OnRemoved on_removed,
+              HeartbeatOptions options = {});
 
   // What this node says of its disks; it says nothing before this is given.
-  void tell_room(std::function<wire::MemberRoom()> room) { room_ = std::move(room); }
+  void report_capacity(std::function<wire::MemberCapacity()> capacity) {
+    capacity_ = std::move(capacity);
+  }
   // What this node says that its wall clock shows, 0 for nothing; without this, nothing.
   void tell_time(std::function<UnixMillis()> time) { time_ = std::move(time); }
   void start();
@@ -65,16 +68,16 @@ class Heartbeater {
   bool has_to_tell() const;
   std::string next_other();
   Task<HeartbeatOutcome> ask(std::string leader, wire::HeartbeatRequest request);
-  static Task<HeartbeatOutcome> ask_own(Desk& desk, wire::HeartbeatRequest request);
+  static Task<HeartbeatOutcome> ask_own(MembershipService& service, wire::HeartbeatRequest request);
   void fail(std::string why);
 
   Env& env_;
   Consensus& consensus_;
   peer::Caller& caller_;
-  Desk& desk_;
+  MembershipService& service_;
   const Info info_;
   const Drain drain_;
-  std::function<wire::MemberRoom()> room_;
+  std::function<wire::MemberCapacity()> capacity_;
   std::function<UnixMillis()> time_;
   const Others others_;
   const OnRemoved on_removed_;

@@ -19,7 +19,7 @@ struct Leadership {
   Liveness liveness;
   // By member, as last heard in this term.
   std::map<std::string, wire::DrainStatus> drains;
-  std::map<std::string, wire::MemberRoom> rooms;
+  std::map<std::string, wire::MemberCapacity> capacities;
   std::map<std::string, NodeRelease> releases;
   MemberClocks clocks;
   Event settled;  // after each Liveness::mark_ended()

@@ -27,7 +27,7 @@ void Liveness::awake(Nanos now) {
   last_awake_ = now;
 }
 
-Nanos Liveness::silence(const std::string& id, Nanos now) const {
+Nanos Liveness::heartbeat_age(const std::string& id, Nanos now) const {
   const auto at = heard_.find(id);
   return now - (at == heard_.end() ? since_ : std::max(since_, at->second));
 }
@@ -37,7 +37,7 @@ std::vector<metastore::MarkDead> Liveness::overdue(const metastore::State& state
   std::vector<metastore::MarkDead> marks;
   state.members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
     if (m->status != metastore::MemberStatus::alive || marking_.contains(m->id)) return;
-    if (silence(m->id, now) < timing_.dead_after) return;
+    if (heartbeat_age(m->id, now) < timing_.dead_after) return;
     marks.push_back({m->id, m->stamp});
     marking_.insert(m->id);
   });

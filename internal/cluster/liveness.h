@@ -52,10 +52,10 @@ class Liveness {
 
   // Whether a mark would be unjust now.
   bool recently_heard(const std::string& id, Nanos now) const {
-    return silence(id, now) < timing_.dead_after;
+    return heartbeat_age(id, now) < timing_.dead_after;
   }
   // How long ago the member was heard, or this node elected; what force-promote counts (moves.md).
-  Nanos silence(const std::string& id, Nanos now) const;
+  Nanos heartbeat_age(const std::string& id, Nanos now) const;
 
   void check_invariants(Nanos now) const;
 

@@ -55,7 +55,7 @@ TEST(Liveness, SilentMember_IsOverdueAfterThirtySeconds) {
   EXPECT_EQ(w.overdue(), "n3@3 ");
 }
 
-TEST(Liveness, Trap27_NewLeader_MarksNobodyOnWhatItInherited) {
+TEST(Liveness, NewLeader_MarksNobodyOnWhatItInherited) {
   World w;
   w.pass(10min, {});  // nobody was heard by the one before
   w.liveness.elected(w.now);
@@ -66,7 +66,7 @@ TEST(Liveness, Trap27_NewLeader_MarksNobodyOnWhatItInherited) {
   EXPECT_EQ(w.overdue(), "n1@1 n2@2 n3@3 ");
 }
 
-TEST(Liveness, Trap27_LeaderThatDidNotRun_GivesEverybodyTheWholeTimeAgain) {
+TEST(Liveness, LeaderThatDidNotRun_GivesEverybodyTheWholeTimeAgain) {
   World w;
   w.pass(10s, {"n1", "n2", "n3"});
   w.now += 5min;  // stopped and continued: nothing was listened to
@@ -77,7 +77,7 @@ TEST(Liveness, Trap27_LeaderThatDidNotRun_GivesEverybodyTheWholeTimeAgain) {
   EXPECT_EQ(w.overdue(), "n2@2 n3@3 ");
 }
 
-TEST(Liveness, Trap27_MarkOfAnOlderStamp_IsRefusedByApply) {
+TEST(Liveness, MarkOfAnOlderStamp_IsRefusedByApply) {
   World w;
   w.pass(30s, {"n1", "n2"});
   const auto marks = w.liveness.overdue(w.state, w.now);
@@ -120,7 +120,7 @@ TEST(Liveness, NewMember_HasTheWholeTimeFromTheElectionOrItsFirstWord) {
   w.liveness.heard("n4", w.now);
   w.pass(29s, {"n1", "n2", "n3"});
   EXPECT_EQ(w.overdue(), "");
-  EXPECT_EQ(w.liveness.silence("n4", w.now), 29s);
+  EXPECT_EQ(w.liveness.heartbeat_age("n4", w.now), 29s);
   w.pass(1s, {"n1", "n2", "n3"});
   EXPECT_EQ(w.overdue(), "n4@4 ");
 }

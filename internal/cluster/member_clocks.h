@@ -2,8 +2,8 @@
 // What time it is, by the wall clocks of the members as their leader hears of them: the latest time
 // that a majority of them have reached. So one clock that is ahead moves it for nobody, whoever
 // leads, and those that are behind only hold it back: things are kept too long then, not deleted
-// too early. A member that doubts its own clock says nothing (internal/node/trusted_clock.h); what
-// it said before is carried on. Pure.
+// too early. A member that doubts its own clock says nothing (internal/storage/trusted_clock.h);
+// what it said before is carried on. Pure.
 #include <algorithm>
 #include <functional>
 #include <map>

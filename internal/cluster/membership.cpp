@@ -16,10 +16,10 @@ Membership::Membership(Env& env, FormationHost& host, Consensus& consensus, peer
       formation_(
           env, host, caller, std::move(rules), std::move(addresses),
           [this] { return known_addresses(*consensus_.view()); }, options.formation),
-      desk_(env, consensus, leadership_, caller, node_, options.desk),
+      service_(env, consensus, leadership_, caller, node_, options.service),
       heartbeater_(
-          env, consensus, caller, desk_, [this] { return host_.member_info(); }, std::move(drain),
-          [this] { return others(); },
+          env, consensus, caller, service_, [this] { return host_.member_info(); },
+          std::move(drain), [this] { return others(); },
           [this](const wire::MemberRefusal& r) {
             env_.process.exit(kExitRemoved,
                               removed_text(node_, r.removed_at, r.removed_ms, host_.data_dir()));
@@ -44,10 +44,10 @@ std::vector<std::string> Membership::others() const {
 
 void Membership::add_routes(peer::Server& server) {
   formation_.add_routes(server);
-  desk_.add_routes(server);
+  service_.add_routes(server);
   // One that joined while this node was away may need its vote, with no configured peer left to say
   // where the answer goes.
-  desk_.on_heard([this](const peer::Sender& sender, const wire::MemberInfo& info) {
+  service_.on_heard([this](const peer::Sender& sender, const wire::MemberInfo& info) {
     const metastore::ViewPtr view = consensus_.view();
     if (view->members.contains(info.id) || configured_.contains(info.id)) return;
     auto at = parse_endpoint(info.cluster_addr);
@@ -141,7 +141,7 @@ Task<void> Membership::stop() {
   co_await heartbeater_.stop();
   co_await controller_.stop();
   co_await formation_.stop();
-  co_await desk_.stop();
+  co_await service_.stop();
 }
 
 Standing Membership::standing() const {
@@ -153,7 +153,7 @@ Standing Membership::standing() const {
   s.self_leads = s.leader == node_;
   s.caught_up = consensus_.caught_up();
   const metastore::ViewPtr view = consensus_.view();
-  s.founded_entry = !view->cluster_id.empty();
+  s.bootstrap_entry = !view->cluster_id.empty();
   const metastore::Member* own = view->members.find(node_);
   s.dead = own != nullptr && own->status == metastore::MemberStatus::dead;
   if (leaderless_since_) s.without_leader = env_.clock.mono() - *leaderless_since_;

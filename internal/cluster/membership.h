@@ -13,15 +13,15 @@
 
 #include "internal/cluster/addresses.h"
 #include "internal/cluster/controller.h"
-#include "internal/cluster/desk.h"
 #include "internal/cluster/formation.h"
 #include "internal/cluster/heartbeater.h"
+#include "internal/cluster/membership_service.h"
 
 namespace narad::cluster {
 
 struct MembershipOptions {
   FormationOptions formation;
-  DeskOptions desk;
+  MembershipServiceOptions service;
   HeartbeatOptions heartbeat;
   ControllerOptions controller;
   LivenessTiming liveness;
@@ -51,13 +51,13 @@ class Membership {
   Standing standing() const;
   const Heartbeater& heartbeats() const { return heartbeater_; }
   Heartbeater& heartbeats() { return heartbeater_; }
-  Desk& desk() { return desk_; }
+  MembershipService& service() { return service_; }
   Leadership& leadership() { return leadership_; }
   Balancer& balancer() { return controller_.balancer(); }
   const Balancer& balancer() const { return controller_.balancer(); }
   // How long this leader has not heard of the member; of no meaning while it does not lead.
-  Nanos silence(const std::string& node) const {
-    return leadership_.liveness.silence(node, env_.clock.mono());
+  Nanos heartbeat_age(const std::string& node) const {
+    return leadership_.liveness.heartbeat_age(node, env_.clock.mono());
   }
 
  private:
@@ -78,7 +78,7 @@ class Membership {
   AddressHints hints_;
   std::map<std::string, std::string> told_of_;  // peer -> what was said of it last
   Formation formation_;
-  Desk desk_;
+  MembershipService service_;
   Heartbeater heartbeater_;
   Controller controller_;
   std::optional<Nanos> leaderless_since_;

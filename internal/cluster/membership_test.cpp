@@ -18,14 +18,14 @@ TEST(Membership, ThreeEmptyNodes_FormOneCluster) {
   World w(3);
   ASSERT_TRUE(w.form());
   EXPECT_EQ(w.roles(), "n1 n2 n3");
-  EXPECT_EQ(w.setup("n1").formed, Formed::founded);
+  EXPECT_EQ(w.setup("n1").formed, Formed::bootstrapped);
   const std::uint64_t id = w.setup("n1").disk.cluster_id;
   EXPECT_NE(id, 0u);
   for (const char* n : {"n1", "n2", "n3"}) {
     EXPECT_EQ(w.setup(n).disk.cluster_id, id);
-    EXPECT_EQ(w.setup(n).disk.founding.size(), 3u);
+    EXPECT_EQ(w.setup(n).disk.bootstrap_members.size(), 3u);
   }
-  EXPECT_EQ(w.sky.state.cluster_id, to_hex16(id));
+  EXPECT_EQ(w.raft_group.state.cluster_id, to_hex16(id));
   EXPECT_EQ(w.member("n2")->cluster_addr, "host-n2:7943");
   ASSERT_TRUE(w.until([&] { return w.node("n3").membership.why_not_ready().empty(); }));
 }
@@ -44,7 +44,7 @@ TEST(Membership, SilentPeer_IsWaitedForAndNamed) {
   EXPECT_TRUE(w.until([&] { return w.all_started() && w.all_registered(); }));
 }
 
-TEST(Membership, Trap34_WipedMajorityThatComesUpFirst_FoundsNothing) {
+TEST(Membership, WipedMajorityThatComesUpFirst_FoundsNothing) {
   World w(3);
   ASSERT_TRUE(w.form());
   const std::uint64_t id = w.setup("n3").disk.cluster_id;
@@ -56,7 +56,7 @@ TEST(Membership, Trap34_WipedMajorityThatComesUpFirst_FoundsNothing) {
   w.sim.run_for(2min);
   EXPECT_EQ(w.setup("n1").disk.cluster_id, 0u) << "n3 may remember";
   EXPECT_EQ(w.setup("n2").disk.cluster_id, 0u);
-  w.sky.quorum = false;
+  w.raft_group.quorum = false;
   w.boot("n3");
   w.sim.run_for(1min);
   EXPECT_EQ(w.setup("n1").disk.cluster_id, id) << "they belong to it, and to no other";
@@ -64,7 +64,7 @@ TEST(Membership, Trap34_WipedMajorityThatComesUpFirst_FoundsNothing) {
   EXPECT_FALSE(w.setup("n1").started);
 }
 
-TEST(Membership, Trap28_Newcomer_BeginsAsANonVoterAndIsPromotedWhenItMakesTheNumberOdd) {
+TEST(Membership, Newcomer_BeginsAsANonVoterAndIsPromotedWhenItMakesTheNumberOdd) {
   World w(3);
   w.add("n4", {"n1", "n2", "n3", "n4"});
   w.add("n5", {"n1", "n2", "n3", "n5"});
@@ -86,7 +86,7 @@ TEST(Membership, JoiningThroughAFollower_IsPassedOnToTheLeader) {
   w.add("n4", {"n3", "n4"});  // knows one member, which does not lead
   for (const char* n : {"n1", "n2", "n3"}) w.boot(n);
   ASSERT_TRUE(w.until([&] { return w.all_started(); }));
-  ASSERT_NE(w.sky.leader, "n3");
+  ASSERT_NE(w.raft_group.leader, "n3");
   w.boot("n4");
   ASSERT_TRUE(w.until([&] { return w.setup("n4").started; }));
   EXPECT_EQ(w.roles(), "n1 n2 n3 n4L");
@@ -95,14 +95,14 @@ TEST(Membership, JoiningThroughAFollower_IsPassedOnToTheLeader) {
 TEST(Membership, EmptiedDisk_RejoinsAsANewReplicaInPlaceOfTheOld) {
   World w(3);
   ASSERT_TRUE(w.form());
-  ASSERT_NE(w.sky.leader, "n3");
+  ASSERT_NE(w.raft_group.leader, "n3");
   const ReplicaId old = w.setup("n3").disk.replica;
   w.kill("n3");
   w.wipe("n3");
   w.boot("n3");
   ASSERT_TRUE(w.until([&] { return w.setup("n3").started; }));
-  EXPECT_EQ(w.sky.configuration.find(old), nullptr);
-  EXPECT_NE(w.sky.configuration.find(w.setup("n3").disk.replica), nullptr);
+  EXPECT_EQ(w.raft_group.configuration.find(old), nullptr);
+  EXPECT_NE(w.raft_group.configuration.find(w.setup("n3").disk.replica), nullptr);
   ASSERT_TRUE(w.until([&] { return w.roles() == "n1 n2 n3"; })) << "promoted again";
 }
 
@@ -111,7 +111,7 @@ TEST(Membership, DEC_13_DrainingMemberWithAnEmptiedDisk_IsNotLetInBeforeItsWalIs
   World w(4);
   ASSERT_TRUE(w.form());
   w.kill("n4");
-  w.sky.apply(metastore::SetDraining{"n4", true});
+  w.raft_group.apply(metastore::SetDraining{"n4", true});
   w.wipe("n4");
   w.setup("n4").disk_id = "d2";
   w.boot("n4");
@@ -121,14 +121,15 @@ TEST(Membership, DEC_13_DrainingMemberWithAnEmptiedDisk_IsNotLetInBeforeItsWalIs
               HasSubstr("--wal-lost"));
   ASSERT_TRUE(
       w.until([&] { return w.member("n4")->status == metastore::MemberStatus::dead; }, 60s));
-  w.sky.apply(metastore::SetDraining{"n4", true, true});
+  w.raft_group.apply(metastore::SetDraining{"n4", true, true});
   EXPECT_TRUE(w.until([&] { return w.setup("n4").started; }, 60s));
 }
 
 TEST(Membership, DEC_13_AnotherDiskIsLetIn_WhatTheFormerSaidOfItsWalCountsNoMore) {
   World w(4);
   ASSERT_TRUE(w.form());
-  const auto& said = w.machine(w.sky.leader).component<TestNode>().membership.leadership().drains;
+  const auto& said =
+      w.machine(w.raft_group.leader).component<TestNode>().membership.leadership().drains;
   ASSERT_TRUE(w.until([&] { return said.contains("n4"); }));
   w.kill("n4");
   w.wipe("n4");
@@ -141,14 +142,14 @@ TEST(Membership, DEC_13_DrainingMemberThatLostOnlyItsMetastore_IsLetIn) {
   World w(4);
   ASSERT_TRUE(w.form());
   w.kill("n4");
-  w.sky.apply(metastore::SetDraining{"n4", true});
+  w.raft_group.apply(metastore::SetDraining{"n4", true});
   w.wipe("n4");  // the id of its disk stays
   w.boot("n4");
   EXPECT_TRUE(w.until([&] { return w.setup("n4").started; }, 60s));
 }
 
 TEST(Membership, SecondProcessUnderALivingId_IsRefused) {
-  Sky elsewhere;
+  FakeRaftGroup elsewhere;
   World w(3);
   w.add("m3", {"n1", "n2", "n3"});
   for (const char* n : {"n1", "n2", "n3"}) w.boot(n);
@@ -160,7 +161,7 @@ TEST(Membership, SecondProcessUnderALivingId_IsRefused) {
   w.machine("m3").boot([&](Env& env) { return std::make_shared<TestNode>(env, elsewhere, twin); });
   w.sim.run_for(30s);
   EXPECT_FALSE(twin.started);
-  EXPECT_NE(w.sky.configuration.find(rightful), nullptr);
+  EXPECT_NE(w.raft_group.configuration.find(rightful), nullptr);
   EXPECT_THAT(w.machine("m3").component<TestNode>().membership.why_not_ready().at(0),
               HasSubstr("is in use"));
 }
@@ -168,10 +169,10 @@ TEST(Membership, SecondProcessUnderALivingId_IsRefused) {
 TEST(Membership, NewAddress_IsTakenOverWithTheNextHeartbeat) {
   World w(3);
   ASSERT_TRUE(w.form());
-  const RaftIndex version = w.sky.state.versions.members;
+  const RaftIndex version = w.raft_group.state.versions.members;
   w.setup("n2").http_addr = "elsewhere:80";
   ASSERT_TRUE(w.until([&] { return w.member("n2")->http_addr == "elsewhere:80"; }, 11s));
-  EXPECT_GT(w.sky.state.versions.members, version);
+  EXPECT_GT(w.raft_group.state.versions.members, version);
 }
 
 TEST(Membership, Heartbeats_TellWhenAndWithWhichIndex) {
@@ -184,14 +185,14 @@ TEST(Membership, Heartbeats_TellWhenAndWithWhichIndex) {
     const Nanos age = w.machine(n).clock().boot() - last->sent_boot;
     EXPECT_LE(age, 6s) << n;
     EXPECT_GT(last->index, RaftIndex(0));
-    EXPECT_LE(last->index, w.sky.state.applied);
+    EXPECT_LE(last->index, w.raft_group.state.applied);
   }
 }
 
 TEST(Membership, SilentMember_IsMarkedDeadAfterThirtySecondsAndRevivedBeforeItIsAnswered) {
   World w(3);
   ASSERT_TRUE(w.form());
-  ASSERT_NE(w.sky.leader, "n3");
+  ASSERT_NE(w.raft_group.leader, "n3");
   w.sim.run_for(12s);
   w.machine("n3").pause();
   w.sim.run_for(24s);
@@ -207,14 +208,14 @@ TEST(Membership, SilentMember_IsMarkedDeadAfterThirtySecondsAndRevivedBeforeItIs
   EXPECT_EQ(w.member("n3")->status, MemberStatus::alive);
 }
 
-TEST(Membership, Trap27_NewLeader_MarksNobodyOnInheritedStamps) {
+TEST(Membership, NewLeader_MarksNobodyOnInheritedStamps) {
   World w(3);
   ASSERT_TRUE(w.form());
-  ASSERT_EQ(w.sky.leader, "n1");
+  ASSERT_EQ(w.raft_group.leader, "n1");
   // Nobody is heard for long: the cluster has no leader.
   w.kill("n1");
   w.sim.run_for(5min);
-  w.sky.elect("n2");
+  w.raft_group.elect("n2");
   w.sim.run_for(25s);
   EXPECT_EQ(w.member("n1")->status, MemberStatus::alive) << "not heard of, but not for long enough";
   EXPECT_EQ(w.member("n3")->status, MemberStatus::alive);
@@ -225,17 +226,17 @@ TEST(Membership, Trap27_NewLeader_MarksNobodyOnInheritedStamps) {
 
 // The heartbeat arrives while its member's dead mark is on its way: the answer waits for the mark
 // and revives, or the mark is refused. Either way an answered member is alive at the index named.
-TEST(Membership, Trap27_DeadMarkAgainstAFreshHeartbeat_EndsAlive) {
+TEST(Membership, DeadMarkAgainstAFreshHeartbeat_EndsAlive) {
   for (int late = 0; late < 40; ++late) {
     World w(2, static_cast<std::uint64_t>(late) + 1, 2);
     ASSERT_TRUE(w.form());
-    ASSERT_EQ(w.sky.leader, "n1");
-    w.sky.entry_takes = 300ms;
+    ASSERT_EQ(w.raft_group.leader, "n1");
+    w.raft_group.entry_takes = 300ms;
     w.machine("n2").pause();
     ASSERT_TRUE(w.until(
         [&] {
-          return w.sky.state.members.find("n2")->status == MemberStatus::dead ||
-                 w.node("n1").membership.silence("n2") >= 30s - 5ms * (late + 1);
+          return w.raft_group.state.members.find("n2")->status == MemberStatus::dead ||
+                 w.node("n1").membership.heartbeat_age("n2") >= 30s - 5ms * (late + 1);
         },
         60s));
     w.machine("n2").resume();
@@ -255,10 +256,10 @@ TEST(Membership, OneRound_ServesAllThatWait) {
   World w(3);
   ASSERT_TRUE(w.form());
   w.sim.run_for(3s);
-  const std::uint64_t before = w.node("n1").membership.desk().rounds();
+  const std::uint64_t before = w.node("n1").membership.service().rounds();
   const std::uint64_t heartbeats = 2 * 3 * 10;
   w.sim.run_for(std::chrono::seconds(5 * 2 * 10));
-  const std::uint64_t rounds = w.node("n1").membership.desk().rounds() - before;
+  const std::uint64_t rounds = w.node("n1").membership.service().rounds() - before;
   EXPECT_GT(rounds, 0u);
   EXPECT_LE(rounds, heartbeats);
 }
@@ -267,11 +268,11 @@ TEST(Membership, Stamps_AreOneEntryPerTenSecondsForAll) {
   World w(3);
   ASSERT_TRUE(w.form());
   w.sim.run_for(30s);
-  w.sky.proposals.clear();
+  w.raft_group.proposals.clear();
   w.sim.run_for(100s);
-  EXPECT_GE(w.sky.proposals.size(), 8u);
-  EXPECT_LE(w.sky.proposals.size(), 11u);
-  EXPECT_THAT(w.sky.proposals, ::testing::Each(std::string("heartbeats")));
+  EXPECT_GE(w.raft_group.proposals.size(), 8u);
+  EXPECT_LE(w.raft_group.proposals.size(), 11u);
+  EXPECT_THAT(w.raft_group.proposals, ::testing::Each(std::string("heartbeats")));
 }
 
 TEST(Membership, UnassignedPartitions_AreGivenOutOnceSomebodyIsThere) {
@@ -281,12 +282,12 @@ TEST(Membership, UnassignedPartitions_AreGivenOutOnceSomebodyIsThere) {
   topic.incarnation = Incarnation(7);
   topic.partitions = 300;
   topic.max_in_flight_per_partition = topic.max_acked_ahead_per_partition = 1;
-  w.sky.entry_takes = 50us;
-  w.sky.apply(topic);
+  w.raft_group.entry_takes = 50us;
+  w.raft_group.apply(topic);
   ASSERT_TRUE(w.form());
   const auto unassigned = [&] {
     std::size_t n = 0;
-    for (const auto& a : w.sky.state.topics.find("orders")->assignments) {
+    for (const auto& a : w.raft_group.state.topics.find("orders")->assignments) {
       n += a.owner_node.empty() ? 1 : 0;
     }
     return n;
@@ -297,9 +298,9 @@ TEST(Membership, UnassignedPartitions_AreGivenOutOnceSomebodyIsThere) {
 TEST(Membership, RemovedMember_IsToldAndEndsWithSeventySeven) {
   World w(4);
   ASSERT_TRUE(w.form());
-  ASSERT_NE(w.sky.leader, "n4");
-  w.sky.apply(metastore::SetDraining{"n4", true});
-  w.sky.apply(metastore::Leaving{"n4", w.member("n4")->drain_id});
+  ASSERT_NE(w.raft_group.leader, "n4");
+  w.raft_group.apply(metastore::SetDraining{"n4", true});
+  w.raft_group.apply(metastore::Leaving{"n4", w.member("n4")->drain_id});
   ASSERT_TRUE(w.until([&] { return w.member("n4") == nullptr; }));
   EXPECT_EQ(w.roles(), "n1 n2 n3") << "Raft first";
   ASSERT_TRUE(w.until([&] { return !w.machine("n4").up(); }, 30s));
@@ -308,12 +309,12 @@ TEST(Membership, RemovedMember_IsToldAndEndsWithSeventySeven) {
   EXPECT_THAT(w.machine("n4").last_exit()->why, HasSubstr("was removed from its cluster at 20"));
 }
 
-TEST(Membership, Trap33_RemovedMemberThatReturns_SaysWhenAndHow) {
+TEST(Membership, RemovedMemberThatReturns_SaysWhenAndHow) {
   World w(4);
   ASSERT_TRUE(w.form());
   w.kill("n4");
-  w.sky.apply(metastore::SetDraining{"n4", true});
-  w.sky.apply(metastore::Leaving{"n4", w.member("n4")->drain_id});
+  w.raft_group.apply(metastore::SetDraining{"n4", true});
+  w.raft_group.apply(metastore::Leaving{"n4", w.member("n4")->drain_id});
   ASSERT_TRUE(w.until([&] { return w.member("n4") == nullptr; }));
   // As it was, and with an emptied disk: the id does not come back.
   for (bool wiped : {false, true}) {
@@ -327,21 +328,21 @@ TEST(Membership, Trap33_RemovedMemberThatReturns_SaysWhenAndHow) {
   EXPECT_EQ(w.roles(), "n1 n2 n3");
 }
 
-TEST(Membership, Trap36_LeaderThatLeaves_HandsOverAndIsRemovedByTheNext) {
+TEST(Membership, LeaderThatLeaves_HandsOverAndIsRemovedByTheNext) {
   World w(3);
   ASSERT_TRUE(w.form());
-  ASSERT_EQ(w.sky.leader, "n1");
-  w.sky.apply(metastore::SetDraining{"n1", true});
-  w.sky.apply(metastore::Leaving{"n1", w.member("n1")->drain_id});
+  ASSERT_EQ(w.raft_group.leader, "n1");
+  w.raft_group.apply(metastore::SetDraining{"n1", true});
+  w.raft_group.apply(metastore::Leaving{"n1", w.member("n1")->drain_id});
   ASSERT_TRUE(w.until([&] { return w.member("n1") == nullptr; }));
-  EXPECT_EQ(w.sky.leader, "n2");
+  EXPECT_EQ(w.raft_group.leader, "n2");
   EXPECT_EQ(w.roles(), "n2 n3");
 }
 
 TEST(Membership, Stop_HandsLeadershipToAnother) {
   World w(3);
   ASSERT_TRUE(w.form());
-  ASSERT_EQ(w.sky.leader, "n1");
+  ASSERT_EQ(w.raft_group.leader, "n1");
   bool handed = false;
   TestNode& n = w.node("n1");
   struct Stop {
@@ -354,14 +355,14 @@ TEST(Membership, Stop_HandsLeadershipToAnother) {
   };
   n.group.spawn("stop", Stop::run(&n, &handed));
   ASSERT_TRUE(w.until([&] { return handed; }, 500ms));
-  EXPECT_EQ(w.sky.leader, "n2");
+  EXPECT_EQ(w.raft_group.leader, "n2");
 }
 
 TEST(Membership, NoQuorum_LeavesHeartbeatsUnansweredAndSaysWhy) {
   World w(3);
   ASSERT_TRUE(w.form());
   w.sim.run_for(5s);
-  w.sky.quorum = false;
+  w.raft_group.quorum = false;
   w.sim.run_for(20s);
   const auto why = w.node("n2").membership.why_not_ready();
   ASSERT_FALSE(why.empty());
@@ -390,14 +391,14 @@ TEST(Membership, AdmissionThatWasNeverCommitted_IsAskedForAgain) {
   ASSERT_EQ(w.roles(), "n1 n2 n3 n4L");
   const ReplicaId replica = w.setup("n4").disk.replica;
   w.kill("n4");
-  w.sky.configuration =
-      raft::apply(w.sky.configuration, {raft::ConfigurationChange::Kind::remove, replica, ""})
-          .value();
-  w.sky.state.members.erase("n4");
+  w.raft_group.configuration = raft::apply(w.raft_group.configuration,
+                                           {raft::ConfigurationChange::Kind::remove, replica, ""})
+                                   .value();
+  w.raft_group.state.members.erase("n4");
   w.boot("n4");
   ASSERT_TRUE(w.until([&] { return w.roles() == "n1 n2 n3 n4L" && w.all_registered(); }));
   EXPECT_EQ(w.setup("n4").formed, Formed::resumed);
-  EXPECT_NE(w.sky.configuration.find(replica), nullptr) << "as the replica it is";
+  EXPECT_NE(w.raft_group.configuration.find(replica), nullptr) << "as the replica it is";
   ASSERT_TRUE(w.until([&] { return w.node("n4").membership.why_not_ready().empty(); }));
 }
 
@@ -424,9 +425,9 @@ TEST(Membership, CrashAtAnyMomentOfForming_EndsInOneCluster) {
       w.boot(victim);
     }
     const bool formed = w.until([&] {
-      if (w.sky.leader.empty() && !w.sky.configuration.empty()) {
-        for (const raft::Member& m : w.sky.configuration.members()) {
-          if (w.sky.begun.contains(m.replica)) w.sky.elect(m.node);
+      if (w.raft_group.leader.empty() && !w.raft_group.configuration.empty()) {
+        for (const raft::Member& m : w.raft_group.configuration.members()) {
+          if (w.raft_group.begun.contains(m.replica)) w.raft_group.elect(m.node);
         }
       }
       return w.all_started() && w.all_registered();

@@ -48,12 +48,12 @@ bool holds(const Member& m, bool wal_lost) {
   return m.leaving || (m.draining && (!wal_lost || m.wal_lost));
 }
 
-Rooms rooms_of(const wire::LeaderFacts& facts) {
-  Rooms rooms;
+Capacities capacities_of(const wire::LeaderFacts& facts) {
+  Capacities capacities;
   for (const wire::MemberFacts& f : facts.members) {
-    if (!f.room.disks.empty()) rooms.emplace(f.id, f.room);
+    if (!f.capacity.disks.empty()) capacities.emplace(f.id, f.capacity);
   }
-  return rooms;
+  return capacities;
 }
 
 std::string standing_for_receiving(const Member& m) {
@@ -155,11 +155,11 @@ wire::LeaderFacts Operations::own_facts() const {
   consensus_.view()->members.for_each([&](const std::shared_ptr<const Member>& m) {
     wire::MemberFacts f;
     f.id = m->id;
-    f.silent_ms = millis(leadership_.liveness.silence(m->id, now));
+    f.silent_ms = millis(leadership_.liveness.heartbeat_age(m->id, now));
     const auto drain = leadership_.drains.find(m->id);
     if (drain != leadership_.drains.end()) f.drain = drain->second;
-    const auto room = leadership_.rooms.find(m->id);
-    if (room != leadership_.rooms.end()) f.room = room->second;
+    const auto capacity = leadership_.capacities.find(m->id);
+    if (capacity != leadership_.capacities.end()) f.capacity = capacity->second;
     if (own_status_ && m->id == node_) f = {m->id, 0, own_status_(), {}};
     facts.members.push_back(std::move(f));
   });
@@ -218,9 +218,9 @@ Task<Result<metastore::ViewPtr>> Operations::fresh_view() {
   co_return consensus_.view();
 }
 
-DrainPicture Operations::picture(const std::string& node, const wire::LeaderFacts* facts) const {
+DrainInputs Operations::inputs(const std::string& node, const wire::LeaderFacts* facts) const {
   const RaftView raft = consensus_.raft();
-  DrainPicture p;
+  DrainInputs p;
   p.configuration = raft.configuration;
   p.leader = raft.leader;
   p.leader_told = facts != nullptr;
@@ -246,8 +246,8 @@ Task<std::vector<DrainVerdict>> Operations::drains() {
   const Result<wire::LeaderFacts> facts = co_await this->facts();
   const metastore::ViewPtr view = consensus_.view();
   for (const std::string& id : draining_members(*view)) {
-    const DrainPicture seen = picture(id, facts ? &facts.value() : nullptr);
-    out.push_back(judge_drain(*view, id, seen, DrainAsked::during));
+    const DrainInputs seen = inputs(id, facts ? &facts.value() : nullptr);
+    out.push_back(check_drain(*view, id, seen, DrainAsked::during));
   }
   std::sort(out.begin(), out.end(),
             [](const DrainVerdict& a, const DrainVerdict& b) { return a.node < b.node; });
@@ -262,7 +262,7 @@ Task<Result<DrainVerdict>> Operations::verdict(std::string node, bool wal_lost) 
   const Member* member = view->members.find(node);
   if (member == nullptr) co_return no_member(node);
   const DrainAsked asked = member->draining ? DrainAsked::during : DrainAsked::before;
-  DrainVerdict verdict = judge_drain(*view, node, picture(node, &known), asked, wal_lost);
+  DrainVerdict verdict = check_drain(*view, node, inputs(node, &known), asked, wal_lost);
   if (holds(*member, wal_lost) || (!member->draining && verdict.hopeless())) co_return verdict;
   State after = *view;  // what its entry would come to (DEC-18)
   const auto entered =
@@ -281,7 +281,7 @@ Task<Result<DrainOutcome>> Operations::decommission(std::string node, bool wal_l
     out.accepted = out.already = out.removed = true;
     co_return out;
   }
-  out.verdict = judge_drain(*view, node, picture(node, nullptr), DrainAsked::before, wal_lost);
+  out.verdict = check_drain(*view, node, inputs(node, nullptr), DrainAsked::before, wal_lost);
   out.already = member->draining;
   if (holds(*member, wal_lost)) {
     out.accepted = true;
@@ -341,7 +341,7 @@ Task<Result<StopVerdict>> Operations::safe_to_stop(std::string node) {
   NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
   const metastore::ViewPtr view = consensus_.view();
   if (!view->members.contains(node)) co_return no_member(node);
-  co_return judge_stop(*view, node, consensus_.raft().configuration, known);
+  co_return check_stop(*view, node, consensus_.raft().configuration, known);
 }
 
 Task<Result<StopVerdict>> Operations::hold_for_stop(std::string node, std::uint64_t hold_ms) {
@@ -349,7 +349,7 @@ Task<Result<StopVerdict>> Operations::hold_for_stop(std::string node, std::uint6
     NARAD_CO_TRY(const metastore::ViewPtr view, co_await fresh_view());
     if (!view->members.contains(node)) co_return no_member(node);
     NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
-    StopVerdict verdict = judge_stop(*view, node, consensus_.raft().configuration, known);
+    StopVerdict verdict = check_stop(*view, node, consensus_.raft().configuration, known);
     if (!passes(verdict)) co_return verdict;
     metastore::Command entry =
         metastore::HoldMember{node, hold_ms, view->versions.members, env_.clock.wall_millis()};
@@ -408,22 +408,22 @@ Task<Result<RebalanceOutcome>> Operations::rebalance(bool dry_run) {
   }
   NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
   NARAD_CO_TRY(const metastore::ViewPtr view, co_await fresh_view());
-  const Silence silence = [&known](const std::string& node) -> Nanos {
+  const HeartbeatAge heartbeat_age = [&known](const std::string& node) -> Nanos {
     const wire::MemberFacts* f = known.find(node);
     return std::chrono::milliseconds(f == nullptr ? 0 : f->silent_ms);
   };
   RebalanceOutcome out;
   State after = *view;  // as it would be once those targets are taken back
   const auto clears =
-      targets_to_clear(after, consensus_.raft().configuration, silence, options_.targets);
+      targets_to_clear(after, consensus_.raft().configuration, heartbeat_age, options_.targets);
   for (const metastore::ClearTarget& c : clears) {
     (void)metastore::apply(after, after.applied.next(), c);
     out.cleared.push_back({{c.name, c.partition}, c.target_node, c.reason});
   }
   PlannerLimits limits =
       with_orders(options_.planner, after, env_.clock.wall_millis(), options_.hold_aborted);
-  const MovePlan plan = co_await plan_with_rooms(std::make_shared<const State>(after),
-                                                 std::move(limits), rooms_of(known), ask_size_);
+  const MovePlan plan = co_await plan_with_capacities(
+      std::make_shared<const State>(after), std::move(limits), capacities_of(known), ask_size_);
   out.wanted = plan.wanted;
   for (const metastore::SetTarget& m : plan.moves) {
     const Assignment* a = after.assignment(m.name, m.partition);
@@ -444,8 +444,8 @@ Task<Result<Explanation>> Operations::explain(TopicPartition partition) {
   const Result<wire::LeaderFacts> known = co_await facts();
   PlannerLimits limits =
       with_orders(options_.planner, *view, env_.clock.wall_millis(), options_.hold_aborted);
-  const MovePlan plan = co_await plan_with_rooms(
-      view, std::move(limits), known ? rooms_of(known.value()) : Rooms{}, ask_size_);
+  const MovePlan plan = co_await plan_with_capacities(
+      view, std::move(limits), known ? capacities_of(known.value()) : Capacities{}, ask_size_);
   const auto e = std::find_if(plan.explained.begin(), plan.explained.end(),
                               [&](const Explained& x) { return x.partition == partition; });
   Explanation out;

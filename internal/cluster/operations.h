@@ -88,7 +88,7 @@ class Operations {
   wire::LeaderFacts own_facts() const;
   Task<Result<wire::LeaderFacts>> facts();
   Task<Result<metastore::ViewPtr>> fresh_view();
-  DrainPicture picture(const std::string& node, const wire::LeaderFacts* facts) const;
+  DrainInputs inputs(const std::string& node, const wire::LeaderFacts* facts) const;
   Task<Result<metastore::CommandResult>> propose(metastore::Command command);
   Task<Result<StopVerdict>> wait_until_empty(metastore::Member held);
   Task<void> clear_moves_of(std::string node, RaftIndex drain_id);

@@ -22,12 +22,12 @@ class Operate : public ::testing::Test {
   void begin(int nodes) {
     world = std::make_unique<World>(3);
     ASSERT_TRUE(world->form());
-    ASSERT_EQ(world->sky.leader, "n1");
+    ASSERT_EQ(world->raft_group.leader, "n1");
     for (int i = 4; i <= nodes; ++i) join(cat("n", i));
     world->sim.run_for(2s);
   }
   World& w() { return *world; }
-  metastore::State& state() { return world->sky.state; }
+  metastore::State& state() { return world->raft_group.state; }
   void join(const std::string& id) {
     w().add(id, {"n1", "n2", "n3", id});
     w().boot(id);
@@ -40,10 +40,10 @@ class Operate : public ::testing::Test {
     c.incarnation = Incarnation(100 + state().applied.value());
     c.partitions = partitions;
     c.max_in_flight_per_partition = c.max_acked_ahead_per_partition = 1;
-    ASSERT_TRUE(w().sky.apply(c).done());
+    ASSERT_TRUE(w().raft_group.apply(c).done());
     for (std::uint32_t p = 0; p < partitions; ++p) {
       const Assignment& a = row(name, p);
-      w().sky.apply(
+      w().raft_group.apply(
           metastore::MarkUsed{name, a.incarnation, PartitionId(p), a.owner_node, a.owner_disk});
     }
   }
@@ -63,9 +63,10 @@ class Operate : public ::testing::Test {
       for (const MoveUnderWay& m : moves_under_way(state())) {
         const auto& [topic, p] = m.partition;
         const Assignment a = *state().assignment(topic, p);
-        w().sky.apply(metastore::ArmFreeze{topic, a.incarnation, p, a.owner_node, a.move_id});
-        w().sky.apply(metastore::CompleteMove{topic, a.incarnation, p, a.owner_node, a.move_id,
-                                              a.freeze_epoch + 1});
+        w().raft_group.apply(
+            metastore::ArmFreeze{topic, a.incarnation, p, a.owner_node, a.move_id});
+        w().raft_group.apply(metastore::CompleteMove{topic, a.incarnation, p, a.owner_node,
+                                                     a.move_id, a.freeze_epoch + 1});
       }
       return owned(id) == 0;
     }));
@@ -116,7 +117,7 @@ std::vector<std::string> rules(const DrainVerdict& v, bool hopeless_only = false
 TEST_F(Operate, DEC_17_TooFewVoters_IsRefusedAndNothingIsWritten) {
   begin(3);
   create("orders", 6);
-  w().sky.proposals.clear();
+  w().raft_group.proposals.clear();
   for (const char* at : {"n1", "n2"}) {
     const auto outcome = decommission(at, "n3");
     ASSERT_TRUE(outcome) << outcome.error().text();
@@ -124,7 +125,7 @@ TEST_F(Operate, DEC_17_TooFewVoters_IsRefusedAndNothingIsWritten) {
     EXPECT_THAT(rules(outcome.value().verdict, true), ::testing::ElementsAre("min_voters"));
   }
   EXPECT_FALSE(draining("n3"));
-  EXPECT_THAT(w().sky.proposals, Not(Contains("set_draining")));
+  EXPECT_THAT(w().raft_group.proposals, Not(Contains("set_draining")));
 }
 
 TEST_F(Operate, DEC_17_DeadOwner_IsRefusedWithEveryReasonAtOnce) {
@@ -142,7 +143,7 @@ TEST_F(Operate, DEC_17_DeadOwner_IsRefusedWithEveryReasonAtOnce) {
 TEST_F(Operate, DEC_18_DryRun_GivesTheVerdictOfAnOrderAndChangesNothing) {
   begin(4);
   create("orders", 8);
-  w().sky.proposals.clear();
+  w().raft_group.proposals.clear();
   for (const char* at : {"n1", "n2"}) {
     const auto seen = verdict(at, "n4");
     ASSERT_TRUE(seen) << seen.error().text();
@@ -152,7 +153,7 @@ TEST_F(Operate, DEC_18_DryRun_GivesTheVerdictOfAnOrderAndChangesNothing) {
     EXPECT_THAT(rules(seen.value()), ::testing::ElementsAre("owns_partitions"));
   }
   EXPECT_FALSE(draining("n4"));
-  EXPECT_THAT(w().sky.proposals, Not(Contains("set_draining")));
+  EXPECT_THAT(w().raft_group.proposals, Not(Contains("set_draining")));
   EXPECT_THAT(moves_under_way(state()), IsEmpty());
   EXPECT_TRUE(decommission("n2", "n4").value().accepted);
 }
@@ -228,8 +229,8 @@ TEST_F(Operate, WhoIsNoMember_IsNotFound) {
 
 TEST_F(Operate, WithoutALeader_NothingIsPromised) {
   begin(4);
-  w().sky.leader.clear();
-  w().sky.tell_all();
+  w().raft_group.leader.clear();
+  w().raft_group.tell_all();
   EXPECT_EQ(decommission("n2", "n4").error().code(), Errc::unavailable);
   EXPECT_EQ(verdict("n2", "n4").error().code(), Errc::unavailable);
   EXPECT_EQ(ask("n2", on("n2").cancel("n4")).error().code(), Errc::unavailable);
@@ -288,7 +289,7 @@ TEST_F(Operate, Cancelled_ADrainLeavesAnOperatorsMoveAlone) {
   ASSERT_TRUE(w().until([&] { return moves_under_way(state()).size() == 2; }));
   const MoveUnderWay first = moves_under_way(state()).front();
   const Assignment& a = row("orders", first.partition.partition.value());
-  ASSERT_TRUE(w().sky
+  ASSERT_TRUE(w().raft_group
                   .apply(metastore::SetTarget{"orders", a.incarnation, first.partition.partition,
                                               "n4", a.move_id, first.to == "n1" ? "n2" : "n1",
                                               a.target_disk, "operator"})
@@ -318,8 +319,8 @@ TEST_F(Operate, SafeToStop_IsTheSameWhicheverNodeIsAsked) {
     EXPECT_EQ(not_now.value().reasons[0].rule, StopRule::owns_partitions);
   }
   EXPECT_EQ(ask("n2", on("n2").safe_to_stop("n9")).error().code(), Errc::not_found);
-  w().sky.leader.clear();
-  w().sky.tell_all();
+  w().raft_group.leader.clear();
+  w().raft_group.tell_all();
   EXPECT_EQ(ask("n2", on("n2").safe_to_stop(spare)).error().code(), Errc::unavailable);
 }
 

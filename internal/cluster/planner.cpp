@@ -32,7 +32,7 @@ struct Receiver {
 class Planner {
  public:
   Planner(const State& state, const PlannerLimits& limits)
-      : state_(state), limits_(limits), room_(limits.room) {}
+      : state_(state), limits_(limits), capacity_(limits.capacity) {}
 
   MovePlan run() {
     find_receivers();
@@ -55,13 +55,14 @@ class Planner {
   }
 
   bool is_full(const std::string& node, const std::string& disk) const {
-    const auto room = room_.find({node, disk});
-    return limits_.full.contains({node, disk}) || (room != room_.end() && room->second == 0);
+    const auto capacity = capacity_.find({node, disk});
+    return limits_.full.contains({node, disk}) ||
+           (capacity != capacity_.end() && capacity->second == 0);
   }
   // What is not known counts as enough.
   bool fits(const std::string& node, const std::string& disk, std::uint64_t bytes) const {
-    const auto room = room_.find({node, disk});
-    return room == room_.end() || room->second >= bytes;
+    const auto capacity = capacity_.find({node, disk});
+    return capacity == capacity_.end() || capacity->second >= bytes;
   }
   std::uint64_t size_of(const Item& item) const {
     const auto size = limits_.sizes.find(item.partition);
@@ -214,8 +215,9 @@ class Planner {
     const std::string disk = *emptiest_disk(*target, need_of(item));
     ++target->count;
     ++target->on_disk[disk];
-    if (const auto room = room_.find({target->member->id, disk}); room != room_.end()) {
-      room->second -= size_of(item);
+    if (const auto capacity = capacity_.find({target->member->id, disk});
+        capacity != capacity_.end()) {
+      capacity->second -= size_of(item);
     }
     if (!take_slot(item)) {
       explained.verdict = Verdict::waits;
@@ -299,7 +301,7 @@ class Planner {
 
   const State& state_;
   const PlannerLimits& limits_;
-  std::map<std::pair<std::string, std::string>, std::uint64_t> room_;  // what this plan leaves
+  std::map<std::pair<std::string, std::string>, std::uint64_t> capacity_;  // what this plan leaves
   std::map<std::string, Receiver> receivers_;
   std::vector<Item> homeless_;  // that cannot stay where they are
   bool room_lacks_ = false;     // somebody gets less than a share for lack of room

@@ -43,7 +43,7 @@ struct PlannerLimits {
   // Disks (of a node) that had no room for a partition a short while ago: they get none.
   std::set<std::pair<std::string, std::string>> full{};
   // Bytes that disks have room for, and that partitions take, as far as they are known (rooms.h).
-  std::map<std::pair<std::string, std::string>, std::uint64_t> room{};
+  std::map<std::pair<std::string, std::string>, std::uint64_t> capacity{};
   std::map<TopicPartition, std::uint64_t> sizes{};
 };
 

@@ -136,7 +136,7 @@ TEST(Planner, PLN_2_PLN_3_RemaindersStayWithThoseWhoHoldMost) {
   EXPECT_EQ(c.owned(), (Counts{{"a", 3}, {"b", 3}, {"c", 2}, {"d", 2}}));
 }
 
-TEST(Planner, Trap30_PLN_5_WhileMovesRun_PlansNothingThatIsUnderWayAndNothingBack) {
+TEST(Planner, PLN_5_WhileMovesRun_PlansNothingThatIsUnderWayAndNothingBack) {
   Cluster c;
   for (const char* id : {"a", "b"}) c.join(id);
   c.create("orders", 12);
@@ -281,7 +281,7 @@ TEST(Planner, DEC_2_DrainingNode_ShedsEverythingEvenly) {
   EXPECT_EQ(c.owned(), (Counts{{"a", 4}, {"b", 4}, {"c", 4}, {"d", 0}}));
 }
 
-TEST(Planner, G57_NeverUsed_TakeNoPlaceOfAMoveAndLeaveInAFewPasses) {
+TEST(Planner, NeverUsed_TakeNoPlaceOfAMoveAndLeaveInAFewPasses) {
   Cluster c;
   c.checks = false;  // large
   c.join("a");
@@ -309,7 +309,7 @@ TEST(Planner, G57_NeverUsed_TakeNoPlaceOfAMoveAndLeaveInAFewPasses) {
 }
 
 // What PLN-8 keeps from moving is what cannot be copied.
-TEST(Planner, G57_NeverUsedOfADeadNodeThatIsToGo_AreGivenAway) {
+TEST(Planner, NeverUsedOfADeadNodeThatIsToGo_AreGivenAway) {
   Cluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create("orders", 9);
@@ -368,7 +368,7 @@ TEST(Planner, TwoDrainsAtOnce_EmptyBoth) {
   EXPECT_EQ(c.owned(), (Counts{{"a", 6}, {"b", 6}, {"c", 0}, {"d", 0}}));
 }
 
-TEST(Planner, Trap66_FullDisk_GetsNothingAndTheOthersShareTheRest) {
+TEST(Planner, FullDisk_GetsNothingAndTheOthersShareTheRest) {
   Cluster c;
   for (const char* id : {"a", "b"}) c.join(id);
   c.create("orders", 8);
@@ -387,7 +387,7 @@ TEST(Planner, Trap66_FullDisk_GetsNothingAndTheOthersShareTheRest) {
   EXPECT_EQ(plan_moves(c.state).wanted, 2u) << "once there is room again";
 }
 
-TEST(Planner, Trap66_EverybodyIsFull_ADrainSaysSo) {
+TEST(Planner, EverybodyIsFull_ADrainSaysSo) {
   Cluster c;
   for (const char* id : {"a", "b"}) c.join(id);
   c.create("orders", 2);
@@ -402,13 +402,13 @@ TEST(Planner, Trap66_EverybodyIsFull_ADrainSaysSo) {
 }
 
 // Of what d lacks it gets what it has room for, and the others keep what is too large for it.
-TEST(Planner, Trap66_DiskWithLittleRoom_GetsThePartitionsThatFit) {
+TEST(Planner, DiskWithLittleRoom_GetsThePartitionsThatFit) {
   Cluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create("orders", 12);
   c.join("d");
   PlannerLimits limits;
-  limits.room[{"d", "d1"}] = 25;
+  limits.capacity[{"d", "d1"}] = 25;
   for (std::uint32_t p = 0; p < 12; ++p)
     limits.sizes[{"orders", PartitionId(p)}] = p < 3 ? 10 : 100;
   const MovePlan plan = plan_moves(c.state, limits);
@@ -419,18 +419,18 @@ TEST(Planner, Trap66_DiskWithLittleRoom_GetsThePartitionsThatFit) {
   }
 }
 
-TEST(Planner, Trap66_DrainWhoseShareFitsNowhereElse_GoesWhereThereIsRoom) {
+TEST(Planner, DrainWhoseShareFitsNowhereElse_GoesWhereThereIsRoom) {
   Cluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create("orders", 6);
   c.drain("a");
   PlannerLimits limits;
-  limits.room[{"b", "d1"}] = 5;
+  limits.capacity[{"b", "d1"}] = 5;
   for (std::uint32_t p = 0; p < 6; ++p) limits.sizes[{"orders", PartitionId(p)}] = 10;
   const MovePlan plan = plan_moves(c.state, limits);
   ASSERT_EQ(plan.moves.size(), 2u);
   for (const auto& move : plan.moves) EXPECT_EQ(move.target_node, "c") << "evenness comes second";
-  limits.room[{"c", "d1"}] = 15;
+  limits.capacity[{"c", "d1"}] = 15;
   std::size_t told = 0;
   for (const Explained& e : plan_moves(c.state, limits).explained) {
     told += e.verdict == Verdict::no_room ? 1 : 0;
@@ -438,26 +438,26 @@ TEST(Planner, Trap66_DrainWhoseShareFitsNowhereElse_GoesWhereThereIsRoom) {
   EXPECT_EQ(told, 1u) << "there is room for one of the two";
 }
 
-TEST(Planner, Trap66_NewPartitionsOnAFullDisk_GoElsewhereBeforeTheirFirstRecord) {
+TEST(Planner, NewPartitionsOnAFullDisk_GoElsewhereBeforeTheirFirstRecord) {
   Cluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create_unused("orders", 6);
   PlannerLimits limits;
-  limits.room[{"b", "d1"}] = 0;
+  limits.capacity[{"b", "d1"}] = 0;
   const MovePlan plan = plan_moves(c.state, limits);
   ASSERT_EQ(plan.moves.size(), 2u);
   for (const auto& move : plan.moves) EXPECT_EQ(move.reason, kDiskFull);
   c.settle(limits);
   EXPECT_EQ(c.owned(), (Counts{{"a", 3}, {"b", 0}, {"c", 3}}));
-  limits.room[{"b", "d1"}] = 1;
+  limits.capacity[{"b", "d1"}] = 1;
   EXPECT_TRUE(plan_moves(c.state, limits).moves.empty()) << "a little room brings none back";
-  limits.room[{"b", "d1"}] = kRoomForNew;
+  limits.capacity[{"b", "d1"}] = kRoomForNew;
   EXPECT_EQ(plan_moves(c.state, limits).moves.size(), 2u);
-  for (const char* id : {"a", "b", "c"}) limits.room[{id, "d1"}] = 0;
+  for (const char* id : {"a", "b", "c"}) limits.capacity[{id, "d1"}] = 0;
   EXPECT_TRUE(plan_moves(c.state, limits).moves.empty()) << "nobody has room: they stay";
 }
 
-TEST(Planner, Trap66_NewPartitionsStay_WhereAnOperatorPutThemOrOnlyALargeOneWasRefused) {
+TEST(Planner, NewPartitionsStay_WhereAnOperatorPutThemOrOnlyALargeOneWasRefused) {
   Cluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create_unused("orders", 6);
@@ -465,7 +465,7 @@ TEST(Planner, Trap66_NewPartitionsStay_WhereAnOperatorPutThemOrOnlyALargeOneWasR
   refused.full = {{"b", "d1"}};
   EXPECT_TRUE(plan_moves(c.state, refused).moves.empty());
   PlannerLimits ordered;
-  ordered.room[{"b", "d1"}] = 0;
+  ordered.capacity[{"b", "d1"}] = 0;
   for (std::uint32_t p = 0; p < 6; ++p) ordered.pinned.insert({"orders", PartitionId(p)});
   EXPECT_TRUE(plan_moves(c.state, ordered).moves.empty());
 }

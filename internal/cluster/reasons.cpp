@@ -11,7 +11,7 @@ std::vector<std::string> why_not_ready(const Standing& s) {
       return {"membership: asking the configured peers"};
     case Phase::waiting:
       return {cat("membership: ", s.detail)};
-    case Phase::founding:
+    case Phase::bootstrapping:
       return {"membership: founding a cluster"};
     case Phase::joining:
       return {cat("membership: joining cluster", which,
@@ -28,7 +28,7 @@ std::vector<std::string> why_not_ready(const Standing& s) {
             ": a majority of its voters must be up and reach each other"));
   } else if (!s.caught_up) {
     out.push_back(cat("catching up with the metadata of leader ", s.leader));
-  } else if (!s.founded_entry) {
+  } else if (!s.bootstrap_entry) {
     out.push_back("the first entry of the cluster is not applied yet");
   }
   if (!s.heartbeat.empty() && !s.leader.empty()) out.push_back(cat("heartbeat: ", s.heartbeat));

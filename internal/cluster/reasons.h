@@ -12,12 +12,12 @@ namespace narad::cluster {
 
 struct Standing {
   enum class Phase : std::uint8_t {
-    starting,  // nobody was asked yet
-    waiting,   // `detail` says for whom
-    founding,  // writing the beginning of the cluster
-    joining,   // asked to be let in; `detail` is the last answer
-    member,    // admitted
-    removed,   // `detail` says when and what to do
+    starting,       // nobody was asked yet
+    waiting,        // `detail` says for whom
+    bootstrapping,  // writing the beginning of the cluster
+    joining,        // asked to be let in; `detail` is the last answer
+    member,         // admitted
+    removed,        // `detail` says when and what to do
   };
   Phase phase = Phase::starting;
   std::string detail;
@@ -25,10 +25,10 @@ struct Standing {
   std::string leader;  // node id; empty: none known
   bool self_leads = false;
   bool caught_up = false;
-  bool founded_entry = false;  // the metastore of this node knows its cluster id
-  bool dead = false;           // this node's own member row says dead
-  Nanos without_leader{0};     // for how long none has been known
-  std::string heartbeat;       // why the last heartbeat was not answered; empty: it was
+  bool bootstrap_entry = false;  // the metastore of this node knows its cluster id
+  bool dead = false;             // this node's own member row says dead
+  Nanos without_leader{0};       // for how long none has been known
+  std::string heartbeat;         // why the last heartbeat was not answered; empty: it was
 };
 
 // Empty: as far as membership goes the node is ready.

@@ -14,7 +14,7 @@ using metastore::MemberStatus;
 using metastore::State;
 
 // So many of a kind, and the first of them in words.
-struct Found {
+struct Bootstrap {
   std::uint64_t count = 0;
   std::string first;
   void add(std::string text) {
@@ -33,10 +33,10 @@ class Judge {
 
   StopVerdict run() {
     look_at_partitions();
-    judge_partitions();
-    judge_moves();
-    judge_messages();
-    judge_votes();
+    check_partitions();
+    check_moves();
+    check_messages();
+    check_votes();
     const Member& own = *state_.members.find(node_);
     if (own.held() && verdict_.safe()) verdict_.held_until = own.held_until();
     return std::move(verdict_);
@@ -73,7 +73,7 @@ class Judge {
     });
   }
 
-  void judge_partitions() {
+  void check_partitions() {
     if (owned_.count == 0) return;
     keep(StopRule::owns_partitions,
          cat("has the only copy of ", counted(owned_.count, "partition", "partitions"),
@@ -82,7 +82,7 @@ class Judge {
              "narad cluster decommission moves all of them off, narad cluster moves start one"));
   }
 
-  void judge_moves() {
+  void check_moves() {
     if (sources_.count > 0) {
       keep(StopRule::move_source,
            cat("is the source of ", counted(sources_.count, "move", "moves"), " ",
@@ -101,7 +101,7 @@ class Judge {
   }
 
   // What it took from clients and has not handed over.
-  void judge_messages() {
+  void check_messages() {
     const wire::MemberFacts* f = facts_.find(node_);
     if (f == nullptr || !f->drain || f->silent_ms > kAnswersWithinMs) {
       keep(StopRule::unreachable,
@@ -136,7 +136,7 @@ class Judge {
     return f != nullptr && f->drain && f->silent_ms <= kAnswersWithinMs;
   }
 
-  void judge_votes() {
+  void check_votes() {
     const raft::Member* own = configuration_.find_node(node_);
     if (own == nullptr || own->role != raft::MemberRole::voter) return;
     std::size_t voters = 0, there = 0;
@@ -163,13 +163,13 @@ class Judge {
   const std::string& node_;
   const raft::Configuration& configuration_;
   const wire::LeaderFacts& facts_;
-  Found owned_, sources_, inbound_, rescues_;
+  Bootstrap owned_, sources_, inbound_, rescues_;
   StopVerdict verdict_;
 };
 
 }  // namespace
 
-StopVerdict judge_stop(const State& state, const std::string& node,
+StopVerdict check_stop(const State& state, const std::string& node,
                        const raft::Configuration& configuration, const wire::LeaderFacts& facts) {
   NARAD_ASSERT(state.members.contains(node), node);
   return Judge(state, node, configuration, facts).run();

@@ -17,7 +17,7 @@ namespace narad::cluster {
 inline constexpr std::uint64_t kAnswersWithinMs = 10'000;
 
 // REQUIRES: `node` is a member. `facts`: of the leader.
-StopVerdict judge_stop(const metastore::State& state, const std::string& node,
+StopVerdict check_stop(const metastore::State& state, const std::string& node,
                        const raft::Configuration& configuration, const wire::LeaderFacts& facts);
 
 }  // namespace narad::cluster

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "internal/cluster/town_for_test.h"
+#include "internal/cluster/members_for_test.h"
 
 namespace narad::cluster {
 namespace {
@@ -13,10 +13,10 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 // A leader that has heard of everybody a second ago, and of nothing left in their WALs.
-struct Quiet : Town {
+struct Quiet : MembersFixture {
   wire::LeaderFacts facts;
 
-  explicit Quiet(int voters, int learners = 0) : Town(voters, learners) {
+  explicit Quiet(int voters, int learners = 0) : MembersFixture(voters, learners) {
     facts.leader = "n1";
     state.members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
       facts.members.push_back({m->id, 1000, wire::DrainStatus{RaftIndex(0), false, 0, true, 0}});
@@ -29,7 +29,7 @@ struct Quiet : Town {
     NARAD_ASSERT(false, id);
   }
   StopVerdict judge(const std::string& id) const {
-    return judge_stop(state, id, picture.configuration, facts);
+    return check_stop(state, id, inputs.configuration, facts);
   }
   std::vector<std::string> rules(const std::string& id) const {
     std::vector<std::string> out;

@@ -40,7 +40,8 @@ bool lost(const State& state, const std::string& node) {
 
 // Why the target is to be taken back, or empty.
 std::string_view why_clear(const State& state, const raft::Configuration& configuration,
-                           const Silence& silence, const TargetRules& rules, const Assignment& a) {
+                           const HeartbeatAge& heartbeat_age, const TargetRules& rules,
+                           const Assignment& a) {
   const Member* target = state.members.find(a.target_node);
   if (target == nullptr) return "target_not_member";
   const auto& disks = target->disks;
@@ -48,7 +49,7 @@ std::string_view why_clear(const State& state, const raft::Configuration& config
   if (no_disk && !lost(state, a.owner_node)) return "target_disk_missing";
   const bool dead = target->status == MemberStatus::dead;
   // With both of them dead the target may be the one that comes back, with all of it.
-  const bool long_dead = dead && silence(target->id) > rules.dead_target_abort_after;
+  const bool long_dead = dead && heartbeat_age(target->id) > rules.dead_target_abort_after;
   if (long_dead && !lost(state, a.owner_node)) return "target_dead";
   if (!dead && !target->draining) return {};
   if (configuration.find_node(target->id) == nullptr) return "target_outside_raft";
@@ -60,11 +61,11 @@ std::string_view why_clear(const State& state, const raft::Configuration& config
 
 std::vector<metastore::ClearTarget> targets_to_clear(const State& state,
                                                      const raft::Configuration& configuration,
-                                                     const Silence& silence,
+                                                     const HeartbeatAge& heartbeat_age,
                                                      const TargetRules& rules) {
   std::vector<metastore::ClearTarget> clears;
   for_each_move(state, [&](const TopicPartition& tp, const Assignment& a) {
-    const std::string_view why = why_clear(state, configuration, silence, rules, a);
+    const std::string_view why = why_clear(state, configuration, heartbeat_age, rules, a);
     if (why.empty()) return;
     clears.push_back(
         {tp.topic, a.incarnation, tp.partition, a.target_node, a.move_id, std::string(why)});

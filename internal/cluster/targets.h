@@ -17,7 +17,7 @@ namespace narad::cluster {
 
 // How long the leader has not heard of a member, on its own clock, since its own election at the
 // earliest.
-using Silence = std::function<Nanos(const std::string& node)>;
+using HeartbeatAge = std::function<Nanos(const std::string& node)>;
 
 struct TargetRules {
   Nanos dead_target_abort_after = std::chrono::minutes(2);
@@ -35,7 +35,7 @@ struct TargetRules {
 // It never endangers data: the owner stays what it was.
 std::vector<metastore::ClearTarget> targets_to_clear(const metastore::State& state,
                                                      const raft::Configuration& configuration,
-                                                     const Silence& silence,
+                                                     const HeartbeatAge& heartbeat_age,
                                                      const TargetRules& rules);
 
 inline constexpr Nanos kHoldAborted = std::chrono::minutes(5);

@@ -48,9 +48,9 @@ struct Case {
   void join(const std::string& id) {
     run(metastore::RegisterMember{id, "h", "c", "b", {"d1"}, UnixMillis(1)});
   }
-  void die(const std::string& id, Nanos silence) {
+  void die(const std::string& id, Nanos heartbeat_age) {
     run(metastore::MarkDead{id, state.members.find(id)->stamp});
-    silent[id] = silence;
+    silent[id] = heartbeat_age;
   }
   const Assignment& row() const { return *state.assignment("orders", PartitionId(0)); }
   void move(const std::string& to) {
@@ -60,8 +60,8 @@ struct Case {
   }
   // Why the move is called off; empty if it goes on.
   std::string why() {
-    const Silence silence = [this](const std::string& node) { return silent[node]; };
-    const auto clears = targets_to_clear(state, configuration, silence, TargetRules{});
+    const HeartbeatAge heartbeat_age = [this](const std::string& node) { return silent[node]; };
+    const auto clears = targets_to_clear(state, configuration, heartbeat_age, TargetRules{});
     if (clears.empty()) return {};
     EXPECT_EQ(clears.size(), 1u);
     EXPECT_EQ(clears[0].move_id, row().move_id);
@@ -162,7 +162,7 @@ TEST(Targets, ABT_5_PartitionsOfAbortedMoves_AreHeldForAWhile) {
   EXPECT_TRUE(held_partitions(c.state, UnixMillis(2'300'000)).empty());
 }
 
-TEST(Targets, Trap66_DiskThatGaveAMoveBack_GetsNoneForAWhile) {
+TEST(Targets, DiskThatGaveAMoveBack_GetsNoneForAWhile) {
   Case c;
   c.move("d");
   ASSERT_TRUE(

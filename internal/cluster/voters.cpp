@@ -16,7 +16,7 @@ bool may_vote(const metastore::State& state, const std::string& node) {
 }
 
 // A majority of the voters, `more` of them being promoted learners that are reachable, answers.
-bool majority_answers(const VoterPicture& p, std::size_t more) {
+bool majority_answers(const VoterInputs& p, std::size_t more) {
   std::size_t voters = more, there = more;
   for (const raft::Member& m : p.configuration.members()) {
     if (m.role != MemberRole::voter) continue;
@@ -37,7 +37,7 @@ bool gives_up_its_vote(const metastore::State& state, const std::string& node) {
 
 }  // namespace
 
-std::optional<raft::ConfigurationChange> next_promotion(const VoterPicture& p,
+std::optional<raft::ConfigurationChange> next_promotion(const VoterInputs& p,
                                                         const metastore::State& state) {
   std::vector<ReplicaId> ready;
   for (ReplicaId id : p.caught_up) {
@@ -58,7 +58,7 @@ std::optional<raft::ConfigurationChange> next_promotion(const VoterPicture& p,
   return raft::ConfigurationChange{raft::ConfigurationChange::Kind::promote, next, ""};
 }
 
-ReplicaId heir(const VoterPicture& p, const metastore::State& state) {
+ReplicaId transferee(const VoterInputs& p, const metastore::State& state) {
   const raft::Member* best = nullptr;
   bool best_drains = false;
   for (const raft::Member& m : p.configuration.members()) {
@@ -78,7 +78,7 @@ ReplicaId heir(const VoterPicture& p, const metastore::State& state) {
   return best == nullptr ? ReplicaId() : best->replica;
 }
 
-Departure next_departure(const VoterPicture& p, const metastore::State& state, UnixMillis wall) {
+Departure next_departure(const VoterInputs& p, const metastore::State& state, UnixMillis wall) {
   for (const raft::Member& m : p.configuration.members()) {
     const metastore::Member* member = state.members.find(m.node);
     const bool goes = state.tombstones.contains(m.node) || (member != nullptr && member->leaving);
@@ -86,7 +86,7 @@ Departure next_departure(const VoterPicture& p, const metastore::State& state, U
     if (m.replica == p.self) return HandOver{};
     // Never the last voter, and never so that no majority of the rest answers.
     if (m.role == MemberRole::voter) {
-      VoterPicture rest = p;
+      VoterInputs rest = p;
       auto without =
           raft::apply(p.configuration, {raft::ConfigurationChange::Kind::remove, m.replica, ""});
       if (!without) continue;

@@ -13,7 +13,7 @@
 
 namespace narad::cluster {
 
-struct VoterPicture {
+struct VoterInputs {
   raft::Configuration configuration;
   raft::ReplicaId self;                    // the leader
   std::set<raft::ReplicaId> reachable;     // heard within an election time; the leader included
@@ -27,7 +27,7 @@ struct VoterPicture {
 // majority of the voters is reachable, so that no commit waits for a node that is away. Voters that
 // are leaving, or drain and have nothing left, do not count: whoever is to vote in their place does
 // so before they go.
-std::optional<raft::ConfigurationChange> next_promotion(const VoterPicture& picture,
+std::optional<raft::ConfigurationChange> next_promotion(const VoterInputs& inputs,
                                                         const metastore::State& state);
 
 // What is next in taking out members that are leaving, in this order per member: its replica leaves
@@ -39,11 +39,10 @@ struct RemoveReplica {
 // The leader itself is leaving: hand leadership over first.
 struct HandOver {};
 using Departure = std::variant<std::monostate, RemoveReplica, HandOver, metastore::RemoveMember>;
-Departure next_departure(const VoterPicture& picture, const metastore::State& state,
-                         UnixMillis wall);
+Departure next_departure(const VoterInputs& inputs, const metastore::State& state, UnixMillis wall);
 
 // The best voter to hand leadership to: reachable, alive, not leaving, preferably not draining;
 // 0: nobody. Ties go to the lowest node id.
-raft::ReplicaId heir(const VoterPicture& picture, const metastore::State& state);
+raft::ReplicaId transferee(const VoterInputs& inputs, const metastore::State& state);
 
 }  // namespace narad::cluster

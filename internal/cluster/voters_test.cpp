@@ -16,27 +16,27 @@ using raft::ReplicaId;
 // "1 2 3 4L 5L": replicas by number, L a learner; the leader is the first.
 struct World {
   metastore::State state;
-  VoterPicture picture;
+  VoterInputs inputs;
 
   explicit World(int voters, int learners) {
     std::vector<raft::Member> members;
     for (int i = 1; i <= voters + learners; ++i) {
       const ReplicaId id(static_cast<std::uint64_t>(i));
       members.push_back({id, node(i), i <= voters ? MemberRole::voter : MemberRole::learner});
-      picture.reachable.insert(id);
-      if (i > voters) picture.caught_up.push_back(id);
+      inputs.reachable.insert(id);
+      if (i > voters) inputs.caught_up.push_back(id);
       apply(metastore::RegisterMember{node(i), "h", "c", "b", {"d"}, UnixMillis(1)});
     }
-    picture.self = ReplicaId(1);
-    picture.configuration = raft::Configuration::make(std::move(members)).value();
+    inputs.self = ReplicaId(1);
+    inputs.configuration = raft::Configuration::make(std::move(members)).value();
   }
   static std::string node(int i) { return cat("n", i); }
   metastore::CommandResult apply(const metastore::Command& c) {
     return metastore::apply(state, state.applied.next(), c);
   }
-  void away(int i) { picture.reachable.erase(ReplicaId(static_cast<std::uint64_t>(i))); }
+  void away(int i) { inputs.reachable.erase(ReplicaId(static_cast<std::uint64_t>(i))); }
   std::uint64_t promoted() const {
-    const auto change = next_promotion(picture, state);
+    const auto change = next_promotion(inputs, state);
     return change ? change->replica.value() : 0;
   }
   const metastore::Member& member(int i) const { return *state.members.find(node(i)); }
@@ -45,7 +45,7 @@ struct World {
     apply(metastore::Leaving{node(i), member(i).drain_id});
   }
   std::string departure() const {
-    const Departure d = next_departure(picture, state, UnixMillis(5));
+    const Departure d = next_departure(inputs, state, UnixMillis(5));
     if (const auto* r = std::get_if<RemoveReplica>(&d)) return cat("replica ", r->replica);
     if (const auto* m = std::get_if<metastore::RemoveMember>(&d)) return cat("member ", m->id);
     return std::holds_alternative<HandOver>(d) ? "hand over" : "";
@@ -62,16 +62,16 @@ TEST(Promotion, NumberOfVoters_BecomesOddOrStays) {
   EXPECT_EQ(World(5, 2).promoted(), 0u) << "five are enough";
 }
 
-TEST(Promotion, Trap28_LearnerThatIsAwayOrBehind_DoesNotRaiseTheQuorum) {
+TEST(Promotion, LearnerThatIsAwayOrBehind_DoesNotRaiseTheQuorum) {
   World w(2, 1);
-  w.picture.caught_up.clear();
+  w.inputs.caught_up.clear();
   EXPECT_EQ(w.promoted(), 0u);
   w = World(2, 1);
   w.away(3);
   EXPECT_EQ(w.promoted(), 0u);
 }
 
-TEST(Promotion, Trap28_QuorumThatWouldNeedASilentVoter_IsNotMade) {
+TEST(Promotion, QuorumThatWouldNeedASilentVoter_IsNotMade) {
   World w(4, 2);
   w.away(4);
   EXPECT_EQ(w.promoted(), 5u) << "three of five answer without it";
@@ -123,13 +123,13 @@ TEST(Promotion, EverySmallPicture_KeepsAMajorityWithinReach) {
         for (int i = 1; i <= voters + learners; ++i) {
           if ((away >> (i - 1)) & 1) w.away(i);
         }
-        const auto change = next_promotion(w.picture, w.state);
+        const auto change = next_promotion(w.inputs, w.state);
         if (!change) continue;
         ++promotions;
-        const auto after = raft::apply(w.picture.configuration, *change);
+        const auto after = raft::apply(w.inputs.configuration, *change);
         ASSERT_TRUE(after);
         std::size_t there = 0;
-        for (ReplicaId v : after.value().voters()) there += w.picture.reachable.contains(v) ? 1 : 0;
+        for (ReplicaId v : after.value().voters()) there += w.inputs.reachable.contains(v) ? 1 : 0;
         ASSERT_GE(there, after.value().voter_count() / 2 + 1);
         ASSERT_LE(after.value().voter_count(), 5u);
       }
@@ -143,19 +143,19 @@ TEST(Departure, LeavingMember_GoesFromRaftFirst) {
   EXPECT_EQ(w.departure(), "");
   w.leave(3);
   EXPECT_EQ(w.departure(), "replica 3");
-  w.picture.configuration = raft::apply(w.picture.configuration,
-                                        {raft::ConfigurationChange::Kind::remove, ReplicaId(3), ""})
-                                .value();
+  w.inputs.configuration = raft::apply(w.inputs.configuration,
+                                       {raft::ConfigurationChange::Kind::remove, ReplicaId(3), ""})
+                               .value();
   EXPECT_EQ(w.departure(), "member n3");
   w.apply(metastore::RemoveMember{"n3", w.member(3).drain_id, UnixMillis(5)});
   EXPECT_EQ(w.departure(), "");
 }
 
-TEST(Departure, Trap36_LeaderThatLeaves_HandsOverInsteadOfRemovingItself) {
+TEST(Departure, LeaderThatLeaves_HandsOverInsteadOfRemovingItself) {
   World w(3, 0);
   w.leave(1);
   EXPECT_EQ(w.departure(), "hand over");
-  EXPECT_EQ(heir(w.picture, w.state), ReplicaId(2));
+  EXPECT_EQ(transferee(w.inputs, w.state), ReplicaId(2));
 }
 
 TEST(Departure, RemovalThatWouldNeedASilentVoter_Waits) {
@@ -173,15 +173,15 @@ TEST(Departure, ReplicaOfARemovedMember_IsCleanedUp) {
   EXPECT_EQ(w.departure(), "replica 4");
 }
 
-TEST(Heir, LivingVoterThatStays_IsPreferred) {
+TEST(Transferee, LivingVoterThatStays_IsPreferred) {
   World w(3, 1);
-  EXPECT_EQ(heir(w.picture, w.state), ReplicaId(2));
+  EXPECT_EQ(transferee(w.inputs, w.state), ReplicaId(2));
   w.apply(metastore::SetDraining{"n2", true});
-  EXPECT_EQ(heir(w.picture, w.state), ReplicaId(3));
+  EXPECT_EQ(transferee(w.inputs, w.state), ReplicaId(3));
   w.away(3);
-  EXPECT_EQ(heir(w.picture, w.state), ReplicaId(2)) << "better one that drains than none";
+  EXPECT_EQ(transferee(w.inputs, w.state), ReplicaId(2)) << "better one that drains than none";
   w.away(2);
-  EXPECT_EQ(heir(w.picture, w.state), ReplicaId()) << "a learner leads nobody";
+  EXPECT_EQ(transferee(w.inputs, w.state), ReplicaId()) << "a learner leads nobody";
 }
 
 TEST(Placement, UnassignedPartitions_GoRoundTheReceivers) {
@@ -228,7 +228,7 @@ TEST(Reasons, EachPhase_SaysWhatIsMissing) {
   EXPECT_EQ(why_not_ready(s).at(0), "catching up with the metadata of leader n2");
   s.caught_up = true;
   EXPECT_EQ(why_not_ready(s).at(0), "the first entry of the cluster is not applied yet");
-  s.founded_entry = true;
+  s.bootstrap_entry = true;
   s.dead = true;
   EXPECT_EQ(why_not_ready(s).size(), 1u);
   s.dead = false;

@@ -36,10 +36,10 @@ struct NodeSetup {
   std::optional<Formed> formed;
 };
 
-class SkyConsensus;
+class FakeConsensus;
 
 // The group itself: applies at once, everywhere.
-class Sky {
+class FakeRaftGroup {
  public:
   metastore::State state;
   std::uint64_t term = 0;
@@ -78,29 +78,30 @@ class Sky {
     return result;
   }
   void tell_all();
-  std::map<std::string, SkyConsensus*> nodes;
+  std::map<std::string, FakeConsensus*> nodes;
 };
 
-class SkyConsensus final : public Consensus {
+class FakeConsensus final : public Consensus {
  public:
-  SkyConsensus(Env& env, Sky& sky, NodeSetup& setup)
-      : env_(env), sky_(sky), setup_(setup), changed_(env) {
-    sky_.nodes[setup_.node] = this;
+  FakeConsensus(Env& env, FakeRaftGroup& raft_group, NodeSetup& setup)
+      : env_(env), raft_group_(raft_group), setup_(setup), changed_(env) {
+    raft_group_.nodes[setup_.node] = this;
   }
-  ~SkyConsensus() override {
-    if (auto at = sky_.nodes.find(setup_.node); at != sky_.nodes.end() && at->second == this) {
-      sky_.nodes.erase(at);
+  ~FakeConsensus() override {
+    if (auto at = raft_group_.nodes.find(setup_.node);
+        at != raft_group_.nodes.end() && at->second == this) {
+      raft_group_.nodes.erase(at);
     }
   }
   bool member() const {
-    const raft::Member* m = sky_.configuration.find_node(setup_.node);
+    const raft::Member* m = raft_group_.configuration.find_node(setup_.node);
     // A node without a cluster refuses what Raft sends it.
     return m != nullptr && m->replica == setup_.disk.replica && setup_.disk.cluster_id != 0 &&
-           !sky_.cut.contains(setup_.node);
+           !raft_group_.cut.contains(setup_.node);
   }
   void tell() {
     if (member()) {
-      view_ = std::make_shared<const metastore::State>(sky_.state);
+      view_ = std::make_shared<const metastore::State>(raft_group_.state);
       setup_.disk.raft_empty = false;
     }
     changed_.notify_all();
@@ -109,71 +110,71 @@ class SkyConsensus final : public Consensus {
   RaftView raft() const override {
     RaftView v;
     v.self = setup_.disk.replica;
-    v.term = sky_.term;
+    v.term = raft_group_.term;
     if (!member()) return v;
-    v.configuration = sky_.configuration;
-    v.leader = sky_.leader;
-    v.leads = sky_.leader == setup_.node && sky_.quorum;
-    for (const raft::Member& m : sky_.configuration.members()) {
-      const auto at = sky_.nodes.find(m.node);
-      if (at == sky_.nodes.end() || at->second->setup_.disk.replica != m.replica) continue;
-      if (sky_.cut.contains(m.node)) continue;
+    v.configuration = raft_group_.configuration;
+    v.leader = raft_group_.leader;
+    v.leads = raft_group_.leader == setup_.node && raft_group_.quorum;
+    for (const raft::Member& m : raft_group_.configuration.members()) {
+      const auto at = raft_group_.nodes.find(m.node);
+      if (at == raft_group_.nodes.end() || at->second->setup_.disk.replica != m.replica) continue;
+      if (raft_group_.cut.contains(m.node)) continue;
       v.reachable.insert(m.replica);
       if (m.role == raft::MemberRole::learner) v.caught_up.push_back(m.replica);
     }
     return v;
   }
-  bool caught_up() const override { return member() && !sky_.leader.empty(); }
+  bool caught_up() const override { return member() && !raft_group_.leader.empty(); }
   metastore::ViewPtr view() const override { return view_; }
   Event& changed() override { return changed_; }
 
   Task<Result<metastore::CommandResult>> propose(metastore::Command command) override {
-    co_await sleep_for(env_, sky_.entry_takes);
-    if (!member() || sky_.leader.empty() || !sky_.quorum) {
+    co_await sleep_for(env_, raft_group_.entry_takes);
+    if (!member() || raft_group_.leader.empty() || !raft_group_.quorum) {
       co_return Error(Errc::unavailable, "no leader");
     }
-    co_return sky_.apply(command);
+    co_return raft_group_.apply(command);
   }
   Task<Result<RaftIndex>> barrier(Nanos) override {
-    ++sky_.barriers;
+    ++raft_group_.barriers;
     co_await sleep_for(env_, 1ms);
-    if (!member() || sky_.leader.empty() || !sky_.quorum) {
+    if (!member() || raft_group_.leader.empty() || !raft_group_.quorum) {
       co_return Error(Errc::unavailable, "no majority confirmed the round");
     }
-    co_return sky_.state.applied;
+    co_return raft_group_.state.applied;
   }
   Task<Result<>> propose_change(raft::ConfigurationChange change) override {
-    co_await sleep_for(env_, sky_.entry_takes);
+    co_await sleep_for(env_, raft_group_.entry_takes);
     if (!raft().leads) co_return Error(Errc::not_leader, "not the leader");
-    NARAD_CO_TRY(sky_.configuration, raft::apply(sky_.configuration, change));
-    sky_.tell_all();
+    NARAD_CO_TRY(raft_group_.configuration, raft::apply(raft_group_.configuration, change));
+    raft_group_.tell_all();
     co_return ok();
   }
   Task<Result<>> transfer_leadership(std::string node, Nanos) override {
-    co_await sleep_for(env_, sky_.entry_takes);
-    sky_.elect(node);
+    co_await sleep_for(env_, raft_group_.entry_takes);
+    raft_group_.elect(node);
     co_return ok();
   }
 
  private:
   Env& env_;
-  Sky& sky_;
+  FakeRaftGroup& raft_group_;
   NodeSetup& setup_;
   metastore::ViewPtr view_ = std::make_shared<const metastore::State>();
   Event changed_;
 };
 
-inline void Sky::tell_all() {
+inline void FakeRaftGroup::tell_all() {
   for (auto& [id, node] : nodes) node->tell();
 }
 
 class TestNode final : public FormationHost, public peer::Self, public peer::AddressBook {
  public:
-  TestNode(Env& env, Sky& sky, NodeSetup& setup)
+  TestNode(Env& env, FakeRaftGroup& raft_group, NodeSetup& setup)
       : env(env),
-        sky(sky),
+        raft_group(raft_group),
         setup(setup),
-        consensus(env, sky, setup),
+        consensus(env, raft_group, setup),
         peers(env, peers_options(), *this, *this),
         server(env, server_options(), *this),
         membership(env, *this, consensus, peers,
@@ -200,17 +201,19 @@ class TestNode final : public FormationHost, public peer::Self, public peer::Add
   }
   std::string leader() const override { return consensus.leader_node(); }
   std::string data_dir() const override { return "/data"; }
-  Task<Result<>> adopt(std::uint64_t cluster_id, std::vector<raft::Member> founding) override {
+  Task<Result<>> adopt(std::uint64_t cluster_id,
+                       std::vector<raft::Member> bootstrap_members) override {
     co_await sleep_for(env, 1ms);
     setup.disk.cluster_id = cluster_id;
-    setup.disk.joined = founding.empty();
-    setup.disk.founding = std::move(founding);
+    setup.disk.joined = bootstrap_members.empty();
+    setup.disk.bootstrap_members = std::move(bootstrap_members);
     co_return ok();
   }
-  Task<Result<>> found(std::vector<raft::Member> configuration) override {
+  Task<Result<>> bootstrap(std::vector<raft::Member> configuration) override {
     co_await sleep_for(env, 1ms);
     setup.disk.raft_empty = false;
-    sky.begin(raft::Configuration::make(std::move(configuration)).value(), setup.disk.replica);
+    raft_group.begin(raft::Configuration::make(std::move(configuration)).value(),
+                     setup.disk.replica);
     consensus.tell();
     co_return ok();
   }
@@ -230,10 +233,10 @@ class TestNode final : public FormationHost, public peer::Self, public peer::Add
   }
 
   Env& env;
-  Sky& sky;
+  FakeRaftGroup& raft_group;
   NodeSetup& setup;
   wire::DrainStatus drain;
-  SkyConsensus consensus;
+  FakeConsensus consensus;
   peer::Peers peers;
   peer::Server server;
   Membership membership;
@@ -244,7 +247,7 @@ class TestNode final : public FormationHost, public peer::Self, public peer::Add
   // It takes no more messages as soon as it hears that it is held.
   wire::DrainStatus drain_now() const {
     wire::DrainStatus now = drain;
-    const metastore::Member* m = sky.state.members.find(setup.node);
+    const metastore::Member* m = raft_group.state.members.find(setup.node);
     if (m != nullptr) now.hold_id = m->hold_id;
     return now;
   }
@@ -302,7 +305,8 @@ class World {
   void boot(const std::string& id) {
     NodeSetup& s = setup(id);
     s.boot_id = cat("b", ++boots_);
-    machine(id).boot([this, &s](Env& env) { return std::make_shared<TestNode>(env, sky, s); });
+    machine(id).boot(
+        [this, &s](Env& env) { return std::make_shared<TestNode>(env, raft_group, s); });
   }
   void boot_all() {
     for (auto& [id, m] : machines) boot(id);
@@ -310,9 +314,9 @@ class World {
   // The process dies; if it led, nobody leads until elect().
   void kill(const std::string& id) {
     machine(id).kill(sim::Machine::Kill::power_cut);
-    if (sky.leader == id) {
-      sky.leader.clear();
-      sky.tell_all();
+    if (raft_group.leader == id) {
+      raft_group.leader.clear();
+      raft_group.tell_all();
     }
   }
   bool until(const std::function<bool()>& done, Nanos limit = 60s) {
@@ -326,7 +330,7 @@ class World {
   }
   bool all_registered() {
     for (auto& [id, s] : setups) {
-      if (machine(id).up() && !sky.state.members.contains(id)) return false;
+      if (machine(id).up() && !raft_group.state.members.contains(id)) return false;
     }
     return true;
   }
@@ -338,11 +342,13 @@ class World {
   NodeSetup& setup(const std::string& id) { return *setups.at(id); }
   sim::Machine& machine(const std::string& id) { return *machines.at(id); }
   TestNode& node(const std::string& id) { return machine(id).component<TestNode>(); }
-  const metastore::Member* member(const std::string& id) { return sky.state.members.find(id); }
-  std::string configuration() { return raft::describe(sky.configuration); }
+  const metastore::Member* member(const std::string& id) {
+    return raft_group.state.members.find(id);
+  }
+  std::string configuration() { return raft::describe(raft_group.configuration); }
   std::string roles() {
     std::map<std::string, std::string> by_node;
-    for (const raft::Member& m : sky.configuration.members()) {
+    for (const raft::Member& m : raft_group.configuration.members()) {
       by_node[m.node] = m.role == raft::MemberRole::voter ? "" : "L";
     }
     std::string out;
@@ -352,7 +358,7 @@ class World {
 
   sim::Sim sim;
   sim::SimNet net;
-  Sky sky;
+  FakeRaftGroup raft_group;
   std::map<std::string, std::unique_ptr<NodeSetup>> setups;
   std::map<std::string, std::unique_ptr<sim::Machine>> machines;
 

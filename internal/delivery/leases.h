@@ -114,7 +114,7 @@ class LeaseTable {
   std::uint64_t in_flight() const { return leases_.size(); }
   std::uint64_t acked_ahead() const { return acked_.size(); }
   std::uint64_t lost_ahead() const { return lost_.size(); }
-  // Unsettled records in [frontier, oldest): deleted by retention before they were acked.
+  // Undispatched records in [frontier, oldest): deleted by retention before they were acked.
   std::uint64_t dropped_below(Offset oldest) const;
   std::uint64_t dropped_total() const { return dropped_total_; }
   bool is_live(Nanos now, Lease lease) { return find_live(now, lease) != leases_.end(); }

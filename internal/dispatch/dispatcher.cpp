@@ -77,10 +77,10 @@ PlanStats Dispatcher::stats() const {
   return state_->plan->stats();
 }
 
-std::uint64_t Dispatcher::unsettled() const {
+std::uint64_t Dispatcher::undispatched() const {
   const PlanStats known = stats();
   const RecordSource& source = state_->source;
-  return known.unsettled + source.durable_end().minus(std::max(known.next, source.checkpoint()));
+  return known.undispatched + source.durable_end().minus(std::max(known.next, source.checkpoint()));
 }
 
 std::string Dispatcher::trouble() const {
@@ -173,7 +173,7 @@ void Dispatcher::State::act() {
 // at once, for then nothing comes.
 void Dispatcher::State::report_backlog() {
   const Nanos now = env.clock.mono();
-  const bool any = plan->stats().unsettled != 0;
+  const bool any = plan->stats().undispatched != 0;
   if (any ? now < report_again : !reported_any) return;
   reported_any = any;
   report_again = now + o.backlog_interval;

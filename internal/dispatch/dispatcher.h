@@ -38,7 +38,7 @@ class Dispatcher {
 
   PlanStats stats() const;
   // Durable records that are not known to be settled. REQUIRES: the source is open.
-  std::uint64_t unsettled() const;
+  std::uint64_t undispatched() const;
   // For /readyz: empty, or what keeps records from being handed over right now.
   std::string trouble() const;
 

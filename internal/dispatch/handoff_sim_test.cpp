@@ -320,7 +320,7 @@ class StuckPartition : public testing::Test {
   sim::Machine machine{sim, net, 0, "n0"};
 };
 
-TEST_F(StuckPartition, Trap45_FewRecords_KeepNothingOfOthersOnTheDisk) {
+TEST_F(StuckPartition, FewRecords_KeepNothingOfOthersOnTheDisk) {
   for (int n = 0; n < 6000; ++n) {  // six times what the WAL may hold
     ASSERT_EQ(produce(n % 500 == 0 ? 0 : 1), "") << n;
     ASSERT_LT(node().in.stats().segments, 12u);
@@ -329,12 +329,12 @@ TEST_F(StuckPartition, Trap45_FewRecords_KeepNothingOfOthersOnTheDisk) {
     boot();
   }
   EXPECT_EQ(node().in.checkpoint(), Sequence(1));
-  EXPECT_EQ(node().dispatcher.unsettled(), 12u);
+  EXPECT_EQ(node().dispatcher.undispatched(), 12u);
   EXPECT_LT(machine.disk().used_bytes(), 128u << 10);
   expect_all_once_and_in_order_when_it_is_back();
 }
 
-TEST_F(StuckPartition, Trap45_ManyRecords_AreRefusedWhileOthersAreTaken) {
+TEST_F(StuckPartition, ManyRecords_AreRefusedWhileOthersAreTaken) {
   std::string refusal;
   for (int n = 0; n < 3000; ++n) {
     refusal = produce(0);

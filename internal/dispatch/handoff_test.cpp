@@ -273,8 +273,8 @@ class World final : public Routing {
 
   void check() const {
     const PlanDefects& d = options_.defects;
-    const bool planted = d.ignore_home_settling || d.forget_settled_ahead ||
-                         d.checkpoint_past_unsettled || d.mix_origins ||
+    const bool planted = d.ignore_home_settling || d.forget_dispatched_ahead ||
+                         d.checkpoint_past_undispatched || d.mix_origins ||
                          wal_defects_.dispatch_before_sync || wal_defects_.compact_too_much;
     if (!planted) plan_->check_invariants();
   }
@@ -404,13 +404,13 @@ class World final : public Routing {
       for (int n = 0; n < 8; ++n) dispatch();
       while (!flying_.empty()) deliver();
       while (!outstanding_.empty()) time_out();
-      if (!violation_.empty() || plan_->stats().unsettled == 0) {
+      if (!violation_.empty() || plan_->stats().undispatched == 0) {
         if (plan_->stats().next == end()) break;
       }
       now_ += 500ms;
     }
-    if (plan_->stats().next != end() || plan_->stats().unsettled != 0) {
-      fail(cat("stuck: ", plan_->stats().unsettled, " records are unsettled, the next is ",
+    if (plan_->stats().next != end() || plan_->stats().undispatched != 0) {
+      fail(cat("stuck: ", plan_->stats().undispatched, " records are unsettled, the next is ",
                plan_->stats().next, " of ", end()));
     }
   }
@@ -526,7 +526,7 @@ TEST(Handoff_NoHomeSettlingPlanted, Run_IsCaught) {
 
 TEST(Handoff_SkipSetLostPlanted, Run_IsCaught) {
   PlanDefects defects;
-  defects.forget_settled_ahead = true;
+  defects.forget_dispatched_ahead = true;
   Faults faults;
   faults.loss = false;
   faults.crashes = false;
@@ -535,7 +535,7 @@ TEST(Handoff_SkipSetLostPlanted, Run_IsCaught) {
 
 TEST(Handoff_CheckpointPastUnsettledPlanted, Run_IsCaught) {
   PlanDefects defects;
-  defects.checkpoint_past_unsettled = true;
+  defects.checkpoint_past_undispatched = true;
   EXPECT_THAT(first_violation(500, Faults{}, defects, {}), testing::HasSubstr("is lost"));
 }
 

@@ -89,7 +89,7 @@ void Plan::add(const DurableRecord& record) {
   }
   slot.bytes += bytes_of(m);
   next_ = record.sequence.next();
-  ++stats_.unsettled;
+  ++stats_.undispatched;
   note_gathering(slot);
   // Otherwise it is in flight, ready, or waits for something already.
   if (slot.resting ? has_much(slot) : !had_records && slot.out == 0) make_ready(slot);
@@ -459,7 +459,7 @@ Turn Plan::on_result(BatchId id, BatchResult result, Nanos now) {
     // One that hangs until the deadline costs more than one that refuses: ask it less often.
     const Nanos pause = std::clamp(2 * (now - batch.sent_at), options_.retry, options_.retry_max);
     start_failing(to, since, batch.assignment_index, now + pause);
-    turn = judge_failure(*to.failing, unexplained, now);
+    turn = classify_failure(*to.failing, unexplained, now);
   }
   free_lane(to);
   if (home.has_records() && !home.resting) make_ready(home);
@@ -489,7 +489,7 @@ void Plan::on_gone(const std::string& topic, Incarnation incarnation, GoneAnswer
 void Plan::discard(Slot& slot) {
   while (!slot.queue.empty()) give_up_last(slot);
   stats_.discarded += slot.unread;
-  stats_.unsettled -= slot.unread;
+  stats_.undispatched -= slot.unread;
   slot.unread = 0;
   slot.bytes = 0;
   slot.waiting_since.reset();
@@ -500,7 +500,7 @@ void Plan::discard(Slot& slot) {
 }
 
 void Plan::settle(Slot& home, std::vector<Entry> entries) {
-  if (options_.defects.forget_settled_ahead && checkpoint() < entries.front().sequence) {
+  if (options_.defects.forget_dispatched_ahead && checkpoint() < entries.front().sequence) {
     put_back(home, std::move(entries));
     return;
   }
@@ -509,8 +509,8 @@ void Plan::settle(Slot& home, std::vector<Entry> entries) {
     stats_.loaded_bytes -= entry.bytes;
   }
   loaded_records_ -= entries.size();
-  stats_.unsettled -= entries.size();
-  highest_settled_ = std::max(highest_settled_, entries.back().sequence);
+  stats_.undispatched -= entries.size();
+  highest_dispatched_ = std::max(highest_dispatched_, entries.back().sequence);
   home.waiting_since.reset();
 }
 
@@ -526,7 +526,7 @@ void Plan::start_failing(Slot& slot, Nanos since, RaftIndex tried, Nanos next_tr
   failing_.insert(slot.id);
 }
 
-Turn Plan::judge_failure(Failing& failing, Nanos unexplained, Nanos now) const {
+Turn Plan::classify_failure(Failing& failing, Nanos unexplained, Nanos now) const {
   failing.unexplained = unexplained;
   if (failing.told || now - unexplained < options_.retry) return Turn::none;
   failing.told = true;
@@ -567,7 +567,8 @@ void Plan::settle_down(Slot& slot, Nanos now) {
 
 Sequence Plan::checkpoint() const {
   const Sequence lowest = pins_.empty() ? next_ : *pins_.begin();
-  if (options_.defects.checkpoint_past_unsettled) return std::max(lowest, highest_settled_.next());
+  if (options_.defects.checkpoint_past_undispatched)
+    return std::max(lowest, highest_dispatched_.next());
   return lowest;
 }
 
@@ -642,7 +643,7 @@ void Plan::check_invariants() const {
   }
   NARAD_ASSERT(pins == pins_);
   NARAD_ASSERT(records == loaded_records_);
-  NARAD_ASSERT(records + unread == stats_.unsettled);
+  NARAD_ASSERT(records + unread == stats_.undispatched);
   NARAD_ASSERT(loaded == stats_.loaded_bytes);
   for (const auto& [node, share] : shares_) ready -= share.waiters.size();
   NARAD_ASSERT(ready == ready_.size());

@@ -41,10 +41,10 @@ using BatchId = std::uint64_t;
 
 // Faults that a test plants to prove that it would see them. Never set outside tests.
 struct PlanDefects {
-  bool ignore_home_settling = false;       // the home is fed while a rerouted batch is out
-  bool forget_settled_ahead = false;       // records settled above the checkpoint are sent again
-  bool checkpoint_past_unsettled = false;  // the checkpoint follows the highest settled record
-  bool mix_origins = false;                // a batch takes records of any origin
+  bool ignore_home_settling = false;          // the home is fed while a rerouted batch is out
+  bool forget_dispatched_ahead = false;       // records settled above the checkpoint are sent again
+  bool checkpoint_past_undispatched = false;  // the checkpoint follows the highest settled record
+  bool mix_origins = false;                   // a batch takes records of any origin
 };
 
 struct PlanOptions {
@@ -99,10 +99,10 @@ enum class GoneAnswer : std::uint8_t { gone, alive, unknown };
 
 struct PlanStats {
   Sequence checkpoint{0};
-  Sequence next{0};           // one past the newest record known
-  std::size_t unsettled = 0;  // records known and not settled
-  std::size_t in_flight = 0;  // batches
-  std::size_t failing = 0;    // destinations
+  Sequence next{0};              // one past the newest record known
+  std::size_t undispatched = 0;  // records known and not settled
+  std::size_t in_flight = 0;     // batches
+  std::size_t failing = 0;       // destinations
   std::uint64_t loaded_bytes = 0;
   std::uint64_t committed = 0;  // records, by their home
   std::uint64_t rerouted = 0;   // records, acknowledged by a sibling
@@ -257,7 +257,7 @@ class Plan {
   void settle(Slot& home, std::vector<Entry> entries);
   void put_back(Slot& home, std::vector<Entry> entries);
   void start_failing(Slot& slot, Nanos since, RaftIndex tried, Nanos next_try);
-  Turn judge_failure(Failing& failing, Nanos unexplained, Nanos now) const;
+  Turn classify_failure(Failing& failing, Nanos unexplained, Nanos now) const;
   void clear_failing(Slot& slot);
   void free_lane(Slot& slot);
   void settle_down(Slot& slot, Nanos now);
@@ -286,7 +286,7 @@ class Plan {
   std::map<std::string, Share> shares_;  // by node; none is ever removed
   BatchId last_batch_ = 0;
   std::size_t probes_ = 0;  // batches in flight to failing destinations
-  Sequence highest_settled_{0};
+  Sequence highest_dispatched_{0};
   std::set<std::pair<std::string, Incarnation>> confirming_;
   PlanStats stats_;
 };

@@ -12,13 +12,13 @@ using namespace std::chrono_literals;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-constexpr Incarnation kLife{7};
+constexpr Incarnation kIncarnation{7};
 
 class Routes final : public Routing {
  public:
   Route route(const TopicPartition& tp, Incarnation incarnation) const override {
     Route out;
-    out.topic_known = !gone.contains(tp.topic) && incarnation == kLife;
+    out.topic_known = !gone.contains(tp.topic) && incarnation == kIncarnation;
     out.partitions = partitions;
     auto it = owners.find(tp);
     out.owner = it == owners.end() ? OwnerState::alive : it->second;
@@ -44,7 +44,7 @@ class PlanTest : public testing::Test {
     std::vector<DurableRecord> records;
     for (std::uint32_t p : partitions) {
       auto message = std::make_shared<const Message>(
-          Message{kLife, topic, PartitionId(p), "k", UnixMillis(0), std::string(size, 'x')});
+          Message{kIncarnation, topic, PartitionId(p), "k", UnixMillis(0), std::string(size, 'x')});
       all_.push_back({origin, Sequence(all_.size() + 1), std::move(message)});
       records.push_back(all_.back());
     }
@@ -104,7 +104,7 @@ TEST_F(PlanTest, InterleavedRecords_BecomeOneBatchAPartitionInOrder) {
   EXPECT_THAT(sequences(sends[1]), ElementsAre(2, 5));
   EXPECT_THAT(sequences(sends[2]), ElementsAre(4));
   EXPECT_EQ(sends[0].batch.origin, OriginId(1));
-  EXPECT_EQ(sends[0].batch.incarnation, kLife);
+  EXPECT_EQ(sends[0].batch.incarnation, kIncarnation);
   EXPECT_EQ(sends[0].batch.assignment_index, RaftIndex(1));
   EXPECT_FALSE(sends[0].batch.rerouted);
 }
@@ -213,7 +213,7 @@ TEST_F(PlanTest, PartitionWithMuchToTake_DoesNotRest) {
   EXPECT_THAT(sequences(next[0]), ElementsAre(4, 5, 6));
 }
 
-TEST_F(PlanTest, Trap46_Batch_StopsAtRecordAndByteLimits) {
+TEST_F(PlanTest, Batch_StopsAtRecordAndByteLimits) {
   options.batch_records_max = 3;
   options.batch_bytes_max = 1000;
   offer("t", {0, 0, 0, 0});
@@ -224,7 +224,7 @@ TEST_F(PlanTest, Trap46_Batch_StopsAtRecordAndByteLimits) {
   EXPECT_THAT(sequences(sends[1]), ElementsAre(5, 6));
 }
 
-TEST_F(PlanTest, Trap46_RecordAboveTheByteLimit_GoesAlone) {
+TEST_F(PlanTest, RecordAboveTheByteLimit_GoesAlone) {
   options.batch_bytes_max = 100;
   offer("t", {0, 0}, OriginId(1), 400);
   auto sends = act(0ms);
@@ -315,7 +315,7 @@ TEST_F(PlanTest, FrozenDestination_IsNoNewsUntilItFailsForAnotherReason) {
   EXPECT_EQ(last_turn, Turn::began_failing);
 }
 
-TEST_F(PlanTest, Trap45_FailingPartition_SlowsNoNeighbour) {
+TEST_F(PlanTest, FailingPartition_SlowsNoNeighbour) {
   offer("t", {0, 1});
   auto sends = act(0ms);
   done(sends[0], BatchResult::failed);
@@ -329,7 +329,7 @@ TEST_F(PlanTest, Trap45_FailingPartition_SlowsNoNeighbour) {
   }
 }
 
-TEST_F(PlanTest, Trap45_NodesThatHangWithManyPartitions_LeaveRoomForTheOthers) {
+TEST_F(PlanTest, NodesThatHangWithManyPartitions_LeaveRoomForTheOthers) {
   options.in_flight_max = 8;
   routes.partitions = 8;
   offer("hangs", {0, 1, 2, 3, 4, 5, 6, 7});
@@ -343,7 +343,7 @@ TEST_F(PlanTest, Trap45_NodesThatHangWithManyPartitions_LeaveRoomForTheOthers) {
   EXPECT_EQ(to_string(act(2ms).at(0).to), "hangs/4") << "who has waited longest";
 }
 
-TEST_F(PlanTest, Trap45_NodeThatHangsWithLargeRecords_LeavesMemoryForTheOthers) {
+TEST_F(PlanTest, NodeThatHangsWithLargeRecords_LeavesMemoryForTheOthers) {
   options.loaded_bytes_max = 8000;
   routes.partitions = 8;
   offer("hangs", {0, 1, 2, 3, 4, 5, 6, 7}, OriginId(1), 1000);
@@ -513,15 +513,15 @@ TEST_F(PlanTest, UnknownTopic_IsKeptUntilTheLeaderConfirms) {
   ASSERT_EQ(confirms.size(), 1u);  // once, not for each partition
   EXPECT_EQ(confirms[0].topic, "t");
   done(sends[0]);
-  plan().on_gone("t", kLife, GoneAnswer::unknown, 0ms);
+  plan().on_gone("t", kIncarnation, GoneAnswer::unknown, 0ms);
   EXPECT_EQ(plan().checkpoint(), Sequence(1));
   act(1s);
   ASSERT_EQ(confirms.size(), 1u);
-  plan().on_gone("t", kLife, GoneAnswer::alive, 1s);
+  plan().on_gone("t", kIncarnation, GoneAnswer::alive, 1s);
   EXPECT_EQ(plan().checkpoint(), Sequence(1));
   act(2s);
   ASSERT_EQ(confirms.size(), 1u);
-  plan().on_gone("t", kLife, GoneAnswer::gone, 2s);
+  plan().on_gone("t", kIncarnation, GoneAnswer::gone, 2s);
   plan().check_invariants();
   EXPECT_EQ(plan().checkpoint(), Sequence(4));
   EXPECT_EQ(plan().stats().discarded, 2u);
@@ -533,12 +533,12 @@ TEST_F(PlanTest, GoneConfirmedWhileABatchIsOut_DiscardsItOnlyAfterItsResult) {
   routes.gone.insert("t");
   offer("t", {1});
   act(0ms);
-  plan().on_gone("t", kLife, GoneAnswer::gone, 0ms);
+  plan().on_gone("t", kIncarnation, GoneAnswer::gone, 0ms);
   EXPECT_EQ(plan().checkpoint(), Sequence(1));
   done(sends[0], BatchResult::failed);
   act(1ms);
   ASSERT_EQ(confirms.size(), 1u);
-  plan().on_gone("t", kLife, GoneAnswer::gone, 1ms);
+  plan().on_gone("t", kIncarnation, GoneAnswer::gone, 1ms);
   EXPECT_EQ(plan().checkpoint(), Sequence(3));
 }
 
@@ -567,7 +567,7 @@ TEST_F(PlanTest, StuckHome_GivesUpItsMessagesAndReadsThemAgain) {
   routes.owners.clear();
   plan().on_routing_changed();
   std::vector<std::uint64_t> got;
-  for (int i = 0; i < 200 && plan().stats().unsettled > 0; ++i) {
+  for (int i = 0; i < 200 && plan().stats().undispatched > 0; ++i) {
     for (const Send& send : act(Nanos(i * 1s))) {
       for (std::uint64_t s : sequences(send)) got.push_back(s);
       done(send);
@@ -590,7 +590,7 @@ TEST_F(PlanTest, StuckHomeWithMoreRecordsThanMemoryHolds_StopsNobody) {
     done(act(0ms).at(0));
   }
   EXPECT_EQ(plan().stats().committed, 100u);
-  EXPECT_EQ(plan().stats().unsettled, 100u);
+  EXPECT_EQ(plan().stats().undispatched, 100u);
 }
 
 TEST_F(PlanTest, HangingHomeThatHasFilledTheMemory_GivesItUpBeforeItsCallEnds) {
@@ -610,8 +610,8 @@ TEST_F(PlanTest, HomeThatLooksFarForItsNextRecord_TakesTurnsWithNewRecords) {
   options.loaded_records_max = 1;
   routes.partitions = 1;
   routes.owners[{"t", PartitionId(0)}] = OwnerState::dead;
-  const auto m =
-      std::make_shared<const Message>(Message{kLife, "t", PartitionId(0), "k", UnixMillis(0), "x"});
+  const auto m = std::make_shared<const Message>(
+      Message{kIncarnation, "t", PartitionId(0), "k", UnixMillis(0), "x"});
   const WalRange first{Sequence(1), Sequence(2), {{OriginId(1), Sequence(1), m}}};
   plan().offer(first);
   act(0ms);
@@ -637,7 +637,7 @@ TEST_F(PlanTest, Backlog_HasWhatWaitsAndWhatIsInFlight) {
   const Backlog backlog = plan().backlog(2s);
   EXPECT_EQ(backlog.end, Sequence(6));
   ASSERT_EQ(backlog.homes.size(), 1u);
-  const Backlog::Waiting& waiting = backlog.homes.at({kLife, PartitionId(0), "t"});
+  const Backlog::Waiting& waiting = backlog.homes.at({kIncarnation, PartitionId(0), "t"});
   EXPECT_EQ(waiting.from, Sequence(2));
   EXPECT_EQ(waiting.records, 3u);
   EXPECT_EQ(waiting.bytes, 33u);

@@ -1,25 +1,26 @@
 // A whole data directory, and which kind of thing a path is.
 #include <algorithm>
 
+#include "internal/datadir/data_dir.h"
+#include "internal/datadir/identity_file.h"
+#include "internal/datadir/names.h"
 #include "internal/fsck/parts.h"
 #include "internal/ingress/ingress.h"
 #include "internal/ingress/wal_format.h"
 #include "pkg/base/text.h"
-#include "pkg/json/document.h"
 #include "pkg/seglog/names.h"
 
 namespace narad::fsck {
 namespace {
 
 constexpr std::uint64_t kSmallFileBytesMax = 64 * 1024;
-constexpr std::int64_t kNodeFormatVersion = 1;
 constexpr const char* kIdentityRemedy =
     "restore it from a backup: it names this node and must not be guessed";
 
 // Holds the lock of a data directory while it is checked. False (and a finding) if a node has it
 // and the options do not allow that.
 bool lock_directory(Context& in, const std::string& directory, std::unique_ptr<File>& lock) {
-  const std::string path = join_path(directory, "LOCK");
+  const std::string path = join_path(directory, datadir::kLockName);
   auto file = in.fs.open(path, OpenMode::read);
   if (!file && file.error().code() == Errc::not_found) return true;
   auto locked = file ? file.value()->try_lock() : Result<bool>(file.error());
@@ -55,24 +56,20 @@ class DataDirCheck {
     const auto has = [&](std::string_view name) {
       return std::find(names->begin(), names->end(), name) != names->end();
     };
-    if (!has("node.json") && !has("topics") && !has("ingress") && !has("disk.id")) {
+    if (!has(datadir::kIdentityName) && !has(datadir::kTopicsName) && !has(datadir::kIngressName) &&
+        !has(datadir::kDiskIdName)) {
       in_.report.unchecked(root_, "is not a data directory of Narad (no node.json, no topics)");
       return;
     }
     for (const std::string& name : *names) {
-      static constexpr std::string_view kKnown[] = {
-          "LOCK",   "node.json", "disk.id",     "topics",     "ingress", "metastore", ".deleted",
-          ".moves", "audit",     ".quarantine", "lost+found", "clock",   "draining",  ".reserve"};
-      if (std::find(std::begin(kKnown), std::end(kKnown), name) == std::end(kKnown)) {
-        report_stray_name(in_, root_, name);
-      }
+      if (!datadir::is_top_level_name(name)) report_stray_name(in_, root_, name);
     }
-    check_identity(has("ingress") || has("metastore"));
-    if (has("topics")) check_topics();
-    if (has(".quarantine")) note_quarantine();
-    const std::string wal_path = join_path(root_, "ingress");
-    if (has("ingress")) check_wal_files(in_, wal_path);
-    if (has("metastore") && in_.report.counters.segments > 0) {
+    check_identity(has(datadir::kIngressName) || has(datadir::kMetastoreName));
+    if (has(datadir::kTopicsName)) check_topics();
+    if (has(datadir::kQuarantineName)) note_quarantine();
+    const std::string wal_path = join_path(root_, datadir::kIngressName);
+    if (has(datadir::kIngressName)) check_wal_files(in_, wal_path);
+    if (has(datadir::kMetastoreName) && in_.report.counters.segments > 0) {
       auto wal = ingress::has_wal(in_.fs, wal_path);
       if (!wal) in_.report.unchecked(wal_path, wal.error());
       if (wal && !wal.value()) {
@@ -83,13 +80,14 @@ class DataDirCheck {
             .remedy = "see that the right disk is mounted; restore the directory from a backup";
       }
     }
-    if (has("metastore")) check_metastore_files(in_, join_path(root_, "metastore"));
+    if (has(datadir::kMetastoreName))
+      check_metastore_files(in_, join_path(root_, datadir::kMetastoreName));
   }
 
  private:
   // node.json lies on the first disk only; disk.id on each.
   void check_identity(bool first_disk) {
-    const std::string node_path = join_path(root_, "node.json");
+    const std::string node_path = join_path(root_, datadir::kIdentityName);
     std::optional<std::vector<std::string>> disks;
     const SmallFile node = small_file(in_, node_path, kSmallFileBytesMax);
     if (node.bytes) {
@@ -97,7 +95,7 @@ class DataDirCheck {
     } else if (node.missing && first_disk) {
       in_.report.problem(node_path, "is missing").remedy = kIdentityRemedy;
     }
-    const std::string disk_path = join_path(root_, "disk.id");
+    const std::string disk_path = join_path(root_, datadir::kDiskIdName);
     const SmallFile disk = small_file(in_, disk_path, kSmallFileBytesMax);
     if (disk.missing) in_.report.problem(disk_path, "is missing").remedy = kIdentityRemedy;
     if (!disk.bytes) return;
@@ -114,52 +112,20 @@ class DataDirCheck {
   // The disks it lists; nothing (and a finding) if it makes no sense.
   std::optional<std::vector<std::string>> read_node_json(const std::string& path,
                                                          const Bytes& bytes) {
-    const auto damaged = [&](std::string_view why) {
+    auto identity = datadir::decode_identity(bytes);
+    if (identity) return std::move(identity.value().disk_ids);
+    const std::string& why = identity.error().text();
+    if (identity.error().code() == Errc::unavailable) {
+      in_.report.unchecked(path, cat("has ", why, ", which this release does not know")).remedy =
+          "check it with the release that wrote it";
+    } else {
       in_.report.problem(path, cat("is damaged: ", why)).remedy = kIdentityRemedy;
-      return std::nullopt;
-    };
-    auto document = json::Document::parse(to_text(bytes), 8);
-    if (!document || document.value().root().kind() != json::Kind::object) {
-      return damaged("not a JSON object");
     }
-    const json::Value root = document.value().root();
-    const auto format = root.find("format");
-    const auto version = format ? parse_number<std::int64_t>(format->raw()) : std::nullopt;
-    if (!version) return damaged("no format version");
-    if (*version != kNodeFormatVersion) {
-      in_.report
-          .unchecked(path, cat("has format version ", *version,
-                               ", which this release does "
-                               "not know"))
-          .remedy = "check it with the release that wrote it";
-      return std::nullopt;
-    }
-    const auto node = root.find("node_id");
-    if (!node || !node->is(json::Kind::string) || node->as_string().empty()) {
-      return damaged("no node_id");
-    }
-    const auto cluster = root.find("cluster_id");
-    const bool named = cluster && cluster->is(json::Kind::string) &&
-                       // Empty: the node belongs to no cluster yet.
-                       (cluster->as_string().empty() || parse_hex16(cluster->as_string()));
-    if (!named) {
-      return damaged("no cluster_id of 16 hex digits");
-    }
-    const auto disks = root.find("disks");
-    if (!disks || !disks->is(json::Kind::array)) return damaged("no disks");
-    std::vector<std::string> out;
-    for (std::size_t n = 0; n < disks->size(); ++n) {
-      const json::Value disk = disks->element(n);
-      if (!disk.is(json::Kind::string) || !parse_hex16(disk.as_string())) {
-        return damaged("a disk id is not 16 hex digits");
-      }
-      out.emplace_back(disk.as_string());
-    }
-    return out;
+    return std::nullopt;
   }
 
   void check_topics() {
-    const std::string topics_path = join_path(root_, "topics");
+    const std::string topics_path = join_path(root_, datadir::kTopicsName);
     const auto topics = names_in(in_, topics_path);
     if (!topics) return;
     for (const std::string& topic : *topics) {
@@ -176,7 +142,7 @@ class DataDirCheck {
 
   void check_topic(const std::string& path) {
     std::optional<Incarnation> incarnation;
-    const std::string incarnation_path = join_path(path, "topic.incarnation");
+    const std::string incarnation_path = join_path(path, datadir::kIncarnationName);
     const SmallFile file = small_file(in_, incarnation_path, kSmallFileBytesMax);
     if (file.bytes) {
       std::string text = to_text(*file.bytes);
@@ -194,7 +160,7 @@ class DataDirCheck {
     const auto names = names_in(in_, path);
     if (!names) return;
     for (const std::string& name : *names) {
-      if (name == "topic.incarnation" || is_volume_entry(name)) continue;
+      if (name == datadir::kIncarnationName || is_volume_entry(name)) continue;
       const std::string inner = join_path(path, name);
       const std::size_t digits = std::min(name.find('.'), name.size());
       const auto number = name.starts_with('p')
@@ -204,7 +170,7 @@ class DataDirCheck {
           number && name.substr(0, digits) == partition_directory_name(PartitionId(*number));
       if (named && digits == name.size()) {
         check_partition_files(in_, inner, incarnation);
-      } else if (named && name.substr(digits).starts_with(".quarantine")) {
+      } else if (named && name.substr(digits).starts_with(datadir::kQuarantineName)) {
         in_.report.note(inner, "is a copy that was set aside; give its path to check it");
       } else {
         report_stray_name(in_, path, name);
@@ -213,7 +179,7 @@ class DataDirCheck {
   }
 
   void note_quarantine() {
-    const std::string path = join_path(root_, ".quarantine");
+    const std::string path = join_path(root_, datadir::kQuarantineName);
     if (const auto names = names_in(in_, path)) {
       for (const std::string& name : *names) {
         in_.report.note(join_path(path, name), "was set aside; give its path to check it");

@@ -70,7 +70,7 @@ Task<int> run(Env& env, Options options) {
   co_return 0;
 }
 
-TEST(IngressOnTheRealDoors, ConcurrentUse_AcceptsAndReadsBackEverything) {
+TEST(IngressOnTheRealEnv, ConcurrentUse_AcceptsAndReadsBackEverything) {
   RuntimeOptions runtime_options;
   runtime_options.log.level = LogLevel::error;
   Runtime runtime(runtime_options);

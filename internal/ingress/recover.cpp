@@ -162,9 +162,9 @@ class Inspector {
     }
     next_ = scan.end;
     if (last) {
-      NARAD_TRY(judge_tail(path, bytes, scan));
+      NARAD_TRY(classify_tail(path, bytes, scan));
     } else {
-      NARAD_TRY(judge_middle(named_[i + 1], named, scan));
+      NARAD_TRY(classify_middle(named_[i + 1], named, scan));
     }
     if (scan.end == header.first) {
       if (last) out_.empty = named.first;
@@ -184,7 +184,7 @@ class Inspector {
 
   // Behind the last segment there is nothing, so what does not verify may be a sync that never
   // completed: the ordinary picture after a power cut.
-  Result<void> judge_tail(const std::string& path, const Bytes& bytes, const SegmentScan& scan) {
+  Result<void> classify_tail(const std::string& path, const Bytes& bytes, const SegmentScan& scan) {
     if (scan.zeros_behind) return ok();
     auto witness = find_witness(bytes, scan.end_at, scan.header.header.origin, scan.end);
     if (witness && !witness->certain) {
@@ -206,7 +206,7 @@ class Inspector {
   }
 
   // A segment is begun only once everything before it is durable, so nothing may be missing here.
-  Result<void> judge_middle(const Named& next, const Named& named, const SegmentScan& scan) {
+  Result<void> classify_middle(const Named& next, const Named& named, const SegmentScan& scan) {
     if (next.first != scan.end) {
       return damaged(directory_, cat("record ", scan.end, " at byte ", scan.end_at, " of ",
                                      named.name, " is damaged or missing, and ", next.name,

@@ -69,7 +69,7 @@ TEST(CreateTopic, SeveralMembersAndDisks_GoesRoundAllOfThemAcrossTopics) {
   EXPECT_EQ(m.owners("second"), "b/b1 a/a1 b/b1");
 }
 
-TEST(CreateTopic, Trap26_DeadAndDrainingMembers_GetNothing) {
+TEST(CreateTopic, DeadAndDrainingMembers_GetNothing) {
   Machine m;
   m.run(member("a"));
   m.run(member("b"));
@@ -177,7 +177,7 @@ TEST(DeleteTopic, OtherIncarnation_KeepsTheTopic) {
   EXPECT_EQ(m.run(DeleteTopic{"orders", Incarnation(7)}).code, ResultCode::not_found);
 }
 
-TEST(DeleteTopic, Trap25_RecreatedName_InheritsNothing) {
+TEST(DeleteTopic, RecreatedName_InheritsNothing) {
   Machine m;
   m.run(member("a"));
   CreateTopic c = creation("orders", 3, 7);
@@ -235,7 +235,7 @@ TEST(PutSchema, VersionThatIsNotNext_IsAConflict) {
   EXPECT_EQ(m.state.topics.find("orders")->schemas.size(), 2u);
 }
 
-TEST(AssignPartition, Trap25_Preconditions_AreAllChecked) {
+TEST(AssignPartition, Preconditions_AreAllChecked) {
   Machine m;
   m.run(creation("orders", 2, 7));
   m.run(member("a", {"d1"}));
@@ -332,7 +332,7 @@ TEST(Member, Registering_RevivesAndKeepsTheDrain) {
   EXPECT_EQ(m.state.members.find("a")->drain_id, drain);
 }
 
-TEST(Member, Trap29_DrainAndDepartureFlags_BumpTheVersion) {
+TEST(Member, DrainAndDepartureFlags_BumpTheVersion) {
   Machine m;
   m.run(member("a"));
   const auto version_after = [&](const Command& c) {
@@ -358,7 +358,7 @@ TEST(Member, OnlyAFreshStamp_BumpsNoVersion) {
   EXPECT_EQ(m.state.versions.members, m.state.applied);
 }
 
-TEST(Member, Trap29_Drain_BumpsTheVersionThatCachesCompare) {
+TEST(Member, Drain_BumpsTheVersionThatCachesCompare) {
   Machine m;
   m.run(member("a"));
   const RaftIndex before = m.state.versions.members;
@@ -673,12 +673,12 @@ TEST(CreateUser, UnderTheNameOfADeletedOne_OwnsNoneOfItsTopics) {
   EXPECT_EQ(m.state.versions.topics, m.state.applied);
 }
 
-TEST(FoundCluster, SecondCluster_IsRefused) {
+TEST(BootstrapCluster, SecondCluster_IsRefused) {
   Machine m;
-  EXPECT_EQ(m.run(FoundCluster{"xyz"}).code, ResultCode::invalid);
-  EXPECT_TRUE(m.run(FoundCluster{"00000000000000ab"}).done());
-  EXPECT_TRUE(m.run(FoundCluster{"00000000000000ab"}).done());
-  EXPECT_EQ(m.run(FoundCluster{"00000000000000ac"}).code, ResultCode::conflict);
+  EXPECT_EQ(m.run(BootstrapCluster{"xyz"}).code, ResultCode::invalid);
+  EXPECT_TRUE(m.run(BootstrapCluster{"00000000000000ab"}).done());
+  EXPECT_TRUE(m.run(BootstrapCluster{"00000000000000ab"}).done());
+  EXPECT_EQ(m.run(BootstrapCluster{"00000000000000ac"}).code, ResultCode::conflict);
   EXPECT_EQ(m.state.cluster_id, "00000000000000ab");
 }
 

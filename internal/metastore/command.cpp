@@ -13,7 +13,7 @@ inline constexpr std::int64_t kCommandVersion = 1;
 template <class T>
 constexpr std::string_view kOp{};
 template <>
-constexpr std::string_view kOp<FoundCluster> = "found_cluster";
+constexpr std::string_view kOp<BootstrapCluster> = "found_cluster";
 template <>
 constexpr std::string_view kOp<CreateTopic> = "create_topic";
 template <>
@@ -171,7 +171,7 @@ void describe(C& c, F& f) {
   f("hold_id", c.hold_id);
 }
 
-template <Described<FoundCluster> C, class F>
+template <Described<BootstrapCluster> C, class F>
 void describe(C& c, F& f) {
   f("cluster_id", c.cluster_id);
 }

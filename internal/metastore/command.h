@@ -16,7 +16,7 @@
 namespace narad::metastore {
 
 // First entry of a cluster. Repeating it with the same id changes nothing; another id is refused.
-struct FoundCluster {
+struct BootstrapCluster {
   std::string cluster_id;  // 16 hex digits, drawn once
 };
 
@@ -294,12 +294,12 @@ struct Unsupported {
   std::int64_t version = 0;
 };
 
-using Command =
-    std::variant<FoundCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema, AssignPartition,
-                 MarkUsed, RegisterMember, Heartbeats, MarkDead, SetDraining, Leaving, RemoveMember,
-                 CreateUser, SetUserGrants, SetUserPassword, DeleteUser, SetTarget, ArmFreeze,
-                 VoidFreeze, CompleteMove, ForcePromote, ClearTarget, SetMoveRate, PauseMove,
-                 PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel, Unsupported>;
+using Command = std::variant<BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema,
+                             AssignPartition, MarkUsed, RegisterMember, Heartbeats, MarkDead,
+                             SetDraining, Leaving, RemoveMember, CreateUser, SetUserGrants,
+                             SetUserPassword, DeleteUser, SetTarget, ArmFreeze, VoidFreeze,
+                             CompleteMove, ForcePromote, ClearTarget, SetMoveRate, PauseMove,
+                             PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel, Unsupported>;
 
 // Bounds of what a member says of itself.
 inline constexpr std::size_t kMemberIdBytesMax = 255;

@@ -35,7 +35,7 @@ std::vector<Command> one_of_each() {
   RegisterMember member{"narad-1", "127.0.0.1:7942", "127.0.0.1:7943",
                         "b0",      {"d1", "d2"},     UnixMillis(1'783'615'000'123)};
   return {
-      FoundCluster{"00000000000000ab"},
+      BootstrapCluster{"00000000000000ab"},
       create,
       plain,
       update,

@@ -435,7 +435,7 @@ Task<Result<void>> Metastore::Impl::await_start() {
 
 Task<Result<std::unique_ptr<Metastore>>> Metastore::open(Env& env, std::string directory,
                                                          MetastoreOptions options) {
-  const StorageOptions how{options.node_id, draw_replica(env), options.found_alone};
+  const StorageOptions how{options.node_id, draw_replica(env), options.bootstrap_alone};
   auto job = [&fs = env.fs, directory, how] { return open_storage(fs, directory, how); };
   NARAD_CO_TRY(Storage storage, co_await blocking(env, "metastore open", std::move(job)));
   if (!storage.repaired.empty()) {
@@ -527,8 +527,8 @@ std::optional<raft::ReplicaId> Metastore::replica_of(const std::string& node) co
   return impl_->raft->replica_of(node);
 }
 bool Metastore::empty() const { return impl_->raft->empty(); }
-Task<Result<void>> Metastore::found(raft::Configuration configuration) {
-  return impl_->raft->found(std::move(configuration));
+Task<Result<void>> Metastore::bootstrap(raft::Configuration configuration) {
+  return impl_->raft->bootstrap(std::move(configuration));
 }
 Task<Result<void>> Metastore::propose_change(raft::ConfigurationChange change) {
   return impl_->raft->change(std::move(change), impl_->options.propose_deadline);

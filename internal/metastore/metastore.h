@@ -62,7 +62,7 @@ struct MetastoreOptions {
   std::string node_id;
   // A store that belongs to no group yet: true founds one of this node alone; false waits for
   // found(), or for a leader that adds this replica.
-  bool found_alone = true;
+  bool bootstrap_alone = true;
   raftnode::Options raft;          // its `node` is ignored
   Forwarder* forwarder = nullptr;  // outlives the metastore; null: followers answer unavailable
   Nanos propose_deadline{0};       // 0: 100 ticks (5 s)
@@ -100,7 +100,7 @@ class Metastore final : public Proposer {
   std::optional<raft::ReplicaId> replica_of(const std::string& node) const;
   bool empty() const;  // knows of no group yet
   // See RaftNode. Their deadline, where none is given, is that of proposals.
-  Task<Result<void>> found(raft::Configuration configuration);
+  Task<Result<void>> bootstrap(raft::Configuration configuration);
   Task<Result<void>> propose_change(raft::ConfigurationChange change);
   Task<Result<void>> transfer_leadership(std::string node, Nanos deadline);
 

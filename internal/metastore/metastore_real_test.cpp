@@ -61,7 +61,7 @@ Task<int> run(Env& env, std::string directory) {
   co_return 0;
 }
 
-TEST(MetastoreOnTheRealDoors, ConcurrentProposalsAndSnapshots_LoseNothingOverRestarts) {
+TEST(MetastoreOnTheRealEnv, ConcurrentProposalsAndSnapshots_LoseNothingOverRestarts) {
   RuntimeOptions runtime_options;
   runtime_options.log.level = LogLevel::error;
   Runtime runtime(runtime_options);

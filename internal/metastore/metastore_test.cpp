@@ -180,7 +180,7 @@ TEST(Metastore, FailedSync_EndsTheProcessWithoutAnAnswer) {
 }
 
 // traps.md 31: without an applied index a restart showed a past world.
-TEST(Metastore, Trap31_KilledWhileProposing_KeepsEveryAnsweredEntry) {
+TEST(Metastore, KilledWhileProposing_KeepsEveryAnsweredEntry) {
   std::size_t kills = 0, answers = 0;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     sim::Solo solo(seed);
@@ -324,7 +324,7 @@ TEST(Metastore, LongLog_IsCompactedAndTheRestartShowsTheSame) {
 TEST(Metastore, WaitingForAGroup_RefusesUntilFoundedAndCannotBeFoundedTwice) {
   World world;
   MetastoreOptions options = alone();
-  options.found_alone = false;
+  options.bootstrap_alone = false;
   auto opened = world.run(Metastore::open(world.env, kDirectory, options));
   ASSERT_TRUE(opened) << opened.error().text();
   Metastore& store = *opened.value();
@@ -340,13 +340,13 @@ TEST(Metastore, WaitingForAGroup_RefusesUntilFoundedAndCannotBeFoundedTwice) {
   const auto group_of = [](raft::ReplicaId id) {
     return raft::Configuration::make({{id, "n1", raft::MemberRole::voter}}).value();
   };
-  auto strange = world.run(store.found(group_of(raft::ReplicaId(5))));
+  auto strange = world.run(store.bootstrap(group_of(raft::ReplicaId(5))));
   ASSERT_FALSE(strange);
   EXPECT_EQ(strange.error().code(), Errc::invalid_argument);
-  ASSERT_TRUE(world.run(store.found(group_of(store.replica()))));
+  ASSERT_TRUE(world.run(store.bootstrap(group_of(store.replica()))));
   ASSERT_TRUE(world.run(store.propose(registration())));
   EXPECT_FALSE(store.empty());
-  auto twice = world.run(store.found(group_of(store.replica())));
+  auto twice = world.run(store.bootstrap(group_of(store.replica())));
   ASSERT_FALSE(twice);
   EXPECT_EQ(twice.error().code(), Errc::exists);
   world.run(store.close());

@@ -12,7 +12,7 @@ namespace narad::metastore {
 namespace {
 
 constexpr PartitionId kP{0};
-constexpr Incarnation kLife{7};
+constexpr Incarnation kIncarnation{7};
 
 // Partition orders/0 on "s", used; members "s", "d", "e".
 class History : public testing::Test {
@@ -21,7 +21,7 @@ class History : public testing::Test {
     member("s");
     CreateTopic c;
     c.name = "orders";
-    c.incarnation = kLife;
+    c.incarnation = kIncarnation;
     c.partitions = 1;
     c.visibility_timeout_ms = 30'000;
     c.max_in_flight_per_partition = 100;
@@ -29,7 +29,7 @@ class History : public testing::Test {
     run(c);
     member("d");
     member("e");
-    run(MarkUsed{"orders", kLife, kP, "s", "d1"});
+    run(MarkUsed{"orders", kIncarnation, kP, "s", "d1"});
   }
   void member(std::string id) {
     run(RegisterMember{id, "h:1", "c:1", "boot", {"d1"}, UnixMillis(1)});
@@ -42,14 +42,14 @@ class History : public testing::Test {
   }
   const Assignment& row() const { return *state.assignment("orders", kP); }
   RaftIndex start(std::string to) {
-    run(SetTarget{"orders", kLife, kP, row().owner_node, row().move_id, std::move(to), "d1",
+    run(SetTarget{"orders", kIncarnation, kP, row().owner_node, row().move_id, std::move(to), "d1",
                   "operator", UnixMillis(1000)});
     return row().move_id;
   }
   void flip(std::string receipt) {
-    run(ArmFreeze{"orders", kLife, kP, row().owner_node, row().move_id});
-    run(CompleteMove{"orders", kLife, kP, row().owner_node, row().move_id, row().freeze_epoch,
-                     UnixMillis(2000), std::move(receipt)});
+    run(ArmFreeze{"orders", kIncarnation, kP, row().owner_node, row().move_id});
+    run(CompleteMove{"orders", kIncarnation, kP, row().owner_node, row().move_id,
+                     row().freeze_epoch, UnixMillis(2000), std::move(receipt)});
   }
   const MoveRecord& record(RaftIndex move) const { return *state.moves.find(move_key(move)); }
   State state;
@@ -63,7 +63,7 @@ TEST_F(History, AMoveThatFlipped_KeepsWhereFromWhereToWhenAndItsReceipt) {
   const MoveRecord& m = record(move);
   EXPECT_EQ(m.outcome, MoveOutcome::moved);
   EXPECT_EQ(m.topic, "orders");
-  EXPECT_EQ(m.incarnation, kLife);
+  EXPECT_EQ(m.incarnation, kIncarnation);
   EXPECT_EQ(m.from_node, "s");
   EXPECT_EQ(m.to_node, "d");
   EXPECT_EQ(m.reason, "operator");
@@ -78,12 +78,12 @@ TEST_F(History, AClearedAReplacedAndAPromotedMove_SayWhatEndedThem) {
   const RaftIndex second = start("e");
   EXPECT_EQ(record(first).outcome, MoveOutcome::replaced);
   EXPECT_EQ(record(first).ended_at, second);
-  run(ClearTarget{"orders", kLife, kP, "e", second, "aborted by ann", UnixMillis(3000)});
+  run(ClearTarget{"orders", kIncarnation, kP, "e", second, "aborted by ann", UnixMillis(3000)});
   EXPECT_EQ(record(second).outcome, MoveOutcome::cleared);
   EXPECT_EQ(record(second).why, "aborted by ann");
   const RaftIndex third = start("d");
   run(MarkDead{"s", state.members.find("s")->stamp});
-  run(ForcePromote{"orders", kLife, kP, "s", third, state.members.find("s")->dead_mark,
+  run(ForcePromote{"orders", kIncarnation, kP, "s", third, state.members.find("s")->dead_mark,
                    "dead for 2m", UnixMillis(4000), "{}"});
   EXPECT_EQ(record(third).outcome, MoveOutcome::promoted);
   EXPECT_EQ(record(third).why, "dead for 2m");
@@ -92,17 +92,17 @@ TEST_F(History, AClearedAReplacedAndAPromotedMove_SayWhatEndedThem) {
 
 TEST_F(History, ADeletedTopic_EndsWhatRanInIt) {
   const RaftIndex move = start("d");
-  run(DeleteTopic{"orders", kLife});
+  run(DeleteTopic{"orders", kIncarnation});
   EXPECT_EQ(record(move).outcome, MoveOutcome::topic_deleted);
 }
 
 TEST_F(History, AFlipThatIsRepeated_ChangesNothing) {
   const RaftIndex move = start("d");
-  run(ArmFreeze{"orders", kLife, kP, "s", move});
+  run(ArmFreeze{"orders", kIncarnation, kP, "s", move});
   const std::uint64_t epoch = row().freeze_epoch;
-  run(CompleteMove{"orders", kLife, kP, "s", move, epoch, UnixMillis(2000), "first"});
+  run(CompleteMove{"orders", kIncarnation, kP, "s", move, epoch, UnixMillis(2000), "first"});
   const MoveRecord before = record(move);
-  run(CompleteMove{"orders", kLife, kP, "s", move, epoch, UnixMillis(9000), "second"});
+  run(CompleteMove{"orders", kIncarnation, kP, "s", move, epoch, UnixMillis(9000), "second"});
   EXPECT_EQ(record(move), before);
 }
 
@@ -115,17 +115,19 @@ TEST_F(History, AReceiptThatIsTooLong_IsLeftOutAndTheFlipHolds) {
 
 TEST(MoveHistory, TimesAndReceipts_TravelWithTheirEntries) {
   const Command commands[] = {
-      SetTarget{"t", kLife, kP, "s", RaftIndex(0), "d", "d1", "plan", UnixMillis(1)},
-      CompleteMove{"t", kLife, kP, "s", RaftIndex(2), 3, UnixMillis(4), R"({"a":"b"})"},
-      ForcePromote{"t", kLife, kP, "s", RaftIndex(2), RaftIndex(5), "dead", UnixMillis(6), "{}"},
-      ClearTarget{"t", kLife, kP, "d", RaftIndex(2), "aborted", UnixMillis(7)}};
+      SetTarget{"t", kIncarnation, kP, "s", RaftIndex(0), "d", "d1", "plan", UnixMillis(1)},
+      CompleteMove{"t", kIncarnation, kP, "s", RaftIndex(2), 3, UnixMillis(4), R"({"a":"b"})"},
+      ForcePromote{"t", kIncarnation, kP, "s", RaftIndex(2), RaftIndex(5), "dead", UnixMillis(6),
+                   "{}"},
+      ClearTarget{"t", kIncarnation, kP, "d", RaftIndex(2), "aborted", UnixMillis(7)}};
   for (const Command& c : commands) {
     const std::string text = encode(c);
     EXPECT_NE(text.find("now_ms"), std::string::npos) << text;
     EXPECT_EQ(encode(decode_command(text)), text);
   }
   // Entries of an older release have neither.
-  const std::string old = encode(SetTarget{"t", kLife, kP, "s", RaftIndex(0), "d", "d1", "plan"});
+  const std::string old =
+      encode(SetTarget{"t", kIncarnation, kP, "s", RaftIndex(0), "d", "d1", "plan"});
   EXPECT_EQ(old.find("now_ms"), std::string::npos);
   EXPECT_EQ(encode(decode_command(old)), old);
 }

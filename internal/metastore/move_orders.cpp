@@ -31,8 +31,8 @@ StartAnswer as_judged(StartVerdict verdict) {
   StartAnswer answer;
   answer.refusal = std::move(verdict.refusal);
   answer.before = answer.now = verdict.row;
-  if (verdict.fate == StartFate::there) answer.outcome = StartOutcome::there;
-  if (verdict.fate == StartFate::on_its_way) {
+  if (verdict.decision == StartDecision::there) answer.outcome = StartOutcome::there;
+  if (verdict.decision == StartDecision::on_its_way) {
     answer.outcome = StartOutcome::on_its_way;
     answer.move_id = verdict.row.move_id;
   }
@@ -50,10 +50,10 @@ StartAnswer begun(const Assignment& before, const Assignment& now) {
 }
 
 // Somebody was faster. What they did may be what was asked for.
-StartAnswer overtaken(const State& state, const MoveWish& wish, const Assignment& before) {
-  StartVerdict verdict = judge_start(state, wish);
+StartAnswer overtaken(const State& state, const MoveRequest& wish, const Assignment& before) {
+  StartVerdict verdict = decide_start(state, wish);
   const bool other_owner = verdict.row.owner_node != before.owner_node;
-  const bool again = verdict.fate == StartFate::start;
+  const bool again = verdict.decision == StartDecision::start;
   StartAnswer answer = as_judged(std::move(verdict));
   if (!again) return answer;
   const std::string target = answer.now.target_node.empty()
@@ -68,12 +68,13 @@ StartAnswer overtaken(const State& state, const MoveWish& wish, const Assignment
 }
 
 // The order may have been applied, or may yet be. What it was to bring about may be there.
-Task<Result<StartAnswer>> resolve_start(Proposer& proposer, MoveWish wish, Assignment before,
+Task<Result<StartAnswer>> resolve_start(Proposer& proposer, MoveRequest wish, Assignment before,
                                         Error unknown) {
   auto confirmed = co_await proposer.barrier(kOrderBarrier);
   if (confirmed) {
-    const StartVerdict verdict = judge_start(*proposer.view(), wish);
-    const bool held = verdict.fate == StartFate::there || verdict.fate == StartFate::on_its_way;
+    const StartVerdict verdict = decide_start(*proposer.view(), wish);
+    const bool held =
+        verdict.decision == StartDecision::there || verdict.decision == StartDecision::on_its_way;
     if (held && verdict.row != before) co_return begun(before, verdict.row);
   }
   co_return unknown.with_context(
@@ -97,30 +98,30 @@ std::optional<Result<AbortAnswer>> read_back(const State& state, const TopicPart
                                              const Assignment& read) {
   const Assignment now = row_of(state, partition);
   const std::string name = to_string(partition);
-  switch (judge_aborted(state, partition, read)) {
-    case AbortFate::aborted: {
+  switch (classify_aborted(state, partition, read)) {
+    case AbortStatus::aborted: {
       AbortAnswer answer;
       answer.aborted = true;
       answer.read = read;
       answer.now = now;
       return answer;
     }
-    case AbortFate::moved:
+    case AbortStatus::moved:
       return not_aborted("already_moved",
                          cat("the move of ", name, " to ", read.target_node,
                              " was not aborted: its owner is no longer what it was, but ",
                              now.owner_node, " since move ", now.owned_by_move),
                          read, now);
-    case AbortFate::set_again:
+    case AbortStatus::set_again:
       return not_aborted("set_again",
                          cat("move ", read.move_id, " of ", name, " is over, and move ",
                              now.move_id, " goes to ", now.target_node, " again"),
                          read, now);
-    case AbortFate::gone:
+    case AbortStatus::gone:
       return Result<AbortAnswer>(Error(
           Errc::not_found, cat("topic ", partition.topic,
                                " was deleted meanwhile, and the move of ", name, " with it")));
-    case AbortFate::under_way:
+    case AbortStatus::under_way:
       return std::nullopt;
   }
   return std::nullopt;
@@ -128,11 +129,11 @@ std::optional<Result<AbortAnswer>> read_back(const State& state, const TopicPart
 
 }  // namespace
 
-Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveWish wish) {
+Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest wish) {
   NARAD_CO_TRY(co_await catch_up(proposer));
-  StartVerdict verdict = judge_start(*proposer.view(), wish);
+  StartVerdict verdict = decide_start(*proposer.view(), wish);
   if (verdict.refusal.code == Errc::not_found) co_return to_error(verdict.refusal);
-  if (verdict.fate != StartFate::start) co_return as_judged(std::move(verdict));
+  if (verdict.decision != StartDecision::start) co_return as_judged(std::move(verdict));
   verdict.order.now = env.clock.wall_millis();
   const Assignment before = verdict.row;
   Command command = std::move(verdict.order);
@@ -153,10 +154,10 @@ Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveWish wish
   co_return answer;
 }
 
-Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortWish wish,
+Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortRequest wish,
                                      std::string why) {
   NARAD_CO_TRY(co_await catch_up(proposer));
-  AbortVerdict verdict = judge_abort(*proposer.view(), wish);
+  AbortVerdict verdict = decide_abort(*proposer.view(), wish);
   if (verdict.refusal && verdict.refusal->code == Errc::not_found) {
     co_return to_error(*verdict.refusal);
   }
@@ -209,8 +210,8 @@ Task<Result<RateAnswer>> set_move_rate(Proposer& proposer, std::optional<std::ui
 namespace {
 
 // By the state of now; `before` is the move that was judged, if it was one.
-PauseAnswer as_it_is(const State& state, const PauseWish& wish, const PauseVerdict& before) {
-  PauseVerdict verdict = judge_pause(state, wish);
+PauseAnswer as_it_is(const State& state, const PauseRequest& wish, const PauseVerdict& before) {
+  PauseVerdict verdict = decide_pause(state, wish);
   PauseAnswer answer;
   answer.now = verdict.row;
   answer.refusal = std::move(verdict.refusal);
@@ -223,9 +224,9 @@ PauseAnswer as_it_is(const State& state, const PauseWish& wish, const PauseVerdi
 
 }  // namespace
 
-Task<Result<PauseAnswer>> pause_moves(Proposer& proposer, PauseWish wish) {
+Task<Result<PauseAnswer>> pause_moves(Proposer& proposer, PauseRequest wish) {
   NARAD_CO_TRY(co_await catch_up(proposer));
-  const PauseVerdict verdict = judge_pause(*proposer.view(), wish);
+  const PauseVerdict verdict = decide_pause(*proposer.view(), wish);
   if (verdict.refusal && verdict.refusal->code == Errc::not_found) {
     co_return to_error(*verdict.refusal);
   }
@@ -238,7 +239,7 @@ Task<Result<PauseAnswer>> pause_moves(Proposer& proposer, PauseWish wish) {
   if (!result && result.error().code() == Errc::unknown_outcome) {
     // It may have been applied; then it shows.
     const auto confirmed = co_await proposer.barrier(kOrderBarrier);
-    const PauseVerdict seen = judge_pause(*proposer.view(), wish);
+    const PauseVerdict seen = decide_pause(*proposer.view(), wish);
     const bool same = !seen.refusal && seen.row.move_id == verdict.row.move_id;
     if (!confirmed || !same || !seen.holds) {
       co_return result.error().with_context(cat("whether that was done is not known; ", kLook));

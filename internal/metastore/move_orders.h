@@ -30,7 +30,7 @@ struct StartAnswer {
 };
 // Errors: not_found (topic, partition or member); unavailable (nothing was changed);
 // unknown_outcome.
-Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveWish wish);
+Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest wish);
 
 struct AbortAnswer {
   bool aborted = false;
@@ -42,7 +42,8 @@ struct AbortAnswer {
 // ABT-7): `aborted` is true exactly if the owner is the one it was and that target is no longer
 // set. `why` goes to the history. Errors: not_found; unavailable (nothing was changed);
 // unknown_outcome (it may or may not be aborted, or may yet be: ABT-9).
-Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortWish wish, std::string why);
+Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortRequest wish,
+                                     std::string why);
 
 // What holds moves back, as it stands after an order.
 struct RateAnswer {
@@ -60,6 +61,6 @@ struct PauseAnswer {
 };
 // Holds moves back, or lets them go on. Errors: not_found (topic, partition or member); unavailable
 // (nothing was changed); unknown_outcome.
-Task<Result<PauseAnswer>> pause_moves(Proposer& proposer, PauseWish wish);
+Task<Result<PauseAnswer>> pause_moves(Proposer& proposer, PauseRequest wish);
 
 }  // namespace narad::metastore

@@ -14,7 +14,7 @@ namespace narad::metastore {
 namespace {
 
 constexpr PartitionId kP{0};
-constexpr Incarnation kLife{7};
+constexpr Incarnation kIncarnation{7};
 const TopicPartition kOrders{"orders", kP};
 
 RegisterMember member(std::string id) {
@@ -28,14 +28,14 @@ class Log final : public Proposer {
     run(member("s"));
     CreateTopic c;
     c.name = "orders";
-    c.incarnation = kLife;
+    c.incarnation = kIncarnation;
     c.partitions = 2;
     c.visibility_timeout_ms = 30'000;
     c.max_in_flight_per_partition = 100;
     c.max_acked_ahead_per_partition = 100;
     run(c);
     for (const char* id : {"d", "e"}) run(member(id));
-    run(MarkUsed{"orders", kLife, kP, "s", "d1"});
+    run(MarkUsed{"orders", kIncarnation, kP, "s", "d1"});
     view_ = state_;
   }
 
@@ -60,15 +60,15 @@ class Log final : public Proposer {
   const State& truth() const { return *state_; }
   const Assignment& row() const { return *state_->assignment("orders", kP); }
   RaftIndex set_target(const std::string& node, std::string disk = "d1") {
-    SetTarget c{"orders", kLife,           kP,       row().owner_node, row().move_id,
+    SetTarget c{"orders", kIncarnation,    kP,       row().owner_node, row().move_id,
                 node,     std::move(disk), "joined", UnixMillis(5)};
     EXPECT_TRUE(run(c).done());
     return row().move_id;
   }
-  void arm() { run(ArmFreeze{"orders", kLife, kP, row().owner_node, row().move_id}); }
+  void arm() { run(ArmFreeze{"orders", kIncarnation, kP, row().owner_node, row().move_id}); }
   CompleteMove flip() const {
-    return {"orders",           kLife,        kP, row().owner_node, row().move_id,
-            row().freeze_epoch, UnixMillis(9)};
+    return {"orders",      kIncarnation,       kP,           row().owner_node,
+            row().move_id, row().freeze_epoch, UnixMillis(9)};
   }
 
   // ---- Proposer
@@ -108,11 +108,11 @@ struct World {
   Log log{solo.env()};
 
   Result<AbortAnswer> abort(std::optional<std::string> target = {}, TopicPartition p = kOrders) {
-    const AbortWish wish{std::move(p), std::move(target)};
+    const AbortRequest wish{std::move(p), std::move(target)};
     return solo.run([&](Env& env) { return abort_move(env, log, wish, "aborted by ops"); });
   }
   Result<StartAnswer> start(std::string to, std::string disk = {}, TopicPartition p = kOrders) {
-    const MoveWish wish{std::move(p), std::move(to), std::move(disk)};
+    const MoveRequest wish{std::move(p), std::move(to), std::move(disk)};
     return solo.run([&](Env& env) { return start_move(env, log, wish); });
   }
 };
@@ -375,7 +375,7 @@ TEST(AbortMove, MoveBetweenTheDisksOfOneNode_IsTold) {
 TEST(AbortMove, TopicDeletedMeanwhile_IsNotFound) {
   World w;
   w.log.set_target("d");
-  w.log.before_propose = [&] { w.log.run(DeleteTopic{"orders", kLife}); };
+  w.log.before_propose = [&] { w.log.run(DeleteTopic{"orders", kIncarnation}); };
   EXPECT_EQ(w.abort().error().code(), Errc::not_found);
 }
 
@@ -435,20 +435,21 @@ class Rivals {
         if (!sent_.empty()) arrive();
         return;
       case 4:
-        log_.run(VoidFreeze{"orders", kLife, kP, log_.row().owner_node, log_.row().freeze_epoch});
+        log_.run(
+            VoidFreeze{"orders", kIncarnation, kP, log_.row().owner_node, log_.row().freeze_epoch});
         return;
       case 5:
         return plan();
       case 6:  // the controller takes the target back
-        sent_.push_back(ClearTarget{"orders", kLife, kP, log_.row().target_node, log_.row().move_id,
-                                    "target_dead", UnixMillis(1)});
+        sent_.push_back(ClearTarget{"orders", kIncarnation, kP, log_.row().target_node,
+                                    log_.row().move_id, "target_dead", UnixMillis(1)});
         return;
       case 7:
         return promote();
       case 8:
         return plan();
       default:
-        if (rng_.below(20) == 0) log_.run(DeleteTopic{"orders", kLife});
+        if (rng_.below(20) == 0) log_.run(DeleteTopic{"orders", kIncarnation});
     }
   }
   void arrive() {
@@ -460,13 +461,13 @@ class Rivals {
   void plan() {
     static const char* const kNodes[] = {"s", "d", "e"};
     static const char* const kDisks[] = {"d1", "d2"};
-    log_.run(SetTarget{"orders", kLife, kP, log_.row().owner_node, log_.row().move_id,
+    log_.run(SetTarget{"orders", kIncarnation, kP, log_.row().owner_node, log_.row().move_id,
                        kNodes[rng_.below(3)], kDisks[rng_.below(2)], "joined", UnixMillis(1)});
   }
   void promote() {
     const std::string owner = log_.row().owner_node;
     log_.run(MarkDead{owner, log_.truth().members.find(owner)->stamp});
-    log_.run(ForcePromote{"orders", kLife, kP, owner, log_.row().move_id,
+    log_.run(ForcePromote{"orders", kIncarnation, kP, owner, log_.row().move_id,
                           log_.truth().members.find(owner)->dead_mark, "dead", UnixMillis(1)});
     log_.run(member(owner));
   }
@@ -593,7 +594,7 @@ TEST(AbortMove, PlantedAnswers_AreCaught) {
 
 TEST(StartMove, RateOfTheMove_IsInTheRow) {
   World w;
-  MoveWish wish{kOrders, "d", "", 4096};
+  MoveRequest wish{kOrders, "d", "", 4096};
   const auto started = w.solo.run([&](Env& env) { return start_move(env, w.log, wish); });
   EXPECT_EQ(started.value().outcome, StartOutcome::started);
   EXPECT_EQ(w.log.row().move_rate, 4096u);
@@ -649,7 +650,7 @@ struct Pausing : World {
   Result<PauseAnswer> of(std::string node, bool pause) {
     return give({std::nullopt, std::move(node), pause});
   }
-  Result<PauseAnswer> give(PauseWish wish) {
+  Result<PauseAnswer> give(PauseRequest wish) {
     return solo.run([&](Env&) { return pause_moves(log, wish); });
   }
   std::vector<std::string_view> pauses() { return pauses_of(log.truth(), log.row()); }

@@ -43,7 +43,7 @@ Found find(const State& state, const TopicPartition& partition) {
   return found;
 }
 
-bool is_at(const MoveWish& wish, const std::string& node, const std::string& disk) {
+bool is_at(const MoveRequest& wish, const std::string& node, const std::string& disk) {
   return node == wish.to && (wish.disk.empty() || wish.disk == disk);
 }
 
@@ -92,10 +92,10 @@ StartVerdict refused(const Assignment& row, OrderRefusal refusal) {
   verdict.refusal = std::move(refusal);
   return verdict;
 }
-StartVerdict settled(const Assignment& row, StartFate fate) {
+StartVerdict settled(const Assignment& row, StartDecision decision) {
   StartVerdict verdict;
   verdict.row = row;
-  verdict.fate = fate;
+  verdict.decision = decision;
   return verdict;
 }
 
@@ -139,7 +139,7 @@ std::vector<std::string_view> pauses_of(const State& state, const Assignment& mo
   return by;
 }
 
-StartVerdict judge_start(const State& state, const MoveWish& wish) {
+StartVerdict decide_start(const State& state, const MoveRequest& wish) {
   const Found found = find(state, wish.partition);
   if (found.refusal) return refused({}, *found.refusal);
   const Assignment& row = *found.row;
@@ -155,10 +155,10 @@ StartVerdict judge_start(const State& state, const MoveWish& wish) {
   }
   const bool moves = !row.target_node.empty();
   if (moves && is_at(wish, row.target_node, row.target_disk)) {
-    return settled(row, StartFate::on_its_way);
+    return settled(row, StartDecision::on_its_way);
   }
   if (is_at(wish, row.owner_node, row.owner_disk)) {
-    if (!moves) return settled(row, StartFate::there);
+    if (!moves) return settled(row, StartDecision::there);
     return refused(
         row, conflict("moves_away", cat("it is there, and move ", row.move_id, " takes it to ",
                                         row.target_node, ": abort that move to keep it")));
@@ -178,7 +178,7 @@ StartVerdict judge_start(const State& state, const MoveWish& wish) {
                                          " may be the last copy: wait until that node has taken "
                                          "over or the owner is back, and move it then")));
   }
-  StartVerdict verdict = settled(row, StartFate::start);
+  StartVerdict verdict = settled(row, StartDecision::start);
   verdict.order.name = wish.partition.topic;
   verdict.order.incarnation = found.topic->topic.incarnation;
   verdict.order.partition = wish.partition.partition;
@@ -191,7 +191,7 @@ StartVerdict judge_start(const State& state, const MoveWish& wish) {
   return verdict;
 }
 
-AbortVerdict judge_abort(const State& state, const AbortWish& wish) {
+AbortVerdict decide_abort(const State& state, const AbortRequest& wish) {
   AbortVerdict verdict;
   const Found found = find(state, wish.partition);
   verdict.refusal = found.refusal;
@@ -216,18 +216,19 @@ AbortVerdict judge_abort(const State& state, const AbortWish& wish) {
   return verdict;
 }
 
-AbortFate judge_aborted(const State& now, const TopicPartition& partition, const Assignment& read) {
+AbortStatus classify_aborted(const State& now, const TopicPartition& partition,
+                             const Assignment& read) {
   NARAD_ASSERT(!read.target_node.empty());
   const Assignment* row = now.assignment(partition.topic, partition.partition);
-  if (row == nullptr || row->incarnation != read.incarnation) return AbortFate::gone;
-  if (!same_ownership(*row, read)) return AbortFate::moved;
-  if (row->target_node != read.target_node) return AbortFate::aborted;
-  return row->move_id == read.move_id ? AbortFate::under_way : AbortFate::set_again;
+  if (row == nullptr || row->incarnation != read.incarnation) return AbortStatus::gone;
+  if (!same_ownership(*row, read)) return AbortStatus::moved;
+  if (row->target_node != read.target_node) return AbortStatus::aborted;
+  return row->move_id == read.move_id ? AbortStatus::under_way : AbortStatus::set_again;
 }
 
 namespace {
 
-PauseVerdict judge_pause_of_one(const State& state, const TopicPartition& partition, bool pause) {
+PauseVerdict decide_pause_of_one(const State& state, const TopicPartition& partition, bool pause) {
   PauseVerdict verdict;
   const Found found = find(state, partition);
   verdict.refusal = found.refusal;
@@ -250,8 +251,8 @@ PauseVerdict judge_pause_of_one(const State& state, const TopicPartition& partit
 
 }  // namespace
 
-PauseVerdict judge_pause(const State& state, const PauseWish& wish) {
-  if (wish.partition) return judge_pause_of_one(state, *wish.partition, wish.pause);
+PauseVerdict decide_pause(const State& state, const PauseRequest& wish) {
+  if (wish.partition) return decide_pause_of_one(state, *wish.partition, wish.pause);
   PauseVerdict verdict;
   verdict.order = PauseMoves{wish.node, wish.pause};
   if (wish.node.empty()) {

@@ -40,29 +40,29 @@ inline constexpr std::string_view kTargetFull = "target_full: ";
 
 // ---- start
 
-struct MoveWish {
+struct MoveRequest {
   TopicPartition partition;
   std::string to;    // node
   std::string disk;  // empty: the one of the node's disks that has the fewest partitions
   std::uint64_t max_bytes_per_second = 0;  // of this move, besides the throttle of all; 0: none
 };
 
-enum class StartFate : std::uint8_t { start, there, on_its_way, refused };
+enum class StartDecision : std::uint8_t { start, there, on_its_way, refused };
 struct StartVerdict {
-  StartFate fate = StartFate::refused;
+  StartDecision decision = StartDecision::refused;
   OrderRefusal refusal;  // refused
   SetTarget order;       // start; without the time
   Assignment row;        // as it stands; empty if there is no such partition
 };
 // A running move to another place is replaced, which is one entry.
-StartVerdict judge_start(const State& state, const MoveWish& wish);
+StartVerdict decide_start(const State& state, const MoveRequest& wish);
 
 // ---- abort
 
 // How the reason begins that an operator's abort leaves in the history; who it was follows.
 inline constexpr std::string_view kAbortedBy = "aborted by ";
 
-struct AbortWish {
+struct AbortRequest {
   TopicPartition partition;
   std::optional<std::string> target;  // only if it moves there
 };
@@ -71,10 +71,10 @@ struct AbortVerdict {
   ClearTarget order;  // without time and reason
   Assignment row;     // as it stands; empty if there is no such partition
 };
-AbortVerdict judge_abort(const State& state, const AbortWish& wish);
+AbortVerdict decide_abort(const State& state, const AbortRequest& wish);
 
 // What became of the move that `read` shows, by the row as the leader has it now.
-enum class AbortFate : std::uint8_t {
+enum class AbortStatus : std::uint8_t {
   aborted,    // the owner is the one it was, and that target is no longer set: for good
   moved,      // the partition has another owner, or a later ownership of the same one
   under_way,  // the very move is still there
@@ -82,11 +82,12 @@ enum class AbortFate : std::uint8_t {
   gone,       // there is no such partition in this life of the topic
 };
 // REQUIRES: a move is under way in `read`.
-AbortFate judge_aborted(const State& now, const TopicPartition& partition, const Assignment& read);
+AbortStatus classify_aborted(const State& now, const TopicPartition& partition,
+                             const Assignment& read);
 
 // ---- pause and resume
 
-struct PauseWish {
+struct PauseRequest {
   std::optional<TopicPartition> partition;  // the move of this one
   std::string node;                         // or what moves from or to this one; neither: all
   bool pause = false;                       // or resume
@@ -97,6 +98,6 @@ struct PauseVerdict {
   Command order;       // a PauseMove or PauseMoves; if neither refused nor so already
   Assignment row;      // of a partition, as it stands
 };
-PauseVerdict judge_pause(const State& state, const PauseWish& wish);
+PauseVerdict decide_pause(const State& state, const PauseRequest& wish);
 
 }  // namespace narad::metastore

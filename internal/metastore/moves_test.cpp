@@ -9,7 +9,7 @@ namespace narad::metastore {
 namespace {
 
 constexpr PartitionId kP{0};
-constexpr Incarnation kLife{7};
+constexpr Incarnation kIncarnation{7};
 
 // Partition orders/0 on "s", members "s", "d", "e".
 class Moves : public testing::Test {
@@ -18,14 +18,14 @@ class Moves : public testing::Test {
     for (const char* id : {"s"}) run(member(id));
     CreateTopic c;
     c.name = "orders";
-    c.incarnation = kLife;
+    c.incarnation = kIncarnation;
     c.partitions = 1;
     c.visibility_timeout_ms = 30'000;
     c.max_in_flight_per_partition = 100;
     c.max_acked_ahead_per_partition = 100;
     run(c);
     for (const char* id : {"d", "e"}) run(member(id));
-    run(MarkUsed{"orders", kLife, kP, "s", "d1"});
+    run(MarkUsed{"orders", kIncarnation, kP, "s", "d1"});
   }
   static RegisterMember member(std::string id) {
     return {id, id + ":7942", id + ":7943", "boot", {"d1", "d2"}, UnixMillis(1000)};
@@ -37,17 +37,17 @@ class Moves : public testing::Test {
   }
   const Assignment& row() const { return *state.assignment("orders", kP); }
   CommandResult set_target(std::string target, RaftIndex seen = RaftIndex(0)) {
-    return run(SetTarget{"orders", kLife, kP, row().owner_node, seen, std::move(target), "d1",
-                         "operator"});
+    return run(SetTarget{"orders", kIncarnation, kP, row().owner_node, seen, std::move(target),
+                         "d1", "operator"});
   }
   CommandResult arm() {
-    return run(ArmFreeze{"orders", kLife, kP, row().owner_node, row().move_id});
+    return run(ArmFreeze{"orders", kIncarnation, kP, row().owner_node, row().move_id});
   }
   CommandResult complete(RaftIndex move, std::uint64_t epoch, std::string source = "s") {
-    return run(CompleteMove{"orders", kLife, kP, std::move(source), move, epoch});
+    return run(CompleteMove{"orders", kIncarnation, kP, std::move(source), move, epoch});
   }
   CommandResult void_freeze(std::uint64_t epoch) {
-    return run(VoidFreeze{"orders", kLife, kP, row().owner_node, epoch});
+    return run(VoidFreeze{"orders", kIncarnation, kP, row().owner_node, epoch});
   }
   void mark_dead(const std::string& id) { run(MarkDead{id, state.members.find(id)->stamp}); }
   State state;
@@ -62,18 +62,19 @@ TEST_F(Moves, OWN_1_OWN_4_SetTargetNamesThePlaceAndLeavesTheOwner) {
   EXPECT_FALSE(row().freeze_armed);
 }
 
-TEST_F(Moves, Trap29_SetTargetOfAnythingButALiveReceiver_IsRefused) {
+TEST_F(Moves, SetTargetOfAnythingButALiveReceiver_IsRefused) {
   EXPECT_EQ(set_target("nobody").code, ResultCode::not_found);
   EXPECT_EQ(set_target("s").code, ResultCode::conflict);  // it is there already
   run(SetDraining{"d", true});
   EXPECT_EQ(set_target("d").code, ResultCode::conflict);
   mark_dead("e");
   EXPECT_EQ(set_target("e").code, ResultCode::conflict);
-  EXPECT_EQ(run(SetTarget{"orders", kLife, kP, "s", RaftIndex(0), "s", "d9", "disk"}).code,
+  EXPECT_EQ(run(SetTarget{"orders", kIncarnation, kP, "s", RaftIndex(0), "s", "d9", "disk"}).code,
             ResultCode::conflict);
   EXPECT_TRUE(row().target_node.empty());
   // Another disk of the same node is another place.
-  EXPECT_TRUE(run(SetTarget{"orders", kLife, kP, "s", RaftIndex(0), "s", "d2", "disk"}).done());
+  EXPECT_TRUE(
+      run(SetTarget{"orders", kIncarnation, kP, "s", RaftIndex(0), "s", "d2", "disk"}).done());
 }
 
 TEST_F(Moves, SetTarget_OnWhatWasNotRead_IsRefused) {
@@ -87,7 +88,7 @@ TEST_F(Moves, SetTarget_OnWhatWasNotRead_IsRefused) {
   EXPECT_EQ(row().target_node, "e");
   EXPECT_EQ(run(SetTarget{"orders", Incarnation(8), kP, "s", row().move_id, "d", "d1", ""}).code,
             ResultCode::conflict);
-  EXPECT_EQ(run(SetTarget{"orders", kLife, kP, "d", row().move_id, "d", "d1", ""}).code,
+  EXPECT_EQ(run(SetTarget{"orders", kIncarnation, kP, "d", row().move_id, "d", "d1", ""}).code,
             ResultCode::conflict);
 }
 
@@ -104,10 +105,13 @@ TEST_F(Moves, Retarget_EndsTheFreezeOfTheMoveItReplaces) {
 }
 
 TEST_F(Moves, ArmFreeze_IncrementsTheEpochOfThatMoveOnly) {
-  EXPECT_EQ(run(ArmFreeze{"orders", kLife, kP, "s", RaftIndex(0)}).code, ResultCode::conflict);
+  EXPECT_EQ(run(ArmFreeze{"orders", kIncarnation, kP, "s", RaftIndex(0)}).code,
+            ResultCode::conflict);
   set_target("d");
-  EXPECT_EQ(run(ArmFreeze{"orders", kLife, kP, "s", RaftIndex(1)}).code, ResultCode::conflict);
-  EXPECT_EQ(run(ArmFreeze{"orders", kLife, kP, "d", row().move_id}).code, ResultCode::conflict);
+  EXPECT_EQ(run(ArmFreeze{"orders", kIncarnation, kP, "s", RaftIndex(1)}).code,
+            ResultCode::conflict);
+  EXPECT_EQ(run(ArmFreeze{"orders", kIncarnation, kP, "d", row().move_id}).code,
+            ResultCode::conflict);
   ASSERT_TRUE(arm().done());
   EXPECT_EQ(row().freeze_epoch, 1u);
   EXPECT_TRUE(row().freeze_armed);
@@ -129,7 +133,7 @@ TEST_F(Moves, VoidFreeze_OfAnotherEpoch_ChangesNothingAndShowsTheRow) {
   const Assignment before = row();
   EXPECT_TRUE(void_freeze(2).done());
   EXPECT_EQ(row(), before);
-  EXPECT_EQ(run(VoidFreeze{"orders", kLife, kP, "d", 3}).code, ResultCode::conflict);
+  EXPECT_EQ(run(VoidFreeze{"orders", kIncarnation, kP, "d", 3}).code, ResultCode::conflict);
 }
 
 TEST_F(Moves, FLP_1_OWN_6_CompleteMoveFlipsOnlyWhatItSaw) {
@@ -192,7 +196,7 @@ TEST_F(Moves, ThawAndFlip_AreTwoEntriesOfWhichOneWins) {
   // The flip first: the old owner's void is refused, and it learns who owns the partition.
   state = frozen;
   ASSERT_TRUE(complete(move, 1).done());
-  const auto late = run(VoidFreeze{"orders", kLife, kP, "s", 1});
+  const auto late = run(VoidFreeze{"orders", kIncarnation, kP, "s", 1});
   EXPECT_EQ(late.code, ResultCode::conflict);
   EXPECT_EQ(std::get<AssignmentRow>(late.row).assignment.owner_node, "d");
 }
@@ -201,7 +205,7 @@ TEST_F(Moves, ForcePromote_NeedsTheVeryDeadMark) {
   set_target("d");
   const RaftIndex move = row().move_id;
   const auto promote = [&](RaftIndex mark) {
-    return run(ForcePromote{"orders", kLife, kP, "s", move, mark, "source dead"});
+    return run(ForcePromote{"orders", kIncarnation, kP, "s", move, mark, "source dead"});
   };
   EXPECT_EQ(promote(RaftIndex(0)).code, ResultCode::conflict);  // it lives
   mark_dead("s");
@@ -222,16 +226,16 @@ TEST_F(Moves, ABT_2_TGT_7_ClearTargetEndsOnlyTheMoveThatWasRead) {
   set_target("d");
   const RaftIndex first = row().move_id;
   set_target("e", first);
-  EXPECT_EQ(run(ClearTarget{"orders", kLife, kP, "d", first, "aborted"}).code,
+  EXPECT_EQ(run(ClearTarget{"orders", kIncarnation, kP, "d", first, "aborted"}).code,
             ResultCode::conflict);
   EXPECT_EQ(row().target_node, "e");
   arm();
-  ASSERT_TRUE(run(ClearTarget{"orders", kLife, kP, "e", row().move_id, "aborted"}).done());
+  ASSERT_TRUE(run(ClearTarget{"orders", kIncarnation, kP, "e", row().move_id, "aborted"}).done());
   EXPECT_EQ(row().owner_node, "s");
   EXPECT_TRUE(row().target_node.empty());
   EXPECT_FALSE(row().freeze_armed);
   EXPECT_EQ(row().freeze_epoch, 2u);  // so that the source opens again
-  EXPECT_EQ(run(ClearTarget{"orders", kLife, kP, "e", RaftIndex(0), ""}).code,
+  EXPECT_EQ(run(ClearTarget{"orders", kIncarnation, kP, "e", RaftIndex(0), ""}).code,
             ResultCode::conflict);
 }
 
@@ -239,7 +243,7 @@ TEST_F(Moves, ABT_2_TGT_7_ClearTargetEndsOnlyTheMoveThatWasRead) {
 class Unused : public Moves {
  protected:
   Unused() {
-    run(DeleteTopic{"orders", kLife});
+    run(DeleteTopic{"orders", kIncarnation});
     CreateTopic c;
     c.name = "orders";
     c.incarnation = kLater;
@@ -256,7 +260,7 @@ class Unused : public Moves {
   static constexpr Incarnation kLater{9};
 };
 
-TEST_F(Unused, G57_SetTarget_GivesItToTheTargetAtOnce) {
+TEST_F(Unused, SetTarget_GivesItToTheTargetAtOnce) {
   const std::string owner = row().owner_node;
   const std::string disk = row().owner_disk;
   const std::string to = owner == "d" ? "e" : "d";
@@ -279,7 +283,7 @@ TEST_F(Unused, G57_SetTarget_GivesItToTheTargetAtOnce) {
   ASSERT_TRUE(run(MarkUsed{"orders", kLater, kP, to, "d2"}).done());
 }
 
-TEST_F(Unused, G57_UsedFirst_TheMoveIsARealOne) {
+TEST_F(Unused, UsedFirst_TheMoveIsARealOne) {
   const std::string owner = row().owner_node;
   ASSERT_TRUE(run(MarkUsed{"orders", kLater, kP, owner, row().owner_disk}).done());
   ASSERT_TRUE(give(owner == "d" ? "e" : "d").done());
@@ -287,7 +291,7 @@ TEST_F(Unused, G57_UsedFirst_TheMoveIsARealOne) {
   EXPECT_EQ(row().move_id, state.applied);
 }
 
-TEST_F(Unused, G57_RulesOfTargets_HoldForItToo) {
+TEST_F(Unused, RulesOfTargets_HoldForItToo) {
   const std::string owner = row().owner_node;
   const std::string to = owner == "d" ? "e" : "d";
   run(SetDraining{to, true});
@@ -302,7 +306,7 @@ TEST_F(Moves, RecreatedTopic_KnowsNothingOfAMove) {
   set_target("d");
   const RaftIndex move = row().move_id;
   arm();
-  run(DeleteTopic{"orders", kLife});
+  run(DeleteTopic{"orders", kIncarnation});
   CreateTopic c;
   c.name = "orders";
   c.incarnation = Incarnation(8);
@@ -313,8 +317,8 @@ TEST_F(Moves, RecreatedTopic_KnowsNothingOfAMove) {
   ASSERT_TRUE(run(c).done());
   const Assignment fresh = row();
   EXPECT_EQ(complete(move, 1).code, ResultCode::conflict);
-  EXPECT_EQ(run(VoidFreeze{"orders", kLife, kP, "s", 1}).code, ResultCode::conflict);
-  EXPECT_EQ(run(ClearTarget{"orders", kLife, kP, "d", move, ""}).code, ResultCode::conflict);
+  EXPECT_EQ(run(VoidFreeze{"orders", kIncarnation, kP, "s", 1}).code, ResultCode::conflict);
+  EXPECT_EQ(run(ClearTarget{"orders", kIncarnation, kP, "d", move, ""}).code, ResultCode::conflict);
   EXPECT_EQ(row(), fresh);
   EXPECT_TRUE(fresh.target_node.empty());
   EXPECT_EQ(fresh.freeze_epoch, 0u);
@@ -349,29 +353,31 @@ TEST_F(Moves, Pause_OfAMove_IsItsOwnAndEndsWithIt) {
   set_target("d");
   const RaftIndex move = row().move_id;
   EXPECT_FALSE(state.paused(row()));
-  EXPECT_EQ(run(PauseMove{"orders", kLife, kP, RaftIndex(3), true}).code, ResultCode::conflict);
-  EXPECT_EQ(run(PauseMove{"orders", kLife, kP, RaftIndex(0), true}).code, ResultCode::invalid);
-  ASSERT_TRUE(run(PauseMove{"orders", kLife, kP, move, true}).done());
+  EXPECT_EQ(run(PauseMove{"orders", kIncarnation, kP, RaftIndex(3), true}).code,
+            ResultCode::conflict);
+  EXPECT_EQ(run(PauseMove{"orders", kIncarnation, kP, RaftIndex(0), true}).code,
+            ResultCode::invalid);
+  ASSERT_TRUE(run(PauseMove{"orders", kIncarnation, kP, move, true}).done());
   EXPECT_TRUE(row().paused);
   EXPECT_TRUE(state.paused(row()));
   EXPECT_EQ(state.versions.assignments, state.applied);
   const RaftIndex then = state.applied;
-  ASSERT_TRUE(run(PauseMove{"orders", kLife, kP, move, true}).done());
+  ASSERT_TRUE(run(PauseMove{"orders", kIncarnation, kP, move, true}).done());
   EXPECT_EQ(row().changed_at, then) << "nothing was changed";
   ASSERT_TRUE(set_target("e", move).done());
   EXPECT_FALSE(row().paused) << "that is another move";
-  ASSERT_TRUE(run(PauseMove{"orders", kLife, kP, row().move_id, true}).done());
-  ASSERT_TRUE(run(ClearTarget{"orders", kLife, kP, "e", row().move_id, "aborted"}).done());
+  ASSERT_TRUE(run(PauseMove{"orders", kIncarnation, kP, row().move_id, true}).done());
+  ASSERT_TRUE(run(ClearTarget{"orders", kIncarnation, kP, "e", row().move_id, "aborted"}).done());
   EXPECT_FALSE(row().paused);
   set_target("d");
-  ASSERT_TRUE(run(PauseMove{"orders", kLife, kP, row().move_id, true}).done());
+  ASSERT_TRUE(run(PauseMove{"orders", kIncarnation, kP, row().move_id, true}).done());
   arm();
   ASSERT_TRUE(complete(row().move_id, row().freeze_epoch).done()) << "a flip is not held up";
   EXPECT_EQ(row().owner_node, "d");
   EXPECT_FALSE(row().paused);
   ASSERT_TRUE(set_target("e").done());
-  ASSERT_TRUE(run(PauseMove{"orders", kLife, kP, row().move_id, true}).done());
-  ASSERT_TRUE(run(PauseMove{"orders", kLife, kP, row().move_id, false}).done());
+  ASSERT_TRUE(run(PauseMove{"orders", kIncarnation, kP, row().move_id, true}).done());
+  ASSERT_TRUE(run(PauseMove{"orders", kIncarnation, kP, row().move_id, false}).done());
   EXPECT_FALSE(state.paused(row()));
 }
 
@@ -400,7 +406,7 @@ TEST_F(Moves, Pause_OfANodeOrOfAll_HoldsEachMoveItIsAbout) {
 
 TEST_F(Moves, RateOfAMove_IsItsOwnAndEndsWithIt) {
   const auto set = [&](std::string to, std::uint64_t rate) {
-    SetTarget c{"orders", kLife, kP, "s", row().move_id, std::move(to), "d1", "operator"};
+    SetTarget c{"orders", kIncarnation, kP, "s", row().move_id, std::move(to), "d1", "operator"};
     c.max_bytes_per_second = rate;
     return run(c);
   };
@@ -410,7 +416,7 @@ TEST_F(Moves, RateOfAMove_IsItsOwnAndEndsWithIt) {
   ASSERT_TRUE(set("e", 0).done());
   EXPECT_EQ(row().move_rate, 0u) << "another move";
   ASSERT_TRUE(set("d", 8192).done());
-  ASSERT_TRUE(run(ClearTarget{"orders", kLife, kP, "d", row().move_id, "aborted"}).done());
+  ASSERT_TRUE(run(ClearTarget{"orders", kIncarnation, kP, "d", row().move_id, "aborted"}).done());
   EXPECT_EQ(row().move_rate, 0u);
   ASSERT_TRUE(set("d", 8192).done());
   arm();

@@ -33,7 +33,7 @@ State rich() {
   const auto run = [&](const Command& c) {
     EXPECT_TRUE(apply(state, state.applied.next(), c).done());
   };
-  run(FoundCluster{"00000000000000ab"});
+  run(BootstrapCluster{"00000000000000ab"});
   for (int i = 0; i < 3; ++i) {
     run(RegisterMember{cat("n", i), "h:1", "c:1", "b", {"d1"}, UnixMillis(1)});
   }

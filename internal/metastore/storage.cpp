@@ -37,7 +37,7 @@ struct Opener {
   Result<void> open_log();
   Result<void> open_state();
   Result<void> state_from_log();
-  Result<void> set_state_aside();
+  Result<void> quarantine_state();
   Result<void> migrate();
 };
 
@@ -69,10 +69,10 @@ Result<Storage> Opener::open() {
   const bool belongs_to_nothing = out.start.snapshot.configuration.empty() &&
                                   out.start.entries.empty() &&
                                   out.start.hard_state == raft::HardState();
-  if (options.found_alone && belongs_to_nothing) {
+  if (options.bootstrap_alone && belongs_to_nothing) {
     StorageOptions self = options;
     self.replica = out.log->replica();
-    NARAD_TRY(out.log->found(only(self)));
+    NARAD_TRY(out.log->bootstrap(only(self)));
     NARAD_TRY(out.start, out.log->recover(out.state.applied));
   }
   // Proof: nothing is being sent yet, and the log names this one as its latest.
@@ -82,11 +82,11 @@ Result<Storage> Opener::open() {
 
 // The log first: a state without one is of the release before Raft.
 Result<void> Opener::make_log() {
-  LogStore::Birth birth;
-  birth.replica = options.replica;
-  birth.node = options.node;
-  if (options.found_alone) birth.snapshot.configuration = only(options);
-  NARAD_TRY(out.log, LogStore::create(fs, directory, out.generations, std::move(birth)));
+  LogStore::Creation creation;
+  creation.replica = options.replica;
+  creation.node = options.node;
+  if (options.bootstrap_alone) creation.snapshot.configuration = only(options);
+  NARAD_TRY(out.log, LogStore::create(fs, directory, out.generations, std::move(creation)));
   return ok();
 }
 
@@ -122,7 +122,7 @@ Result<void> Opener::state_from_log() {
       return with_way_out(directory, "the latest snapshot holds another state than it says");
     }
   }
-  NARAD_TRY(set_state_aside());
+  NARAD_TRY(quarantine_state());
   // Proof that a live one may go: it is damaged, a copy lies beside it, and what it held is in the
   // snapshot, which was just verified, and in the log after it.
   NARAD_TRY(out.store, Store::create(out.generations, state));
@@ -131,7 +131,7 @@ Result<void> Opener::state_from_log() {
 }
 
 // Keeps the damaged files for people.
-Result<void> Opener::set_state_aside() {
+Result<void> Opener::quarantine_state() {
   if (!out.generations->has(kStateName)) return ok();
   const std::string path = out.generations->path(kStateName);
   for (std::string_view suffix : {"", "-wal"}) {
@@ -149,22 +149,22 @@ Result<void> Opener::migrate() {
   }
   out.store = std::move(opened.store);
   out.state = std::move(opened.state);
-  LogStore::Birth birth;
-  birth.replica = options.replica;
-  birth.node = options.node;
-  birth.snapshot.index = out.state.applied;
-  birth.snapshot.configuration = only(options);
-  if (birth.snapshot.index > RaftIndex(0)) {
-    birth.snapshot.term = raft::Term(1);
-    birth.hard_state = {raft::Term(1), raft::ReplicaId(), birth.snapshot.index};
+  LogStore::Creation creation;
+  creation.replica = options.replica;
+  creation.node = options.node;
+  creation.snapshot.index = out.state.applied;
+  creation.snapshot.configuration = only(options);
+  if (creation.snapshot.index > RaftIndex(0)) {
+    creation.snapshot.term = raft::Term(1);
+    creation.hard_state = {raft::Term(1), raft::ReplicaId(), creation.snapshot.index};
     const auto writer = [this](const raftnode::SnapshotSink& sink) {
       return write_snapshot(out.state, sink);
     };
-    NARAD_TRY(birth.snapshot,
-              LogStore::write_first_snapshot(fs, directory, birth.snapshot, writer));
+    NARAD_TRY(creation.snapshot,
+              LogStore::write_first_snapshot(fs, directory, creation.snapshot, writer));
   }
   // Live only once it is whole: until then the next start migrates afresh.
-  NARAD_TRY(out.log, LogStore::create(fs, directory, out.generations, std::move(birth)));
+  NARAD_TRY(out.log, LogStore::create(fs, directory, out.generations, std::move(creation)));
   return out.store->drop_old_log();
 }
 

@@ -16,9 +16,9 @@
 namespace narad::metastore {
 
 struct StorageOptions {
-  std::string node;          // node id
-  raft::ReplicaId replica;   // of a store that is made now: drawn at random
-  bool found_alone = false;  // a store that belongs to nothing becomes a group of one
+  std::string node;              // node id
+  raft::ReplicaId replica;       // of a store that is made now: drawn at random
+  bool bootstrap_alone = false;  // a store that belongs to nothing becomes a group of one
 };
 
 struct Storage {

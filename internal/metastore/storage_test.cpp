@@ -196,7 +196,7 @@ TEST(Storage, DamagedState_IsMadeAnewFromSnapshotAndLogAndKeptAside) {
 }
 
 // traps.md 35: a damaged snapshot read as an empty state had streams deleted everywhere.
-TEST(Storage, Trap35_DamagedStateAndSnapshot_RefuseTheStartAndNameTheWayOut) {
+TEST(Storage, DamagedStateAndSnapshot_RefuseTheStartAndNameTheWayOut) {
   World w;
   w.make();
   w.damage("state.");

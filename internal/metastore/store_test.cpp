@@ -366,7 +366,7 @@ std::vector<Command> golden_history() {
   orders.created_at_s = 1'783'615'000;
   CreateTopic plain = creation("Plain.topic_1", 2);
   plain.schema.reset();
-  return {FoundCluster{"00000000000000ab"},
+  return {BootstrapCluster{"00000000000000ab"},
           RegisterMember{"n1",
                          "127.0.0.1:7942",
                          "127.0.0.1:7943",

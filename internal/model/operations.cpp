@@ -50,13 +50,13 @@ std::string_view to_string(StopRule rule) {
   NARAD_ASSERT(false, "unknown rule");
 }
 
-std::string_view to_string(SetAsideKind kind) {
+std::string_view to_string(QuarantineKind kind) {
   switch (kind) {
-    case SetAsideKind::partition:
+    case QuarantineKind::partition:
       return "partition";
-    case SetAsideKind::staged:
+    case QuarantineKind::staged:
       return "staged";
-    case SetAsideKind::topic:
+    case QuarantineKind::topic:
       return "topic";
   }
   NARAD_ASSERT(false, "unknown kind");

@@ -97,24 +97,24 @@ struct StopVerdict {
 // ---- quarantine
 
 // What a node keeps aside instead of deleting it.
-enum class SetAsideKind : std::uint8_t {
+enum class QuarantineKind : std::uint8_t {
   partition,  // the copy of a partition that another node owns, or that made room for another copy
   staged,     // what a move that ended had copied so far
   topic,      // a whole topic directory, of a life that the metadata does not know
 };
-inline constexpr std::array kSetAsideKinds{SetAsideKind::partition, SetAsideKind::staged,
-                                           SetAsideKind::topic};
-std::string_view to_string(SetAsideKind kind);
+inline constexpr std::array kQuarantineKinds{QuarantineKind::partition, QuarantineKind::staged,
+                                             QuarantineKind::topic};
+std::string_view to_string(QuarantineKind kind);
 
-struct SetAsideCopy {
-  SetAsideKind kind = SetAsideKind::partition;
+struct QuarantinedCopy {
+  QuarantineKind kind = QuarantineKind::partition;
   std::string topic;                     // as far as its name says
   std::optional<PartitionId> partition;  // nothing: of a topic
   std::string disk, path;
   std::uint64_t bytes = 0;  // of all files in it
   std::string why;          // empty: not known
   UnixMillis since{0};      // 0: not known
-  friend bool operator==(const SetAsideCopy&, const SetAsideCopy&) = default;
+  friend bool operator==(const QuarantinedCopy&, const QuarantinedCopy&) = default;
 };
 
 // ---- plans

@@ -42,7 +42,7 @@ class LeaderCalls {
  public:
   virtual ~LeaderCalls() = default;
   // How long the leader has not heard of `node`.
-  virtual Task<Result<Nanos>> silence(std::string node) = 0;
+  virtual Task<Result<Nanos>> heartbeat_age(std::string node) = 0;
 };
 
 }  // namespace narad::moves

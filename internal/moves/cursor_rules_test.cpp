@@ -13,7 +13,7 @@ const wire::ChildLink kA{"orders-a", "000000000000000a"};
 const wire::ChildLink kAgain{"orders-a", "00000000000000aa"};  // attached anew
 const wire::ChildLink kB{"orders-b", "000000000000000b"};
 constexpr Offset kOldest{40}, kHwm{100};
-constexpr Incarnation kLife{7};
+constexpr Incarnation kIncarnation{7};
 
 FanoutCursor cursor(const wire::ChildLink& link, std::uint64_t next) {
   return {3, *parse_hex16(link.epoch), Offset(next), link.child};
@@ -74,28 +74,28 @@ TEST(CursorRules, CUR_10_LinkAttachedLater_BeginsAtTheTail) {
       << "neither marker nor cursor of an earlier attachment speak of it";
 }
 
-TEST(CursorRules, G24_LinkWithoutACursor_IsAnchoredWhereItWouldStartAtTheSource) {
+TEST(CursorRules, LinkWithoutACursor_IsAnchoredWhereItWouldStartAtTheSource) {
   LinkRecords records;
   records.cursors = {cursor(kA, 50)};
   records.installed = {kB};
   const wire::ChildLink fresh{"orders-c", "000000000000000c"};
   const std::vector<wire::Sidecar> shipped{{kA.child, "as it is"}};
-  const auto all = with_anchors(shipped, records, {kA, kB, fresh}, kLife, kOldest, kHwm);
+  const auto all = with_anchors(shipped, records, {kA, kB, fresh}, kIncarnation, kOldest, kHwm);
   ASSERT_EQ(all.size(), 3u);
   EXPECT_EQ(all[0], shipped[0]);
-  const auto lost = decode_cursor_file(as_bytes(all[1].bytes), kLife);
-  const auto at_tail = decode_cursor_file(as_bytes(all[2].bytes), kLife);
+  const auto lost = decode_cursor_file(as_bytes(all[1].bytes), kIncarnation);
+  const auto at_tail = decode_cursor_file(as_bytes(all[2].bytes), kIncarnation);
   EXPECT_EQ(lost, (FanoutCursor{1, 0xb, kOldest, kB.child})) << "it came without, too";
   EXPECT_EQ(at_tail, (FanoutCursor{1, 0xc, kHwm, fresh.child}));
 }
 
-TEST(CursorRules, G24_CursorOfAnEarlierAttachment_MakesWayForTheAnchor) {
+TEST(CursorRules, CursorOfAnEarlierAttachment_MakesWayForTheAnchor) {
   LinkRecords records;
   records.cursors = {cursor(kA, 50)};
   const std::vector<wire::Sidecar> shipped{{kA.child, "of the attachment before"}};
-  const auto all = with_anchors(shipped, records, {kAgain}, kLife, kOldest, kHwm);
+  const auto all = with_anchors(shipped, records, {kAgain}, kIncarnation, kOldest, kHwm);
   ASSERT_EQ(all.size(), 1u);
-  EXPECT_EQ(decode_cursor_file(as_bytes(all[0].bytes), kLife),
+  EXPECT_EQ(decode_cursor_file(as_bytes(all[0].bytes), kIncarnation),
             (FanoutCursor{1, 0xaa, kHwm, kA.child}));
 }
 

@@ -25,7 +25,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr PartitionId kP{0};
-constexpr Incarnation kLife{7};
+constexpr Incarnation kIncarnation{7};
 constexpr std::uint64_t kRuns = 10'000;
 constexpr int kSteps = 110;
 constexpr Nanos kTtl = seconds(30);
@@ -54,14 +54,14 @@ class Chaos {
     run(member("a"));
     metastore::CreateTopic c;
     c.name = "orders";
-    c.incarnation = kLife;
+    c.incarnation = kIncarnation;
     c.partitions = 1;
     c.visibility_timeout_ms = 30'000;
     c.max_in_flight_per_partition = 1;
     c.max_acked_ahead_per_partition = 1;
     run(c);
     run(member("b"));
-    run(metastore::MarkUsed{"orders", kLife, kP, "a", row().owner_disk});
+    run(metastore::MarkUsed{"orders", kIncarnation, kP, "a", row().owner_disk});
     for (const char* id : {"a", "b"}) {
       Node& n = nodes_.emplace_back();
       n.id = id;
@@ -218,7 +218,7 @@ class Chaos {
     if (!asked) return;
     const FreezeAttempt attempt = asked.value();
     const std::size_t at = index_of(n);
-    metastore::ArmFreeze arm{"orders", kLife, kP, n.id, gate->present_move()};
+    metastore::ArmFreeze arm{"orders", kIncarnation, kP, n.id, gate->present_move()};
     propose(n, arm, [attempt, at](Chaos& c, const CommandResult* result) {
       Node& node = c.nodes_[at];
       FreezeGate* g = c.gate_of(node);
@@ -252,7 +252,7 @@ class Chaos {
     FreezeGate* gate = gate_of(n);
     if (gate == nullptr) return;
     if (const auto epoch = gate->to_void()) {
-      propose(n, metastore::VoidFreeze{"orders", kLife, kP, n.id, *epoch}, nullptr);
+      propose(n, metastore::VoidFreeze{"orders", kIncarnation, kP, n.id, *epoch}, nullptr);
     }
   }
   // A destination flips with any token it was ever given: its process may have been away.
@@ -263,19 +263,20 @@ class Chaos {
     const std::size_t pick =
         any ? rng_.below(tokens_.size()) : tokens_.size() - 1 - rng_.below(recent);
     const Token& t = tokens_[pick];
-    propose(n, metastore::CompleteMove{"orders", kLife, kP, t.source, t.move, t.token.epoch},
+    propose(n, metastore::CompleteMove{"orders", kIncarnation, kP, t.source, t.move, t.token.epoch},
             nullptr);
   }
 
   void set_target(Node& n) {
     propose(n,
-            metastore::SetTarget{"orders", kLife, kP, row().owner_node, row().move_id,
+            metastore::SetTarget{"orders", kIncarnation, kP, row().owner_node, row().move_id,
                                  row().owner_node == "a" ? "b" : "a", "d1", "operator"},
             nullptr);
   }
   void clear_target(Node& n) {
-    propose(n, metastore::ClearTarget{"orders", kLife, kP, row().target_node, row().move_id, ""},
-            nullptr);
+    propose(
+        n, metastore::ClearTarget{"orders", kIncarnation, kP, row().target_node, row().move_id, ""},
+        nullptr);
   }
 
   // ---- liveness, as the leader's desk does it
@@ -307,7 +308,7 @@ class Chaos {
     if (source->status != metastore::MemberStatus::dead) return;
     if (!reached_.contains(row().move_id)) return;  // it has nothing to promote
     propose(n,
-            metastore::ForcePromote{"orders", kLife, kP, row().owner_node, row().move_id,
+            metastore::ForcePromote{"orders", kIncarnation, kP, row().owner_node, row().move_id,
                                     source->dead_mark, "test"},
             nullptr);
   }

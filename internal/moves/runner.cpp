@@ -28,21 +28,21 @@ std::uint64_t spare_at_admission(const DiskSpace& space, std::uint32_t max_disk_
 
 struct Runner::Impl {
   Impl(Env& e, std::string node_id, metastore::Proposer& m, SourceCalls& source,
-       LeaderCalls& leader, InstallPlace& place, RunnerTiming timing)
+       LeaderCalls& leader, Installer& place, RunnerTiming timing)
       : env(e),
-        shop{e,      std::move(node_id),
-             m,      source,
-             leader, place,
-             timing, Throttle(e, timing.bytes_per_second),
-             {}},
+        context{e,      std::move(node_id),
+                m,      source,
+                leader, place,
+                timing, Throttle(e, timing.bytes_per_second),
+                {}},
         tasks(e) {}
 
   Env& env;
-  Workshop shop;
+  WorkerContext context;
   std::map<RaftIndex, std::shared_ptr<Worker>> workers;  // by move id
   std::vector<std::function<void()>> listeners;
   using Seen = std::pair<RaftIndex, RaftIndex>;  // versions of topics and assignments
-  metastore::PassGate<Seen> gate{shop.timing.full_pass};
+  metastore::PassGate<Seen> gate{context.timing.full_pass};
   metastore::Receivers receivers;  // as the assignments had it that were read last
   Nanos next_tick{0};
   std::vector<MoveKey> leftovers;  // moves of which an earlier process left something staged
@@ -66,7 +66,7 @@ struct Runner::Impl {
 };
 
 Runner::Impl::Seen Runner::Impl::versions() const {
-  const metastore::ViewPtr view = shop.metastore.view();
+  const metastore::ViewPtr view = context.metastore.view();
   return {view->versions.topics, view->versions.assignments};
 }
 
@@ -76,7 +76,7 @@ constexpr std::ptrdiff_t kWorkersMax = 16;
 
 // One move after the other of which this node is the target. False if one of them has to wait.
 bool Runner::Impl::read_assignments() {
-  const metastore::ViewPtr view = shop.metastore.view();
+  const metastore::ViewPtr view = context.metastore.view();
   bool all = true;
   receivers = {};
   std::ptrdiff_t room = kWorkersMax - std::count_if(workers.begin(), workers.end(),
@@ -85,8 +85,8 @@ bool Runner::Impl::read_assignments() {
     for (std::size_t p = 0; p < row->assignments.size(); ++p) {
       const Assignment& a = row->assignments[p];
       receivers.see(a);
-      const bool here = a.move_id.value() != 0 && a.target_node == shop.node_id &&
-                        !(a.owner_node == shop.node_id && a.owner_disk == a.target_disk);
+      const bool here = a.move_id.value() != 0 && a.target_node == context.node_id &&
+                        !(a.owner_node == context.node_id && a.owner_disk == a.target_disk);
       if (!here || a.owner_node.empty() || workers.contains(a.move_id)) continue;
       if (room <= 0) {
         all = false;
@@ -97,7 +97,7 @@ bool Runner::Impl::read_assignments() {
       key.incarnation = a.incarnation;
       key.move_id = a.move_id;
       key.source = a.owner_node;
-      key.self = shop.node_id;
+      key.self = context.node_id;
       key.disk = a.target_disk;
       const bool begun = start_worker(std::move(key));
       if (begun) --room;
@@ -113,9 +113,9 @@ bool Runner::Impl::start_worker(MoveKey key) {
     if (worker->key().partition == key.partition) return false;
   }
   const RaftIndex id = key.move_id;
-  auto worker = std::make_shared<Worker>(shop, std::move(key));
+  auto worker = std::make_shared<Worker>(context, std::move(key));
   workers.emplace(id, worker);
-  ++shop.stats.started;
+  ++context.stats.started;
   tasks.spawn("move", work(std::move(worker)));
   return true;
 }
@@ -123,20 +123,20 @@ bool Runner::Impl::start_worker(MoveKey key) {
 Task<void> Runner::Impl::work(std::shared_ptr<Worker> worker) {
   co_await worker->run();
   co_await worker->stop();
-  shop.reserved.erase(worker->key().move_id);
+  context.reserved.erase(worker->key().move_id);
   workers.erase(worker->key().move_id);
   gate.reset();  // RUN-5
   // One that waited for it starts at once.
-  shop.metastore.changed().notify_all();
+  context.metastore.changed().notify_all();
 }
 
 void Runner::Impl::look(bool is_tick) {
   const Seen at = versions();
   if (gate.may_skip(at, env.clock.mono())) {
-    if (is_tick) ++shop.stats.skipped_ticks;
+    if (is_tick) ++context.stats.skipped_ticks;
     return;
   }
-  ++shop.stats.full_passes;
+  ++context.stats.full_passes;
   gate.reset();
   if (!read_assignments()) return;  // RUN-4
   gate.passed(at, env.clock.mono());
@@ -147,7 +147,7 @@ Task<void> Runner::Impl::take_stock(std::vector<MoveDisk> disks) {
   for (MoveDisk& disk : disks) {
     if (disk.usable && !co_await take_stock_of(disk)) unseen.push_back(std::move(disk));
   }
-  look_again = env.clock.mono() + shop.timing.full_pass;
+  look_again = env.clock.mono() + context.timing.full_pass;
   if (!leftovers.empty()) tasks.spawn("leftover staging", take_up_leftovers());
 }
 
@@ -171,7 +171,7 @@ Task<bool> Runner::Impl::take_stock_of(MoveDisk disk) {
       all = false;
     } else if (const auto& record = place.found.value().record) {
       leftovers.push_back({record->partition, record->incarnation, record->move_id, record->source,
-                           shop.node_id, disk.id});
+                           context.node_id, disk.id});
     } else if (!co_await dispose_nameless(std::move(place))) {
       all = false;
     }
@@ -190,7 +190,7 @@ bool Runner::Impl::at_work(const MoveDisk& disk, const std::string& directory) c
 // Nobody can tell which move it was of. False if it stays.
 Task<bool> Runner::Impl::dispose_nameless(StagingPlace place) {
   auto dispose = [&fs = env.fs, place]() -> Result<std::string> {
-    if (place.found.value().holds_records) return set_aside_staging(fs, place.directory);
+    if (place.found.value().holds_records) return quarantine_staging(fs, place.directory);
     // Proof: it holds no record.
     NARAD_TRY(remove_staging(fs, place.directory));
     return std::string();
@@ -200,7 +200,7 @@ Task<bool> Runner::Impl::dispose_nameless(StagingPlace place) {
     NARAD_LOG_WARN(env.log, "move: staging of an unknown move stays", {"path", place.directory},
                    {"why", disposed.error()});
   } else if (!disposed.value().empty()) {
-    ++shop.stats.set_aside;
+    ++context.stats.quarantine;
     NARAD_LOG_ERROR(env.log,
                     "move: what was staged may hold records that are nowhere else; set aside",
                     {"path", disposed.value()}, {"end", place.found.value().end});
@@ -212,7 +212,7 @@ Task<bool> Runner::Impl::dispose_nameless(StagingPlace place) {
 // disposes of it. One that goes on has a worker anyway.
 Task<void> Runner::Impl::take_up_leftovers() {
   const auto taken_up = [this](const MoveKey& key) {
-    const RowSeen seen = row_seen(*shop.metastore.view(), key);
+    const AssignmentView seen = assignment_view(*context.metastore.view(), key);
     if (seen.row && seen.row->move_id == key.move_id) return true;
     // A later move of the partition sees to what lies on its own disk only.
     return start_worker(key) || std::any_of(workers.begin(), workers.end(), [&](const auto& w) {
@@ -221,9 +221,9 @@ Task<void> Runner::Impl::take_up_leftovers() {
   };
   while (!leftovers.empty()) {
     // By a state older than a move that move has ended.
-    const auto current = co_await shop.metastore.barrier(shop.timing.barrier_deadline);
+    const auto current = co_await context.metastore.barrier(context.timing.barrier_deadline);
     if (current) std::erase_if(leftovers, taken_up);
-    if (!leftovers.empty()) co_await sleep_for(env, shop.timing.retry);
+    if (!leftovers.empty()) co_await sleep_for(env, context.timing.retry);
   }
 }
 
@@ -231,21 +231,21 @@ Task<void> Runner::Impl::take_up_leftovers() {
 // this node alone is held to what this node may receive.
 void Runner::Impl::set_throttle() {
   const std::uint64_t budget =
-      shop.metastore.view()->move_rate.value_or(shop.timing.bytes_per_second);
-  shop.throttle.set_rate(budget);
-  for (auto& [node, throttle] : shop.from) {
-    const std::size_t n = node == shop.node_id ? 1 : receivers.of(node);
+      context.metastore.view()->move_rate.value_or(context.timing.bytes_per_second);
+  context.throttle.set_rate(budget);
+  for (auto& [node, throttle] : context.from) {
+    const std::size_t n = node == context.node_id ? 1 : receivers.of(node);
     throttle.set_rate(n == 1 ? 0 : metastore::sending_share(budget, n));
   }
 }
 
 Task<void> Runner::Impl::run() {
   set_throttle();
-  co_await take_stock(shop.place.disks());
+  co_await take_stock(context.place.disks());
   next_tick = env.clock.mono();
   for (;;) {
     const bool is_tick = env.clock.mono() >= next_tick;
-    if (is_tick) next_tick = env.clock.mono() + shop.timing.tick;
+    if (is_tick) next_tick = env.clock.mono() + context.timing.tick;
     for (const auto& [id, worker] : workers) worker->poke();
     if (!unseen.empty() && env.clock.mono() >= look_again) {
       co_await take_stock(std::exchange(unseen, {}));
@@ -257,12 +257,12 @@ Task<void> Runner::Impl::run() {
       for (const auto& listener : listeners) listener();
     }
     const Nanos left = next_tick - env.clock.mono();
-    if (left > Nanos(0)) (void)co_await shop.metastore.changed().wait_for(left);
+    if (left > Nanos(0)) (void)co_await context.metastore.changed().wait_for(left);
   }
 }
 
 Runner::Runner(Env& env, std::string node_id, metastore::Proposer& metastore, SourceCalls& source,
-               LeaderCalls& leader, InstallPlace& place, RunnerTiming timing)
+               LeaderCalls& leader, Installer& place, RunnerTiming timing)
     : impl_(std::make_unique<Impl>(env, std::move(node_id), metastore, source, leader, place,
                                    timing)) {}
 
@@ -284,7 +284,7 @@ std::vector<wire::MoveReport> Runner::reports() const {
 }
 
 RunnerStats Runner::stats() const {
-  RunnerStats stats = impl_->shop.stats;
+  RunnerStats stats = impl_->context.stats;
   stats.blocked_unverifiable = stats.blocked_copy_behind = stats.blocked_went_back = 0;
   for (const auto& [id, worker] : impl_->workers) {
     const std::string_view why = worker->blocked();
@@ -301,12 +301,12 @@ bool Runner::idle() const { return impl_->idle; }
 
 std::vector<Promise> Runner::promises() const {
   std::vector<Promise> out;
-  for (const auto& [id, r] : impl_->shop.reserved) out.push_back({id, r.disk, r.bytes});
+  for (const auto& [id, r] : impl_->context.reserved) out.push_back({id, r.disk, r.bytes});
   return out;
 }
 
-void Runner::give_way_to(std::function<std::uint64_t()> written) {
-  impl_->shop.pace.follow(std::move(written));
+void Runner::yield_to(std::function<std::uint64_t()> written) {
+  impl_->context.pacer.follow(std::move(written));
 }
 
 void Runner::on_tick(std::function<void()> listener) {

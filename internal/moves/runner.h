@@ -10,7 +10,7 @@
 
 #include "internal/metastore/metastore.h"
 #include "internal/moves/calls.h"
-#include "internal/moves/mover.h"
+#include "internal/moves/move_state_machine.h"
 #include "pkg/async/task_group.h"
 #include "pkg/env/fs.h"
 
@@ -25,9 +25,9 @@ struct MoveDisk {
 
 // What the runner needs of the node's partitions and disks (internal/node). Each of these runs
 // under the topic's lock, with the partition closed.
-class InstallPlace {
+class Installer {
  public:
-  virtual ~InstallPlace() = default;
+  virtual ~Installer() = default;
   virtual MoveDisk disk(const std::string& id) const = 0;
   virtual std::vector<MoveDisk> disks() const = 0;
   virtual std::string partition_directory(const std::string& disk_id,
@@ -45,9 +45,9 @@ class InstallPlace {
   // Renames the install of this very move back to `staged` (FLP-15, INS-5, INS-6); conflict if the
   // path holds anything else. REQUIRES (proof): a barrier made after the last proposal of this flip
   // showed that it can never apply.
-  virtual Task<Result<void>> take_off(TopicPartition partition, Incarnation incarnation,
-                                      std::string disk_id, std::string staged,
-                                      RaftIndex move_id) = 0;
+  virtual Task<Result<void>> uninstall(TopicPartition partition, Incarnation incarnation,
+                                       std::string disk_id, std::string staged,
+                                       RaftIndex move_id) = 0;
 };
 
 // What moves leave free on a disk: a twentieth of it, and no more than 256 MiB.
@@ -69,14 +69,14 @@ struct RunnerStats {
   std::uint64_t full_passes = 0, skipped_ticks = 0;
   std::uint64_t blocked_unverifiable = 0, blocked_copy_behind = 0, blocked_went_back = 0;  // now
   std::uint64_t blocked_data_missing = 0, blocked_failing = 0;                             // now
-  std::uint64_t set_aside = 0;  // copies put in quarantine by this runner
+  std::uint64_t quarantine = 0;  // copies put in quarantine by this runner
 };
 
 class Runner {
  public:
   // References outlive this.
   Runner(Env& env, std::string node_id, metastore::Proposer& metastore, SourceCalls& source,
-         LeaderCalls& leader, InstallPlace& place, RunnerTiming timing = {});
+         LeaderCalls& leader, Installer& place, RunnerTiming timing = {});
   ~Runner();  // REQUIRES: stop() has returned, or the node was killed
 
   void start();
@@ -89,7 +89,7 @@ class Runner {
   // Of the moves that have seen what they are to copy.
   std::vector<Promise> promises() const;
   // Copying leaves room to others while that number grows (pace.h).
-  void give_way_to(std::function<std::uint64_t()> written);
+  void yield_to(std::function<std::uint64_t()> written);
   // After each tick, for what runs with them (the sweep counts ticks: RUN-8).
   void on_tick(std::function<void()> listener);
 

@@ -12,7 +12,7 @@
 namespace narad::moves::testing {
 
 // A place over plain files; what internal/node makes of it is tested there.
-class FilePlace final : public InstallPlace {
+class FilePlace final : public Installer {
  public:
   FilePlace(Env& env, metastore::Proposer& metastore) : env_(env), metastore_(metastore) {}
 
@@ -39,25 +39,25 @@ class FilePlace final : public InstallPlace {
       NARAD_TRY(bool there, exists(fs, path));
       if (there) return Error(Errc::conflict, cat(path, " is taken"));
       NARAD_TRY(fs.rename(staged, path));
-      NARAD_TRY(settle_install(fs, path, staged));
+      NARAD_TRY(sync_install(fs, path, staged));
       return std::string();
     };
     co_return co_await blocking(env_, "install", std::move(put));
   }
-  Task<Result<void>> take_off(TopicPartition p, Incarnation, std::string disk, std::string staged,
-                              RaftIndex move) override {
-    ++taken_off;
+  Task<Result<void>> uninstall(TopicPartition p, Incarnation, std::string disk, std::string staged,
+                               RaftIndex move) override {
+    ++uninstalled;
     auto take = [&fs = env_.fs, path = partition_directory(disk, p), staged,
                  move]() -> Result<void> {
       NARAD_TRY(auto marker, read_marker(fs, path));
       if (!marker || marker->move_id != move) return Error(Errc::conflict, "not that install");
       NARAD_TRY(fs.rename(path, staged));
-      return settle_install(fs, path, staged);
+      return sync_install(fs, path, staged);
     };
     co_return co_await blocking(env_, "take off", std::move(take));
   }
 
-  std::uint64_t taken_off = 0;
+  std::uint64_t uninstalled = 0;
 
  private:
   Env& env_;
@@ -72,7 +72,7 @@ class FileSite final : public Site {
     place_ = std::make_unique<FilePlace>(env_, metastore);
   }
   std::string disk_id() const override { return "d1"; }
-  InstallPlace& place() override { return *place_; }
+  Installer& place() override { return *place_; }
   FilePlace& files() { return *place_; }
 
  private:

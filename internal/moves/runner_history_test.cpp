@@ -162,7 +162,7 @@ class LastCopy : public RunnerTest {
     const std::uint64_t before = world.source.calls[kind];
     return world.until([&] { return world.source.calls[kind] > before; }, 60s);
   }
-  void expect_set_aside_by_an_abort() {
+  void expect_quarantined_by_an_abort() {
     world.clear_target();
     ASSERT_TRUE(world.until([&] { return stats().ended_without_flip == 1; }, 60s));
     EXPECT_TRUE(exists(std::string(kStaged) + ".quarantine"));
@@ -222,7 +222,7 @@ TEST_F(LastCopy, SourceAnswersDataMissing_BlocksAndIsSetAside) {
   world.source.faults.refusal = wire::data_missing("not mounted");
   ASSERT_TRUE(becomes("blocked"));
   EXPECT_EQ(report().blocked, "source_went_back");
-  expect_set_aside_by_an_abort();
+  expect_quarantined_by_an_abort();
 }
 
 TEST_F(RunnerTest, DataMissingBeforeAnyListing_BlocksUntilTheFirstBytesLand) {
@@ -245,7 +245,7 @@ TEST_F(LastCopy, WholeWhereTheSameOpeningIsDamaged_IsSetAside) {
   const std::string sum = seglog::log_file_name(Offset(0), seglog::kSumSuffix);
   (void)world.log.disk.remove(join_path(SourceLog::kDir, sum));
   ASSERT_TRUE(world.log.disk.corrupt(join_path(SourceLog::kDir, segment), 200, std::byte{1}));
-  expect_set_aside_by_an_abort();
+  expect_quarantined_by_an_abort();
 }
 
 TEST_F(LastCopy, SRC_8_WatermarkOfALogNotYetRecognised_Counts) {

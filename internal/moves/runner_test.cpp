@@ -198,11 +198,11 @@ TEST_F(RunnerTest, FLP_5_FLP_8_AnswerOfTheFlipLost_IsFoundToBeDone) {
   ASSERT_TRUE(world.boot());
   world.set_target();
   ASSERT_TRUE(arrives());
-  EXPECT_EQ(place().taken_off, 0u);
+  EXPECT_EQ(place().uninstalled, 0u);
   expect_whole_move();
 }
 
-TEST_F(RunnerTest, FLP_4_FLP_14_Trap1_FlipThatAppliesLate_FindsTheCopyInPlace) {
+TEST_F(RunnerTest, FLP_4_FLP_14_FlipThatAppliesLate_FindsTheCopyInPlace) {
   for (const Nanos by : {1s, 3s, 8s, 14s}) {
     World late(make_file_site, 7);
     late.log.append(100);
@@ -231,7 +231,7 @@ TEST_F(RunnerTest, FLP_9_FlipThatWasNeverApplied_IsProposedAgain) {
   ASSERT_TRUE(arrives());
   EXPECT_EQ(world.node().proposer->seen["complete_move"], 4u);
   EXPECT_EQ(world.source.fences, 4u) << "asked before each";
-  EXPECT_EQ(place().taken_off, 0u);
+  EXPECT_EQ(place().uninstalled, 0u);
   expect_whole_move();
 }
 
@@ -243,7 +243,7 @@ TEST_F(RunnerTest, FLP_10_FLP_18_FlipThatIsNeverAnswered_IsGivenUpAndDoneAnew) {
   };
   ASSERT_TRUE(world.boot());
   world.set_target();
-  ASSERT_TRUE(world.until([&] { return place().taken_off == 1; }, 10min));
+  ASSERT_TRUE(world.until([&] { return place().uninstalled == 1; }, 10min));
   EXPECT_FALSE(world.source.frozen());
   EXPECT_EQ(world.row().owner_node, kSource);
   const std::uint64_t hwm = world.log.log->hwm().value();
@@ -279,7 +279,7 @@ TEST_F(RunnerTest, FLP_13_FLP_16_FlipLosesToAReplan_TheCopyLeavesThePath) {
   ASSERT_TRUE(exists(kPath));
   world.set_target("e");
   ASSERT_TRUE(world.until([&] { return stats().ended_without_flip == 1; }, 60s));
-  EXPECT_EQ(place().taken_off, 1u);
+  EXPECT_EQ(place().uninstalled, 1u);
   EXPECT_FALSE(exists(kPath));
   EXPECT_FALSE(exists(kStaged));
   EXPECT_EQ(world.row().owner_node, kSource);
@@ -296,7 +296,7 @@ TEST_F(RunnerTest, FLP_19_WithoutALeader_TheInstallStays) {
   ASSERT_TRUE(becomes("flipping"));
   world.pass(10min);
   EXPECT_TRUE(exists(kPath));
-  EXPECT_EQ(place().taken_off, 0u);
+  EXPECT_EQ(place().uninstalled, 0u);
   world.node().proposer->before = nullptr;
   world.node().proposer->no_leader = false;
   ASSERT_TRUE(arrives(10min));
@@ -439,7 +439,7 @@ TEST_F(RunnerTest, QUA_4_SourceDeadAtTheEnd_StagingIsSetAside) {
   ASSERT_TRUE(world.until([&] { return stats().ended_without_flip == 1; }, 60s));
   EXPECT_FALSE(exists(kStaged));
   EXPECT_TRUE(exists(std::string(kStaged) + ".quarantine"));
-  EXPECT_EQ(stats().set_aside, 1u);
+  EXPECT_EQ(stats().quarantine, 1u);
   EXPECT_EQ(world.machine.log().count(LogLevel::error), 1u);
 }
 
@@ -531,7 +531,7 @@ TEST_F(RunnerTest, CPY_6_CPY_7_WritersThatKeepPace_DoNotHangTheMove) {
   expect_whole_move();
 }
 
-TEST_F(RunnerTest, Trap66_NoRoom_TheMoveIsGivenBackBeforeAByteIsCopied) {
+TEST_F(RunnerTest, NoRoom_TheMoveIsGivenBackBeforeAByteIsCopied) {
   world.log.append(300, 5000);
   ASSERT_TRUE(world.boot());
   auto& disk = world.machine.disk();
@@ -565,7 +565,7 @@ TEST_F(RunnerTest, AnySyncThatFailsBesideTheCopying_ItsFileIsFetchedAnew) {
   expect_whole_move();
 }
 
-TEST_F(RunnerTest, Trap66_DiskFillsUpInMidCopy_TheMoveIsGivenBack) {
+TEST_F(RunnerTest, DiskFillsUpInMidCopy_TheMoveIsGivenBack) {
   world.log.append(300, 5000);
   world.timing.chunk_bytes = 20'000;
   ASSERT_TRUE(world.boot());
@@ -606,7 +606,7 @@ TEST_F(RunnerTest, TGT_9_TGT_10_StagingOfAMoveThatEndedMeanwhile_GoesOnceTheOwne
   EXPECT_TRUE(exists(kStaged)) << "nobody has vouched for what it holds";
   world.source.faults.unreachable = false;
   ASSERT_TRUE(world.until([&] { return !exists(kStaged); }, 1min));
-  EXPECT_EQ(stats().set_aside, 0u);
+  EXPECT_EQ(stats().quarantine, 0u);
   const std::uint64_t fetched = world.source.chunk_bytes;
   world.set_target();
   ASSERT_TRUE(arrives());
@@ -666,7 +666,8 @@ TEST_F(RunnerTest, SRC_12_SRC_16_PositionsOfTheLastListing_GoWithThePromotion) {
   const auto marker = read_marker(world.machine.disk(), kPath).value();
   ASSERT_TRUE(marker && marker->force_promoted);
   auto fs = world.machine.disk().clone();
-  auto opened = delivery::ConsumerFiles::open(*fs, kPath, kLife.value(), marker->promoted_hwm);
+  auto opened =
+      delivery::ConsumerFiles::open(*fs, kPath, kIncarnation.value(), marker->promoted_hwm);
   ASSERT_TRUE(opened);
   EXPECT_FALSE(opened.value().report.clamped) << "nothing past the end was installed";
   EXPECT_EQ(opened.value().positions.frontier, Offset(150));
@@ -684,7 +685,7 @@ TEST_F(RunnerTest, CON_6_FrontierOfAnOlderSourceThatRanAhead_IsCappedAndSaid) {
       world.logged("move: the source's consumer frontier lies past the high watermark; capped"),
       1u);
   auto fs = world.machine.disk().clone();
-  auto opened = delivery::ConsumerFiles::open(*fs, kPath, kLife.value(), Offset(50));
+  auto opened = delivery::ConsumerFiles::open(*fs, kPath, kIncarnation.value(), Offset(50));
   EXPECT_EQ(opened.value().positions.frontier, Offset(50));
 }
 
@@ -743,7 +744,7 @@ TEST_F(RunnerTest, FLP_6_FLP_20_SourceThatDiesWhileNobodyLeads_IsReplacedByTheIn
   world.pass(5min);
   EXPECT_TRUE(exists(kPath));
   EXPECT_GT(world.node().proposer->barriers, 10u) << "it goes on asking";
-  EXPECT_EQ(place().taken_off, 0u);
+  EXPECT_EQ(place().uninstalled, 0u);
   world.source.silent = 1h;
   world.node().proposer->before = nullptr;
   world.node().proposer->no_leader = false;

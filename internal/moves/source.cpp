@@ -442,7 +442,7 @@ Task<Result<wire::FreezeAnswer>> Source::Impl::extend(wire::FreezeRequest reques
   NARAD_CO_TRY(EntryPtr entry, owned(request.move));
   if (request.expect_hwm) {
     NARAD_CO_TRY(entry->gate.holds(*request.token, now()));
-    NARAD_CO_TRY(Offset hwm, co_await partitions->settled_hwm(request.move));
+    NARAD_CO_TRY(Offset hwm, co_await partitions->quiesced_hwm(request.move));
     look(entry);
     NARAD_CO_TRY(entry->gate.holds(*request.token, now()));
     if (hwm != *request.expect_hwm) {

@@ -25,7 +25,7 @@ struct SourceTiming {
   Nanos retry = std::chrono::seconds(1);
 };
 
-// What the source needs of the partitions of its node (internal/node/source_partitions.h).
+// What the source needs of the partitions of its node (internal/moves/host/source_partitions.h).
 class SourcePartitions {
  public:
   virtual ~SourcePartitions() = default;
@@ -34,7 +34,7 @@ class SourcePartitions {
   // Opens the partition if it was used and is not open; one never used answers an empty listing.
   virtual Task<Result<wire::Listing>> list(wire::MoveRef move, bool settled) = 0;
   // Its watermark, behind every commit that is under way.
-  virtual Task<Result<Offset>> settled_hwm(wire::MoveRef move) = 0;
+  virtual Task<Result<Offset>> quiesced_hwm(wire::MoveRef move) = 0;
   virtual Task<Result<std::string>> read(wire::MoveRef move, Offset base, std::uint64_t from,
                                          std::uint64_t length) = 0;
   virtual Task<Result<wire::SegmentDigests>> digests(wire::MoveRef move, Offset base) = 0;

@@ -16,7 +16,7 @@
 namespace narad::moves::testing {
 
 inline const TopicPartition kPartition{"orders", PartitionId(3)};
-inline constexpr Incarnation kLife{7};
+inline constexpr Incarnation kIncarnation{7};
 inline constexpr LogId kLog{0x5ea1a11c0ffee123};
 inline constexpr UnixMillis kNow{1'700'000'000'000};
 
@@ -97,7 +97,7 @@ class SourceLog {
 
   wire::Listing listing() const {
     wire::Listing l;
-    l.incarnation = kLife;
+    l.incarnation = kIncarnation;
     l.log = log->id();
     l.listed_at = listed_at;
     l.frontier = frontier;

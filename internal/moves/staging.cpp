@@ -393,11 +393,11 @@ Result<void> Staging::after_sync(Offset base, bool whole, Result<void> outcome) 
   if (!whole) return ok();
   NARAD_ASSERT(complete(base, segment));
   if (segment.dirty) count_synced(segment);
-  return settle_sealed(base, segment);
+  return sync_sealed(base, segment);
 }
 
 // Its bytes are durable: its sums, and now and then the record that says so.
-Result<void> Staging::settle_sealed(Offset base, Segment& segment) {
+Result<void> Staging::sync_sealed(Offset base, Segment& segment) {
   if (!segment.summed) {
     NARAD_TRY(write_sum(base, segment));
   }

@@ -63,7 +63,7 @@ struct StagingPlace {
 Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string& disk);
 
 // Renames it to `<directory>.quarantine[.N]`; answers the new path. Keeps every byte (QUA-4).
-Result<std::string> set_aside_staging(FileSystem& fs, const std::string& directory);
+Result<std::string> quarantine_staging(FileSystem& fs, const std::string& directory);
 // REQUIRES (proof): the present owner, asked after the move had ended, listed an HWM at or above
 // the end of what is staged, of the same log; or the staging holds no record; or this life of the
 // topic was deleted.
@@ -73,8 +73,7 @@ Result<void> remove_staging(FileSystem& fs, const std::string& directory);
 Result<std::optional<wire::MoveMarker>> read_marker(FileSystem& fs, const std::string& directory);
 // Makes sure that an install which is seen is also on the disk (a process may have ended between
 // the rename and its sync): both directories are synced.
-Result<void> settle_install(FileSystem& fs, const std::string& directory,
-                            const std::string& staged);
+Result<void> sync_install(FileSystem& fs, const std::string& directory, const std::string& staged);
 // Removes staging.json from an installed copy that the flip has made the partition's own.
 Result<void> tidy_install(FileSystem& fs, const std::string& directory);
 
@@ -260,7 +259,7 @@ class Staging {
   Result<void> sync_segment(Offset base, Segment& segment);
   Result<void> sync_files();
   void count_synced(Segment& segment);
-  Result<void> settle_sealed(Offset base, Segment& segment);
+  Result<void> sync_sealed(Offset base, Segment& segment);
   Result<LogId> known_log() const;
   Result<void> write_sum(Offset base, Segment& segment);
   Result<std::uint64_t> damage_with(Offset base, SegmentRange block,

@@ -1,11 +1,12 @@
 // Staging: a partition made of what was copied, and what becomes of staging that nobody wants.
 #include <algorithm>
 
+#include "internal/datadir/names.h"
+#include "internal/datadir/quarantine_note.h"
+#include "internal/datadir/work_directories.h"
 #include "internal/delivery/consumer_state.h"
 #include "internal/moves/cursor_rules.h"
-#include "internal/moves/quarantine_note.h"
 #include "internal/moves/staging.h"
-#include "internal/moves/work_directories.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -107,26 +108,27 @@ Result<std::string> locate_staging(FileSystem& fs, const std::string& disk,
                                    const TopicPartition& partition, bool left_behind) {
   const std::string name = staging_name(partition);
   if (left_behind) {
-    NARAD_TRY(const auto places, work_directories(fs, disk, WorkKind::staging));
+    NARAD_TRY(const auto places, datadir::work_directories(fs, disk, datadir::WorkKind::staging));
     for (const std::string& place : places) {
       NARAD_TRY(const bool there, exists(fs, join_path(place, name)));
       if (there) return join_path(place, name);
     }
   }
-  const std::string topic = join_path(join_path(disk, "topics"), partition.topic);
-  NARAD_TRY(const std::string place, work_directory(fs, disk, WorkKind::staging, topic));
+  const std::string topic = join_path(join_path(disk, datadir::kTopicsName), partition.topic);
+  NARAD_TRY(const std::string place,
+            datadir::work_directory(fs, disk, datadir::WorkKind::staging, topic));
   return join_path(place, name);
 }
 
 Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string& disk) {
   std::vector<StagingPlace> out;
-  NARAD_TRY(const auto places, work_directories(fs, disk, WorkKind::staging));
+  NARAD_TRY(const auto places, datadir::work_directories(fs, disk, datadir::WorkKind::staging));
   for (const std::string& place : places) {
     auto names = fs.list(place);
     if (!names && names.error().code() == Errc::not_found) continue;
     if (!names) return names.error();
     for (const std::string& name : names.value()) {
-      if (name.find(".quarantine") != std::string::npos) continue;
+      if (name.find(datadir::kQuarantineName) != std::string::npos) continue;
       const std::string directory = join_path(place, name);
       const auto stat = fs.stat(directory);
       if (!stat) {
@@ -139,11 +141,12 @@ Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string
   return out;
 }
 
-Result<std::string> set_aside_staging(FileSystem& fs, const std::string& directory) {
-  NARAD_TRY(std::string to, free_name(fs, directory + ".quarantine"));
+Result<std::string> quarantine_staging(FileSystem& fs, const std::string& directory) {
+  NARAD_TRY(std::string to, free_name(fs, directory + datadir::kQuarantineName));
   NARAD_TRY(fs.rename(directory, to));
   NARAD_TRY(fs.sync_dir(parent_path(directory)));
-  note_quarantine(fs, to, "a move ended without it, and what it holds may be nowhere else");
+  datadir::note_quarantine(fs, to,
+                           "a move ended without it, and what it holds may be nowhere else");
   return to;
 }
 
@@ -165,8 +168,7 @@ Result<std::optional<wire::MoveMarker>> read_marker(FileSystem& fs, const std::s
   return file.error();
 }
 
-Result<void> settle_install(FileSystem& fs, const std::string& directory,
-                            const std::string& staged) {
+Result<void> sync_install(FileSystem& fs, const std::string& directory, const std::string& staged) {
   NARAD_TRY(fs.sync_dir(parent_path(directory)));
   return fs.sync_dir(parent_path(staged));
 }

@@ -121,16 +121,16 @@ std::vector<BlockInDoubt> damaged_there(const StagedSegment& here,
   return out;
 }
 
-Disposal judge_disposal(const DisposalCase& c) {
+Disposal decide_disposal(const DisposalCase& c) {
   if (!c.holds_records || c.topic_deleted) return Disposal::remove;
   if (c.owned_here) {
     return c.installed_from_source && !c.took_off ? Disposal::remove : Disposal::keep;
   }
-  if (!c.row_exists || c.source_gone) return Disposal::set_aside;
+  if (!c.row_exists || c.source_gone) return Disposal::quarantine;
   if (!c.owner) return Disposal::ask_owner;
   const bool same_log = c.log == LogId(0) || c.owner->log == LogId(0) || c.log == c.owner->log;
   const bool has_all = same_log && c.owner->hwm >= c.end && c.owner->parts.empty();
-  return has_all ? Disposal::remove : Disposal::set_aside;
+  return has_all ? Disposal::remove : Disposal::quarantine;
 }
 
 CopiedPositions copied_positions(const wire::Listing& listing, Offset hwm) {

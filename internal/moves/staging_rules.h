@@ -120,10 +120,10 @@ struct DisposalCase {
 };
 enum class Disposal : std::uint8_t {
   remove,
-  set_aside,
+  quarantine,
   keep,       // where it is, for an operator (QUA-5)
   ask_owner,  // nothing can be said before it has answered
 };
-Disposal judge_disposal(const DisposalCase& c);
+Disposal decide_disposal(const DisposalCase& c);
 
 }  // namespace narad::moves

@@ -15,7 +15,7 @@ using sim::FsCall;
 
 constexpr const char* kMoves = "/d/.moves";
 
-StagingOwner owner(RaftIndex move = RaftIndex(40)) { return {kPartition, kLife, move, "s"}; }
+StagingOwner owner(RaftIndex move = RaftIndex(40)) { return {kPartition, kIncarnation, move, "s"}; }
 std::string staged_path() { return join_path(kMoves, staging_name(kPartition)); }
 
 // What is missing, as a worker fetches it.
@@ -106,7 +106,7 @@ class StagingTest : public ::testing::Test {
     auto finished = staging->finish(plan());
     EXPECT_TRUE(finished) << finished.error().text();
     EXPECT_TRUE(disk.rename(staged_path(), kPlace));
-    EXPECT_TRUE(settle_install(disk, kPlace, staged_path()));
+    EXPECT_TRUE(sync_install(disk, kPlace, staged_path()));
     disk.power_cycle();
     return open_copy();
   }
@@ -322,7 +322,7 @@ TEST_F(StagingTest, CMT_7_CMT_8_CopyPastTheHwm_IsCutBackBeforeTheVerify) {
   EXPECT_EQ(copy->id(), kLog) << "from the control frame";
 }
 
-TEST_F(StagingTest, Trap21_SegmentsThatRetentionTook_LeaveTheCopyToo) {
+TEST_F(StagingTest, SegmentsThatRetentionTook_LeaveTheCopyToo) {
   source.append(200);
   reopen();
   ASSERT_TRUE(pass());
@@ -556,7 +556,7 @@ TEST_F(StagingTest, CON_4_CON_5_CON_7_PositionsPastTheHwm_AreCapped) {
   reopen();
   ASSERT_TRUE(drain());
   auto copy = install();
-  auto opened = delivery::ConsumerFiles::open(disk, kPlace, kLife.value(), copy->hwm());
+  auto opened = delivery::ConsumerFiles::open(disk, kPlace, kIncarnation.value(), copy->hwm());
   ASSERT_TRUE(opened) << opened.error().text();
   EXPECT_FALSE(opened.value().report.clamped);
   EXPECT_TRUE(opened.value().report.unreadable.empty());
@@ -575,7 +575,7 @@ TEST_F(StagingTest, CON_4_CON_5_CON_7_PositionsPastTheHwm_AreCapped) {
 TEST_F(StagingTest, CUR_2_CUR_5_CUR_6_CursorsThatVerify_AreLoweredToTheHwm) {
   source.append(20);
   const auto cursor = [](std::string child, std::uint64_t next) {
-    const Bytes file = encode_cursor_file({2, 0xab, Offset(next), child}, kLife);
+    const Bytes file = encode_cursor_file({2, 0xab, Offset(next), child}, kIncarnation);
     return wire::Sidecar{child, to_text(file)};
   };
   source.cursors = {cursor("child-a", 5), cursor("child-b", 900), cursor("child-c", 3)};
@@ -592,7 +592,7 @@ TEST_F(StagingTest, CUR_2_CUR_5_CUR_6_CursorsThatVerify_AreLoweredToTheHwm) {
   EXPECT_EQ(finished.value().cursors_dropped, 1u);
   const auto next = [&](const std::string& child) {
     auto file = disk.seen_bytes(join_path(staged_path(), cursor_file_name(child)));
-    return decode_cursor_file(*file, kLife)->next;
+    return decode_cursor_file(*file, kIncarnation)->next;
   };
   EXPECT_EQ(next("child-a"), Offset(5));
   EXPECT_EQ(next("child-b"), Offset(20));
@@ -641,7 +641,7 @@ TEST_F(StagingTest, CUR_8_CUR_9_LinkThatAnOlderSourceDoesNotName_IsNamedByTheDes
   Staging::FinishPlan p = plan(6);
   p.links = {{"child-a", "00000000000000ab"}, {"child-b", "00000000000000cd"}};
   ASSERT_TRUE(staging->finish(p));
-  const LinkFiles copy = read_link_files(disk, staged_path(), kLife).value();
+  const LinkFiles copy = read_link_files(disk, staged_path(), kIncarnation).value();
   ASSERT_EQ(copy.records.installed.size(), 2u);
   EXPECT_EQ(copy.records.installed, copy.marker->links);
   for (const wire::ChildLink& link : p.links) {
@@ -674,41 +674,41 @@ TEST_F(StagingTest, AGE_7_PowerLossMayUndoTheAges_AndNothingElse) {
 TEST(Disposal, FLP_21_QUA_4_QUA_5_OnlyWhatIsElsewhereIsRemoved) {
   DisposalCase c;
   c.row_exists = true;
-  EXPECT_EQ(judge_disposal(c), Disposal::remove) << "no record";
+  EXPECT_EQ(decide_disposal(c), Disposal::remove) << "no record";
   c.holds_records = true;
   c.log = LogId(7);
   c.end = Offset(90);
-  EXPECT_EQ(judge_disposal(c), Disposal::ask_owner);
+  EXPECT_EQ(decide_disposal(c), Disposal::ask_owner);
   c.owner = DisposalCase::Owner{LogId(7), Offset(90), {}};
-  EXPECT_EQ(judge_disposal(c), Disposal::remove);
+  EXPECT_EQ(decide_disposal(c), Disposal::remove);
   c.owner->parts = "its records are others";
-  EXPECT_EQ(judge_disposal(c), Disposal::set_aside) << "it was set back";
+  EXPECT_EQ(decide_disposal(c), Disposal::quarantine) << "it was set back";
   c.owner->parts.clear();
   c.owner->hwm = Offset(89);
-  EXPECT_EQ(judge_disposal(c), Disposal::set_aside) << "the owner does not have all of it";
+  EXPECT_EQ(decide_disposal(c), Disposal::quarantine) << "the owner does not have all of it";
   c.owner->hwm = Offset(500);
   c.owner->log = LogId(8);
-  EXPECT_EQ(judge_disposal(c), Disposal::set_aside) << "another log";
+  EXPECT_EQ(decide_disposal(c), Disposal::quarantine) << "another log";
   c.owner->log = LogId(7);
   c.source_gone = true;
-  EXPECT_EQ(judge_disposal(c), Disposal::set_aside) << "the source is dead";
+  EXPECT_EQ(decide_disposal(c), Disposal::quarantine) << "the source is dead";
   c.source_gone = false;
   c.row_exists = false;
-  EXPECT_EQ(judge_disposal(c), Disposal::set_aside) << "a topic that is merely unknown";
+  EXPECT_EQ(decide_disposal(c), Disposal::quarantine) << "a topic that is merely unknown";
   c.topic_deleted = true;
-  EXPECT_EQ(judge_disposal(c), Disposal::remove);
+  EXPECT_EQ(decide_disposal(c), Disposal::remove);
   c.topic_deleted = false;
   c.row_exists = c.owned_here = true;
-  EXPECT_EQ(judge_disposal(c), Disposal::keep) << "nothing from the source is at the path";
+  EXPECT_EQ(decide_disposal(c), Disposal::keep) << "nothing from the source is at the path";
 }
 
 TEST(Disposal, QUA_6_FLP_16_CopyOfAnEarlierAttemptAtThePath_MakesTheStagingRedundant) {
   DisposalCase c;
   c.row_exists = c.holds_records = c.owned_here = true;
   c.installed_from_source = true;
-  EXPECT_EQ(judge_disposal(c), Disposal::remove);
+  EXPECT_EQ(decide_disposal(c), Disposal::remove);
   c.took_off = true;
-  EXPECT_EQ(judge_disposal(c), Disposal::keep) << "this move removed its own install";
+  EXPECT_EQ(decide_disposal(c), Disposal::keep) << "this move removed its own install";
 }
 
 TEST_F(StagingTest, DUR_1_DUR_3_DUR_4_NoMarkerIsOnTheDiskBeforeTheCopyIs) {
@@ -728,7 +728,7 @@ TEST_F(StagingTest, DUR_1_DUR_3_DUR_4_NoMarkerIsOnTheDiskBeforeTheCopyIs) {
     ASSERT_TRUE(reopened.value()->accept(source.listing(), kNow));
     fs->cut_power_at(fs->ops() + n);
     const bool installed = reopened.value()->finish(plan()) && fs->rename(staged_path(), kPlace) &&
-                           settle_install(*fs, kPlace, staged_path());
+                           sync_install(*fs, kPlace, staged_path());
     reopened.value().reset();
     fs->cancel_cut();
     if (installed) {  // nothing is left to luck
@@ -774,9 +774,9 @@ TEST_F(StagingTest, DUR_2_SealedSegment_IsDurableAsItsLastChunkLands) {
   EXPECT_EQ(disk.durable_bytes(file(Offset(0))), disk.seen_bytes(file(Offset(0))));
 }
 
-TEST_F(StagingTest, G57_NeverUsedPartition_BecomesAnEmptyLog) {
+TEST_F(StagingTest, NeverUsedPartition_BecomesAnEmptyLog) {
   wire::Listing nothing;
-  nothing.incarnation = kLife;
+  nothing.incarnation = kIncarnation;
   reopen();
   ASSERT_TRUE(staging->accept(nothing, kNow));
   EXPECT_TRUE(pieces(*staging, 1000).empty());
@@ -788,7 +788,7 @@ TEST_F(StagingTest, G57_NeverUsedPartition_BecomesAnEmptyLog) {
 
 TEST_F(StagingTest, NeverUsedPartition_ThatIsUsedAfterAll_IsCopied) {
   wire::Listing nothing;
-  nothing.incarnation = kLife;
+  nothing.incarnation = kIncarnation;
   reopen();
   ASSERT_TRUE(staging->accept(nothing, kNow));
   ASSERT_TRUE(staging->finish(plan()));  // the freeze lapses then
@@ -801,9 +801,9 @@ TEST_F(StagingTest, NeverUsedPartition_ThatIsUsedAfterAll_IsCopied) {
   EXPECT_EQ(SourceLog::records(disk, kPlace, *copy->view()), source.records());
 }
 
-TEST_F(StagingTest, G12_EmptySegment_IsStagedToo) {
+TEST_F(StagingTest, EmptySegment_IsStagedToo) {
   wire::Listing l;
-  l.incarnation = kLife;
+  l.incarnation = kIncarnation;
   l.log = kLog;
   l.hwm = Offset(0);
   l.segments = {{Offset(0), 0, false, kNow}};
@@ -850,18 +850,18 @@ TEST_F(StagingTest, StagingOfAnotherMove_IsNotTouched) {
   EXPECT_EQ(found.record->move_id, RaftIndex(40));
 }
 
-TEST_F(StagingTest, G18_QuarantinesOfOneName_NeverOverwrite) {
+TEST_F(StagingTest, QuarantinesOfOneName_NeverOverwrite) {
   source.append(10);
   for (const char* name :
        {"orders-3.quarantine", "orders-3.quarantine.2", "orders-3.quarantine.3"}) {
     reopen();
     ASSERT_TRUE(pass());
     staging.reset();
-    EXPECT_EQ(set_aside_staging(disk, staged_path()).value(), join_path(kMoves, name));
+    EXPECT_EQ(quarantine_staging(disk, staged_path()).value(), join_path(kMoves, name));
   }
 }
 
-TEST_F(StagingTest, G17_NamesNearTheLimit_AreHashedAndDistinct) {
+TEST_F(StagingTest, NamesNearTheLimit_AreHashedAndDistinct) {
   EXPECT_EQ(staging_name({"a-b", PartitionId(12)}), "a-b-12");
   const std::string a(255, 'a');
   const std::string b = std::string(254, 'a') + "b";
@@ -877,7 +877,7 @@ TEST_F(StagingTest, Record_SurvivesWordForWord) {
   source.frontier = Offset(4);
   StagingRecord record;
   record.partition = kPartition;
-  record.incarnation = kLife;
+  record.incarnation = kIncarnation;
   record.move_id = RaftIndex(40);
   record.source = "s";
   record.highest_hwm = Offset(30);

@@ -11,14 +11,14 @@ namespace {
 
 constexpr Nanos kBarrierDeadline = std::chrono::seconds(5);
 
-Judgement unreadable(const Error& why) {
+Classification unreadable(const Error& why) {
   return {SweepVerdict::defer, cat("this copy cannot be read: ", why.text())};
 }
 
 }  // namespace
 
 Sweep::Sweep(Env& env, std::string node_id, metastore::Proposer& metastore, SourceCalls& owners,
-             SweepPlace& place)
+             StaleCopyStore& place)
     : env_(env),
       node_id_(std::move(node_id)),
       metastore_(metastore),
@@ -49,37 +49,37 @@ SweepTerms Sweep::terms(const StaleCopy& copy) const {
 
 // What the verdict rests on is confirmed after everything has been read; the acts check the row
 // once more.
-Task<Judgement> Sweep::judge(StaleCopy copy, LocalCopy& seen) {
-  Judgement judged;
+Task<Classification> Sweep::judge(StaleCopy copy, LocalCopy& seen) {
+  Classification judged;
   if (copy.used) {
-    judged = co_await judge_by_owner(copy, seen);
+    judged = co_await classify_by_owner(copy, seen);
   } else {
     auto local = co_await place_.inspect(copy);
     if (!local) co_return unreadable(local.error());
     seen = std::move(local.value());
-    judged = judge_unused_copy(seen);
+    judged = classify_unused_copy(seen);
   }
   if (judged.verdict == SweepVerdict::defer) co_return judged;
   auto barrier = co_await metastore_.barrier(kBarrierDeadline);
-  if (!barrier) co_return Judgement{SweepVerdict::defer, barrier.error().text()};
+  if (!barrier) co_return Classification{SweepVerdict::defer, barrier.error().text()};
   co_return judged;
 }
 
 // The owner is asked before anything is read here.
-Task<Judgement> Sweep::judge_by_owner(StaleCopy copy, LocalCopy& seen) {
+Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
   const wire::MoveRef outside{copy.partition, copy.incarnation, RaftIndex(0)};
   auto owner = co_await owners_.listing(copy.owner, outside);
   if (!owner) {
-    co_return Judgement{SweepVerdict::defer,
-                        cat("owner ", copy.owner, " cannot be asked: ", owner.error().text())};
+    co_return Classification{SweepVerdict::defer,
+                             cat("owner ", copy.owner, " cannot be asked: ", owner.error().text())};
   }
   if (owner.value().incarnation != copy.incarnation) {
-    co_return Judgement{SweepVerdict::defer, "the owner serves another life of the topic"};
+    co_return Classification{SweepVerdict::defer, "the owner serves another life of the topic"};
   }
   auto local = co_await place_.inspect(copy);
   if (!local) co_return unreadable(local.error());
   seen = std::move(local.value());
-  Judgement judged = judge_stale_copy(seen, owner.value(), terms(copy));
+  Classification judged = classify_stale_copy(seen, owner.value(), terms(copy));
   if (judged.verdict != SweepVerdict::reclaim || owner.value().opening == 0) co_return judged;
   co_return co_await confirm_history(std::move(copy), seen, std::move(judged));
 }
@@ -87,7 +87,8 @@ Task<Judgement> Sweep::judge_by_owner(StaleCopy copy, LocalCopy& seen) {
 // What the owner lists may be as long and have other records in it: this disk was set back to an
 // earlier state and written on, and the owner was promoted without it. Or it was damaged after it
 // arrived: to answer, the owner reads its segments from the device again.
-Task<Judgement> Sweep::confirm_history(StaleCopy copy, const LocalCopy& seen, Judgement judged) {
+Task<Classification> Sweep::confirm_history(StaleCopy copy, const LocalCopy& seen,
+                                            Classification judged) {
   if (!seen.log || !holds_wanted_records(seen, terms(copy))) co_return judged;
   auto read = [&fs = env_.fs, directory = copy.directory, log = *seen.log] {
     return read_staged(fs, directory, log);
@@ -99,14 +100,15 @@ Task<Judgement> Sweep::confirm_history(StaleCopy copy, const LocalCopy& seen, Ju
       copy.owner, outside, copy.directory, *seen.log, std::move(segments.value()), true};
   const auto go_on = [] { return true; };
   auto parts = co_await compare_histories(env_, owners_, std::move(question), go_on);
-  if (!parts) co_return Judgement{SweepVerdict::defer, std::string(parts.error().text())};
+  if (!parts) co_return Classification{SweepVerdict::defer, std::string(parts.error().text())};
   if (parts.value().empty()) co_return judged;
-  co_return Judgement{SweepVerdict::quarantine, cat("the owner's copy differs: ", parts.value())};
+  co_return Classification{SweepVerdict::quarantine,
+                           cat("the owner's copy differs: ", parts.value())};
 }
 
 Task<bool> Sweep::look_at(StaleCopy copy) {
   LocalCopy seen;
-  const Judgement judged = co_await judge(copy, seen);
+  const Classification judged = co_await judge(copy, seen);
   const std::string name = to_string(copy.partition);
   Result<std::string> acted = std::string();
   if (judged.verdict == SweepVerdict::reclaim) {
@@ -116,7 +118,7 @@ Task<bool> Sweep::look_at(StaleCopy copy) {
     auto gone = co_await place_.reclaim(copy, std::move(seen));
     if (!gone) acted = gone.error();
   } else if (judged.verdict == SweepVerdict::quarantine) {
-    acted = co_await place_.set_aside(copy, judged.why);
+    acted = co_await place_.quarantine(copy, judged.why);
   }
   if (judged.verdict == SweepVerdict::defer || !acted) {
     ++stats_.deferred;

@@ -30,18 +30,18 @@ struct StaleCopy {
 // with the partition closed, and are refused (conflict) unless the applied state still shows the
 // incarnation, the owner and the use of `copy`, no target here, and the directory carries that
 // incarnation (SWP-10 to SWP-13).
-class SweepPlace {
+class StaleCopyStore {
  public:
-  virtual ~SweepPlace() = default;
+  virtual ~StaleCopyStore() = default;
   virtual Task<Result<std::vector<StaleCopy>>> stale_copies() = 0;
   virtual Task<Result<LocalCopy>> inspect(StaleCopy copy) = 0;
-  // Deletes it if it still ends where `seen` does. REQUIRES (proof): judge_stale_copy() answered
+  // Deletes it if it still ends where `seen` does. REQUIRES (proof): classify_stale_copy() answered
   // `reclaim` for `seen` and what the owner listed, whose records are the same, and a barrier made
-  // after that listing has shown the same owner; or judge_unused_copy() did, and a barrier made
+  // after that listing has shown the same owner; or classify_unused_copy() did, and a barrier made
   // after that look has shown that the partition is another node's and still not used.
   virtual Task<Result<void>> reclaim(StaleCopy copy, LocalCopy seen) = 0;
   // Answers where it is now.
-  virtual Task<Result<std::string>> set_aside(StaleCopy copy, std::string why) = 0;
+  virtual Task<Result<std::string>> quarantine(StaleCopy copy, std::string why) = 0;
   virtual bool clock_trusted() const = 0;
 };
 
@@ -55,7 +55,7 @@ class Sweep {
 
   // References outlive this.
   Sweep(Env& env, std::string node_id, metastore::Proposer& metastore, SourceCalls& owners,
-        SweepPlace& place);
+        StaleCopyStore& place);
 
   // One look at every stale copy; answers how many are left as they are for now. Errors: what kept
   // it from finding them.
@@ -67,16 +67,17 @@ class Sweep {
  private:
   // False if it stays for now.
   Task<bool> look_at(StaleCopy copy);
-  Task<Judgement> judge(StaleCopy copy, LocalCopy& seen);
-  Task<Judgement> judge_by_owner(StaleCopy copy, LocalCopy& seen);
-  Task<Judgement> confirm_history(StaleCopy copy, const LocalCopy& seen, Judgement judged);
+  Task<Classification> judge(StaleCopy copy, LocalCopy& seen);
+  Task<Classification> classify_by_owner(StaleCopy copy, LocalCopy& seen);
+  Task<Classification> confirm_history(StaleCopy copy, const LocalCopy& seen,
+                                       Classification judged);
   SweepTerms terms(const StaleCopy& copy) const;
 
   Env& env_;
   const std::string node_id_;
   metastore::Proposer& metastore_;
   SourceCalls& owners_;
-  SweepPlace& place_;
+  StaleCopyStore& place_;
   std::map<TopicPartition, std::string> told_;  // why it waits, as it was logged
   SweepStats stats_;
   std::uint64_t ticks_ = 0;

@@ -40,7 +40,7 @@ const wire::ListedSegment* listed(const wire::Listing& owner, Offset base) {
   return at != owner.segments.end() && at->base == base ? &*at : nullptr;
 }
 
-Judgement keep(std::string why) { return {SweepVerdict::quarantine, std::move(why)}; }
+Classification keep(std::string why) { return {SweepVerdict::quarantine, std::move(why)}; }
 
 // SWP-6a to 6c, and that it is one log: what the owner has came from here.
 std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
@@ -86,7 +86,7 @@ bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms) {
   return false;
 }
 
-Judgement judge_unused_copy(const LocalCopy& copy) {
+Classification classify_unused_copy(const LocalCopy& copy) {
   for (std::size_t i = 0; i < copy.segments.size(); ++i) {
     if (has_records(copy, i)) {
       return keep("it holds records, though its partition was never used");
@@ -95,8 +95,8 @@ Judgement judge_unused_copy(const LocalCopy& copy) {
   return {SweepVerdict::reclaim, "its partition was never used, and it holds no record"};
 }
 
-Judgement judge_stale_copy(const LocalCopy& copy, const wire::Listing& owner,
-                           const SweepTerms& terms) {
+Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& owner,
+                                   const SweepTerms& terms) {
   if (copy.segments.empty()) {
     if (copy.empty_directory) return {SweepVerdict::reclaim, "it holds no file"};
     return keep("it holds files, but no segment");

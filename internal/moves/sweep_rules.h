@@ -44,19 +44,19 @@ enum class SweepVerdict : std::uint8_t {
   quarantine,  // kept aside, for an operator
   defer,       // cannot be told now: ask again later
 };
-struct Judgement {
+struct Classification {
   SweepVerdict verdict = SweepVerdict::defer;
   std::string why;
-  friend bool operator==(const Judgement&, const Judgement&) = default;
+  friend bool operator==(const Classification&, const Classification&) = default;
 };
 
 // `owner` is what the present owner has listed. REQUIRES: it is of the same incarnation.
-Judgement judge_stale_copy(const LocalCopy& copy, const wire::Listing& owner,
-                           const SweepTerms& terms);
+Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& owner,
+                                   const SweepTerms& terms);
 
 // Of a partition that nobody has used yet, as the metastore has it: no record of it was ever
 // acknowledged, so there is no owner to ask. What holds no record goes, anything else is kept.
-Judgement judge_unused_copy(const LocalCopy& copy);
+Classification classify_unused_copy(const LocalCopy& copy);
 
 // Whether it holds a record that retention keeps.
 bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms);

@@ -50,7 +50,7 @@ wire::Listing owner() {
 }
 
 SweepVerdict verdict(const LocalCopy& c, const wire::Listing& l) {
-  return judge_stale_copy(c, l, terms()).verdict;
+  return classify_stale_copy(c, l, terms()).verdict;
 }
 
 TEST(SweepRules, SWP_7_everything_vouched_for_is_reclaimed) {
@@ -83,7 +83,7 @@ TEST(SweepRules, SWP_6a_an_owner_without_records_vouches_for_nothing) {
   const SweepTerms late{"old", UnixMillis(100 * kHour), kHour, true};
   for (LocalSegment& s : old.segments) s.mtime = UnixMillis(99 * kHour + 1000);
   all_expired.marker->source = late.self;
-  EXPECT_EQ(judge_stale_copy(old, all_expired, late).verdict, SweepVerdict::quarantine);
+  EXPECT_EQ(classify_stale_copy(old, all_expired, late).verdict, SweepVerdict::quarantine);
 }
 
 TEST(SweepRules, SWP_6b_MRK_7_an_owner_without_marker_did_not_get_its_records_here) {
@@ -126,7 +126,8 @@ TEST(SweepRules, SRC_15_a_cut_off_source_keeps_what_it_took_after_the_promotion)
   promoted.marker->promoted_hwm = Offset(25);
   promoted.hwm = Offset(90);  // the same offsets are other records there
   EXPECT_EQ(verdict(copy(), promoted), SweepVerdict::quarantine);
-  EXPECT_TRUE(judge_stale_copy(copy(), promoted, terms()).why.ends_with("stranded above that: 5"));
+  EXPECT_TRUE(
+      classify_stale_copy(copy(), promoted, terms()).why.ends_with("stranded above that: 5"));
   LocalCopy stopped = copy();
   stopped.end = Offset(25);
   EXPECT_EQ(verdict(stopped, promoted), SweepVerdict::reclaim) << "it took nothing more";
@@ -142,7 +143,7 @@ TEST(SweepRules, SWP_5_only_unexpired_records_count) {
   SweepTerms distrusted = terms();
   distrusted.clock_trusted = false;
   EXPECT_TRUE(holds_wanted_records(old, distrusted));
-  EXPECT_EQ(judge_stale_copy(old, unmarked, distrusted).verdict, SweepVerdict::quarantine);
+  EXPECT_EQ(classify_stale_copy(old, unmarked, distrusted).verdict, SweepVerdict::quarantine);
   SweepTerms for_ever = terms();
   for_ever.retention_ms = 0;
   EXPECT_TRUE(holds_wanted_records(old, for_ever));
@@ -190,7 +191,7 @@ TEST(SweepRules, SegmentOfAnUnknownLog_MayHoldRecords) {
   LocalCopy nameless;
   nameless.segments = {{Offset(0), 5000, false, UnixMillis(99 * kHour)}};
   EXPECT_EQ(verdict(nameless, owner()), SweepVerdict::quarantine);
-  EXPECT_EQ(judge_unused_copy(nameless).verdict, SweepVerdict::quarantine);
+  EXPECT_EQ(classify_unused_copy(nameless).verdict, SweepVerdict::quarantine);
 }
 
 TEST(SweepRules, DirectoryWithoutSegments_GoesOnlyIfItIsEmpty) {
@@ -210,15 +211,15 @@ TEST(SweepRules, DirectoryWithoutSegments_GoesOnlyIfItIsEmpty) {
 TEST(SweepRules, NeverUsedPartition_GoesUnlessARecordIsFound) {
   LocalCopy copy;
   copy.empty_directory = true;
-  EXPECT_EQ(judge_unused_copy(copy).verdict, SweepVerdict::reclaim);
+  EXPECT_EQ(classify_unused_copy(copy).verdict, SweepVerdict::reclaim);
   copy.empty_directory = false;
-  EXPECT_EQ(judge_unused_copy(copy).verdict, SweepVerdict::reclaim);
+  EXPECT_EQ(classify_unused_copy(copy).verdict, SweepVerdict::reclaim);
   copy.segments = {{Offset(0), 60, false, UnixMillis(1)}};
-  EXPECT_EQ(judge_unused_copy(copy).verdict, SweepVerdict::reclaim);
+  EXPECT_EQ(classify_unused_copy(copy).verdict, SweepVerdict::reclaim);
   copy.end = Offset(1);
-  EXPECT_EQ(judge_unused_copy(copy).verdict, SweepVerdict::quarantine);
+  EXPECT_EQ(classify_unused_copy(copy).verdict, SweepVerdict::quarantine);
   copy.segments = {{Offset(0), 60, true, UnixMillis(1)}, {Offset(1), 60, false, UnixMillis(1)}};
-  EXPECT_EQ(judge_unused_copy(copy).verdict, SweepVerdict::quarantine) << "a sealed segment";
+  EXPECT_EQ(classify_unused_copy(copy).verdict, SweepVerdict::quarantine) << "a sealed segment";
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ namespace narad::moves {
 namespace {
 
 constexpr LogId kLog{7};
-constexpr Incarnation kLife{5};
+constexpr Incarnation kIncarnation{5};
 
 // A log of `records` records, of which some lie in sealed segments.
 void write_log(FileSystem& fs, const std::string& directory, int records,
@@ -66,7 +66,7 @@ TEST(LocalCopy, MRK_8_ItsOwnMarker_VouchesForNothing) {
   wire::MoveMarker marker;
   marker.source = "old";
   marker.self = "old";
-  marker.incarnation = kLife;
+  marker.incarnation = kIncarnation;
   marker.promoted_hwm = Offset(50);
   marker.durable_at = UnixMillis(1);
   const std::string text = wire::encode_marker_file(marker);
@@ -74,7 +74,7 @@ TEST(LocalCopy, MRK_8_ItsOwnMarker_VouchesForNothing) {
   auto copy = read_local_copy(fs, "/d/p");
   ASSERT_TRUE(copy) << copy.error().text();
   wire::Listing owner;
-  owner.incarnation = kLife;
+  owner.incarnation = kIncarnation;
   owner.log = kLog;
   owner.hwm = Offset(60);
   for (const LocalSegment& s : copy.value().segments) {
@@ -82,7 +82,7 @@ TEST(LocalCopy, MRK_8_ItsOwnMarker_VouchesForNothing) {
   }
   SweepTerms terms;
   terms.self = "old";
-  const auto verdict = [&] { return judge_stale_copy(copy.value(), owner, terms).verdict; };
+  const auto verdict = [&] { return classify_stale_copy(copy.value(), owner, terms).verdict; };
   EXPECT_EQ(verdict(), SweepVerdict::quarantine) << "the owner has none";
   owner.marker = marker;
   owner.marker->promoted_hwm = Offset(40);
@@ -160,11 +160,11 @@ class FakeOwner final : public SourceCalls {
   bool damaged = false;  // it cannot vouch for its first block
 };
 
-class FakePlace final : public SweepPlace {
+class FakePlace final : public StaleCopyStore {
  public:
   Task<Result<std::vector<StaleCopy>>> stale_copies() override {
     co_return std::vector<StaleCopy>{
-        {{"orders", PartitionId(3)}, kLife, "disk", "/d/orders/3", "new", used}};
+        {{"orders", PartitionId(3)}, kIncarnation, "disk", "/d/orders/3", "new", used}};
   }
   Task<Result<LocalCopy>> inspect(StaleCopy) override {
     events.emplace_back("inspect");
@@ -177,7 +177,7 @@ class FakePlace final : public SweepPlace {
     if (refuse) co_return *refuse;
     co_return ok();
   }
-  Task<Result<std::string>> set_aside(StaleCopy, std::string reason) override {
+  Task<Result<std::string>> quarantine(StaleCopy, std::string reason) override {
     why = std::move(reason);
     events.emplace_back("set aside");
     if (refuse) co_return *refuse;
@@ -203,13 +203,13 @@ struct World {
     place.copy.log = kLog;
     place.copy.segments = {{Offset(0), 100, false, UnixMillis(1)}};
     place.copy.end = Offset(10);
-    owner.answer.incarnation = kLife;
+    owner.answer.incarnation = kIncarnation;
     owner.answer.log = kLog;
     owner.answer.hwm = Offset(12);
     owner.answer.segments = {{Offset(0), 120, false, UnixMillis(1)}};
     wire::MoveMarker marker;
     marker.source = "old";
-    marker.incarnation = kLife;
+    marker.incarnation = kIncarnation;
     marker.promoted_hwm = Offset(10);
     marker.durable_at = UnixMillis(1);
     owner.answer.marker = marker;

@@ -22,50 +22,50 @@ std::uint64_t millis(Nanos d) {
 
 }  // namespace
 
-Worker::Worker(Workshop& shop, MoveKey key)
-    : shop_(shop),
-      env_(shop.env),
+Worker::Worker(WorkerContext& context, MoveKey key)
+    : context_(context),
+      env_(context.env),
       key_(std::move(key)),
-      mover_(shop.timing, key_, shop.env.clock.mono()),
-      own_(shop.env, 0),
-      from_(shop.from_source(key_.source)),
-      wake_(shop.env),
-      tasks_(shop.env) {}
+      machine_(context.timing, key_, context.env.clock.mono()),
+      own_(context.env, 0),
+      from_(context.from_source(key_.source)),
+      wake_(context.env),
+      tasks_(context.env) {}
 
 Worker::~Worker() = default;
 
 Task<void> Worker::stop() { co_await tasks_.stop(); }
 
 std::string Worker::path() const {
-  return shop_.place.partition_directory(key_.disk, key_.partition);
+  return context_.place.partition_directory(key_.disk, key_.partition);
 }
 
 Nanos Worker::jitter() {
-  const auto spread = static_cast<std::uint64_t>(shop_.timing.retry.count() / 2 + 1);
+  const auto spread = static_cast<std::uint64_t>(context_.timing.retry.count() / 2 + 1);
   return Nanos(static_cast<Nanos::rep>(env_.random.next() % spread));
 }
 
 void Worker::fail(const Error& error) {
   if (wire::is_data_missing(error)) {
-    mover_.on_data_missing(now(), jitter(), error.text());
+    machine_.on_data_missing(now(), jitter(), error.text());
   } else {
-    mover_.on_failed(now(), jitter(), error.text());
+    machine_.on_failed(now(), jitter(), error.text());
   }
 }
 
 void Worker::refuse_or_fail(const Error& error) {
   if (error.code() == Errc::conflict) {
-    mover_.on_refused(now(), jitter(), error.text());
+    machine_.on_refused(now(), jitter(), error.text());
   } else {
     fail(error);
   }
 }
 
 void Worker::look_at_row() {
-  const RowSeen seen = row_seen(*shop_.metastore.view(), key_);
+  const AssignmentView seen = assignment_view(*context_.metastore.view(), key_);
   const bool ours = seen.row && seen.row->move_id == key_.move_id;
   own_.set_rate(ours ? seen.row->move_rate : 0);
-  mover_.on_view(now(), seen);
+  machine_.on_view(now(), seen);
 }
 
 void Worker::poke() {
@@ -74,7 +74,7 @@ void Worker::poke() {
 }
 
 Task<void> Worker::over() {
-  while (!mover_.ended()) co_await wake_.wait();
+  while (!machine_.ended()) co_await wake_.wait();
 }
 
 Task<void> Worker::run() {
@@ -82,22 +82,22 @@ Task<void> Worker::run() {
                  {"move", key_.move_id}, {"source", key_.source});
   for (;;) {
     look_at_row();
-    const Step step = mover_.next(now());
+    const Step step = machine_.next(now());
     tell_notes();
-    if (step.what == Do::done) break;
-    if (drain_unrecorded_ && !mover_.holds_freeze() && !mover_.ended()) {
+    if (step.what == Action::done) break;
+    if (drain_unrecorded_ && !machine_.holds_freeze() && !machine_.ended()) {
       co_await record_drain();
       continue;
     }
-    if (step.what == Do::wait) {
-      const Nanos longest = shop_.timing.full_pass;
+    if (step.what == Action::wait) {
+      const Nanos longest = context_.timing.full_pass;
       (void)co_await wake_.wait_for(std::min(longest, step.until - now()));
       continue;
     }
     if (co_await hold()) continue;
     const Nanos began = now();
     co_await act(step);
-    mover_.on_step_ended();
+    machine_.on_step_ended();
     NARAD_LOG_DEBUG(env_.log, "move: a step is over", {"partition", to_string(key_.partition)},
                     {"step", to_string(step.what)},
                     {"took_us", (now() - began) / std::chrono::microseconds(1)});
@@ -107,8 +107,9 @@ Task<void> Worker::run() {
 }
 
 Task<bool> Worker::hold() {
-  const Nanos length = shop_.timing.hold;
-  if (held_ || length == Nanos(0) || mover_.phase() != shop_.timing.hold_phase) co_return false;
+  const Nanos length = context_.timing.hold;
+  if (held_ || length == Nanos(0) || machine_.phase() != context_.timing.hold_phase)
+    co_return false;
   held_ = true;
   const Nanos until = now() + length;
   while (!broken_off() && now() < until) (void)co_await wake_.wait_for(until - now());
@@ -117,44 +118,44 @@ Task<bool> Worker::hold() {
 
 Task<void> Worker::act(Step step) {
   switch (step.what) {
-    case Do::look:
+    case Action::look:
       return look();
-    case Do::settle:
+    case Action::settle:
       return settle();
-    case Do::resolve:
+    case Action::resolve:
       return resolve();
-    case Do::pass:
+    case Action::pass:
       return pass(step);
-    case Do::prepare:
+    case Action::prepare:
       return prepare();
-    case Do::freeze:
+    case Action::freeze:
       return freeze();
-    case Do::verify:
+    case Action::verify:
       return verify();
-    case Do::fence:
+    case Action::fence:
       return fence();
-    case Do::start_over:
+    case Action::start_over:
       return start_over();
-    case Do::finish:
+    case Action::finish:
       return finish(step);
-    case Do::install:
+    case Action::install:
       return install();
-    case Do::flip:
+    case Action::flip:
       return flip(step);
-    case Do::silence:
-      return ask_silence();
-    case Do::promote:
+    case Action::heartbeat_age:
+      return ask_heartbeat_age();
+    case Action::promote:
       return promote(step);
-    case Do::let_go:
-      return let_go(step);
-    case Do::take_off:
-      return take_off();
-    case Do::give_back:
-      return give_back();
-    case Do::dispose:
+    case Action::unfreeze:
+      return unfreeze(step);
+    case Action::uninstall:
+      return uninstall();
+    case Action::abandon:
+      return abandon();
+    case Action::dispose:
       return dispose();
-    case Do::wait:
-    case Do::done:
+    case Action::wait:
+    case Action::done:
       break;
   }
   NARAD_ASSERT(false, "not a step to be done");
@@ -164,11 +165,11 @@ Task<void> Worker::act(Step step) {
 // -----------------------------------------------------------------------------
 
 Task<void> Worker::look() {
-  const MoveDisk disk = shop_.place.disk(key_.disk);
-  if (!disk.usable && mover_.ended()) {
+  const MoveDisk disk = context_.place.disk(key_.disk);
+  if (!disk.usable && machine_.ended()) {
     // It is not there as long as this process runs. The start that finds it disposes of what lies
     // there; until then later moves of the partition are not to wait for this one.
-    mover_.on_disposed(now());
+    machine_.on_disposed(now());
     co_return;
   }
   if (!disk.usable) {
@@ -177,7 +178,7 @@ Task<void> Worker::look() {
   }
   look_again_ = true;
   auto locate = [&fs = env_.fs, disk = disk.path, partition = key_.partition,
-                 ended = mover_.ended()] { return locate_staging(fs, disk, partition, ended); };
+                 ended = machine_.ended()] { return locate_staging(fs, disk, partition, ended); };
   auto located = co_await blocking(env_, "locate staging", std::move(locate));
   if (!located) {
     fail(located.error());
@@ -194,46 +195,46 @@ Task<void> Worker::look() {
   const bool ours =
       found && found->move_id == key_.move_id && found->incarnation == key_.incarnation;
   if (!ours) {
-    mover_.on_looked(now(), std::nullopt);
+    machine_.on_looked(now(), std::nullopt);
     co_return;
   }
   receipt_ = found->receipt;
-  mover_.on_looked(now(), Mover::Found{found->force_promoted, found->epoch});
+  machine_.on_looked(now(), MoveStateMachine::Found{found->force_promoted, found->epoch});
 }
 
 Task<void> Worker::settle() {
   auto sync = [&fs = env_.fs, path = path(), staged = staged_path()] {
-    return settle_install(fs, path, staged);
+    return sync_install(fs, path, staged);
   };
   auto settled = co_await blocking(env_, "settle install", std::move(sync));
   if (!settled) {
     fail(settled.error());
     co_return;
   }
-  mover_.on_settled(now());
+  machine_.on_settled(now());
 }
 
 Task<void> Worker::resolve() {
   const Nanos began = now();
-  auto read = co_await shop_.metastore.barrier(shop_.timing.barrier_deadline);
+  auto read = co_await context_.metastore.barrier(context_.timing.barrier_deadline);
   if (!read) {
     fail(read.error());
     co_return;
   }
-  mover_.on_row(now(), began, row_seen(*shop_.metastore.view(), key_));
+  machine_.on_row(now(), began, assignment_view(*context_.metastore.view(), key_));
 }
 
 // ---- freeze, verify, fence
 // ----------------------------------------------------------------------------
 
 Task<void> Worker::prepare() {
-  auto prepared = co_await shop_.place.prepare(key_.partition, key_.incarnation, key_.disk);
+  auto prepared = co_await context_.place.prepare(key_.partition, key_.incarnation, key_.disk);
   if (!prepared) {
     fail(prepared.error());
     co_return;
   }
-  if (!prepared.value().empty()) ++shop_.stats.set_aside;
-  mover_.on_prepared(now());
+  if (!prepared.value().empty()) ++context_.stats.quarantine;
+  machine_.on_prepared(now());
 }
 
 Task<void> Worker::freeze() {
@@ -246,7 +247,7 @@ Task<void> Worker::freeze() {
   const Nanos sent = now();
   wire::FreezeRequest request;
   request.move = ref();
-  Task<Result<wire::FreezeAnswer>> call = shop_.source.freeze(key_.source, std::move(request));
+  Task<Result<wire::FreezeAnswer>> call = context_.source.freeze(key_.source, std::move(request));
   auto answer = co_await unless_over(std::move(call));
   if (!answer) {
     refuse_or_fail(answer.error());
@@ -263,7 +264,7 @@ Task<void> Worker::freeze() {
     metastore::Command arm =
         metastore::ArmFreeze{key_.partition.topic, key_.incarnation, key_.partition.partition,
                              key_.source, key_.move_id};
-    auto armed = metastore::require_done(co_await shop_.metastore.propose(std::move(arm)));
+    auto armed = metastore::require_done(co_await context_.metastore.propose(std::move(arm)));
     if (!armed) {
       fail(armed.error());
       co_return;
@@ -271,27 +272,27 @@ Task<void> Worker::freeze() {
     epoch = std::get<metastore::AssignmentRow>(armed.value().row).assignment.freeze_epoch;
   }
   const Nanos ttl = std::chrono::milliseconds(frozen.ttl_ms);
-  mover_.on_frozen(sent, epoch, token_.has_value(), ttl);
+  machine_.on_frozen(sent, epoch, token_.has_value(), ttl);
   tasks_.spawn("keep frozen", keep_frozen(++freeze_number_));
 }
 
 Task<void> Worker::keep_frozen(std::uint64_t number) {
   while (number == freeze_number_) {
-    const Mover::Keeping keeping = mover_.keep(now());
-    if (keeping.what == Mover::Keep::nothing) co_return;
-    if (keeping.what == Mover::Keep::wait) {
+    const MoveStateMachine::Keeping keeping = machine_.keep(now());
+    if (keeping.what == MoveStateMachine::Keep::nothing) co_return;
+    if (keeping.what == MoveStateMachine::Keep::wait) {
       co_await sleep_for(env_, keeping.until - now());
       continue;
     }
-    if (keeping.what == Mover::Keep::let_go) {
+    if (keeping.what == MoveStateMachine::Keep::unfreeze) {
       tell_notes();
       metastore::Command entry =
           metastore::VoidFreeze{key_.partition.topic, key_.incarnation, key_.partition.partition,
                                 key_.source, keeping.epoch};
-      (void)co_await shop_.metastore.propose(std::move(entry));
+      (void)co_await context_.metastore.propose(std::move(entry));
       continue;
     }
-    if (!co_await rearm()) co_await sleep_for(env_, shop_.timing.retry / 2);
+    if (!co_await rearm()) co_await sleep_for(env_, context_.timing.retry / 2);
   }
 }
 
@@ -302,18 +303,18 @@ Task<bool> Worker::rearm() {
   wire::FreezeRequest request;
   request.move = ref();
   request.token = token_;
-  auto answer = co_await shop_.source.freeze(key_.source, std::move(request));
+  auto answer = co_await context_.source.freeze(key_.source, std::move(request));
   if (number != freeze_number_) co_return true;
   if (answer) {
-    mover_.on_rearmed(sent);
+    machine_.on_rearmed(sent);
   } else if (answer.error().code() == Errc::conflict) {
-    mover_.on_rearm_refused(now());
+    machine_.on_rearm_refused(now());
   }
   co_return answer || answer.error().code() == Errc::conflict;
 }
 
 Task<void> Worker::verify() {
-  const bool forced = mover_.forced();
+  const bool forced = machine_.forced();
   if (!staging_) {
     if (auto opened = co_await open_staging(); !opened) {
       fail(opened.error());
@@ -321,7 +322,7 @@ Task<void> Worker::verify() {
     }
   }
   if (!staging_->reached_source()) {
-    mover_.on_verified(now(), jitter(), "the source was never reached", Offset(0), std::nullopt);
+    machine_.on_verified(now(), jitter(), "the source was never reached", Offset(0), std::nullopt);
     co_return;
   }
   if (auto checked = co_await check_copy(forced); !checked) {
@@ -339,11 +340,11 @@ Task<void> Worker::verify() {
     co_return;
   }
   if (verdict.value().damaged) {
-    mover_.on_copy_damaged(now(), jitter(), verdict.value().problem);
+    machine_.on_copy_damaged(now(), jitter(), verdict.value().problem);
     co_return;
   }
-  mover_.on_verified(now(), jitter(), verdict.value().problem, verdict.value().end,
-                     staging_->highest_hwm());
+  machine_.on_verified(now(), jitter(), verdict.value().problem, verdict.value().end,
+                       staging_->highest_hwm());
 }
 
 Task<void> Worker::fence() {
@@ -352,12 +353,12 @@ Task<void> Worker::fence() {
   request.move = ref();
   request.token = token_;
   request.expect_hwm = staging_ ? std::optional(staging_->newest().listing.hwm) : std::nullopt;
-  auto answer = co_await shop_.source.freeze(key_.source, std::move(request));
+  auto answer = co_await context_.source.freeze(key_.source, std::move(request));
   if (!answer) {
     refuse_or_fail(answer.error());
     co_return;
   }
-  mover_.on_fenced(sent);
+  machine_.on_fenced(sent);
 }
 
 // VER-2.
@@ -365,12 +366,12 @@ Task<void> Worker::start_over() {
   // The fence may be long ago: a pause can lie between.
   const auto listing = co_await take_listing(Step{});
   if (!listing) {
-    mover_.on_refused(now(), jitter(), listing.error().text());
+    machine_.on_refused(now(), jitter(), listing.error().text());
     co_return;
   }
   if (staging_->opened_anew(listing.value()) ||
       !went_back(&staging_->newest(), staging_->highest_hwm(), listing.value()).empty()) {
-    mover_.on_refused(now(), jitter(), "the source's log has changed since the verify");
+    machine_.on_refused(now(), jitter(), "the source's log has changed since the verify");
     co_return;
   }
   // Proof: that listing, of the opening from which all of it was copied.
@@ -380,7 +381,7 @@ Task<void> Worker::start_over() {
     fail(cleared.error());
     co_return;
   }
-  mover_.on_started_over(now());
+  machine_.on_started_over(now());
 }
 
 struct Worker::Syncs {
@@ -417,9 +418,9 @@ Task<void> Worker::finish(Step step) {
   plan.epoch = step.epoch;
   plan.fresh_log = LogId(env_.random.next() | 1);
   plan.now = env_.clock.wall_millis();
-  const metastore::ViewPtr view = shop_.metastore.view();
+  const metastore::ViewPtr view = context_.metastore.view();
   plan.links = links_of(*view, key_.partition.topic);
-  plan.receipt = mover_.receipt(now());
+  plan.receipt = machine_.receipt(now());
   auto finished = co_await finish_copy(std::move(plan));
   if (!finished) {
     fail(finished.error());
@@ -440,7 +441,7 @@ Task<void> Worker::finish(Step step) {
         "the oldest record",
         {"partition", to_string(key_.partition)}, {"cursors", made.cursors_dropped});
   }
-  mover_.on_finished(now());
+  machine_.on_finished(now());
 }
 
 // ---- install and flip
@@ -448,13 +449,13 @@ Task<void> Worker::finish(Step step) {
 
 Task<void> Worker::install() {
   auto installed =
-      co_await shop_.place.install(key_.partition, key_.incarnation, key_.disk, staged_path());
+      co_await context_.place.install(key_.partition, key_.incarnation, key_.disk, staged_path());
   if (!installed) {
     fail(installed.error());
     co_return;
   }
-  if (!installed.value().empty()) ++shop_.stats.set_aside;
-  mover_.on_installed(now());
+  if (!installed.value().empty()) ++context_.stats.quarantine;
+  machine_.on_installed(now());
 }
 
 ProposalOutcome Worker::outcome_of(const Result<metastore::CommandResult>& result) {
@@ -473,7 +474,7 @@ ProposalOutcome Worker::outcome_of(const Result<metastore::CommandResult>& resul
 }
 
 Task<void> Worker::flip(Step step) {
-  receipt_ = mover_.receipt_of_flip(now(), std::move(receipt_));
+  receipt_ = machine_.receipt_of_flip(now(), std::move(receipt_));
   metastore::CompleteMove entry;
   entry.name = key_.partition.topic;
   entry.incarnation = key_.incarnation;
@@ -484,8 +485,8 @@ Task<void> Worker::flip(Step step) {
   entry.now = env_.clock.wall_millis();
   entry.receipt = wire::encode(receipt_);
   metastore::Command command = std::move(entry);
-  auto result = co_await shop_.metastore.propose(std::move(command));
-  mover_.on_proposed(now(), jitter(), outcome_of(result));
+  auto result = co_await context_.metastore.propose(std::move(command));
+  machine_.on_proposed(now(), jitter(), outcome_of(result));
 }
 
 Task<void> Worker::promote(Step step) {
@@ -500,13 +501,13 @@ Task<void> Worker::promote(Step step) {
   entry.now = env_.clock.wall_millis();
   entry.receipt = wire::encode(receipt_);
   metastore::Command command = std::move(entry);
-  auto result = co_await shop_.metastore.propose(std::move(command));
-  mover_.on_proposed(now(), jitter(), outcome_of(result));
+  auto result = co_await context_.metastore.propose(std::move(command));
+  machine_.on_proposed(now(), jitter(), outcome_of(result));
 }
 
-Task<void> Worker::ask_silence() {
-  auto silent = co_await shop_.leader.silence(key_.source);
-  const RowSeen seen = row_seen(*shop_.metastore.view(), key_);
+Task<void> Worker::ask_heartbeat_age() {
+  auto silent = co_await context_.leader.heartbeat_age(key_.source);
+  const AssignmentView seen = assignment_view(*context_.metastore.view(), key_);
   if (!silent && silent.error().code() == Errc::not_found && !seen.source_is_member) {
     // It was removed, and nobody waits for it any more.
     silent = Nanos::max();
@@ -515,40 +516,40 @@ Task<void> Worker::ask_silence() {
     fail(silent.error());
     co_return;
   }
-  mover_.on_silence(now(), silent.value());
+  machine_.on_heartbeat_age(now(), silent.value());
 }
 
-Task<void> Worker::let_go(Step step) {
+Task<void> Worker::unfreeze(Step step) {
   metastore::Command entry = metastore::VoidFreeze{
       key_.partition.topic, key_.incarnation, key_.partition.partition, key_.source, step.epoch};
-  (void)co_await shop_.metastore.propose(std::move(entry));
-  mover_.on_let_go(now());
+  (void)co_await context_.metastore.propose(std::move(entry));
+  machine_.on_unfrozen(now());
 }
 
 // Nothing is lost by it: the source, which lives, has all of it.
-Task<void> Worker::give_back() {
+Task<void> Worker::abandon() {
   metastore::Command entry =
       metastore::ClearTarget{key_.partition.topic,
                              key_.incarnation,
                              key_.partition.partition,
                              key_.self,
                              key_.move_id,
-                             cat(metastore::kTargetFull, mover_.last_error()),
+                             cat(metastore::kTargetFull, machine_.last_error()),
                              env_.clock.wall_millis()};
-  (void)co_await shop_.metastore.propose(std::move(entry));
-  mover_.on_given_back(now(), jitter());
+  (void)co_await context_.metastore.propose(std::move(entry));
+  machine_.on_abandoned(now(), jitter());
 }
 
-Task<void> Worker::take_off() {
+Task<void> Worker::uninstall() {
   // Proof: the row, read behind a barrier that was made after the last proposal of this flip, shows
-  // that it can never apply (judge_flip).
-  auto taken = co_await shop_.place.take_off(key_.partition, key_.incarnation, key_.disk,
-                                             staged_path(), key_.move_id);
+  // that it can never apply (classify_flip).
+  auto taken = co_await context_.place.uninstall(key_.partition, key_.incarnation, key_.disk,
+                                                 staged_path(), key_.move_id);
   if (!taken) {
     refuse_or_fail(taken.error());
     co_return;
   }
-  mover_.on_taken_off(now());
+  machine_.on_uninstalled(now());
 }
 
 // ---- reports
@@ -556,12 +557,12 @@ Task<void> Worker::take_off() {
 
 void Worker::tell_notes() {
   const std::string partition = to_string(key_.partition);
-  for (const Note note : mover_.take_notes()) {
+  for (const Note note : machine_.take_notes()) {
     switch (note) {
       case Note::not_converged:
         NARAD_LOG_WARN(env_.log,
                        "move: pre-copy did not converge; freezing the source for the rest",
-                       {"partition", partition}, {"passes", mover_.passes()});
+                       {"partition", partition}, {"passes", machine_.passes()});
         break;
       case Note::no_token:
         NARAD_LOG_WARN(env_.log,
@@ -573,23 +574,23 @@ void Worker::tell_notes() {
             env_.log,
             "move: nothing advanced under the freeze; it was let go, so that the source "
             "serves on",
-            {"partition", partition}, {"why", mover_.last_error()});
+            {"partition", partition}, {"why", machine_.last_error()});
         break;
       case Note::verify_failed:
         NARAD_LOG_WARN(env_.log, "move: staged copy cannot be verified; copying all of it again",
-                       {"partition", partition}, {"why", mover_.last_error()});
+                       {"partition", partition}, {"why", machine_.last_error()});
         break;
       case Note::unverifiable:
         NARAD_LOG_ERROR(env_.log,
                         "move: staged copy cannot be verified; not freezing the source again",
-                        {"partition", partition}, {"why", mover_.last_error()});
+                        {"partition", partition}, {"why", machine_.last_error()});
         break;
       case Note::copy_behind:
         NARAD_LOG_ERROR(env_.log,
                         "move: the source is dead and this node's copy is behind its last high "
                         "watermark, so it cannot force-promote",
                         {"partition", partition}, {"source", key_.source},
-                        {"next_offset", mover_.copy_end()}, {"source_hwm", figures_.highest_hwm});
+                        {"next_offset", machine_.copy_end()}, {"source_hwm", figures_.highest_hwm});
         break;
       case Note::went_back:
         NARAD_LOG_ERROR(
@@ -597,16 +598,16 @@ void Worker::tell_notes() {
             "move: the source does not have what was copied from it any more; nothing staged is "
             "touched (is the right disk mounted there?)",
             {"partition", partition}, {"source", key_.source}, {"staged_hwm", figures_.highest_hwm},
-            {"why", mover_.last_error()});
+            {"why", machine_.last_error()});
         break;
       case Note::no_room:
         NARAD_LOG_WARN(env_.log, "move: there is no room for it here; it is given back",
-                       {"partition", partition}, {"disk", shop_.place.disk(key_.disk).path},
-                       {"why", mover_.last_error()});
+                       {"partition", partition}, {"disk", context_.place.disk(key_.disk).path},
+                       {"why", machine_.last_error()});
         break;
       case Note::prepare_refused:
         NARAD_LOG_WARN(env_.log, "move: the topic's directory cannot be prepared yet",
-                       {"partition", partition}, {"why", mover_.last_error()});
+                       {"partition", partition}, {"why", machine_.last_error()});
         break;
       case Note::flip_unresolved:
         NARAD_LOG_WARN(env_.log, "move: the flip is not proposed any more; its freeze is ended",
@@ -615,11 +616,11 @@ void Worker::tell_notes() {
       case Note::keeps_failing:
         NARAD_LOG_ERROR(env_.log, "move: blocked by an error that keeps recurring; still retrying",
                         {"partition", partition}, {"source", key_.source},
-                        {"why", mover_.last_error()});
+                        {"why", machine_.last_error()});
         break;
-      case Note::take_off_refused:
+      case Note::uninstall_refused:
         NARAD_LOG_WARN(env_.log, "move: the installed copy is left where it is",
-                       {"partition", partition}, {"why", mover_.last_error()});
+                       {"partition", partition}, {"why", machine_.last_error()});
         break;
     }
   }
@@ -630,11 +631,11 @@ void Worker::count_landed(std::uint64_t bytes) {
   landed_.emplace_back(last_landed_, bytes);
   while (landed_.front().first + kRateWindow < last_landed_) landed_.pop_front();
   if (landed_.size() == 1) landing_since_ = last_landed_;
-  shop_.stats.bytes += bytes;
-  if (auto it = shop_.reserved.find(key_.move_id); it != shop_.reserved.end()) {
+  context_.stats.bytes += bytes;
+  if (auto it = context_.reserved.find(key_.move_id); it != context_.reserved.end()) {
     it->second.bytes -= std::min(bytes, it->second.bytes);
   }
-  mover_.on_copied(last_landed_);
+  machine_.on_copied(last_landed_);
 }
 
 std::uint64_t Worker::bytes_per_second() const {
@@ -657,17 +658,17 @@ wire::MoveReport Worker::report() const {
   wire::MoveReport r;
   r.move = ref();
   r.source = key_.source;
-  r.phase = std::string(mover_.phase());
+  r.phase = std::string(machine_.phase());
   r.bytes_done = figures_.staged;
   r.bytes_total = figures_.listed;
   r.bytes_per_second = bytes_per_second();
   r.write_bytes_per_second = figures_.write_rate;
   r.moved_ms_ago = millis(now() - last_landed_);
-  r.passes = mover_.passes();
-  r.attempts = mover_.attempts();
-  r.frozen_ms = millis(mover_.frozen_for(now()));
-  r.blocked = std::string(mover_.blocked());
-  r.last_error = mover_.last_error();
+  r.passes = machine_.passes();
+  r.attempts = machine_.attempts();
+  r.frozen_ms = millis(machine_.frozen_for(now()));
+  r.blocked = std::string(machine_.blocked());
+  r.last_error = machine_.last_error();
   return r;
 }
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "internal/moves/pace.h"
+#include "internal/moves/copy_pacer.h"
 #include "internal/moves/runner.h"
 #include "internal/moves/staging.h"
 #include "internal/moves/throttle.h"
@@ -23,13 +23,13 @@ struct Reserved {
 };
 
 // What all workers of a node share. Outlives them.
-struct Workshop {
+struct WorkerContext {
   Env& env;
   std::string node_id;
   metastore::Proposer& metastore;
   SourceCalls& source;
   LeaderCalls& leader;
-  InstallPlace& place;
+  Installer& place;
   RunnerTiming timing;
   Throttle throttle;  // of what arrives at this node
   RunnerStats stats;
@@ -37,7 +37,7 @@ struct Workshop {
   // Held by a worker while it syncs what it copies: one file after the other reaches the disk, so
   // that a commit of this node never waits behind more than one piece.
   Mutex syncing{env};
-  Pace pace{};
+  CopyPacer pacer{};
   // This node's share of what each source may send (metastore/move_budget.h). Never removed: those
   // who wait in one hold on to it.
   std::map<std::string, Throttle> from{};
@@ -49,7 +49,7 @@ struct Workshop {
 
 class Worker {
  public:
-  Worker(Workshop& shop, MoveKey key);
+  Worker(WorkerContext& context, MoveKey key);
   ~Worker();  // REQUIRES: stop() has returned, or the node was killed
 
   // Until the move is over, here or for good. May be cancelled anywhere; what is staged and
@@ -63,9 +63,9 @@ class Worker {
 
   const MoveKey& key() const { return key_; }
   wire::MoveReport report() const;
-  std::string_view blocked() const { return mover_.blocked(); }
+  std::string_view blocked() const { return machine_.blocked(); }
   // It has nothing in hand: what it is blocked by, or its pause, ends by itself or not at all.
-  bool idle() const { return mover_.rests() || !mover_.blocked().empty(); }
+  bool idle() const { return machine_.rests() || !machine_.blocked().empty(); }
 
  private:
   struct Fetch;
@@ -89,11 +89,11 @@ class Worker {
                              std::string path);
   Task<void> install();
   Task<void> flip(Step step);
-  Task<void> ask_silence();
+  Task<void> ask_heartbeat_age();
   Task<void> promote(Step step);
-  Task<void> let_go(Step step);
-  Task<void> take_off();
-  Task<void> give_back();
+  Task<void> unfreeze(Step step);
+  Task<void> uninstall();
+  Task<void> abandon();
   Task<void> dispose();
   Task<void> done();
 
@@ -125,7 +125,7 @@ class Worker {
   // The bulk of the copy is under way while records are written to this node, and nobody has named
   // a rate. The passes that follow have to overtake the partition's own traffic: they wait for
   // nobody.
-  bool gives_way();
+  bool yields_to_clients();
   std::uint64_t piece_bytes();  // that go to the disk at once
   std::uint64_t chunk_bytes();  // that are asked for at once
   Task<Result<void>> end_sync();
@@ -165,7 +165,7 @@ class Worker {
   void fail(const Error& error);
   void fail_pass(const Error& error);
   // What is under way is of no use any more, or is to wait.
-  bool broken_off() const { return mover_.ended() || mover_.must_rest(); }
+  bool broken_off() const { return machine_.ended() || machine_.must_rest(); }
   void refuse_or_fail(const Error& error);
   void tell_notes();
   Nanos now() const { return env_.clock.mono(); }
@@ -174,10 +174,10 @@ class Worker {
   std::string path() const;
   const std::string& staged_path() const { return staged_path_; }
 
-  Workshop& shop_;
+  WorkerContext& context_;
   Env& env_;
   const MoveKey key_;
-  Mover mover_;
+  MoveStateMachine machine_;
   Throttle own_;    // the move's, beside that of all moves to this node
   Throttle& from_;  // and that of all from its source to this node
   Event wake_;

@@ -125,7 +125,7 @@ Task<Result<void>> Worker::check_copy(bool modified_too) {
   while (!broken_off()) {
     NARAD_CO_TRY(const bool more, co_await job("check staged segment", check));
     if (!more) co_return ok();
-    mover_.on_progress(now());
+    machine_.on_progress(now());
   }
   co_return Error(Errc::cancelled, "the move is over, or paused");
 }
@@ -133,7 +133,7 @@ Task<Result<void>> Worker::check_copy(bool modified_too) {
 bool Worker::report_mismatch() {
   std::string why = staging_->mismatch();
   if (why.empty()) return false;
-  mover_.on_copy_damaged(now(), jitter(), std::move(why));
+  machine_.on_copy_damaged(now(), jitter(), std::move(why));
   return true;
 }
 
@@ -143,7 +143,7 @@ Task<Result<wire::Listing>> Worker::take_listing(Step step) {
     frozen_listing_.reset();
     co_return listing;
   }
-  Task<Result<wire::Listing>> call = shop_.source.listing(key_.source, ref());
+  Task<Result<wire::Listing>> call = context_.source.listing(key_.source, ref());
   co_return co_await unless_over(std::move(call));
 }
 
@@ -178,7 +178,7 @@ Task<Result<wire::Listing>> Worker::recognise(wire::Listing listing) {
   CopyInQuestion copy{key_.source, ref(), staged_path(), listing.log,
                       staging_->to_be_recognised(listing)};
   const auto go_on = [this] {
-    mover_.on_progress(now());
+    machine_.on_progress(now());
     return !broken_off();
   };
   // An older source lists bytes that it may take back (CMT-6).
@@ -186,7 +186,7 @@ Task<Result<wire::Listing>> Worker::recognise(wire::Listing listing) {
   if (committed) went_back_ = lacks(listing, copy.segments);
   if (went_back_.empty()) {
     NARAD_CO_TRY(went_back_,
-                 co_await compare_histories(env_, shop_.source, std::move(copy), go_on));
+                 co_await compare_histories(env_, context_.source, std::move(copy), go_on));
   }
   if (went_back_.empty()) {
     // Digests and bytes do not say which opening has answered.
@@ -209,13 +209,13 @@ Error Worker::chunk_failed(Error answer) {
 
 void Worker::end_pass(const Error& error) {
   if (!went_back_.empty()) {
-    mover_.on_went_back(now(), jitter(), std::exchange(went_back_, {}));
+    machine_.on_went_back(now(), jitter(), std::exchange(went_back_, {}));
   } else if (wire::is_data_missing(error) && staging_->reached_source()) {
-    mover_.on_went_back(now(), jitter(), error.text());
+    machine_.on_went_back(now(), jitter(), error.text());
   } else if (std::exchange(overtaken_, false)) {
-    mover_.on_overtaken(now(), figures_.listed - std::min(figures_.staged, figures_.listed));
-  } else if (error.code() == Errc::cancelled && !mover_.ended()) {
-    mover_.on_broken_off(now());
+    machine_.on_overtaken(now(), figures_.listed - std::min(figures_.staged, figures_.listed));
+  } else if (error.code() == Errc::cancelled && !machine_.ended()) {
+    machine_.on_broken_off(now());
   } else {
     fail_pass(error);
   }
@@ -223,7 +223,7 @@ void Worker::end_pass(const Error& error) {
 
 void Worker::fail_pass(const Error& error) {
   if (is_disk_full(error)) {
-    mover_.on_no_room(now(), jitter(), error.text());
+    machine_.on_no_room(now(), jitter(), error.text());
   } else {
     fail(error);
   }
@@ -233,17 +233,17 @@ void Worker::fail_pass(const Error& error) {
 // for what this node takes from clients (trap 66).
 Task<Result<void>> Worker::reserve_room() {
   const std::uint64_t lacks = figures_.listed - std::min(figures_.staged, figures_.listed);
-  shop_.reserved[key_.move_id] = {key_.disk, lacks};
+  context_.reserved[key_.move_id] = {key_.disk, lacks};
   const std::string disk = staged_path();
   auto ask = [&fs = env_.fs, disk] { return fs.space(disk); };
   NARAD_CO_TRY(const DiskSpace space, co_await blocking(env_, "room for a move", std::move(ask)));
   std::uint64_t promised = 0;
-  for (const auto& [id, other] : shop_.reserved) {
+  for (const auto& [id, other] : context_.reserved) {
     if (id != key_.move_id && other.disk == key_.disk) promised += other.bytes;
   }
   const bool begins = figures_.staged == 0 && lacks > 0;
   const std::uint64_t spare =
-      begins ? spare_at_admission(space, shop_.timing.max_disk_percent) : spare_of(space);
+      begins ? spare_at_admission(space, context_.timing.max_disk_percent) : spare_of(space);
   if (space.available >= lacks + promised + spare) co_return ok();
   co_return Error(Errc::unavailable,
                   cat(disk, " has ", space.available, " bytes left; ", lacks, " are to come, ",
@@ -267,7 +267,7 @@ Task<void> Worker::pass(Step step) {
     co_return;
   }
   if (staging_->opened_anew(listing.value())) {
-    if (mover_.draining()) {
+    if (machine_.draining()) {
       // To recognise a log takes as long as it is large: not while traffic waits for it.
       frozen_listing_ = std::move(listing.value());  // for record_drain()
       fail(Error(Errc::unavailable, "the source has opened its log anew under the freeze"));
@@ -281,14 +281,14 @@ Task<void> Worker::pass(Step step) {
   }
   const UnixMillis arrived = env_.clock.wall_millis();
   const auto recorded =
-      mover_.draining() ? Staging::Recorded::with_the_copy : Staging::Recorded::now;
+      machine_.draining() ? Staging::Recorded::with_the_copy : Staging::Recorded::now;
   auto take = [listing = std::move(listing.value()), arrived, recorded,
-               believe = shop_.timing.plant_believes_less](Staging& staging) mutable {
+               believe = context_.timing.plant_believes_less](Staging& staging) mutable {
     return staging.accept(std::move(listing), arrived, recorded, believe);
   };
   auto accepted = co_await job("take listing", std::move(take));
   if (!accepted && accepted.error().code() == Errc::conflict) {
-    mover_.on_went_back(now(), jitter(), accepted.error().text());
+    machine_.on_went_back(now(), jitter(), accepted.error().text());
     co_return;
   }
   auto copied = accepted ? Result<std::uint64_t>(0) : Result<std::uint64_t>(accepted.error());
@@ -296,9 +296,9 @@ Task<void> Worker::pass(Step step) {
     take_figures();
     // No room is reserved under a freeze: each chunk leaves free what is kept free.
     Result<void> ready = ok();
-    if (!mover_.draining()) {
+    if (!machine_.draining()) {
       ready = co_await reserve_room();
-    } else if (figures_.listed > figures_.staged + shop_.timing.lag_bytes) {
+    } else if (figures_.listed > figures_.staged + context_.timing.lag_bytes) {
       ready = co_await record_staging();  // a long drain: much to forget, and one sync adds little
     }
     copied = ready ? co_await copy_missing() : Result<std::uint64_t>(ready.error());
@@ -312,7 +312,7 @@ Task<void> Worker::pass(Step step) {
     end_pass(copied.error());
     co_return;
   }
-  mover_.on_pass(now(), copied.value(), staging_->newest().listing.hwm);
+  machine_.on_pass(now(), copied.value(), staging_->newest().listing.hwm);
 }
 
 // What was listed and is not here; answers how many bytes that were.
@@ -321,8 +321,8 @@ Task<Result<std::uint64_t>> Worker::copy_missing() {
   NARAD_CO_TRY(co_await read_back());
   auto fetch = std::make_shared<Fetch>(env_);
   for (const SegmentRange& range : staging_->missing()) fetch->left.push_back(range);
-  fetch->window = std::max<std::size_t>(1, shop_.timing.chunks_in_flight);
-  const bool draining = mover_.draining();
+  fetch->window = std::max<std::size_t>(1, context_.timing.chunks_in_flight);
+  const bool draining = machine_.draining();
   fetch->frozen = draining;
   start_fetching(fetch);
   unsynced_ = 0;
@@ -395,47 +395,47 @@ Task<Result<void>> Worker::begin_sync(Offset base, bool whole) {
   NARAD_CO_TRY(co_await end_sync());
   unsynced_ = 0;
   sync_ = std::make_shared<Sync>(env_, base, whole, staging_->path(base));
-  if (whole && !mover_.draining()) {
+  if (whole && !machine_.draining()) {
     sync_->check = std::make_shared<ReadCheck>(staging_->begin_check(base));
   }
   tasks_.spawn("sync copy", sync_beside(this, sync_));
   co_return ok();
 }
 
-bool Worker::gives_way() {
-  const bool rate_given = own_.rate() != 0 || shop_.throttle.rate() != 0 ||
-                          shop_.metastore.view()->move_rate.has_value();  // "off" too
-  return mover_.bulk() && !rate_given && !broken_off() && shop_.pace.clients_write(now());
+bool Worker::yields_to_clients() {
+  const bool rate_given = own_.rate() != 0 || context_.throttle.rate() != 0 ||
+                          context_.metastore.view()->move_rate.has_value();  // "off" too
+  return machine_.bulk() && !rate_given && !broken_off() && context_.pacer.clients_write(now());
 }
 
 std::uint64_t Worker::piece_bytes() {
-  const RunnerTiming& t = shop_.timing;
-  if (gives_way()) return t.piece_bytes_giving_way;
-  return shop_.pace.clients_write(now()) ? t.sync_every_bytes / 4 : t.sync_every_bytes;
+  const RunnerTiming& t = context_.timing;
+  if (yields_to_clients()) return t.piece_bytes_giving_way;
+  return context_.pacer.clients_write(now()) ? t.sync_every_bytes / 4 : t.sync_every_bytes;
 }
 
 std::uint64_t Worker::chunk_bytes() {
-  std::uint64_t bytes = std::min(shop_.timing.chunk_bytes, wire::kChunkBytesMax);
-  if (gives_way()) bytes = std::min(bytes, piece_bytes());
-  return own_.at_once(from_.at_once(shop_.throttle.at_once(bytes)));
+  std::uint64_t bytes = std::min(context_.timing.chunk_bytes, wire::kChunkBytesMax);
+  if (yields_to_clients()) bytes = std::min(bytes, piece_bytes());
+  return own_.at_once(from_.at_once(context_.throttle.at_once(bytes)));
 }
 
 Task<void> Worker::sync_beside(Worker* self, std::shared_ptr<Sync> sync) {
-  Pace& pace = self->shop_.pace;
-  Mutex::Guard guard = co_await self->shop_.syncing.lock();
-  while (self->gives_way() && pace.rests_until() > self->now()) {
+  CopyPacer& pacer = self->context_.pacer;
+  Mutex::Guard guard = co_await self->context_.syncing.lock();
+  while (self->yields_to_clients() && pacer.rests_until() > self->now()) {
     // Not under the lock: a move that is frozen waits for nobody's rest.
     guard.release();
-    co_await sleep_for(self->env_, pace.rests_until() - self->now());
-    guard = co_await self->shop_.syncing.lock();
+    co_await sleep_for(self->env_, pacer.rests_until() - self->now());
+    guard = co_await self->context_.syncing.lock();
   }
-  const bool gives_way = self->gives_way();
+  const bool yields_to_clients = self->yields_to_clients();
   // Only the sync of a whole file is relied on (Staging::after_sync).
-  const auto to_disk = gives_way && !sync->whole ? write_back : sync_file;
+  const auto to_disk = yields_to_clients && !sync->whole ? write_back : sync_file;
   auto work = [&fs = self->env_.fs, path = sync->path, to_disk] { return to_disk(fs, path); };
   const Nanos began = self->now();
   Result<void> synced = co_await blocking(self->env_, "sync copy", std::move(work));
-  if (gives_way) pace.on_synced(began, self->now());
+  if (yields_to_clients) pacer.on_synced(began, self->now());
   guard.release();
   if (synced && sync->check) {
     // What cannot be read now stays unchecked, and fails before the freeze.
@@ -451,7 +451,7 @@ Task<Result<void>> Worker::end_sync() {
   const std::shared_ptr<Sync> sync = std::exchange(sync_, nullptr);
   if (!sync) co_return ok();
   while (!sync->outcome) co_await sync->ended.wait();
-  mover_.on_progress(now());
+  machine_.on_progress(now());
   auto take = [base = sync->base, whole = sync->whole, outcome = *sync->outcome,
                check = sync->check](Staging& staging) {
     if (check) staging.end_check(base, std::move(*check));
@@ -487,7 +487,7 @@ Task<void> Worker::fetch_some(std::shared_ptr<Fetch> fetch) {
     const SegmentRange range = chunk.range;
     if (fetch->frozen) {
       from_.take_now(range.bytes);
-      shop_.throttle.take_now(range.bytes);
+      context_.throttle.take_now(range.bytes);
     } else {
       const Mutex::Guard turn = co_await fetch->paying.lock();
       if (must_stop(*fetch)) co_return;
@@ -495,11 +495,11 @@ Task<void> Worker::fetch_some(std::shared_ptr<Fetch> fetch) {
       if (must_stop(*fetch)) co_return;
       co_await from_.take(range.bytes);
       if (must_stop(*fetch)) co_return;
-      co_await shop_.throttle.take(range.bytes);
+      co_await context_.throttle.take(range.bytes);
     }
     if (must_stop(*fetch)) co_return;
     auto answer =
-        co_await shop_.source.chunk(key_.source, ref(), range.base, range.from, range.bytes);
+        co_await context_.source.chunk(key_.source, ref(), range.base, range.from, range.bytes);
     if (answer) {
       chunk.bytes = std::move(answer.value());
       fetch->landed.emplace(i, std::move(chunk));
@@ -522,7 +522,7 @@ Task<Result<Worker::Chunk>> Worker::next_chunk(std::shared_ptr<Fetch> fetch) {
       for (const auto& [index, answer] : fetch->landed) {
         if (!answer) co_return chunk_failed(answer.error());
       }
-      (void)co_await fetch->changed.wait_for(shop_.timing.tick);
+      (void)co_await fetch->changed.wait_for(context_.timing.tick);
       continue;
     }
     Result<Chunk> chunk = std::move(at->second);
@@ -549,7 +549,7 @@ Task<Result<void>> Worker::segment_landed(Offset base) {
 }
 
 Task<Result<void>> Worker::hold_against_digests(Offset base) {
-  Task<Result<wire::SegmentDigests>> call = shop_.source.digests(key_.source, ref(), base);
+  Task<Result<wire::SegmentDigests>> call = context_.source.digests(key_.source, ref(), base);
   auto digests = co_await unless_over(std::move(call));
   if (!digests && digests.error().code() == Errc::not_found) {
     // An older source has none; or the segment is gone, and the next listing says so.
@@ -568,7 +568,7 @@ Task<Result<void>> Worker::hold_against_digests(Offset base) {
   NARAD_CO_TRY(const auto again, co_await job("compare digests", std::move(compare)));
   for (const SegmentRange block : again) {
     Task<Result<std::string>> fetch =
-        shop_.source.chunk(key_.source, ref(), block.base, block.from, block.bytes);
+        context_.source.chunk(key_.source, ref(), block.base, block.from, block.bytes);
     auto read = co_await unless_over(std::move(fetch));
     if (!read) co_return chunk_failed(read.error());
     auto replace = [block, bytes = std::move(read.value())](Staging& staging) {
@@ -578,7 +578,7 @@ Task<Result<void>> Worker::hold_against_digests(Offset base) {
     if (!replaced && replaced.error().code() == Errc::conflict)
       went_back_ = replaced.error().text();
     if (!replaced) co_return replaced.error();
-    mover_.on_progress(now());
+    machine_.on_progress(now());
   }
   co_return ok();
 }

@@ -8,17 +8,17 @@
 namespace narad::moves {
 
 Task<void> Worker::done() {
-  if (!mover_.flipped()) {
-    ++shop_.stats.ended_without_flip;
+  if (!machine_.flipped()) {
+    ++context_.stats.ended_without_flip;
     NARAD_LOG_INFO(env_.log, "move: ended without a flip", {"partition", to_string(key_.partition)},
                    {"move", key_.move_id});
     co_return;
   }
-  ++shop_.stats.done;
-  if (mover_.forced()) ++shop_.stats.force_promoted;
-  NARAD_LOG(env_.log, mover_.forced() ? LogLevel::warn : LogLevel::info,
-            mover_.forced() ? "move: force-promoted, since the source is dead"
-                            : "move: the partition is here",
+  ++context_.stats.done;
+  if (machine_.forced()) ++context_.stats.force_promoted;
+  NARAD_LOG(env_.log, machine_.forced() ? LogLevel::warn : LogLevel::info,
+            machine_.forced() ? "move: force-promoted, since the source is dead"
+                              : "move: the partition is here",
             {"partition", to_string(key_.partition)}, {"move", key_.move_id},
             {"source", key_.source}, {"records", receipt_.records}, {"bytes", receipt_.bytes},
             {"frozen_ms", receipt_.frozen_ms});
@@ -31,18 +31,18 @@ Task<void> Worker::done() {
 
 Task<void> Worker::dispose() {
   staging_.reset();
-  auto disposed = co_await dispose_of(key_.source, key_.move_id, mover_.took_off());
+  auto disposed = co_await dispose_of(key_.source, key_.move_id, machine_.took_off());
   if (!disposed) {
     fail(disposed.error());
     co_return;
   }
-  mover_.on_disposed(now());
+  machine_.on_disposed(now());
 }
 
 // By what holds now, behind a barrier, of the staging that lies there, if any.
 Task<Result<DisposalCase>> Worker::look_at_staging(std::string source, RaftIndex move_id,
                                                    bool took_off) {
-  NARAD_CO_TRY(co_await shop_.metastore.barrier(shop_.timing.barrier_deadline));
+  NARAD_CO_TRY(co_await context_.metastore.barrier(context_.timing.barrier_deadline));
   auto inspect = [&fs = env_.fs, directory = staged_path()] {
     return inspect_staging(fs, directory);
   };
@@ -59,7 +59,7 @@ Task<Result<DisposalCase>> Worker::look_at_staging(std::string source, RaftIndex
     // This worker's hands have touched only its own move's.
     if (found.record->move_id != move_id) c.took_off = false;
   }
-  const metastore::ViewPtr view = shop_.metastore.view();
+  const metastore::ViewPtr view = context_.metastore.view();
   c.topic_deleted = view->was_deleted(key_.partition.topic, incarnation);
   const Assignment* row = view->assignment(key_.partition.topic, key_.partition.partition);
   c.row_exists = row != nullptr && row->incarnation == incarnation;
@@ -72,7 +72,7 @@ Task<Result<DisposalCase>> Worker::look_at_staging(std::string source, RaftIndex
     NARAD_CO_TRY(auto marker, co_await blocking(env_, "move marker", std::move(read)));
     c.installed_from_source = marker && marker->source == source;
   }
-  if (judge_disposal(c) == Disposal::ask_owner) {
+  if (decide_disposal(c) == Disposal::ask_owner) {
     const std::string owner = row->owner_node;
     wire::MoveRef outside{key_.partition, incarnation, RaftIndex(0)};
     NARAD_CO_TRY(c.owner, co_await ask_owner(owner, std::move(outside), std::move(found)));
@@ -82,7 +82,7 @@ Task<Result<DisposalCase>> Worker::look_at_staging(std::string source, RaftIndex
 
 Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, wire::MoveRef move,
                                                     StagingFound found) {
-  auto answer = co_await shop_.source.listing(node, move);
+  auto answer = co_await context_.source.listing(node, move);
   if (!answer && wire::is_data_missing(answer.error())) {
     co_return DisposalCase::Owner{LogId(0), Offset(0), answer.error().text()};
   }
@@ -100,25 +100,26 @@ Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, wire::Move
   CopyInQuestion copy{std::move(node), std::move(move),   staged_path(),
                       found.log,       std::move(staged), true};
   const auto go_on = [] { return true; };
-  NARAD_CO_TRY(owner.parts, co_await compare_histories(env_, shop_.source, std::move(copy), go_on));
+  NARAD_CO_TRY(owner.parts,
+               co_await compare_histories(env_, context_.source, std::move(copy), go_on));
   co_return owner;
 }
 
 Task<Result<void>> Worker::dispose_of(std::string source, RaftIndex move_id, bool took_off) {
   NARAD_CO_TRY(const DisposalCase c, co_await look_at_staging(source, move_id, took_off));
   const std::string directory = staged_path();
-  switch (judge_disposal(c)) {
+  switch (decide_disposal(c)) {
     case Disposal::remove: {
-      // Proof: judge_disposal() of what a barrier, and the present owner asked after it, have
+      // Proof: decide_disposal() of what a barrier, and the present owner asked after it, have
       // shown.
       auto remove = [&fs = env_.fs, directory] { return remove_staging(fs, directory); };
       co_return co_await blocking(env_, "remove staging", std::move(remove));
     }
-    case Disposal::set_aside: {
-      auto rename = [&fs = env_.fs, directory] { return set_aside_staging(fs, directory); };
+    case Disposal::quarantine: {
+      auto rename = [&fs = env_.fs, directory] { return quarantine_staging(fs, directory); };
       NARAD_CO_TRY(const std::string to,
                    co_await blocking(env_, "set staging aside", std::move(rename)));
-      ++shop_.stats.set_aside;
+      ++context_.stats.quarantine;
       NARAD_LOG_ERROR(env_.log,
                       "move: what was staged may hold records that are nowhere else; set aside",
                       {"partition", to_string(key_.partition)}, {"path", to}, {"end", c.end});

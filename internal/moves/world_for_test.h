@@ -56,8 +56,8 @@ class FakeSource final : public SourceCalls, public LeaderCalls {
     look();
     if (!frozen_ || env_->clock.mono() < frozen_->until) co_return;
     frozen_->ended = true;
-    metastore::Command entry = metastore::VoidFreeze{kPartition.topic, kLife, kPartition.partition,
-                                                     kSource, frozen_->epoch};
+    metastore::Command entry = metastore::VoidFreeze{kPartition.topic, kIncarnation,
+                                                     kPartition.partition, kSource, frozen_->epoch};
     (void)co_await metastore_->propose(std::move(entry));
     look();
   }
@@ -101,7 +101,7 @@ class FakeSource final : public SourceCalls, public LeaderCalls {
     if (lost) co_return Error(Errc::unreachable, "the answer was lost");
     co_return answer;
   }
-  Task<Result<Nanos>> silence(std::string node) override {
+  Task<Result<Nanos>> heartbeat_age(std::string node) override {
     co_await sleep_for(*env_, 1ms);
     co_return silent;
   }
@@ -143,7 +143,7 @@ class FakeSource final : public SourceCalls, public LeaderCalls {
   const Assignment* row() const {
     view_ = metastore_->view();
     const Assignment* a = view_->assignment(kPartition.topic, kPartition.partition);
-    return a != nullptr && a->incarnation == kLife ? a : nullptr;
+    return a != nullptr && a->incarnation == kIncarnation ? a : nullptr;
   }
   bool shows(const wire::MoveRef& move) const {
     const Assignment* a = row();
@@ -162,8 +162,8 @@ class FakeSource final : public SourceCalls, public LeaderCalls {
   Task<Result<wire::FreezeAnswer>> arm(wire::MoveRef move) {
     if (on_freeze) on_freeze({move, std::nullopt, std::nullopt});
     if (!shows(move)) co_return gone(move);
-    metastore::Command entry =
-        metastore::ArmFreeze{kPartition.topic, kLife, kPartition.partition, kSource, move.move_id};
+    metastore::Command entry = metastore::ArmFreeze{kPartition.topic, kIncarnation,
+                                                    kPartition.partition, kSource, move.move_id};
     NARAD_CO_TRY(auto result, co_await metastore_->propose(std::move(entry)));
     if (!result.done()) co_return metastore::to_error(result);
     ++armed;
@@ -271,7 +271,7 @@ class Site {
   virtual Task<Result<void>> open() = 0;
   virtual void begin(metastore::Proposer& metastore) = 0;
   virtual std::string disk_id() const = 0;
-  virtual InstallPlace& place() = 0;
+  virtual Installer& place() = 0;
 };
 using MakeSite = std::function<std::shared_ptr<Site>(Env&)>;
 
@@ -326,13 +326,13 @@ class Destination {
     };
     CreateTopic topic;
     topic.name = kPartition.topic;
-    topic.incarnation = kLife;
+    topic.incarnation = kIncarnation;
     topic.partitions = 4;
     topic.visibility_timeout_ms = 30'000;
     topic.max_in_flight_per_partition = topic.max_acked_ahead_per_partition = 100;
     co_await must(member(kSource));
     co_await must(topic);
-    co_await must(MarkUsed{kPartition.topic, kLife, kPartition.partition, kSource, disk});
+    co_await must(MarkUsed{kPartition.topic, kIncarnation, kPartition.partition, kSource, disk});
     co_await must(member(kSelf));
     co_await must(member("e"));
   }
@@ -414,7 +414,7 @@ class World {
     const Assignment now = row();
     metastore::SetTarget entry;
     entry.name = kPartition.topic;
-    entry.incarnation = kLife;
+    entry.incarnation = kIncarnation;
     entry.partition = kPartition.partition;
     entry.owner_node = now.owner_node;
     entry.move_id = now.move_id;
@@ -431,7 +431,7 @@ class World {
     const Assignment now = row();
     metastore::ClearTarget entry;
     entry.name = kPartition.topic;
-    entry.incarnation = kLife;
+    entry.incarnation = kIncarnation;
     entry.partition = kPartition.partition;
     entry.target_node = now.target_node;
     entry.move_id = now.move_id;

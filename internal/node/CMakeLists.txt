@@ -2,6 +2,7 @@ narad_directory(
   DEPS pkg/base pkg/env pkg/async pkg/http pkg/json pkg/config pkg/metrics pkg/seglog pkg/raft
     internal/model internal/wire internal/peer internal/metastore internal/partition
     internal/delivery internal/ingress internal/dispatch internal/security internal/api
-    internal/raftnode internal/cluster internal/moves
+    internal/raftnode internal/cluster internal/moves internal/moves/host
+    internal/datadir internal/storage internal/broker
   EXT json
   TEST_DEPS pkg/sim)

@@ -52,7 +52,7 @@ TEST(BalanceMetrics, OBS_7_DrainsThatWait_AreShownByNodeAndReason) {
   EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"ingress_backlog\"} 1\n"));
 }
 
-TEST(BalanceMetrics, G48_WhatIsOverOrSeenByAnotherLeader_IsZero) {
+TEST(BalanceMetrics, WhatIsOverOrSeenByAnotherLeader_IsZero) {
   Published p;
   BalancerReport report;
   report.blocked = {blocked_by({"target_dead"})};

@@ -21,7 +21,7 @@ class ThreeBrokers : public testing::Test {
       });
     }
     ASSERT_TRUE(c.sim.run_until([&] { return c.all_ready(); }, 2min));
-    leader = c.broker(1).cluster_info().leader.back() - '0';
+    leader = c.admin(1).cluster_info().leader.back() - '0';
     follower = leader % 3 + 1;
     third = follower % 3 + 1;
   }

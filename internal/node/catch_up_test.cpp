@@ -70,7 +70,7 @@ class AckAhead : public testing::TestWithParam<bool> {
 
 TEST_P(AckAhead, OfWhatTheNodeKnows_IsNotTakenForStale) {
   ASSERT_NO_FATAL_FAILURE(form(c));
-  const int leader = c.broker(1).cluster_info().leader.back() - '0';
+  const int leader = c.admin(1).cluster_info().leader.back() - '0';
   const int behind = leader % 3 + 1;
   api::Broker& there = c.broker(leader);
   topic = c.on(leader, there.create_topic(topic_spec("t", 1))).value();
@@ -119,7 +119,7 @@ TEST(CatchUp, WithoutAMajority_EndsWithinASecond) {
 TEST(CaughtUp, NodeThatWasAway_SaysSoOnlyWithAllThatWasAnsweredMeanwhile) {
   Cluster c(4);
   ASSERT_NO_FATAL_FAILURE(form(c));
-  const int leader = c.broker(1).cluster_info().leader.back() - '0';
+  const int leader = c.admin(1).cluster_info().leader.back() - '0';
   const int away = leader % 3 + 1;
   const auto caught_up = [&] { return c.running(away).node.metastore().caught_up(); };
   c.machine(away).disk().faults.sync_latency = 50ms;
@@ -154,7 +154,7 @@ bool leader_read(Cluster& c, int i) {
 TEST(LeaderRead, FLP_7_LeaderThatIsCutOff_GivesNoneAndTheOthersReadWhatIsTrue) {
   Cluster c(3);
   ASSERT_NO_FATAL_FAILURE(form(c));
-  const int old_leader = c.broker(1).cluster_info().leader.back() - '0';
+  const int old_leader = c.admin(1).cluster_info().leader.back() - '0';
   const int maker = old_leader % 3 + 1, reader = maker % 3 + 1;
   ASSERT_TRUE(leader_read(c, old_leader));
   c.net.partition({old_leader - 1});

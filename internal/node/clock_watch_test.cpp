@@ -1,6 +1,6 @@
 // A wall clock that is wrong deletes nothing: its rules as a table, and whole nodes that live by
 // it.
-#include "internal/node/clock_watch.h"
+#include "internal/storage/clock_watch.h"
 
 #include <gtest/gtest.h>
 
@@ -12,15 +12,15 @@ namespace narad::node {
 namespace {
 
 using namespace std::chrono_literals;
-using Reading = TrustedClock::Reading;
-using Memory = TrustedClock::Memory;
+using Reading = storage::TrustedClock::Reading;
+using Memory = storage::TrustedClock::Memory;
 
 constexpr Nanos kDay = 24h;
 constexpr Nanos kNow = 20'000 * kDay;  // the true time when the steady clock shows 0
 
 // One node; `off` is how far its wall clock is from the truth.
-struct Desk {
-  TrustedClock clock;
+struct MembershipService {
+  storage::TrustedClock clock;
   Nanos steady{0};
   bool alone = true;
 
@@ -43,7 +43,7 @@ TEST(TrustedClock, InACluster_IsTrustedWhileItAgreesWithTheOthers) {
         Row{"a little behind", 0s, -4min, true}, Row{"ahead", 0s, 6min, false},
         Row{"behind", 0s, -6min, false}, Row{"a year ahead", 0s, 365 * kDay, false},
         Row{"the others are ahead", 365 * kDay, 0s, false}}) {
-    Desk d;
+    MembershipService d;
     d.alone = false;
     EXPECT_FALSE(d.runs(10 * kDay, row.own)) << "nobody has said anything yet";
     d.clock.heard(d.steady, kNow + d.steady + row.others);
@@ -67,7 +67,7 @@ TEST(TrustedClock, Alone_IsHeldAgainstWhatWasKnown) {
         Row{"off for hours, or a wrong time zone", 2h, false, false, true},
         Row{"a year ahead", 365 * kDay, false, false, true},
         Row{"behind what was written here", -10min, false, false, true}}) {
-    Desk d;
+    MembershipService d;
     d.clock.recall(d.at(0s), {kNow, kNow, 0s, {}});
     EXPECT_EQ(d.runs(0s, row.off), row.at_once) << row.what;
     EXPECT_EQ(d.runs(1h, row.off), row.after_an_hour) << row.what;
@@ -77,7 +77,7 @@ TEST(TrustedClock, Alone_IsHeldAgainstWhatWasKnown) {
 }
 
 TEST(TrustedClock, Alone_PutRightInTime_IsTrustedAtOnce) {
-  Desk d;
+  MembershipService d;
   d.clock.recall(d.at(0s), {kNow, kNow, 0s, {}});
   EXPECT_FALSE(d.runs(23h, 365 * kDay));
   EXPECT_TRUE(d.runs(0s, 3min));
@@ -85,15 +85,15 @@ TEST(TrustedClock, Alone_PutRightInTime_IsTrustedAtOnce) {
 }
 
 TEST(TrustedClock, Alone_ADayOfDoubtGoesOnInTheNextLife) {
-  Desk d;
+  MembershipService d;
   EXPECT_FALSE(d.runs(kDay - 2h, 0s)) << "nothing is known";
   const Memory memory = d.clock.memory(d.at(0s));
   EXPECT_EQ(memory.right, 0s);
-  Desk later;
+  MembershipService later;
   later.clock.recall(later.at(0s), memory);
   EXPECT_FALSE(later.runs(1h, 30h)) << "a pause of some hours";
   EXPECT_TRUE(later.runs(2h, 30h));
-  Desk stepped;
+  MembershipService stepped;
   stepped.clock.recall(stepped.at(0s), memory);
   EXPECT_FALSE(stepped.runs(3h, 365 * kDay)) << "another clock begins another day";
   EXPECT_TRUE(stepped.runs(22h, 365 * kDay));
@@ -101,23 +101,23 @@ TEST(TrustedClock, Alone_ADayOfDoubtGoesOnInTheNextLife) {
 
 TEST(TrustedClock, PutForward_SaysThatFilesLookTooOld) {
   for (const bool alone : {true, false}) {
-    Desk d;
+    MembershipService d;
     d.alone = alone;
     d.clock.heard(0s, kNow);
     EXPECT_FALSE(d.runs(1min, -2h));
-    const TrustedClock::Misdated at_once{kNow + d.steady, 2h};
+    const storage::TrustedClock::Misdated at_once{kNow + d.steady, 2h};
     EXPECT_EQ(d.clock.misdated(), at_once) << "the next life may start with the right time";
     EXPECT_TRUE(d.runs(0s, 0s));
-    const TrustedClock::Misdated expected{kNow + d.steady, 2h};
+    const storage::TrustedClock::Misdated expected{kNow + d.steady, 2h};
     EXPECT_EQ(d.clock.misdated(), expected);
-    Desk next;
+    MembershipService next;
     next.clock.recall(next.at(0s), d.clock.memory(d.at(0s)));
     EXPECT_EQ(next.clock.misdated(), expected);
   }
 }
 
 TEST(TrustedClock, BelievedAndThenPutForward_SaysItToo) {
-  Desk d;
+  MembershipService d;
   d.clock.believe(d.at(-365 * kDay));
   EXPECT_TRUE(d.runs(1min, -365 * kDay));
   EXPECT_FALSE(d.runs(kDay - 1min, 0s));
@@ -126,10 +126,10 @@ TEST(TrustedClock, BelievedAndThenPutForward_SaysItToo) {
 }
 
 TEST(TrustedClock, BehindInItsFirstLife_IsSaidByTheNextThatHadToWait) {
-  Desk first;
+  MembershipService first;
   first.clock.believe(first.at(-365 * kDay));
   EXPECT_TRUE(first.runs(1min, -365 * kDay));
-  Desk next;
+  MembershipService next;
   next.clock.recall(next.at(0s), first.clock.memory(first.at(-365 * kDay)));
   EXPECT_FALSE(next.runs(kDay - 1min, 0s));
   EXPECT_TRUE(next.runs(2min, 0s));
@@ -137,7 +137,7 @@ TEST(TrustedClock, BehindInItsFirstLife_IsSaidByTheNextThatHadToWait) {
 }
 
 TEST(TrustedClock, Misdated_IsForgottenOnceAllFromThenIsTooOld) {
-  Desk d;
+  MembershipService d;
   d.clock.believe(d.at(0s));
   EXPECT_FALSE(d.runs(1min, -365 * kDay));
   EXPECT_TRUE(d.runs(0s, 0s));
@@ -146,14 +146,14 @@ TEST(TrustedClock, Misdated_IsForgottenOnceAllFromThenIsTooOld) {
   EXPECT_EQ(d.clock.misdated().by, 365 * kDay);
   EXPECT_TRUE(d.runs(1min, 0s));
   d.clock.forget(d.at(0s).wall, 7 * kDay);
-  EXPECT_EQ(d.clock.misdated(), TrustedClock::Misdated{});
+  EXPECT_EQ(d.clock.misdated(), storage::TrustedClock::Misdated{});
   EXPECT_FALSE(d.runs(1min, -1h));
   EXPECT_TRUE(d.runs(0s, 0s));
   EXPECT_EQ(d.clock.misdated().by, 1h) << "and not what was forgotten";
 }
 
 TEST(TrustedClock, WhatCountedAsRightWasAhead_MisdatedEndsNow) {
-  Desk d;
+  MembershipService d;
   d.clock.believe(d.at(365 * kDay));
   EXPECT_FALSE(d.runs(kDay - 1min, 0s));
   EXPECT_TRUE(d.runs(2min, 0s));
@@ -162,7 +162,7 @@ TEST(TrustedClock, WhatCountedAsRightWasAhead_MisdatedEndsNow) {
 
 // Members that tell their leader every minute what they vouch for.
 struct Site {
-  std::vector<Desk> desks = std::vector<Desk>(3);
+  std::vector<MembershipService> desks = std::vector<MembershipService>(3);
   cluster::MemberClocks leader;
   std::vector<raft::Member> members;
 
@@ -173,7 +173,7 @@ struct Site {
     }
   }
   void recall() {
-    for (Desk& d : desks) d.clock.recall(d.at(0s), {kNow, kNow, 0s, {}});
+    for (MembershipService& d : desks) d.clock.recall(d.at(0s), {kNow, kNow, 0s, {}});
   }
   // Each with its own error, for so long; answers how many trust their clocks then.
   int run(Nanos time, const std::vector<Nanos>& off) {
@@ -181,7 +181,7 @@ struct Site {
     for (const Nanos end = desks[0].steady + time; desks[0].steady < end;) {
       trusted = 0;
       for (std::size_t i = 0; i < desks.size(); ++i) {
-        Desk& d = desks[i];
+        MembershipService& d = desks[i];
         d.steady += 1min;
         const Reading now = d.at(off[i]);
         (void)d.clock.look(now, false);
@@ -202,7 +202,7 @@ struct Site {
 TEST(TrustedClock, TimeServerOfAllMembersStepsAhead_NobodyTrustsItForADay) {
   constexpr Nanos kYear = 365 * kDay;
   Site site;
-  for (Desk& d : site.desks) d.clock.believe(d.at(0s));
+  for (MembershipService& d : site.desks) d.clock.believe(d.at(0s));
   EXPECT_EQ(site.run(5min, {0s, 0s, 0s}), 3);
   EXPECT_EQ(site.run(1min, {0s, 0s, kYear}), 2);
   EXPECT_EQ(site.run(1min, {0s, kYear, kYear}), 1);
@@ -233,14 +233,14 @@ TEST(TrustedClock, WholeSiteStarts) {
 TEST(TrustedClock, MemberThatWasOffForDays_BelievesTheOthersAtOnce) {
   Site site;
   for (std::size_t i = 0; i < 2; ++i) site.desks[i].clock.believe(site.desks[i].at(0s));
-  Desk& late = site.desks[2];
+  MembershipService& late = site.desks[2];
   late.clock.recall(late.at(0s), {kNow - 3 * kDay, kNow - 3 * kDay, 0s, {}});
   EXPECT_EQ(site.run(3min, {0s, 0s, 0s}), 3);
-  EXPECT_EQ(late.clock.misdated(), TrustedClock::Misdated{});
+  EXPECT_EQ(late.clock.misdated(), storage::TrustedClock::Misdated{});
 }
 
 TEST(TrustedClock, WordOfOneThatIsBehind_IsNotLearned) {
-  Desk d;
+  MembershipService d;
   d.alone = false;
   d.clock.heard(0s, kNow);
   EXPECT_TRUE(d.runs(1min, 0s));

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/broker/peer_routes.h"
 #include "internal/cluster/addresses.h"
-#include "internal/node/peer_routes.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -49,7 +49,7 @@ peer::ServerOptions server_options(const Config& config) {
   return options;
 }
 
-constexpr Nanos kSilenceRound = std::chrono::seconds(3);
+constexpr Nanos kHeartbeatAgeRound = std::chrono::seconds(3);
 constexpr Nanos kSizeDeadline = std::chrono::milliseconds(500);
 
 Task<http::Response> serve_proposal(metastore::Metastore* metastore, http::Request request) {
@@ -83,7 +83,7 @@ cluster::MembershipOptions membership_options(const Config& config) {
   options.heartbeat.every = timing.heartbeat;
   options.heartbeat.deadline = timing.heartbeat * 4 / 5;
   options.heartbeat.retry = timing.heartbeat / 5;
-  options.desk.round_deadline = timing.heartbeat * 3 / 5;
+  options.service.round_deadline = timing.heartbeat * 3 / 5;
   options.liveness.dead_after = timing.dead_after;
   options.liveness.stamp_every = timing.dead_after / 3;
   options.liveness.absent_after = timing.dead_after / 2;
@@ -99,7 +99,8 @@ cluster::MembershipOptions membership_options(const Config& config) {
 
 }  // namespace
 
-ClusterPlane::ClusterPlane(Env& env, const Config& config, DataDir& data, NodeRelease release)
+ClusterPlane::ClusterPlane(Env& env, const Config& config, datadir::DataDir& data,
+                           NodeRelease release)
     : env_(env),
       config_(config),
       data_(data),
@@ -132,7 +133,8 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
   operations_ = std::make_unique<cluster::Operations>(env_, std::move(parts), operations);
 }
 
-Result<void> ClusterPlane::listen(LocalBroker& local, Wakes& wakes, MoveDesk moves) {
+Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNotifier& notifier,
+                                  moves::host::MoveHandlers moves) {
   NARAD_ASSERT(metastore_ != nullptr);
   membership_->add_routes(server_);
   operations_->add_routes(server_);
@@ -142,8 +144,8 @@ Result<void> ClusterPlane::listen(LocalBroker& local, Wakes& wakes, MoveDesk mov
   };
   membership_->balancer().ask_sizes(ask);
   operations_->ask_sizes(ask);
-  add_broker_routes(server_, local, wakes);
-  add_move_routes(server_, std::move(moves));
+  broker::add_broker_routes(server_, local, notifier);
+  moves::host::add_move_routes(server_, std::move(moves));
   peer::RaftLane::add_route(server_, [this](raft::Message m, const std::string& from) {
     metastore_->deliver(std::move(m), from);
   });
@@ -165,7 +167,8 @@ Result<void> ClusterPlane::listen(LocalBroker& local, Wakes& wakes, MoveDesk mov
   return server_.listen(at);
 }
 
-Task<std::optional<std::uint64_t>> ClusterPlane::size_of(ClusterPlane* self, LocalBroker* local,
+Task<std::optional<std::uint64_t>> ClusterPlane::size_of(ClusterPlane* self,
+                                                         broker::LocalBroker* local,
                                                          std::string owner,
                                                          TopicPartition partition,
                                                          Incarnation incarnation) {
@@ -207,19 +210,19 @@ Task<Result<std::string>> ClusterPlane::forward(std::string leader, std::string 
   co_return Error(code, cat("the leader's node answered ", response.status, ": ", response.body));
 }
 
-Task<Result<wire::SilenceAnswer>> ClusterPlane::silence(std::string node) {
+Task<Result<wire::HeartbeatAgeAnswer>> ClusterPlane::heartbeat_age(std::string node) {
   const auto elsewhere = [this] {
     return Error(Errc::not_leader,
                  cat("this node does not lead the cluster; ", metastore_->leader().node, " may"));
   };
   const cluster::RaftView before = consensus_->raft();
   if (!before.leads) co_return elsewhere();
-  NARAD_CO_TRY(co_await metastore_->barrier(kSilenceRound));
+  NARAD_CO_TRY(co_await metastore_->barrier(kHeartbeatAgeRound));
   const cluster::RaftView after = consensus_->raft();
   if (!after.leads || after.term != before.term) co_return elsewhere();
   const auto silent =
-      std::chrono::duration_cast<std::chrono::milliseconds>(membership_->silence(node));
-  wire::SilenceAnswer answer;
+      std::chrono::duration_cast<std::chrono::milliseconds>(membership_->heartbeat_age(node));
+  wire::HeartbeatAgeAnswer answer;
   answer.silent_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(0, silent.count()));
   answer.term = after.term;
   co_return answer;
@@ -264,13 +267,13 @@ std::optional<Endpoint> ClusterPlane::address_of(const std::string& node) const 
 // ---- formation ---------------------------------------------------------------------------------
 
 cluster::OwnDisk ClusterPlane::disk() const {
-  const Identity& identity = data_.identity();
+  const datadir::Identity& identity = data_.identity();
   cluster::OwnDisk own;
   own.node = identity.node_id;
   own.replica = metastore_->replica();
   own.raft_empty = metastore_->empty();
   own.cluster_id = identity.cluster_id;
-  own.founding = identity.founding;
+  own.bootstrap_members = identity.bootstrap_members;
   own.joined = identity.joined;
   return own;
 }
@@ -285,7 +288,7 @@ wire::MemberInfo ClusterPlane::member_info() const {
   info.release = release_;
   info.http_addr = cluster::advertised(config_.http.addr, own, self);
   info.cluster_addr = cluster::advertised(config_.cluster.addr, own, self);
-  for (const Disk& disk : data_.disks()) {
+  for (const datadir::Disk& disk : data_.disks()) {
     if (disk.missing.empty()) info.disks.push_back(disk.id);
   }
   return info;
@@ -293,22 +296,23 @@ wire::MemberInfo ClusterPlane::member_info() const {
 
 std::string ClusterPlane::leader() const { return metastore_->leader().node; }
 
-Task<Result<>> ClusterPlane::adopt(std::uint64_t cluster_id, std::vector<raft::Member> founding) {
-  Adoption adoption;
+Task<Result<>> ClusterPlane::adopt(std::uint64_t cluster_id,
+                                   std::vector<raft::Member> bootstrap_members) {
+  datadir::Adoption adoption;
   adoption.cluster_id = cluster_id;
-  adoption.joined = founding.empty();
-  adoption.founding = std::move(founding);
+  adoption.joined = bootstrap_members.empty();
+  adoption.bootstrap_members = std::move(bootstrap_members);
   auto job = [&fs = env_.fs, root = data_.root(), identity = data_.identity(), adoption] {
-    return DataDir::adopt_cluster(fs, root, identity, adoption);
+    return datadir::DataDir::adopt_cluster(fs, root, identity, adoption);
   };
   NARAD_CO_TRY(auto identity, co_await blocking(env_, "adopt cluster", std::move(job)));
   data_.set_identity(std::move(identity));
   co_return ok();
 }
 
-Task<Result<>> ClusterPlane::found(std::vector<raft::Member> configuration) {
+Task<Result<>> ClusterPlane::bootstrap(std::vector<raft::Member> configuration) {
   NARAD_CO_TRY(auto made, raft::Configuration::make(std::move(configuration)));
-  co_return co_await metastore_->found(std::move(made));
+  co_return co_await metastore_->bootstrap(std::move(made));
 }
 
 }  // namespace narad::node

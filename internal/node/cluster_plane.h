@@ -16,15 +16,16 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/broker.h"
+#include "internal/api/admin.h"
+#include "internal/broker/local_broker.h"
+#include "internal/broker/long_poll_notifier.h"
+#include "internal/broker/remote_owners.h"
 #include "internal/cluster/membership.h"
 #include "internal/cluster/operations.h"
 #include "internal/cluster/raft_consensus.h"
+#include "internal/datadir/data_dir.h"
 #include "internal/metastore/metastore.h"
-#include "internal/node/data_dir.h"
-#include "internal/node/move_routes.h"
-#include "internal/node/remote_owners.h"
-#include "internal/node/wakes.h"
+#include "internal/moves/host/move_routes.h"
 #include "internal/peer/peers.h"
 #include "internal/peer/raft_lane.h"
 #include "internal/peer/server.h"
@@ -33,8 +34,6 @@
 #include "pkg/config/config.h"
 
 namespace narad::node {
-
-class LocalBroker;
 
 class ClusterPlane final : public raftnode::Transport,
                            public metastore::Forwarder,
@@ -48,16 +47,17 @@ class ClusterPlane final : public raftnode::Transport,
   static Result<void> check(const Config& config);
 
   // `data` outlives this. REQUIRES: wanted(), check() passed.
-  ClusterPlane(Env& env, const Config& config, DataDir& data, NodeRelease release);
+  ClusterPlane(Env& env, const Config& config, datadir::DataDir& data, NodeRelease release);
   ~ClusterPlane() override;  // REQUIRES: stop() has returned, or the node was killed
 
   // `metastore` outlives the use of this, up to stop(). `drain`: what heartbeats say of this node's
   // drain.
   void attach(metastore::Metastore& metastore, std::function<wire::DrainStatus()> drain);
-  RemoteOwners& owners() { return owners_; }
+  broker::RemoteOwners& owners() { return owners_; }
 
   // Adds every route and listens. Errors: as of Net::listen, with what to do.
-  Result<void> listen(LocalBroker& local, Wakes& wakes, MoveDesk moves);
+  Result<void> listen(broker::LocalBroker& local, broker::LongPollNotifier& notifier,
+                      moves::host::MoveHandlers moves);
   // Until this node is a member; may take for ever. `removed` has told the process to end.
   Task<Result<cluster::Formed>> form() { return membership_->form(); }
   // REQUIRES: form() has answered, and not `removed`.
@@ -74,7 +74,7 @@ class ClusterPlane final : public raftnode::Transport,
   // How long this node, as the leader, has not heard of `node` (moves: force-promote). Answered
   // only behind a round of the majority, so a leader that was replaced says not_leader. unavailable
   // if there was no such round in time.
-  Task<Result<wire::SilenceAnswer>> silence(std::string node);
+  Task<Result<wire::HeartbeatAgeAnswer>> heartbeat_age(std::string node);
   // Calls of parts that are composed elsewhere; valid up to stop().
   peer::Caller& caller() { return peers_; }
   // Who leads and who votes, by the newest configuration.
@@ -89,7 +89,7 @@ class ClusterPlane final : public raftnode::Transport,
 
  private:
   // How many bytes a partition takes at its owner, for plans.
-  static Task<std::optional<std::uint64_t>> size_of(ClusterPlane* self, LocalBroker* local,
+  static Task<std::optional<std::uint64_t>> size_of(ClusterPlane* self, broker::LocalBroker* local,
                                                     std::string owner, TopicPartition partition,
                                                     Incarnation incarnation);
   // ---- peer::Self, peer::AddressBook
@@ -101,12 +101,13 @@ class ClusterPlane final : public raftnode::Transport,
   wire::MemberInfo member_info() const override;
   std::string leader() const override;
   std::string data_dir() const override { return data_.root(); }
-  Task<Result<>> adopt(std::uint64_t cluster_id, std::vector<raft::Member> founding) override;
-  Task<Result<>> found(std::vector<raft::Member> configuration) override;
+  Task<Result<>> adopt(std::uint64_t cluster_id,
+                       std::vector<raft::Member> bootstrap_members) override;
+  Task<Result<>> bootstrap(std::vector<raft::Member> configuration) override;
 
   Env& env_;
   const Config& config_;
-  DataDir& data_;
+  datadir::DataDir& data_;
   const std::string boot_id_;
   const NodeRelease release_;
   metastore::Metastore* metastore_ = nullptr;
@@ -115,7 +116,7 @@ class ClusterPlane final : public raftnode::Transport,
   peer::Peers peers_;
   peer::Server server_;
   peer::RaftLane raft_lane_;
-  RemoteOwners owners_;
+  broker::RemoteOwners owners_;
   const cluster::MembershipOptions options_;
   std::unique_ptr<cluster::Membership> membership_;  // from attach() on
   std::unique_ptr<cluster::Operations> operations_;  // likewise

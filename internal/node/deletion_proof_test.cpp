@@ -135,7 +135,7 @@ TEST_F(DeletionProof, MetastoreOfAnOlderBackup_KeepsRecordsOfYoungerTopics) {
       co_await sleep_for(env, 120s);
       const auto stats = node.dispatch_stats();
       EXPECT_EQ(stats.discarded, 0u);
-      EXPECT_EQ(stats.unsettled, 1u);
+      EXPECT_EQ(stats.undispatched, 1u);
       bool said = false;
       for (const std::string& why : node.broker().readiness().waiting_for) {
         said = said || why.find("older copy") != std::string::npos;
@@ -158,7 +158,7 @@ TEST_F(DeletionProof, DeletedTopic_ItsWaitingRecordsAreDiscarded) {
       EXPECT_TRUE(co_await node.broker().delete_topic("orders"));
       co_await sleep_for(env, 60s);
       EXPECT_EQ(node.dispatch_stats().discarded, 1u);
-      EXPECT_EQ(node.dispatch_stats().unsettled, 0u);
+      EXPECT_EQ(node.dispatch_stats().undispatched, 0u);
     }
   };
   live([this](Env& env, Node& node) { return Step::run(env, node, &topic); });

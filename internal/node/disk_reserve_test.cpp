@@ -1,4 +1,4 @@
-#include "internal/node/disk_reserve.h"
+#include "internal/datadir/disk_reserve.h"
 
 #include "internal/node/traffic_for_test.h"
 
@@ -23,7 +23,7 @@ class Reserve : public testing::Test {
     ASSERT_TRUE(make_directories(fs, "/data/topics"));
   }
   sim::SimFs fs;
-  DiskReserve reserve{fs, {"/data"}, kReserve};
+  datadir::DiskReserve reserve{fs, {"/data"}, kReserve};
 };
 
 TEST_F(Reserve, DiskIsFull_BookkeepingGetsAPieceAndMessageDataNone) {
@@ -73,7 +73,7 @@ struct WithReserve {
     o.reserve = &reserve;
     return o;
   }
-  DiskReserve reserve;
+  datadir::DiskReserve reserve;
   Env env;
   Running running;
 };

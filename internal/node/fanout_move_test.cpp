@@ -2,16 +2,16 @@
 // follows each link at whoever owns the partition, and takes its cursors up by the rules.
 #include <gtest/gtest.h>
 
+#include "internal/moves/host/links_for_test.h"
 #include "internal/moves/link_files.h"
 #include "internal/node/cluster_for_test.h"
-#include "internal/node/links_for_test.h"
 #include "pkg/base/two_slot.h"
 
 namespace narad::node {
 namespace {
 
 using namespace std::chrono_literals;
-using namespace testing;
+using namespace moves::host::testing;
 using From = moves::CursorStart::From;
 
 const PartitionId kP{0};
@@ -68,7 +68,7 @@ class Follower {
       co_return;
     }
     const Incarnation life = row->incarnation;
-    auto pin = co_await node_.partitions().open({"orders", kP}, life, OpenFor::read);
+    auto pin = co_await node_.partitions().open({"orders", kP}, life, storage::OpenFor::read);
     if (!pin) co_return;
     const std::vector<wire::ChildLink> links = all_->links->links;
     for (const wire::ChildLink& link : links) {
@@ -77,7 +77,7 @@ class Follower {
       co_await go_on(pin.value().shared(), link);
     }
   }
-  Task<void> take_up(std::shared_ptr<OpenPartition> at, wire::ChildLink link) {
+  Task<void> take_up(std::shared_ptr<storage::OpenPartition> at, wire::ChildLink link) {
     const bool lost = all_->file_lost.erase(link.child) > 0;
     auto job = [&fs = env_.fs, at, link, lost]() -> Result<moves::LinkFiles> {
       const std::string path = join_path(at->directory, moves::cursor_file_name(link.child));
@@ -103,7 +103,7 @@ class Follower {
     co_await keep(at, cursor);
   }
   // A few records to the child; where that has brought it is stored now and then.
-  Task<void> go_on(std::shared_ptr<OpenPartition> at, wire::ChildLink link) {
+  Task<void> go_on(std::shared_ptr<storage::OpenPartition> at, wire::ChildLink link) {
     const auto it = cursors_.find(link.child);
     if (it == cursors_.end()) co_return;
     auto [cursor, rounds] = it->second;
@@ -117,7 +117,7 @@ class Follower {
     cursors_[link.child] = {cursor, rounds};
     if (due) co_await keep(at, cursor);
   }
-  Task<void> keep(std::shared_ptr<OpenPartition> at, moves::FanoutCursor cursor) {
+  Task<void> keep(std::shared_ptr<storage::OpenPartition> at, moves::FanoutCursor cursor) {
     auto job = [&fs = env_.fs, at, cursor] {
       return store(fs, at->directory, cursor, at->incarnation);
     };

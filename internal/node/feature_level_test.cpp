@@ -27,7 +27,7 @@ class FeatureLevel : public testing::Test {
   std::uint64_t level(int node) { return c.broker(node).view()->feature_level; }
   metastore::Member member(const std::string& id) { return *c.broker(1).view()->members.find(id); }
   Result<> raise(RaftIndex members_version) {
-    return c.on(1, c.broker(1).raise_feature_level({kSupportedFeatureLevel, members_version}));
+    return c.on(1, c.admin(1).raise_feature_level({kSupportedFeatureLevel, members_version}));
   }
 
   Cluster c{1};
@@ -99,7 +99,7 @@ TEST_F(FeatureLevel, RaisedBeyondWhatABinarySupports_ANodeThatAppliesItExits) {
   const metastore::RaiseFeatureLevel raise{kSupportedFeatureLevel + 1,
                                            c.broker(1).view()->versions.members};
   auto outcome = std::make_shared<std::optional<Result<>>>();
-  c.running(1).tasks.spawn("raise", keep(c.broker(1).raise_feature_level(raise), outcome));
+  c.running(1).tasks.spawn("raise", keep(c.admin(1).raise_feature_level(raise), outcome));
   ASSERT_TRUE(c.sim.run_until(
       [&] { return !c.machine(1).up() || !c.machine(2).up() || !c.machine(3).up(); }, 1min));
   for (int node = 1; node <= 3; ++node) {

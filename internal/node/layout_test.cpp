@@ -85,7 +85,7 @@ TEST_P(OtherVolume, OldCopyThatIsStillNeeded_IsQuarantinedAndListed) {
   c.machine(to).disk().corrupt(segments_in(c.machine(to), "p00000").at(0), 2000, std::byte{1});
   c.sim.run_for(2min);
   const std::string node = cat("n", from);
-  const auto listed = c.on(1, c.broker(1).quarantine({node}, 2s));
+  const auto listed = c.on(1, c.admin(1).quarantine({node}, 2s));
   EXPECT_EQ(listed.at(node).value().copies.size(), 1u);
   EXPECT_GT(segments_in(c.machine(from), "quarantine").size(), 1u);
 }

@@ -20,9 +20,9 @@ class MoveDamage : public testing::Test {
     ASSERT_GE(segments(from).size(), 3u);
   }
   std::vector<std::string> segments(int node) { return segments_in(c.machine(node), "/topics/"); }
-  std::vector<SetAsideCopy> quarantined(int node) {
+  std::vector<QuarantinedCopy> quarantined(int node) {
     const std::string id = cat("n", node);
-    return c.on(1, c.broker(1).quarantine({id}, 2s)).at(id).value().copies;
+    return c.on(1, c.admin(1).quarantine({id}, 2s)).at(id).value().copies;
   }
   // Moves the partition, and checks that it holds what the source still had.
   void expect_damage_to_move_along() {

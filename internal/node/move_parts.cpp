@@ -2,42 +2,43 @@
 
 #include <utility>
 
+#include "internal/datadir/quarantine.h"
+#include "internal/moves/host/free_space.h"
+#include "internal/moves/host/move_timing.h"
+#include "internal/moves/host/own_source.h"
+#include "internal/moves/host/partition_installer.h"
+#include "internal/moves/host/remote_source.h"
+#include "internal/moves/host/source_partitions.h"
+#include "internal/moves/host/stale_copies.h"
 #include "internal/node/cluster_plane.h"
-#include "internal/node/disk_room.h"
-#include "internal/node/install_place.h"
-#include "internal/node/move_timing.h"
-#include "internal/node/own_source.h"
-#include "internal/node/quarantine.h"
-#include "internal/node/remote_source.h"
-#include "internal/node/source_partitions.h"
-#include "internal/node/stale_copies.h"
 #include "pkg/base/assert.h"
 
 namespace narad::node {
 
 // From attach() on; the second half on a node with peers only.
 struct MoveParts::Parts {
-  std::unique_ptr<SourcePartitions> source_partitions;
-  std::unique_ptr<OwnSource> own;
-  std::unique_ptr<RemoteSource> owners;
-  std::unique_ptr<RemoteLeader> leader;
-  std::unique_ptr<CopyPlace> place;
-  std::unique_ptr<StaleCopies> stale_copies;
+  std::unique_ptr<moves::host::SourcePartitions> source_partitions;
+  std::unique_ptr<moves::host::OwnSource> own;
+  std::unique_ptr<moves::host::RemoteSource> owners;
+  std::unique_ptr<moves::host::RemoteLeader> leader;
+  std::unique_ptr<moves::host::PartitionInstaller> place;
+  std::unique_ptr<moves::host::StaleCopies> stale_copies;
   std::unique_ptr<moves::Runner> runner;
   std::unique_ptr<moves::Sweep> sweep;
 };
 
 namespace {
 
-std::unique_ptr<metastore::Proposer> wrapped(const MoveHooks::WrapMetastore& hook,
+std::unique_ptr<metastore::Proposer> wrapped(const moves::host::MoveHooks::WrapMetastore& hook,
                                              metastore::Proposer& metastore) {
   return hook ? hook(metastore) : nullptr;
 }
 
 }  // namespace
 
-MoveParts::MoveParts(Env& env, const Config& config, const DataDir& data,
-                     metastore::Proposer& metastore, ClusterPlane* plane, MoveHooks hooks)
+MoveParts::MoveParts(Env& env, const Config& config, const datadir::DataDir& data,
+                     metastore::Proposer& metastore, ClusterPlane* plane,
+                     moves::host::MoveHooks hooks)
     : env_(env),
       config_(config),
       data_(data),
@@ -50,7 +51,7 @@ MoveParts::MoveParts(Env& env, const Config& config, const DataDir& data,
       parts_(std::make_unique<Parts>()),
       sweep_due_(env),
       tasks_(env) {
-  moves::SourceTiming timing = source_timing(config);
+  moves::SourceTiming timing = moves::host::source_timing(config);
   timing.move_lease = hooks_.move_lease.value_or(timing.move_lease);
   source_ = std::make_unique<moves::Source>(
       env, node_id_, source_metastore_ ? *source_metastore_ : metastore, plane != nullptr,
@@ -73,62 +74,67 @@ std::shared_ptr<CommitGate> MoveParts::gate(const TopicPartition& id, const Assi
   return hooks_.gate ? hooks_.gate(std::move(gate)) : gate;
 }
 
-void MoveParts::attach(Partitions& partitions, std::function<bool()> clock_trusted,
-                       std::function<TrustedClock::Misdated()> misdated) {
-  parts_->source_partitions = std::make_unique<SourcePartitions>(
+void MoveParts::attach(storage::Partitions& partitions, std::function<bool()> clock_trusted,
+                       std::function<storage::TrustedClock::Misdated()> misdated) {
+  parts_->source_partitions = std::make_unique<moves::host::SourcePartitions>(
       env_, partitions, source_metastore_ ? *source_metastore_ : metastore_);
   parts_->source_partitions->know_misdated(std::move(misdated));
-  parts_->own = std::make_unique<OwnSource>(*source_);
+  parts_->own = std::make_unique<moves::host::OwnSource>(*source_);
   source_->attach(*parts_->source_partitions);
   source_->start();
   if (plane_ != nullptr) open_runner(partitions, std::move(clock_trusted));
 }
 
-void MoveParts::open_runner(Partitions& partitions, std::function<bool()> clock_trusted) {
+void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool()> clock_trusted) {
   Parts& p = *parts_;
-  p.owners = std::make_unique<RemoteSource>(plane_->caller(), node_id_, *p.own);
-  p.leader = std::make_unique<RemoteLeader>(
+  p.owners = std::make_unique<moves::host::RemoteSource>(plane_->caller(), node_id_, *p.own);
+  p.leader = std::make_unique<moves::host::RemoteLeader>(
       plane_->caller(), node_id_, [this] { return metastore_.leader().node; },
-      [this](std::string node) { return plane_->silence(std::move(node)); });
-  p.place = std::make_unique<CopyPlace>(env_, node_id_, data_, partitions, metastore_);
-  p.stale_copies = std::make_unique<StaleCopies>(env_, node_id_, data_, partitions, metastore_,
-                                                 std::move(clock_trusted));
-  moves::RunnerTiming timing = runner_timing(config_);
+      [this](std::string node) { return plane_->heartbeat_age(std::move(node)); });
+  p.place = std::make_unique<moves::host::PartitionInstaller>(env_, node_id_, data_, partitions,
+                                                              metastore_);
+  p.stale_copies = std::make_unique<moves::host::StaleCopies>(env_, node_id_, data_, partitions,
+                                                              metastore_, std::move(clock_trusted));
+  moves::RunnerTiming timing = moves::host::runner_timing(config_);
   timing.plant_believes_less = hooks_.believes_less;
   p.runner = std::make_unique<moves::Runner>(env_, node_id_,
                                              runner_metastore_ ? *runner_metastore_ : metastore_,
                                              *p.owners, *p.leader, *p.place, timing);
   p.sweep = std::make_unique<moves::Sweep>(env_, node_id_, metastore_, *p.owners, *p.stale_copies);
   p.runner->on_tick([this] {
-    const bool leaves = has_unjudged_copies(emptied_under());
+    const bool leaves = has_unchecked_copies(emptied_under());
     if (parts_->sweep->tick() || leaves) sweep_due_.notify_all();
   });
-  plane_->membership().heartbeats().tell_room([this] { return room_; });
+  plane_->membership().heartbeats().report_capacity([this] { return capacity_; });
 }
 
-MoveDesk MoveParts::desk() {
+moves::host::MoveHandlers MoveParts::handlers() {
   NARAD_ASSERT(parts_->runner != nullptr);
-  MoveDesk desk;
-  desk.source = parts_->own.get();
-  desk.silence = [this](std::string node) { return plane_->silence(std::move(node)); };
-  desk.quarantine = [this] { return list_quarantined(env_, data_.disks()); };
-  return desk;
+  moves::host::MoveHandlers handlers;
+  handlers.source = parts_->own.get();
+  handlers.heartbeat_age = [this](std::string node) {
+    return plane_->heartbeat_age(std::move(node));
+  };
+  handlers.quarantine = [this] { return datadir::list_quarantined(env_, data_.disks()); };
+  return handlers;
 }
 
 void MoveParts::start(std::function<std::uint64_t()> accepted) {
   if (parts_->runner == nullptr) return;
-  parts_->runner->give_way_to(
+  parts_->runner->yield_to(
       [this, accepted = std::move(accepted)] { return accepted() + source_->stats().commits; });
   tasks_.spawn("sweep of moves", sweep_loop());
-  tasks_.spawn("room on disks", watch_room());
+  tasks_.spawn("room on disks", capacity_loop());
   parts_->runner->start();
 }
 
-Task<void> MoveParts::watch_room() {
+Task<void> MoveParts::capacity_loop() {
   for (;;) {
-    auto look = [&fs = env_.fs, disks = data_.disks()] { return free_space(fs, disks); };
-    const std::vector<FreeDisk> disks = co_await blocking(env_, "room on disks", std::move(look));
-    room_ = room_of(disks, parts_->runner->promises(), config_.moves.max_disk_percent);
+    auto look = [&fs = env_.fs, disks = data_.disks()] { return datadir::free_space(fs, disks); };
+    const std::vector<datadir::FreeDisk> disks =
+        co_await blocking(env_, "room on disks", std::move(look));
+    capacity_ =
+        moves::host::capacity_of(disks, parts_->runner->promises(), config_.moves.max_disk_percent);
     co_await sleep_for(env_, config_.timing.heartbeat);
   }
 }
@@ -145,7 +151,7 @@ Task<void> MoveParts::sweep_loop() {
       NARAD_LOG_WARN(env_.log, "copies of partitions that live elsewhere were not looked at",
                      {"error", left.error()});
     } else if (left.value() == 0 && emptied != RaftIndex(0)) {
-      judged_under_ = emptied;
+      swept_under_ = emptied;
     }
   }
 }
@@ -165,8 +171,8 @@ RaftIndex MoveParts::emptied_under() const {
   return has_some ? RaftIndex(0) : self->drain_id;
 }
 
-bool MoveParts::has_unjudged_copies(RaftIndex drain) const {
-  return drain != RaftIndex(0) && judged_under_ != drain;
+bool MoveParts::has_unchecked_copies(RaftIndex drain) const {
+  return drain != RaftIndex(0) && swept_under_ != drain;
 }
 
 Task<void> MoveParts::stop_working() {

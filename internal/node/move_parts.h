@@ -15,19 +15,18 @@
 #include <optional>
 #include <string>
 
+#include "internal/datadir/data_dir.h"
+#include "internal/moves/host/move_hooks.h"
+#include "internal/moves/host/move_routes.h"
 #include "internal/moves/runner.h"
 #include "internal/moves/source.h"
 #include "internal/moves/sweep.h"
-#include "internal/node/move_hooks.h"
-#include "internal/node/move_routes.h"
-#include "internal/node/partitions.h"
+#include "internal/storage/partitions.h"
 #include "pkg/config/config.h"
 
 namespace narad::node {
 
 class ClusterPlane;
-class DataDir;
-
 struct MoveStats {
   moves::SourceStats source;
   moves::RunnerStats runner;
@@ -37,18 +36,18 @@ struct MoveStats {
 class MoveParts {
  public:
   // References outlive this. `plane`: null on a node without peers, which has no moves.
-  MoveParts(Env& env, const Config& config, const DataDir& data, metastore::Proposer& metastore,
-            ClusterPlane* plane, MoveHooks hooks);
+  MoveParts(Env& env, const Config& config, const datadir::DataDir& data,
+            metastore::Proposer& metastore, ClusterPlane* plane, moves::host::MoveHooks hooks);
   ~MoveParts();  // REQUIRES: stop() has returned, or the node was killed
 
   moves::Source& source() { return *source_; }
   std::shared_ptr<CommitGate> gate(const TopicPartition& id, const Assignment& row);
 
   // `misdated`: what the times of files here may be off by.
-  void attach(Partitions& partitions, std::function<bool()> clock_trusted,
-              std::function<TrustedClock::Misdated()> misdated);
+  void attach(storage::Partitions& partitions, std::function<bool()> clock_trusted,
+              std::function<storage::TrustedClock::Misdated()> misdated);
   // What ClusterPlane::listen() needs. REQUIRES: attached, and a plane.
-  MoveDesk desk();  // without `reports`, which tell of the whole node
+  moves::host::MoveHandlers handlers();  // without `reports`, which tell of the whole node
   // Works on moves to this node, and sweeps; copying leaves room to what is committed here, and to
   // the records `accepted`, a number that grows. Nothing without a plane. REQUIRES: attached.
   void start(std::function<std::uint64_t()> accepted);
@@ -57,23 +56,23 @@ class MoveParts {
 
   std::vector<wire::MoveReport> reports() const;
   MoveStats stats() const;
-  // wire::DrainStatus::unjudged_copies, under that drain (0: none). After a start the node may know
-  // of it before its metastore does.
-  bool has_unjudged_copies(RaftIndex drain) const;
+  // wire::DrainStatus::unchecked_copies, under that drain (0: none). After a start the node may
+  // know of it before its metastore does.
+  bool has_unchecked_copies(RaftIndex drain) const;
 
  private:
   std::optional<moves::LeaseProof> lease_proof() const;
   RaftIndex emptied_under() const;
   Task<void> sweep_loop();
-  Task<void> watch_room();
-  void open_runner(Partitions& partitions, std::function<bool()> clock_trusted);
+  Task<void> capacity_loop();
+  void open_runner(storage::Partitions& partitions, std::function<bool()> clock_trusted);
 
   Env& env_;
   const Config& config_;
-  const DataDir& data_;
+  const datadir::DataDir& data_;
   metastore::Proposer& metastore_;
   ClusterPlane* plane_;
-  const MoveHooks hooks_;
+  const moves::host::MoveHooks hooks_;
   const std::string node_id_;
 
   // In the order of their making.
@@ -82,9 +81,9 @@ class MoveParts {
   std::unique_ptr<metastore::Proposer> runner_metastore_;
   std::unique_ptr<moves::Source> source_;
   std::unique_ptr<Parts> parts_;
-  wire::MemberRoom room_;  // of this node's disks, as of the last look
+  wire::MemberCapacity capacity_;  // of this node's disks, as of the last look
   Event sweep_due_;
-  RaftIndex judged_under_{0};  // the drain under which nothing was left for the sweep
+  RaftIndex swept_under_{0};  // the drain under which nothing was left for the sweep
   TaskGroup tasks_;
 };
 

@@ -5,25 +5,26 @@
 #include <utility>
 
 #include "internal/api/api.h"
+#include "internal/broker/broker.h"
+#include "internal/broker/drain.h"
 #include "internal/cluster/placement.h"
 #include "internal/cluster/raft_consensus.h"
+#include "internal/datadir/disk_reserve.h"
+#include "internal/datadir/quarantine.h"
 #include "internal/dispatch/source.h"
 #include "internal/metastore/features.h"
+#include "internal/moves/host/move_metrics.h"
+#include "internal/node/admin.h"
 #include "internal/node/balance_metrics.h"
-#include "internal/node/broker.h"
-#include "internal/node/clock_watch.h"
 #include "internal/node/cluster_plane.h"
 #include "internal/node/descriptor_budget.h"
-#include "internal/node/disk_reserve.h"
-#include "internal/node/disk_room.h"
-#include "internal/node/drain.h"
-#include "internal/node/move_metrics.h"
 #include "internal/node/move_parts.h"
 #include "internal/node/node_metrics.h"
-#include "internal/node/quarantine.h"
-#include "internal/node/storage_watch.h"
-#include "internal/node/topic_cleanup.h"
 #include "internal/security/security.h"
+#include "internal/storage/clock_watch.h"
+#include "internal/storage/retention.h"
+#include "internal/storage/storage_watch.h"
+#include "internal/storage/topic_cleanup.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -42,14 +43,15 @@ struct Node::Impl {
   }
 
   Task<Result<void>> start();
-  Task<Result<void>> look_for_wal(std::string directory);
+  Task<Result<void>> check_wal_present(std::string directory);
   Task<Result<void>> open_data();
   Task<Result<void>> open_metastore();
-  Task<Result<void>> found_alone();
+  Task<Result<void>> bootstrap_alone();
   Task<Result<void>> enter(metastore::Command command);
   Task<void> start_clock();
   Task<Result<void>> open_parts();
   Task<Result<void>> start_answering(Endpoint at);
+  void open_admin();
   void start_dispatching();
   void start_loops();
   Task<void> become_member();
@@ -66,10 +68,8 @@ struct Node::Impl {
   Task<void> storage_loop();
   Task<void> refill_reserve();
   std::string why_unfit() const;
-  MoveDesk move_desk();
-  Task<bool> retention_waits();
-  Task<void> retention_loop();
-  Task<void> idle_loop();
+  moves::host::MoveHandlers move_handlers();
+  void count_idle_closed(std::size_t closed);
   Task<void> metrics_loop();
   Task<void> disk_metrics_loop();
   Task<void> quarantine_loop();
@@ -81,7 +81,7 @@ struct Node::Impl {
 
   // Orders about members and plans on a node without peers: it is the leader, and all there is.
   struct Alone {
-    Alone(Env& env, metastore::Metastore& metastore, const std::string& node, Drain& drain)
+    Alone(Env& env, metastore::Metastore& metastore, const std::string& node, broker::Drain& drain)
         : consensus(metastore),
           leadership(env),
           operations(env, {consensus, leadership, node, nullptr, nullptr,
@@ -107,21 +107,22 @@ struct Node::Impl {
       std::max(env.process.descriptor_limit(), DescriptorBudget::kLimitMin)};
   bool reserve_in_use = false;
 
-  std::unique_ptr<DataDir> data;
+  std::unique_ptr<datadir::DataDir> data;
   std::unique_ptr<ClusterPlane> plane;  // null on a node without peers
   std::unique_ptr<metastore::Metastore> metastore;
-  std::unique_ptr<TopicCleanup> cleanup;
-  std::unique_ptr<ClockWatch> clock;
+  std::unique_ptr<storage::TopicCleanup> cleanup;
+  std::unique_ptr<storage::ClockWatch> clock;
   std::unique_ptr<Alone> alone;      // null on a node with peers: the plane has its operations
   std::unique_ptr<MoveParts> moves;  // gates of partitions: outlives them
-  std::unique_ptr<Partitions> partitions;
-  std::unique_ptr<StorageWatch> storage;
+  std::unique_ptr<storage::Partitions> partitions;
+  std::unique_ptr<storage::StorageWatch> storage;
   std::unique_ptr<ingress::Ingress> ingress;
-  std::unique_ptr<LocalBroker> local;
-  std::unique_ptr<Wakes> wakes;
+  std::unique_ptr<broker::LocalBroker> local;
+  std::unique_ptr<broker::LongPollNotifier> notifier;
   wire::DiskUse disk_use;  // as the metrics have it
-  std::unique_ptr<Drain> drain;
-  std::unique_ptr<Broker> broker;
+  std::unique_ptr<broker::Drain> drain;
+  std::unique_ptr<broker::Broker> broker;
+  std::unique_ptr<Admin> admin;
   std::unique_ptr<dispatch::CommitTarget> wrapped_target;
   std::unique_ptr<Source> source;
   std::unique_ptr<dispatch::Dispatcher> dispatcher;
@@ -138,13 +139,14 @@ Node::~Node() = default;
 Task<Result<void>> Node::start() { return impl_->start(); }
 Task<void> Node::stop() { return impl_->stop(); }
 api::Broker& Node::broker() { return *impl_->broker; }
+api::Admin& Node::admin() { return *impl_->admin; }
 bool Node::has_disk(const std::string& id) const {
-  const Disk* disk = impl_->data->disk(id);
+  const datadir::Disk* disk = impl_->data->disk(id);
   return disk != nullptr && disk->missing.empty();
 }
 const std::string& Node::node_id() const { return impl_->data->identity().node_id; }
 metrics::Registry& Node::metrics() { return impl_->registry; }
-Partitions& Node::partitions() { return *impl_->partitions; }
+storage::Partitions& Node::partitions() { return *impl_->partitions; }
 MoveStats Node::move_stats() const { return impl_->moves->stats(); }
 std::vector<wire::MoveReport> Node::move_reports() const { return impl_->moves->reports(); }
 metastore::Proposer& Node::metastore() { return *impl_->metastore; }
@@ -159,10 +161,10 @@ namespace {
 constexpr std::uint64_t kChecksPerRefill = 5;
 constexpr Nanos kPeerGrace = std::chrono::seconds(2);  // for requests of other nodes
 constexpr Nanos kReadyAnyway = std::chrono::seconds(60);
-constexpr Nanos kLookAtMembership = std::chrono::seconds(1);
+constexpr Nanos kMembershipPoll = std::chrono::seconds(1);
 constexpr Nanos kMetricsRefresh = std::chrono::seconds(5);
 constexpr std::uint64_t kRefreshesPerSize = 6;
-constexpr Nanos kQuarantineLook = std::chrono::minutes(1);
+constexpr Nanos kQuarantineScanInterval = std::chrono::minutes(1);
 
 // Whoever makes a node with certificates in its settings has to give it doors with TLS: without,
 // passwords would cross the network readable while the operator believes otherwise.
@@ -222,18 +224,6 @@ security::Options security_options(const Config& config) {
   return options;
 }
 
-// The longest that any topic keeps its records.
-Nanos longest_retention(const metastore::State& view) {
-  constexpr auto kMax =
-      std::chrono::duration_cast<std::chrono::milliseconds>(TrustedClock::kKeptMax);
-  std::int64_t longest = 0;
-  view.topics.for_each([&](const metastore::TopicRowPtr& row) {
-    const std::int64_t kept = row->topic.retention_ms;
-    longest = std::max(longest, kept > 0 ? std::min(kept, kMax.count()) : kMax.count());
-  });
-  return std::chrono::milliseconds(longest);
-}
-
 }  // namespace
 
 Task<Result<void>> Node::reload() {
@@ -246,7 +236,7 @@ Task<Result<void>> Node::reload() {
 // Every record of a partition came through the WAL, and a WAL is never without a file once it was
 // opened: one that is gone beside used partitions took with it what was accepted and not yet handed
 // over. Nothing is made worse by going on, so the node says it and starts.
-Task<Result<void>> Node::Impl::look_for_wal(std::string directory) {
+Task<Result<void>> Node::Impl::check_wal_present(std::string directory) {
   bool used = false;
   metastore->view()->topics.for_each([&](const auto& row) {
     for (const Assignment& a : row->assignments) {
@@ -316,7 +306,7 @@ void Node::Impl::become_ready() {
 }
 
 Task<Result<void>> Node::Impl::open_data() {
-  DataDirOptions where;
+  datadir::DataDirOptions where;
   where.data_dir = config.storage.data_dir;
   where.more_dirs = config.storage.data_dirs;
   where.lost_disks = config.storage.lost_disks;
@@ -325,10 +315,10 @@ Task<Result<void>> Node::Impl::open_data() {
   where.holder = env.process.describe();
   where.may_rejoin = !config.cluster.peers.empty() && !config.cluster.bootstrap;
   auto open = [&fs = env.fs, &random = env.random, now = env.clock.wall_millis(), where] {
-    return DataDir::open(fs, random, now, where);
+    return datadir::DataDir::open(fs, random, now, where);
   };
   NARAD_CO_TRY(data, co_await blocking(env, "data directory", std::move(open)));
-  for (const Disk& disk : data->disks()) {
+  for (const datadir::Disk& disk : data->disks()) {
     if (!disk.missing.empty()) {
       NARAD_LOG_ERROR(env.log, "disk missing; partitions placed on it answer 503",
                       {"path", disk.path}, {"why", disk.missing});
@@ -341,14 +331,14 @@ Task<Result<void>> Node::Impl::open_data() {
 Task<Result<void>> Node::Impl::open_metastore() {
   NARAD_CO_TRY(check_tls(config, options));
   if (ClusterPlane::wanted(config)) {
-    Env& doors = options.cluster_env != nullptr ? *options.cluster_env : env;
-    plane = std::make_unique<ClusterPlane>(doors, config, *data, options.release);
+    Env& net_env = options.cluster_env != nullptr ? *options.cluster_env : env;
+    plane = std::make_unique<ClusterPlane>(net_env, config, *data, options.release);
   }
   metastore::MetastoreOptions how;
   how.node_id = data->identity().node_id;
   // A node that belongs to others begins nothing anew, whatever is left on its disk.
-  const bool has_others = data->identity().joined || data->identity().founding.size() > 1;
-  how.found_alone = plane == nullptr && !has_others;
+  const bool has_others = data->identity().joined || data->identity().bootstrap_members.size() > 1;
+  how.bootstrap_alone = plane == nullptr && !has_others;
   how.raft.tick = config.timing.raft_tick;
   how.raft.snapshot_entries = options.raft_snapshot_entries;
   how.raft.keep_entries = options.raft_snapshot_entries / 10;
@@ -361,7 +351,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
   if (plane) {
     plane->attach(*metastore, [this] {
       wire::DrainStatus status = drain ? drain->status() : wire::DrainStatus{};
-      status.unjudged_copies = moves && moves->has_unjudged_copies(status.drain_id);
+      status.unchecked_copies = moves && moves->has_unchecked_copies(status.drain_id);
       status.disk_missing = data->disks_missing() > 0;
       return status;
     });
@@ -375,18 +365,18 @@ Task<Result<void>> Node::Impl::open_metastore() {
             " with other nodes, but cluster.peers names none: set cluster.peers, or start with an "
             "empty data directory"));
   }
-  co_return co_await found_alone();
+  co_return co_await bootstrap_alone();
 }
 
 // A lone node founds its cluster, and is its one member. An id that the metastore holds is the
 // right one.
-Task<Result<void>> Node::Impl::found_alone() {
+Task<Result<void>> Node::Impl::bootstrap_alone() {
   const std::string stored = metastore->view()->cluster_id;
   if (data->identity().cluster_id == 0) {
     std::uint64_t id = parse_hex16(stored).value_or(0);
     while (id == 0) id = env.random.next();
     auto adopt = [&fs = env.fs, root = data->root(), identity = data->identity(), id] {
-      return DataDir::adopt_cluster(fs, root, identity, Adoption{id, false, {}});
+      return datadir::DataDir::adopt_cluster(fs, root, identity, datadir::Adoption{id, false, {}});
     };
     NARAD_CO_TRY(auto identity, co_await blocking(env, "adopt cluster", std::move(adopt)));
     data->set_identity(std::move(identity));
@@ -399,7 +389,7 @@ Task<Result<void>> Node::Impl::found_alone() {
             cluster_id, ": files of two nodes are mixed. Restore both from one backup."));
   }
   if (stored.empty()) {
-    metastore::FoundCluster found;
+    metastore::BootstrapCluster found;
     found.cluster_id = cluster_id;
     metastore::Command command = found;
     NARAD_CO_TRY(co_await enter(std::move(command)));
@@ -415,7 +405,7 @@ Task<Result<void>> Node::Impl::found_alone() {
   member.http_addr = config.http.addr;
   member.cluster_addr = config.cluster.addr;
   member.boot_id = to_hex16(env.random.next());
-  for (const Disk& disk : data->disks()) {
+  for (const datadir::Disk& disk : data->disks()) {
     if (disk.missing.empty()) member.disks.push_back(disk.id);
   }
   member.now = env.clock.wall_millis();
@@ -436,11 +426,13 @@ Task<Result<void>> Node::Impl::enter(metastore::Command command) {
 
 Task<void> Node::Impl::start_clock() {
   const auto alone_now = [this] { return !plane || metastore->view()->members.size() == 1; };
-  const auto heard = [this]() -> ClockWatch::Answer {
+  const auto heard = [this]() -> storage::ClockWatch::Answer {
     if (!plane) return std::nullopt;
-    return plane->membership().heartbeats().last();
+    const auto last = plane->membership().heartbeats().last();
+    if (!last) return std::nullopt;
+    return storage::ClockWatch::LeaderTime{last->sent_boot, last->wall};
   };
-  clock = std::make_unique<ClockWatch>(env, data->root(), alone_now, heard);
+  clock = std::make_unique<storage::ClockWatch>(env, data->root(), alone_now, heard);
   co_await clock->start(cleanup->found_any());
   if (plane) {
     plane->membership().heartbeats().tell_time([this] { return clock->told_to_others(); });
@@ -450,10 +442,10 @@ Task<void> Node::Impl::start_clock() {
 // Everything between the metastore and HTTP.
 Task<Result<void>> Node::Impl::open_parts() {
   const std::string node_id = data->identity().node_id;
-  cleanup = std::make_unique<TopicCleanup>(env, *data, *metastore);
+  cleanup = std::make_unique<storage::TopicCleanup>(env, *data, *metastore);
   NARAD_CO_TRY(co_await cleanup->find_directories());
   co_await start_clock();
-  PartitionsOptions partition_options;
+  storage::PartitionsOptions partition_options;
   partition_options.node_id = node_id;
   partition_options.log = options.log;
   if (config.storage.codec == "zstd") {
@@ -474,8 +466,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   partition_options.gate = [this](const TopicPartition& id, const Assignment& row) {
     return moves->gate(id, row);
   };
-  partitions = std::make_unique<Partitions>(env, std::move(partition_options), *data, *metastore);
-  storage = std::make_unique<StorageWatch>(env, *data, *partitions, *metastore);
+  partitions =
+      std::make_unique<storage::Partitions>(env, std::move(partition_options), *data, *metastore);
+  storage = std::make_unique<storage::StorageWatch>(env, *data, *partitions, *metastore);
   // A stale copy that was written while the clock was behind may not be as old as it looks.
   moves->attach(
       *partitions, [this] { return clock->trusted() && clock->misdated().by == Nanos(0); },
@@ -489,45 +482,53 @@ Task<Result<void>> Node::Impl::open_parts() {
   ingress_options.directory = data->ingress_path();
   ingress_options.max_backlog_bytes = config.ingress.max_backlog_bytes;
   ingress_options.refusal_retry = config.timing.ingress_retry;
-  NARAD_CO_TRY(co_await look_for_wal(ingress_options.directory));
+  NARAD_CO_TRY(co_await check_wal_present(ingress_options.directory));
   ingress = std::make_unique<ingress::Ingress>(env, std::move(ingress_options));
   NARAD_CO_TRY(co_await ingress->start());
   co_await storage->check(ingress->is_open());
   co_await refill_reserve();
 
-  local = std::make_unique<LocalBroker>(env, node_id, *metastore, *partitions, &moves->source());
+  local = std::make_unique<broker::LocalBroker>(env, node_id, *metastore, *partitions,
+                                                &moves->source());
   if (plane) {
-    wakes = std::make_unique<Wakes>(env, plane->owners(), *partitions);
-    NARAD_CO_TRY(plane->listen(*local, *wakes, move_desk()));
+    notifier = std::make_unique<broker::LongPollNotifier>(env, plane->owners(), *partitions);
+    NARAD_CO_TRY(plane->listen(*local, *notifier, move_handlers()));
   }
   auto backlog = [this]() -> std::optional<std::uint64_t> {
     if (!ingress->is_open() || !dispatcher) return std::nullopt;
-    return dispatcher->unsettled();
+    return dispatcher->undispatched();
   };
-  drain = std::make_unique<Drain>(env, node_id, *metastore, data->root(), std::move(backlog));
+  drain =
+      std::make_unique<broker::Drain>(env, node_id, *metastore, data->root(), std::move(backlog));
   co_await drain->start();
-  if (!plane) alone = std::make_unique<Alone>(env, *metastore, node_id, *drain);
-  cluster::Operations& operations = plane ? plane->operations() : alone->operations;
-  Broker::Parts parts{operations, *metastore, *ingress,    *partitions,
-                      *local,     nullptr,    wakes.get(), drain.get()};
-  if (plane) {
-    parts.remote = &plane->owners();
-    parts.cluster_info = [this] { return plane->cluster_info(); };
-    parts.peers = &plane->caller();
-  }
+  broker::Broker::Parts parts{*metastore, *ingress,       *partitions, *local,
+                              nullptr,    notifier.get(), drain.get()};
+  if (plane) parts.remote = &plane->owners();
   parts.unfit = [this] { return why_unfit(); };
-  parts.own_moves = [this] { return move_reports(); };
-  parts.metrics = &publisher;
-  parts.own_quarantine = [this] { return list_quarantined(env, data->disks()); };
-  broker = std::make_unique<Broker>(env, node_id, std::move(parts), [this] { return readiness(); });
+  parts.on_consume_end = std::bind_front(&NodeMetrics::consumed, &publisher);
+  broker = std::make_unique<broker::Broker>(env, node_id, std::move(parts),
+                                            [this] { return readiness(); });
+  open_admin();
   start_dispatching();
   co_return ok();
 }
 
-MoveDesk Node::Impl::move_desk() {
-  MoveDesk desk = moves->desk();
-  desk.reports = [this] { return move_reports(); };
-  return desk;
+moves::host::MoveHandlers Node::Impl::move_handlers() {
+  moves::host::MoveHandlers handlers = moves->handlers();
+  handlers.reports = [this] { return move_reports(); };
+  return handlers;
+}
+
+void Node::Impl::open_admin() {
+  if (!plane) alone = std::make_unique<Alone>(env, *metastore, node_id(), *drain);
+  Admin::Parts parts{plane ? plane->operations() : alone->operations, *metastore, *partitions,
+                     [this] { return move_reports(); },
+                     [this] { return datadir::list_quarantined(env, data->disks()); }};
+  if (plane) {
+    parts.peers = &plane->caller();
+    parts.cluster_info = [this] { return plane->cluster_info(); };
+  }
+  admin = std::make_unique<Admin>(env, node_id(), std::move(parts));
 }
 
 void Node::Impl::start_dispatching() {
@@ -544,7 +545,7 @@ void Node::Impl::start_dispatching() {
 Task<Result<void>> Node::Impl::start_answering(Endpoint at) {
   security = std::make_shared<security::Security>(env, *metastore, security_options(config));
   NARAD_CO_TRY(co_await security->start());
-  api = std::make_unique<api::Api>(env, *broker, *security, registry, api_options(config));
+  api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry, api_options(config));
   http::ServerOptions server_options;
   server_options.read_timeout = config.http.read_timeout;
   server_options.write_timeout = config.http.write_timeout;
@@ -579,9 +580,9 @@ Task<Result<void>> Node::Impl::start_answering(Endpoint at) {
     }
     return admission;
   };
-  Env& doors = options.http_env != nullptr ? *options.http_env : env;
+  Env& net_env = options.http_env != nullptr ? *options.http_env : env;
   server =
-      std::make_unique<http::Server>(doors, server_options, std::move(admit), std::move(handler));
+      std::make_unique<http::Server>(net_env, server_options, std::move(admit), std::move(handler));
   co_return server->listen(at);
 }
 
@@ -597,8 +598,13 @@ Task<std::optional<http::Response>> Node::Impl::refuse_large_body() const {
 void Node::Impl::start_loops() {
   tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
   tasks.spawn("storage watch", storage_loop());
-  tasks.spawn("retention", retention_loop());
-  tasks.spawn("idle partitions", idle_loop());
+  tasks.spawn("retention", storage::retention_loop(env, *data, *partitions, *metastore, *clock,
+                                                   {config.timing.retention_check, [this] {
+                                                      return plane && !metastore->caught_up();
+                                                    }}));
+  tasks.spawn("idle partitions",
+              storage::idle_close_loop(env, *partitions, config.timing.idle_check,
+                                       [this](std::size_t closed) { count_idle_closed(closed); }));
   tasks.spawn("metrics", metrics_loop());
   if (server) tasks.spawn("disk metrics", disk_metrics_loop());  // else nobody can ask for them
   tasks.spawn("quarantine", quarantine_loop());
@@ -617,7 +623,7 @@ Task<void> Node::Impl::become_member() {
   plane->start();
   belongs = true;
   while (!metastore->caught_up() || metastore->view()->members.find(node_id()) == nullptr) {
-    (void)co_await metastore->changed().wait_for(kLookAtMembership);
+    (void)co_await metastore->changed().wait_for(kMembershipPoll);
   }
   // SWP-20: no topic is made here before what lies about was looked at.
   co_await cleanup->wait_for_first_sweep();
@@ -629,7 +635,7 @@ Task<void> Node::Impl::become_member() {
 Task<void> Node::Impl::serve_anyway() {
   co_await sleep_for(env, kReadyAnyway);
   while (!belongs || metastore->view()->members.find(node_id()) == nullptr) {
-    (void)co_await metastore->changed().wait_for(kLookAtMembership);
+    (void)co_await metastore->changed().wait_for(kMembershipPoll);
   }
   if (ready) co_return;
   NARAD_LOG_WARN(env.log, "no leader was heard of within a minute: serving from what is known here",
@@ -648,7 +654,7 @@ Task<void> Node::Impl::storage_loop() {
   for (std::uint64_t round = 1;; ++round) {
     registry.gauge("narad_partitions_data_missing")
         .set(static_cast<double>(storage->missing().size()));
-    co_await sleep_for(env, StorageWatch::kInterval);
+    co_await sleep_for(env, storage::StorageWatch::kInterval);
     co_await storage->check(ingress->is_open());
     (void)co_await partitions->make_room(0);  // connections may have grown
     if (round % kChecksPerRefill == 0) co_await refill_reserve();
@@ -657,8 +663,8 @@ Task<void> Node::Impl::storage_loop() {
 
 Task<void> Node::Impl::refill_reserve() {
   if (options.reserve == nullptr) co_return;
-  DiskReserve::Level sum;
-  for (const Disk& disk : data->disks()) {
+  datadir::DiskReserve::Level sum;
+  for (const datadir::Disk& disk : data->disks()) {
     if (!partitions->why_unusable(disk).empty()) continue;
     auto job = [reserve = options.reserve, path = disk.path] { return reserve->refill(path); };
     // A disk that refuses this is reported by the writes that matter.
@@ -716,7 +722,7 @@ api::Readiness Node::Impl::readiness() const {
     }
   }
   if (data) {
-    for (const Disk& disk : data->disks()) {
+    for (const datadir::Disk& disk : data->disks()) {
       if (!disk.missing.empty()) r.waiting_for.push_back("disk: " + disk.missing);
     }
   }
@@ -726,56 +732,14 @@ api::Readiness Node::Impl::readiness() const {
   return r;
 }
 
-// A node that is behind does not know whether somebody has raised a retention to save a backlog.
-// Not on a disk that runs full, which may be the very reason why it is behind.
-Task<bool> Node::Impl::retention_waits() {
-  if (!plane || metastore->caught_up()) co_return false;
-  auto has_room = [&fs = env.fs, disks = data->disks()]() -> Result<bool> {
-    return std::ranges::all_of(free_space(fs, disks), [](const FreeDisk& disk) {
-      return disk.space.available > disk.space.total / 10;
-    });
-  };
-  const auto room = co_await blocking(env, "disk space", std::move(has_room));
-  co_return room&& room.value();
-}
-
-Task<void> Node::Impl::retention_loop() {
-  for (;;) {
-    co_await sleep_for(env, config.timing.retention_check);
-    (void)clock->trusted();
-    co_await clock->remember();
-    if (co_await retention_waits()) {
-      NARAD_LOG_INFO(env.log, "retention waits until this node has caught up with the metadata");
-      continue;
-    }
-    const bool trusted = clock->trusted();
-    if (clock->misdated().by != Nanos(0)) clock->forget(longest_retention(*metastore->view()));
-    const UnixMillis now = env.clock.wall_millis();
-    auto removed = co_await partitions->apply_retention(now, trusted, clock->misdated());
-    if (!removed) {
-      NARAD_LOG_WARN(env.log, "retention could not run everywhere", {"error", removed.error()});
-      continue;
-    }
-    for (const auto& item : removed.value()) {
-      NARAD_LOG_INFO(env.log, "retention deleted segments", {"partition", to_string(item.id)},
-                     {"segments", item.outcome.segments}, {"bytes", item.outcome.bytes},
-                     {"oldest", item.outcome.oldest});
-    }
-  }
-}
-
-Task<void> Node::Impl::idle_loop() {
-  for (;;) {
-    co_await sleep_for(env, config.timing.idle_check);
-    const std::size_t closed = co_await partitions->close_idle();
-    registry.counter("narad_idle_logs_evicted_total").add(static_cast<double>(closed));
-    registry.gauge("narad_open_partition_logs")
-        .set(static_cast<double>(partitions->open_now().size()));
-  }
+void Node::Impl::count_idle_closed(std::size_t closed) {
+  registry.counter("narad_idle_logs_evicted_total").add(static_cast<double>(closed));
+  registry.gauge("narad_open_partition_logs")
+      .set(static_cast<double>(partitions->open_now().size()));
 }
 
 Task<void> Node::Impl::metrics_loop() {
-  MoveMetrics move_publisher(registry);
+  moves::host::MoveMetrics move_publisher(registry);
   BalanceMetrics balance_publisher(registry);
   for (;;) {
     move_publisher.publish(moves->stats().runner, moves->reports(), metastore->view(), node_id());
@@ -813,22 +777,26 @@ Task<void> Node::Impl::quarantine_loop() {
   for (;;) {
     co_await count_quarantined();
     co_await count_orphans();
-    co_await sleep_for(env, kQuarantineLook);
+    co_await sleep_for(env, kQuarantineScanInterval);
   }
 }
 
 Task<void> Node::Impl::count_quarantined() {
-  auto find = [&fs = env.fs, disks = data->disks()] { return find_quarantined(fs, disks); };
+  auto find = [&fs = env.fs, disks = data->disks()] {
+    return datadir::find_quarantined(fs, disks);
+  };
   auto found = co_await blocking(env, "quarantine", std::move(find));
   if (!found) co_return;
   std::uint64_t bytes = 0;
-  for (const SetAsideCopy& copy : found.value()) bytes += copy.bytes;
+  for (const QuarantinedCopy& copy : found.value()) bytes += copy.bytes;
   registry.gauge("narad_quarantined_copies").set(static_cast<double>(found.value().size()));
   registry.gauge("narad_quarantined_bytes").set(static_cast<double>(bytes));
 }
 
 Task<void> Node::Impl::count_orphans() {
-  auto count = [&fs = env.fs, disks = data->disks()] { return count_unmarked_topics(fs, disks); };
+  auto count = [&fs = env.fs, disks = data->disks()] {
+    return datadir::count_unmarked_topics(fs, disks);
+  };
   auto unmarked = co_await blocking(env, "unmarked topic directories", std::move(count));
   if (!unmarked) co_return;
   registry.gauge("narad_orphan_topic_dirs").set(static_cast<double>(unmarked.value()));
@@ -857,7 +825,8 @@ Task<void> Node::Impl::close_parts() {
   if (moves) co_await moves->stop_working();
   if (dispatcher) co_await dispatcher->stop();
   if (broker) co_await broker->stop();
-  if (wakes) co_await wakes->stop();
+  if (admin) co_await admin->stop();
+  if (notifier) co_await notifier->stop();
   if (drain) co_await drain->stop();
   if (plane) co_await plane->stop(kPeerGrace);
   if (moves) co_await moves->stop();
@@ -875,9 +844,10 @@ Task<void> Node::Impl::close_parts() {
   dispatcher.reset();
   source.reset();
   wrapped_target.reset();
+  admin.reset();
   broker.reset();
   drain.reset();
-  wakes.reset();
+  notifier.reset();
   local.reset();
   ingress.reset();
   storage.reset();

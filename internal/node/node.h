@@ -7,17 +7,17 @@
 #include <string>
 #include <vector>
 
+#include "internal/api/admin.h"
 #include "internal/api/broker.h"
+#include "internal/datadir/disk_reserve.h"
 #include "internal/dispatch/dispatcher.h"
 #include "internal/ingress/ingress.h"
 #include "internal/node/move_parts.h"
-#include "internal/node/partitions.h"
+#include "internal/storage/partitions.h"
 #include "pkg/config/config.h"
 #include "pkg/metrics/registry.h"
 
 namespace narad::node {
-
-class DiskReserve;
 
 // What is not configuration: sizes that simulation and tests draw small, and facts about the host.
 struct NodeOptions {
@@ -34,13 +34,13 @@ struct NodeOptions {
   // For simulation: where the dispatcher hands over, in place of the broker itself (null: the
   // broker).
   std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)> wrap_target;
-  MoveHooks moves;
+  moves::host::MoveHooks moves;
   // The same doors as the node's, but for the network: with TLS. They outlive the node; null: those
   // of the node.
   Env* http_env = nullptr;
   Env* cluster_env = nullptr;
   // The file system of the node's Env, if that keeps a reserve: the node refills it. Null: none.
-  DiskReserve* reserve = nullptr;
+  datadir::DiskReserve* reserve = nullptr;
   Nanos started_at{0};  // mono clock at process start, for narad_boot_duration_seconds
 };
 
@@ -64,13 +64,14 @@ class Node {
 
   // REQUIRES: start() answered ok.
   api::Broker& broker();
+  api::Admin& admin();
   // Where HTTP listens (empty if serve_http is off).
   std::vector<Endpoint> http_endpoints() const;
   const std::string& node_id() const;
   // Whether a disk of that id is here and can be used.
   bool has_disk(const std::string& id) const;
   metrics::Registry& metrics();
-  Partitions& partitions();
+  storage::Partitions& partitions();
   const ingress::Ingress& ingress() const;
   metastore::Proposer& metastore();
   MoveStats move_stats() const;

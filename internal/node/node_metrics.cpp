@@ -91,7 +91,7 @@ metrics::LabelValues NodeMetrics::labels_of(const TopicPartition& id) {
   return {id.topic, to_string(id.partition)};
 }
 
-void NodeMetrics::consumed(const std::string& topic, ConsumeEnd end, Nanos took) {
+void NodeMetrics::consumed(const std::string& topic, broker::ConsumeEnd end, Nanos took) {
   static constexpr std::array kOutcomes{"hit", "no_wait", "timeout", "cancelled"};
   const auto i = static_cast<std::size_t>(end);
   TopicCells& cells = topics_[topic];
@@ -100,7 +100,7 @@ void NodeMetrics::consumed(const std::string& topic, ConsumeEnd end, Nanos took)
     cells.empty = &registry_.counter("narad_consume_empty_total", {topic});
   }
   cells.waits[i]->observe(seconds(took));
-  if (end != ConsumeEnd::hit) cells.empty->add();
+  if (end != broker::ConsumeEnd::hit) cells.empty->add();
 }
 
 void NodeMetrics::timed(const TopicPartition& id, DiskWork work, Nanos took) {
@@ -140,9 +140,9 @@ void NodeMetrics::publish_raft(const raftnode::Status& status) {
   registry_.counter("narad_raft_leader_changes_total").set_total(d(status.leader_changes));
 }
 
-Task<void> NodeMetrics::publish_ages(Env& env, const Partitions& partitions) {
+Task<void> NodeMetrics::publish_ages(Env& env, const storage::Partitions& partitions) {
   const auto open = partitions.open_now();
-  std::map<std::uint64_t, Unsettled> oldest;
+  std::map<std::uint64_t, Undispatched> oldest;
   for (const auto& p : open) {
     if (partitions.find_open(p->id) != p) continue;
     const Offset first = std::max(p->delivery->stats().frontier, p->log->oldest());
@@ -176,7 +176,7 @@ Task<Result<std::uint64_t>> NodeMetrics::publish_size(Env& env, std::string data
   co_return bytes;
 }
 
-NodeMetrics::Figures NodeMetrics::figures_of(const OpenPartition& partition) {
+NodeMetrics::Figures NodeMetrics::figures_of(const storage::OpenPartition& partition) {
   static_assert(std::size(kOfPartitions) == Figures().size());
   const Counted counted{partition.log->stats().log, partition.delivery->stats()};
   Figures figures;
@@ -200,7 +200,7 @@ void NodeMetrics::publish_partition(const TopicPartition& id, const Figures& now
   }
 }
 
-void NodeMetrics::publish(const metastore::State& state, const Partitions& partitions,
+void NodeMetrics::publish(const metastore::State& state, const storage::Partitions& partitions,
                           const ingress::Ingress& ingress, const dispatch::Dispatcher& dispatcher,
                           bool clock_trusted) {
   for (auto it = topics_.begin(); it != topics_.end();) {
@@ -242,7 +242,7 @@ void NodeMetrics::publish(const metastore::State& state, const Partitions& parti
   registry_.gauge("narad_ingress_backlog_bytes").set(d(wal.backlog_bytes));
   registry_.counter("narad_ingress_refused_total").set_total(d(wal.refused));
   const auto plan = dispatcher.stats();
-  registry_.gauge("narad_dispatch_unsettled_records").set(d(plan.unsettled));
+  registry_.gauge("narad_dispatch_unsettled_records").set(d(plan.undispatched));
   registry_.counter("narad_dispatch_rerouted_total").set_total(d(plan.rerouted));
   registry_.counter("narad_dispatch_discarded_total").set_total(d(plan.discarded));
 }

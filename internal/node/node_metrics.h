@@ -5,19 +5,18 @@
 #include <map>
 #include <string>
 
+#include "internal/broker/broker.h"
 #include "internal/dispatch/dispatcher.h"
 #include "internal/ingress/ingress.h"
-#include "internal/node/partitions.h"
+#include "internal/storage/partitions.h"
 #include "pkg/metrics/registry.h"
 
 namespace narad::node {
 
-enum class ConsumeEnd : std::uint8_t { hit, no_wait, timeout, cancelled };
-
 class NodeMetrics {
  public:
   explicit NodeMetrics(metrics::Registry& registry) : registry_(registry) {}
-  void publish(const metastore::State& state, const Partitions& partitions,
+  void publish(const metastore::State& state, const storage::Partitions& partitions,
                const ingress::Ingress& ingress, const dispatch::Dispatcher& dispatcher,
                bool clock_trusted);
   void publish_raft(const raftnode::Status& status);
@@ -25,12 +24,12 @@ class NodeMetrics {
   // ---- what the disk is asked for; one call at a time
   // How old the first record is that is not settled, of each open partition. It is read only when
   // it is another one than the last time.
-  Task<void> publish_ages(Env& env, const Partitions& partitions);
+  Task<void> publish_ages(Env& env, const storage::Partitions& partitions);
   // Answers the bytes that it has published.
   Task<Result<std::uint64_t>> publish_size(Env& env, std::string data_dir);
 
   // ---- as it happens
-  void consumed(const std::string& topic, ConsumeEnd end, Nanos took);
+  void consumed(const std::string& topic, broker::ConsumeEnd end, Nanos took);
   void timed(const TopicPartition& id, DiskWork work, Nanos took);
   void retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome, Nanos took);
   void raft_stored(Nanos took);
@@ -42,7 +41,7 @@ class NodeMetrics {
     metrics::Counter* empty = nullptr;
   };
   using Figures = std::array<std::uint64_t, 17>;  // of a partition, one for each of its series
-  struct Unsettled {
+  struct Undispatched {
     Offset offset{0};
     UnixMillis committed{0};
   };
@@ -52,12 +51,12 @@ class NodeMetrics {
   // Touches only the series whose figures are others than `last` has; all gauges if `anew`.
   void publish_partition(const TopicPartition& id, const Figures& now, const Figures& last,
                          bool anew);
-  static Figures figures_of(const OpenPartition& partition);
+  static Figures figures_of(const storage::OpenPartition& partition);
 
   metrics::Registry& registry_;
-  std::map<std::string, TopicCells> topics_;    // with series
-  std::map<std::uint64_t, Unsettled> oldest_;   // by opening
-  std::map<std::uint64_t, Figures> published_;  // by opening
+  std::map<std::string, TopicCells> topics_;      // with series
+  std::map<std::uint64_t, Undispatched> oldest_;  // by opening
+  std::map<std::uint64_t, Figures> published_;    // by opening
 };
 
 }  // namespace narad::node

@@ -15,7 +15,7 @@ class Asked : public ::testing::Test {
     ASSERT_TRUE(c.sim.run_until([&] { return c.all_ready(); }, 60s));
   }
   int leader() {
-    const std::string& id = c.broker(1).cluster_info().leader;
+    const std::string& id = c.admin(1).cluster_info().leader;
     return id.back() - '0';
   }
   // One that does not lead.
@@ -37,10 +37,10 @@ class Asked : public ::testing::Test {
 
 TEST_F(Asked, DEC_17_DEC_18_EveryNode_JudgesAsTheLeaderDoes) {
   for (int i = 1; i <= 3; ++i) {
-    const auto verdict = c.on(i, c.broker(i).drain_verdict("n3", false));
+    const auto verdict = c.on(i, c.admin(i).drain_verdict("n3", false));
     ASSERT_TRUE(verdict) << verdict.error().text();
     EXPECT_TRUE(verdict.value().has(DrainRule::min_voters));
-    const auto outcome = c.on(i, c.broker(i).decommission("n3", false));
+    const auto outcome = c.on(i, c.admin(i).decommission("n3", false));
     ASSERT_TRUE(outcome) << outcome.error().text();
     EXPECT_FALSE(outcome.value().accepted);
     EXPECT_FALSE(c.broker(i).view()->members.find("n3")->draining);
@@ -55,17 +55,17 @@ TEST_F(Asked, Plans_AreMadeByTheLeaderForWhoeverAsks) {
   spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 1;
   ASSERT_TRUE(c.on(asked, c.broker(asked).create_topic(std::move(spec))));
   for (const bool dry_run : {true, false}) {
-    const auto outcome = c.on(asked, c.broker(asked).rebalance(dry_run));
+    const auto outcome = c.on(asked, c.admin(asked).rebalance(dry_run));
     ASSERT_TRUE(outcome) << outcome.error().text();
     EXPECT_EQ(outcome.value().wanted, 0u) << "it was dealt out evenly";
   }
-  const auto why = c.on(asked, c.broker(asked).explain({"orders", PartitionId(0)}));
+  const auto why = c.on(asked, c.admin(asked).explain({"orders", PartitionId(0)}));
   ASSERT_TRUE(why) << why.error().text();
   EXPECT_EQ(why.value().verdict, "at_home");
   EXPECT_EQ(why.value().members.size(), 3u);
 }
 
-TEST_F(Asked, OBS_7_G48_ADrainThatWaits_IsInTheMetricsOfTheLeaderUntilItIsCancelled) {
+TEST_F(Asked, OBS_7_ADrainThatWaits_IsInTheMetricsOfTheLeaderUntilItIsCancelled) {
   const int draining = other();
   set_draining(draining, true);
   const int at = leader();
@@ -73,17 +73,17 @@ TEST_F(Asked, OBS_7_G48_ADrainThatWaits_IsInTheMetricsOfTheLeaderUntilItIsCancel
   EXPECT_TRUE(c.sim.run_until(shown, 20s));
   EXPECT_EQ(blocked(draining, draining, "min_voters"), 0) << "only the leader counts";
   for (int i = 1; i <= 3; ++i) {
-    const auto drains = c.on(i, c.broker(i).drains());
+    const auto drains = c.on(i, c.admin(i).drains());
     ASSERT_EQ(drains.size(), 1u) << i;
     EXPECT_TRUE(drains[0].has(DrainRule::min_voters)) << i;
   }
-  const auto cancelled = c.on(draining, c.broker(draining).cancel_decommission(cat("n", draining)));
+  const auto cancelled = c.on(draining, c.admin(draining).cancel_decommission(cat("n", draining)));
   ASSERT_TRUE(cancelled) << cancelled.error().text();
   EXPECT_TRUE(c.sim.run_until([&] { return !shown(); }, 20s));
 }
 
 TEST_F(Asked, Quarantine_OfEveryNode_IsToldByWhicheverIsAsked) {
-  const auto found = c.on(2, c.broker(2).quarantine({"n1", "n2", "n3", "n9"}, 1500ms));
+  const auto found = c.on(2, c.admin(2).quarantine({"n1", "n2", "n3", "n9"}, 1500ms));
   ASSERT_EQ(found.size(), 4u);
   for (const char* id : {"n1", "n2", "n3"}) {
     ASSERT_TRUE(found.at(id)) << found.at(id).error().text();
@@ -95,7 +95,7 @@ TEST_F(Asked, Quarantine_OfEveryNode_IsToldByWhicheverIsAsked) {
 TEST_F(Asked, SafeToStop_OneOfThreeWithNothingOnIt_IsWhicheverNodeIsAsked) {
   c.sim.run_for(7s);  // every node has said what its ingress WAL holds
   for (int i = 1; i <= 3; ++i) {
-    const auto verdict = c.on(i, c.broker(i).safe_to_stop("n3"));
+    const auto verdict = c.on(i, c.admin(i).safe_to_stop("n3"));
     ASSERT_TRUE(verdict) << verdict.error().text();
     EXPECT_TRUE(verdict.value().safe()) << verdict.value().reasons[0].detail;
   }
@@ -113,26 +113,25 @@ TEST(Alone, ANodeWithoutPeers_AnswersForItself) {
   Running& node = machine.component<Running>();
   ASSERT_TRUE(sim.run_until([&] { return node.outcome.has_value(); }, 30s));
   ASSERT_TRUE(*node.outcome) << node.outcome->error().text();
-  api::Broker& broker = node.node.broker();
-  EXPECT_TRUE(answer_of(sim, node, broker.drains()).empty());
-  const auto outcome = answer_of(sim, node, broker.decommission("n1", false));
+  api::Admin& admin = node.node.admin();
+  EXPECT_TRUE(answer_of(sim, node, admin.drains()).empty());
+  const auto outcome = answer_of(sim, node, admin.decommission("n1", false));
   ASSERT_TRUE(outcome) << outcome.error().text();
   EXPECT_FALSE(outcome.value().accepted);
-  EXPECT_TRUE(answer_of(sim, node, broker.cancel_decommission("n1")));
-  const auto stop = answer_of(sim, node, broker.safe_to_stop("n1"));
+  EXPECT_TRUE(answer_of(sim, node, admin.cancel_decommission("n1")));
+  const auto stop = answer_of(sim, node, admin.safe_to_stop("n1"));
   ASSERT_TRUE(stop) << stop.error().text();
   ASSERT_EQ(stop.value().reasons.size(), 1u);
   EXPECT_EQ(stop.value().reasons[0].rule, StopRule::no_live_majority);
-  const auto aside = answer_of(sim, node, broker.quarantine({"n1"}, 1500ms));
+  const auto aside = answer_of(sim, node, admin.quarantine({"n1"}, 1500ms));
   EXPECT_TRUE(aside.at("n1"));
-  EXPECT_EQ(answer_of(sim, node, broker.drain_verdict("n2", false)).error().code(),
-            Errc::not_found);
+  EXPECT_EQ(answer_of(sim, node, admin.drain_verdict("n2", false)).error().code(), Errc::not_found);
   for (const bool dry_run : {true, false}) {
-    const auto plan = answer_of(sim, node, broker.rebalance(dry_run));
+    const auto plan = answer_of(sim, node, admin.rebalance(dry_run));
     ASSERT_TRUE(plan) << plan.error().text();
     EXPECT_EQ(plan.value(), RebalanceOutcome{});
   }
-  EXPECT_EQ(answer_of(sim, node, broker.explain({"orders", PartitionId(0)})).error().code(),
+  EXPECT_EQ(answer_of(sim, node, admin.explain({"orders", PartitionId(0)})).error().code(),
             Errc::not_found);
 }
 

@@ -1,4 +1,4 @@
-#include "internal/node/quarantine.h"
+#include "internal/datadir/quarantine.h"
 
 #include <gtest/gtest.h>
 
@@ -27,20 +27,21 @@ TEST(Quarantine, QUA_7_EveryCopyThatIsKeptAside_IsCountedWithItsBytes) {
   put(fs, "/d/.moves/odd.quarantine-1/0.log", 1000);
   put(fs, "/d/.moves/orders-4.quarantine/0.log", 7);
   put(fs, "/d/.quarantine/gone@00000000000000aa/p00000/hwm", 3);
-  const std::vector<Disk> disks{
+  const std::vector<datadir::Disk> disks{
       {"1", "/d", ""}, {"2", "/absent", "not mounted"}, {"3", "/new", ""}};
-  auto found = find_quarantined(fs, disks);
+  auto found = datadir::find_quarantined(fs, disks);
   ASSERT_TRUE(found) << found.error().text();
-  const auto copy = [](SetAsideKind kind, std::string topic, std::optional<PartitionId> p,
+  const auto copy = [](QuarantineKind kind, std::string topic, std::optional<PartitionId> p,
                        std::string path, std::uint64_t bytes) {
-    return SetAsideCopy{kind, std::move(topic), p, "1", std::move(path), bytes, "", UnixMillis(0)};
+    return QuarantinedCopy{kind, std::move(topic), p, "1", std::move(path), bytes,
+                           "",   UnixMillis(0)};
   };
-  const std::vector<SetAsideCopy> expected{
-      copy(SetAsideKind::staged, "orders", PartitionId(4), "/d/.moves/orders-4.quarantine", 7),
-      copy(SetAsideKind::topic, "gone", {}, "/d/.quarantine/gone@00000000000000aa", 3),
-      copy(SetAsideKind::partition, "orders", PartitionId(3), "/d/topics/orders/p00003.quarantine",
-           30),
-      copy(SetAsideKind::partition, "orders", PartitionId(3),
+  const std::vector<QuarantinedCopy> expected{
+      copy(QuarantineKind::staged, "orders", PartitionId(4), "/d/.moves/orders-4.quarantine", 7),
+      copy(QuarantineKind::topic, "gone", {}, "/d/.quarantine/gone@00000000000000aa", 3),
+      copy(QuarantineKind::partition, "orders", PartitionId(3),
+           "/d/topics/orders/p00003.quarantine", 30),
+      copy(QuarantineKind::partition, "orders", PartitionId(3),
            "/d/topics/orders/p00003.quarantine.2", 5)};
   EXPECT_EQ(found.value(), expected);
 }
@@ -49,19 +50,20 @@ TEST(Quarantine, QUA_7_EveryCopyThatIsKeptAside_IsCountedWithItsBytes) {
 TEST(Quarantine, EveryCopy_SaysWhyAndSinceWhen) {
   sim::Solo solo;
   FileSystem& fs = solo.machine.disk();
-  const Disk disk{"1", "/d", ""};
+  const datadir::Disk disk{"1", "/d", ""};
   put(fs, "/d/topics/orders/p00003/hwm", 10);
   put(fs, "/d/topics/gone/p00000/hwm", 10);
   put(fs, "/d/.moves/bills-2/0.log", 10);
   ASSERT_TRUE(make_directories(fs, "/d/.quarantine"));
   const UnixMillis before = solo.env().clock.wall_millis();
-  ASSERT_TRUE(set_aside_partition(fs, disk, {"orders", PartitionId(3)}, "the owner has less"));
-  ASSERT_TRUE(set_aside_topic(fs, disk, "gone"));
-  ASSERT_TRUE(moves::set_aside_staging(fs, "/d/.moves/bills-2"));
-  auto found = find_quarantined(fs, {disk});
+  ASSERT_TRUE(
+      datadir::quarantine_partition(fs, disk, {"orders", PartitionId(3)}, "the owner has less"));
+  ASSERT_TRUE(datadir::quarantine_topic(fs, disk, "gone"));
+  ASSERT_TRUE(moves::quarantine_staging(fs, "/d/.moves/bills-2"));
+  auto found = datadir::find_quarantined(fs, {disk});
   ASSERT_TRUE(found) << found.error().text();
   ASSERT_EQ(found.value().size(), 3u);
-  for (const SetAsideCopy& copy : found.value()) {
+  for (const QuarantinedCopy& copy : found.value()) {
     EXPECT_FALSE(copy.why.empty()) << copy.path;
     EXPECT_EQ(copy.why.find('\n'), std::string::npos) << copy.path;
     EXPECT_GE(copy.since, before) << copy.path;
@@ -73,14 +75,15 @@ TEST(Quarantine, EveryCopy_SaysWhyAndSinceWhen) {
 TEST(Quarantine, WithoutRoomForItsReason_ACopyIsSetAsideAllTheSame) {
   sim::Solo solo;
   sim::SimFs& fs = solo.machine.disk();
-  const Disk disk{"1", "/d", ""};
+  const datadir::Disk disk{"1", "/d", ""};
   put(fs, "/d/topics/orders/p00003/hwm", 10);
   fs.fail_call(sim::FsCall::pwrite, 1);
-  const auto to = set_aside_partition(fs, disk, {"orders", PartitionId(3)}, "the owner has less");
+  const auto to =
+      datadir::quarantine_partition(fs, disk, {"orders", PartitionId(3)}, "the owner has less");
   fs.clear_failures();
   ASSERT_TRUE(to) << to.error().text();
   EXPECT_TRUE(exists(fs, join_path(to.value(), "hwm")).value());
-  const auto found = find_quarantined(fs, {disk});
+  const auto found = datadir::find_quarantined(fs, {disk});
   ASSERT_EQ(found.value().size(), 1u);
   EXPECT_EQ(found.value()[0].why, "");
 }
@@ -88,24 +91,24 @@ TEST(Quarantine, WithoutRoomForItsReason_ACopyIsSetAsideAllTheSame) {
 TEST(Quarantine, MoreCopiesThanAnAnswerTakes_AreCounted) {
   sim::Solo solo;
   FileSystem& fs = solo.machine.disk();
-  for (std::size_t i = 0; i < wire::kSetAsideMax + 3; ++i) {
+  for (std::size_t i = 0; i < wire::kQuarantinedMax + 3; ++i) {
     ASSERT_TRUE(make_directories(fs, cat("/d/.quarantine/t@", i)));
   }
-  const auto listed =
-      solo.run([](Env& env) { return list_quarantined(env, {Disk{"1", "/d", ""}}); });
+  const auto listed = solo.run(
+      [](Env& env) { return datadir::list_quarantined(env, {datadir::Disk{"1", "/d", ""}}); });
   ASSERT_TRUE(listed) << listed.error().text();
-  EXPECT_EQ(listed.value().copies.size(), wire::kSetAsideMax);
+  EXPECT_EQ(listed.value().copies.size(), wire::kQuarantinedMax);
   EXPECT_EQ(listed.value().left_out, 3u);
 }
 
 TEST(Quarantine, NamesOfCopies_AreToldFromTopicsThatAreCalledSo) {
   for (const char* name : {"p00003.quarantine", "p00003.quarantine.1", "orders-3.quarantine",
                            "a.quarantine-3.quarantine.12"}) {
-    EXPECT_TRUE(is_quarantine_name(name)) << name;
+    EXPECT_TRUE(datadir::is_quarantine_name(name)) << name;
   }
   for (const char* name : {"p00003", "orders-3", "a.quarantine-3", ".quarantine",
                            "p00003.quarantined", "topic.incarnation"}) {
-    EXPECT_FALSE(is_quarantine_name(name)) << name;
+    EXPECT_FALSE(datadir::is_quarantine_name(name)) << name;
   }
 }
 

@@ -106,7 +106,7 @@ TEST(UnavailablePartitions, DataIsMissingAtAnotherNode_ThatNodeReportsItAndConsu
   c.sim.run_for(10s);
   EXPECT_FALSE(consume_once(c, asked, topic));
   const std::string id = cat("n", owner);
-  const auto reports = c.on(asked, c.broker(asked).move_reports({id}, 2s));
+  const auto reports = c.on(asked, c.admin(asked).move_reports({id}, 2s));
   EXPECT_EQ(reports.at(id).value().partitions_missing, 1u);
 }
 

@@ -87,10 +87,10 @@ inline int owner_of(Cluster& c, const Topic& topic, std::uint32_t partition = 0)
 }
 
 inline void order_move(Cluster& c, const Topic& topic, int to) {
-  metastore::MoveWish order;
+  metastore::MoveRequest order;
   order.partition = {topic.name, PartitionId(0)};
   order.to = cat("n", to);
-  EXPECT_TRUE(c.on(1, c.broker(1).start_move(std::move(order))));
+  EXPECT_TRUE(c.on(1, c.admin(1).start_move(std::move(order))));
 }
 
 // Moves partition 0, and returns as soon as its new owner shows.

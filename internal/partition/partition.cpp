@@ -442,7 +442,7 @@ Task<Result<void>> Partition::run_in_turn(CommandPtr command) {
   co_return *command->result;
 }
 
-Task<Result<seglog::LogViewPtr>> Partition::settled_view() {
+Task<Result<seglog::LogViewPtr>> Partition::quiesced_view() {
   auto command = std::make_shared<Command>(env_, Command::Kind::look);
   NARAD_CO_TRY(co_await run_in_turn(command));
   co_return std::move(command->look.view);

@@ -116,7 +116,7 @@ class Partition {
 
   // What the log holds behind every commit that is under way now: with the gate shut nothing lands
   // behind it. Errors: unavailable (closed).
-  Task<Result<seglog::LogViewPtr>> settled_view();
+  Task<Result<seglog::LogViewPtr>> quiesced_view();
   // Digests of the active segment's committed bytes as they were written, and the view they belong
   // to; none if they are not known (opened after a clean close). Waits behind a running commit.
   struct ActiveDigests {

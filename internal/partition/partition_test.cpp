@@ -325,7 +325,7 @@ TEST_F(PartitionTest, FRZ_12_FRZ_13_GateShutDuringASync_TheCommitUnderWayIsInThe
   solo.sim.run_for(1us);
   ASSERT_FALSE(*first[0]);
   gate->before = false;
-  const auto view = run(partition->settled_view());
+  const auto view = run(partition->quiesced_view());
   ASSERT_TRUE(view);
   EXPECT_EQ(view.value()->hwm, Offset(3));
   solo.sim.run_for(1s);
@@ -339,7 +339,7 @@ TEST_F(PartitionTest, FRZ_12_FRZ_13_GateShutDuringASync_TheCommitUnderWayIsInThe
 TEST_F(PartitionTest, SettledViewOfAClosedPartition_IsUnavailable) {
   open();
   run(partition->close());
-  const auto view = run(partition->settled_view());
+  const auto view = run(partition->quiesced_view());
   ASSERT_FALSE(view);
   EXPECT_EQ(view.error().code(), Errc::unavailable);
   partition.reset();

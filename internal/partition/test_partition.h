@@ -8,11 +8,11 @@
 
 namespace narad::testing {
 
-inline constexpr Incarnation kLife{7};
+inline constexpr Incarnation kIncarnation{7};
 
 inline MessagePtr message(std::uint64_t origin, std::uint64_t sequence, std::size_t bytes = 16) {
   auto m = std::make_shared<Message>();
-  m->incarnation = kLife;
+  m->incarnation = kIncarnation;
   m->topic = "orders";
   m->partition = PartitionId(3);
   m->key = cat("k", origin, "-", sequence);
@@ -25,7 +25,7 @@ inline MessagePtr message(std::uint64_t origin, std::uint64_t sequence, std::siz
 inline CommitBatch batch(std::uint64_t origin, std::uint64_t first, std::uint64_t last,
                          std::size_t bytes = 16) {
   CommitBatch b;
-  b.incarnation = kLife;
+  b.incarnation = kIncarnation;
   b.origin = OriginId(origin);
   for (std::uint64_t s = first; s <= last; ++s) {
     b.records.push_back({Sequence(s), message(origin, s, bytes)});
@@ -37,7 +37,7 @@ inline PartitionOptions partition_options(const std::string& directory = "/data/
   PartitionOptions o;
   o.directory = directory;
   o.name = {"orders", PartitionId(3)};
-  o.incarnation = kLife;
+  o.incarnation = kIncarnation;
   o.create_if_missing = true;
   return o;
 }

@@ -136,7 +136,7 @@ Task<bool> take_hello(StreamHolder stream, Frame frame, const Self* self, std::s
   }
   out->who = sender_of(hello.value());
   auto refusal =
-      judge(out->self, hello.value(), self->configured_replica(out->who->node_id), meant);
+      check_hello(out->self, hello.value(), self->configured_replica(out->who->node_id), meant);
   if (refusal) {
     co_await refuse(stream, std::move(*refusal), out);
     co_return false;

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "internal/peer/judge.h"
+#include "internal/peer/hello_check.h"
 #include "pkg/async/task.h"
 
 namespace narad::peer {

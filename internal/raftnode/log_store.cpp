@@ -217,25 +217,25 @@ const std::string& LogStore::node() const { return impl_->node; }
 
 Result<std::shared_ptr<LogStore>> LogStore::create(FileSystem& fs, std::string directory,
                                                    std::shared_ptr<sqlite::GenerationStore> store,
-                                                   Birth birth) {
-  NARAD_ASSERT(birth.replica != ReplicaId(), "a replica id was drawn");
+                                                   Creation creation) {
+  NARAD_ASSERT(creation.replica != ReplicaId(), "a replica id was drawn");
   const sqlite::Options options{sqlite::OpenAs::create, sqlite::Synchronous::full,
                                 kCheckpointPages};
-  const auto fill = [&birth](sqlite::Database& fresh) -> Result<void> {
+  const auto fill = [&creation](sqlite::Database& fresh) -> Result<void> {
     NARAD_TRY(auto transaction, sqlite::Transaction::begin(fresh));
     NARAD_TRY(fresh.exec(kSchema));
     NARAD_TRY(auto identity, fresh.prepare("INSERT INTO replica VALUES(1, ?1, ?2)"));
-    NARAD_TRY(identity.run(birth.replica, birth.node));
+    NARAD_TRY(identity.run(creation.replica, creation.node));
     NARAD_TRY(auto sql, Statements::prepare(fresh));
-    NARAD_TRY(put_hard_state(sql, birth.hard_state));
-    NARAD_TRY(put_snapshot(sql, SnapshotRow::latest, birth.snapshot));
-    NARAD_TRY(sql.log_base.run(birth.snapshot.index, birth.snapshot.term));
+    NARAD_TRY(put_hard_state(sql, creation.hard_state));
+    NARAD_TRY(put_snapshot(sql, SnapshotRow::latest, creation.snapshot));
+    NARAD_TRY(sql.log_base.run(creation.snapshot.index, creation.snapshot.term));
     return transaction.commit();
   };
   NARAD_TRY(auto db, store->create_database(kLogName, options, fill));
   auto impl = std::make_unique<Impl>(fs, std::move(directory), std::move(store), std::move(db));
-  impl->replica = birth.replica;
-  impl->node = std::move(birth.node);
+  impl->replica = creation.replica;
+  impl->node = std::move(creation.node);
   NARAD_TRY(auto sql, Statements::prepare(impl->db));
   impl->sql.emplace(std::move(sql));
   return std::shared_ptr<LogStore>(new LogStore(std::move(impl)));
@@ -354,7 +354,7 @@ Result<void> LogStore::write(const std::vector<const raft::Ready*>& readies) {
   return transaction.commit();
 }
 
-Result<void> LogStore::found(const raft::Configuration& configuration) {
+Result<void> LogStore::bootstrap(const raft::Configuration& configuration) {
   NARAD_TRY(auto transaction, sqlite::Transaction::begin(impl_->db));
   SnapshotMeta first;
   first.configuration = configuration;

@@ -46,7 +46,7 @@ class LogStore {
  public:
   // A replica that has no past: empty, or the first of a group (a snapshot at index 0 with its
   // configuration, or at the index where an older format ended).
-  struct Birth {
+  struct Creation {
     raft::ReplicaId replica;  // drawn at random, never 0
     std::string node;
     raft::HardState hard_state;
@@ -56,7 +56,7 @@ class LogStore {
   // Makes the database live. REQUIRES: the generation store has none.
   static Result<std::shared_ptr<LogStore>> create(FileSystem& fs, std::string directory,
                                                   std::shared_ptr<sqlite::GenerationStore> store,
-                                                  Birth birth);
+                                                  Creation creation);
   // REQUIRES: the generation store has one. Errors: data_loss, with the way out, if it is damaged;
   // conflict if it belongs to another node; internal for the format of another release.
   static Result<std::shared_ptr<LogStore>> open(FileSystem& fs, std::string directory,
@@ -74,7 +74,7 @@ class LogStore {
   // Stores Readies in order, in one transaction: entries, hard state, pieces of a snapshot.
   Result<void> write(const std::vector<const raft::Ready*>& readies);
   // Only of a replica without a snapshot; its log and vote stay.
-  Result<void> found(const raft::Configuration& configuration);
+  Result<void> bootstrap(const raft::Configuration& configuration);
   // The snapshot's file is durable, and so is an applied state at or above it.
   Result<void> compact(const raft::SnapshotMeta& snapshot, raft::Core::LogBase base);
   Result<void> begin_install(const raft::SnapshotMeta& snapshot);

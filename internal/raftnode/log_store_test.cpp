@@ -30,11 +30,11 @@ Result<std::shared_ptr<LogStore>> open_store(FileSystem& fs, std::string node = 
   NARAD_TRY(auto g, sqlite::GenerationStore::open(fs, kDirectory, {"raft", "state"}));
   auto generations = std::make_shared<sqlite::GenerationStore>(std::move(g));
   if (generations->has(kLogName)) return LogStore::open(fs, kDirectory, generations, node);
-  LogStore::Birth birth;
-  birth.replica = ReplicaId(7);
-  birth.node = node;
-  birth.snapshot.configuration = pair_of_nodes();
-  return LogStore::create(fs, kDirectory, generations, std::move(birth));
+  LogStore::Creation creation;
+  creation.replica = ReplicaId(7);
+  creation.node = node;
+  creation.snapshot.configuration = pair_of_nodes();
+  return LogStore::create(fs, kDirectory, generations, std::move(creation));
 }
 
 Entry entry(std::uint64_t index, std::uint64_t term, std::string text = "x") {

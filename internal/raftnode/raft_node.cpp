@@ -46,7 +46,7 @@ struct Work {
     Core::LogBase base;
   };
   std::optional<Compaction> compaction;
-  std::optional<raft::Configuration> founding;
+  std::optional<raft::Configuration> bootstrap_members;
 };
 
 // Somebody waits for one answer.
@@ -117,7 +117,7 @@ struct RaftNode::Impl {
   std::uint64_t next_context;
   std::map<std::uint64_t, WaiterPtr<std::optional<Index>>> reads;
   std::map<raft::ProposalId, WaiterPtr<Result<void>>> changes;
-  WaiterPtr<Result<void>> founding;
+  WaiterPtr<Result<void>> bootstrap_members;
   std::uint64_t bytes_since_snapshot = 0;
   bool compacting = false;
 
@@ -148,7 +148,7 @@ struct RaftNode::Impl {
   Task<void> store_step();
   Task<void> store_readies();
   Task<void> store_compaction();
-  Task<void> store_founding();
+  Task<void> store_bootstrap();
   Task<bool> survived(Result<void> written, const char* what);
   Task<void> begin_anew(Error why);
   Task<void> recover();
@@ -393,8 +393,8 @@ Task<void> RaftNode::Impl::store_loop() {
 Task<void> RaftNode::Impl::store_step() {
   if (work.front().compaction) {
     co_await store_compaction();
-  } else if (work.front().founding) {
-    co_await store_founding();
+  } else if (work.front().bootstrap_members) {
+    co_await store_bootstrap();
   } else {
     co_await store_readies();
   }
@@ -463,8 +463,8 @@ Task<void> RaftNode::Impl::begin_anew(Error why) {
   was_empty = core && core->membership().current().empty();
   core.reset();
   work.clear();
-  if (founding) founding->settle(why);
-  founding.reset();
+  if (bootstrap_members) bootstrap_members->settle(why);
+  bootstrap_members.reset();
   tell_status();
   co_await recover();
 }
@@ -509,14 +509,14 @@ Task<void> RaftNode::Impl::store_compaction() {
   compacting = false;
 }
 
-Task<void> RaftNode::Impl::store_founding() {
-  const raft::Configuration configuration = std::move(*work.front().founding);
+Task<void> RaftNode::Impl::store_bootstrap() {
+  const raft::Configuration configuration = std::move(*work.front().bootstrap_members);
   work.pop_front();
   if (core->snapshot().index != Index()) {  // one came meanwhile, with a later configuration
-    std::exchange(founding, nullptr)->settle(belongs_error());
+    std::exchange(bootstrap_members, nullptr)->settle(belongs_error());
     co_return;
   }
-  auto job = [store = store, configuration] { return store->found(configuration); };
+  auto job = [store = store, configuration] { return store->bootstrap(configuration); };
   Result<void> written = co_await blocking(env, "found the group", std::move(job));
   if (!co_await survived(std::move(written), "the log")) co_return;
   core.reset();
@@ -528,8 +528,8 @@ Task<void> RaftNode::Impl::store_founding() {
     co_await begin_anew(begun.error());
     co_return;
   }
-  if (founding) founding->settle(ok());
-  founding.reset();
+  if (bootstrap_members) bootstrap_members->settle(ok());
+  bootstrap_members.reset();
   tell_status();
   pump();
 }
@@ -684,10 +684,10 @@ void RaftNode::deliver(raft::Message message, const std::string& from_node) {
   impl.wake.notify_all();
 }
 
-Task<Result<void>> RaftNode::found(raft::Configuration configuration) {
+Task<Result<void>> RaftNode::bootstrap(raft::Configuration configuration) {
   Impl& impl = *impl_;
   if (impl.stopping) co_return stopping_error();
-  if (!impl.core || impl.founding) {
+  if (!impl.core || impl.bootstrap_members) {
     co_return Error(Errc::unavailable, "the metastore cannot be founded just now; try again");
   }
   if (!empty()) co_return belongs_error();
@@ -698,9 +698,9 @@ Task<Result<void>> RaftNode::found(raft::Configuration configuration) {
                         " does not name replica ", impl.core->self(), " of ", impl.options.node));
   }
   auto waiter = std::make_shared<Waiter<Result<void>>>(impl.env);
-  impl.founding = waiter;
+  impl.bootstrap_members = waiter;
   Work item;
-  item.founding.emplace(std::move(configuration));
+  item.bootstrap_members.emplace(std::move(configuration));
   impl.work.push_back(std::move(item));
   impl.store_wake.notify_all();
   while (!waiter->answer) co_await waiter->answered.wait();
@@ -728,7 +728,7 @@ Task<Result<void>> RaftNode::change(raft::ConfigurationChange change, Nanos dead
 namespace {
 
 // The voter that holds most of the log, of those that answer.
-ReplicaId heir_of(const Core& core) {
+ReplicaId transferee_of(const Core& core) {
   ReplicaId heir;
   Index best;
   for (const auto& [id, p] : core.progress()) {
@@ -748,7 +748,7 @@ Task<Result<void>> RaftNode::transfer_leadership(std::string node, Nanos deadlin
   if (!is_leader()) co_return Error(Errc::not_leader, "this node does not lead");
   while (is_leader()) {
     if (!impl.core->transfer_target()) {
-      ReplicaId target = heir_of(*impl.core);
+      ReplicaId target = transferee_of(*impl.core);
       if (!node.empty()) {
         const raft::Member* member = impl.core->membership().current().find_node(node);
         if (member == nullptr || member->role != raft::MemberRole::voter) {

@@ -94,7 +94,7 @@ class RaftNode {
   // ---- the group --------------------------------------------------------------------------------
   // A first start: the same configuration on every replica of it. Durable when it answers. Errors:
   // exists if this replica belongs to a group already, invalid_argument if it is not in it.
-  Task<Result<void>> found(raft::Configuration configuration);
+  Task<Result<void>> bootstrap(raft::Configuration configuration);
   // Answers once the changed configuration is committed and applied here. Errors: not_leader,
   // unavailable, exists, not_found, conflict, invalid_argument: not done; unknown_outcome.
   Task<Result<void>> change(raft::ConfigurationChange change, Nanos deadline);

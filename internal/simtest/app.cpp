@@ -330,7 +330,7 @@ Task<void> App::script() {
         oracle.refused(id);
       }
     }
-    while (node_.dispatch_stats().unsettled > 0) co_await sleep_for(env_, 10ms);
+    while (node_.dispatch_stats().undispatched > 0) co_await sleep_for(env_, 10ms);
     api::ConsumeRequest request;
     request.topic = name;
     request.incarnation = topic.incarnation;
@@ -449,7 +449,7 @@ Task<void> App::drain() {
     for (const char* topic : kTopics) {
       while (asks && co_await consume_some(random, topic, true)) got = true;
     }
-    empty_rounds = got || world_.unsettled() > 0 ? 0 : empty_rounds + 1;
+    empty_rounds = got || world_.undispatched() > 0 ? 0 : empty_rounds + 1;
     // Where every owner says that all is acked no lease is left that could run out. Whether that
     // is true, the oracle knows.
     if (empty_rounds > 1 && world_.each_node([](App& a) { return a.all_acked(); })) break;
@@ -518,7 +518,7 @@ Task<void> App::read_everything() {
       if (!row->assignments[p].used || row->assignments[p].owner_node != node_.node_id()) continue;
       const LogName log{{row->topic.name, PartitionId(p)}, row->topic.incarnation};
       auto pin =
-          co_await node_.partitions().open(log.partition, log.incarnation, node::OpenFor::read);
+          co_await node_.partitions().open(log.partition, log.incarnation, storage::OpenFor::read);
       world_.look();
       if (world_.owner_of(log) != index_) continue;
       if (!pin) {
@@ -573,9 +573,9 @@ std::vector<metastore::TopicRowPtr> App::topics() {
 std::string App::describe() {
   if (stopping_) return "; the node was told to stop";
   const auto plan = node_.dispatch_stats();
-  std::string text = cat("; dispatch: checkpoint ", plan.checkpoint, ", unsettled ", plan.unsettled,
-                         ", in flight ", plan.in_flight, ", failing ", plan.failing,
-                         ", failed batches ", plan.failed_batches);
+  std::string text = cat("; dispatch: checkpoint ", plan.checkpoint, ", unsettled ",
+                         plan.undispatched, ", in flight ", plan.in_flight, ", failing ",
+                         plan.failing, ", failed batches ", plan.failed_batches);
   for (const std::string& why : node_.broker().readiness().waiting_for) text += cat("; ", why);
   const auto wal = node_.ingress().stats();
   text += cat("; ingress: ", ingress::to_string(wal.state), " ", wal.reason);

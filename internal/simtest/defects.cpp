@@ -75,8 +75,8 @@ class DefectiveFs final : public FileSystem {
   }
   Result<void> remove(const std::string& path) override { return inner_.remove(path); }
   Result<void> rename(const std::string& from, const std::string& to) override {
-    const bool set_aside = has(to, ".quarantine") && !has(from, ".quarantine");
-    if (defect_ == Defect::displaced_copy_deleted && set_aside) return remove_tree(inner_, from);
+    const bool quarantine = has(to, ".quarantine") && !has(from, ".quarantine");
+    if (defect_ == Defect::displaced_copy_deleted && quarantine) return remove_tree(inner_, from);
     return inner_.rename(from, to);
   }
   Result<void> mkdir(const std::string& path) override { return inner_.mkdir(path); }
@@ -158,7 +158,7 @@ std::unique_ptr<FileSystem> plant(Defect defect, FileSystem& inner) {
 
 dispatch::PlanDefects plan_defects(Defect defect) {
   dispatch::PlanDefects defects;
-  defects.checkpoint_past_unsettled = defect == Defect::checkpoint_too_high;
+  defects.checkpoint_past_undispatched = defect == Defect::checkpoint_too_high;
   return defects;
 }
 

@@ -11,7 +11,7 @@
 
 #include "internal/dispatch/plan.h"
 #include "internal/dispatch/target.h"
-#include "internal/node/move_hooks.h"
+#include "internal/moves/host/move_hooks.h"
 #include "pkg/env/fs.h"
 
 namespace narad::simtest {
@@ -56,7 +56,7 @@ const std::vector<DefectInfo>& all_defects();
 std::unique_ptr<FileSystem> plant(Defect defect, FileSystem& inner);
 dispatch::PlanDefects plan_defects(Defect defect);
 // Moves of the defective release (defects_moves.cpp).
-node::MoveHooks move_hooks(Defect defect);
+moves::host::MoveHooks move_hooks(Defect defect);
 // The hand-over of the defective release; null if the defect lies elsewhere. `inner` outlives it.
 std::unique_ptr<dispatch::CommitTarget> plant(Defect defect, dispatch::CommitTarget& inner);
 

@@ -159,7 +159,7 @@ class GateWithoutSecondLook final : public CommitGate {
 };
 
 template <class T>
-node::MoveHooks::WrapMetastore wrap() {
+moves::host::MoveHooks::WrapMetastore wrap() {
   return [](metastore::Proposer& inner) -> std::unique_ptr<metastore::Proposer> {
     return std::make_unique<T>(inner);
   };
@@ -167,8 +167,8 @@ node::MoveHooks::WrapMetastore wrap() {
 
 }  // namespace
 
-node::MoveHooks move_hooks(Defect defect) {
-  node::MoveHooks hooks;
+moves::host::MoveHooks move_hooks(Defect defect) {
+  moves::host::MoveHooks hooks;
   if (defect == Defect::flip_without_epoch) hooks.runner_metastore = wrap<FlipWithoutEpoch>();
   if (defect == Defect::flip_without_move_id) hooks.runner_metastore = wrap<FlipWithoutMoveId>();
   if (defect == Defect::promote_without_mark) hooks.runner_metastore = wrap<PromoteWithoutMark>();

@@ -139,7 +139,7 @@ void World::note_copies_lost(int node) {
   each_log(ownership_.newest(), [&](const LogName& log, const Topic&, const Assignment&) {
     for (const std::string& directory : copies_of(*image, log.partition)) {
       read_copy(*image, directory,
-                [&](Offset, std::string_view payload) { oracle_.set_aside(log, payload); });
+                [&](Offset, std::string_view payload) { oracle_.quarantine(log, payload); });
     }
   });
 }

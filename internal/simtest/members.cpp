@@ -61,7 +61,7 @@ Task<void> App::decommission(std::string node) {
   const metastore::Member* member = world_.ownership_.newest()->members.find(node);
   const bool wal_lost = member != nullptr && member->draining && !member->disks.empty() &&
                         world_.wiped_disk_.starts_with(member->disks[0]);
-  const auto outcome = co_await node_.broker().decommission(std::move(node), wal_lost);
+  const auto outcome = co_await node_.admin().decommission(std::move(node), wal_lost);
   if (!outcome) co_return;
   if (wal_lost) world_.reach_.hit("operator: gave a WAL up");
   if (!outcome.value().accepted) world_.reach_.hit("operator: decommission refused");
@@ -74,7 +74,7 @@ Task<void> App::decommission(std::string node) {
 Task<void> App::cancel_decommission(std::string node) {
   const metastore::Member* member = node_.broker().view()->members.find(node);
   if (member == nullptr || !member->draining) co_return;
-  const auto cancelled = co_await node_.broker().cancel_decommission(std::move(node));
+  const auto cancelled = co_await node_.admin().cancel_decommission(std::move(node));
   if (cancelled) world_.reach_.hit("operator: decommission cancelled");
 }
 

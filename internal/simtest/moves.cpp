@@ -2,8 +2,8 @@
 // owners, and what must be left of it all in the end.
 #include <algorithm>
 
+#include "internal/datadir/quarantine.h"
 #include "internal/metastore/move_rules.h"
-#include "internal/node/quarantine.h"
 #include "internal/simtest/disks.h"
 #include "internal/simtest/parts.h"
 #include "pkg/json/decode.h"
@@ -338,19 +338,19 @@ std::vector<std::string> World::leftovers() const {
 
 // What a dead owner committed last is in its own copy, which somebody has set aside by now.
 // Only copies count that an operator is shown, under the name of their partition.
-void World::read_copies_set_aside() {
+void World::read_quarantined_copies() {
   for (const auto& machine : machines_) {
-    std::vector<node::Disk> disks{{"", knobs_.config.storage.data_dir, ""}};
+    std::vector<datadir::Disk> disks{{"", knobs_.config.storage.data_dir, ""}};
     for (const std::string& path : volumes_of(machine->id())) disks.push_back({"", path, ""});
-    const auto listed = node::find_quarantined(machine->disk(), disks);
+    const auto listed = datadir::find_quarantined(machine->disk(), disks);
     if (!listed) return oracle_.violation(listed.error().text());
-    for (const SetAsideCopy& copy : listed.value()) {
+    for (const QuarantinedCopy& copy : listed.value()) {
       const auto* row = ownership_.newest()->topics.find(copy.topic);
       if (row == nullptr || !copy.partition) continue;
       const LogName log{{copy.topic, *copy.partition}, row->topic.incarnation};
       if (!oracle_.contested(log)) continue;
       read_copy(machine->disk(), copy.path,
-                [&](Offset, std::string_view payload) { oracle_.set_aside(log, payload); });
+                [&](Offset, std::string_view payload) { oracle_.quarantine(log, payload); });
     }
   }
 }

@@ -193,7 +193,7 @@ void Oracle::promoted(const LogName& log, Offset hwm) {
   moved(log, Nanos(0), -1);
 }
 
-void Oracle::set_aside(const LogName& log, std::string_view payload) {
+void Oracle::quarantine(const LogName& log, std::string_view payload) {
   if (const auto id = id_of(payload)) aside_[log].insert(*id);
 }
 

@@ -75,7 +75,7 @@ class Oracle {
   void promoted(const LogName& log, Offset hwm);
   bool contested(const LogName& log) const { return contested_.contains(log); }
   // Read in a copy of that log that is listed as set aside, or on a disk as it was lost.
-  void set_aside(const LogName& log, std::string_view payload);
+  void quarantine(const LogName& log, std::string_view payload);
 
   // ---- damage
   // A fault has taken what may have been the only copy of that message.

@@ -45,7 +45,7 @@ TEST_F(OracleOfOneLog, TopicIsGoneOnlyIfAskedFor_AndWholeIfItStays) {
 }
 
 TEST_F(OracleOfOneLog, WipedDisk_ExcusesOnlyWhatLayOnIt) {
-  oracle.set_aside(log, accept(0).payload);
+  oracle.quarantine(log, accept(0).payload);
   accept(1);
   accept(2);
   oracle.found_on_disks(log.incarnation, {2});
@@ -68,7 +68,7 @@ TEST_F(OracleOfOneLog, OffsetThatChanged_NeedsACopySetAside) {
   const StoredRecord successor = accept(0);
   displaced.offset = Offset(1);
   EXPECT_EQ(read_back({successor, displaced}).size(), 1u);
-  oracle.set_aside(log, displaced.payload);
+  oracle.quarantine(log, displaced.payload);
   EXPECT_EQ(read_back({successor, displaced}).size(), 1u) << "no further one";
 }
 

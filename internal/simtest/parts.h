@@ -49,7 +49,7 @@ class App;
 // The world's side: survives every crash.
 class World {
  public:
-  World(const sim::Plan& plan, const sim::RunWish& wish, Defect defect, bool echo_log);
+  World(const sim::Plan& plan, const sim::RunRequest& wish, Defect defect, bool echo_log);
   RunResult run();
 
  private:
@@ -155,7 +155,7 @@ class World {
   void walk_went_down(int node);
 
   bool each_node(const std::function<bool(App&)>& holds);
-  std::uint64_t unsettled();
+  std::uint64_t undispatched();
   bool has_disk(int node, const std::string& disk);
   // Each node of a cluster does its share of the work that a lone node does.
   Nanos share(Nanos of_a_lone_node) const { return of_a_lone_node * knobs_.nodes; }
@@ -191,10 +191,10 @@ class World {
   void name_moves();  // those that do not end, as violations
   bool end_moves();
   std::vector<std::string> leftovers() const;
-  void read_copies_set_aside();
+  void read_quarantined_copies();
 
   sim::Plan plan_;
-  sim::RunWish wish_;
+  sim::RunRequest wish_;
   Defect defect_;
   std::int64_t workload_percent_;
   bool scripted_;

@@ -319,9 +319,9 @@ void World::revert(sim::Machine& machine) {
 void App::start_aborting() { clients_.spawn("abort", abort_the_move()); }
 
 Task<void> App::abort_the_move() {
-  metastore::AbortWish wish;
+  metastore::AbortRequest wish;
   wish.partition = {kTopics[0], PartitionId(0)};
-  auto answer = co_await node_.broker().abort_move(std::move(wish), "aborted by an operator");
+  auto answer = co_await node_.admin().abort_move(std::move(wish), "aborted by an operator");
   world_.walk_abort_answered(answer);
 }
 

@@ -37,7 +37,7 @@ bool lacks_a_disk(App& app) {
 
 }  // namespace
 
-World::World(const sim::Plan& plan, const sim::RunWish& wish, Defect defect, bool echo_log)
+World::World(const sim::Plan& plan, const sim::RunRequest& wish, Defect defect, bool echo_log)
     : plan_(plan),
       wish_(wish),
       defect_(defect),
@@ -140,12 +140,12 @@ bool World::has_disk(int node, const std::string& disk) {
          machine->component<App>().has_disk(disk);
 }
 
-std::uint64_t World::unsettled() {
+std::uint64_t World::undispatched() {
   std::uint64_t sum = 0;
   for (const auto& machine : present_) {
     if (!machine->up() || !machine->component<App>().ready()) return 1;  // nobody knows
     if (machine->component<App>().produces()) return 1;
-    sum += machine->component<App>().node().dispatch_stats().unsettled;
+    sum += machine->component<App>().node().dispatch_stats().undispatched;
   }
   return sum;
 }
@@ -188,7 +188,7 @@ void World::read_back(const char* when) {
       return;
     again = moment().changes != changes;
   }
-  if (knobs_.moves) read_copies_set_aside();
+  if (knobs_.moves) read_quarantined_copies();
   std::set<Incarnation> lives;
   for (const auto& row : machines_[0]->component<App>().topics()) {
     if (const auto ms = row->topic.retention_ms; ms > 0) {
@@ -289,7 +289,7 @@ RunResult World::run() {
     }
   }
   const auto handed_over = [](App& app) {
-    return app.node().dispatch_stats().unsettled == 0 && app.node().ingress().is_open();
+    return app.node().dispatch_stats().undispatched == 0 && app.node().ingress().is_open();
   };
   const auto started = [&] {
     return settle("start", [&] { return each_node([](App&) { return true; }); });
@@ -336,7 +336,7 @@ RunResult World::run() {
   return result;
 }
 
-RunResult run(const sim::Plan& plan, const sim::RunWish& wish, Defect defect, bool echo_log) {
+RunResult run(const sim::Plan& plan, const sim::RunRequest& wish, Defect defect, bool echo_log) {
   return World(plan, wish, defect, echo_log).run();
 }
 

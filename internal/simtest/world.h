@@ -98,7 +98,7 @@ struct RunResult {
   WalkSteps walk;                // of a walk
 };
 // `echo_log`: the node's log on standard error.
-RunResult run(const sim::Plan& plan, const sim::RunWish& wish = {}, Defect defect = Defect::none,
+RunResult run(const sim::Plan& plan, const sim::RunRequest& wish = {}, Defect defect = Defect::none,
               bool echo_log = false);
 
 // What a CI run must have met at least once, over all its seeds.

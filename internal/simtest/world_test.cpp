@@ -107,7 +107,7 @@ TEST(MovesWorld, StruckAtItsSteps_PromisesHold) {
 }
 
 TEST(World, SameSeed_RepeatsEventForEvent) {
-  const auto scenario = [](const sim::Plan& plan, const sim::RunWish& wish) {
+  const auto scenario = [](const sim::Plan& plan, const sim::RunRequest& wish) {
     return run(plan, wish).outcome;
   };
   std::uint64_t events = 0;

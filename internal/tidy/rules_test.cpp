@@ -17,7 +17,7 @@ std::vector<std::size_t> lines(const Findings& findings) {
   return out;
 }
 Findings doors(std::string path, std::string text) {
-  return check_doors({{std::move(path), std::move(text)}});
+  return check_banned_calls({{std::move(path), std::move(text)}});
 }
 
 TEST(CodeText, CommentsAndLiterals_AreBlankedButLinesStay) {
@@ -27,7 +27,7 @@ TEST(CodeText, CommentsAndLiterals_AreBlankedButLinesStay) {
   EXPECT_THAT(code_only("\"\\\"\" z"), HasSubstr("z"));
 }
 
-TEST(Doors, EveryKindOfForbiddenName_IsFoundOnItsLine) {
+TEST(BannedCalls, EveryKindOfForbiddenName_IsFoundOnItsLine) {
   Findings found = doors("internal/x/x.cpp",
                          "auto t = std::chrono::steady_clock::now();\n"
                          "std::this_thread::sleep_for(1s);\n"
@@ -58,7 +58,7 @@ TEST(Doors, EveryKindOfForbiddenName_IsFoundOnItsLine) {
   EXPECT_EQ(lines(found), expected) << to_text(found);
 }
 
-TEST(Doors, NamesThatOnlyLookAlike_Pass) {
+TEST(BannedCalls, NamesThatOnlyLookAlike_Pass) {
   EXPECT_THAT(doors("internal/x/x.cpp",
                     "// std::thread and getenv\n"
                     "auto s = \"std::mutex\";\n"
@@ -74,20 +74,20 @@ TEST(Doors, NamesThatOnlyLookAlike_Pass) {
               IsEmpty());
 }
 
-TEST(Doors, ForbiddenHeaders_AreFound) {
+TEST(BannedCalls, ForbiddenHeaders_AreFound) {
   EXPECT_THAT(lines(doors("pkg/x/x.h",
                           "#pragma once\n#include <thread>\n#include <string>\n"
                           "#include <sys/socket.h>\n#  include <boost/asio/ip/tcp.hpp>\n")),
               ElementsAre(2, 4, 5));
 }
 
-TEST(Doors, RealDoorsAndCommands_MayNameTheOutside) {
+TEST(BannedCalls, RealDoorsAndCommands_MayNameTheOutside) {
   std::string text = "#include <thread>\nstd::thread t; auto e = getenv(\"A\");\n";
   EXPECT_THAT(doors("pkg/env/real/x.cpp", text), IsEmpty());
   EXPECT_THAT(doors("cmd/narad/x.cpp", text), IsEmpty());
 }
 
-TEST(Doors, Tests_MayReadTestdataButNotSleep) {
+TEST(BannedCalls, Tests_MayReadTestdataButNotSleep) {
   Findings found = doors("pkg/x/x_test.cpp",
                          "#include <fstream>\nstd::ifstream in(\"testdata/a\");\n"
                          "std::this_thread::yield();\n");

@@ -53,7 +53,7 @@ std::string_view directory_of(std::string_view path);
 // ---- rules ----------------------------------------------------------------------------------
 
 // Only pkg/env/real and cmd/ name the outside world: clocks, sleeps, files, sockets, threads.
-Findings check_doors(const Tree& tree);
+Findings check_banned_calls(const Tree& tree);
 
 // What `link_graph.txt` of a build directory says: "dir: deps | test deps", lists split by ';'.
 struct LinkGraph {

@@ -61,11 +61,11 @@ TEST(Repository, Tree_IsReadWhole) {
   };
   EXPECT_GT(tree().size(), 50u);
   EXPECT_TRUE(has("pkg/base/result.h"));
-  EXPECT_TRUE(has("internal/tidy/doors.cpp"));
+  EXPECT_TRUE(has("internal/tidy/banned_calls.cpp"));
   EXPECT_TRUE(has("dev"));
 }
 
-TEST(Repository, Doors_AreTheOnlyWayOut) { EXPECT_EQ(to_text(check_doors(tree())), ""); }
+TEST(Repository, Doors_AreTheOnlyWayOut) { EXPECT_EQ(to_text(check_banned_calls(tree())), ""); }
 
 TEST(Repository, Includes_FollowTheLinkGraph) {
   const char* build = std::getenv("NARAD_BUILD_DIR");

@@ -1,5 +1,5 @@
 #pragma once
-// NodeRelease, MemberRoom and DrainStatus as fields of the messages that carry them. Private to
+// NodeRelease, MemberCapacity and DrainStatus as fields of the messages that carry them. Private to
 // this directory.
 #include "internal/wire/json_fields.h"
 #include "internal/wire/member_messages.h"
@@ -7,8 +7,8 @@
 
 namespace narad::wire {
 
-inline constexpr std::size_t kRoomDisksMax = 256;
-inline constexpr std::size_t kRoomMovesMax = 4096;
+inline constexpr std::size_t kCapacityDisksMax = 256;
+inline constexpr std::size_t kCapacityMovesMax = 4096;
 
 // Left out for the base level, as release 0.1.0 does.
 inline void write_release(json::Writer& w, const NodeRelease& r) {
@@ -23,11 +23,11 @@ inline void read_release(Fields& f, NodeRelease& r) {
 }
 
 // Left out if nothing is said.
-inline void write_room(json::Writer& w, const MemberRoom& m) {
+inline void write_capacity(json::Writer& w, const MemberCapacity& m) {
   if (m.disks.empty()) return;
   w.key("room").begin_object().key("disks").begin_array();
-  for (const DiskRoom& d : m.disks) {
-    w.begin_object().member("id", d.disk).member("total", d.total).member("room", d.room);
+  for (const DiskCapacity& d : m.disks) {
+    w.begin_object().member("id", d.disk).member("total", d.total).member("room", d.capacity);
     w.end_object();
   }
   w.end_array().key("moves").begin_array();
@@ -35,16 +35,16 @@ inline void write_room(json::Writer& w, const MemberRoom& m) {
   w.end_array().end_object();
 }
 
-inline void read_room(Fields& outer, MemberRoom& m) {
+inline void read_capacity(Fields& outer, MemberCapacity& m) {
   if (!outer.has("room")) return;  // an older release, or it does not know yet
   Fields f(outer.object("room"));
-  f.each("disks", kRoomDisksMax, [&](json::Value v) {
-    DiskRoom& d = m.disks.emplace_back();
+  f.each("disks", kCapacityDisksMax, [&](json::Value v) {
+    DiskCapacity& d = m.disks.emplace_back();
     Fields disk(v);
-    disk.text("id", d.disk, 255).number("total", d.total).number("room", d.room);
+    disk.text("id", d.disk, 255).number("total", d.total).number("room", d.capacity);
     if (!disk.ok()) f.fail(disk.problem());
   });
-  f.each("moves", kRoomMovesMax, [&](json::Value v) {
+  f.each("moves", kCapacityMovesMax, [&](json::Value v) {
     const auto id = v.is(json::Kind::number) ? v.as_uint64() : std::nullopt;
     if (!id) f.fail("moves", "holds something that is no id");
     m.moves.emplace_back(id.value_or(0));
@@ -60,7 +60,7 @@ inline void write_drain(json::Writer& w, const DrainStatus& d) {
       .member("refuses_produce", d.refuses_produce)
       .member("unanswered", d.unanswered)
       .member("wal_open", d.wal_open);
-  if (d.unjudged_copies) w.member("unjudged_copies", true);
+  if (d.unchecked_copies) w.member("unjudged_copies", true);
   if (d.disk_missing) w.member("disk_missing", true);
   if (d.hold_id.value() != 0) w.member("hold_id", d.hold_id);
   w.end_object();
@@ -76,7 +76,7 @@ inline void read_drain(Fields& outer, DrainStatus& d) {
         .number("unanswered", d.unanswered)
         .flag("wal_open", d.wal_open);
   }
-  if (f.has("unjudged_copies")) f.flag("unjudged_copies", d.unjudged_copies);
+  if (f.has("unjudged_copies")) f.flag("unjudged_copies", d.unchecked_copies);
   if (f.has("disk_missing")) f.flag("disk_missing", d.disk_missing);
   if (f.has("hold_id")) f.number("hold_id", d.hold_id);
   if (!f.ok()) outer.fail(cat("drain: ", f.problem()));

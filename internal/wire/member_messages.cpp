@@ -67,7 +67,7 @@ void read_member(Fields& outer, MemberInfo& m) {
   if (!f.problem().empty()) outer.fail(cat("member: ", f.problem()));
 }
 
-raft::Member read_founder(Fields& outer, json::Value v) {
+raft::Member read_bootstrap_member(Fields& outer, json::Value v) {
   raft::Member m;
   Fields f(v);
   std::string role;
@@ -141,7 +141,7 @@ std::string encode(const WhoAnswer& m) {
   write_id(w, "replica", m.replica.value());
   write_id(w, "cluster", m.cluster_id);
   w.key("founding").begin_array();
-  for (const raft::Member& f : m.founding) {
+  for (const raft::Member& f : m.bootstrap_members) {
     w.begin_object().member("node", f.node);
     write_id(w, "replica", f.replica.value());
     w.member("role", f.role == raft::MemberRole::voter ? "voter" : "learner").end_object();
@@ -176,7 +176,7 @@ std::string encode(const HeartbeatRequest& m) {
   w.begin_object();
   write_member(w, m.member);
   write_drain(w, m.drain);
-  write_room(w, m.room);
+  write_capacity(w, m.capacity);
   if (m.wall.value() != 0) w.member("wall_ms", m.wall);
   w.end_object();
   return w.take();
@@ -210,16 +210,17 @@ Result<WhoAnswer> decode_who_answer(std::string_view body) {
     f.text("node", m.node, kIdBytesMax)
         .id("replica", m.replica)
         .id("cluster", m.cluster_id)
-        .each("founding", kFoundersMax,
-              [&](json::Value v) { m.founding.push_back(read_founder(f, v)); })
+        .each("founding", kBootstrapNodesMax,
+              [&](json::Value v) { m.bootstrap_members.push_back(read_bootstrap_member(f, v)); })
         .text("leader", m.leader, kIdBytesMax)
         .each("members", raft::kMembersMax,
               [&](json::Value v) { m.members.push_back(read_address(f, v)); });
     if (!f.problem().empty()) return;
     if (m.node.empty()) f.fail("node", "is empty");
     if (m.replica.value() == 0) f.fail("replica", "is 0");
-    if (auto made = raft::Configuration::make(m.founding); !made) f.fail(made.error().text());
-    if (m.cluster_id == 0 && !m.founding.empty()) f.fail("founding", "without a cluster");
+    if (auto made = raft::Configuration::make(m.bootstrap_members); !made)
+      f.fail(made.error().text());
+    if (m.cluster_id == 0 && !m.bootstrap_members.empty()) f.fail("founding", "without a cluster");
   });
 }
 
@@ -241,7 +242,7 @@ Result<HeartbeatRequest> decode_heartbeat_request(std::string_view body) {
   return decode<HeartbeatRequest>("the heartbeat", body, [](Fields& f, HeartbeatRequest& m) {
     read_member(f, m.member);
     if (f.problem().empty() && m.member.disks.empty()) f.fail("member: disks", "is empty");
-    read_room(f, m.room);
+    read_capacity(f, m.capacity);
     if (f.has("wall_ms")) f.number("wall_ms", m.wall);
     read_drain(f, m.drain);
   });

@@ -17,7 +17,7 @@
 namespace narad::wire {
 
 inline constexpr std::size_t kMemberMessageBytesMax = 1 << 20;
-inline constexpr std::size_t kFoundersMax = 64;
+inline constexpr std::size_t kBootstrapNodesMax = 64;
 
 // Where a node listens for others.
 struct MemberAddress {
@@ -33,7 +33,7 @@ struct WhoAnswer {
   raft::ReplicaId replica;
   std::uint64_t cluster_id = 0;  // 0: its disk belongs to no cluster
   // The configuration this node founded its cluster with; empty if it joined, or has none.
-  std::vector<raft::Member> founding;
+  std::vector<raft::Member> bootstrap_members;
   std::string leader;  // the leader it knows, or empty
   // The members it knows: whom a newcomer cannot know from its configuration.
   std::vector<MemberAddress> members;
@@ -81,7 +81,7 @@ struct DrainStatus {
   RaftIndex hold_id{0};
   // It drains, and may have copies of partitions that moved away which were not compared with their
   // owners since it lost the last one.
-  bool unjudged_copies = false;
+  bool unchecked_copies = false;
   bool disk_missing = false;  // one of its own, so that it cannot look at the copies there
 
   // Nothing that was accepted there is anywhere but in partitions, and nothing more can come.
@@ -96,22 +96,22 @@ struct DrainStatus {
 
 // What partitions may still take of a disk: what is free, less what stays free and what moves that
 // the node works on have yet to write there.
-struct DiskRoom {
+struct DiskCapacity {
   std::string disk;
   std::uint64_t total = 0;  // of the disk
-  std::uint64_t room = 0;
-  friend bool operator==(const DiskRoom&, const DiskRoom&) = default;
+  std::uint64_t capacity = 0;
+  friend bool operator==(const DiskCapacity&, const DiskCapacity&) = default;
 };
-struct MemberRoom {
-  std::vector<DiskRoom> disks;   // empty: it does not say (an older release)
-  std::vector<RaftIndex> moves;  // whose bytes are taken off already
-  friend bool operator==(const MemberRoom&, const MemberRoom&) = default;
+struct MemberCapacity {
+  std::vector<DiskCapacity> disks;  // empty: it does not say (an older release)
+  std::vector<RaftIndex> moves;     // whose bytes are taken off already
+  friend bool operator==(const MemberCapacity&, const MemberCapacity&) = default;
 };
 
 struct HeartbeatRequest {
   MemberInfo member;
   DrainStatus drain;
-  MemberRoom room = {};
+  MemberCapacity capacity = {};
   UnixMillis wall{0};  // the member's wall clock; 0: it does not say (an older release)
   friend bool operator==(const HeartbeatRequest&, const HeartbeatRequest&) = default;
 };

@@ -85,7 +85,7 @@ TEST(MemberMessages, DEC_15_OlderNode_NeverCountsAsEmpty) {
   EXPECT_FALSE(read.value().drain.empty_under(RaftIndex(17)));
 }
 
-TEST(MemberMessages, DEC_15_G46_EmptyMeansRefusingUnderThatDrainWithNothingLeft) {
+TEST(MemberMessages, DEC_15_EmptyMeansRefusingUnderThatDrainWithNothingLeft) {
   const DrainStatus empty{RaftIndex(17), true, 0, true, 0};
   EXPECT_TRUE(empty.empty_under(RaftIndex(17)));
   EXPECT_FALSE(empty.empty_under(RaftIndex(18))) << "another drain";
@@ -128,7 +128,7 @@ TEST(MemberMessages, MissingAndWrongFields_AreNamed) {
   EXPECT_EQ(why(decode_join_request(encode(no_id))),
             "the request to join cannot be read: member: field \"id\" is empty");
   WhoAnswer twice = founder();
-  twice.founding[1].replica = twice.founding[0].replica;
+  twice.bootstrap_members[1].replica = twice.bootstrap_members[0].replica;
   EXPECT_NE(why(decode_who_answer(encode(twice))), "");
   WhoAnswer lost = founder();
   lost.cluster_id = 0;

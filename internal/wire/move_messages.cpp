@@ -454,7 +454,7 @@ std::string encode(const MoveReports& m) {
   return w.take();
 }
 
-std::string encode(const SilenceAnswer& m) {
+std::string encode(const HeartbeatAgeAnswer& m) {
   json::Writer w;
   w.begin_object().member("silent_ms", m.silent_ms).member("term", m.term).end_object();
   return w.take();
@@ -518,11 +518,11 @@ Result<MoveReports> decode_move_reports(std::string_view body) {
   });
 }
 
-Result<SilenceAnswer> decode_silence_answer(std::string_view body) {
-  return decode_move<SilenceAnswer>("the answer about a silent member", body,
-                                    [](MoveFields& f, SilenceAnswer& m) {
-                                      f.span("silent_ms", m.silent_ms).count("term", m.term);
-                                    });
+Result<HeartbeatAgeAnswer> decode_heartbeat_age_answer(std::string_view body) {
+  return decode_move<HeartbeatAgeAnswer>("the answer about a silent member", body,
+                                         [](MoveFields& f, HeartbeatAgeAnswer& m) {
+                                           f.span("silent_ms", m.silent_ms).count("term", m.term);
+                                         });
 }
 
 }  // namespace narad::wire

@@ -206,10 +206,10 @@ struct MoveReports {
 };
 
 // How long the leader has not heard of a member, on its own clock since its election (SRC-3).
-struct SilenceAnswer {
+struct HeartbeatAgeAnswer {
   std::uint64_t silent_ms = 0;
   std::uint64_t term = 0;
-  friend bool operator==(const SilenceAnswer&, const SilenceAnswer&) = default;
+  friend bool operator==(const HeartbeatAgeAnswer&, const HeartbeatAgeAnswer&) = default;
 };
 
 std::string encode(const Listing& m);
@@ -217,7 +217,7 @@ std::string encode(const FreezeRequest& m);
 std::string encode(const FreezeAnswer& m);
 std::string encode(const SegmentDigests& m);
 std::string encode(const MoveReports& m);
-std::string encode(const SilenceAnswer& m);
+std::string encode(const HeartbeatAgeAnswer& m);
 std::string encode(const Receipt& m);  // at most metastore::kReceiptBytesMax
 
 Result<Listing> decode_listing(std::string_view body);
@@ -225,6 +225,6 @@ Result<FreezeRequest> decode_freeze_request(std::string_view body);
 Result<FreezeAnswer> decode_freeze_answer(std::string_view body);
 Result<SegmentDigests> decode_segment_digests(std::string_view body);
 Result<MoveReports> decode_move_reports(std::string_view body);
-Result<SilenceAnswer> decode_silence_answer(std::string_view body);
+Result<HeartbeatAgeAnswer> decode_heartbeat_age_answer(std::string_view body);
 
 }  // namespace narad::wire

@@ -44,7 +44,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       check(decode_move_reports(body), &decode_move_reports);
       break;
     case 5:
-      check(decode_silence_answer(body), &decode_silence_answer);
+      check(decode_heartbeat_age_answer(body), &decode_heartbeat_age_answer);
       break;
     default:
       check_marker(body);

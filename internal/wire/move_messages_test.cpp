@@ -85,7 +85,7 @@ MoveReports reports() {
   stuck.last_error = "it lists less than \"before\"";
   return {{copying, stuck}};
 }
-SilenceAnswer silence() { return {120'500, 9}; }
+HeartbeatAgeAnswer silence() { return {120'500, 9}; }
 
 std::vector<std::string> one_of_each() {
   return {encode(listing()),  encode(older_listing()),   encode(arm()),
@@ -124,7 +124,7 @@ TEST(MoveMessages, Each_RoundTrips) {
   EXPECT_EQ(decode_freeze_answer(encode(extended())).value(), extended());
   EXPECT_EQ(decode_segment_digests(encode(digests())).value(), digests());
   EXPECT_EQ(decode_move_reports(encode(reports())).value(), reports());
-  EXPECT_EQ(decode_silence_answer(encode(silence())).value(), silence());
+  EXPECT_EQ(decode_heartbeat_age_answer(encode(silence())).value(), silence());
 }
 
 TEST(ListingPages, PutTogether_AreTheListing) {

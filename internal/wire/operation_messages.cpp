@@ -23,7 +23,7 @@ void write_partition(json::Writer& w, const TopicPartition& tp) {
 void write_facts(json::Writer& w, const MemberFacts& m) {
   w.begin_object().member("id", m.id).member("silent_ms", m.silent_ms);
   if (m.drain) write_drain(w, *m.drain);
-  write_room(w, m.room);
+  write_capacity(w, m.capacity);
   w.end_object();
 }
 
@@ -37,7 +37,7 @@ void read_partition(Fields& f, TopicPartition& tp) {
 
 void read_facts(Fields& f, MemberFacts& m) {
   f.text("id", m.id, kNameBytesMax).number("silent_ms", m.silent_ms);
-  read_room(f, m.room);
+  read_capacity(f, m.capacity);
   if (f.has("drain")) read_drain(f, m.drain.emplace());
 }
 
@@ -55,10 +55,10 @@ void read_cleared(Fields& f, ClearedTarget& c) {
   f.text("to", c.to, kNameBytesMax).text("reason", c.reason, kReasonBytesMax);
 }
 
-void read_kind(Fields& f, SetAsideKind& kind) {
+void read_kind(Fields& f, QuarantineKind& kind) {
   std::string word;
   f.text("kind", word, kNameBytesMax);
-  for (const SetAsideKind k : kSetAsideKinds) {
+  for (const QuarantineKind k : kQuarantineKinds) {
     if (to_string(k) == word) {
       kind = k;
       return;
@@ -67,7 +67,7 @@ void read_kind(Fields& f, SetAsideKind& kind) {
   f.fail("kind", "is none that is known");
 }
 
-void read_copy(Fields& f, SetAsideCopy& c) {
+void read_copy(Fields& f, QuarantinedCopy& c) {
   read_kind(f, c.kind);
   f.text("topic", c.topic, kNameBytesMax)
       .text("disk", c.disk, kNameBytesMax)
@@ -134,10 +134,10 @@ std::string encode(const RebalanceOutcome& m) {
   return w.take();
 }
 
-std::string encode(const SetAsideCopies& m) {
+std::string encode(const QuarantinedCopies& m) {
   json::Writer w;
   w.begin_object().key("copies").begin_array();
-  for (const SetAsideCopy& c : m.copies) {
+  for (const QuarantinedCopy& c : m.copies) {
     w.begin_object().member("kind", to_string(c.kind)).member("topic", c.topic);
     if (c.partition) w.member("partition", *c.partition);
     w.member("disk", c.disk).member("path", c.path).member("bytes", c.bytes);
@@ -165,12 +165,13 @@ Result<RebalanceOutcome> decode_rebalance_outcome(std::string_view body) {
       });
 }
 
-Result<SetAsideCopies> decode_set_aside_copies(std::string_view body) {
-  return decode_object<SetAsideCopies>({"what is in quarantine", kOperationMessageBytesMax}, body,
-                                       [](Fields& f, SetAsideCopies& m) {
-                                         read_list(f, "copies", kSetAsideMax, m.copies, read_copy);
-                                         f.number("left_out", m.left_out);
-                                       });
+Result<QuarantinedCopies> decode_quarantined_copies(std::string_view body) {
+  return decode_object<QuarantinedCopies>({"what is in quarantine", kOperationMessageBytesMax},
+                                          body, [](Fields& f, QuarantinedCopies& m) {
+                                            read_list(f, "copies", kQuarantinedMax, m.copies,
+                                                      read_copy);
+                                            f.number("left_out", m.left_out);
+                                          });
 }
 
 }  // namespace narad::wire

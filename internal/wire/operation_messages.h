@@ -24,7 +24,7 @@ struct MemberFacts {
   std::string id;
   std::uint64_t silent_ms = 0;       // on the leader's clock, since its election at the earliest
   std::optional<DrainStatus> drain;  // nothing: it said nothing in this term
-  MemberRoom room = {};
+  MemberCapacity capacity = {};
   friend bool operator==(const MemberFacts&, const MemberFacts&) = default;
 };
 
@@ -37,20 +37,20 @@ struct LeaderFacts {
   friend bool operator==(const LeaderFacts&, const LeaderFacts&) = default;
 };
 
-// What one node keeps aside, by path, at most kSetAsideMax of it.
-inline constexpr std::size_t kSetAsideMax = 2000;
-struct SetAsideCopies {
-  std::vector<SetAsideCopy> copies;
+// What one node keeps aside, by path, at most kQuarantinedMax of it.
+inline constexpr std::size_t kQuarantinedMax = 2000;
+struct QuarantinedCopies {
+  std::vector<QuarantinedCopy> copies;
   std::uint64_t left_out = 0;
-  friend bool operator==(const SetAsideCopies&, const SetAsideCopies&) = default;
+  friend bool operator==(const QuarantinedCopies&, const QuarantinedCopies&) = default;
 };
 
 std::string encode(const LeaderFacts& m);
 std::string encode(const RebalanceOutcome& m);
-std::string encode(const SetAsideCopies& m);
+std::string encode(const QuarantinedCopies& m);
 
 Result<LeaderFacts> decode_leader_facts(std::string_view body);
 Result<RebalanceOutcome> decode_rebalance_outcome(std::string_view body);
-Result<SetAsideCopies> decode_set_aside_copies(std::string_view body);
+Result<QuarantinedCopies> decode_quarantined_copies(std::string_view body);
 
 }  // namespace narad::wire

@@ -22,7 +22,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (size == 0) return 0;
   const std::string_view body(reinterpret_cast<const char*>(data) + 1, size - 1);
   if (data[0] == 'q') {
-    check(&narad::wire::decode_set_aside_copies, body);
+    check(&narad::wire::decode_quarantined_copies, body);
   } else if (data[0] % 2 == 0) {
     check(&narad::wire::decode_leader_facts, body);
   } else {

@@ -24,13 +24,13 @@ RebalanceOutcome outcome() {
           12};
 }
 
-SetAsideCopies copies() {
-  return {{{SetAsideKind::partition, "orders", PartitionId(3), "d1",
+QuarantinedCopies copies() {
+  return {{{QuarantineKind::partition, "orders", PartitionId(3), "d1",
             "/d/topics/orders/p00003.quarantine", 4096, "the owner serves another log",
             UnixMillis(1'783'615'000'500)},
-           {SetAsideKind::staged, "bills", PartitionId(0), "d2", "/e/.moves/bills-0.quarantine", 7,
-            "", UnixMillis(0)},
-           {SetAsideKind::topic, "gone", std::nullopt, "d1", "/d/.quarantine/gone@1", 0, "",
+           {QuarantineKind::staged, "bills", PartitionId(0), "d2", "/e/.moves/bills-0.quarantine",
+            7, "", UnixMillis(0)},
+           {QuarantineKind::topic, "gone", std::nullopt, "d1", "/d/.quarantine/gone@1", 0, "",
             UnixMillis(0)}},
           2};
 }
@@ -48,7 +48,7 @@ TEST(OperationMessages, Each_RoundTrips) {
   EXPECT_EQ(decode_leader_facts(encode(facts())).value(), facts());
   EXPECT_EQ(decode_leader_facts(encode(LeaderFacts{})).value(), LeaderFacts{});
   EXPECT_EQ(decode_rebalance_outcome(encode(outcome())).value(), outcome());
-  EXPECT_EQ(decode_set_aside_copies(encode(copies())).value(), copies());
+  EXPECT_EQ(decode_quarantined_copies(encode(copies())).value(), copies());
   EXPECT_EQ(facts().find("narad-3")->drain->wal_records, 5u);
   EXPECT_EQ(facts().find("narad-5"), nullptr);
 }
@@ -64,7 +64,7 @@ TEST(OperationMessages, UnknownFields_AreOverlookedAndWrongOnesNamed) {
                 R"({"leader":"a","term":1,"members":[{"id":"b","silent_ms":1,"drain":{}}]})")),
             "what the leader knows cannot be read: members: drain: field \"id\" is missing");
   EXPECT_EQ(
-      why(decode_set_aside_copies(R"({"copies":[{"kind":"heap","topic":"a"}],"left_out":0})")),
+      why(decode_quarantined_copies(R"({"copies":[{"kind":"heap","topic":"a"}],"left_out":0})")),
       "what is in quarantine cannot be read: copies: field \"kind\" is none that is known");
   EXPECT_EQ(
       why(decode_rebalance_outcome(

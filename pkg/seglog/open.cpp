@@ -31,7 +31,7 @@ class SegmentedLog::Opener {
       NARAD_TRY(create());
     } else {
       NARAD_TRY(identify());
-      NARAD_TRY(set_strays_aside());
+      NARAD_TRY(quarantine_strays());
       NARAD_TRY(tidy());
       NARAD_TRY(recover());
     }
@@ -143,7 +143,7 @@ class SegmentedLog::Opener {
   // last frame. So a file without one, where the segment before goes on past its base, is no part
   // of this log, and would hide good records: it is set aside. (Of files in the middle only those
   // too short for a control frame are looked at: an open does not read them all.)
-  Result<void> set_strays_aside() {
+  Result<void> quarantine_strays() {
     for (std::size_t i = 1; i < segments_.size();) {
       NARAD_TRY(bool stray, is_stray(i));
       if (!stray) {

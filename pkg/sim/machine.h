@@ -17,8 +17,8 @@
 #include <string>
 
 #include "pkg/env/env.h"
-#include "pkg/sim/doors.h"
 #include "pkg/sim/sim.h"
+#include "pkg/sim/sim_env.h"
 #include "pkg/sim/sim_fs.h"
 #include "pkg/sim/sim_net.h"
 

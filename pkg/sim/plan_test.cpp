@@ -130,7 +130,7 @@ struct Toy {
   bool has_bug = false;  // two power cuts of node 1 lose something
   std::uint64_t runs = 0;
 
-  Outcome operator()(const Plan& plan, const RunWish& wish) {
+  Outcome operator()(const Plan& plan, const RunRequest& wish) {
     ++runs;
     Sim sim(plan.seed);
     sim.set_tracing(wish.trace_lines);
@@ -170,7 +170,7 @@ TEST(RunSeeds, CorrectScenario_ReportsCountsAndComparesSomeRuns) {
   options.double_events_min = 2'010;
   options.must_reach = {"power-cut", "partition", "dragon"};
   const Report report =
-      run_seeds(kMakePlan, [&](const Plan& p, const RunWish& w) { return toy(p, w); }, options);
+      run_seeds(kMakePlan, [&](const Plan& p, const RunRequest& w) { return toy(p, w); }, options);
   EXPECT_EQ(report.seeds, 200u);
   EXPECT_TRUE(report.failures.empty());
   EXPECT_GT(report.doubles, 3u);
@@ -193,7 +193,7 @@ TEST(RunSeeds, PlantedBug_IsFoundShrunkAndPrinted) {
   std::string printed;
   options.print = [&](const std::string& text) { printed += text; };
   const Report report =
-      run_seeds(kMakePlan, [&](const Plan& p, const RunWish& w) { return toy(p, w); }, options);
+      run_seeds(kMakePlan, [&](const Plan& p, const RunRequest& w) { return toy(p, w); }, options);
   ASSERT_EQ(report.failures.size(), 1u);
   EXPECT_EQ(report.failures[0].violation, "a record is lost");
   EXPECT_EQ(report.failures[0].plan.faults.size(), 2u);
@@ -209,7 +209,7 @@ TEST(RunSeeds, RunThatDoesNotFollowFromItsSeed_IsNoticedAndLocated) {
   auto options = quiet(400);
   options.failures_max = 1;
   const Report report =
-      run_seeds(kMakePlan, [&](const Plan& p, const RunWish& w) { return toy(p, w); }, options);
+      run_seeds(kMakePlan, [&](const Plan& p, const RunRequest& w) { return toy(p, w); }, options);
   ASSERT_EQ(report.failures.size(), 1u);
   EXPECT_EQ(report.failures[0].violation.find("two runs of one plan differ at event "), 0u)
       << report.failures[0].violation;
@@ -221,7 +221,7 @@ TEST(RunSeeds, TimeBudget_EndsTheRun) {
   int left = 7;
   options.go_on = [&] { return left-- > 0; };
   const Report report =
-      run_seeds(kMakePlan, [&](const Plan& p, const RunWish& w) { return toy(p, w); }, options);
+      run_seeds(kMakePlan, [&](const Plan& p, const RunRequest& w) { return toy(p, w); }, options);
   EXPECT_EQ(report.seeds, 7u);
 }
 

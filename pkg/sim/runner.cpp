@@ -34,7 +34,7 @@ std::string first_difference(const std::vector<Sim::Step>& a, const std::vector<
 }  // namespace
 
 std::string compare_runs(const Plan& plan, const Scenario& scenario, std::uint64_t* events) {
-  RunWish wish;
+  RunRequest wish;
   wish.record = true;
   const Outcome a = scenario(plan, wish);
   const Outcome b = scenario(plan, wish);
@@ -57,7 +57,7 @@ Report run_seeds(const std::function<Plan(std::uint64_t)>& make_plan, const Scen
     if (options.go_on && !options.go_on()) break;
     const std::uint64_t seed = options.first_seed + i;
     const Plan plan = make_plan(seed);
-    Outcome outcome = scenario(plan, RunWish{});
+    Outcome outcome = scenario(plan, RunRequest{});
     ++report.seeds;
     report.events += outcome.events;
     report.handlers += outcome.handlers;
@@ -65,7 +65,7 @@ Report run_seeds(const std::function<Plan(std::uint64_t)>& make_plan, const Scen
     const bool twice =
         options.double_every != 0 && derive(seed, "run-twice") % options.double_every == 0;
     if (twice && outcome.violation.empty()) {
-      const Outcome again = scenario(plan, RunWish{});
+      const Outcome again = scenario(plan, RunRequest{});
       ++report.doubles;
       if (outcome.events < options.double_events_min) ++report.short_doubles;
       if (again.trace != outcome.trace || again.events != outcome.events ||
@@ -81,7 +81,7 @@ Report run_seeds(const std::function<Plan(std::uint64_t)>& make_plan, const Scen
     if (report.failures.empty()) {
       if (options.shrink_first) {
         const auto fails = [&](const Plan& smaller) {
-          return !scenario(smaller, RunWish{}).violation.empty();
+          return !scenario(smaller, RunRequest{}).violation.empty();
         };
         // A difference between two runs is not seen in one: such a plan stays as it is.
         if (fails(plan)) {
@@ -91,7 +91,7 @@ Report run_seeds(const std::function<Plan(std::uint64_t)>& make_plan, const Scen
           failure.plan = shrunk.plan;
         }
       }
-      RunWish wish;
+      RunRequest wish;
       wish.trace_lines = options.trace_lines;
       const Outcome traced = scenario(failure.plan, wish);
       if (!traced.violation.empty()) failure.violation = traced.violation;

@@ -29,11 +29,11 @@ struct Outcome {
 
 // What a scenario must do: build a Sim from plan.seed, follow the plan, check, answer. Everything
 // must follow from the plan.
-struct RunWish {
+struct RunRequest {
   std::size_t trace_lines = 0;  // for Sim::set_tracing
   bool record = false;          // for Sim::set_recording
 };
-using Scenario = std::function<Outcome(const Plan& plan, const RunWish& wish)>;
+using Scenario = std::function<Outcome(const Plan& plan, const RunRequest& wish)>;
 
 struct RunOptions {
   std::uint64_t first_seed = 1;

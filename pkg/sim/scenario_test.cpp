@@ -227,7 +227,7 @@ PlanShape shape() {
 
 class Run {
  public:
-  Run(const Plan& plan, const RunWish& wish, Bug bug)
+  Run(const Plan& plan, const RunRequest& wish, Bug bug)
       : sim_(plan.seed),
         net_(sim_),
         client_(sim_, net_, 0, "client"),
@@ -361,7 +361,7 @@ Report run(Bug bug, std::uint64_t seeds, std::uint64_t failures_max) {
     plan.options["workload"] = 60;
     return plan;
   };
-  const auto scenario = [bug](const Plan& plan, const RunWish& wish) {
+  const auto scenario = [bug](const Plan& plan, const RunRequest& wish) {
     Run run(plan, wish, bug);
     return run.go();
   };

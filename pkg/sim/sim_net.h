@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "pkg/env/net.h"
-#include "pkg/sim/doors.h"
 #include "pkg/sim/sim.h"
+#include "pkg/sim/sim_env.h"
 
 namespace narad::sim {
 

@@ -43,7 +43,7 @@ TEST(Cluster, AnyNode_TakesAnyRequest) {
   EXPECT_EQ(records, 60);
 }
 
-TEST(Cluster, Trap54_LongPollIsWokenByAMessageThatLandsOnAnotherNode) {
+TEST(Cluster, MessageOnAnotherNode_WakesALongPoll) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.start()) << cluster.why();
   cluster.create_topic("orders", 1);
@@ -75,7 +75,7 @@ TEST(Cluster, Trap54_LongPollIsWokenByAMessageThatLandsOnAnotherNode) {
   }
 }
 
-TEST(Cluster, Trap53_ChangedCap_HoldsAtEveryOwner) {
+TEST(Cluster, ChangedCap_HoldsAtEveryOwner) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.start()) << cluster.why();
   cluster.create_topic("orders", 3);

@@ -66,7 +66,7 @@ TEST(Moves, DEC_2_DEC_4_ADrainedNodeShedsItsPartitionsAndLeaves) {
   EXPECT_TRUE(left.empty()) << left.size() << " of " << load.accepted() << ", " << *left.begin();
 }
 
-TEST(Moves, G57_ThreeThousandPartitionsThatWereNeverUsed_LeaveANodeWithinAMinute) {
+TEST(Moves, ThreeThousandPartitionsThatWereNeverUsed_LeaveANodeWithinAMinute) {
   Cluster cluster(4);
   ASSERT_TRUE(cluster.start()) << cluster.why();
   Http http(cluster.node(0).port());
@@ -229,7 +229,7 @@ TEST(Moves, OWN_2_OWN_5_TheLeaderIsKilledInMidCopy_AndNobodyMissesIt) {
   die_during_moves(the_leader);
 }
 
-TEST(Moves, Trap66_TheDestinationsDiskIsFull_ItGivesItsMovesBackAndServesOn) {
+TEST(Moves, TheDestinationsDiskIsFull_ItGivesItsMovesBackAndServesOn) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.start()) << cluster.why();
   cluster.create_topic("orders", 8);

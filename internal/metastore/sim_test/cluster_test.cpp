@@ -43,7 +43,7 @@ TEST(Cluster, RandomFaults_KeepMetadataLinearizable) {
 }
 
 // traps.md 36: a change of members with a partition and a kill lost acknowledged writes.
-TEST(Cluster, Trap36_MembersChangeUnderFaults_NoAnsweredWriteIsLost) {
+TEST(Cluster, MembersChangeUnderFaults_NoAnsweredWriteIsLost) {
   const std::uint64_t first = setting("NARAD_METASTORE_FIRST_SEED", 1);
   const std::uint64_t seeds = setting("NARAD_METASTORE_SEEDS", 10) / 2;
   Counters counters;
@@ -77,7 +77,7 @@ TEST(Cluster, LocalReadServedAsALeaderRead_IsFound) {
 }
 
 // traps.md 32: leadership lost is not failure.
-TEST(Cluster, Trap32_UnknownOutcomeToldAsRefusal_IsFound) {
+TEST(Cluster, UnknownOutcomeToldAsRefusal_IsFound) {
   EXPECT_GT(seeds_until_found(Defect::early_refusal), 0u);
 }
 

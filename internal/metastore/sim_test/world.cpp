@@ -60,7 +60,7 @@ class World {
   void could_not_open(int number, const Error& why);
   Defect defect() const { return wish_.defect; }
   Counters& counters() { return counters_; }
-  const raft::Configuration& founding() const { return founding_; }
+  const raft::Configuration& bootstrap_members() const { return bootstrap_members_; }
 
  private:
   struct Client {
@@ -109,7 +109,7 @@ class World {
   sim::Ppm lose_ = 0, repeat_ = 0, linger_ = 0;
   Nanos latency_ = 5ms;
   bool storm_ = false, clients_on_ = false;
-  raft::Configuration founding_;
+  raft::Configuration bootstrap_members_;
   std::vector<Client> clients_;
   std::vector<std::uint32_t> raises_;  // by key: the next number to try
   std::int64_t next_value_ = 1;
@@ -171,10 +171,10 @@ Task<void> open_node(Node& node) {
     co_return;
   }
   node.store = std::move(opened.value());
-  if (node.store->empty() && !node.world.founding().empty()) {
-    raft::Configuration c = node.world.founding();
-    auto founded = co_await node.store->found(std::move(c));
-    if (!founded) node.env.process.exit(kExitFailure, founded.error().text());
+  if (node.store->empty() && !node.world.bootstrap_members().empty()) {
+    raft::Configuration c = node.world.bootstrap_members();
+    auto bootstrapped = co_await node.store->bootstrap(std::move(c));
+    if (!bootstrapped) node.env.process.exit(kExitFailure, bootstrapped.error().text());
   }
 }
 
@@ -278,7 +278,7 @@ World::World(std::uint64_t seed, Counters& counters, Wish wish)
 MetastoreOptions World::options_of(int number) {
   MetastoreOptions o;
   o.node_id = cat("n", number);
-  o.found_alone = false;
+  o.bootstrap_alone = false;
   Node& self = machines_[static_cast<std::size_t>(number)]->component<Node>();
   o.forwarder = &self;
   o.raft.transport = &self;
@@ -367,10 +367,10 @@ World::Finding World::found_group() {
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     members.push_back({node(i)->store->replica(), cat("n", i), raft::MemberRole::voter});
   }
-  founding_ = raft::Configuration::make(members).value();
+  bootstrap_members_ = raft::Configuration::make(members).value();
   struct Found {
     static Task<void> run(Node& node, raft::Configuration c, std::size_t& left) {
-      auto done = co_await node.store->found(std::move(c));
+      auto done = co_await node.store->bootstrap(std::move(c));
       if (done) --left;
     }
     static Task<void> keys(Node& node, std::size_t& left) {
@@ -382,7 +382,7 @@ World::Finding World::found_group() {
   };
   std::size_t left = machines_.size() + kKeys;
   for (std::size_t i = 0; i < machines_.size(); ++i) {
-    node(i)->tasks.spawn("found", Found::run(*node(i), founding_, left));
+    node(i)->tasks.spawn("found", Found::run(*node(i), bootstrap_members_, left));
   }
   sim_.run_for(2s);
   node(0)->tasks.spawn("keys", Found::keys(*node(0), left));
@@ -717,7 +717,7 @@ World::Finding World::replace_a_disk() {
   machines_[victim]->kill(sim::Machine::Kill::power_cut);
   // Proof that it may go: losing it is what is tried here.
   if (!remove_tree(machines_[victim]->disk(), "/data")) return "the disk could not be emptied";
-  founding_ = {};
+  bootstrap_members_ = {};
   machines_[victim]->boot();
   const auto back = [this, victim] { return node(victim) != nullptr && leader() != nullptr; };
   if (!sim_.run_until(back, 15s)) return "the emptied node did not start";

@@ -1,0 +1,154 @@
+#include "internal/datadir/disk_reserve.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "internal/datadir/names.h"
+#include "internal/datadir/work_directories.h"
+#include "pkg/base/text.h"
+#include "pkg/seglog/names.h"
+
+namespace narad::datadir {
+namespace {
+
+// Released one at a time, so that a program that keeps filling the disk gets only what is left of
+// one.
+constexpr std::uint64_t kPieces = 32;
+constexpr std::uint64_t kShareOfVolume = 32;
+
+bool holds_messages(std::string_view path) {
+  const std::string_view name = path.substr(path.rfind('/') + 1);
+  return name.ends_with(seglog::kSegmentSuffix) || name.find(".wal") != name.npos ||
+         path.find("/.moves/") != path.npos || path.find("/@moves/") != path.npos;
+}
+
+}  // namespace
+
+template <class F>
+auto DiskReserve::with_reserve(const std::string& path, F call) -> decltype(call()) {
+  for (;;) {
+    auto result = call();
+    if (result || !is_disk_full(result.error()) || !release_for(path)) return result;
+  }
+}
+
+class DiskReserve::ReservedFile final : public File {
+ public:
+  ReservedFile(DiskReserve& reserve, std::string path, std::unique_ptr<File> file)
+      : reserve_(reserve), path_(std::move(path)), file_(std::move(file)) {}
+
+  Result<std::size_t> pwrite(ByteView bytes, std::uint64_t offset) override {
+    return reserve_.with_reserve(path_, [&] { return file_->pwrite(bytes, offset); });
+  }
+  Result<std::size_t> pwritev(std::span<const ByteView> parts, std::uint64_t offset) override {
+    return reserve_.with_reserve(path_, [&] { return file_->pwritev(parts, offset); });
+  }
+  Result<void> truncate(std::uint64_t size) override {
+    return reserve_.with_reserve(path_, [&] { return file_->truncate(size); });
+  }
+  Result<void> allocate(std::uint64_t size) override {
+    return reserve_.with_reserve(path_, [&] { return file_->allocate(size); });
+  }
+
+  // A failed sync is never repeated: its second answer would prove nothing.
+  Result<void> sync() override { return file_->sync(); }
+  Result<void> datasync() override { return file_->datasync(); }
+  Result<void> write_back() override { return file_->write_back(); }
+  Result<std::size_t> pread(std::span<std::byte> buffer, std::uint64_t offset) override {
+    return file_->pread(buffer, offset);
+  }
+  Result<std::uint64_t> size() override { return file_->size(); }
+  Result<bool> try_lock() override { return file_->try_lock(); }
+  Result<bool> try_lock_range(std::uint64_t offset, std::uint64_t bytes) override {
+    return file_->try_lock_range(offset, bytes);
+  }
+  void drop_cache() override { file_->drop_cache(); }
+
+ private:
+  DiskReserve& reserve_;
+  const std::string path_;
+  const std::unique_ptr<File> file_;
+};
+
+DiskReserve::DiskReserve(FileSystem& inner, std::vector<std::string> disks, std::uint64_t bytes)
+    : inner_(inner), disks_(std::move(disks)), bytes_(bytes) {}
+
+Result<std::unique_ptr<File>> DiskReserve::open(const std::string& path, OpenMode mode) {
+  if (mode == OpenMode::read || holds_messages(path)) return inner_.open(path, mode);
+  NARAD_TRY(auto file, with_reserve(path, [&] { return inner_.open(path, mode); }));
+  return std::unique_ptr<File>(std::make_unique<ReservedFile>(*this, path, std::move(file)));
+}
+
+Result<void> DiskReserve::rename(const std::string& from, const std::string& to) {
+  return with_reserve(to, [&] { return inner_.rename(from, to); });
+}
+
+Result<void> DiskReserve::mkdir(const std::string& path) {
+  if (holds_messages(path)) return inner_.mkdir(path);
+  return with_reserve(path, [&] { return inner_.mkdir(path); });
+}
+
+bool DiskReserve::release_for(const std::string& path) {
+  const auto full = inner_.stat(parent_path(path));
+  if (!full) return false;
+  for (const std::string& disk : disks_) {
+    const auto places = work_directories(inner_, disk, WorkKind::reserve);
+    if (!places) continue;
+    for (const std::string& place : places.value()) {
+      const auto there = inner_.stat(place);
+      if (!there || there.value().volume != full.value().volume) continue;
+      const auto names = inner_.list(place);
+      if (!names || names.value().empty()) continue;
+      // Proof: refill_directory() made it, and it holds nothing. Another job may be faster.
+      const auto removed = inner_.remove(join_path(place, names.value().back()));
+      if (removed || removed.error().code() == Errc::not_found) return true;
+    }
+  }
+  return false;
+}
+
+Result<DiskReserve::Level> DiskReserve::refill(const std::string& disk) {
+  NARAD_TRY(const auto places, work_directories(inner_, disk, WorkKind::reserve));
+  // `topics/` may be a volume of its own that has no reserve yet.
+  NARAD_TRY(const std::string beside_topics,
+            work_directory(inner_, disk, WorkKind::reserve, join_path(disk, kTopicsName)));
+  std::set<std::string> all(places.begin(), places.end());
+  all.insert(beside_topics);
+  Level sum;
+  for (const std::string& place : all) {
+    NARAD_TRY(const Level level, refill_directory(place));
+    sum.held += level.held;
+    sum.wanted += level.wanted;
+  }
+  return sum;
+}
+
+Result<DiskReserve::Level> DiskReserve::refill_directory(const std::string& directory) {
+  NARAD_TRY(DiskSpace space, inner_.space(parent_path(directory)));
+  const std::uint64_t piece = std::min(bytes_, space.total / kShareOfVolume) / kPieces;
+  Level level{0, piece * kPieces};
+  NARAD_TRY(const bool there, exists(inner_, directory));
+  if (!there && (piece == 0 || space.available <= level.wanted)) return level;
+  if (!there) {
+    NARAD_TRY(inner_.mkdir(directory));
+  }
+  // Nothing here is synced: what a crash loses or cuts short is made again.
+  for (std::uint64_t n = 0; n < kPieces; ++n) {
+    const std::string path = join_path(directory, cat(n / 10, n % 10));
+    const auto stat = inner_.stat(path);
+    if (!stat && stat.error().code() != Errc::not_found) return stat.error();
+    std::uint64_t size = stat ? stat.value().size : 0;
+    const bool grows = size < piece && space.available >= piece + level.wanted;
+    if (grows || size > piece) {
+      NARAD_TRY(auto file, inner_.open(path, OpenMode::create));
+      NARAD_TRY(grows ? file->allocate(piece) : file->truncate(piece));
+      if (grows) space.available -= piece;
+      size = piece;
+    }
+    level.held += size;
+  }
+  return level;
+}
+
+}  // namespace narad::datadir

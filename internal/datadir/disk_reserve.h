@@ -1,0 +1,61 @@
+#pragma once
+// A reserve of disk space that lets a node free space when its disk is full. Deleting a topic,
+// lowering retention, acking and restarting all write a little before they release anything.
+//
+// The reserve is a directory of allocated files on each volume. DiskReserve wraps the node's file
+// system: when a write fails with ENOSPC it deletes one of those files and tries again at once, so
+// that another program has no time to take the space. Message data (WAL and log segments, staged
+// copies) never draws on the reserve. Thread-safe, as every FileSystem; blocking.
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "pkg/env/fs.h"
+
+namespace narad::datadir {
+
+class DiskReserve final : public FileSystem {
+ public:
+  // `disks`: the data directory and the further ones. A volume's reserve is `bytes`, but at most a
+  // thirty-second of its size. `inner` outlives this, and this outlives the files that it opens.
+  DiskReserve(FileSystem& inner, std::vector<std::string> disks, std::uint64_t bytes);
+
+  struct Level {
+    std::uint64_t held = 0;
+    std::uint64_t wanted = 0;
+  };
+  // Brings the reserves of one disk to their size, as far as that leaves as much again free.
+  // REQUIRES: the node holds the lock of its data directory; one call at a time.
+  Result<Level> refill(const std::string& disk);
+
+  Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override;
+  Result<void> rename(const std::string& from, const std::string& to) override;
+  Result<void> mkdir(const std::string& path) override;
+
+  Result<void> remove(const std::string& path) override { return inner_.remove(path); }
+  Result<void> rmdir(const std::string& path) override { return inner_.rmdir(path); }
+  Result<std::vector<std::string>> list(const std::string& path) override {
+    return inner_.list(path);
+  }
+  Result<FileStat> stat(const std::string& path) override { return inner_.stat(path); }
+  Result<FileStat> stat_link(const std::string& path) override { return inner_.stat_link(path); }
+  Result<void> set_mtime(const std::string& path, UnixMillis mtime) override {
+    return inner_.set_mtime(path, mtime);
+  }
+  Result<void> sync_dir(const std::string& path) override { return inner_.sync_dir(path); }
+  Result<DiskSpace> space(const std::string& path) override { return inner_.space(path); }
+
+ private:
+  class ReservedFile;
+  // Repeats `call` for as long as it finds the disk full and some of the reserve can be released.
+  template <class F>
+  auto with_reserve(const std::string& path, F call) -> decltype(call());
+  bool release_for(const std::string& path);
+  Result<Level> refill_directory(const std::string& directory);
+
+  FileSystem& inner_;
+  const std::vector<std::string> disks_;
+  const std::uint64_t bytes_;
+};
+
+}  // namespace narad::datadir

@@ -1,0 +1,18 @@
+#pragma once
+// Reads the total and available bytes of a node's disks. Blocking: call it from a job.
+#include <string>
+#include <vector>
+
+#include "internal/datadir/data_dir.h"
+
+namespace narad::datadir {
+
+struct FreeDisk {
+  std::string id;
+  DiskSpace space;
+};
+
+// Omits disks that are missing or whose file system returns an error.
+std::vector<FreeDisk> free_space(FileSystem& fs, const std::vector<Disk>& disks);
+
+}  // namespace narad::datadir

@@ -1,0 +1,26 @@
+#include "internal/datadir/disk_space.h"
+
+#include <gtest/gtest.h>
+
+#include "pkg/sim/sim_fs.h"
+
+namespace narad::datadir {
+namespace {
+
+TEST(FreeSpace, DisksThatAreNotThere_AreLeftOut) {
+  sim::SimFs fs(1);
+  ASSERT_TRUE(fs.mkdir("/topics"));
+  Disk there, missing;
+  there.id = "d1";
+  there.path = "/";
+  missing.id = "d2";
+  missing.path = "/e";
+  missing.missing = "it is not mounted";
+  const auto found = free_space(fs, {there, missing});
+  ASSERT_EQ(found.size(), 1u);
+  EXPECT_EQ(found[0].id, "d1");
+  EXPECT_GT(found[0].space.available, 0u);
+}
+
+}  // namespace
+}  // namespace narad::datadir

@@ -1,0 +1,38 @@
+#pragma once
+// The names of the files and directories in a data directory. The node and `narad fsck` share them.
+#include <algorithm>
+#include <string_view>
+
+namespace narad::datadir {
+
+// On the first disk only.
+inline constexpr const char* kLockName = "LOCK";
+inline constexpr const char* kIdentityName = "node.json";
+inline constexpr const char* kIngressName = "ingress";
+inline constexpr const char* kMetastoreName = "metastore";
+inline constexpr const char* kClockName = "clock";
+inline constexpr const char* kDrainingName = "draining";
+inline constexpr const char* kAuditName = "audit";
+
+// On every disk. work_directories.h describes the four that begin with a dot.
+inline constexpr const char* kDiskIdName = "disk.id";
+inline constexpr const char* kTopicsName = "topics";
+inline constexpr const char* kStagingName = ".moves";
+inline constexpr const char* kQuarantineName =
+    ".quarantine";  // also a suffix of partition directories
+inline constexpr const char* kDeletedName = ".deleted";
+inline constexpr const char* kReserveName = ".reserve";
+
+// In the directory of each topic.
+inline constexpr const char* kIncarnationName = "topic.incarnation";
+
+// Returns true if `name` is expected at the top of a disk.
+inline bool is_top_level_name(std::string_view name) {
+  static constexpr std::string_view kNames[] = {
+      kLockName,       kIdentityName, kIngressName, kMetastoreName, kClockName,
+      kDrainingName,   kAuditName,    kDiskIdName,  kTopicsName,    kStagingName,
+      kQuarantineName, kDeletedName,  kReserveName, "lost+found"};
+  return std::ranges::find(kNames, name) != std::end(kNames);
+}
+
+}  // namespace narad::datadir

@@ -1,0 +1,87 @@
+#pragma once
+// The implementation of apply(): one run() overload for each command, and the helpers that they
+// share. Only the apply*.cpp files include this header.
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "internal/metastore/command.h"
+#include "internal/metastore/state.h"
+#include "pkg/base/text.h"
+
+namespace narad::metastore::commands {
+
+// apply_topics.cpp
+CommandResult run(State& state, RaftIndex index, const CreateTopic& c);
+CommandResult run(State& state, RaftIndex index, const UpdateTopic& c);
+CommandResult run(State& state, RaftIndex index, const DeleteTopic& c);
+CommandResult run(State& state, RaftIndex index, const PutSchema& c);
+CommandResult run(State& state, RaftIndex index, const AssignPartition& c);
+CommandResult run(State& state, RaftIndex index, const MarkUsed& c);
+
+// apply_moves.cpp
+CommandResult run(State& state, RaftIndex index, const SetTarget& c);
+CommandResult run(State& state, RaftIndex index, const ArmFreeze& c);
+CommandResult run(State& state, RaftIndex index, const VoidFreeze& c);
+CommandResult run(State& state, RaftIndex index, const CompleteMove& c);
+CommandResult run(State& state, RaftIndex index, const ForcePromote& c);
+CommandResult run(State& state, RaftIndex index, const ClearTarget& c);
+CommandResult run(State& state, RaftIndex index, const SetMoveRate& c);
+CommandResult run(State& state, RaftIndex index, const PauseMove& c);
+CommandResult run(State& state, RaftIndex index, const PauseMoves& c);
+
+// apply_members.cpp
+CommandResult run(State& state, RaftIndex index, const HoldMember& c);
+CommandResult run(State& state, RaftIndex index, const ReleaseMember& c);
+CommandResult run(State& state, RaftIndex index, const RegisterMember& c);
+CommandResult run(State& state, RaftIndex index, const Heartbeats& c);
+CommandResult run(State& state, RaftIndex index, const MarkDead& c);
+CommandResult run(State& state, RaftIndex index, const SetDraining& c);
+CommandResult run(State& state, RaftIndex index, const Leaving& c);
+CommandResult run(State& state, RaftIndex index, const RemoveMember& c);
+
+// apply_users.cpp
+CommandResult run(State& state, RaftIndex index, const CreateUser& c);
+CommandResult run(State& state, RaftIndex index, const SetUserGrants& c);
+CommandResult run(State& state, RaftIndex index, const SetUserPassword& c);
+CommandResult run(State& state, RaftIndex index, const DeleteUser& c);
+
+inline CommandResult refuse(ResultCode code, std::string text) {
+  return {code, std::move(text), std::monostate{}};
+}
+inline CommandResult invalid(std::string text) {
+  return refuse(ResultCode::invalid, std::move(text));
+}
+inline CommandResult done() { return {}; }
+template <class Row>
+CommandResult done(Row row) {
+  return {ResultCode::done, {}, std::move(row)};
+}
+
+inline CommandResult topic_not_found() { return refuse(ResultCode::not_found, "topic not found"); }
+inline CommandResult member_not_found(std::string_view id) {
+  return refuse(ResultCode::not_found, cat("member not found: ", id));
+}
+inline CommandResult other_incarnation(const Topic& topic) {
+  return {ResultCode::conflict,
+          cat("topic ", topic.name, " was deleted and created again (it is now incarnation ",
+              to_hex16(topic.incarnation.value()), ")"),
+          topic};
+}
+
+inline std::string describe(const TopicPartition& tp, const Assignment& a) {
+  return a.owner_node.empty()
+             ? cat(to_string(tp), " is not assigned")
+             : cat(to_string(tp), " is owned by ", a.owner_node, " on disk ", a.owner_disk);
+}
+
+inline void store(State& state, TopicRow row, RaftIndex index) {
+  row.changed_at = index;
+  state.topics.put(std::make_shared<const TopicRow>(std::move(row)));
+}
+inline void store(State& state, Member member) {
+  state.members.put(std::make_shared<const Member>(std::move(member)));
+}
+
+}  // namespace narad::metastore::commands

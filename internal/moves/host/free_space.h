@@ -1,0 +1,18 @@
+#pragma once
+// Computes the free space that this node reports in its heartbeats: each disk's available bytes,
+// minus a reserve, minus the bytes that incoming moves have yet to write. The leader's planner
+// uses it to avoid sending a partition to a full disk (internal/cluster/capacity.h).
+#include <string>
+#include <vector>
+
+#include "internal/datadir/disk_space.h"
+#include "internal/moves/runner.h"
+#include "internal/wire/member_messages.h"
+
+namespace narad::moves::host {
+
+wire::MemberCapacity capacity_of(const std::vector<datadir::FreeDisk>& disks,
+                                 const std::vector<Promise>& promises,
+                                 std::uint32_t max_disk_percent);
+
+}  // namespace narad::moves::host

@@ -1,0 +1,38 @@
+#pragma once
+// Where the sweep of moves finds and touches copies: the partition directories of this node
+// (internal/moves/sweep.h). Lives on the node's loop.
+#include <functional>
+#include <string>
+
+#include "internal/datadir/data_dir.h"
+#include "internal/moves/sweep.h"
+#include "internal/storage/partitions.h"
+
+namespace narad::moves::host {
+
+class StaleCopies final : public StaleCopyStore {
+ public:
+  // References outlive this.
+  StaleCopies(Env& env, std::string node_id, const datadir::DataDir& data,
+              storage::Partitions& partitions, metastore::Proposer& metastore,
+              std::function<bool()> clock_trusted);
+
+  Task<Result<std::vector<StaleCopy>>> stale_copies() override;
+  Task<Result<LocalCopy>> inspect(StaleCopy copy) override;
+  Task<Result<void>> reclaim(StaleCopy copy, LocalCopy seen) override;
+  Task<Result<std::string>> quarantine(StaleCopy copy, std::string why) override;
+  bool clock_trusted() const override { return clock_trusted_(); }
+
+ private:
+  // conflict unless the applied state still shows what the copy was judged by (SWP-13, SWP-16).
+  Result<void> still_stale(const StaleCopy& copy) const;
+
+  Env& env_;
+  const std::string node_id_;
+  const datadir::DataDir& data_;
+  storage::Partitions& partitions_;
+  metastore::Proposer& metastore_;
+  const std::function<bool()> clock_trusted_;
+};
+
+}  // namespace narad::moves::host

@@ -1,0 +1,140 @@
+#include "internal/storage/clock_watch.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "internal/datadir/names.h"
+#include "pkg/async/task.h"
+#include "pkg/base/text.h"
+#include "pkg/env/fs.h"
+
+namespace narad::storage {
+namespace {
+
+constexpr std::string_view kFirstWord = "clock";
+constexpr std::uint64_t kBytesMax = 256;
+constexpr std::int64_t kMillisMax = 9'000'000'000'000;  // fits in Nanos
+constexpr Nanos kWriteEvery = std::chrono::seconds(55);
+
+using Memory = TrustedClock::Memory;
+
+std::int64_t millis(Nanos t) { return t.count() / 1'000'000; }
+std::string date(Nanos wall) { return format_rfc3339(UnixMillis(millis(wall))); }
+
+// clock RIGHT SEEN DOUBTED MISDATED_UNTIL MISDATED_BY, in milliseconds
+std::string to_text(const Memory& m) {
+  return cat(kFirstWord, ' ', millis(m.right), ' ', millis(m.seen), ' ', millis(m.doubted), ' ',
+             millis(m.misdated.until), ' ', millis(m.misdated.by), '\n');
+}
+
+std::optional<Memory> parse(std::string_view text) {
+  if (!text.starts_with(kFirstWord) || !text.ends_with('\n')) return std::nullopt;
+  text.remove_prefix(kFirstWord.size());
+  text.remove_suffix(1);
+  std::array<Nanos, 5> numbers{};
+  for (Nanos& number : numbers) {
+    if (!text.starts_with(' ')) return std::nullopt;
+    text.remove_prefix(1);
+    const std::size_t end = std::min(text.find(' '), text.size());
+    const auto read = parse_number<std::int64_t>(text.substr(0, end));
+    if (!read || *read < 0 || *read > kMillisMax) return std::nullopt;
+    number = std::chrono::milliseconds(*read);
+    text.remove_prefix(end);
+  }
+  if (!text.empty()) return std::nullopt;
+  return Memory{numbers[0], numbers[1], numbers[2], {numbers[3], numbers[4]}};
+}
+
+}  // namespace
+
+ClockWatch::ClockWatch(Env& env, const std::string& data_dir, std::function<bool()> alone,
+                       std::function<Answer()> heard)
+    : env_(env),
+      path_(join_path(data_dir, datadir::kClockName)),
+      alone_(std::move(alone)),
+      heard_(std::move(heard)) {}
+
+Task<void> ClockWatch::start(bool has_topics) {
+  auto read = co_await blocking(
+      env_, "clock file", [&fs = env_.fs, path = path_] { return read_file(fs, path, kBytesMax); });
+  const std::optional<Memory> memory = read ? parse(as_chars(read.value())) : std::nullopt;
+  if (memory) {
+    clock_.recall(now(), *memory);
+    written_misdated_ = memory->misdated;
+  } else if (!has_topics) {
+    clock_.believe(now());
+  }
+  if (!clock_.right(Nanos(0))) {
+    told_ = true;
+    NARAD_LOG_WARN(env_.log,
+                   "nothing says whether the wall clock is right: nothing expires on this node "
+                   "until other members say so or it has run for a day; see that NTP sets the "
+                   "clock",
+                   {"clock", date(now().wall)});
+  }
+  (void)trusted();
+  co_await remember();
+}
+
+bool ClockWatch::trusted() {
+  const bool alone = alone_();
+  if (const Answer answer = heard_();
+      answer && answer->wall.value() != 0 && answer->sent_boot != last_heard_) {
+    last_heard_ = answer->sent_boot;
+    clock_.heard(answer->sent_boot, std::chrono::milliseconds(answer->wall.value()));
+  }
+  const TrustedClock::Reading reading = now();
+  const std::optional<Nanos> right = clock_.right(reading.steady);
+  const bool trusted = clock_.look(reading, alone);
+  if (trusted && told_) {
+    told_ = false;
+    NARAD_LOG_WARN(env_.log, "the wall clock counts as right again: what is too old by it expires",
+                   {"clock", date(reading.wall)});
+  } else if (!trusted && right && !told_ && (alone || last_heard_ || !clock_.vouches(reading))) {
+    // Not at every start, before the others had time to speak.
+    told_ = true;
+    NARAD_LOG_WARN(
+        env_.log,
+        "the wall clock is not what it should be: nothing expires on this node until it "
+        "is; see that NTP sets the clock",
+        {"clock", date(reading.wall)}, {"expected", date(*right)},
+        {"by", alone ? "what this node knew before; after a day it takes the clock as it is"
+                     : "the clocks of most members"});
+  }
+  return trusted;
+}
+
+UnixMillis ClockWatch::told_to_others() {
+  (void)trusted();
+  const TrustedClock::Reading reading = now();
+  return UnixMillis(clock_.vouches(reading) ? millis(reading.wall) : 0);
+}
+
+void ClockWatch::forget(Nanos longest) {
+  if (trusted()) clock_.forget(now().wall, longest);
+}
+
+Task<void> ClockWatch::remember() {
+  const TrustedClock::Reading reading = now();
+  const bool due = !written_at_ || reading.steady - *written_at_ >= kWriteEvery;
+  if (!due && clock_.misdated() == written_misdated_) co_return;
+  const Memory memory = clock_.memory(reading);
+  auto written =
+      co_await blocking(env_, "clock file", [&fs = env_.fs, path = path_, text = to_text(memory)] {
+        return replace_file(fs, path, as_bytes(text));
+      });
+  const std::string trouble = written ? std::string() : std::string(written.error().text());
+  if (written) {
+    written_at_ = reading.steady;
+    written_misdated_ = memory.misdated;
+  } else if (trouble != trouble_) {
+    NARAD_LOG_WARN(env_.log,
+                   "what time it is cannot be written down: after a restart nothing may expire on "
+                   "this node for a day",
+                   {"file", path_}, {"error", trouble});
+  }
+  trouble_ = trouble;
+}
+
+}  // namespace narad::storage

@@ -1,0 +1,89 @@
+// Opening and closing partitions of one topic beside each other.
+#include "internal/storage/partitions.h"
+
+#include "internal/moves/host/move_world_for_test.h"
+
+namespace narad::storage {
+namespace {
+
+using namespace moves::host::testing;
+
+class FirstUse : public MoveWorld {
+ protected:
+  // Partition 0 is in use; the first record of partition 1 is on its way, and the entry about it
+  // takes 5 s, after which nobody knows what came of it.
+  Slot<Result<CommitOutcome>> wait_for_the_entry() {
+    begin(2, 0);
+    EXPECT_TRUE(produce(0, 3));
+    life->leader_link->first_use_takes = 5s;
+    auto first = spawn(committing(1, 1));
+    settle(1s);
+    EXPECT_FALSE(first->has_value());
+    return first;
+  }
+  Result<std::string> work_on(std::uint32_t p, std::string disk = {}) {
+    const auto may = [] { return Result<void>(ok()); };
+    const auto work = [](FileSystem&) { return Result<std::string>("done"); };
+    return run(life->partitions->with_closed({"orders", PartitionId(p)}, may, work, disk));
+  }
+};
+
+TEST_F(FirstUse, WhileItsEntryIsOnItsWay_OthersOfTheTopicOpenAndClose) {
+  const auto first = wait_for_the_entry();
+  const Nanos began = env.clock.mono();
+  EXPECT_TRUE(work_on(0));
+  EXPECT_TRUE(produce(0, 1));
+  EXPECT_LT(env.clock.mono() - began, 1s);
+  ASSERT_TRUE(wait_for([&] { return first->has_value(); }));
+  expect_error(**first, Errc::unknown_outcome);
+  life->leader_link->first_use_takes = Nanos(0);
+  EXPECT_TRUE(produce(1, 1)) << "it was applied, and the log is there";
+}
+
+TEST_F(FirstUse, WhoComesMeanwhile_WaitsAndReadersFindNothing) {
+  const auto first = wait_for_the_entry();
+  life->leader_link->first_use_takes = Nanos(0);
+  const auto second = spawn(committing(1, 1));
+  settle(1s);
+  EXPECT_FALSE(second->has_value());
+  ASSERT_TRUE(wait_for([&] { return first->has_value() && second->has_value(); }, 10s));
+  EXPECT_TRUE(**second) << (**second).error().text();
+  EXPECT_EQ(opened(1)->log->hwm(), Offset(1));
+}
+
+TEST_F(FirstUse, WhatIsClosedMeanwhile_IsNotUsedOn) {
+  const auto first = wait_for_the_entry();
+  EXPECT_TRUE(work_on(1));
+  EXPECT_EQ(opened(1), nullptr);
+  ASSERT_TRUE(wait_for([&] { return first->has_value(); }));
+  expect_error(**first, Errc::unavailable);
+  life->leader_link->first_use_takes = Nanos(0);
+  EXPECT_TRUE(produce(1, 1));
+}
+
+TEST_F(FirstUse, DirectoryOfAnUnknownLife_StaysWhileThisNodeIsBehind) {
+  begin();
+  EXPECT_TRUE(produce(0, 1));
+  EXPECT_TRUE(work_on(0));
+  const datadir::Disk& disk = life->data->disks()[0];
+  ASSERT_TRUE(remove_tree(env.fs, datadir::topic_path(disk, "orders")));
+  ASSERT_TRUE(datadir::make_topic_directory(env.fs, disk, "orders", Incarnation(99)));
+  life->leader_link->reachable = false;
+  expect_error(run(committing(0, 1)), Errc::unavailable);
+  EXPECT_TRUE(exists(env.fs, datadir::topic_path(disk, "orders")).value());
+}
+
+// A copy that is left on another disk is none of its readers' business.
+TEST_F(FirstUse, WorkOnAnotherDisk_ClosesNothing) {
+  begin();
+  EXPECT_TRUE(produce(0, 1));
+  const auto open = opened();
+  ASSERT_NE(open, nullptr);
+  EXPECT_TRUE(work_on(0, "another"));
+  EXPECT_EQ(opened(), open);
+  EXPECT_TRUE(work_on(0, open->disk));
+  EXPECT_EQ(opened(), nullptr);
+}
+
+}  // namespace
+}  // namespace narad::storage

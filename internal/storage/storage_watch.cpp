@@ -1,0 +1,196 @@
+#include "internal/storage/storage_watch.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "pkg/base/text.h"
+#include "pkg/seglog/names.h"
+
+namespace narad::storage {
+
+struct StorageWatch::Probe {
+  TopicPartition id;
+  Assignment row;
+  std::string disk;       // id
+  std::string directory;  // empty: the node does not have that disk
+  std::shared_ptr<OpenPartition> open;
+  std::string active;  // of an open partition: its active segment
+};
+
+struct StorageWatch::Findings {
+  std::vector<FileStat> identities;
+  std::string data_dir_lost;
+  std::map<std::string, std::string> vanished_disks;
+  std::vector<bool> missing;  // by probe
+};
+
+namespace {
+
+constexpr std::uint64_t kChecksPerFullCheck = 5;
+constexpr std::size_t kNamedMax = 5;
+
+// Here and below only ENOENT counts. Other errors are reported by the writes that meet them.
+template <class T>
+bool is_absent(const Result<T>& result) {
+  return !result && result.error().code() == Errc::not_found;
+}
+
+// Asks twice: a listing can miss both the old and the new file while segments roll.
+bool has_no_file(FileSystem& fs, const std::string& directory, std::string_view suffix) {
+  const auto has_none = [&] {
+    const auto names = fs.list(directory);
+    if (!names) return is_absent(names);
+    return std::ranges::none_of(names.value(), [&](const auto& n) { return n.ends_with(suffix); });
+  };
+  const bool first = has_none();
+  return first && has_none();
+}
+
+std::string why_vanished(FileSystem& fs, const datadir::Disk& disk) {
+  const auto id = datadir::read_disk_id(fs, disk.path);
+  if (!is_absent(id) && (!id || id.value() == disk.id)) return {};
+  return cat(disk.path, " was removed, unmounted or replaced while the node was running");
+}
+
+// Fills `identities` the first time.
+std::string why_replaced(FileSystem& fs, const std::vector<std::string>& directories,
+                         std::vector<FileStat>& identities) {
+  for (std::size_t i = 0; i < directories.size(); ++i) {
+    const auto now = fs.stat(directories[i]);
+    if (!now && !is_absent(now)) return {};
+    if (now && i == identities.size()) identities.push_back(now.value());
+    if (!now || now.value().id != identities[i].id || now.value().volume != identities[i].volume) {
+      return cat(directories[i], " was removed or replaced while the node was running");
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+StorageWatch::StorageWatch(Env& env, const datadir::DataDir& data, Partitions& partitions,
+                           metastore::Proposer& metastore)
+    : env_(env), data_(data), partitions_(partitions), metastore_(metastore) {}
+
+std::vector<StorageWatch::Probe> StorageWatch::probes(bool closed_too) const {
+  std::vector<Probe> out;
+  metastore_.view()->topics.for_each([&](const metastore::TopicRowPtr& topic) {
+    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
+      const Assignment& row = topic->assignments[p];
+      if (!row.used || row.owner_node != data_.identity().node_id) continue;
+      Probe probe{{topic->topic.name, PartitionId(p)}, row, {}, {}, {}, {}};
+      probe.open = partitions_.find_open(probe.id);
+      if (!probe.open && !closed_too && !missing_.contains(probe.id)) continue;
+      if (const datadir::Disk* disk = data_.disk(row.owner_disk);
+          disk != nullptr && disk->missing.empty()) {
+        probe.disk = disk->id;
+        probe.directory = datadir::partition_path(*disk, probe.id);
+      }
+      if (probe.open) {
+        const Offset base = probe.open->log->view()->active.base;
+        probe.active = join_path(probe.open->directory, seglog::segment_name(base));
+      }
+      out.push_back(std::move(probe));
+    }
+  });
+  return out;
+}
+
+Task<void> StorageWatch::check(bool wal_open) {
+  std::vector<Probe> probed = probes(checks_++ % kChecksPerFullCheck == 0);
+  std::vector<std::pair<std::string, std::string>> paths;  // the job must own no partition
+  paths.reserve(probed.size());
+  for (const Probe& probe : probed) paths.emplace_back(probe.directory, probe.active);
+  auto look = [&fs = env_.fs, disks = data_.disks(), paths = std::move(paths), wal_open,
+               fixed = std::vector{data_.ingress_path(), data_.metastore_path()},
+               identities = identities_] {
+    Findings found{identities, {}, {}, {}};
+    for (const datadir::Disk& disk : disks) {
+      const std::string why = disk.missing.empty() ? why_vanished(fs, disk) : std::string();
+      if (!why.empty()) found.vanished_disks.emplace(disk.id, why);
+      if (&disk == &disks.front()) found.data_dir_lost = why;
+    }
+    if (found.data_dir_lost.empty())
+      found.data_dir_lost = why_replaced(fs, fixed, found.identities);
+    if (found.data_dir_lost.empty() && wal_open && has_no_file(fs, fixed.front(), ".wal")) {
+      found.data_dir_lost =
+          cat("the files in ", fixed.front(), " were removed while the node was running");
+    }
+    for (const auto& [directory, active] : paths) {
+      if (!active.empty()) {
+        found.missing.push_back(is_absent(fs.stat(active)));
+      } else {
+        found.missing.push_back(directory.empty() ||
+                                has_no_file(fs, directory, seglog::kSegmentSuffix));
+      }
+    }
+    return found;
+  };
+  Findings found = co_await blocking(env_, "storage watch", std::move(look));
+  co_await take(std::move(found), std::move(probed));
+}
+
+Task<void> StorageWatch::take(Findings found, std::vector<Probe> probed) {
+  identities_ = std::move(found.identities);
+  if (std::exchange(data_dir_lost_, found.data_dir_lost).empty() && !data_dir_lost_.empty()) {
+    NARAD_LOG_ERROR(env_.log, "the data directory is gone; this node accepts no messages",
+                    {"why", data_dir_lost_});
+  }
+  vanished_disks_ = std::move(found.vanished_disks);
+  partitions_.set_vanished_disks(vanished_disks_);
+  std::erase_if(missing_,
+                [this](const auto& item) { return !still_owns(item.first, item.second); });
+  for (std::size_t i = 0; i < probed.size(); ++i) {
+    const Probe& probe = probed[i];
+    // It may have been moved away or deleted while the job ran.
+    if (!still_owns(probe.id, probe.row)) continue;
+    if (!found.missing[i] && !vanished_disks_.contains(probe.disk)) {
+      missing_.erase(probe.id);
+      continue;
+    }
+    if (missing_.insert_or_assign(probe.id, probe.row).second) {
+      NARAD_LOG_ERROR(env_.log, "the files of a partition are missing; it answers 503",
+                      {"partition", to_string(probe.id)}, {"directory", probe.directory});
+    }
+    if (probe.open) co_await partitions_.close_vanished(probe.open);
+  }
+}
+
+bool StorageWatch::still_owns(const TopicPartition& id, const Assignment& row) const {
+  const metastore::ViewPtr view = metastore_.view();
+  const Assignment* now = view->assignment(id.topic, id.partition);
+  return now != nullptr && now->incarnation == row.incarnation &&
+         now->owner_node == row.owner_node && now->owner_disk == row.owner_disk &&
+         now->owned_by_move == row.owned_by_move;
+}
+
+std::vector<TopicPartition> StorageWatch::missing() const {
+  std::set<TopicPartition> ids;
+  for (const auto* list : {&missing_, &partitions_.failed_as_missing()}) {
+    for (const auto& [id, row] : *list) {
+      if (still_owns(id, row)) ids.insert(id);
+    }
+  }
+  return {ids.begin(), ids.end()};
+}
+
+std::vector<std::string> StorageWatch::troubles() const {
+  std::vector<std::string> out;
+  if (!data_dir_lost_.empty()) out.push_back("data directory: " + data_dir_lost_);
+  for (const auto& [id, why] : vanished_disks_) {
+    if (why != data_dir_lost_) out.push_back("disk: " + why);
+  }
+  const std::vector<TopicPartition> ids = missing();
+  if (ids.empty()) return out;
+  std::string names;
+  for (std::size_t i = 0; i < std::min(ids.size(), kNamedMax); ++i) {
+    names += cat(i == 0 ? "" : ", ", to_string(ids[i]));
+  }
+  if (ids.size() > kNamedMax) names += cat(" and ", ids.size() - kNamedMax, " more");
+  out.push_back(cat("data_missing: the files of ", ids.size() == 1 ? "partition " : "partitions ",
+                    names, " are gone"));
+  return out;
+}
+
+}  // namespace narad::storage

@@ -1,0 +1,50 @@
+#pragma once
+// Notices files that vanish under a running node: a removed or replaced data directory, an
+// unmounted disk, a deleted partition directory. Open files keep working after their names are
+// gone, so no write would fail, and the node would go on promising durability for data that a
+// restart cannot find. Lives on the node's loop.
+#include <string>
+#include <vector>
+
+#include "internal/storage/partitions.h"
+
+namespace narad::storage {
+
+class StorageWatch {
+ public:
+  static constexpr Nanos kInterval = std::chrono::seconds(3);
+
+  // References outlive this.
+  StorageWatch(Env& env, const datadir::DataDir& data, Partitions& partitions,
+               metastore::Proposer& metastore);
+
+  // One check. `wal_open`: the ingress WAL has been opened, so it must have a segment. The first
+  // call, and then every fifth, also looks at the partitions that are not open.
+  Task<void> check(bool wal_open);
+
+  // Why the data directory is no longer the one that the node started with; empty if it is.
+  const std::string& data_dir_lost() const { return data_dir_lost_; }
+  // The used partitions of this node whose files are missing, in order.
+  std::vector<TopicPartition> missing() const;
+  // One line for each kind of finding, for /readyz.
+  std::vector<std::string> troubles() const;
+
+ private:
+  struct Findings;
+  struct Probe;
+  std::vector<Probe> probes(bool closed_too) const;
+  bool still_owns(const TopicPartition& id, const Assignment& row) const;
+  Task<void> take(Findings found, std::vector<Probe> probed);
+
+  Env& env_;
+  const datadir::DataDir& data_;
+  Partitions& partitions_;
+  metastore::Proposer& metastore_;
+  std::vector<FileStat> identities_;  // of the WAL's and the metastore's directories, at the start
+  std::uint64_t checks_ = 0;
+  std::string data_dir_lost_;
+  std::map<std::string, std::string> vanished_disks_;  // by id: why
+  std::map<TopicPartition, Assignment> missing_;       // under that ownership
+};
+
+}  // namespace narad::storage

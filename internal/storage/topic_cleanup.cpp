@@ -1,0 +1,151 @@
+#include "internal/storage/topic_cleanup.h"
+
+#include <utility>
+
+#include "internal/datadir/quarantine.h"
+#include "pkg/base/assert.h"
+
+namespace narad::storage {
+namespace {
+
+constexpr Nanos kBarrierDeadline = std::chrono::seconds(5);
+constexpr Nanos kSweepRetry = std::chrono::seconds(1);
+constexpr Nanos kPurgeRetry = std::chrono::seconds(10);
+
+}  // namespace
+
+TopicCleanup::TopicCleanup(Env& env, const datadir::DataDir& data, metastore::Proposer& metastore)
+    : env_(env), data_(data), metastore_(metastore), first_sweep_ended_(env) {}
+
+Task<void> TopicCleanup::finish_removals() {
+  for (const datadir::Disk& disk : data_.disks()) {
+    if (!disk.missing.empty()) continue;
+    auto job = [&fs = env_.fs, disk] { return datadir::finish_deletes(fs, disk); };
+    if (auto done = co_await blocking(env_, "finish removals", std::move(job)); !done) {
+      NARAD_LOG_ERROR(env_.log, "deleted data could not be removed; the next start tries again",
+                      {"error", done.error()});
+    }
+  }
+}
+
+Task<Result<void>> TopicCleanup::find_directories() {
+  co_await finish_removals();
+  auto list = [&fs = env_.fs, disks = data_.disks()]() -> Result<std::vector<FoundDirectory>> {
+    std::vector<FoundDirectory> found;
+    for (const datadir::Disk& disk : disks) {
+      if (!disk.missing.empty()) continue;
+      NARAD_TRY(auto topics, datadir::list_topic_directories(fs, disk));
+      for (std::string& topic : topics) found.push_back({disk, std::move(topic)});
+    }
+    return found;
+  };
+  NARAD_CO_TRY(directories_, co_await blocking(env_, "directory search", std::move(list)));
+  auto find = [&fs = env_.fs, disks = data_.disks()] {
+    return datadir::find_quarantined(fs, disks);
+  };
+  const auto quarantined = co_await blocking(env_, "quarantine", std::move(find));
+  if (!quarantined) {
+    NARAD_LOG_WARN(env_.log, "the quarantine cannot be listed", {"error", quarantined.error()});
+    co_return ok();
+  }
+  for (const QuarantinedCopy& copy : quarantined.value()) {
+    NARAD_LOG_ERROR(env_.log,
+                    "a copy is in quarantine: Narad never removes it. See whether its records are "
+                    "wanted, bring them back, then remove it",
+                    {"path", copy.path}, {"bytes", copy.bytes}, {"why", copy.why});
+  }
+  co_return ok();
+}
+
+// Carries out deletions that the metastore holds, and quarantines directories of which it knows
+// neither the topic nor its deletion. Those are never removed, since an emptied or older metastore
+// must not take the data along. The state is read behind a barrier made after the directories were
+// found.
+Task<Result<void>> TopicCleanup::sweep(Partitions& partitions) {
+  Result<void> outcome = ok();
+  if (!directories_.empty()) {
+    NARAD_CO_TRY(co_await metastore_.barrier(kBarrierDeadline));
+  }
+  const std::vector<FoundDirectory> found = std::exchange(directories_, {});
+  for (const FoundDirectory& next : found) {
+    auto swept = co_await sweep_directory(partitions, next);
+    if (swept) continue;
+    outcome = swept.error();
+    directories_.push_back(next);
+  }
+  swept_once_ = true;
+  first_sweep_ended_.notify_all();
+  co_return outcome;
+}
+
+Task<Result<void>> TopicCleanup::sweep_directory(Partitions& partitions,
+                                                 const FoundDirectory& found) {
+  auto swept = co_await partitions.sweep_directory(found.disk, found.topic);
+  if (!swept && swept.error().code() == Errc::data_loss) {
+    // It waits for a person, and the other topics do not wait for that.
+    NARAD_LOG_ERROR(env_.log, "topic directory is damaged and stays as it is",
+                    {"topic", found.topic}, {"why", swept.error()});
+    co_return ok();
+  }
+  NARAD_CO_TRY(const std::string aside, std::move(swept));
+  if (!aside.empty()) {
+    NARAD_LOG_WARN(env_.log, "topic directory unknown to the metastore set aside", {"path", aside});
+  }
+  co_return ok();
+}
+
+Task<void> TopicCleanup::sweep_until_done(Partitions& partitions) {
+  for (std::string told;;) {
+    auto swept = co_await sweep(partitions);
+    if (swept) co_return;
+    if (std::exchange(told, swept.error().text()) != swept.error().text()) {
+      NARAD_LOG_INFO(env_.log, "start-up sweep waits", {"why", swept.error()});
+    }
+    co_await sleep_for(env_, kSweepRetry);
+  }
+}
+
+Task<void> TopicCleanup::wait_for_first_sweep() {
+  while (!swept_once_) co_await first_sweep_ended_.wait();
+}
+
+Task<void> TopicCleanup::purge_loop(Partitions& partitions) {
+  metastore::ViewPtr seen = metastore_.view();
+  std::vector<std::string> refused;
+  Nanos again{0};
+  for (;;) {
+    std::vector<std::string> deleted;
+    if (env_.clock.mono() >= again) deleted.swap(refused);
+    const metastore::ViewPtr now = metastore_.view();
+    seen->deleted.diff(now->deleted, [&](const auto* before, const auto* after) {
+      if (before == nullptr && after != nullptr) deleted.push_back(after->id);
+    });
+    seen = now;
+    for (const std::string& id : deleted) {
+      if (co_await purge(partitions, id)) continue;
+      if (refused.empty()) again = env_.clock.mono() + kPurgeRetry;
+      refused.push_back(id);
+    }
+    if (metastore_.view() != seen) continue;
+    if (refused.empty()) {
+      co_await metastore_.changed().wait();
+    } else {
+      (void)co_await metastore_.changed().wait_for(again - env_.clock.mono());
+    }
+  }
+}
+
+Task<bool> TopicCleanup::purge(Partitions& partitions, std::string deleted_id) {
+  const auto life = metastore::parse_deleted_id(deleted_id);
+  NARAD_ASSERT(life.has_value(), deleted_id);  // checked where it was read
+  const auto& [topic, incarnation] = *life;
+  // Proof: this node has applied the deletion of this very incarnation.
+  auto removed = co_await partitions.remove_topic(topic, incarnation);
+  if (!removed) {
+    NARAD_LOG_ERROR(env_.log, "data of a deleted topic not removed; trying again", {"topic", topic},
+                    {"error", removed.error()});
+  }
+  co_return removed.has_value();
+}
+
+}  // namespace narad::storage

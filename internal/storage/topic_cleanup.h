@@ -1,0 +1,49 @@
+#pragma once
+// Removes the directories of deleted topics, and quarantines directories of topics that the
+// metastore does not know. What a disk refuses is logged and tried again; it never keeps the node
+// from starting. Lives on the node's loop.
+#include <string>
+#include <vector>
+
+#include "internal/storage/partitions.h"
+
+namespace narad::storage {
+
+class TopicCleanup {
+ public:
+  // References outlive this.
+  TopicCleanup(Env& env, const datadir::DataDir& data, metastore::Proposer& metastore);
+
+  // At the start: finishes removals that a crash interrupted, names what is in quarantine, and
+  // notes which topic directories there are. Fails only if those cannot be listed.
+  Task<Result<void>> find_directories();
+  bool found_any() const { return !directories_.empty(); }
+
+  // One attempt to deal with each directory that was found and is not dealt with yet.
+  Task<Result<void>> sweep(Partitions& partitions);
+  Task<void> sweep_until_done(Partitions& partitions);
+  // Every directory has had its first attempt.
+  bool swept_once() const { return swept_once_; }
+  Task<void> wait_for_first_sweep();
+
+  // Removes the data of topics as their deletions are applied here. Runs until it is cancelled.
+  Task<void> purge_loop(Partitions& partitions);
+
+ private:
+  struct FoundDirectory {
+    datadir::Disk disk;
+    std::string topic;
+  };
+  Task<Result<void>> sweep_directory(Partitions& partitions, const FoundDirectory& found);
+  Task<bool> purge(Partitions& partitions, std::string deleted_id);
+  Task<void> finish_removals();
+
+  Env& env_;
+  const datadir::DataDir& data_;
+  metastore::Proposer& metastore_;
+  std::vector<FoundDirectory> directories_;  // not yet swept
+  bool swept_once_ = false;
+  Event first_sweep_ended_;
+};
+
+}  // namespace narad::storage

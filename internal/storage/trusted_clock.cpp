@@ -1,0 +1,111 @@
+#include "internal/storage/trusted_clock.h"
+
+#include <algorithm>
+
+namespace narad::storage {
+
+// A word that is earlier than what is known holds the clock back (agrees()), but is not learned:
+// the leader may have heard too few yet, and one of them may be behind.
+void TrustedClock::heard(Nanos steady, Nanos wall) {
+  word_ = wall - steady;
+  if (right_ && !own_ && *word_ <= *right_ + kApartMax) return;
+  right_ = word_;
+  own_ = false;
+  pause_ = Nanos(0);
+}
+
+void TrustedClock::recall(Reading now, const Memory& memory) {
+  misdated_ = memory.misdated;
+  doubted_ = memory.doubted;
+  before_ = seen_ = memory.seen - now.steady;
+  if (memory.right == Nanos(0)) return;
+  right_ = memory.right - now.steady;
+  pause_ = kPauseMax;
+}
+
+void TrustedClock::believe(Reading now) {
+  right_ = now.wall - now.steady;
+  own_ = !word_;
+  pause_ = Nanos(0);
+}
+
+bool TrustedClock::agrees(Nanos ahead, bool alone) const {
+  if (!right_ || ahead < *right_ - kApartMax || ahead > *right_ + kApartMax + pause_) return false;
+  return alone || (word_ && ahead <= *word_ + kApartMax);
+}
+
+bool TrustedClock::look(Reading now, bool alone) {
+  const Nanos ahead = now.wall - now.steady;
+  const Nanos passed = looked_ ? now.steady - *looked_ : Nanos(0);
+  looked_ = now.steady;
+  if (alone) word_.reset();
+  if (agrees(ahead, alone)) {
+    if (!alone) {
+      right_ = word_;
+      pause_ = Nanos(0);
+    } else if (pause_ > Nanos(0)) {
+      believe(now);  // for so long it was off
+    }
+    trust(now);
+    return true;
+  }
+  if (trusted_) lowest_ = seen_;
+  trusted_ = false;
+  lowest_ = std::min(lowest_.value_or(ahead), ahead);
+  if (right_ && ahead < *right_ - kApartMax) {
+    // Known at once: the next life may start with a clock that is right.
+    misdated_ = {*right_ + now.steady, std::max(*right_ - ahead, misdated_.by)};
+  }
+  const bool enough = waited(ahead, passed);
+  seen_ = ahead;
+  const bool others_agree = word_ && ahead >= *word_ - kApartMax && ahead <= *word_ + kApartMax;
+  if (!enough || !(alone || others_agree)) return false;
+  believe(now);
+  trust(now);
+  return true;
+}
+
+bool TrustedClock::vouches(Reading now) const {
+  const Nanos ahead = now.wall - now.steady;
+  return doubted_ >= kDoubtMax || (right_ && ahead <= *right_ + kApartMax + pause_);
+}
+
+void TrustedClock::forget(Nanos wall, Nanos longest) {
+  if (wall - misdated_.until > std::min(longest, kKeptMax)) misdated_ = {};
+}
+
+void TrustedClock::trust(Reading now) {
+  const Nanos ahead = now.wall - now.steady;
+  Nanos lowest = lowest_.value_or(ahead);
+  // Nobody could say whether it was off for so long, or its clock was behind in its last life.
+  if (doubted_ >= kDoubtMax && before_) lowest = std::min(lowest, *before_);
+  const Nanos behind = ahead - lowest;
+  if (behind > kApartMax) misdated_ = {now.wall, std::max(behind, misdated_.by)};
+  // What counted as right may have been ahead.
+  misdated_.until = std::min(misdated_.until, now.wall);
+  lowest_.reset();
+  before_.reset();
+  seen_ = ahead;
+  doubted_ = Nanos(0);
+  trusted_ = true;
+}
+
+// Pauses that the steady clock does not count (of a virtual machine, or between two lives) make the
+// wall clock step forwards by hours, every day perhaps. Only what is no such pause begins the time
+// anew.
+bool TrustedClock::waited(Nanos ahead, Nanos passed) {
+  const bool anew = seen_ && (ahead < *seen_ - kApartMax || ahead > *seen_ + kDoubtMax);
+  doubted_ = anew ? Nanos(0) : doubted_ + passed;
+  return doubted_ >= kDoubtMax;
+}
+
+std::optional<Nanos> TrustedClock::right(Nanos steady) const {
+  if (!right_) return std::nullopt;
+  return *right_ + steady;
+}
+
+TrustedClock::Memory TrustedClock::memory(Reading now) const {
+  return {right(now.steady).value_or(Nanos(0)), now.wall, doubted_, misdated_};
+}
+
+}  // namespace narad::storage
