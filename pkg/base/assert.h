@@ -1,7 +1,8 @@
 #pragma once
-// Assertions that stay on in release builds. They state what only a bug in Narad can break; bad
-// input and bad disks are errors (result.h), never asserts. A failed one prints the expression,
-// the place and a text, and aborts the process (exit status 134 under a shell).
+// Assertions that stay enabled in release builds. Use them for conditions that only a bug in Narad
+// can violate; bad input and disk failures are reported as errors (result.h). A failed assertion
+// prints the expression, its source location and an optional text, and aborts the process (exit
+// status 134 under a shell).
 #include <string_view>
 
 namespace narad {

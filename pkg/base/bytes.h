@@ -1,8 +1,9 @@
 #pragma once
-// Bytes, views of bytes, and bounded little-endian reading and writing of them.
+// Byte buffers and views, with a bounds-checked little-endian reader and a matching writer.
 //
-// ByteReader never reads past its view: after the first short read it stays failed, answers zeros,
-// and `ok()` is false; parsers check once at the end (or before using a length as a size).
+// ByteReader never reads past the end of its view. After the first short read, `ok()` stays false
+// and every read returns zero, so a parser only has to check once at the end (and before it uses a
+// decoded length as a size).
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -55,7 +56,7 @@ class ByteReader {
   std::uint64_t u64() { return number<std::uint64_t>(); }
   // Unsigned LEB128 of at most 10 bytes; a longer or overflowing one fails.
   std::uint64_t varint();
-  // The next `n` bytes, or an empty view and failure if fewer remain.
+  // Returns the next `n` bytes. If fewer remain, fails the reader and returns an empty view.
   ByteView bytes(std::uint64_t n);
   void fail() { ok_ = false; }
 
@@ -95,7 +96,7 @@ class ByteWriter {
   Bytes& out_;
 };
 
-// How many bytes `v` takes as LEB128 (1 to 10).
+// Returns the size of `v` in LEB128 encoding (1 to 10 bytes).
 std::size_t varint_size(std::uint64_t v);
 
 }  // namespace narad

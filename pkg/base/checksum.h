@@ -1,7 +1,7 @@
 #pragma once
-// XXH3-64, the checksum of every Narad format, always seeded with what the bytes belong to (the log
-// id in segments, the origin in the ingress WAL) so that bytes of one thing never verify as
-// another.
+// Checksums and hashes. Narad's formats use XXH3-64, seeded with the identity of the data's owner
+// (the log id in segments, the origin in the ingress WAL), so that bytes from one log do not verify
+// as part of another.
 #include <cstdint>
 
 #include "pkg/base/bytes.h"
@@ -9,12 +9,13 @@
 namespace narad {
 
 std::uint64_t xxh3(ByteView bytes, std::uint64_t seed);
-// The low 32 bits of the same.
+// Returns the low 32 bits of xxh3().
 inline std::uint32_t xxh3_low(ByteView bytes, std::uint64_t seed) {
   return static_cast<std::uint32_t>(xxh3(bytes, seed));
 }
 
-// 32-bit FNV-1a: the key-to-partition hash of the wire contract (http-api 2.3).
+// 32-bit FNV-1a, the hash that maps a message key to a partition. Clients can observe the mapping,
+// so it must not change.
 std::uint32_t fnv1a32(std::string_view bytes);
 
 }  // namespace narad

@@ -1,6 +1,7 @@
 #pragma once
-// Distinct types for numbers that must not mix. Explicit construction, comparison within a kind,
-// and the few arithmetic steps that make sense for a position (next, difference, advance).
+// Strongly typed integers, so that an offset cannot be passed where a sequence number or a Raft
+// index is expected. Construction is explicit, only values of the same type can be compared, and
+// arithmetic is limited to the operations that a position needs.
 #include <compare>
 #include <cstdint>
 #include <functional>
@@ -16,8 +17,8 @@ class StrongNumber {
   constexpr explicit StrongNumber(Rep value) : value_(value) {}
   constexpr Rep value() const { return value_; }
   friend constexpr auto operator<=>(StrongNumber, StrongNumber) = default;
-  // The position `n` further on, and the distance between two positions (REQUIRES later >=
-  // earlier).
+  // plus() advances by `n`; minus() returns the distance from `earlier`.
+  // REQUIRES for minus(): *this >= earlier.
   constexpr StrongNumber plus(Rep n) const { return StrongNumber(static_cast<Rep>(value_ + n)); }
   constexpr Rep minus(StrongNumber earlier) const {
     return static_cast<Rep>(value_ - earlier.value_);
@@ -34,13 +35,14 @@ using PartitionId = StrongNumber<struct PartitionTag, std::uint32_t>;  // index 
 using Sequence = StrongNumber<struct SequenceTag>;        // position in an ingress WAL, from 1
 using OriginId = StrongNumber<struct OriginTag>;          // epoch of an ingress WAL; 0 = none
 using LogId = StrongNumber<struct LogIdTag>;              // random identity of one partition log
-using Incarnation = StrongNumber<struct IncarnationTag>;  // one life of a topic name
+using Incarnation = StrongNumber<struct IncarnationTag>;  // differs when a topic is re-created
 using RaftIndex = StrongNumber<struct RaftIndexTag>;      // position in the Raft log
 
 // Wall-clock time in milliseconds since the Unix epoch.
 using UnixMillis = StrongNumber<struct UnixMillisTag, std::int64_t>;
 
-// 16 lower-case hex digits: how digests, nonces, epochs and incarnations appear in JSON and files.
+// Returns 16 lower-case hex digits, the form in which digests, nonces, epochs and incarnations
+// appear in JSON and in files.
 std::string to_hex16(std::uint64_t value);
 
 }  // namespace narad

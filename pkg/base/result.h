@@ -1,14 +1,14 @@
 #pragma once
-// Result<T>: a value or an Error, [[nodiscard]]. `Result<>` carries no value; return `ok()`.
-// Looking at the wrong side of a result ends the process (policy::terminate).
+// Result<T> holds either a value or an Error, and is [[nodiscard]]. `Result<>` has no value; return
+// `ok()` for success. Calling value() on an error, or error() on a value, terminates the process.
 //
 //   Result<int> twice(std::string_view s) {
-//     NARAD_TRY(auto n, parse(s));      // passes the error up
+//     NARAD_TRY(auto n, parse(s));      // returns the error to the caller
 //     return 2 * n;
 //   }
 //
-// Each expands to several statements: always inside braces. NARAD_CO_TRY is the same inside a
-// coroutine. Cost: about 0.3 s of compile time a file.
+// NARAD_CO_TRY is the equivalent for coroutines. Both macros expand to several statements, so
+// always use them inside braces. This header adds about 0.3 s of compile time to each file.
 #include <boost/outcome/basic_result.hpp>
 #include <boost/outcome/policy/terminate.hpp>
 #include <boost/outcome/try.hpp>

@@ -1,11 +1,12 @@
 #pragma once
-// Text of any length where there is room for some of it only.
+// Truncation of UTF-8 text, for fields and messages with a size limit.
 #include <string>
 #include <string_view>
 
 namespace narad {
 
-// At most `bytes_max` bytes of it, cut between characters, and then `mark` if anything was cut.
+// Returns at most `bytes_max` bytes of `text`, cut at a character boundary. If anything was cut,
+// `mark` is appended; it does not count towards the limit.
 inline std::string shortened(std::string_view text, std::size_t bytes_max,
                              std::string_view mark = {}) {
   if (text.size() <= bytes_max) return std::string(text);

@@ -94,7 +94,7 @@ std::optional<Bytes> parse_base64(std::string_view text) {
 }
 
 namespace {
-// The length of the well-formed sequence at `p`, or 0.
+// Returns the length of the well-formed UTF-8 sequence at `p`, or 0.
 std::size_t utf8_sequence(const unsigned char* p, const unsigned char* end) {
   const unsigned c = *p;
   if (c < 0x80) return 1;
@@ -118,8 +118,9 @@ std::size_t utf8_sequence(const unsigned char* p, const unsigned char* end) {
   return extra + 1;
 }
 
-// Texts are mostly plain, so they are looked at eight bytes at a time. A byte of these is not 0 if
-// the same byte of `word` is of that kind; the lowest such byte is always right.
+// Most text is plain ASCII, so it is scanned eight bytes at a time. These helpers return a mask
+// with a non-zero byte wherever `word` has a matching byte. The lowest non-zero byte is always a
+// true match.
 constexpr std::uint64_t kOnes = 0x0101010101010101ull;
 constexpr std::uint64_t kHighs = 0x80 * kOnes;
 std::uint64_t bytes_below(std::uint64_t word, std::uint64_t limit) {
@@ -129,7 +130,7 @@ std::uint64_t bytes_equal(std::uint64_t word, char c) {
   return bytes_below(word ^ static_cast<unsigned char>(c) * kOnes, 1);
 }
 
-// Skips words of ASCII; with `in_json`, of ASCII that a JSON string holds as it is.
+// Skips ASCII eight bytes at a time. With `in_json`, also stops at characters that need escaping.
 template <bool in_json>
 const unsigned char* skip_plain(const unsigned char* p, const unsigned char* end) {
   for (; end - p >= 8; p += 8) {

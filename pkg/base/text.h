@@ -1,6 +1,6 @@
 #pragma once
-// Small pure text helpers: concatenation, hex, base64, UTF-8, sizes, and the Go duration grammar of
-// the wire contract (http-api 1.10).
+// Pure text helpers: concatenation, hex, base64, UTF-8, byte sizes, timestamps, and durations in
+// the Go syntax that the HTTP API accepts.
 #include <charconv>
 #include <chrono>
 #include <cstdint>
@@ -39,20 +39,20 @@ std::string cat(const Parts&... parts) {
 
 // Lower-case hex, two digits a byte.
 std::string to_hex(ByteView bytes);
-// Exactly 16 hex digits (either case), or nothing.
+// Parses exactly 16 hex digits of either case. Returns nullopt for any other input.
 std::optional<std::uint64_t> parse_hex16(std::string_view text);
 
 // Standard padded base64 (RFC 4648, section 4). Decoding is strict: padding required, no spaces.
 std::string to_base64(ByteView bytes);
 std::optional<Bytes> parse_base64(std::string_view text);
 
-// Well-formed UTF-8 as Unicode defines it (no surrogates, no overlong forms, at most U+10FFFF).
+// Returns whether `text` is well-formed UTF-8 (no surrogates or overlong forms, at most U+10FFFF).
 bool is_utf8(std::string_view text);
 
 // Appends `text` as a JSON string, quotes included. Bytes that are not UTF-8 become U+FFFD.
 void append_json_string(std::string& out, std::string_view text);
 
-// A decimal integer that is the whole text; sign allowed for signed types only.
+// Parses all of `text` as a decimal integer. A minus sign is allowed only for signed types.
 template <class T>
 std::optional<T> parse_number(std::string_view text) {
   T value{};
@@ -63,16 +63,17 @@ std::optional<T> parse_number(std::string_view text) {
 
 using Nanos = std::chrono::nanoseconds;
 
-// Go's time.ParseDuration: optional sign, then decimal-number-with-unit groups ("1h30m", "1.5s",
-// "-2us"), units ns us µs ms s m h; plain "0" allowed. invalid_argument otherwise or on overflow.
+// Parses a duration like Go's time.ParseDuration: an optional sign, then one or more decimal
+// numbers with units ("1h30m", "1.5s", "-2us"). The units are ns, us, µs, ms, s, m and h; a plain
+// "0" needs none. Returns invalid_argument for any other input and on overflow.
 Result<Nanos> parse_duration(std::string_view text);
-// Go's Duration.String: "168h0m0s", "1.5s", "0s".
+// Formats like Go's Duration.String: "168h0m0s", "1.5s", "0s".
 std::string format_duration(Nanos duration);
-// "512 B", "1.5 KiB", "64.0 MiB".
+// Formats a size with binary units: "512 B", "1.5 KiB", "64.0 MiB".
 std::string format_bytes(std::uint64_t bytes);
-// A byte size: digits with an optional unit (B, KB/KiB, MB/MiB, GB/GiB, TB/TiB; decimal K = 1000).
+// Parses a size: digits with an optional unit (B, KB/KiB, MB/MiB, GB/GiB, TB/TiB; KB is 1000).
 Result<std::uint64_t> parse_bytes(std::string_view text);
-// "2026-01-02T03:04:05.678Z".
+// Formats a time in UTC with milliseconds: "2026-01-02T03:04:05.678Z".
 std::string format_rfc3339(UnixMillis time);
 
 }  // namespace narad

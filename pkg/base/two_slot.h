@@ -1,11 +1,17 @@
 #pragma once
-// The two-slot codec shared by `hwm`, `checkpoint` and fan-out cursors: two 512-byte slots written
-// alternately, each {magic u32, version u32, sequence u64, value bytes, checksum u64}, so that a
-// torn write of one slot never costs the last good value (storage.md, "HWM file"). Pure.
+// A file format for a small value that is updated in place and must survive a torn write. It is
+// used for `hwm` files, the `checkpoint` file and fan-out cursors. This header only encodes and
+// decodes; the caller does the I/O.
 //
-// Usage: decode() what the file holds; to store, write encode(sequence + 1, …) at slot_offset() of
-// that sequence, then sync. Slots are one sector each: a torn write damages at most the slot
-// written.
+// The file has two 512-byte slots, which are written alternately. Each slot holds:
+//
+//   magic u32, version u32, sequence u64, length u32, value, zero padding, checksum u64
+//
+// A slot fills one sector, so a torn write damages at most the slot being written, and the other
+// slot still holds the previous value.
+//
+// To load the value, decode() the file's contents. To store a new one, encode() it with the next
+// sequence number, write it at slot_offset() of that number, and sync.
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -23,18 +29,20 @@ struct Slot {
   Bytes value;
 };
 
-// Where the slot of `sequence` lies in the file: even sequences first, odd second.
+// Returns the file offset of the slot for `sequence`: even numbers use the first, odd the second.
 inline std::uint64_t slot_offset(std::uint64_t sequence) { return (sequence & 1) * kSlotBytes; }
 
-// One slot's 512 bytes. REQUIRES: value.size() <= kValueBytesMax. `seed` binds the slot to its
-// owner.
+// Encodes one slot. `seed` seeds the checksum, which binds the slot to its owner.
+// REQUIRES: value.size() <= kValueBytesMax.
 std::array<std::byte, kSlotBytes> encode(std::uint32_t magic, std::uint64_t seed,
                                          std::uint64_t sequence, ByteView value);
 
-// The newest slot that verifies. Bytes past two slots are ignored; missing bytes count as damaged.
+// Returns the valid slot with the highest sequence number, or nullopt if neither is valid. An
+// incomplete slot is invalid. Bytes after the second slot are ignored.
 std::optional<Slot> decode(ByteView file, std::uint32_t magic, std::uint64_t seed);
 
-// True if a slot carries `magic` but a version this release does not know (refuse, do not modify).
+// Returns true if a slot has `magic` and a newer version than this release supports. The caller
+// must then refuse the file and leave it unmodified.
 bool unknown_version(ByteView file, std::uint32_t magic);
 
 }  // namespace narad::two_slot

@@ -1,5 +1,6 @@
 #pragma once
-// A move-only callable of no arguments, called at most once (std::move_only_function is C++23).
+// UniqueFunction is a move-only callable that takes no arguments and is called at most once. It
+// stands in for std::move_only_function, which requires C++23.
 #include <memory>
 #include <type_traits>
 #include <utility>
