@@ -1,15 +1,19 @@
 #pragma once
-// Request bodies of the API (http-api 1.0): exactly one value; unknown fields refused; names match
-// without regard to ASCII case; of duplicates the last wins; integers strict (no fraction, no
-// exponent, no quotes, in range); null leaves a field as it is (an optional becomes empty), and a
-// null body leaves all of them.
+// Decodes the JSON request bodies of the HTTP API into structs. The rules are the same for every
+// route:
+//
+//  - The body is exactly one value, and unknown fields are rejected.
+//  - Field names are matched without regard to ASCII case. If a name repeats, the last one wins.
+//  - Integers must be in range and have no fraction, exponent or quotes.
+//  - null leaves a field unchanged (an optional becomes empty). A null body acts as an empty
+//  object.
 //
 //   NARAD_TRY(auto body, json::parse_body(std::move(text)));
 //   CreateTopic out;
 //   json::Decoder d(body.root());
 //   d.field("name", out.name).field("partitions", out.partitions).raw("schema", out.schema);
 //   d.each("grants", [&](json::Value v) { return decode_grant(v, out.grants.emplace_back()); });
-//   NARAD_TRY(d.finish());   // invalid_argument, "invalid json: …"; nothing of `out` counts then
+//   NARAD_TRY(d.finish());   // on error, discard `out`: it may be partly filled
 #include <concepts>
 #include <cstdint>
 #include <functional>
@@ -23,12 +27,12 @@
 
 namespace narad::json {
 
-// One value of depth at most kBodyDepthMax. Errors begin with "invalid json: ".
+// Parses one value nested at most kBodyDepthMax deep. Error texts begin with "invalid json: ".
 Result<Document> parse_body(std::string text);
 
 class Decoder {
  public:
-  // `where` names the object in errors of nested ones ("grants[0]"); empty for the body itself.
+  // `where` is the path of a nested object for error messages ("grants[0]"); empty for the body.
   explicit Decoder(Value object, std::string where = {});
 
   Decoder& field(std::string_view name, std::string& out);
@@ -41,7 +45,7 @@ class Decoder {
     out = static_cast<T>(wide);
     return *this;
   }
-  // Empty if absent or null.
+  // Resets `out` if the field is absent or null.
   template <class T>
   Decoder& field(std::string_view name, std::optional<T>& out) {
     out.reset();
@@ -50,15 +54,16 @@ class Decoder {
     field(name, out.emplace());
     return *this;
   }
-  // The text of the value as it stands, "null" included; empty if absent.
+  // Stores the value's original text, even if it is "null". Resets `out` if the field is absent.
   Decoder& raw(std::string_view name, std::optional<std::string>& out);
-  // Calls `item` for each element of an array (absent or null: none). Its error is kept, with the
-  // place in front.
+  // Calls `item` for each element of an array, unless the field is absent or null. An error from
+  // `item` is recorded unchanged for finish().
   Decoder& each(std::string_view name, const std::function<Result<void>(Value)>& item);
-  // Calls `item` with the value unless absent or null.
+  // Calls `item` with a nested object, unless the field is absent or null.
   Decoder& object(std::string_view name, const std::function<Result<void>(Value)>& item);
 
-  // The first problem met, then the first unknown field; invalid_argument, "invalid json: …".
+  // Returns the first recorded error or, if there is none, an error for the first unknown field.
+  // The decoder's own errors are invalid_argument and begin with "invalid json: ".
   Result<void> finish();
 
  private:
@@ -74,7 +79,7 @@ class Decoder {
                : static_cast<std::int64_t>(std::numeric_limits<T>::max());
   }
   void integer(std::string_view name, std::int64_t& out, std::int64_t low, std::int64_t high);
-  // Marks every member of that name as known; answers the last one.
+  // Marks every member with that name as known, and returns the last one.
   std::optional<Value> claim(std::string_view name);
   // Calls `take` for each member of that name that is not null, in order.
   void each_value(std::string_view name, Kind wanted, const std::function<void(Value)>& take);

@@ -57,7 +57,7 @@ void append_utf8(std::string& out, std::uint32_t c) {
   }
 }
 
-// A number or a word ends before one of these.
+// Characters that end a number or a literal (true, false, null).
 bool ends_scalar(char c) {
   return c == ',' || c == ']' || c == '}' || c == ' ' || c == '\n' || c == '\t' || c == '\r';
 }
@@ -127,8 +127,8 @@ std::string_view describe(Kind kind) {
   return "?";
 }
 
-// Walks text that check() accepted. In valid JSON commas, colons and white space carry nothing that
-// the brackets and the order of tokens do not.
+// Builds the tree from text that check() accepted. Because the text is valid, commas, colons and
+// white space can be skipped: the brackets and the order of tokens determine the structure.
 class TreeBuilder {
  public:
   template <class Tree>
@@ -140,7 +140,7 @@ class TreeBuilder {
     std::vector<Open> open;
     std::vector<std::uint32_t> children;  // of all open values; names count as children of objects
     const std::string& s = t.text;
-    // At most: those within strings count too. What is not used is never touched.
+    // An upper bound, since characters inside strings count too. Unused capacity is never touched.
     std::size_t values = 1;
     for (char c : s) values += c == ',' || c == ':' || c == '[' || c == '{' ? 1 : 0;
     t.nodes.reserve(values + 1);
@@ -288,7 +288,7 @@ std::optional<double> Value::as_double() const {
   NARAD_ASSERT(is(Kind::number));
   const std::string_view s = raw();
   double value = 0;
-  // Most numbers are short whole ones, which a double holds exactly.
+  // Fast path: most numbers are short integers, which a double holds exactly.
   if (s.size() <= 15 && s.front() != '-') {
     std::uint64_t whole = 0;
     std::size_t i = 0;
@@ -375,7 +375,7 @@ std::optional<Value> Value::find(std::string_view name) const {
 
 namespace {
 
-// How many of `size` children, in ascending order of ids, begin at or before `id`.
+// Returns how many of `size` children, sorted by id, begin at or before `id`.
 template <class IdOf>
 std::size_t count_up_to(std::size_t size, std::uint32_t id, IdOf id_of) {
   std::size_t low = 0;
@@ -419,7 +419,7 @@ std::string pointer_to(Value root, std::uint32_t id) {
     } else {
       const std::size_t n =
           count_up_to(at.size(), id, [&](std::size_t i) { return at.member(i).value.id(); });
-      // Past the last member that begins before it lies only the name of the next.
+      // An id beyond the last member that begins before it can only be the next member's name.
       if (n == 0) break;
       const Member m = at.member(n - 1);
       if (n < at.size() && id + 1 == at.member(n).value.id()) break;

@@ -1,9 +1,9 @@
 #pragma once
-// A parsed JSON text: an immutable tree that remembers how each value was spelled.
+// Document is a parsed JSON text: an immutable tree that preserves how each value was written.
 //
-// Unlike a general DOM it keeps the raw text of every value (schemas are compared byte for byte),
-// the spelling of numbers (an integer field refuses 3.0), the order of members and their
-// duplicates. Built without recursion; nesting is bounded by the caller.
+// Unlike a general-purpose DOM, it keeps the raw text of every value (schemas are compared byte for
+// byte), the spelling of numbers (an integer field rejects 3.0), the order of members, and
+// duplicate members. The tree is built without recursion, and the caller limits the nesting depth.
 //
 // Lifetime: a Value points into its Document and is valid as long as the Document lives (moving the
 // Document is fine). Thread-safe for reading.
@@ -18,7 +18,7 @@
 namespace narad::json {
 
 enum class Kind : std::uint8_t { null, boolean, number, string, array, object };
-// "null", "a boolean", "a number", "a string", "an array", "an object".
+// Returns "null", "a boolean", "a number", "a string", "an array" or "an object".
 std::string_view describe(Kind kind);
 
 class Value;
@@ -26,7 +26,8 @@ struct Member;
 
 class Document {
  public:
-  // One value, as json::check() defines it. invalid_argument if it is none; too_large above 1 GiB.
+  // Parses one value. Returns invalid_argument if json::check() rejects the text, and too_large if
+  // it exceeds 1 GiB.
   static Result<Document> parse(std::string text, std::size_t depth_max);
 
   Document(Document&&) noexcept;
@@ -47,27 +48,28 @@ class Value {
  public:
   Kind kind() const;
   bool is(Kind k) const { return kind() == k; }
-  // The value as it stands in the text, without the white space around it.
+  // Returns the value's original text, without surrounding white space.
   std::string_view raw() const;
-  // Identity within the document: equal ids, same value. They grow in the order of the text, so
-  // what lies within a value has ids above its own and below those of whatever follows it.
+  // Returns an id that is unique within the document. Ids increase in text order, so the ids of a
+  // value's descendants lie between its own id and the id of the next value after it.
   std::uint32_t id() const { return node_; }
 
   bool as_bool() const;                // REQUIRES a boolean
   std::string_view as_string() const;  // unescaped UTF-8; REQUIRES a string
-  // The exact integer; nothing if it has a fraction or an exponent or does not fit. REQUIRES a
-  // number.
+  // Return the exact integer, or nullopt if the number has a fraction or an exponent or does not
+  // fit. REQUIRES a number.
   std::optional<std::int64_t> as_int64() const;
   std::optional<std::uint64_t> as_uint64() const;
-  // The nearest double; nothing if its magnitude is beyond every finite double. REQUIRES a number.
+  // Returns the nearest double, or nullopt if the number overflows a double. REQUIRES a number.
   std::optional<double> as_double() const;
 
-  // Elements of an array, or members of an object counting duplicates. 0 for all else.
+  // Returns the number of array elements or object members (including duplicates); 0 for scalars.
   std::size_t size() const;
   Value element(std::size_t i) const;  // REQUIRES an array, i < size()
   Member member(std::size_t i) const;  // in the order of the text; REQUIRES an object, i < size()
 
-  // Members by name: of duplicates only the last counts. REQUIRES an object.
+  // Access to members by name. If a name repeats, only its last member is visible. REQUIRES an
+  // object.
   std::optional<Value> find(std::string_view name) const;
   std::size_t unique_size() const;
   Member unique_member(std::size_t i) const;  // sorted by name bytewise; i < unique_size()
@@ -85,8 +87,8 @@ struct Member {
   Value value;
 };
 
-// The JSON pointer (RFC 6901) from `root` to the value with this id; that of the object for the id
-// of a name. REQUIRES: `id` is within `root`.
+// Returns the JSON pointer (RFC 6901) from `root` to the value with this id. For the id of a member
+// name, returns the pointer to the enclosing object. REQUIRES: `id` is within `root`.
 std::string pointer_to(Value root, std::uint32_t id);
 
 }  // namespace narad::json

@@ -79,7 +79,7 @@ Result<void> check(std::string_view text, std::size_t depth_max) {
 }
 
 bool is_payload(std::string_view text) {
-  // Most that is no JSON shows it at once, and an error with its text costs more than the rest.
+  // Fast path: most non-JSON fails at its first byte, and building an Error costs far more.
   const std::size_t first = text.find_first_not_of(" \t\n\r");
   if (first == std::string_view::npos) return false;
   if (std::string_view("{[\"-0123456789tfn").find(text[first]) == std::string_view::npos)

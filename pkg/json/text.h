@@ -1,6 +1,6 @@
 #pragma once
-// JSON as text: is it valid, quote a string, re-indent, compact. Pure; no allocation surprises:
-// output is at most a small multiple of the input, nesting is bounded.
+// Pure functions on JSON text that do not build a tree: validation, string quoting, pretty-printing
+// and compaction. Nesting depth is limited, which also bounds the size of the output.
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -10,27 +10,29 @@
 
 namespace narad::json {
 
-// Nesting that a payload may have and still count as JSON (decisions.md, "Boost.JSON's limits").
+// The deepest nesting at which a message payload is still treated as JSON. The limit bounds the
+// stack use of Boost's recursive parser.
 inline constexpr std::size_t kPayloadDepthMax = 1000;
-// Nesting allowed in a request body of the API.
+// The deepest nesting allowed in a request body of the API.
 inline constexpr std::size_t kBodyDepthMax = 64;
 
-// Checks that `text` is exactly one JSON value, white space around it allowed, UTF-8 throughout.
-// Escapes of lone surrogates and exponents that no integer holds are refused. invalid_argument says
-// what is wrong and at which byte.
+// Checks that `text` is valid UTF-8 and holds exactly one JSON value, optionally surrounded by
+// white space. Escaped lone surrogates and exponents that overflow an integer are rejected. Returns
+// invalid_argument with the problem and its byte offset.
 Result<void> check(std::string_view text, std::size_t depth_max);
 
-// True if a payload is spliced into an answer as it is: check(text, kPayloadDepthMax).
+// Returns whether a payload can be embedded verbatim in a JSON response, that is, whether
+// check(text, kPayloadDepthMax) succeeds.
 bool is_payload(std::string_view text);
 
-// `text` as a JSON string with its quotes (append_json_string of pkg/base/text.h).
+// Returns `text` as a quoted JSON string. See append_json_string() in pkg/base/text.h.
 std::string quote(std::string_view text);
 
-// The same value with two-space indent, `"key": value`, `{}` and `[]` when empty, no newline at the
-// end; key order, duplicates and the spelling of strings and numbers are kept. Nothing if `text` is
-// not valid JSON of depth kPayloadDepthMax.
+// Reformats `text` with two-space indentation, `"key": value`, `{}` and `[]` for empty containers,
+// and no final newline. Key order, duplicates and the spelling of strings and numbers are
+// preserved. Returns nullopt if `text` is not valid JSON or is nested deeper than kPayloadDepthMax.
 std::optional<std::string> pretty(std::string_view text);
-// The same value without white space outside strings. Nothing if `text` is not valid JSON.
+// Removes all white space outside strings. Returns nullopt if `text` is not valid JSON.
 std::optional<std::string> compact(std::string_view text);
 
 }  // namespace narad::json

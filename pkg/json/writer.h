@@ -1,6 +1,6 @@
 #pragma once
-// Writes compact JSON into a string, members in the order of the calls. Misuse (a member outside an
-// object, an unclosed bracket at take()) is a bug and asserts.
+// Writer builds compact JSON in a string, with members in call order. Misuse, such as a member
+// outside an object or an unclosed bracket at take(), is a bug and fails an assertion.
 //
 //   json::Writer w;
 //   w.begin_object().member("name", t.name).member("partitions", n);
@@ -25,7 +25,7 @@ class Writer {
   Writer& end_object() { return close('}'); }
   Writer& begin_array() { return open('['); }
   Writer& end_array() { return close(']'); }
-  // The name of the member whose value follows.
+  // Writes a member name. The next call must write its value.
   Writer& key(std::string_view name);
 
   Writer& value(std::string_view text);
@@ -47,7 +47,7 @@ class Writer {
     return value(v.value());
   }
   Writer& null() { return raw("null"); }
-  // Text that already is one valid JSON value, spliced in as it is.
+  // Inserts `json` verbatim. It must be exactly one valid JSON value.
   Writer& raw(std::string_view json);
 
   template <class T>
@@ -56,13 +56,13 @@ class Writer {
     return value(v);
   }
 
-  // The text written. REQUIRES: every bracket closed. The writer is empty afterwards.
+  // Returns the text and leaves the writer empty. REQUIRES: every bracket is closed.
   std::string take();
 
  private:
   Writer& open(char bracket);
   Writer& close(char bracket);
-  Writer& number(double v);  // shortest form that reads back equal; not finite: null
+  Writer& number(double v);  // shortest form that round-trips; null if not finite
   void before_value();
 
   struct Level {
