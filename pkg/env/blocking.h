@@ -1,5 +1,6 @@
 #pragma once
-// The door for work that blocks: file calls, SQLite, bcrypt, compression of big frames.
+// Blocking is the Env interface that runs blocking work off the event loop: file I/O, SQLite,
+// bcrypt and the compression of large frames.
 #include "pkg/base/unique_function.h"
 #include "pkg/env/handlers.h"
 
@@ -8,10 +9,13 @@ namespace narad {
 class Blocking {
  public:
   virtual ~Blocking() = default;
-  // Runs `job` off the loop (production: a small pool; simulation: inline at a later virtual time),
-  // then completes `handler` on its executor. `name` is a string literal for traces. A started job
-  // cannot be cancelled; it owns what it touches, and never touches loop-owned state. Jobs are not
-  // ordered among each other: an actor that needs order awaits one before starting the next.
+  // Runs `job` off the loop, then completes `handler` on its executor. Production uses a small
+  // thread pool; the simulator runs the job inline at a later virtual time. `name` is a string
+  // literal for traces.
+  //
+  // A started job cannot be cancelled, so it must own the data it uses and must not touch state
+  // that belongs to the loop. Jobs may run in any order: to order two, await the first before
+  // starting the second.
   virtual void run(const char* name, UniqueFunction job, VoidHandler handler) = 0;
 };
 

@@ -1,5 +1,5 @@
 #pragma once
-// The clock door. No other code reads a clock. Thread-safe: any thread may call.
+// Clock is the Env interface for reading the time. No other code reads a system clock. Thread-safe.
 #include <chrono>
 #include <cstdint>
 
@@ -12,11 +12,12 @@ using Nanos = std::chrono::nanoseconds;
 class Clock {
  public:
   virtual ~Clock() = default;
-  // Never steps back; stands still while the machine is suspended. For time-outs and measuring.
+  // Monotonic time, for timeouts and measurements. It stops while the machine is suspended.
   virtual Nanos mono() const noexcept = 0;
-  // As mono(), but counts suspended time (CLOCK_BOOTTIME). For leases that others wait out.
+  // Like mono(), but includes time spent suspended (CLOCK_BOOTTIME). Use it for leases whose expiry
+  // other nodes rely on.
   virtual Nanos boot() const noexcept = 0;
-  // Since the Unix epoch; may step in either direction.
+  // Time since the Unix epoch. It may jump in either direction.
   virtual Nanos wall() const noexcept = 0;
 
   UnixMillis wall_millis() const noexcept { return UnixMillis(wall().count() / 1'000'000); }

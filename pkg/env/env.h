@@ -1,7 +1,10 @@
 #pragma once
-// Env: all the doors of one node, passed by reference to everything that waits, stores or talks.
-// Nothing but pkg/env/real names the operating system, and nothing but pkg/sim pretends to be one.
-// The owner (cmd/narad or the simulator) keeps the doors alive longer than every user of them.
+// Env bundles the interfaces through which a node uses the operating system: time, randomness,
+// files, threads, the network, logging and signals. It is passed by reference to every component
+// that needs one of them, so the same code runs in production (pkg/env/real) and in the
+// deterministic simulator (pkg/sim).
+//
+// The owner (cmd/narad or the simulator) keeps the implementations alive longer than their users.
 #include "pkg/env/blocking.h"
 #include "pkg/env/clock.h"
 #include "pkg/env/fs.h"
@@ -29,7 +32,7 @@ struct Env {
   Parking& parking;
 };
 
-// The same environment with another file system, which outlives it.
+// Returns a copy of `env` that uses another file system. `fs` must outlive the copy.
 inline Env with_fs(const Env& env, FileSystem& fs) {
   return Env{env.executor, env.clock, env.timers,  env.random,  fs,         env.blocking,
              env.net,      env.log,   env.process, env.signals, env.parking};

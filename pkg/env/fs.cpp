@@ -41,7 +41,7 @@ Result<Bytes> read_file(FileSystem& fs, const std::string& path, std::uint64_t l
   NARAD_TRY(std::uint64_t size, file->size());
   if (size > limit) {
     return Error(Errc::too_large,
-                 cat(path, " is ", size, " bytes; at most ", limit, " make sense here"));
+                 cat(path, " is ", size, " bytes; the limit for this file is ", limit));
   }
   Bytes out(static_cast<std::size_t>(size));
   NARAD_TRY(std::size_t n, read_up_to(*file, out, 0));
@@ -59,7 +59,7 @@ Result<void> replace_file(FileSystem& fs, const std::string& path, ByteView cont
     return file->datasync();
   };
   if (auto written = write(); !written) {
-    (void)fs.remove(temporary);  // never renamed either, and a full disk needs the room
+    (void)fs.remove(temporary);  // never renamed either, and a full disk needs the space
     return written;
   }
   NARAD_TRY(fs.rename(temporary, path));
@@ -77,8 +77,8 @@ Result<void> make_directories(FileSystem& fs, const std::string& path) {
   NARAD_TRY(bool there, exists(fs, path));
   const std::string parent = parent_path(path);
   if (there) {
-    // An earlier call may have made it and failed to sync. That cannot be so if the parent is
-    // unreadable or on a read-only file system, some of which answer EINVAL to a sync.
+    // An earlier call may have created it and then failed to sync. That is impossible if the parent
+    // is unreadable or on a read-only file system; some of those return EINVAL from a sync.
     auto synced = fs.sync_dir(parent);
     if (synced || synced.error().code() == Errc::forbidden) return ok();
     const int why = synced.error().os_errno();

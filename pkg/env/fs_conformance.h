@@ -1,6 +1,6 @@
 #pragma once
-// What every FileSystem must do, as tests: the kernel's and the simulated one are held to the same
-// text. For tests only (includes GoogleTest). A world is a default-constructible type:
+// The conformance tests that both the real and the simulated FileSystem must pass. For tests only
+// (includes GoogleTest). Instantiate the suite with a default-constructible type like this:
 //
 //   struct World {
 //     FileSystem& fs();

@@ -8,12 +8,12 @@
 namespace narad {
 
 LoopExecutor loop_of(const asio::any_completion_executor& executor) {
-  // Type-erased executors hand each other what they hold, so this is what a handler is bound to.
+  // Converting between type-erased executors keeps the inner executor, so this is the usual case.
   if (const auto* loop = executor.target<LoopExecutor>()) return *loop;
   const auto* erased = executor.target<asio::any_io_executor>();
   NARAD_ASSERT(erased != nullptr, "a handler must be bound to the executor of a loop");
   if (const auto* loop = erased->target<LoopExecutor>()) return *loop;
-  // One with properties of its own.
+  // A loop executor with non-default properties.
   auto& context = asio::query(*erased, asio::execution::context);
   return static_cast<asio::io_context&>(context).get_executor();
 }

@@ -1,7 +1,8 @@
 #pragma once
-// Type-erased completion handlers of the asynchronous doors, and the two rules for using them:
-// complete through the handler's executor, never inline; and never move-assign one (Boost 1.81's
-// any_completion_handler recurses without end) but put_handler().
+// The type-erased completion handlers of the asynchronous Env interfaces. Two rules apply:
+//
+//  - Complete a handler through its executor, never inline. Use complete() or complete_on().
+//  - Never move-assign a handler, because that recurses forever in Boost 1.81. Use put_handler().
 #include <boost/asio/any_completion_executor.hpp>
 #include <boost/asio/any_completion_handler.hpp>
 #include <boost/asio/any_io_executor.hpp>
@@ -29,11 +30,12 @@ void put_handler(H& slot, H&& handler) {
 
 // The executor of a node's loop.
 using LoopExecutor = asio::io_context::executor_type;
-// The loop that `executor`, of a handler, stands for. REQUIRES: there is one, as for every
-// coroutine's.
+// Returns the loop behind a handler's executor. REQUIRES: the handler is bound to a loop, as every
+// coroutine's handler is.
 LoopExecutor loop_of(const asio::any_completion_executor& executor);
 
-// Completes `handler` with `args` later, on `loop`, which is its own: never inside this call.
+// Posts `handler` with `args` to `loop`, which must be the handler's own loop. The handler never
+// runs inside this call.
 template <class H, class... Args>
 void complete_on(LoopExecutor loop, H handler, Args... args) {
   asio::require(loop, asio::execution::blocking.never)
@@ -41,7 +43,7 @@ void complete_on(LoopExecutor loop, H handler, Args... args) {
         std::move(handler)(std::move(args)...);
       });
 }
-// The same for who does not know the loop; asking the handler costs an allocation.
+// Like complete_on(), but gets the loop from the handler, which costs an allocation.
 template <class H, class... Args>
 void complete(H handler, Args... args) {
   const LoopExecutor loop = loop_of(asio::get_associated_executor(handler));

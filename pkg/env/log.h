@@ -1,10 +1,11 @@
 #pragma once
-// The log door: events with fields, one fact per event, no secrets.
+// LogSink is the Env interface for structured logging. An event is a message plus key-value fields.
+// Log one fact per event, and never log secrets.
 //
 //   NARAD_LOG_INFO(sink, "partition opened", {"topic", t}, {"partition", p}, {"hwm", hwm});
 //
-// Thread-safe. Never blocks the caller on a slow reader of the log: lines may be dropped instead,
-// and the number dropped is logged.
+// Thread-safe. A slow reader of the log never blocks the caller: lines may be dropped instead, and
+// the number dropped is logged.
 #include <cstdint>
 #include <initializer_list>
 #include <string>
@@ -59,7 +60,7 @@ inline void log_event(LogSink& sink, LogLevel level, std::string_view message,
 
 }  // namespace narad
 
-// Macros only for the place in the source.
+// These are macros only to capture the source location.
 #define NARAD_LOG(sink, level, message, ...) \
   ::narad::log_event((sink), (level), (message), {__VA_ARGS__}, __FILE__, __LINE__)
 #define NARAD_LOG_DEBUG(sink, ...) NARAD_LOG(sink, ::narad::LogLevel::debug, __VA_ARGS__)

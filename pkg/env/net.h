@@ -1,7 +1,8 @@
 #pragma once
-// The network door: byte streams. Call on the loop; handlers complete on their executor. Each
-// stream has at most one read and one write outstanding. Cancelling a read or write (slot) leaves
-// the stream usable only for close().
+// Net, Listener and Stream are the Env interfaces for byte-stream networking. Call them on the
+// loop; handlers complete on their own executor. A stream allows at most one outstanding read and
+// one outstanding write. After a read or write is cancelled through its cancellation slot, the only
+// valid operation on the stream is close().
 #include <array>
 #include <boost/asio/buffer.hpp>
 #include <cstdint>
@@ -13,8 +14,8 @@
 
 namespace narad {
 
-// A host (name or IP literal; empty or "0.0.0.0" or "::" when listening means every interface) and
-// a port.
+// A host (a name or an IP literal) and a port. For a listener, an empty host, "0.0.0.0" or "::"
+// means every interface.
 struct Endpoint {
   std::string host;
   std::uint16_t port = 0;
@@ -25,8 +26,8 @@ std::string to_string(const Endpoint& endpoint);         // "127.0.0.1:7942", "[
 Result<Endpoint> parse_endpoint(std::string_view text);  // ":7942" has an empty host
 bool is_loopback(const Endpoint& endpoint);              // 127.0.0.0/8, ::1, "localhost"
 
-// A short scatter list. Beast hands out one buffer per header field; writing them one by one costs
-// a factor of five.
+// A short list of buffers for a gather write. Beast produces one buffer per header field, and
+// writing them one at a time is five times slower.
 struct ConstBuffers {
   static constexpr std::size_t kMax = 16;
   std::array<asio::const_buffer, kMax> items;
@@ -47,13 +48,14 @@ class Stream {
   virtual ~Stream() = default;  // closes
   virtual void read_some(asio::mutable_buffer buffer, IoHandler handler) = 0;
   virtual void write_some(const ConstBuffers& buffers, IoHandler handler) = 0;
-  // Tells the peer that no more bytes follow; reading goes on.
+  // Signals end of stream to the peer. Reading is still possible.
   virtual void shutdown_write() noexcept = 0;
-  // Completes anything outstanding with operation_aborted.
+  // Closes the stream. Outstanding operations complete with operation_aborted.
   virtual void close() noexcept = 0;
   virtual Endpoint peer() const = 0;
-  // Writes what it takes without waiting, and answers how many bytes that was. 0 says no more than
-  // that write_some() is to be asked. REQUIRES: no write outstanding.
+  // Writes as much as possible without waiting, and returns the number of bytes written. A result
+  // of 0 does not indicate an error; it means that the caller must use write_some(). REQUIRES: no
+  // write is outstanding.
   virtual std::size_t write_now(const ConstBuffers&) noexcept { return 0; }
 };
 
@@ -64,15 +66,15 @@ class Listener {
   virtual ~Listener() = default;  // closes; an outstanding accept completes with operation_aborted
   // One outstanding accept at a time. Honours the cancellation slot.
   virtual void accept(StreamHandler handler) = 0;
-  // Where it really listens (the port is known even if 0 was asked for).
+  // Returns the bound address, including the assigned port if port 0 was requested.
   virtual Endpoint local() const = 0;
 };
 
 class Net {
  public:
   virtual ~Net() = default;
-  // EADDRINUSE, EACCES and the like as Error::system. `host` must be an IP literal, empty or
-  // "localhost".
+  // Starts listening. `host` must be an IP literal, empty or "localhost". Failures such as
+  // EADDRINUSE and EACCES are returned as Error::system().
   virtual Result<std::unique_ptr<Listener>> listen(const Endpoint& at) = 0;
   // Resolves and connects. Honours the cancellation slot.
   virtual void connect(const Endpoint& to, StreamHandler handler) = 0;

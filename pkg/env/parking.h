@@ -1,8 +1,11 @@
 #pragma once
-// Where suspended coroutines wait for each other. Every wait that is not on a door (an event, a
-// mutex, a queue) parks its handler here and keeps only a ticket, so that whoever ends the node can
-// destroy all of them while its components still live (simulation.md, "Killing a node"). One per
-// node; lives on the node's loop.
+// Parking holds the completion handlers of coroutines that are waiting for another coroutine.
+//
+// A handler owns its coroutine's frame. Events, mutexes and queues therefore store their waiters'
+// handlers here and keep only a ticket. When the node is killed or shut down, its owner can then
+// destroy every suspended coroutine while the components that they refer to still exist.
+//
+// There is one Parking per node, used only on the node's loop.
 #include <cstdint>
 #include <deque>
 #include <optional>
@@ -14,26 +17,28 @@ namespace narad {
 
 class Parking {
  public:
-  using Ticket = std::uint64_t;  // 0 is never given out
+  using Ticket = std::uint64_t;  // never 0
   Parking() = default;
   Parking(const Parking&) = delete;
   ~Parking() { drop_all(); }
 
-  // Parks until unpark(). The handler's cancellation slot, if any, unparks with operation_aborted.
+  // Stores `handler` until unpark(). If its cancellation slot fires first, it completes with
+  // operation_aborted.
   Ticket park(VoidHandler handler);
-  // Completes the handler (later, on its executor). False if it is not parked any more.
+  // Posts the handler to its executor. Returns false if it is no longer parked.
   bool unpark(Ticket ticket, error_code ec = {});
   bool parked(Ticket ticket) const { return find(ticket) != nullptr; }
-  // Destroys every handler without completing it, and from now on those that come: the node is
-  // dead.
+  // Marks the node as dead. Destroys every handler without completing it, including those parked
+  // after this call.
   void drop_all();
-  // Whether the node is dead: its frames are being destroyed in no particular order, unfinished.
+  // Returns whether the node is dead. If so, its unfinished coroutines are being destroyed in no
+  // particular order.
   bool dead() const { return dead_; }
   std::size_t size() const { return size_; }
 
  private:
-  // A place for one handler, used again and again. The ticket names the place and which of its uses
-  // it is.
+  // Reusable storage for one handler. A ticket combines the index of the place with its use count,
+  // so a stale ticket does not match a later handler.
   struct Place {
     VoidHandler handler;  // empty: free
     std::uint64_t uses = 0;
@@ -44,7 +49,7 @@ class Parking {
   std::deque<Place> places_;
   std::vector<std::uint32_t> free_;
   std::size_t size_ = 0;
-  std::optional<LoopExecutor> loop_;  // of all that wait here
+  std::optional<LoopExecutor> loop_;  // shared by all parked handlers
   bool dead_ = false;
 };
 

@@ -1,5 +1,5 @@
 #pragma once
-// The process door: leaving, and being asked to leave.
+// Process and Signals are the Env interfaces for exiting the process and for receiving signals.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -8,7 +8,7 @@
 
 namespace narad {
 
-// Exit codes of `narad serve` (decisions.md, "Errors").
+// Exit codes of `narad serve`.
 inline constexpr int kExitOk = 0;
 inline constexpr int kExitFailure = 1;
 inline constexpr int kExitUsage = 2;
@@ -18,13 +18,14 @@ inline constexpr int kExitRemoved = 77;
 class Process {
  public:
   virtual ~Process() = default;
-  // Ends the process now, with `code`, after logging `why`: no destructors, no flush. In simulation
-  // the call returns and the node is torn down as the next event; callers must do nothing after it
-  // but return. Thread-safe.
+  // Logs `why` and exits immediately with `code`, without running destructors or flushing files. In
+  // simulation the call returns and the node is torn down by the next event, so the caller must do
+  // nothing afterwards except return. Thread-safe.
   virtual void exit(int code, std::string_view why) = 0;
-  // For people: "pid 4711 on vm-3". Simulated processes have a name of their own.
+  // Returns a description for messages, such as "pid 4711 on vm-3". A simulated process has its own
+  // name.
   virtual std::string describe() const { return "unnamed process"; }
-  // How many file descriptors the process may have open (RLIMIT_NOFILE).
+  // Returns the maximum number of open file descriptors (RLIMIT_NOFILE).
   virtual std::uint64_t descriptor_limit() const { return UINT64_MAX; }
 };
 
@@ -34,7 +35,8 @@ using SignalHandler = asio::any_completion_handler<void(error_code, Signal)>;
 class Signals {
  public:
   virtual ~Signals() = default;
-  // The next SIGTERM/SIGINT (terminate) or SIGHUP (reload). Honours the cancellation slot.
+  // Waits for the next SIGTERM or SIGINT (terminate) or SIGHUP (reload). Honours the cancellation
+  // slot.
   virtual void wait(SignalHandler handler) = 0;
 };
 

@@ -1,5 +1,5 @@
 #pragma once
-// The randomness door. Thread-safe.
+// Random is the Env interface for random numbers. Thread-safe.
 #include <cstdint>
 
 namespace narad {
@@ -7,8 +7,9 @@ namespace narad {
 class Random {
  public:
   virtual ~Random() = default;
-  // 64 uniform bits. In production from the operating system's generator, and nothing that was
-  // given out is kept: good for ids, nonces and origins, and for secrets (salts, keys, passwords).
+  // Returns 64 uniformly distributed bits. In production they come from the operating system's
+  // generator and no copy is kept, so they are suitable for secrets (salts, keys, passwords) as
+  // well as for ids, nonces and origins.
   virtual std::uint64_t next() = 0;
 };
 

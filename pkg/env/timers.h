@@ -1,5 +1,5 @@
 #pragma once
-// The timer door.
+// Timers is the Env interface for waiting until a delay has passed.
 #include "pkg/env/clock.h"
 #include "pkg/env/handlers.h"
 
