@@ -21,8 +21,8 @@ Task<void> park(Env& env, std::vector<Parking::Ticket>& tickets) {
       kUseTask);
 }
 
-// Cancelled and timed-out waits leave stale tickets behind. Looked at when the list has doubled
-// since the last look, so the cost per wait stays constant.
+// Removes the stale tickets that cancelled and timed-out waits leave behind. It runs only when the
+// list has doubled since the last sweep, so the amortized cost per wait is constant.
 template <class Tickets>
 void sweep_stale(Env& env, Tickets& tickets, std::size_t& sweep_at) {
   if (tickets.size() < sweep_at) return;
@@ -37,7 +37,7 @@ Event::~Event() {
 }
 
 void Event::notify_all() {
-  // Nobody goes on inside unpark(), so the list stands still.
+  // unpark() never resumes a waiter inline, so the list cannot change during the loop.
   for (auto ticket : tickets_) env_.parking.unpark(ticket);
   tickets_.clear();
 }
@@ -54,9 +54,9 @@ std::size_t Event::waiters() const {
       tickets_.begin(), tickets_.end(), [&](auto ticket) { return env_.parking.parked(ticket); }));
 }
 
-// Parks at once: a notification from now on is seen. The timer does not know the waiter, only its
-// ticket; the waiter cancels the timer by the signal that the timer's handler keeps alive. So
-// neither owns the other.
+// Parks the waiter immediately, so no later notification is missed. The timer holds only the
+// waiter's ticket, and the waiter cancels the timer through a signal that the timer's handler keeps
+// alive. Neither owns the other.
 Task<bool> Event::wait_for(Nanos delay) {
   if (delay <= Nanos(0)) co_return false;
   sweep();
@@ -69,8 +69,8 @@ Task<bool> Event::wait_for(Nanos delay) {
         const auto ticket = env.parking.park(VoidHandler(std::move(handler)));
         tickets_.push_back(ticket);
         auto ring = [&env, ticket, cancel_timer](error_code ec) {
-          // The wait may have been ended in the same breath, and its emit() is still to come: by
-          // then the timer is gone.
+          // The waiter may have been woken at the same time and not have called emit() yet. The
+          // timer will be gone by then, so disconnect it.
           cancel_timer->slot().clear();
           if (!ec) env.parking.unpark(ticket, asio::error::timed_out);
         };

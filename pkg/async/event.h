@@ -1,7 +1,9 @@
 #pragma once
-// Event: wakes everybody who waits. Mutex: one holder at a time, in order of arrival. Both live on
-// one loop and are touched only there; no lock of theirs is ever a thread's lock. Waiters of an
-// Event or Mutex that is destroyed are woken with operation_aborted.
+// Synchronization primitives for coroutines. Event works like a condition variable: it wakes all of
+// its current waiters. Mutex admits one holder at a time, in FIFO order.
+//
+// Both are used on a single loop, and suspend coroutines without blocking the thread. Destroying
+// either one wakes its waiters with operation_aborted.
 #include <deque>
 #include <vector>
 
@@ -15,12 +17,11 @@ class Event {
   Event(const Event&) = delete;
   ~Event();
 
-  // Wakes all who wait now; nothing is remembered for those who come later. Re-check your
-  // condition:
+  // Wakes all current waiters. Later waiters do not see the notification, so always wait in a loop:
   //   while (!ready()) co_await event.wait();
   void notify_all();
   Task<void> wait();
-  // True if notified (from the moment of this call on), false once `delay` has passed.
+  // Returns true if the event is notified during the wait, or false once `delay` has passed.
   Task<bool> wait_for(Nanos delay);
   std::size_t waiters() const;
 
@@ -37,7 +38,7 @@ class Mutex {
   Mutex(const Mutex&) = delete;
   ~Mutex();
 
-  // Releases at destruction. Movable.
+  // Releases the mutex when destroyed. Movable.
   class [[nodiscard]] Guard {
    public:
     Guard() = default;

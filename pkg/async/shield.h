@@ -1,8 +1,8 @@
 #pragma once
-// Shield: runs tasks that their callers may walk away from, but that nobody cuts short. For steps
-// that must not end half-way when the request which caused them is cancelled: opening what must be
-// closed again, closing, removing. Lives on one loop, and outlives its tasks: await drain() before
-// it goes.
+// Shield runs a task to completion even if its caller is cancelled. Use it for steps that must not
+// stop halfway when a request is cancelled, such as opening, closing or removing a resource.
+//
+// A Shield is used on a single loop and must outlive its tasks: await drain() before destroying it.
 #include <memory>
 #include <optional>
 #include <utility>
@@ -16,8 +16,8 @@ class Shield {
  public:
   explicit Shield(Env& env) : env_(env), ended_(env), tasks_(env) {}
 
-  // Runs `task` to its end and answers what it answered. If the caller is cancelled it is told so
-  // at once; the task goes on, and its result is destroyed when it ends.
+  // Runs `task` to completion and returns its result. If the caller is cancelled, it sees the
+  // cancellation immediately; the task continues, and its result is discarded.
   template <class T>
   Task<T> run(const char* name, Task<T> task) {
     auto shared = std::make_shared<Shared<T>>(env_);
@@ -27,7 +27,7 @@ class Shield {
     co_return std::move(*shared->result);
   }
 
-  // Waits until no task runs.
+  // Waits until all tasks have finished.
   Task<void> drain() {
     while (running_ > 0) co_await ended_.wait();
     co_await tasks_.stop();

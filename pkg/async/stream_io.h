@@ -1,7 +1,7 @@
 #pragma once
-// Streams in coroutines. Errors are values here, not exceptions: a peer that hangs up is no
-// surprise. Cancellation of the task gives operation_aborted, as close() does, and the next
-// co_await throws.
+// Coroutine functions that read from and write to a Stream. Errors are returned and not thrown,
+// because a peer closing the connection is routine. If the task is cancelled or the stream is
+// closed, the operation returns operation_aborted; after a cancellation, the next co_await throws.
 #include <string_view>
 #include <tuple>
 
@@ -11,16 +11,17 @@ namespace narad {
 
 using IoResult = std::tuple<error_code, std::size_t>;
 
-// At least one byte, or an error (asio::error::eof at the end). `stream` and the buffer's memory
-// outlive the operation: a cancelled one still completes.
+// Transfer at least one byte or return an error (asio::error::eof at the end of the stream).
+// `stream` and the buffer must outlive the operation, which still completes if it is cancelled.
 Task<IoResult> read_some(Stream& stream, asio::mutable_buffer buffer);
 Task<IoResult> write_some(Stream& stream, ConstBuffers buffers);
 
-// Writes what goes without waiting and takes it off `buffers`. True: that was all.
+// Writes as much as possible without waiting, and removes it from `buffers`. Returns true if
+// everything was written.
 bool write_at_once(Stream& stream, ConstBuffers& buffers);
-// All bytes, or an error after some of them.
+// Writes all bytes. On an error, some of them may already have been written.
 Task<error_code> write_all(Stream& stream, ConstBuffers buffers);
-// Exactly as many as the buffer holds; asio::error::eof if the stream ends before.
+// Fills `buffer`. Returns asio::error::eof if the stream ends first.
 Task<error_code> read_exactly(Stream& stream, asio::mutable_buffer buffer);
 
 inline ConstBuffers buffers_of(std::string_view first, std::string_view second = {}) {

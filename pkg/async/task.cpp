@@ -20,7 +20,7 @@ bool is_cancellation(const std::exception_ptr& error) {
   }
 }
 
-// Each of these is the door's operation itself, without a coroutine around it.
+// These return the Env operation directly, which avoids an extra coroutine frame.
 
 namespace {
 using Token = const UseTask&;

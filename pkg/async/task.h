@@ -1,10 +1,13 @@
 #pragma once
-// Task<T>: a coroutine on the node's loop. Cancellation arrives as boost::system::system_error with
-// operation_aborted, thrown from a co_await; only the top of a task catches it (TaskGroup does).
+// Task<T> is a coroutine that runs on the node's loop. Cancellation is delivered as a
+// boost::system::system_error with operation_aborted, thrown from a co_await. Only the top level of
+// a task catches it (TaskGroup does this).
 //
-// Rules (docs/CODING.md): coroutines take values, shared_ptr or references to things their owner
-// outlives them with; no capturing lambda is a coroutine; after each co_await the world has
-// changed; name a temporary before a co_await, then move it.
+// Rules for coroutines (see docs/CODING.md):
+//  - Take parameters by value or shared_ptr, or by reference if the object outlives the coroutine.
+//  - A lambda with captures must not be a coroutine.
+//  - Other tasks run during every co_await, so re-check shared state afterwards.
+//  - Store a temporary in a named variable before a co_await, then move it.
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -17,33 +20,33 @@
 
 namespace narad {
 
-// With the loop's own executor type: a type-erased one is copied and asked at every wait.
+// Uses the concrete executor type, because a type-erased one is copied and queried at every wait.
 template <class T = void>
 using Task = asio::awaitable<T, LoopExecutor>;
-// The completion token that makes a Task of an Asio operation.
+// The completion token that turns an Asio operation into a Task.
 using UseTask = asio::use_awaitable_t<LoopExecutor>;
 inline constexpr UseTask kUseTask;
 
-// Whether `error` is how a cancelled task ends: operation_aborted, also from within Asio's
-// operator|| and operator&&, which wrap what their operands throw.
+// Returns whether `error` is a cancellation (operation_aborted), including one wrapped by Asio's
+// operator|| or operator&&.
 bool is_cancellation(const std::exception_ptr& error);
 
-// `co_await clear_cancellation();` in a task that has caught its cancellation lets it await its
-// clean-up; without it every further co_await throws at once (before the awaited function starts).
+// After catching its cancellation, a task must `co_await clear_cancellation();` before it can await
+// any clean-up. Otherwise every further co_await throws before the awaited function starts.
 inline auto clear_cancellation() { return asio::this_coro::reset_cancellation_state(); }
 
-// Suspends for `delay` of the mono clock.
+// Suspends for `delay` on the monotonic clock.
 Task<void> sleep_for(Env& env, Nanos delay);
 // Lets every other ready handler run first.
 Task<void> yield(Env& env);
 
 namespace detail {
-// Through the blocking door; what it does with a handler is compiled once, not for each job.
+// Calls Env::blocking. Not a template, so the handler code is compiled once for all jobs.
 Task<void> run_blocking(Env& env, const char* name, UniqueFunction job);
 }  // namespace detail
 
-// Runs `job` through the blocking door and answers what it returned (not void: return Result<>).
-// The job may outlive a cancelled caller, so it owns (by value or shared_ptr) all it touches.
+// Runs `job` off the loop and returns its result, which must not be void (use Result<>). The job
+// may outlive a cancelled caller, so it must own everything it uses, by value or by shared_ptr.
 template <class F>
 auto blocking(Env& env, const char* name, F job) -> Task<std::invoke_result_t<F&>> {
   using R = std::invoke_result_t<F&>;
@@ -57,7 +60,7 @@ auto blocking(Env& env, const char* name, F job) -> Task<std::invoke_result_t<F&
   co_return std::move(*state->result);
 }
 
-// The next connection; throws system_error when the listener closes or the task is cancelled.
+// Returns the next connection. Throws system_error if the listener closes or the task is cancelled.
 Task<std::unique_ptr<Stream>> accept(Listener& listener);
 Task<std::unique_ptr<Stream>> connect(Env& env, Endpoint to);
 Task<Signal> next_signal(Env& env);

@@ -29,8 +29,8 @@ struct TaskGroup::State {
 TaskGroup::TaskGroup(Env& env) : state_(std::make_shared<State>(env)) {}
 
 TaskGroup::~TaskGroup() {
-  // A dead node's frames go in any order: a group in one of them, or owned by its own tasks, may go
-  // before its tasks.
+  // A dead node's coroutines are destroyed in any order. A group that lives in one of them, or that
+  // its own tasks own, may be destroyed before its tasks.
   if (state_->env.parking.dead()) return;
   NARAD_ASSERT(state_->children.empty(), state_->children.front()->name);
 }
@@ -60,7 +60,7 @@ std::weak_ptr<asio::cancellation_signal> TaskGroup::spawn_one(const char* name, 
   struct Membership {
     std::shared_ptr<State> state;
     std::list<std::shared_ptr<State::Child>>::iterator
-        place;  // a list: ten thousand sessions leave
+        place;  // removal is O(1), even with 10,000 sessions
     Membership(std::shared_ptr<State> s, std::list<std::shared_ptr<State::Child>>::iterator p)
         : state(std::move(s)), place(p) {}
     Membership(Membership&&) = default;
@@ -82,7 +82,7 @@ std::weak_ptr<asio::cancellation_signal> TaskGroup::spawn_one(const char* name, 
   std::weak_ptr<asio::cancellation_signal> signal =
       std::shared_ptr<asio::cancellation_signal>(child, &child->signal);
   auto slot = child->signal.slot();
-  child.reset();  // the list has it
+  child.reset();  // the list owns it
   asio::co_spawn(state_->env.executor, std::move(task),
                  asio::bind_cancellation_slot(slot, std::move(done)));
   return signal;
@@ -96,7 +96,7 @@ Task<void> TaskGroup::stop() {
                                                       state->children.end());
   for (auto& child : children) child->signal.emit(asio::cancellation_type::terminal);
   children.clear();
-  // A caller that is cancelled now must still not go on and destroy what the children use.
+  // Keep waiting even if the caller is cancelled, or it would destroy state that the children use.
   const bool throws = co_await asio::this_coro::throw_if_cancelled();
   co_await asio::this_coro::throw_if_cancelled(false);
   while (!state->children.empty()) {

@@ -1,11 +1,11 @@
 #pragma once
-// TaskGroup: the only way to start a task that nobody awaits. The owner calls stop() and waits for
-// it before it destroys what the tasks use; the destructor asserts that none is left. Lives on one
-// loop.
+// TaskGroup owns background tasks, and is the only way to start a task without awaiting it. The
+// owner must await stop() before destroying anything that the tasks use; the destructor asserts
+// that no task is left. A group is used on a single loop.
 //
-// If the node is killed in simulation, its frames are destroyed where they stand, in no particular
-// order, and its components after them. So a task may refer to a component or own what it uses, but
-// not refer to the locals of another coroutine, not even of the one that owns its group.
+// When the simulator kills a node, it destroys the suspended coroutines in no particular order, and
+// the node's components after them. A task may therefore refer to components and to data that it
+// owns, but not to the local variables of another coroutine, not even the one that owns its group.
 #include <boost/asio/cancellation_signal.hpp>
 #include <list>
 #include <string>
@@ -20,17 +20,16 @@ class TaskGroup {
   TaskGroup(const TaskGroup&) = delete;
   ~TaskGroup();
 
-  // Starts `task`. `name` is a string literal for the log. An exception other than cancellation
-  // that leaves the task is a bug or bad_alloc: it is logged at error and ends the process. After
-  // stop() has begun the task is destroyed unstarted.
+  // Starts `task`. `name` is a string literal for the log. If the task throws anything other than a
+  // cancellation (a bug or bad_alloc), the error is logged and the process exits. Once stop() has
+  // been called, `task` is destroyed without being started.
   void spawn(const char* name, Task<void> task);
-  // The same. What is returned cancels this one task, and expires when it ends.
+  // Like spawn(), but returns a signal that cancels only this task. It expires when the task ends.
   std::weak_ptr<asio::cancellation_signal> spawn_one(const char* name, Task<void> task);
 
-  // Asks every task to stop (cancellation), and waits until all have ended. Idempotent. A
-  // cancellation of the caller that comes during stop() does not cut the waiting short; one that
-  // came before must have been cleared (clear_cancellation()), or the co_await throws and nothing
-  // stops.
+  // Cancels every task and waits until all have ended. Idempotent. Cancelling the caller during
+  // stop() does not interrupt the wait. An earlier cancellation must first be cleared with
+  // clear_cancellation(), or the co_await throws and no task is stopped.
   Task<void> stop();
   bool stopping() const;
   std::size_t size() const;

@@ -13,16 +13,18 @@
 namespace narad {
 namespace {
 
-// Where the caller reads what came of both.
+// The outcome of a race, read by the caller.
 struct Results {
   std::exception_ptr failed, other_failed;
-  bool late = false;  // the timer rang
+  bool late = false;  // the timer fired
 };
 
-// Two things that run side by side, the task and the other, for one caller that waits. Every call
-// between nodes passes here a few times: much leaner than Asio's parallel_group. What runs owns the
-// race, the race owns the caller's handler and with it the caller's frame; so that frame owns the
-// results only, and its cancellation slot knows the race without owning it.
+// Two concurrent operations, `task` and `other`, and the caller that waits for them. Every call
+// between nodes uses this several times, and it is much cheaper than Asio's parallel_group.
+//
+// The running operations own the Race, which owns the caller's handler and therefore the caller's
+// frame. To avoid a cycle, that frame owns only the Results, and its cancellation slot holds a weak
+// pointer to the Race.
 template <class Handler>
 struct Race {
   Race(std::shared_ptr<Results> r, Handler handler)
@@ -33,7 +35,7 @@ struct Race {
     if (task_runs) task.emit(asio::cancellation_type::terminal);
     if (other_runs) other.emit(asio::cancellation_type::terminal);
   }
-  // The caller goes on inside this call.
+  // Resumes the caller inside this call.
   void wake() {
     Handler handler(std::move(*waiting));
     waiting.reset();
@@ -47,7 +49,7 @@ struct Race {
   bool cancelled = false;
 };
 
-// Waits until `begin`, which starts both, has its race wake the caller.
+// Calls `begin`, which starts both operations, and waits until the Race wakes the caller.
 template <class Begin>
 Task<void> race(std::shared_ptr<Results> results, Begin begin) {
   return asio::async_initiate<const UseTask, void(error_code)>(
@@ -99,8 +101,8 @@ Task<bool> finishes_before(Task<void> task, Task<void> other) {
   std::rethrow_exception(failed);  // both were cancelled from outside
 }
 
-// The timer itself, not a coroutine that sleeps: it is nearly always cancelled, and a cancelled
-// coroutine costs an exception. Nobody waits for a timer that was cancelled.
+// Uses a timer directly and not a sleeping coroutine: the timer is nearly always cancelled, and
+// cancelling a coroutine costs an exception. A cancelled timer is not awaited.
 Task<bool> finishes_within(Env& env, Nanos delay, Task<void> task) {
   auto executor = co_await asio::this_coro::executor;
   auto results = std::make_shared<Results>();

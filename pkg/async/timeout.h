@@ -1,5 +1,6 @@
 #pragma once
-// Deadlines. A deadline is passed down, not a fresh time-out per layer.
+// Deadlines and timeouts for tasks. Pass one Deadline down through the layers of a call, so that
+// each layer does not start a new timeout.
 #include <memory>
 #include <optional>
 
@@ -7,7 +8,7 @@
 
 namespace narad {
 
-// A point on the mono clock of one Env.
+// A point in time on the monotonic clock of one Env.
 class Deadline {
  public:
   // A delay too large to represent means never.
@@ -24,15 +25,18 @@ class Deadline {
   Nanos at_;
 };
 
-// Runs both. True if `task` finished, false if `other` did so first: the loser is cancelled, and
-// awaited. An exception of either passes through at once.
+// Runs both tasks. Returns true if `task` finishes, or false if `other` finishes first. The slower
+// one is cancelled and awaited. An exception from either is rethrown without waiting for the other
+// to finish normally.
 Task<bool> finishes_before(Task<void> task, Task<void> other);
 
-// True if `task` finished, false once `delay` has passed: then it is cancelled, and awaited, so one
-// that ignores cancellation (a blocking job) delays the answer. A task that finished in spite of
-// its cancellation counts as finished: what it achieved (a lock, a commit) is not thrown away. An
-// exception of the task passes through at once. (Boost's `||` waits for a *success* instead,
-// turning a failure into a time-out, and reports its own cancellation as another exception type.)
+// Runs `task` with a timeout. Returns true if it finishes. After `delay`, cancels it, waits for it
+// to end and returns false, so a task that ignores cancellation (a blocking job) delays the return.
+// A task that finishes despite the cancellation counts as finished, so that its effect (a lock, a
+// commit) is not lost. An exception from the task is rethrown immediately.
+//
+// Boost's `||` is not a substitute: it waits for a success, which turns a failure into a timeout,
+// and it reports its own cancellation with a different exception type.
 Task<bool> finishes_within(Env& env, Nanos delay, Task<void> task);
 
 namespace detail {
@@ -42,7 +46,7 @@ Task<void> store_result(Task<T> task, std::shared_ptr<std::optional<T>> out) {
 }
 }  // namespace detail
 
-// finishes_before() for a task with a result: the result, or nothing if `other` was first.
+// Like finishes_before(), but returns the task's result, or nullopt if `other` finished first.
 template <class T>
 Task<std::optional<T>> result_before(Task<T> task, Task<void> other) {
   auto out = std::make_shared<std::optional<T>>();
@@ -51,7 +55,7 @@ Task<std::optional<T>> result_before(Task<T> task, Task<void> other) {
   co_return std::move(*out);
 }
 
-// finishes_within() for a task with a result: the result, or nothing.
+// Like finishes_within(), but returns the task's result, or nullopt on a timeout.
 template <class T>
 Task<std::optional<T>> with_timeout(Env& env, Nanos delay, Task<T> task) {
   auto out = std::make_shared<std::optional<T>>();
