@@ -1,6 +1,7 @@
 #pragma once
-// The control frame: the first frame of every segment. It carries the log id, under which it and
-// every other frame of the log verifies, and the origin table as of that point. Pure.
+// The format of the control frame, which is the first frame of every segment. It carries the log
+// id, which seeds the checksums of this and every other frame, and the origin table as of the start
+// of the segment. No I/O.
 //
 // Payload: {u64 log id, u32 n, n x {u64 origin, u64 last sequence, i64 last commit ms}} by
 // ascending origin; codec none; record count 0; base = the next offset.
@@ -22,7 +23,7 @@ struct Control {
   Offset base{0};
   UnixMillis commit_time{0};  // the newest commit time before it
   bool sync_head = false;
-  std::vector<OriginEntry> origins;  // ascending origin, none twice
+  std::vector<OriginEntry> origins;  // by ascending origin, without duplicates
   friend bool operator==(const Control&, const Control&) = default;
 };
 
@@ -32,11 +33,11 @@ void append_control_frame(Bytes& out, const Control& control);
 struct ControlCheck {
   HeaderStatus status = HeaderStatus::damaged;
   Control control;                // meaningful if good
-  std::uint64_t frame_bytes = 0;  // likewise
+  std::uint64_t frame_bytes = 0;  // meaningful if good
 };
-// `bytes` starts at a frame; it verifies under the log id that it carries.
+// Decodes the frame at the start of `bytes`, verifying it with the log id that it carries.
 ControlCheck decode_control_frame(ByteView bytes);
-// The payload of a frame that verified already. data_loss if it makes no sense.
+// Decodes the payload of an already verified frame. Fails with data_loss if it is malformed.
 Result<std::vector<OriginEntry>> decode_control_payload(ByteView raw, LogId log);
 
 }  // namespace narad::seglog

@@ -391,7 +391,7 @@ class History {
     if (fs_->frozen()) {
       crash(true);
     } else if (model_.is_open() && model_.log().latched()) {
-      mend();
+      repair_log();
     }
   }
 
@@ -436,7 +436,7 @@ class History {
     fs_->clear_failures();
   }
 
-  void mend() {
+  void repair_log() {
     ++counts.latches;
     if (rng_.below(2) == 0 && model_.log().repair()) {
       model_.repaired();

@@ -1,5 +1,5 @@
 // Every byte of a small log is damaged, one at a time, and random ones of a large segment: what is
-// answered is right, or reported lost, offset by offset.
+// returned is right, or reported lost, offset by offset.
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -1,8 +1,10 @@
 #pragma once
-// Digests of a segment's bytes, one XXH3-64 (seeded with the log id) per 1 MiB block, the last one
-// perhaps shorter. Computed from memory as frames are appended, so they say what was *written*.
-// Kept beside a sealed segment in `<base>.sum`: {u32 magic, u32 version, u64 segment bytes, one u64
-// a block, u64 checksum}. A missing, stale or damaged .sum is recomputed. Pure.
+// Block digests of a segment: one XXH3-64 (seeded with the log id) per 1 MiB block, of which the
+// last may be shorter. They are computed from memory as frames are appended, so they describe the
+// bytes as written, even if the disk changes them later. No I/O.
+//
+// The digests of a sealed segment are stored in `<base>.sum`: {u32 magic, u32 version, u64 segment
+// bytes, one u64 per block, u64 checksum}. A missing, stale or damaged .sum is recomputed.
 #include <memory>
 #include <optional>
 #include <vector>
@@ -24,10 +26,10 @@ class BlockDigester {
 
   void update(ByteView bytes);
   std::uint64_t bytes() const { return bytes_; }
-  // Of every block so far, the unfinished last one included.
+  // Returns the digest of every block so far, including the unfinished last one.
   std::vector<std::uint64_t> digests() const;
 
-  // Where the digester is now, for going back after a failed commit. Cheap (about 600 bytes).
+  // A saved position, to rewind to after a failed commit. Cheap (about 600 bytes).
   class Mark;
   Mark mark() const;
   void rewind(const Mark& mark);
@@ -53,13 +55,13 @@ class BlockDigester::Mark {
 
 struct Sum {
   std::uint64_t segment_bytes = 0;
-  std::vector<std::uint64_t> digests;  // one a block
+  std::vector<std::uint64_t> digests;  // one per block
   friend bool operator==(const Sum&, const Sum&) = default;
 };
 Bytes encode_sum(const Sum& sum, LogId seed);
-// Nothing if it is damaged, or of a version or log that is not ours.
+// Returns nullopt if the file is damaged, has an unknown version or belongs to another log.
 std::optional<Sum> decode_sum(ByteView file, LogId seed);
-// The size of a .sum for a segment of that size.
+// Returns the size of the .sum file for a segment of `segment_bytes`.
 std::uint64_t sum_file_bytes(std::uint64_t segment_bytes);
 
 }  // namespace narad::seglog

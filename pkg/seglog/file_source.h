@@ -1,5 +1,5 @@
 #pragma once
-// A ByteSource over an open file, with one read-ahead window. Blocks.
+// FileSource is a ByteSource that reads an open file through one read-ahead buffer. It blocks.
 #include "pkg/env/fs.h"
 #include "pkg/seglog/control.h"
 #include "pkg/seglog/scan.h"
@@ -8,8 +8,8 @@ namespace narad::seglog {
 
 class FileSource final : public ByteSource {
  public:
-  // `file` outlives it. `window_bytes`: what a sequential read takes at a time. No byte at or past
-  // `end` is read.
+  // `file` must outlive the source. A sequential read fetches `window_bytes` at a time. No byte at
+  // or past `end` is read.
   FileSource(File& file, std::size_t window_bytes, std::uint64_t end)
       : file_(file), window_bytes_(window_bytes), end_(end) {}
   Result<ByteView> at(std::uint64_t at, std::size_t want, bool sequential) override;

@@ -33,7 +33,7 @@ std::uint32_t header_checksum(std::span<const std::byte> header, LogId seed) {
   return xxh3_low(bytes, seed.value());
 }
 
-// Whether the fields of a header that proved itself make sense together.
+// Returns whether the fields of a header with a valid checksum are consistent.
 bool is_plausible(const FrameHeader& h) {
   if (h.stored_bytes > kFrameBytesMax - kHeaderBytes) return false;
   if (h.raw_bytes > kFrameBytesMax - kHeaderBytes) return false;
@@ -171,8 +171,8 @@ Result<ByteView> raw_payload(const FrameHeader& header, ByteView stored, Bytes& 
       ZSTD_decompress(scratch.data(), scratch.size(), stored.data(), stored.size());
   if (ZSTD_isError(n) || n != header.raw_bytes) {
     return Error(Errc::data_loss,
-                 cat("the frame at offset ", header.base, " does not unpack to the ",
-                     header.raw_bytes, " bytes it promises"));
+                 cat("the frame at offset ", header.base, " does not decompress to the ",
+                     header.raw_bytes, " bytes that its header states"));
   }
   return ByteView(scratch);
 }

@@ -1,6 +1,6 @@
 #pragma once
-// Frames and records to bytes and back. Pure; every length is checked before it is used. Nothing
-// here ever trusts a byte that a checksum under the right log id has not vouched for.
+// Encoders and decoders for frames and records. They do no I/O. Every length is checked before it
+// is used, and no byte is trusted until a checksum seeded with the right log id has verified it.
 #include <optional>
 #include <string_view>
 
@@ -16,7 +16,7 @@ struct FrameHeader {
   std::uint16_t flags = 0;
   Offset base{0};
   std::uint32_t records = 0;
-  std::uint32_t stored_bytes = 0;  // payload as it lies in the file
+  std::uint32_t stored_bytes = 0;  // payload as stored in the file
   std::uint32_t raw_bytes = 0;     // payload before the codec
   UnixMillis commit_time{0};
   OriginId origin{0};
@@ -31,13 +31,13 @@ struct FrameHeader {
   friend bool operator==(const FrameHeader&, const FrameHeader&) = default;
 };
 
-// The 64 bytes. REQUIRES: out.size() >= kHeaderBytes.
+// Writes the 64 header bytes to `out`. REQUIRES: out.size() >= kHeaderBytes.
 void encode_header(const FrameHeader& header, LogId seed, std::span<std::byte> out);
 
 enum class HeaderStatus : std::uint8_t {
   good,
   damaged,      // not a header of this log
-  unsupported,  // proves itself, but a newer release wrote it: refuse, never modify
+  unsupported,  // the checksum matches, but a newer release wrote it: refuse, never modify
 };
 struct HeaderCheck {
   HeaderStatus status = HeaderStatus::damaged;
@@ -45,15 +45,15 @@ struct HeaderCheck {
 };
 HeaderCheck decode_header(ByteView bytes, LogId seed);
 
-// Whether `stored` is the payload that `header` promises.
+// Returns whether `stored` is the payload that `header` describes.
 bool payload_verifies(const FrameHeader& header, ByteView stored, LogId seed);
 
-// One record as the log sees it. Views into the caller's memory or into a frame's raw payload.
+// One record. The views point into the caller's memory or into a frame's raw payload.
 struct RecordView {
   std::string_view key;
   std::string_view payload;
 };
-// What the record adds to a raw payload, its length prefix included.
+// Returns the bytes that the record adds to a raw payload, including its length prefix.
 std::size_t record_bytes(const RecordView& record);
 
 // How payloads are compressed: not at all, or zstd at a level (1 to 19).
@@ -62,7 +62,8 @@ struct Compression {
   int level = 1;
 };
 
-// Appends frames to a buffer. begin(), add() at least once, end(); raw_bytes() tells when to split.
+// Appends frames to a buffer. For each frame call begin(), add() at least once, and end(). Use
+// raw_bytes() to decide when to start another frame.
 class FrameWriter {
  public:
   FrameWriter(Bytes& out, LogId seed, Compression compression)
@@ -73,7 +74,7 @@ class FrameWriter {
   std::size_t raw_bytes() const { return out_.size() - start_ - kHeaderBytes; }
   std::uint32_t records() const { return records_; }
   // Completes the frame: fills in codec, lengths, record count and checksums of `header`, and
-  // answers it. REQUIRES: raw_bytes() <= kFrameBytesMax - kHeaderBytes.
+  // returns it. REQUIRES: raw_bytes() <= kFrameBytesMax - kHeaderBytes.
   FrameHeader end(FrameHeader header);
 
  private:
@@ -84,16 +85,16 @@ class FrameWriter {
   std::uint32_t records_ = 0;
 };
 
-// The raw payload of a verified frame: a view of `stored` itself, or of `scratch` after unpacking.
-// data_loss if it does not unpack to exactly raw_bytes.
+// Returns the raw payload of a verified frame: a view of `stored` itself, or of `scratch` after
+// decompression. Fails with data_loss if it does not decompress to exactly raw_bytes.
 Result<ByteView> raw_payload(const FrameHeader& header, ByteView stored, Bytes& scratch);
 
 // Walks the records of a raw payload, in order. Views point into `raw`.
 class RecordReader {
  public:
   explicit RecordReader(ByteView raw) : in_(raw) {}
-  // The next record, or nothing at the end of the payload. data_loss if the bytes make no sense,
-  // unavailable if a newer release wrote the record.
+  // Returns the next record, or nullopt at the end of the payload. Fails with data_loss if the
+  // bytes are malformed, and with unavailable if a newer release wrote the record.
   Result<std::optional<RecordView>> next();
 
  private:

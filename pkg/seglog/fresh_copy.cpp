@@ -11,8 +11,8 @@ namespace {
 constexpr std::size_t kChunk = 256u << 10;
 
 Result<std::unique_ptr<File>> open_temporary(FileSystem& fs, const std::string& temporary) {
-  // A temporary that an earlier attempt left may go: it never got the name it was made for, so
-  // nothing relies on it, and its syncs prove nothing.
+  // Proof: a temporary file left by an earlier attempt never got its final name, so nothing relies
+  // on it. It is not reused, because its syncs may have failed.
   if (auto r = fs.remove(temporary); !r && r.error().code() != Errc::not_found) return r.error();
   return fs.open(temporary, OpenMode::create_new);
 }
@@ -41,7 +41,7 @@ Result<BlockDigester> copy_fresh(FileSystem& fs, File& source, std::uint64_t beg
     const std::span<std::byte> part = std::span(chunk).first(n);
     NARAD_TRY(read_exact(source, part, at));
     if (auto r = write_all(*file, part, at - begin); !r) {
-      // It must not keep a disk full that it has filled. Proof: made above, and never renamed.
+      // Free the space, which may have filled the disk. Proof: created above, and never renamed.
       (void)fs.remove(temporary).has_value();
       return r.error();
     }
@@ -60,8 +60,8 @@ Result<BlockDigester> copy_fresh(FileSystem& fs, File& source, std::uint64_t beg
   }
   if (read.digests() != written.digests()) {
     return Error(Errc::unavailable, cat(temporary,
-                                        ": what was read back is not what was written; "
-                                        "the disk or the memory of this node is failing"));
+                                        ": the data read back differs from the data written; the "
+                                        "disk or the memory of this node is failing"));
   }
   NARAD_TRY(publish(fs, temporary, path));
   return written;

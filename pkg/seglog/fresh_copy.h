@@ -1,7 +1,7 @@
 #pragma once
-// Copying a file so that what was copied is on the disk and nothing of the old file is relied on:
-// the only answer to a failed sync, or to a page cache that outlived a process (README.md).
-// Blocks.
+// Functions that replace a file with a new, synced one. After a failed sync, or after a process
+// crash, the page cache can hold bytes that are not on the disk and that no later sync will write.
+// Copying them to a new file is the only way to make them durable. These functions block.
 #include <memory>
 #include <string>
 
@@ -10,14 +10,15 @@
 
 namespace narad::seglog {
 
-// Writes bytes [begin, end) of `source` to `temporary` (replaced if there), keeps `mtime`, syncs,
-// reads it back against what was written, renames it to `path` and syncs the directory. Durable
-// when it returns; on an error `path` names either file, whole. Answers the digests of the copy.
+// Writes bytes [begin, end) of `source` to `temporary` (replacing it if present), sets `mtime`,
+// syncs, verifies by reading back, renames it to `path` and syncs the directory. On success the
+// copy is durable, and its digests are returned. On an error `path` is either the complete old file
+// or the complete new one.
 Result<BlockDigester> copy_fresh(FileSystem& fs, File& source, std::uint64_t begin,
                                  std::uint64_t end, const std::string& temporary,
                                  const std::string& path, UnixMillis mtime, LogId seed);
 
-// Creates `path` with `content` the same way.
+// Durably creates `path` with `content`: writes `temporary`, syncs, renames, syncs the directory.
 Result<void> create_fresh(FileSystem& fs, ByteView content, const std::string& temporary,
                           const std::string& path);
 

@@ -4,8 +4,8 @@
 
 namespace narad::seglog {
 namespace {
-// The log id is part of the value, so that a log whose only control frame rots can still be read;
-// the slots themselves are not bound to it.
+// The log id is part of the value, so that a log whose only control frame is corrupt can still be
+// read. The slots' checksums do not depend on it.
 constexpr std::uint64_t kSeed = 0;
 constexpr std::size_t kValueBytes = 8 + 8 + 1;
 }  // namespace
@@ -17,7 +17,7 @@ HwmState decode_hwm_file(ByteView file) {
   if (!slot) return state;
   state.sequence = slot->sequence;
   if (slot->value.size() != kValueBytes) {
-    state.unsupported = true;  // the slot proves itself: a newer release wrote it
+    state.unsupported = true;  // the slot's checksum matches, so a newer release wrote it
     return state;
   }
   ByteReader in(slot->value);

@@ -1,9 +1,10 @@
 #pragma once
-// What the `hwm` file remembers, and how: two alternating 512-byte slots (pkg/base/two_slot.h), so
-// that a torn write never costs the last good value. Pure.
+// The format of the `hwm` file, which stores the log's high watermark. The file has two 512-byte
+// slots that are written alternately (pkg/base/two_slot.h), so a torn write never destroys the last
+// good value. No I/O.
 //
 // Value: {u64 high watermark, u64 log id, u8 clean}. `clean` is set by the last write of a clean
-// close, after its last sync, and withdrawn before the first write that follows.
+// close, after its last sync, and cleared before the next write to a segment.
 #include <array>
 #include <optional>
 
@@ -26,10 +27,10 @@ struct HwmState {
   bool unsupported = false;  // a newer release wrote it
 };
 HwmState decode_hwm_file(ByteView file);
-// The slot for `sequence`; it belongs at two_slot::slot_offset(sequence).
+// Returns the slot for `sequence`. Write it at two_slot::slot_offset(sequence).
 std::array<std::byte, two_slot::kSlotBytes> encode_hwm_slot(std::uint64_t sequence,
                                                             const HwmValue& value);
-// A whole file with one valid slot.
+// Returns a whole file with one valid slot.
 Bytes encode_hwm_file(std::uint64_t sequence, const HwmValue& value);
 
 }  // namespace narad::seglog

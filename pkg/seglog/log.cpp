@@ -36,7 +36,7 @@ Result<void> validate(const AppendBatch& batch) {
     }
     if (record_bytes(r.record) > kRecordBytesMax) {
       return Error(Errc::too_large, cat("a record takes ", record_bytes(r.record),
-                                        " bytes; the log takes at most ", kRecordBytesMax));
+                                        " bytes; the log accepts at most ", kRecordBytesMax));
     }
   }
   return ok();
@@ -78,13 +78,13 @@ Result<std::vector<AppendOutcome>> SegmentedLog::stage(const std::vector<AppendB
   return outcomes;
 }
 
-// Turns what is not known yet into frames in buffer_.
+// Encodes the records that are not duplicates as frames in buffer_.
 std::vector<AppendOutcome> SegmentedLog::encode(const std::vector<AppendBatch>& batches) {
   buffer_.clear();
   FrameWriter writer(buffer_, id_, knobs_.compression);
   std::vector<AppendOutcome> outcomes;
   outcomes.reserve(batches.size());
-  std::vector<std::pair<OriginId, Sequence>> pending;  // what this very stage appends
+  std::vector<std::pair<OriginId, Sequence>> pending;  // appended by earlier batches of this call
   Offset next = hwm_;
   for (const AppendBatch& batch : batches) {
     AppendOutcome& outcome = outcomes.emplace_back();
@@ -141,7 +141,7 @@ std::vector<AppendOutcome> SegmentedLog::encode(const std::vector<AppendBatch>& 
 
 Result<void> SegmentedLog::write_staged() {
   if (clean_on_disk_) {
-    // Withdrawn before the first write, or a crash would leave it over what it does not cover.
+    // Clear the clean mark before the first write, or after a crash it would cover unsynced bytes.
     NARAD_TRY(write_hwm(false));
   }
   const bool full = active_.bytes + buffer_.size() > knobs_.segment_bytes && hwm_ > active_.base;
@@ -151,19 +151,19 @@ Result<void> SegmentedLog::write_staged() {
   const auto now = [this] { return clock_ != nullptr ? clock_->mono() : Nanos(0); };
   const Nanos began = now();
   if (auto r = write_all(*file_, buffer_, active_.bytes); !r) {
-    take_back(false);
+    roll_back(false);
     return r.error();
   }
   const Nanos written = now();
   if (auto r = file_->datasync(); !r) {
     latch(r.error(), "a sync failed");
-    take_back(false);
+    roll_back(false);
     return r.error();
   }
   staged_->write_took = written - began;
   staged_->sync_took = now() - written;
   if (auto r = verify_staged(); !r) {
-    take_back(true);
+    roll_back(true);
     return r.error();
   }
   truncated_ = false;
@@ -174,8 +174,8 @@ Result<void> SegmentedLog::write_staged() {
   return ok();
 }
 
-// Reads back what was written. It comes from the page cache: it proves the write path, not the
-// platter.
+// Reads back the staged frames. They come from the page cache, so this checks the write path but
+// not the device.
 Result<void> SegmentedLog::verify_staged() {
   read_back_.resize(buffer_.size());
   auto read = read_exact(*file_, read_back_, active_.bytes);
@@ -184,10 +184,9 @@ Result<void> SegmentedLog::verify_staged() {
   if (!read && read.error().code() != Errc::data_loss) return read.error();
   if (same) return ok();
   ++stats_.read_back_mismatches;
-  return Error(Errc::unavailable,
-               cat(path(active_.base, kSegmentSuffix),
-                   ": what was read back is not what was written; the disk or the memory of this "
-                   "node is failing"));
+  return Error(Errc::unavailable, cat(path(active_.base, kSegmentSuffix),
+                                      ": the data read back differs from the data written; the "
+                                      "disk or the memory of this node is failing"));
 }
 
 void SegmentedLog::publish() {
@@ -217,7 +216,7 @@ void SegmentedLog::abandon() {
   if (staged_->bytes > 0) {
     ++stats_.failed_commits;
     if (digester_) digester_->rewind(staged_->digest_mark);
-    take_back(true);
+    roll_back(true);
   }
   staged_.reset();
   shrink(buffer_);
@@ -233,8 +232,9 @@ UnixMillis SegmentedLog::staged_commit_time() const {
   return staged_->commit_time;
 }
 
-// Proof that these bytes may go: no watermark covers them and nobody was told of them.
-void SegmentedLog::take_back(bool durably) {
+// Truncates the staged frames. Proof: they are above the high watermark and were never
+// acknowledged.
+void SegmentedLog::roll_back(bool durably) {
   ++stats_.truncations;
   truncated_ = true;
   auto cut = file_->truncate(active_.bytes);
@@ -242,7 +242,7 @@ void SegmentedLog::take_back(bool durably) {
     cut = file_->datasync();
     if (cut) truncated_ = false;
   }
-  if (!cut) latch(cut.error(), "taking back a failed commit failed");
+  if (!cut) latch(cut.error(), "rolling back a failed commit failed");
 }
 
 void SegmentedLog::latch(const Error& why, std::string_view what) {
@@ -255,8 +255,7 @@ void SegmentedLog::latch(const Error& why, std::string_view what) {
                    why.os_errno());
 }
 
-// ---- segments
-// ------------------------------------------------------------------------------------
+// ---- segments ----------------------------------------------------------------------------------
 
 Result<void> SegmentedLog::roll() {
   rolling_ = true;
@@ -278,8 +277,8 @@ Result<void> SegmentedLog::roll() {
   return ok();
 }
 
-// Makes an active segment that holds nothing but its control frame, in a new file: after a failed
-// attempt nothing of that attempt is relied on.
+// Creates an active segment that holds only its control frame. It always uses a new file, so
+// nothing from an earlier failed attempt is relied on.
 Result<void> SegmentedLog::begin_segment(Offset base) {
   Control control;
   control.log = id_;
@@ -311,7 +310,7 @@ void SegmentedLog::add_sealed(const SegmentInfo& segment) {
   sealed_ = std::move(list);
 }
 
-// A digest that is missing is recomputed by whoever needs it, so failures are no matter.
+// Failures are ignored, because readers recompute missing digests.
 void SegmentedLog::write_sum() {
   Sum sum;
   sum.segment_bytes = active_.bytes;
@@ -366,8 +365,7 @@ Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
   return outcome;
 }
 
-// ---- the watermark's file
-// ------------------------------------------------------------------------
+// ---- the hwm file ------------------------------------------------------------------------------
 
 Result<void> SegmentedLog::write_hwm(bool clean) {
   HwmValue value;
@@ -384,7 +382,7 @@ Result<void> SegmentedLog::write_hwm(bool clean) {
   };
   auto written = hwm_rewrite_ ? Result<void>(Error(Errc::unavailable, "")) : in_place();
   if (!written) {
-    // After a failed sync of it nothing in the old file is relied on: a small file is made anew.
+    // After a failed sync the old file cannot be trusted, so replace it.
     hwm_rewrite_ = true;
     ++hwm_sequence_;
     written = replace_file(fs_, name, encode_hwm_file(hwm_sequence_, value));
@@ -411,13 +409,13 @@ Result<void> SegmentedLog::close() {
   if (closed_) return ok();
   closed_ = true;
   if (latched_) {
-    (void)write_hwm(false);  // helps the next open to judge damage; it copies anyway
+    (void)write_hwm(false);  // helps the next open to classify damage; it copies anyway
     return *latched_;
   }
   if (clean_on_disk_ && hwm_persisted()) return ok();  // nothing was written since
   if (rolling_) {
-    // The next segment may have its name without the name being durable: the next open must not
-    // take it as it is.
+    // The next segment may have been renamed into place without that being durable, so the next
+    // open must not see a clean mark.
     NARAD_TRY(write_hwm(false));
     return Error(Errc::unavailable,
                  cat(directory_, ": closed in the middle of a roll that failed"));
@@ -426,8 +424,7 @@ Result<void> SegmentedLog::close() {
   return write_hwm(true);
 }
 
-// ---- looking
-// --------------------------------------------------------------------------------------
+// ---- views and statistics ----------------------------------------------------------------------
 
 void SegmentedLog::remake_view() {
   auto view = std::make_shared<LogView>();

@@ -1,19 +1,21 @@
 #pragma once
-// SegmentedLog: the writing side of one partition's log. Synchronous; blocks on the file door, so
-// it is used inside jobs, one at a time (publish() and the plain getters excepted). Readers need
-// only the views it publishes (view.h, read.h).
+// SegmentedLog is the writer of one partition's log. Its methods block on the FileSystem, so call
+// them from blocking jobs, one at a time. Only publish() and the plain getters do not block.
+// Readers need only the views that it publishes (view.h, read.h).
 //
-// Files of the directory (names.h): `<base>.log` segments, the highest is active; `hwm`;
-// `<base>.sum` block digests of sealed segments; `<base>.cut` bytes that recovery cut off. Other
-// names are left alone.
+// The directory holds `<base>.log` segments, of which the highest is active; `hwm`; `<base>.sum`,
+// the block digests of a sealed segment; and `<base>.cut`, bytes that recovery truncated (see
+// names.h). Other files are left alone.
 //
-// After a crash: every record of a published commit is there, at its offset, whole; what a failed
-// commit wrote is gone or, if the machine stopped before its truncation was durable, there as a
-// whole prefix, with its origin in the table. See recovery.h for what damage costs.
+// After a crash, every record of a published commit is intact at its offset. The records of a
+// failed commit are gone, unless the machine stopped before their truncation was durable: then a
+// prefix of whole frames may remain, and the origin table includes them. recovery.h describes how
+// damage is handled.
 //
-// A failed sync, or a failed truncation, latches the active segment: stage() is refused until
-// repair() has copied it, up to the HWM, to a fresh file. Views and reads go on. A log opens in
-// this state if the disk has no room for the copy that recovery makes.
+// A failed sync or truncation "latches" the log, because the file can no longer be trusted: stage()
+// fails until repair() has copied the active segment, up to the high watermark, to a new file.
+// Views and reads keep working. A log also opens latched if the disk lacks space for the copy that
+// recovery makes.
 #include <memory>
 #include <optional>
 #include <string>
@@ -50,7 +52,8 @@ struct AppendBatch {
   bool rerouted = false;
   std::vector<AppendRecord> records;
 };
-// What stage() refuses in a batch: so that one bad batch cannot fail others, check before.
+// Returns the error that stage() would return for an invalid batch. Call it first, so that one bad
+// batch cannot fail the others in its commit.
 Result<void> validate(const AppendBatch& batch);
 
 struct AppendOutcome {
@@ -60,21 +63,22 @@ struct AppendOutcome {
   std::vector<bool> kept;   // per record of the batch: appended (true) or known (false)
 };
 
-// What opening found and did.
+// The findings and actions of open().
 struct OpenReport {
   bool created = false;
-  bool clean = false;           // trusted as it was: no copy was needed
+  bool clean = false;           // closed cleanly, so no copy was needed
   bool sealed = false;          // the former active segment was damaged and is sealed
   std::vector<LostRange> lost;  // in the former active segment
-  std::uint64_t cut_bytes = 0;  // set aside, never acknowledged
+  std::uint64_t cut_bytes = 0;  // taken for an unacknowledged commit; moved to the .cut file
   std::uint64_t cut_at = 0;
   Offset cut_from{0};                   // first offset of the cut
   bool hwm_missing = false;             // the `hwm` file was missing or unreadable
   std::vector<OriginMark> cut_origins;  // RecoveryPlan::cut_origins
-  // Records below it had been committed (OpenOptions::durable_below), and the log ended before:
-  // what is missing is in `lost`.
+  // Set to OpenOptions::durable_below if the log ended before that offset, although all records
+  // below it had been committed. The missing offsets are in `lost`.
   std::optional<Offset> ended_below;
-  // Files named like segments that were none; they bear this name now, and nothing of them is read.
+  // The new paths of quarantined files that were named like segments but were not. They are not
+  // read.
   std::vector<std::string> strays;
 };
 
@@ -96,7 +100,7 @@ struct LogStats {
   std::uint64_t frame_bytes = 0;
 };
 
-// What stage() wrote and publish() has not yet made part of the log.
+// Frames that stage() wrote and publish() has not yet made visible.
 struct StagedFrames {
   std::uint64_t bytes = 0;
   std::uint64_t records = 0, record_bytes = 0;
@@ -113,49 +117,53 @@ class SegmentedLog {
     Knobs knobs;
     bool create_if_missing = false;
     LogId fresh_id{0};  // random; becomes the log id if the log is created
-    // Records below it are known to have been committed (consumers have acked them, say): what is
-    // missing there is lost, and no offset below it is ever given again.
+    // Records below this offset are known to have been committed, for example because consumers
+    // acked them. Missing ones are reported as lost, and their offsets are never reused.
     Offset durable_below{0};
     const Clock* clock = nullptr;  // times commits; outlives the log. May be null.
   };
-  // Errors: not_found (no log there and create_if_missing is false); unavailable (disk full or
-  // failing: try again; or a newer release wrote it); data_loss (the log cannot be told from its
-  // files: nothing was changed).
+  // Opens the log, recovering it if necessary. Errors:
+  //   not_found    there is no log and create_if_missing is false
+  //   unavailable  the disk is full or failing (try again), or a newer release wrote the log
+  //   data_loss    the files do not identify one log; nothing was changed
   static Result<std::unique_ptr<SegmentedLog>> open(FileSystem& fs, OpenOptions options);
-  ~SegmentedLog();  // without close(): as a crash, the next open copies the active segment
+  ~SegmentedLog();  // without close(), acts as a crash: the next open copies the active segment
   SegmentedLog(const SegmentedLog&) = delete;
 
-  // Appends what is not known yet, as frames, with one write, one datasync and a read-back of what
-  // was written; nothing of it is visible before publish(). Commit time is max(now, last). One
-  // outcome per batch. On an error nothing is appended: what was written is truncated away.
+  // Writes the records that are not duplicates as frames, with one write, one datasync and a
+  // read-back. They are invisible until publish(). Their commit time is max(now, last_commit()).
+  // Returns one outcome per batch. On an error nothing is appended: written bytes are truncated.
+  //
   // Errors: invalid_argument (sequences do not ascend), too_large (a record over 16 MiB),
-  // unavailable (latched, disk full or failing), otherwise what the disk says.
+  // unavailable (latched, disk full or failing), or the file system's error.
+  //
   // REQUIRES: nothing staged.
   Result<std::vector<AppendOutcome>> stage(const std::vector<AppendBatch>& batches, UnixMillis now);
-  // The staged frames become part of the log: HWM and origin table advance together. Does not
-  // block. Acknowledged after it returns.
+  // Makes the staged frames part of the log: the high watermark and the origin table advance
+  // together. Does not block. The records may be acknowledged once it returns.
   void publish();
-  // The staged frames are taken back (a failed commit): truncated away, durably.
+  // Rolls back a failed commit by durably truncating the staged frames.
   void abandon();
   bool staged() const { return staged_.has_value(); }
   UnixMillis staged_commit_time() const;      // REQUIRES: staged()
   const StagedFrames& staged_frames() const;  // REQUIRES: staged()
 
-  // Why nothing can be appended, or nothing if it can.
+  // Returns the reason why the log is latched, or nullopt if it is not.
   const std::optional<Error>& latched() const { return latched_; }
-  // Copies the active segment to a fresh file; on success the log takes appends again. REQUIRES:
-  // nothing staged.
+  // Copies the active segment to a new file. On success the log accepts appends again.
+  // REQUIRES: nothing staged.
   Result<void> repair();
 
   // Writes the HWM to its file (call at most every few seconds). REQUIRES: nothing staged.
   Result<void> persist_hwm();
   bool hwm_persisted() const { return hwm_on_disk_ == hwm_; }
 
-  // REQUIRES: nothing staged. Also on an error the view shows what was removed.
+  // Removes expired segments. The view reflects the removals even if an error is returned.
+  // REQUIRES: nothing staged.
   Result<RetentionOutcome> retain(const RetentionRule& rule);
 
-  // Syncs, and writes the HWM with the clean mark unless the log is latched. After it only the
-  // destructor may be called. On an error the log is as after a crash.
+  // Syncs, and writes the high watermark with the clean mark unless the log is latched. Only the
+  // destructor may be called afterwards. On an error the next open recovers as after a crash.
   Result<void> close();
 
   LogViewPtr view() const { return view_; }
@@ -165,12 +173,13 @@ class SegmentedLog {
   const OriginTable& origins() const { return table_; }
   LogStats stats() const;
   const OpenReport& open_report() const { return open_report_; }
-  // Digests of the active segment's committed bytes, or nothing if they are not known (opened
-  // after a clean close).
+  // Returns the digests of the active segment's committed bytes. Returns nullopt while frames are
+  // staged, or if the digests are unknown, as they are when the log was opened after a clean close.
   std::optional<std::vector<std::uint64_t>> active_digests() const;
-  // Makes them known from here on: `digester` has read the beginning of the committed bytes of the
-  // active segment (sums.h), and what has come since is read now. Changes nothing if they are
-  // known, if another segment is active by now, or while something is staged. Blocks.
+  // Supplies the unknown digests of the active segment. `digester` has read a prefix of its
+  // committed bytes (sums.h); this call reads the rest. Does nothing if the digests are known,
+  // `base` is no longer the active segment, frames are staged, or the log is latched or closed.
+  // Blocks.
   Result<void> adopt_digests(Offset base, BlockDigester digester);
   const std::string& directory() const { return directory_; }
   void check_invariants() const;
@@ -182,7 +191,7 @@ class SegmentedLog {
   std::vector<AppendOutcome> encode(const std::vector<AppendBatch>& batches);
   Result<void> write_staged();
   Result<void> verify_staged();
-  void take_back(bool durably);
+  void roll_back(bool durably);
   void latch(const Error& why, std::string_view what);
   Result<void> write_hwm(bool clean);
   Result<void> roll();
@@ -208,7 +217,7 @@ class SegmentedLog {
   Offset hwm_{0};
   UnixMillis last_commit_{0};
   OriginTable table_;
-  std::uint64_t dropped_at_open_ = 0;  // by the replay, not since
+  std::uint64_t dropped_at_open_ = 0;  // origins evicted during recovery; not counted in stats()
   std::optional<BlockDigester> digester_;
   std::optional<StagedFrames> staged_;
   std::optional<Error> latched_;
@@ -218,7 +227,7 @@ class SegmentedLog {
   std::uint64_t hwm_sequence_ = 0;
   std::optional<Offset> hwm_on_disk_;
   bool clean_on_disk_ = false;
-  bool hwm_rewrite_ = false;  // a slot's write or sync failed: write the file anew
+  bool hwm_rewrite_ = false;  // a slot's write or sync failed: replace the whole file
 
   LogViewPtr view_;
   OpenReport open_report_;

@@ -1,5 +1,5 @@
 #pragma once
-// File names within a partition directory that belong to its log. Pure.
+// Names of the files that a log keeps in its partition directory.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,14 +11,14 @@ namespace narad::seglog {
 inline constexpr std::string_view kHwmName = "hwm";
 inline constexpr std::string_view kSegmentSuffix = ".log";  // frames
 inline constexpr std::string_view kSumSuffix = ".sum";      // digests of a sealed segment's blocks
-inline constexpr std::string_view kCutSuffix = ".cut";      // what recovery cut off, kept aside
-inline constexpr std::string_view kStraySuffix = ".stray";  // behind ".log": it was no segment
+inline constexpr std::string_view kCutSuffix = ".cut";      // bytes that recovery truncated
+inline constexpr std::string_view kStraySuffix = ".stray";  // added to a ".log" that is no segment
 inline constexpr std::string_view kFreshSuffix = ".fresh";  // a copy or new segment being written
 
-// "00000000000000000042" + suffix.
+// Returns the base offset as 20 digits, then the suffix: "00000000000000000042.log".
 std::string log_file_name(Offset base, std::string_view suffix);
 std::string segment_name(Offset base);
-// The base of a name made by log_file_name with that suffix; nothing for any other name.
+// Returns the base offset of a name that log_file_name() made with `suffix`, otherwise nullopt.
 std::optional<Offset> parse_log_file_name(std::string_view name, std::string_view suffix);
 
 }  // namespace narad::seglog

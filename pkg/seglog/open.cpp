@@ -1,5 +1,5 @@
-// Opening a log: what is there, whose it is, what of it may be trusted, and what must be copied,
-// set aside or sealed before anything of it is shown.
+// Opens a log: lists its files, determines the log id, and decides which bytes can be trusted.
+// Files are copied, quarantined or sealed as needed before any record becomes visible.
 #include <algorithm>
 #include <cerrno>
 
@@ -111,8 +111,8 @@ class SegmentedLog::Opener {
     return log_->write_hwm(false);
   }
 
-  // The log id: from the active segment's control frame, else from `hwm`, else from any other
-  // segment. Without it no frame can be told from noise.
+  // Finds the log id in the active segment's control frame, else in `hwm`, else in another segment.
+  // No frame can be verified without it.
   Result<void> identify() {
     std::optional<LogId> found;
     for (std::size_t i = segments_.size(); i-- > 0 && !found;) {
@@ -139,10 +139,11 @@ class SegmentedLog::Opener {
     return ok();
   }
 
-  // A segment gets its name with an intact control frame in it, once the one before has taken its
-  // last frame. So a file without one, where the segment before goes on past its base, is no part
-  // of this log, and would hide good records: it is set aside. (Of files in the middle only those
-  // too short for a control frame are looked at: an open does not read them all.)
+  // Quarantines files that are named like segments but are not. A segment gets its name only when
+  // it holds an intact control frame and the previous segment is complete. So a file without one,
+  // whose base offset the previous segment runs past, is not part of this log and would hide good
+  // records. To keep opening fast, files before the last are checked only if they are too short for
+  // a control frame.
   Result<void> quarantine_strays() {
     for (std::size_t i = 1; i < segments_.size();) {
       NARAD_TRY(bool stray, is_stray(i));
@@ -151,10 +152,10 @@ class SegmentedLog::Opener {
         continue;
       }
       const std::string path = path_of(segments_[i].base);
-      NARAD_TRY(std::string aside, free_name(cat(path, kStraySuffix)));
-      NARAD_TRY(fs_.rename(path, aside));
+      NARAD_TRY(std::string quarantined, free_name(cat(path, kStraySuffix)));
+      NARAD_TRY(fs_.rename(path, quarantined));
       NARAD_TRY(fs_.sync_dir(log_->directory_));
-      log_->open_report_.strays.push_back(aside);
+      log_->open_report_.strays.push_back(quarantined);
       segments_.erase(segments_.begin() + static_cast<std::ptrdiff_t>(i));
       segments_[i - 1].end = i < segments_.size() ? segments_[i].base : Offset(0);
     }
@@ -196,8 +197,8 @@ class SegmentedLog::Opener {
       NARAD_TRY(fs_.remove(join_path(log_->directory_, name)));
     }
     for (const auto& [base, name] : attached_) {
-      // Proof: retention takes segments oldest first, each before what is attached to it; this one
-      // lies before the oldest segment, so it was on its way out.
+      // Proof: retention removes segments oldest first, each before its .sum and .cut. This file
+      // precedes the oldest segment, so retention was about to remove it.
       if (segments_.empty() || base >= segments_.front().base) continue;
       NARAD_TRY(fs_.remove(join_path(log_->directory_, name)));
     }
@@ -264,7 +265,7 @@ class SegmentedLog::Opener {
   Result<void> recover() {
     SegmentInfo& active = segments_.back();
     active.end = kNoOffset;
-    // What lies in sealed segments was synced before the active one began.
+    // Sealed segments were synced before the active one was created.
     persisted_ = std::max(hwm_ ? hwm_->hwm : Offset(0), active.base);
     const Offset known = persisted_;
     persisted_ = std::max(persisted_, options_.durable_below);
@@ -277,8 +278,8 @@ class SegmentedLog::Opener {
     return ok();
   }
 
-  // After a clean close the files are what was synced; headers are enough. Anything unexpected and
-  // the mark is not believed.
+  // After a clean close the files are fully synced, so checking frame headers is enough. Returns
+  // false if there is no clean mark or the scan contradicts it.
   Result<bool> recover_clean() {
     if (!hwm_ || !hwm_->clean) return false;
     NARAD_TRY(RecoveryPlan plan, scan_active(*log_->file_, persisted_));
@@ -293,8 +294,9 @@ class SegmentedLog::Opener {
     return true;
   }
 
-  // Keeps the bytes from `from` on aside before they go, behind earlier cuts of this segment: a
-  // last commit that was synced and has rotted since looks like one that was torn.
+  // Appends the bytes from `from` onwards to the segment's .cut file before they are truncated.
+  // They are kept because a last commit that was synced and later corrupted looks the same as a
+  // torn one.
   Result<void> keep_cut(const SegmentInfo& active, std::uint64_t from) {
     const std::string path = path_of(active.base, kCutSuffix);
     auto earlier = read_file(fs_, path, kCutBytesMax);
@@ -302,7 +304,7 @@ class SegmentedLog::Opener {
     Bytes all = earlier ? std::move(earlier.value()) : Bytes();
     Bytes cut(static_cast<std::size_t>(active.bytes - from));
     NARAD_TRY(read_exact(*log_->file_, cut, from));
-    // An open that failed further on has put them there already.
+    // An earlier open that failed at a later step may have appended them already.
     if (!as_chars(all).ends_with(as_chars(cut))) all.insert(all.end(), cut.begin(), cut.end());
     return create_fresh(fs_, all, path_of(active.base, kFreshSuffix), path);
   }
@@ -348,14 +350,14 @@ class SegmentedLog::Opener {
     return ok();
   }
 
-  // The disk has no room for the fresh copy. Consumers are served from the old file, since reading
-  // the backlog is how an operator gets the room back. No commit is acknowledged, so senders keep
-  // their records, until repair() has made the copy.
+  // Opens the log latched because the disk has no space for the copy. Consumers are served from the
+  // old file, since consuming the backlog is how an operator frees space. No commit is acknowledged
+  // until repair() has made the copy, so senders keep their records.
   Result<void> open_latched(const SegmentInfo& active, const RecoveryPlan& plan, const Error& why) {
     NARAD_TRY(log_->file_->datasync());
     activate(active, plan);
     log_->rolling_ = plan.seal;
-    log_->latch(why, "no room to recover it after an unclean stop");
+    log_->latch(why, "not enough disk space to recover it after an unclean shutdown");
     return ok();
   }
 

@@ -97,9 +97,9 @@ TEST(Open, StraySegmentFile_IsSetAsideAndHidesNothing) {
     log = open_log(*fs, small());
     expect_content(*fs, *log, all);
     ASSERT_EQ(log->open_report().strays.size(), 1u);
-    const std::string aside = log->open_report().strays[0];
-    EXPECT_EQ(aside, cat(file_path(base), ".stray"));
-    EXPECT_EQ(to_text(*fs->seen_bytes(aside)), garbage) << "kept";
+    const std::string quarantined = log->open_report().strays[0];
+    EXPECT_EQ(quarantined, cat(file_path(base), ".stray"));
+    EXPECT_EQ(to_text(*fs->seen_bytes(quarantined)), garbage) << "kept";
     ASSERT_TRUE(append(*log, recs(9, 1, 3)));
     ASSERT_TRUE(log->close());
     log = open_log(*fs, small());

@@ -1,9 +1,11 @@
 #pragma once
-// The origin table of one partition: per ingress WAL epoch, the highest sequence whose record is
-// committed here (docs/internals/partition-log.md, "Opening"). Pure.
+// The origin table, with which a partition recognises records that are sent to it twice. An origin
+// is one epoch of a node's ingress WAL. For each origin the table holds the highest sequence number
+// committed here (docs/internals/partition-log.md, "Opening"). No I/O.
 //
-// It is a function of the log: control frames set it, later frames advance it. It advances together
-// with the high watermark and never before. Rerouted frames and origin 0 never touch it.
+// The table is derived from the log: a control frame sets it and later frames advance it. It
+// advances together with the high watermark, never earlier. Rerouted frames and origin 0 do not
+// change it.
 #include <map>
 #include <vector>
 
@@ -17,15 +19,15 @@ class OriginTable {
   explicit OriginTable(const std::vector<OriginEntry>& entries) { reset(entries); }
   void reset(const std::vector<OriginEntry>& entries);
 
-  // Whether the record (origin, sequence) is committed. Never for origin 0.
+  // Returns whether the record (origin, sequence) is committed. Always false for origin 0.
   bool known(OriginId origin, Sequence sequence) const;
-  // Counts as a use of the entry: it is dropped later than the ones that nobody asks about.
+  // Marks the entry as recently used, so that it is evicted after idle entries.
   void touch(OriginId origin);
 
-  // A frame became part of the log. A new origin drops the entries that are 7 days older than the
-  // newest commit, and those past the 1,024 most recently used.
+  // Records that a frame became part of the log. Adding a new origin evicts entries that are more
+  // than 7 days older than the newest commit, and all but the 1,024 most recently used.
   void advance(OriginId origin, Sequence last_sequence, UnixMillis commit_time);
-  // The same from a frame's header; frames that do not count are ignored.
+  // The same, from a frame's header. Ignores control frames, rerouted frames and origin 0.
   void advance(const FrameHeader& header);
 
   std::size_t size() const { return entries_.size(); }

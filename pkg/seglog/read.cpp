@@ -14,7 +14,7 @@ constexpr std::uint64_t kAnchorBytes = 32u << 10;
 constexpr std::size_t kReadWindow = 128u << 10;
 constexpr std::size_t kIndexWindow = 64u << 10;
 
-// The anchor that `offset` lies behind. REQUIRES: at least one anchor, the first at the base.
+// Returns the last anchor at or before `offset`. REQUIRES: an anchor at the segment's base.
 const SegmentIndex::Anchor& anchor_for(const SegmentIndex& index, Offset offset) {
   auto after = std::upper_bound(index.anchors.begin(), index.anchors.end(), offset,
                                 [](Offset o, const SegmentIndex::Anchor& a) { return o < a.base; });
@@ -54,7 +54,7 @@ class Reader {
     return options;
   }
 
-  // Where to start scanning for outcome_.next.
+  // Sets `options` to start scanning at or before outcome_.next.
   Result<void> seek(File& file, const SegmentInfo& segment, ScanOptions& options) {
     if (outcome_.next == segment.base) return ok();
     const auto& position = request_.position;
@@ -71,7 +71,7 @@ class Reader {
     return ok();
   }
 
-  // An index that covers outcome_.next: the caller's if it does, else built from where that ends.
+  // Returns an index that covers outcome_.next: the caller's, an extension of it, or a new one.
   Result<SegmentIndexPtr> index_for(File& file, const SegmentInfo& segment) {
     const auto& given = request_.index;
     const bool fits = given && given->segment == segment.base &&
@@ -133,8 +133,8 @@ class Reader {
     return ok();
   }
 
-  // Hands over the records of a verified frame. One that cannot be decoded all the same was written
-  // so: its records are lost, and the reader goes on behind it.
+  // Passes the records of a verified frame to the sink. If the frame cannot be decoded, it was
+  // written that way: its remaining records are reported as lost and reading continues after it.
   Result<void> deliver(const ScanItem& item, const std::string& path) {
     auto decoded = decode(item);
     if (decoded) return ok();
@@ -151,7 +151,8 @@ class Reader {
     for (Offset offset = item.from; offset < item.to; offset = offset.next()) {
       NARAD_TRY(std::optional<RecordView> record, reader.next());
       if (!record) {
-        return Error(Errc::data_loss, "a verified frame holds fewer records than it promises");
+        return Error(Errc::data_loss,
+                     "a verified frame holds fewer records than its header states");
       }
       if (offset < outcome_.next) continue;
       sink_(offset, item.header.commit_time, *record);

@@ -1,9 +1,10 @@
 #pragma once
-// Reading records of a log by offset. Stateless: each call opens the files it needs under the view
-// it is given, so any number may run at once, beside the writer. Blocks: call from a job.
+// Functions that read a log's records by offset. They keep no state: each call opens the files that
+// it needs from the given view, so any number of calls may run concurrently with each other and
+// with the writer. They block, so call them from a blocking job.
 //
-// Records always come in offset order, and damage never stops a reader: the offsets it costs are
-// answered as lost ranges, exactly once each, in their place.
+// Records are returned in offset order. Damage never stops a reader: each affected offset is
+// reported exactly once, in a lost range.
 #include <functional>
 #include <memory>
 #include <optional>
@@ -16,8 +17,8 @@
 
 namespace narad::seglog {
 
-// Where frames of one segment begin, one anchor per 32 KiB or so. Immutable once built; valid for
-// the segment's file of that generation.
+// A sparse index of the frame positions in one segment, with an anchor about every 32 KiB. It is
+// immutable once built, and valid only for that generation of the segment's file.
 struct SegmentIndex {
   struct Anchor {
     std::uint64_t at;
@@ -33,9 +34,9 @@ struct SegmentIndex {
 };
 using SegmentIndexPtr = std::shared_ptr<const SegmentIndex>;
 
-// A place to go on from: the frame that holds, or follows, `offset`.
+// A position to resume reading from: the frame that holds, or follows, `offset`.
 struct ReadPosition {
-  Offset offset{0};  // what a reader standing here wants next
+  Offset offset{0};  // the next offset to read
   Offset segment{0};
   std::uint32_t generation = 0;
   std::uint64_t at = 0;  // a frame boundary
@@ -44,15 +45,15 @@ struct ReadPosition {
 
 struct ReadRequest {
   Offset from{0};
-  // The read ends at the first frame boundary past either; at least one record or lost range is
-  // answered if there is any below the HWM.
+  // The read stops at the first frame boundary after either limit is reached. It returns at least
+  // one record or lost range if `from` is below the high watermark.
   std::size_t records_soft_max = 1024;
   std::size_t bytes_soft_max = 256u << 10;
-  std::optional<ReadPosition> position;  // used if its offset is `from` and it still fits
-  SegmentIndexPtr index;                 // used if it is of the segment of `from`
+  std::optional<ReadPosition> position;  // used if its offset is `from` and it is still valid
+  SegmentIndexPtr index;                 // used if it indexes the segment that holds `from`
 };
 
-// (offset, commit time, record): views valid during the call.
+// Receives (offset, commit time, record). The record's views are valid only during the call.
 using RecordSink = std::function<void(Offset, UnixMillis, const RecordView&)>;
 
 struct ReadOutcome {
@@ -62,14 +63,14 @@ struct ReadOutcome {
   SegmentIndexPtr index;                 // built or extended by this read, or null
 };
 
-// Errors: gone if `from` is below the oldest offset of the view; not_found if a file of the view
-// has vanished (take a newer view; if it is still listed, the disk lost it); whatever the disk
-// says.
+// Passes the records from request.from onwards to `sink`. Fails with gone if `from` is below the
+// view's oldest offset; with not_found if a file of the view has vanished (retry with a newer view;
+// if that still lists the file, the disk lost it); or with the file system's error.
 Result<ReadOutcome> read_records(FileSystem& fs, const std::string& directory, const LogView& view,
                                  const ReadRequest& request, const RecordSink& sink);
 
-// The segment of the view that holds `offset`, with end and size as of the view. REQUIRES:
-// oldest() <= offset.
+// Returns the segment that holds `offset`, with its end and size as of the view.
+// REQUIRES: view.oldest() <= offset.
 const SegmentInfo& segment_of(const LogView& view, Offset offset);
 
 }  // namespace narad::seglog

@@ -37,7 +37,7 @@ Result<void> Recovery::feed(const ScanItem& item, LogId log) {
   now_.last_commit = std::max(now_.last_commit, item.header.commit_time);
   now_.frames_end = item.at + item.bytes;
   now_.end = item.to;
-  // All before it had been synced when it was written: the damage behind us is no torn sync.
+  // Everything before this frame had been synced, so earlier damage is not an incomplete sync.
   if (item.header.is_sync_head()) {
     before_.reset();
     doubtful_.clear();
@@ -89,7 +89,7 @@ RecoveryPlan Recovery::finish(std::uint64_t file_bytes) {
     }
   }
   plan.holes = std::move(now_.holes);
-  // What was damaged behind the watermark's reach is nobody's loss.
+  // Offsets at or above the high watermark were never committed, so they are not lost.
   while (!plan.holes.empty() && plan.holes.back().from >= plan.hwm) plan.holes.pop_back();
   if (!plan.holes.empty()) plan.holes.back().to = std::min(plan.holes.back().to, plan.hwm);
   plan.damaged = now_.damaged || plan.end < plan.hwm;

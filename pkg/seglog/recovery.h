@@ -1,15 +1,18 @@
 #pragma once
-// What recovery decides about the active segment, from nothing but the scan of its bytes and what
-// the `hwm` file says (docs/internals/partition-log.md). Pure.
+// Recovery decides which bytes of the active segment to keep when a log is opened. It must tell a
+// torn last commit, which is safe to truncate, from damage to committed records, which must be
+// reported. Its only inputs are a scan of the segment and the persisted high watermark; it does no
+// I/O (see docs/internals/partition-log.md).
 //
-// Feed every item of a scan with verify_from = the persisted watermark (or 0 to judge all), then
-// finish(). Rules:
-//   - damage below the persisted watermark (or below what else proves records to have been
-//     committed: OpenOptions::durable_below), or followed by an intact sync-head frame, was durable
-//     once: it stays where it is and its offsets are reported lost (a hole);
-//   - any other damage is a sync that never completed: the log is cut at its first byte;
-//   - the watermark becomes max(persisted, end of the last intact frame kept);
-//   - a segment with a hole, or that ends below the watermark, is sealed as it is.
+// Scan with verify_from set to the persisted high watermark (or 0 to verify every frame), feed()
+// each item, then call finish(). The rules:
+//   - Damage was once durable if it is below the persisted high watermark (or
+//     OpenOptions::durable_below), or if an intact sync-head frame follows it. It stays in the
+//     file, and its offsets are reported as lost (a "hole").
+//   - Any other damage is a sync that never completed. The log is truncated at its first byte
+//     (a "cut").
+//   - The high watermark becomes max(persisted, end of the last intact frame kept).
+//   - A segment that has a hole, or ends below the high watermark, is sealed unchanged.
 #include <optional>
 #include <vector>
 
@@ -24,7 +27,7 @@ struct LostRange {
   friend bool operator==(const LostRange&, const LostRange&) = default;
 };
 
-// The highest sequence of an origin that some frame names.
+// The highest sequence number of one origin in a set of frames.
 struct OriginMark {
   OriginId origin{0};
   Sequence last{0};
@@ -32,8 +35,8 @@ struct OriginMark {
 };
 
 struct RecoveryPlan {
-  std::uint64_t keep_bytes = 0;         // what a fresh copy holds, and the segment from now on
-  std::optional<std::uint64_t> cut_at;  // bytes from here on are set aside
+  std::uint64_t keep_bytes = 0;         // size of the segment after recovery
+  std::optional<std::uint64_t> cut_at;  // bytes from here on move to the .cut file
   Offset end{0};                        // of the last intact frame kept
   Offset hwm{0};
   std::vector<LostRange> holes;  // ascending; may be empty although damage was kept
@@ -41,19 +44,20 @@ struct RecoveryPlan {
   bool seal = false;             // begin a new segment at `hwm`
   OriginTable table;
   UnixMillis last_commit{0};
-  bool saw_records = false;  // of intact frames kept
-  // What frames in the cut say they hold (headers that verify; rerouted ones left out): if the
-  // sender knows that it was told of them, the cut is a loss.
+  bool saw_records = false;  // an intact frame with records was kept
+  // Origins and sequence numbers in the verifiable headers of the truncated frames, except rerouted
+  // ones. If a sender has an acknowledgement for one of them, the cut lost data.
   std::vector<OriginMark> cut_origins;
 };
 
 class Recovery {
  public:
-  // `base`: the segment's; `persisted`: never below `base`. `table`, `last_commit`: as of the end
-  // of the segments before (the control frame replaces the table).
+  // `base` is the segment's base offset, and `persisted` must not be below it. `table` and
+  // `last_commit` are the state at the end of the earlier segments; an intact control frame
+  // replaces the table.
   Recovery(Offset base, Offset persisted, OriginTable table, UnixMillis last_commit);
 
-  // data_loss if a verified control frame makes no sense.
+  // Fails with data_loss if a verified control frame is malformed.
   Result<void> feed(const ScanItem& item, LogId log);
   RecoveryPlan finish(std::uint64_t file_bytes);
 
@@ -72,10 +76,10 @@ class Recovery {
 
   Offset persisted_;
   State now_;
-  // Set while there is damage that may turn out to be a sync that never completed.
+  // The state before the first damage that may prove to be an incomplete sync, if there is any.
   std::optional<State> before_;
   std::uint64_t cut_at_ = 0;
-  std::vector<OriginMark> doubtful_;  // of the frames since
+  std::vector<OriginMark> doubtful_;  // origins of the frames since that damage
 };
 
 }  // namespace narad::seglog

@@ -18,7 +18,7 @@ Result<void> remove_if_there(FileSystem& fs, const std::string& path) {
 }
 
 bool has_expired(UnixMillis mtime, const RetentionRule& rule) {
-  // A time in the future is no age.
+  // A file with a time in the future has not expired.
   return mtime <= rule.now && rule.now.value() - mtime.value() > rule.retention_ms;
 }
 
@@ -59,14 +59,14 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
     if (!has_expired(stat.mtime, rule)) return ok();
     NARAD_TRY(const UnixMillis last_commit, last_commit_of(fs, directory, segment, stat.size));
     if (!has_expired(written_at({stat.mtime, last_commit}, rule.now), rule)) return ok();
-    // Proof that it may go: it is sealed, the oldest that is left, and by a clock that the cluster
-    // agrees on it has not been written to for longer than the topic asks to keep records.
+    // Proof: the segment is sealed and is the oldest remaining one. By a clock that the cluster
+    // agrees on, its last write is older than the topic's retention period.
     NARAD_TRY(remove_if_there(fs, path));
     ++outcome.segments;
     outcome.bytes += stat.size;
     outcome.records += segment.end.minus(segment.base);
     outcome.oldest = segment.end;
-    // What belonged to that segment alone.
+    // Proof: these files belong only to the removed segment.
     for (const std::string_view suffix : {kSumSuffix, kCutSuffix}) {
       NARAD_TRY(remove_if_there(fs, join_path(directory, log_file_name(segment.base, suffix))));
     }

@@ -1,7 +1,8 @@
 #pragma once
-// Retention: whole sealed segments, oldest first and only as a prefix, whose files were last
-// modified longer ago than the retention. Never the active segment. A file time long before the
-// segment's last commit is not believed (segment_age.h). Blocks.
+// Time-based retention. It removes whole sealed segments whose files were last modified longer ago
+// than the retention period. It goes oldest first, stops at the first unexpired segment, and never
+// removes the active one. A file time long before the segment's last commit is ignored
+// (segment_age.h). These functions block.
 #include <string>
 #include <vector>
 
@@ -13,7 +14,7 @@ namespace narad::seglog {
 struct RetentionRule {
   UnixMillis now{0};
   std::int64_t retention_ms = 0;  // 0: keep for ever
-  bool trusted = false;           // whether the wall clock may judge; if not, nothing expires
+  bool trusted = false;           // whether the wall clock is trusted; if not, nothing expires
 };
 
 struct RetentionOutcome {
@@ -23,15 +24,15 @@ struct RetentionOutcome {
   std::uint64_t records = 0;  // removed
 };
 
-// Removes what has expired among `sealed` (ascending base). Each removal is durable before the
-// next, so a crash leaves a log without its beginning, never one with a gap. On an error what was
-// removed until then is in `outcome`.
+// Removes the expired segments among `sealed` (sorted by base offset). Each removal is durable
+// before the next begins, so a crash cannot leave a gap in the log. After an error, `outcome`
+// describes the removals so far.
 Result<void> remove_expired(FileSystem& fs, const std::string& directory,
                             const std::vector<SegmentInfo>& sealed, const RetentionRule& rule,
                             RetentionOutcome& outcome);
 
-// The same for a partition that is not open, by its directory alone. REQUIRES: nobody has the log
-// open, nor opens it meanwhile.
+// Applies retention to the directory of a log that is not open.
+// REQUIRES: the log stays closed during the call.
 Result<RetentionOutcome> retain_cold(FileSystem& fs, const std::string& directory,
                                      const RetentionRule& rule);
 

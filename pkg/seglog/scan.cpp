@@ -71,8 +71,8 @@ Result<bool> SegmentScanner::frame_at(const FrameHeader& header) {
   return true;
 }
 
-// The bytes up to `to_at` are no frames; at the end of the segment nobody knows what they were,
-// except that the segment ends at `end`.
+// Reports the bytes up to `to_at` as damage. If they reach the end of the segment (`at_end`), only
+// ScanOptions::end tells how many offsets they held.
 Result<bool> SegmentScanner::damage(std::uint64_t to_at, Offset to, bool at_end,
                                     const FrameHeader* header) {
   item_ = ScanItem{};
@@ -95,7 +95,7 @@ Result<bool> SegmentScanner::damage(std::uint64_t to_at, Offset to, bool at_end,
   return true;
 }
 
-// Looks for the next frame of this log behind damage at at_.
+// Searches for the next valid frame of this log after the damage at at_.
 Result<bool> SegmentScanner::resynchronise() {
   std::uint64_t q = at_ + 1;
   while (options_.bytes - q >= kHeaderBytes) {

@@ -1,11 +1,11 @@
 #pragma once
-// SegmentScanner: walks the bytes of one segment frame by frame, and says exactly what cannot be
-// trusted. Everything that reads segments (recovery, reads, indexes, digests, fsck) goes through
-// it. Pure: bytes come from a ByteSource.
+// SegmentScanner iterates over one segment frame by frame and reports exactly which bytes and
+// offsets are damaged. All code that reads segments (recovery, reads, indexes, digests, fsck) uses
+// it. It does no I/O of its own: bytes come from a ByteSource.
 //
-// After damage it looks for the next frame that verifies under the log id (header and payload) and
-// whose base offset is possible: not below the expected one, and no further above it than the bytes
-// between could hold.
+// After damage it searches for the next frame whose header and payload verify with the log id and
+// whose base offset is possible: not below the expected offset, and no further above it than the
+// skipped bytes could account for.
 #include <limits>
 #include <memory>
 #include <string>
@@ -14,12 +14,12 @@
 
 namespace narad::seglog {
 
-// Bytes by position. The view stays valid until the next call.
+// Random access to the bytes of a segment. A returned view is valid until the next call.
 class ByteSource {
  public:
   virtual ~ByteSource() = default;
-  // At least `want` bytes from `at`, or all up to the end if there are fewer; perhaps more. A hint:
-  // `sequential` says that what follows will be wanted too.
+  // Returns at least `want` bytes starting at `at`, or the rest if fewer remain. `sequential` is a
+  // hint that the following bytes will be read too.
   virtual Result<ByteView> at(std::uint64_t at, std::size_t want, bool sequential) = 0;
 };
 
@@ -40,26 +40,26 @@ struct ScanOptions {
   LogId log{0};
   std::uint64_t at = 0;     // where to begin: a frame boundary
   Offset expected{0};       // the base offset of the frame there
-  std::uint64_t bytes = 0;  // no byte at or past it is part of the segment
-  Offset end = kNoOffset;   // nor any frame at or past it (the next segment's base, or the HWM)
-  Offset verify_from{0};    // payloads of frames that end at or below are neither read nor verified
-  std::string name;         // the file, for error texts
+  std::uint64_t bytes = 0;  // size of the segment; later bytes are ignored
+  Offset end = kNoOffset;   // offset to stop at: the next segment's base, or the high watermark
+  Offset verify_from{0};    // payloads of frames that end at or below it are not read or verified
+  std::string name;         // file name, for error messages
 };
 
 struct ScanItem {
   enum class Kind : std::uint8_t {
     frame,
-    damage,  // bytes that are no frame of the log; offsets [from, to) are lost
+    damage,  // bytes that are not a valid frame; offsets [from, to) are lost
   };
   Kind kind = Kind::frame;
   std::uint64_t at = 0;
-  std::uint64_t bytes = 0;  // 0 for offsets that are missing without a byte to show for them
+  std::uint64_t bytes = 0;  // 0 if offsets are missing and no bytes correspond to them
   Offset from{0};
   Offset to{0};
-  // Damage that reaches the end of the segment while ScanOptions::end is unknown: how many offsets
-  // are lost cannot be told (`to` is a lower bound).
+  // True for damage that reaches the end of the segment while ScanOptions::end is unknown. The
+  // number of lost offsets is then unknown, and `to` is a lower bound.
   bool open_ended = false;
-  // Of a frame; of damage if `has_header`: the header verifies, the payload does not.
+  // Valid if `has_header`: for every frame, and for damage where only the payload fails to verify.
   FrameHeader header;
   bool has_header = false;
   bool verified = false;
@@ -70,12 +70,12 @@ class SegmentScanner {
  public:
   SegmentScanner(ByteSource& source, ScanOptions options);
 
-  // Moves to the next item; false at the end. Errors: what the source answered, and unavailable if
-  // a newer release wrote the frame.
+  // Advances to the next item. Returns false at the end. Fails with the source's error, or with
+  // unavailable if a newer release wrote the frame.
   Result<bool> next();
   const ScanItem& item() const { return item_; }
 
-  // Where the next item begins.
+  // The byte position and base offset of the next item.
   std::uint64_t position() const { return at_; }
   Offset expected() const { return expected_; }
 
@@ -95,7 +95,7 @@ class SegmentScanner {
   bool done_ = false;
 };
 
-// How many records at most `bytes` bytes of frames can hold.
+// Returns an upper bound on the number of records in `bytes` bytes of frames.
 std::uint64_t records_max_in(std::uint64_t bytes);
 
 }  // namespace narad::seglog

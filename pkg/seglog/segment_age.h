@@ -1,8 +1,8 @@
 #pragma once
-// The time by which a segment's age is judged. Pure.
+// The timestamp from which retention computes a segment's age. No I/O.
 //
-// Age goes by the file's modification time, which a move preserves across clocks. But a restore or
-// a copy tool can set that time to anything, so it is checked against the commit time that is
+// Age is based on the file's modification time, which a move preserves across clocks. But a restore
+// or a copy tool can set that time to anything, so it is checked against the commit time that is
 // stored, under a checksum, in the segment's frames.
 #include <cstdint>
 
@@ -17,9 +17,9 @@ struct SegmentTimes {
   UnixMillis last_commit{0};  // 0: unknown
 };
 
-// The file time, unless it lies more than a day before the last commit: then the commit time. A
+// Returns the file time, or the last commit time if the file time is more than a day earlier. A
 // commit time more than a day in the future came from a wrong clock and is ignored. Commit times
-// never decrease, so believing it would stop retention of the partition until that day.
+// never decrease, so trusting it would stop retention of the partition until that day.
 constexpr UnixMillis written_at(SegmentTimes times, UnixMillis now) {
   const std::int64_t earliest = times.last_commit.value() - kFileTimeToleranceMs;
   const bool contradicted = times.modified.value() < earliest && earliest <= now.value();

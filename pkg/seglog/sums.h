@@ -1,5 +1,6 @@
 #pragma once
-// The block digests of one segment, from its .sum file or from its bytes. Blocks: call from a job.
+// Functions that load a segment's block digests (digest.h) from its .sum file or compute them from
+// its bytes. They block, so call them from a blocking job.
 #include <optional>
 #include <string>
 #include <vector>
@@ -12,27 +13,27 @@ namespace narad::seglog {
 
 struct SegmentDigests {
   std::vector<std::optional<std::uint64_t>> blocks;
-  // What read all of it, to go on with where it ends; only if the bytes were read and all of them
-  // verify.
+  // The digester, positioned at the end of the segment. Set only if the segment's bytes were read
+  // and all of them verify.
   std::optional<BlockDigester> digester;
 };
 
-// One digest per 1 MiB block of the first `segment.bytes` bytes. A .sum beside a sealed segment is
-// taken if it fits; otherwise the bytes are read, and a block that touches bytes that do not verify
-// has no digest: there is no telling what was written there. Nor has a block that is missing
+// Returns one digest per 1 MiB block of the first `segment.bytes` bytes. Uses the .sum file if it
+// is valid and matches that size; otherwise reads the segment. A block that overlaps damage then
+// has no digest, because its original content is unknown. Neither has a block that is missing
 // because the file is too short.
 Result<SegmentDigests> read_digests(FileSystem& fs, const std::string& directory, LogId log,
                                     const SegmentInfo& segment);
-// The same, but from the bytes on the device: the .sum is ignored and the page cache is dropped.
+// Like read_digests(), but ignores the .sum file and drops the page cache to read from the device.
 Result<SegmentDigests> reread_digests(FileSystem& fs, const std::string& directory, LogId log,
                                       const SegmentInfo& segment);
-// The blocks alone.
+// Like read_digests(), but returns only the blocks.
 Result<std::vector<std::optional<std::uint64_t>>> block_digests(FileSystem& fs,
                                                                 const std::string& directory,
                                                                 LogId log,
                                                                 const SegmentInfo& segment);
 
-// Writes `<base>.sum`. Not synced: one that a crash tears is recomputed.
+// Writes `<base>.sum` without syncing it. If a crash tears the file, the digests are recomputed.
 Result<void> write_sum_file(FileSystem& fs, const std::string& directory, LogId log, Offset base,
                             const Sum& sum);
 

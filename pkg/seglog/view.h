@@ -1,7 +1,7 @@
 #pragma once
-// What readers of a log see: an immutable picture of its committed state, shared freely between
-// jobs and threads. A new one is made at every commit; old ones stay right about what they show,
-// except that retention may have removed files of theirs.
+// LogView is an immutable snapshot of a log's committed state, which jobs and threads may share
+// freely. Every commit creates a new view. An old view stays correct, except that retention may
+// have removed some of its files.
 #include <memory>
 #include <vector>
 
@@ -22,7 +22,7 @@ struct LogView {
   LogId log{0};
   std::shared_ptr<const std::vector<SegmentInfo>> sealed;  // ascending base; never null
   SegmentInfo active;
-  Offset hwm{0};  // exclusive end of what may be seen
+  Offset hwm{0};  // high watermark: the exclusive end of the visible offsets
 
   // The first offset that still exists (== hwm if none does).
   Offset oldest() const { return sealed->empty() ? active.base : sealed->front().base; }
