@@ -1,4 +1,4 @@
-// The simulated disk is held to the same text as the kernel's.
+// Runs the FileSystem conformance tests, which the real file system also passes, against SimFs.
 #include "pkg/env/fs_conformance.h"
 
 #include "pkg/sim/sim_fs.h"

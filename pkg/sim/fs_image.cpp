@@ -109,7 +109,7 @@ void FsImage::unlink_seen(FsInode& inode) {
   if (inode.opens == 0) used -= inode.seen.size();
 }
 
-// Frees what nothing names, holds or may bring back.
+// Frees the inode unless a name, a handle or a pending operation refers to it.
 void FsImage::reap(std::uint64_t id) {
   auto it = inodes.find(id);
   if (it == inodes.end()) return;

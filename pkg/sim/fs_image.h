@@ -1,7 +1,7 @@
 #pragma once
-// What is on a simulated disk, as plain data: both views of every file and directory, the unsynced
-// writes of each file, the unsynced operations on directories. Internal to SimFs. clone() copies
-// it.
+// FsImage is the state of a simulated disk as plain data: the seen and durable views of every file
+// and directory, the unsynced writes of each file, and the unsynced directory operations. It is
+// internal to SimFs, whose clone() copies it.
 #include <cstdint>
 #include <map>
 #include <string>
@@ -21,7 +21,7 @@ struct FsInode {
     std::uint64_t offset = 0;
     Bytes bytes;
     bool resize = false;  // to `offset` bytes; no bytes
-    bool torn = false;    // the power went during this write: it cannot have landed whole
+    bool torn = false;    // the power was cut during this write, so it cannot survive intact
   };
 
   std::uint64_t id = 0;
@@ -34,7 +34,7 @@ struct FsInode {
   std::vector<Write> dirty;
   // A directory: name to inode id, ordered.
   std::map<std::string, std::uint64_t> names, durable_names;
-  // Why it still exists. A directory or file has one name at most in the seen view.
+  // References that keep the inode alive. An inode has at most one name in the seen view.
   bool linked = false;
   std::uint32_t durable_links = 0;
   std::uint32_t pending = 0;  // directory operations that mention it
@@ -45,8 +45,8 @@ struct FsInode {
   void land(const Write& write);
 };
 
-// An unsynced operation on directories. from_*: a name that goes; to_*: a name that comes (it may
-// replace one). 0 = no such side.
+// An unsynced directory operation. from_* is the name that it removes, and to_* is the name that it
+// adds, possibly replacing another. A directory id of 0 means that the side is absent.
 struct FsNameOp {
   std::uint64_t from_dir = 0, to_dir = 0, child = 0;
   std::uint64_t replaced_dir = 0;  // an (empty) directory that stops existing by this operation
@@ -55,12 +55,12 @@ struct FsNameOp {
   bool moves_directory = false;
 };
 
-// Where a path leads.
+// The result of resolving a path.
 struct FsPlace {
-  std::uint64_t dir = 0;              // of the last name; 0 for the root itself
-  std::string name;                   // last name
-  std::uint64_t id = 0;               // what is there, or 0
-  std::vector<std::uint64_t> passed;  // directories on the way, `dir` included
+  std::uint64_t dir = 0;              // the parent directory; 0 for the root itself
+  std::string name;                   // the last component
+  std::uint64_t id = 0;               // the inode with that name, or 0
+  std::vector<std::uint64_t> passed;  // the directories traversed, including `dir`
 };
 
 struct FsImage {
@@ -68,26 +68,26 @@ struct FsImage {
   std::vector<FsNameOp> pending;
   std::uint64_t last_id = kRootInode;
   std::uint64_t used = 0;  // bytes of files that are linked or open
-  bool has_links = false;  // spares most runs a lookup for each part of a path
+  bool has_links = false;  // if false, resolving a path skips a lookup per component
 
   FsImage();
   FsInode& at(std::uint64_t id);
   const FsInode* find(std::uint64_t id) const;
-  // A new file or directory under that (free) name, unsynced.
+  // Creates an unsynced file or directory at `place`, which must be free.
   FsInode& create(const FsPlace& place, bool directory, UnixMillis now);
-  // Takes the name away, unsynced. REQUIRES: something is there; a directory is empty.
+  // Removes the name, unsynced. REQUIRES: the name exists, and if it is a directory, it is empty.
   void unlink(const FsPlace& place, UnixMillis now);
-  // REQUIRES: allowed (SimFs::rename checks).
+  // REQUIRES: the rename is valid (SimFs::rename checks this).
   void move(const FsPlace& from, const FsPlace& to, UnixMillis now);
   void resize_seen(FsInode& inode, std::uint64_t size);
-  void close(std::uint64_t id);  // one handle less
-  // The operations on `dir`, and the earlier ones that they need, become durable.
+  void close(std::uint64_t id);  // releases one handle
+  // Makes the operations on `dir` durable, along with the earlier ones that they depend on.
   void sync_names(std::uint64_t dir);
   void sync_all_names();
-  // Power cut: the first `keep` pending operations survive, the rest never happened. What durable
-  // names do not reach is gone.
+  // Applies a power cut: the first `keep` pending operations survive and the rest are undone.
+  // Inodes that no durable name reaches are deleted.
   void cut_names(std::size_t keep);
-  // 0 or an errno. `follow_last`: a symbolic link at the end of the path is followed too.
+  // Returns 0 or an errno. With `follow_last`, a symbolic link at the end of the path is followed.
   int resolve(std::string_view path, FsPlace& place, bool follow_last = true) const;
   // The volume of the directory that holds `place`: the inode of its mount point.
   std::uint64_t volume_of_parent(const FsPlace& place) const;

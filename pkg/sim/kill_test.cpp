@@ -1,6 +1,6 @@
-// A node is killed between any two handlers, a thousand times and more, with every kind of wait in
-// flight: nothing leaks, nothing is touched after its end (run under the sanitizers), and the peers
-// live on.
+// Kills a node between any two handlers, over a thousand times, with every kind of wait in flight.
+// Checks that nothing leaks or is used after destruction (run it under the sanitizers), and that
+// the peers keep working.
 #include <gtest/gtest.h>
 
 #include <boost/asio/post.hpp>

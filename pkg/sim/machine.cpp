@@ -47,7 +47,7 @@ void Machine::boot(Factory factory) {
     net_.machine_up(id_);
   }
   ++boots_;
-  ++life_;
+  ++generation_;
   exit_.reset();
   random_ = Rng(derive(derive(sim_.seed(), "random", static_cast<std::uint64_t>(id_)), "boot",
                        static_cast<std::uint64_t>(boots_)));
@@ -63,8 +63,8 @@ void Machine::boot(Factory factory) {
 }
 
 void Machine::boot_after(Nanos delay) {
-  sim_.after(delay, kWorld, "boot", [this, life = life_](bool) {
-    if (life == life_ && !power_.on && !context_) boot();
+  sim_.after(delay, kWorld, "boot", [this, generation = generation_](bool) {
+    if (generation == generation_ && !power_.on && !context_) boot();
   });
 }
 
@@ -78,8 +78,8 @@ void Machine::kill_soon(Kill kind) {
   if (!context_ || dying_) return;
   dying_ = true;
   go_inert();
-  sim_.after(Nanos(0), kWorld, "kill", [this, kind, life = life_](bool) {
-    if (life == life_ && context_) tear_down(kind);
+  sim_.after(Nanos(0), kWorld, "kill", [this, kind, generation = generation_](bool) {
+    if (generation == generation_ && context_) tear_down(kind);
   });
 }
 
@@ -89,36 +89,36 @@ void Machine::kill(Kill kind) {
   tear_down(kind);
 }
 
-// The order is proven (simulation.md, "Killing a node"); others leak or touch freed memory.
+// The order of these steps matters: other orders leak memory or use it after it is freed.
 void Machine::tear_down(Kill kind) {
   const bool power_cut = kind == Kill::power_cut;
-  // (1) Every door is inert: destructors may run any code, nothing leaves the node.
+  // (1) Disable all I/O, so that destructors can run any code without an effect outside the node.
   go_inert();
   suspended_at_ = Nanos(-1);
-  // (2) The handlers that the simulator holds go while the io_context lives: an awaitable handler
-  // unwinds by posting its frames to its executor.
+  // (2) Destroy the handlers that the simulator holds. The io_context must still exist, because an
+  // awaitable handler unwinds by posting its frames to its executor.
   net_.drop_node(id_, power_cut);
   sim_.drop_owner(id_);
   blocking_.drop_all();
   signals_.drop_all();
   parking_->drop_all();
-  // (3) All queued handlers, and with them all suspended frames. Components still exist.
+  // (3) Destroy all queued handlers, and with them all suspended frames. Components still exist.
   work_.reset();
   context_->destroy_handlers();
-  // (4) (5)
+  // (4) Destroy the components, then (5) the io_context.
   component_.reset();
   context_.reset();
   NARAD_ASSERT(parking_->size() == 0);
   env_.reset();
   parking_.reset();
-  // (6) What survived.
+  // (6) Decide what survives on the disk.
   if (power_cut) {
     disk_.power_cycle();
     machine_was_off_ = true;
   } else {
     disk_.process_restart();
   }
-  ++life_;
+  ++generation_;
   dying_ = false;
   if (on_down_) on_down_(kind);
 }

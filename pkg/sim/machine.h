@@ -1,6 +1,7 @@
 #pragma once
-// Machine: one simulated computer. Its disk, clock and network address survive; the process on it
-// is booted, killed, paused and booted again. Owns all doors of its node.
+// Machine is one simulated computer. A test can boot, kill, pause and reboot the process on it,
+// while its disk, clock and network address persist. It owns the node's implementations of all Env
+// interfaces.
 //
 //   Sim sim(seed);
 //   SimNet net(sim);
@@ -27,7 +28,7 @@ namespace narad::sim {
 class Machine {
  public:
   enum class Kill {
-    power_cut,    // everything unsynced is at risk; peers hear nothing, or a late reset
+    power_cut,    // unsynced data may be lost; peers get no response, or a late reset
     process_exit  // kill -9 or exit(): the page cache survives, the kernel closes connections
   };
   struct Exit {
@@ -35,33 +36,33 @@ class Machine {
     std::string why;
     Nanos at{0};
   };
-  // Builds what runs on the node and starts it (spawns its tasks on env.executor). Called outside
-  // the loop. What it returns is destroyed at the kill, after every frame of the node; whatever it
-  // started must refer only to it and to `env`.
+  // Builds the node's software and starts it by spawning tasks on env.executor. It is called
+  // outside the loop. When the node is killed, the returned object is destroyed after all of the
+  // node's coroutines. The tasks may refer only to that object and to `env`.
   using Factory = std::function<std::shared_ptr<void>(Env& env)>;
 
-  // `host` is the name (or IP literal) under which others connect to it.
+  // `host` is the name or IP literal that other machines use to connect to this one.
   Machine(Sim& sim, SimNet& net, NodeId id, std::string host);
   Machine(const Machine&) = delete;
   ~Machine();
 
-  // REQUIRES: down.
+  // REQUIRES: the machine is down.
   void boot(Factory factory);
-  // The same factory again. REQUIRES: down, and booted before.
+  // Boots with the previous factory. REQUIRES: the machine is down and has been booted before.
   void boot() { boot(factory_); }
-  // As a later event, if the machine is still down then.
+  // Schedules a boot after `delay`. It is skipped if the machine has been booted in the meantime.
   void boot_after(Nanos delay);
   // REQUIRES: not called from inside the node's own handlers and jobs (use kill_soon() there).
   // Nothing happens if it is down.
   void kill(Kill kind);
-  // From now on the node is inert; it is torn down as the next event.
+  // Cuts the node off from all I/O immediately, and tears it down in the next event.
   void kill_soon(Kill kind);
-  // Kills the node at a disk call, see SimFs::cut_power_at: in the middle of a job. Counted from
-  // now, 1 = the next mutating one.
+  // Kills the node in the middle of a job, at the n-th mutating disk call from now (1 is the next).
+  // See SimFs::cut_power_at().
   void kill_at_disk_call(std::uint64_t n, Kill kind = Kill::power_cut,
                          SimFs::Cut how = SimFs::Cut::before_call);
-  // SIGSTOP: nothing of the node runs, its events wait; its kernel, its peers and all its clocks go
-  // on. With `suspended` the machine sleeps as a whole: its mono() stands still.
+  // Stops the process like SIGSTOP: its handlers and events wait, while its kernel, its clocks and
+  // its peers keep running. With `suspended`, the whole machine sleeps, so mono() stops too.
   void pause(bool suspended = false);
   void resume();
   void signal(Signal signal) { signals_.deliver(signal); }
@@ -71,14 +72,14 @@ class Machine {
   NodeId id() const { return id_; }
   const std::string& host() const { return host_; }
   int boots() const { return boots_; }
-  // How the process last ended by its own will since it was last booted.
+  // Returns the process's exit, if it has called Process::exit() since the last boot.
   const std::optional<Exit>& last_exit() const { return exit_; }
-  // Called after every teardown, with what it was. May boot again, now or later.
+  // Sets a callback that runs after every teardown. It may boot the machine again, now or later.
   void set_on_down(std::function<void(Kill)> on_down) { on_down_ = std::move(on_down); }
 
   // REQUIRES: up.
   Env& env();
-  // What the factory returned. REQUIRES: up, and that the factory made a T.
+  // Returns the object that the factory built. REQUIRES: the machine is up, and the object is a T.
   template <class T>
   T& component() {
     return *static_cast<T*>(component_.get());
@@ -91,7 +92,7 @@ class Machine {
   SimTimers& timers() { return timers_; }
   SimBlocking& blocking() { return blocking_; }
   SimLogSink& log() { return log_; }
-  // Suspended waits on events and mutexes of this life of the process. REQUIRES: up.
+  // Returns the current process's suspended waits on events and mutexes. REQUIRES: up.
   Parking& parking() { return *parking_; }
 
  private:
@@ -104,7 +105,7 @@ class Machine {
   const std::string host_;
   Power power_;
   bool dying_ = false;
-  std::uint64_t life_ = 0;
+  std::uint64_t generation_ = 0;  // incremented at each boot and teardown, to detect stale events
   int boots_ = 0;
   bool machine_was_off_ = true;
   std::optional<Exit> exit_;
@@ -122,7 +123,7 @@ class Machine {
   SimProcess process_;
   SimSignals signals_;
 
-  // Of one life of the process.
+  // Created at each boot and destroyed at teardown.
   std::optional<Parking> parking_;
   std::optional<Env> env_;
   std::unique_ptr<NodeContext> context_;

@@ -1,6 +1,6 @@
 #pragma once
-// The bytes of one simulated file: pages shared between copies until one of them writes. Holes cost
-// nothing and read as zeros.
+// Pages holds the contents of one simulated file as copy-on-write pages. Holes use no page and read
+// as zeros.
 #include <algorithm>
 #include <array>
 #include <cstring>

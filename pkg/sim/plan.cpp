@@ -34,7 +34,7 @@ std::vector<std::string_view> words_of(std::string_view line) {
   return out;
 }
 
-// Whether the line was understood.
+// Returns whether the line is valid.
 bool parse_line(const std::vector<std::string_view>& words, Plan& plan) {
   if (words[0] == "scenario" && words.size() == 2) {
     plan.scenario = std::string(words[1]);
@@ -61,7 +61,7 @@ bool parse_line(const std::vector<std::string_view>& words, Plan& plan) {
   return false;
 }
 
-// Those of one time keep their order.
+// Faults with the same time keep their order.
 void sort_by_time(std::vector<Fault>& faults) {
   std::multimap<std::int64_t, Fault> sorted;
   for (Fault& fault : faults) sorted.emplace(fault.at_ms, std::move(fault));
@@ -159,7 +159,7 @@ class Shrinker {
     return true;
   }
 
-  // Takes ever smaller slices away, down to single faults, until none can go.
+  // Removes ever smaller slices, down to single faults, until no fault can be removed.
   bool drop_faults() {
     bool dropped = false;
     std::size_t slice = out_.plan.faults.size();

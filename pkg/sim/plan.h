@@ -1,6 +1,7 @@
 #pragma once
-// A plan: the faults of one simulated run, as plain data. Drawn from a seed before the run, or read
-// from a file; printed with every failure; cut down by shrink(). The file format:
+// A Plan lists the faults of one simulated run as plain data. It is generated from a seed before
+// the run or read from a file. A failing plan is printed, and shrink() reduces it to a small
+// reproduction. The file format:
 //
 //   narad-sim plan 1
 //   scenario moves
@@ -8,7 +9,7 @@
 //   option workload 60
 //   fault 294 power-cut 1 34      at (virtual ms), kind, node, number
 //
-// What a kind or a number means is the scenario's business.
+// Each scenario defines the meaning of its fault kinds and numbers.
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -35,15 +36,15 @@ struct Plan {
   std::vector<Fault> faults;  // by time
   friend bool operator==(const Plan&, const Plan&) = default;
 
-  // The option's value, or `otherwise`.
+  // Returns the option's value, or `otherwise` if it is not set.
   std::int64_t option(const std::string& name, std::int64_t otherwise) const;
 };
 
 std::string plan_text(const Plan& plan);
-// invalid_argument with the line number if it is not a plan.
+// Returns invalid_argument, with the line number, if `text` is not a valid plan.
 Result<Plan> parse_plan(std::string_view text);
 
-// What to draw faults from.
+// A kind of fault that draw_plan() may choose, with its relative weight.
 struct FaultKind {
   std::string kind;
   std::uint32_t weight = 1;
@@ -56,17 +57,17 @@ struct PlanShape {
   std::int64_t duration_ms = 8'000;
   std::uint64_t faults_max = 24;  // 0 to this many
 };
-// Each fault comes from a stream of its own: the i-th does not depend on how many there are.
+// Generates a plan. Each fault has its own random stream, so it does not depend on their number.
 Plan draw_plan(const PlanShape& shape, std::uint64_t seed);
 
-// Delta debugging. REQUIRES: fails(plan). Answers a plan that still fails, from which no single
-// fault can be taken: first ever smaller slices of faults, then the options named in `halve`
-// (workload sizes), then numbers and nodes are left as they are. At most `runs_max` calls of
-// fails().
+// shrink() minimizes a failing plan by delta debugging. It removes ever smaller slices of faults
+// and halves the options named in `halve` (workload sizes), until the plan would pass if any single
+// fault were removed. The faults' numbers and nodes are not changed. It calls fails() at most
+// `runs_max` times. REQUIRES: fails(plan).
 struct Shrunk {
   Plan plan;
   std::uint64_t runs = 0;
-  bool complete = true;  // false: runs_max came first
+  bool complete = true;  // false if runs_max was reached first
 };
 Shrunk shrink(Plan plan, const std::function<bool(const Plan&)>& fails,
               const std::vector<std::string>& halve = {"workload"}, std::uint64_t runs_max = 2'000);

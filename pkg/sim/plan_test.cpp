@@ -130,11 +130,11 @@ struct Toy {
   bool has_bug = false;  // two power cuts of node 1 lose something
   std::uint64_t runs = 0;
 
-  Outcome operator()(const Plan& plan, const RunRequest& wish) {
+  Outcome operator()(const Plan& plan, const RunRequest& request) {
     ++runs;
     Sim sim(plan.seed);
-    sim.set_tracing(wish.trace_lines);
-    sim.set_recording(wish.record);
+    sim.set_tracing(request.trace_lines);
+    sim.set_recording(request.record);
     Rng rng = sim.stream("toy");
     int cuts = 0;
     for (const Fault& f : plan.faults) {

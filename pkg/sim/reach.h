@@ -1,6 +1,7 @@
 #pragma once
-// Reach marks: counters of the rare things a simulation is there to do. A scenario names the marks
-// that must not stay at zero over its seeds, so that it cannot go quietly idle.
+// Reach counts how often a simulation hits the rare situations that it is meant to test. Each named
+// counter is a "reach mark". A scenario lists the marks that must be hit at least once over its
+// seeds, so it fails if it stops exercising them.
 #include <cstdint>
 #include <map>
 #include <string>
@@ -23,7 +24,7 @@ class Reach {
   void add(const Reach& other) {
     for (const auto& [mark, n] : other.counts_) hit(mark, n);
   }
-  // Those of `required` that were never hit.
+  // Returns the marks in `required` that were never hit.
   std::vector<std::string> missing(const std::vector<std::string>& required) const {
     std::vector<std::string> out;
     for (const std::string& mark : required) {

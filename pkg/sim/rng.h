@@ -1,10 +1,13 @@
 #pragma once
-// The simulator's random numbers: splitmix64, the same on every platform, and named streams.
+// The simulator's random number generator (splitmix64), which gives the same results on every
+// platform.
 //
-// Every purpose, node and fault draws from a stream of its own, derived from (seed, purpose,
-// index): taking one fault out of a plan must not reshuffle all the others, or shrinking fails. No
-// floating point: chances are in parts per million. Draw into a named variable, never inside a
-// function's argument list (evaluation order differs between compilers).
+// Every purpose, node and fault uses its own stream, derived from (seed, purpose, index).
+// Otherwise, removing one fault from a plan would change all the others, and shrinking would not
+// work.
+//
+// To keep runs reproducible, probabilities are integers in parts per million. Always draw into a
+// named variable and never inside an argument list, because compilers differ in evaluation order.
 #include <cstdint>
 #include <string_view>
 
@@ -12,7 +15,7 @@
 
 namespace narad::sim {
 
-// A chance in parts per million; kAlways is certainty.
+// A probability in parts per million. kAlways is 1.
 using Ppm = std::uint32_t;
 inline constexpr Ppm kAlways = 1'000'000;
 
@@ -29,14 +32,15 @@ class Rng final : public Random {
   std::uint64_t below(std::uint64_t n) { return n == 0 ? 0 : next() % n; }
   // Uniform in [low, high], both included. REQUIRES: low <= high.
   std::uint64_t range(std::uint64_t low, std::uint64_t high) { return low + below(high - low + 1); }
-  // Draws nothing if `odds` is 0, so that a fault that is off changes no other draw.
+  // Returns true with probability `odds`. Draws nothing if it is 0, so a disabled fault does not
+  // affect other draws.
   bool chance(Ppm odds) { return odds != 0 && below(kAlways) < odds; }
 
  private:
   std::uint64_t state_;
 };
 
-// The seed of the stream for `purpose` number `index`.
+// Returns the seed of the stream for the pair (`purpose`, `index`).
 inline std::uint64_t derive(std::uint64_t seed, std::string_view purpose, std::uint64_t index = 0) {
   std::uint64_t h = seed ^ 0xcbf29ce484222325ull;
   for (char c : purpose) h = (h ^ static_cast<unsigned char>(c)) * 0x100000001b3ull;

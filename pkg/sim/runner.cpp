@@ -34,10 +34,10 @@ std::string first_difference(const std::vector<Sim::Step>& a, const std::vector<
 }  // namespace
 
 std::string compare_runs(const Plan& plan, const Scenario& scenario, std::uint64_t* events) {
-  RunRequest wish;
-  wish.record = true;
-  const Outcome a = scenario(plan, wish);
-  const Outcome b = scenario(plan, wish);
+  RunRequest request;
+  request.record = true;
+  const Outcome a = scenario(plan, request);
+  const Outcome b = scenario(plan, request);
   if (events != nullptr) *events = a.events;
   if (a.trace == b.trace && a.events == b.events && a.handlers == b.handlers &&
       a.violation == b.violation) {
@@ -50,7 +50,7 @@ std::string compare_runs(const Plan& plan, const Scenario& scenario, std::uint64
 Report run_seeds(const std::function<Plan(std::uint64_t)>& make_plan, const Scenario& scenario,
                  const RunOptions& options) {
   Report report;
-  const auto say = [&](const std::string& text) {
+  const auto print = [&](const std::string& text) {
     if (options.print) options.print(text);
   };
   for (std::uint64_t i = 0; i < options.seeds; ++i) {
@@ -77,26 +77,26 @@ Report run_seeds(const std::function<Plan(std::uint64_t)>& make_plan, const Scen
     if (outcome.violation.empty()) continue;
 
     Failure failure{plan, outcome.violation};
-    say(cat("seed ", seed, ": ", failure.violation, "\n"));
+    print(cat("seed ", seed, ": ", failure.violation, "\n"));
     if (report.failures.empty()) {
       if (options.shrink_first) {
         const auto fails = [&](const Plan& smaller) {
           return !scenario(smaller, RunRequest{}).violation.empty();
         };
-        // A difference between two runs is not seen in one: such a plan stays as it is.
+        // A single run cannot detect nondeterminism, so a plan that fails that way is not shrunk.
         if (fails(plan)) {
           const Shrunk shrunk = shrink(plan, fails);
-          say(cat("shrunk from ", plan.faults.size(), " faults to ", shrunk.plan.faults.size(),
-                  " in ", shrunk.runs, " runs\n"));
+          print(cat("shrunk from ", plan.faults.size(), " faults to ", shrunk.plan.faults.size(),
+                    " in ", shrunk.runs, " runs\n"));
           failure.plan = shrunk.plan;
         }
       }
-      RunRequest wish;
-      wish.trace_lines = options.trace_lines;
-      const Outcome traced = scenario(failure.plan, wish);
+      RunRequest request;
+      request.trace_lines = options.trace_lines;
+      const Outcome traced = scenario(failure.plan, request);
       if (!traced.violation.empty()) failure.violation = traced.violation;
-      for (const std::string& line : traced.trace_lines) say(cat(line, "\n"));
-      say(cat(plan_text(failure.plan), "violation: ", failure.violation, "\n"));
+      for (const std::string& line : traced.trace_lines) print(cat(line, "\n"));
+      print(cat(plan_text(failure.plan), "violation: ", failure.violation, "\n"));
     }
     report.failures.push_back(std::move(failure));
     if (report.failures.size() >= options.failures_max) break;

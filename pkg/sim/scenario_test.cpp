@@ -1,7 +1,7 @@
-// The whole chain on a small broker of one node: plans drawn from seeds, faults of every kind, a
-// supervisor, a calm phase, checkers. The correct node passes every seed; each planted bug is found
-// and shrunk to a few faults. So what a green simulation of the real broker says is worth
-// something.
+// Tests the simulator end to end on a small single-node broker, with generated plans, every kind of
+// fault, a supervisor, a fault-free final phase and checkers. The correct node must pass every
+// seed, and each planted bug must be found and shrunk to a few faults. This shows that the
+// simulator can detect bugs in the real broker.
 #include <gtest/gtest.h>
 
 #include <boost/system/system_error.hpp>
@@ -227,13 +227,13 @@ PlanShape shape() {
 
 class Run {
  public:
-  Run(const Plan& plan, const RunRequest& wish, Bug bug)
+  Run(const Plan& plan, const RunRequest& request, Bug bug)
       : sim_(plan.seed),
         net_(sim_),
         client_(sim_, net_, 0, "client"),
         node_(sim_, net_, 1, "node") {
-    sim_.set_tracing(wish.trace_lines);
-    sim_.set_recording(wish.record);
+    sim_.set_tracing(request.trace_lines);
+    sim_.set_recording(request.record);
     node_.set_on_down([this](Machine::Kill) { node_.boot_after(Nanos(restart_delay_)); });
     for (const Fault& fault : plan.faults) {
       sim_.at(std::chrono::milliseconds(fault.at_ms), kWorld, "fault",
@@ -361,8 +361,8 @@ Report run(Bug bug, std::uint64_t seeds, std::uint64_t failures_max) {
     plan.options["workload"] = 60;
     return plan;
   };
-  const auto scenario = [bug](const Plan& plan, const RunRequest& wish) {
-    Run run(plan, wish, bug);
+  const auto scenario = [bug](const Plan& plan, const RunRequest& request) {
+    Run run(plan, request, bug);
     return run.go();
   };
   return run_seeds(make_plan, scenario, options);

@@ -16,7 +16,7 @@ constexpr std::uint64_t kSpinning = 20'000'000;
 Sim::Sim(std::uint64_t seed) : seed_(seed), pick_(derive(seed, "scheduler")) {}
 
 Sim::~Sim() {
-  // What is left belongs to nobody alive; bodies may look at the Sim while they go.
+  // The remaining events belong to no running node. Their destructors may still use the Sim.
   for (std::size_t i = 0; i < slots_.size(); ++i) {
     if (slots_[i].id == 0) continue;
     const Event dead = take(slots_[i].id);
@@ -50,8 +50,8 @@ void Sim::enqueue(Nanos when, EventId id) {
   std::push_heap(heap_.begin(), heap_.end(), std::greater<>());
 }
 
-// Until the key in front is that of an event, or there is none. Where most are stale, all of those
-// go.
+// Pops stale keys until a live one is at the front or the heap is empty. If most keys are stale,
+// removes all of them.
 void Sim::skip_stale() {
   const auto stale = [&](const Key& key) {
     const Slot& slot = slot_of(key.second);
@@ -67,7 +67,7 @@ void Sim::skip_stale() {
   }
 }
 
-// Its key stays behind, stale. REQUIRES: it is in the queue.
+// Removes an event and leaves its stale key in the heap. REQUIRES: the event is queued.
 Sim::Event Sim::take(EventId id) {
   Slot& slot = slot_of(id);
   Event event = std::move(slot.event);
@@ -84,7 +84,7 @@ bool Sim::cancel(EventId id) {
   return true;
 }
 
-// In the order of the queue.
+// Returns the owner's keys in queue order.
 std::vector<Sim::Key> Sim::keys_of(NodeId owner) const {
   std::vector<Key> keys;
   for (const Slot& slot : slots_) {
@@ -95,7 +95,7 @@ std::vector<Sim::Key> Sim::keys_of(NodeId owner) const {
 }
 
 void Sim::drop_owner(NodeId owner) {
-  // A destructor may call back in, so each event leaves the queue before it goes.
+  // A destructor may call back in, so remove each event from the queue before destroying it.
   for (auto keys = keys_of(owner); !keys.empty(); keys = keys_of(owner)) {
     for (const auto& [when, id] : keys) {
       if (slot_of(id).id != id) continue;
@@ -135,7 +135,7 @@ void Sim::resume(NodeId node) {
 
 bool Sim::step() {
   if (!contexts_.empty()) {
-    // From a random node on, once around.
+    // Try each node once, starting from a random one.
     const std::size_t n = contexts_.size();
     std::size_t at = static_cast<std::size_t>(pick_.below(n));
     for (std::size_t i = 0; i < n; ++i) {

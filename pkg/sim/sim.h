@@ -1,9 +1,10 @@
 #pragma once
-// Sim: one simulated world. One thread, a virtual clock, an ordered queue of events, one
-// io_context per live node. A step runs one ready handler of a node picked at random, or, if no
-// node has one, jumps to the earliest event. Nothing ever sleeps; the same seed gives the same run.
+// Sim is the deterministic scheduler of a simulation. It has a virtual clock, a time-ordered event
+// queue and one io_context per running node, all on one thread. Each step runs one ready handler of
+// a randomly chosen node; if no node has one, the clock jumps to the earliest event. Nothing sleeps
+// in real time, and the same seed always produces the same run.
 //
-// The user builds Machines (machine.h) on a Sim and a SimNet, then calls run_for() or run_until().
+// Create a Sim, a SimNet and the Machines (machine.h), then call run_for() or run_until().
 #include <boost/asio/io_context.hpp>
 #include <cstdint>
 #include <functional>
@@ -22,24 +23,24 @@ namespace narad::sim {
 
 namespace asio = boost::asio;
 
-// A simulated machine. Small, from 0; also the index of its random streams.
+// Identifies a simulated machine, counting from 0. Also the index of its random streams.
 using NodeId = int;
-// Owner of what no process owns: the network, kernels, the plan.
+// The owner of events that belong to no process: the network, kernels and the fault plan.
 inline constexpr NodeId kWorld = -1;
 
-// An io_context whose shutdown step can be called on its own (a protected member): it destroys
-// every queued handler, and so every suspended frame, while services stay usable for what is
-// destroyed afterwards.
+// An io_context that exposes the protected shutdown step. That step destroys every queued handler,
+// and with them every suspended coroutine, but leaves the services usable for objects that are
+// destroyed later.
 class NodeContext : public asio::io_context {
  public:
-  // One thread for all: no locks.
+  // The simulation is single-threaded, so locking is disabled.
   NodeContext() : asio::io_context(BOOST_ASIO_CONCURRENCY_HINT_UNSAFE) {}
   void destroy_handlers() { this->asio::execution_context::shutdown(); }
 };
 
 class Sim {
  public:
-  using EventId = std::uint64_t;  // 0 is never given out; later ones are greater
+  using EventId = std::uint64_t;  // never 0; later events have greater ids
 
   explicit Sim(std::uint64_t seed);
   Sim(const Sim&) = delete;
@@ -47,15 +48,17 @@ class Sim {
 
   std::uint64_t seed() const { return seed_; }
   Nanos now() const { return now_; }
-  // A random stream of its own for `purpose` number `index`.
+  // Returns an independent random stream for the pair (`purpose`, `index`).
   Rng stream(std::string_view purpose, std::uint64_t index = 0) const {
     return Rng(derive(seed_, purpose, index));
   }
 
-  // Schedules `body(bool cancelled)`, called exactly once, at virtual time `when` or (cancelled) by
-  // cancel(), unless its owner dies before: then it is destroyed uncalled. `tag` is a string
-  // literal. Events of the same time run in the order in which they were scheduled. A body that
-  // keeps a node's completion handler belongs to that node, so that drop_owner() finds it.
+  // Schedules `body(bool cancelled)`. It is called once: at virtual time `when`, or earlier by
+  // cancel(). If its owner dies first, it is destroyed without being called. Events with the same
+  // time run in the order in which they were scheduled. `tag` is a string literal.
+  //
+  // If `body` holds a node's completion handler, `owner` must be that node, so that drop_owner()
+  // finds it.
   template <class F>
   EventId at(Nanos when, NodeId owner, const char* tag, F body) {
     return push(when, owner, tag, std::make_unique<Body<F>>(std::move(body)));
@@ -64,12 +67,12 @@ class Sim {
   EventId after(Nanos delay, NodeId owner, const char* tag, F body) {
     return push(later(delay), owner, tag, std::make_unique<Body<F>>(std::move(body)));
   }
-  // False if it ran already. The body runs inside the call.
+  // Runs the event's body immediately with cancelled = true. Returns false if it has already run.
   bool cancel(EventId id);
-  // Destroys what a dead node left in the queue. While its io_context lives: an awaitable handler
-  // unwinds by posting its frames to its executor.
+  // Destroys the queued events of a dead node. Call it while the node's io_context still exists,
+  // because an awaitable handler unwinds by posting its frames to its executor.
   void drop_owner(NodeId owner);
-  // Moves the node's events `by` later (it was suspended, its monotonic clock stood still).
+  // Delays the node's events by `by`, after a suspension during which its monotonic clock stopped.
   void postpone(NodeId owner, Nanos by);
 
   void attach(NodeId node, NodeContext* context);
@@ -78,32 +81,32 @@ class Sim {
   void pause(NodeId node);
   void resume(NodeId node);
   bool paused(NodeId node) const { return paused_.contains(node); }
-  // Whose handler or event is running, kWorld if nobody's.
+  // Returns the owner of the running handler or event, or kWorld if there is none.
   NodeId running() const { return running_; }
 
   // ---- running --------------------------------------------------------------------------------
-  // One handler or one event. False if there is nothing left to do. A node that goes on and on
-  // without any time passing (a loop of yields) is a bug and ends the process.
+  // Runs one handler or one event. Returns false if nothing is left to run. A node that keeps
+  // running handlers while no time passes (a loop of yields) is a bug and aborts the process.
   bool step();
   void run_until(Nanos when);
   void run_for(Nanos delay) { run_until(later(delay)); }
-  // Until `done()` (looked at after each step), at most for `limit`. Whether it was reached.
+  // Runs for at most `limit`, checking `done()` after each step. Returns whether it became true.
   bool run_until(const std::function<bool()>& done, Nanos limit);
 
-  // ---- what happened --------------------------------------------------------------------------
+  // ---- trace and counters ---------------------------------------------------------------------
   std::uint64_t trace() const { return hash_; }
   std::uint64_t events() const { return events_; }
   std::uint64_t handlers() const { return handlers_; }
   std::size_t pending() const { return live_; }
-  // Adds to the hash that double runs compare.
+  // Adds to the trace hash, which is compared between two runs of one seed to check determinism.
   void mix(std::uint64_t value);
   void mix(std::string_view text);
-  // A line for print_trace() (and the hash). Costs nothing but the hash unless tracing.
+  // Adds `text` to the trace hash and, if tracing is on, to trace_lines().
   void note(NodeId owner, std::string_view text);
-  // Keeps the last `lines` steps and notes for print_trace(); 0 = off (default).
+  // Keeps the last `lines` steps and notes for trace_lines(). 0, the default, turns tracing off.
   void set_tracing(std::size_t lines) { trace_max_ = lines; }
   std::vector<std::string> trace_lines() const;
-  // Keeps the hash after every event, to find where two runs part; off by default.
+  // Recording keeps the hash after every event, to find where two runs diverge. Off by default.
   struct Step {
     std::uint64_t hash;
     Nanos at;
@@ -132,8 +135,9 @@ class Sim {
     std::unique_ptr<AnyBody> body;
   };
   using Key = std::pair<Nanos, EventId>;
-  // The queue is a heap of keys over slots that hold the events. An id carries its slot in its low
-  // bits; a key whose slot holds another id by now is stale: cancelled, and passed over.
+  // The queue is a heap of keys, and the events are stored in slots. An id has its slot index in
+  // its low bits. If that slot holds a different id, the event was cancelled and its stale key is
+  // skipped.
   static constexpr int kSlotBits = 24;
   struct Slot {
     EventId id = 0;
@@ -154,13 +158,13 @@ class Sim {
   Rng pick_;
   Nanos now_{0};
   EventId last_id_ = 0;    // without its slot
-  std::vector<Key> heap_;  // the earliest in front; stale ones among them
+  std::vector<Key> heap_;  // earliest first; includes stale keys
   std::vector<Slot> slots_;
   std::vector<EventId> free_;                              // slots
-  std::size_t live_ = 0;                                   // events, put-off ones included
+  std::size_t live_ = 0;                                   // events, including those in put_off_
   std::vector<std::pair<NodeId, NodeContext*>> contexts_;  // ordered by node, never by address
   std::set<NodeId> paused_;
-  std::map<NodeId, std::vector<EventId>> put_off_;  // of paused nodes, past their time
+  std::map<NodeId, std::vector<EventId>> put_off_;  // overdue events of paused nodes
   NodeId running_ = kWorld;
   std::uint64_t handlers_in_a_row_ = 0;
   std::uint64_t events_ = 0, handlers_ = 0, hash_ = 0xcbf29ce484222325ull;

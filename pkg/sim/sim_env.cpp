@@ -20,7 +20,7 @@ Nanos SimClock::to_virtual(Nanos delay) const {
   const std::int64_t n = delay.count();
   if (n <= 0 || rate_ == kAlways) return delay;
   if (n / rate_ > Nanos::max().count() / (2 * std::int64_t{kAlways})) return delay;
-  // Rounded up: a timer never rings early by its own clock.
+  // Round up, so that a timer never fires early by its own clock.
   return Nanos(n / rate_ * kAlways + (n % rate_ * kAlways + rate_ - 1) / rate_);
 }
 
@@ -52,8 +52,8 @@ void SimClock::slept(Nanos virtual_time) {
 
 void SimTimers::wait(Nanos delay, VoidHandler handler) {
   if (!power_.on) return;
-  // Only the queue owns the handler; the slot holds the event's number. The slot lives in the frame
-  // that the handler owns: an owning reference would be a ring, leaked at every kill.
+  // Only the queue owns the handler; the slot holds just the event id. The slot lives in the frame
+  // that the handler owns, so an owning reference would form a cycle and leak at every kill.
   auto slot = asio::get_associated_cancellation_slot(handler);
   const Nanos stretch(
       static_cast<std::int64_t>(rng_.below(static_cast<std::uint64_t>(stretch_max.count()) + 1)));
@@ -91,7 +91,7 @@ void SimBlocking::pump() {
       ++jobs_;
       disk_.take_latency();
       job.work();
-      if (!power_.on) return;  // the power went inside the job
+      if (!power_.on) return;  // the node was killed during the job
       const Nanos busy = disk_.take_latency();
       if (busy <= Nanos(0)) {
         finish(std::move(job.handler));

@@ -1,7 +1,8 @@
 #pragma once
-// The simulated doors of one node that need the scheduler: clock, timers, blocking work, log,
-// signals, process. A Machine owns them; they live longer than every boot of the node. Once its
-// power is off every call is ignored and its handler dropped: nothing leaves a dead node.
+// Simulated implementations of the Env interfaces that depend on the scheduler: clock, timers,
+// blocking jobs, log, signals and process. A Machine owns them, and they persist across its boots.
+// While the node is down, requests are ignored and their handlers are dropped, so a dead node has
+// no effect on the rest of the simulation.
 #include <deque>
 #include <map>
 #include <string>
@@ -16,12 +17,12 @@
 
 namespace narad::sim {
 
-// Whether the node's process lives. The doors look at it; only the Machine changes it.
+// Whether the node's process is running. The classes below read it; only the Machine changes it.
 struct Power {
   bool on = false;
 };
 
-// Virtual time x rate + offset. mono() and boot() start anew when the machine reboots.
+// A clock that reads virtual time * rate + offset. mono() and boot() restart at a reboot.
 class SimClock final : public Clock {
  public:
   explicit SimClock(Sim& sim) : sim_(sim) {}
@@ -29,15 +30,15 @@ class SimClock final : public Clock {
   Nanos boot() const noexcept override { return mono() + suspended_; }
   Nanos wall() const noexcept override { return boot() + wall_offset_; }
 
-  // Seconds of this clock per million virtual seconds; time so far stays as it is.
+  // Sets the clock's speed in seconds per million virtual seconds. The current reading is kept.
   void set_rate(Ppm rate);
   Ppm rate() const { return rate_; }
   void step_wall(Nanos by) { wall_offset_ += by; }
-  // The machine was started anew: mono() begins near zero, wall() goes on.
+  // Simulates a reboot: mono() restarts near zero, and wall() continues.
   void reboot();
-  // The machine slept for this (virtual) long: mono() stood still.
+  // Records a suspension of this much virtual time, during which mono() did not advance.
   void slept(Nanos virtual_time);
-  // How much virtual time it takes until `delay` of this clock has passed.
+  // Returns the virtual time that it takes for this clock to advance by `delay`.
   Nanos to_virtual(Nanos delay) const;
 
  private:
@@ -54,7 +55,7 @@ class SimTimers final : public Timers {
   SimTimers(Sim& sim, NodeId node, const Power& power, const SimClock& clock)
       : sim_(sim), node_(node), power_(power), clock_(clock), rng_(sim.stream("timers", index())) {}
   void wait(Nanos delay, VoidHandler handler) override;
-  // Every timer rings up to this much late, so that orders vary.
+  // Every timer fires up to this much late, which varies the order of events.
   Nanos stretch_max = std::chrono::microseconds(50);
 
  private:
@@ -66,8 +67,9 @@ class SimTimers final : public Timers {
   Rng rng_;
 };
 
-// A pool of `threads` workers. A job runs whole at one instant, then its worker stays busy for as
-// long as the disk asked for; jobs beyond the workers wait in order.
+// A simulated pool of `threads` workers. A job runs to completion at one instant of virtual time,
+// and its worker then stays busy for the latency of the job's disk calls. Other jobs wait in FIFO
+// order.
 class SimBlocking final : public Blocking {
  public:
   SimBlocking(Sim& sim, NodeId node, const Power& power, SimFs& disk)
@@ -104,7 +106,7 @@ class SimBlocking final : public Blocking {
   std::uint64_t jobs_ = 0;
 };
 
-// Keeps the lines, counts them by message, marks each message as reached ("log: <message>").
+// Stores log lines, counts them by message, and records a reach mark "log: <message>" for each.
 class SimLogSink final : public LogSink {
  public:
   SimLogSink(Sim& sim, NodeId node) : sim_(sim), node_(node) {}
@@ -120,10 +122,10 @@ class SimLogSink final : public LogSink {
   const std::deque<Line>& lines() const { return lines_; }
   std::uint64_t count(std::string_view message) const;
   std::uint64_t count(LogLevel level) const;
-  // The newest line with that message, or nullptr.
+  // Returns the newest line with that message, or nullptr.
   const Line* last(std::string_view message) const;
   void set_level(LogLevel level) { level_ = level; }
-  void set_echo(bool on) { echo_ = on; }  // to stderr as well
+  void set_echo(bool on) { echo_ = on; }  // also prints to stderr
   void clear();
 
  private:

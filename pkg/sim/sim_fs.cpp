@@ -99,7 +99,7 @@ class SimFile final : public File {
   }
   Result<void> sync() override { return do_sync("sync", false); }
   Result<void> datasync() override { return do_sync("datasync", true); }
-  // As good, as slow and as fallible as a sync, or of no effect at all.
+  // Randomly either behaves exactly like a sync, including latency and faults, or does nothing.
   Result<void> write_back() override {
     if (fs_.faults_rng_.range(0, 1) == 0) return ok();
     return do_sync("write back", true);
@@ -360,7 +360,7 @@ std::optional<std::uint64_t> SimFs::flip_bit(const std::string& path) {
   return offset;
 }
 
-// ---- looking from outside ----------------------------------------------------------------------
+// ---- inspection --------------------------------------------------------------------------------
 
 std::vector<std::string> SimFs::all_paths() const {
   std::vector<std::string> out;
@@ -478,7 +478,7 @@ Result<void> SimFs::sync_file(FsInode& inode, const std::string& path, const cha
                               bool data_only) {
   bool torn = false;
   int e = enter_mutating(FsCall::sync, path, &torn);
-  if (frozen_) return failed(verb, path, EIO);  // the power went: the writes stay undecided
+  if (frozen_) return failed(verb, path, EIO);  // power was cut: the writes stay unsynced
   ++stats.syncs;
   mix(FsCall::sync, inode.id, inode.dirty.size());
   if (e == 0 && faults_rng_.chance(faults.eio_sync)) e = EIO;
@@ -493,7 +493,7 @@ Result<void> SimFs::sync_file(FsInode& inode, const std::string& path, const cha
     ++stats.lied;
     return ok();
   }
-  // The inode is written whole whenever its size has to be.
+  // Writing a new size writes the whole inode, including the mtime.
   if (!data_only || inode.durable.size() != inode.seen.size()) inode.durable_mtime = inode.mtime;
   for (const auto& write : inode.dirty) inode.land(write);
   inode.dirty.clear();

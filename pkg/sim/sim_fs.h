@@ -1,15 +1,17 @@
 #pragma once
-// SimFs: the disk of one simulated machine. It outlives the node and forgets what was not synced.
+// SimFs is the disk of one simulated machine. It outlives the node's process, and a power cut can
+// lose or damage any data that was not synced.
 //
-// Two views of everything: what processes see (the page cache) and what is durable (the platter),
-// with the unsynced writes of each file and the unsynced operations on directories in between.
-// Synchronous and stand-alone: needs no scheduler, no Asio; one thread. Also fit for unit tests of
-// anything that takes a FileSystem&.
+// It keeps two views: the "seen" view, which processes read (the page cache), and the durable view.
+// The difference between them is a list of unsynced writes per file and a list of unsynced
+// directory operations. SimFs is synchronous and single-threaded and needs neither the scheduler
+// nor Asio, so it also suits unit tests of code that takes a FileSystem&.
 //
-// Promises kept unless a fault says otherwise: what sync()/datasync() answered ok for is durable; a
-// name is durable once sync_dir() of its directory was; a rename is atomic; a rename between two
-// directories is durable once *both* were synced. Nothing more: not even that a synced file has a
-// durable name. See simulation.md, "The disk".
+// Unless a fault is injected, it guarantees only the following:
+//  - Data is durable once sync() or datasync() has succeeded.
+//  - A name is durable once sync_dir() of its directory has succeeded. Syncing the file is not
+//  enough.
+//  - A rename is atomic. A rename between two directories is durable once both have been synced.
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -28,27 +30,28 @@ namespace narad::sim {
 struct FsImage;
 struct FsInode;
 
-// What the disk does wrong. All odds are per call, in parts per million, 0 by default.
+// The faults that the disk injects. Probabilities are per call, in parts per million, and 0 by
+// default.
 struct FsFaults {
   Ppm eio_read = 0;
   Ppm eio_write = 0;    // nothing of that write is stored
-  Ppm eio_sync = 0;     // each unsynced write landed or was lost, and the pages are clean: as Linux
-                        // does it, the next sync says yes. For sync_dir: nothing became durable
-  Ppm lying_sync = 0;   // says yes, makes nothing durable (the writes stay unsynced)
-  Ppm short_read = 0;   // at least one byte
-  Ppm short_write = 0;  // at least one byte
+  Ppm eio_sync = 0;     // each unsynced write is stored or lost, and the pages become clean, so the
+                        // next sync succeeds, as on Linux. For sync_dir: nothing becomes durable
+  Ppm lying_sync = 0;   // the sync succeeds, but the writes stay unsynced
+  Ppm short_read = 0;   // still reads at least one byte
+  Ppm short_write = 0;  // still writes at least one byte
   std::uint64_t capacity_bytes = std::uint64_t{1} << 40;  // then ENOSPC
   std::uint64_t file_bytes_max = std::uint64_t{1} << 36;  // then EFBIG
   bool read_only = false;  // EROFS for everything that changes names,
                            // sizes or bytes
-  // true: as ext4, any good sync makes all earlier directory operations durable
+  // If true, any successful sync makes all earlier directory operations durable, as on ext4.
   bool sync_covers_names = false;
-  // What a power cut does with each unsynced write (weights).
+  // Relative weights of the outcomes that a power cut can have for each unsynced write.
   std::uint32_t cut_keep = 1;
   std::uint32_t cut_drop = 1;
-  std::uint32_t cut_tear = 1;     // each 512-byte sector landed or did not
-  std::uint32_t cut_garbage = 1;  // one sector's part of it is garbage, the rest landed
-  // Virtual time the calls of a job take; whoever runs the job asks take_latency().
+  std::uint32_t cut_tear = 1;     // each 512-byte sector is stored or lost independently
+  std::uint32_t cut_garbage = 1;  // the part in one sector becomes garbage; the rest is stored
+  // The virtual time that calls take. The code that runs the job collects it with take_latency().
   Nanos call_latency{0};
   Nanos sync_latency{0};
   Ppm slow = 0;  // such a call takes up to slow_max longer
@@ -89,8 +92,8 @@ class SimFs final : public FileSystem {
   struct Stats {
     std::uint64_t writes = 0, syncs = 0, bytes_read = 0;
     std::uint64_t cuts = 0;                                      // power cycles
-    std::uint64_t kept = 0, dropped = 0, torn = 0, garbage = 0;  // fates of unsynced writes
-    std::uint64_t names_kept = 0, names_lost = 0;  // fates of unsynced directory operations
+    std::uint64_t kept = 0, dropped = 0, torn = 0, garbage = 0;  // outcomes of unsynced writes
+    std::uint64_t names_kept = 0, names_lost = 0;  // outcomes of unsynced directory operations
     std::uint64_t lied = 0, eio = 0, enospc = 0, scripted = 0;
     std::uint64_t short_reads = 0, short_writes = 0, slow = 0;
     Stats& operator+=(const Stats& other);
@@ -98,19 +101,20 @@ class SimFs final : public FileSystem {
   Stats stats;
 
   // ---- hooks (optional) -----------------------------------------------------------------------
-  // Where mtimes come from. Default: a fixed date plus a millisecond for each mutating call.
+  // Sets the clock for mtimes. Default: a fixed date plus a millisecond for each mutating call.
   void set_clock(std::function<UnixMillis()> wall);
   // Called with a few numbers per mutating call, for the hash of a run.
   void set_trace(std::function<void(std::uint64_t)> mix);
-  // Called with each mutating call, which ops() counts already.
+  // Called for each mutating call, after ops() has counted it.
   void set_watch(std::function<void(FsCall, const std::string& path)> watch);
   // Called with the bytes of each write that is stored, and may damage them. The write succeeds.
   using WriteFilter = std::function<void(const std::string& path, std::span<std::byte> bytes)>;
   void set_write_filter(WriteFilter filter) { write_filter_ = std::move(filter); }
 
   // ---- crashes --------------------------------------------------------------------------------
-  // From now on every call fails with EIO and changes nothing: the machine lost its power, or the
-  // process its life. Destructors of dying components may call; nothing reaches the disk.
+  // Makes every later call fail with EIO and change nothing, because the machine lost power or the
+  // process died. Destructors of the node's components may still make calls, but none reaches the
+  // disk.
   void freeze();
   bool frozen() const;
   // Mutating calls so far: open that creates, pwrite, truncate, allocate, sync, remove, rename,
@@ -118,22 +122,23 @@ class SimFs final : public FileSystem {
   std::uint64_t ops() const;
   enum class Cut {
     before_call,  // the call has no effect at all
-    during_call   // a write lands torn; another operation stays unsynced, so it may survive
+    during_call   // a write is torn; any other operation stays unsynced, so it may survive
   };
-  // At the mutating call that makes ops() reach `op`, the call fails with EIO, the disk freezes
-  // and `then` (if any) is called. power_cycle() clears it. 0 or a number already passed: at the
-  // next mutating call.
+  // Schedules a power cut for the mutating call that makes ops() reach `op`, or for the next one if
+  // `op` has already been reached. That call fails with EIO, the disk freezes, and `then` is called
+  // if it is set. power_cycle() cancels the schedule.
   void cut_power_at(std::uint64_t op, UniqueFunction then = {}, Cut how = Cut::before_call);
   void cancel_cut();
-  // Works out what survived the power cut, makes it the new truth and thaws the disk. Open handles
-  // become stale (EIO for ever), locks are gone.
+  // Decides what survived the power cut, resets both views to that state and unfreezes the disk.
+  // Open handles fail with EIO from then on, and locks are released.
   void power_cycle();
-  // The disk was replaced by an empty one. As after power_cycle(): handles are stale, locks gone.
+  // Replaces the disk with an empty one. Handles and locks are affected as in power_cycle().
   void wipe();
-  // The process died, the machine did not: the page cache survives, handles and locks do not.
+  // Simulates a process restart without a reboot: the page cache survives; handles and locks do
+  // not.
   void process_restart();
 
-  // ---- faults by hand -------------------------------------------------------------------------
+  // ---- scripted faults ------------------------------------------------------------------------
   // Makes the n-th call from now (1 = next) of `kind` fail with `os_errno`; with `persistent`, all
   // later ones too. Only calls on paths containing `path_part` count. A failing sync does what
   // eio_sync does. Several may be armed; each fires on its own.
@@ -144,42 +149,43 @@ class SimFs final : public FileSystem {
   std::uint64_t calls(FsCall kind) const;
   // Whether any armed failure has fired since clear_failures().
   bool failure_fired() const;
-  // Bit rot: changes the byte in both views, unsynced writes aside. False if there is no such byte.
+  // Simulates bit rot by changing a byte in both views, but not in unsynced writes. Returns false
+  // if the byte does not exist.
   bool corrupt(const std::string& path, std::uint64_t offset, std::byte xor_mask);
   // Bit rot that the page cache hides until File::drop_cache() or a power cut.
   bool corrupt_below_cache(const std::string& path, std::uint64_t offset, std::byte xor_mask);
-  // Flips one random bit of a file; answers its byte offset, or nothing if the file is
-  // empty/absent.
+  // Flips one random bit of a file. Returns its byte offset, or nullopt if the file is empty or
+  // missing.
   std::optional<std::uint64_t> flip_bit(const std::string& path);
 
   // ---- layouts that an operator makes; durable at once ----------------------------------------
   // A symbolic link. REQUIRES: `target` is absolute, and `path` is a free name in a directory.
   void make_link(const std::string& target, const std::string& path);
-  // Makes a directory the root of a volume of its own: renames across it fail with EXDEV, and it
+  // Makes a directory the root of a separate volume: renames across it fail with EXDEV, and it
   // cannot be renamed or removed (EBUSY). All volumes share the capacity. REQUIRES: it exists.
   void make_mount_point(const std::string& directory);
 
-  // The time asked for by calls since the last take.
+  // Returns the latency that calls have accumulated, and resets it.
   Nanos take_latency();
 
-  // ---- looking from outside: no faults, no counting -------------------------------------------
+  // ---- inspection: injects no faults and is not counted ---------------------------------------
   // Every path of the seen view, sorted; directories end in '/'. Without the root.
   std::vector<std::string> all_paths() const;
   std::optional<Bytes> seen_bytes(const std::string& path) const;
   std::uint64_t seen_size(const std::string& path) const;  // 0 if there is no such file
-  // What a power cut that drops everything unsynced would leave under that name.
+  // Returns the file's contents after a power cut that drops everything unsynced.
   std::optional<Bytes> durable_bytes(const std::string& path) const;
   std::uint64_t used_bytes() const;
   std::uint64_t unsynced_writes() const;
   std::uint64_t unsynced_names() const;
   std::uint64_t inodes() const;  // files and directories that exist in either view, or are open
-  // A hash of both views and of what lies between.
+  // Returns a hash of both views and of the unsynced operations.
   std::uint64_t digest() const;
 
-  // A copy of the disk as it is, cheap (pages are shared until written). It has no open handles,
-  // locks, hooks or armed failures; faults and random state are copied.
+  // Returns a cheap copy of the disk (pages are copy-on-write). Fault settings and random state are
+  // copied; open handles, locks, hooks and armed failures are not.
   std::unique_ptr<SimFs> clone() const;
-  // New luck for everything that is still to be decided.
+  // Changes the seed for all future random decisions.
   void reseed(std::uint64_t seed);
 
   // ---- FileSystem -----------------------------------------------------------------------------
@@ -206,9 +212,9 @@ class SimFs final : public FileSystem {
     std::string path_part;
   };
 
-  // 0, or the errno with which the call must fail before it does anything.
+  // Returns 0, or the errno with which the call must fail before it has any effect.
   int enter(FsCall call, const std::string& path);
-  // The same for mutating calls; sets *torn when the power goes during the call.
+  // Like enter(), for mutating calls. Sets *torn if the power is cut during the call.
   int enter_mutating(FsCall call, const std::string& path, bool* torn);
   Result<FileStat> describe(const std::string& path, bool follow_link);
   UnixMillis now() const;

@@ -1,4 +1,4 @@
-// What a power cut leaves of a disk.
+// Decides which unsynced changes on a simulated disk survive a power cut.
 #include <algorithm>
 #include <utility>
 
@@ -11,20 +11,20 @@ namespace {
 
 constexpr std::uint64_t kSector = 512;
 
-// What a power cut makes of the unsynced writes of one file.
-enum class Fate { keep, drop, tear, garbage };
-Fate draw_fate(Rng& rng, const FsFaults& f) {
+// The effect of a power cut on one unsynced write.
+enum class WriteOutcome { keep, drop, tear, garbage };
+WriteOutcome draw_outcome(Rng& rng, const FsFaults& f) {
   const std::uint64_t total = std::uint64_t{f.cut_keep} + f.cut_drop + f.cut_tear + f.cut_garbage;
-  if (total == 0) return Fate::drop;
+  if (total == 0) return WriteOutcome::drop;
   std::uint64_t r = rng.below(total);
-  if (r < f.cut_keep) return Fate::keep;
+  if (r < f.cut_keep) return WriteOutcome::keep;
   r -= f.cut_keep;
-  if (r < f.cut_drop) return Fate::drop;
+  if (r < f.cut_drop) return WriteOutcome::drop;
   r -= f.cut_drop;
-  return r < f.cut_tear ? Fate::tear : Fate::garbage;
+  return r < f.cut_tear ? WriteOutcome::tear : WriteOutcome::garbage;
 }
 
-// Each sector lands or not on its own.
+// Stores or drops each sector independently.
 template <class Put>
 void tear(Rng& rng, std::uint64_t offset, ByteView bytes, Put put) {
   for (std::uint64_t at = 0; at < bytes.size();) {
@@ -47,22 +47,22 @@ std::pair<std::uint64_t, Bytes> garbage_in(Rng& rng, std::uint64_t offset, std::
   return {begin, std::move(noise)};
 }
 
-void settle_write(FsInode& inode, const FsInode::Write& write, Fate fate, Rng& rng,
-                  SimFs::Stats& stats) {
-  switch (fate) {
-    case Fate::keep:
+void resolve_write(FsInode& inode, const FsInode::Write& write, WriteOutcome outcome, Rng& rng,
+                   SimFs::Stats& stats) {
+  switch (outcome) {
+    case WriteOutcome::keep:
       ++stats.kept;
       inode.land(write);
       break;
-    case Fate::drop:
+    case WriteOutcome::drop:
       ++stats.dropped;
       break;
-    case Fate::tear:
+    case WriteOutcome::tear:
       ++stats.torn;
       tear(rng, write.offset, write.bytes,
            [&](std::uint64_t at, ByteView part) { inode.durable.write(at, part); });
       break;
-    case Fate::garbage: {
+    case WriteOutcome::garbage: {
       ++stats.garbage;
       inode.land(write);
       auto [at, noise] = garbage_in(rng, write.offset, write.bytes.size());
@@ -72,22 +72,23 @@ void settle_write(FsInode& inode, const FsInode::Write& write, Fate fate, Rng& r
   }
 }
 
-void settle_writes(FsInode& inode, Rng& rng, const FsFaults& faults, SimFs::Stats& stats) {
-  // Independent fates alone would make "all of it landed" and "a clean prefix landed" rare.
-  const std::uint64_t mood = rng.below(4);
-  const bool by_prefix = faults.cut_keep != 0 && faults.cut_drop != 0 && mood >= 2;
+void resolve_writes(FsInode& inode, Rng& rng, const FsFaults& faults, SimFs::Stats& stats) {
+  // With independent outcomes alone, "all writes survived" and "a clean prefix survived" would be
+  // rare.
+  const std::uint64_t pattern = rng.below(4);
+  const bool by_prefix = faults.cut_keep != 0 && faults.cut_drop != 0 && pattern >= 2;
   const auto prefix =
       by_prefix ? static_cast<std::size_t>(rng.below(inode.dirty.size() + 1)) : std::size_t{0};
   for (std::size_t i = 0; i < inode.dirty.size(); ++i) {
     const FsInode::Write& write = inode.dirty[i];
-    Fate fate = draw_fate(rng, faults);
-    if (by_prefix && i < prefix) fate = Fate::keep;
-    if (by_prefix && (i > prefix || (i == prefix && mood == 2))) fate = Fate::drop;
-    if (write.resize && fate != Fate::keep && fate != Fate::drop) {
-      fate = rng.below(2) == 0 ? Fate::keep : Fate::drop;
+    WriteOutcome outcome = draw_outcome(rng, faults);
+    if (by_prefix && i < prefix) outcome = WriteOutcome::keep;
+    if (by_prefix && (i > prefix || (i == prefix && pattern == 2))) outcome = WriteOutcome::drop;
+    if (write.resize && outcome != WriteOutcome::keep && outcome != WriteOutcome::drop) {
+      outcome = rng.below(2) == 0 ? WriteOutcome::keep : WriteOutcome::drop;
     }
-    if (write.torn && fate == Fate::keep) fate = Fate::tear;
-    settle_write(inode, write, fate, rng, stats);
+    if (write.torn && outcome == WriteOutcome::keep) outcome = WriteOutcome::tear;
+    resolve_write(inode, write, outcome, rng, stats);
   }
   inode.dirty.clear();
 }
@@ -109,7 +110,7 @@ void SimFs::power_cycle() {
   image.used = 0;
   for (auto& [id, inode] : image.inodes) {
     Rng rng(derive(derive(seed_, "cut-file", cuts_), "inode", id));
-    settle_writes(inode, rng, faults, stats);
+    resolve_writes(inode, rng, faults, stats);
     if (inode.mtime != inode.durable_mtime && rng.below(2) == 0) inode.durable_mtime = inode.mtime;
     inode.mtime = inode.durable_mtime;
     inode.seen = inode.durable;
@@ -127,7 +128,7 @@ void SimFs::power_cycle() {
 void SimFs::wipe() {
   const std::uint64_t last_id = image_->last_id;
   image_ = std::make_unique<FsImage>();
-  image_->last_id = last_id;  // nothing on it has ever been on the old one
+  image_->last_id = last_id;  // do not reuse the old disk's inode ids
   frozen_ = false;
   cancel_cut();
   ++epoch_;

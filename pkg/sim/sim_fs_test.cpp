@@ -776,20 +776,20 @@ TEST(Reseed, GivesADifferentFate) {
   SimFs fs(1);
   put_durably(fs, "/a", std::string(40'000, 'x'));
   put(fs, "/a", std::string(40'000, 'y'), false);
-  std::set<std::string> fates;
+  std::set<std::string> outcomes;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     auto copy = fs.clone();
     copy->reseed(seed);
     copy->power_cycle();
-    fates.insert(seen(*copy, "/a"));
+    outcomes.insert(seen(*copy, "/a"));
   }
-  EXPECT_GT(fates.size(), 5u);
+  EXPECT_GT(outcomes.size(), 5u);
 }
 
 // ---- everything at once, against a model -------------------------------------------------------
 
 // Random operations, syncs and power cuts on a few names in a few directories, so that they
-// collide. The model is told what the door promises, nothing about how SimFs works:
+// collide. The model knows only the FileSystem guarantees, not how SimFs works:
 //   - bytes synced and not changed since are what the file holds, if it still exists;
 //   - a name (or its absence) whose last change was followed by sync_dir of the directories it
 //     involved is so after the cut, if its directory still exists;

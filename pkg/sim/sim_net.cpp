@@ -15,7 +15,7 @@ namespace narad::sim {
 namespace {
 error_code code(asio::error::basic_errors e) { return asio::error::make_error_code(e); }
 
-// Bytes in order, cheap at both ends.
+// A FIFO byte queue with cheap push and pop.
 class ByteQueue {
  public:
   std::size_t size() const { return size_; }
@@ -55,7 +55,7 @@ struct SimNet::Segment {
   bool rst = false;
 };
 
-// One side of a connection. `closed`: the program closed it. `gone`: its process is no more.
+// One side of a connection. `closed`: the program closed it. `gone`: its process has died.
 struct SimNet::End {
   NodeId node = kWorld;
   Endpoint local, remote;
@@ -70,7 +70,7 @@ struct SimNet::End {
   ConstBuffers write_from;
   Nanos last_arrival{0};
   std::size_t in_window = 0;  // written here, not read there
-  std::size_t owed = 0;       // read here, not yet told to the writer (blocked)
+  std::size_t owed = 0;       // read here, but not yet credited to the writer (link blocked)
   bool watched = false;
 };
 
@@ -141,7 +141,7 @@ class SimStream final : public Stream {
     auto& me = c_->end[side_];
     if (me.closed || me.shut) return;
     me.shut = true;
-    // A write that is still waiting for room ends like one that comes later.
+    // A write that is waiting for window space fails in the same way as a later write.
     if (me.writer) {
       complete(std::exchange(me.writer, nullptr), code(asio::error::broken_pipe), zero());
     }
@@ -221,7 +221,7 @@ class SimListener final : public Listener {
   const Power& power_;
 };
 
-// One node's network door.
+// One node's implementation of Net.
 class SimStack final : public Net {
  public:
   SimStack(SimNet& net, NodeId node, const Power& power) : net_(net), node_(node), power_(power) {}
@@ -437,7 +437,7 @@ void SimNet::fly(const ConnectionPtr& c, int from, Segment segment) {
   End& source = c->end[from];
   const NodeId to = c->end[1 - from].node;
   const Nanos delay = latency(source.node, to);
-  // One direction never overtakes itself; a slow link is a queue.
+  // Segments in one direction stay in order, so a slow link acts as a queue.
   Nanos arrival = std::max(source.last_arrival, sim_.now() + delay);
   if (const std::uint64_t rate = link_of(source.node, to).bytes_per_second; rate != 0) {
     arrival += Nanos(static_cast<std::int64_t>(segment.bytes.size() * 1'000'000'000 / rate));
@@ -457,7 +457,7 @@ void SimNet::arrive(const ConnectionPtr& c, int from, Segment segment) {
     if (segment.rst) return;
     auto host = hosts_.find(target.node);
     const bool machine_up = host != hosts_.end() && host->second.machine_up;
-    if (!machine_up) {  // silence: the sender goes on until it gives up
+    if (!machine_up) {  // no response: the sender continues until it times out
       watch_unacknowledged(c, from);
     } else if (!segment.bytes.empty() || target.gone) {
       const Nanos delay = latency(target.node, source.node);
@@ -480,7 +480,7 @@ void SimNet::arrive(const ConnectionPtr& c, int from, Segment segment) {
   pump_read(c, 1 - from);
 }
 
-// After give_up the sender is told, unless what was in the way has been away in between.
+// Times out the sender after give_up, unless the block was lifted in the meantime.
 void SimNet::watch_unacknowledged(const ConnectionPtr& c, int from) {
   End& source = c->end[from];
   if (source.watched) return;
@@ -495,7 +495,7 @@ void SimNet::watch_unacknowledged(const ConnectionPtr& c, int from) {
       auto it = blocked_.find(pair);
       if (it == blocked_.end()) continue;
       stuck |= it->second <= since;
-      if (!stuck) watch_unacknowledged(c, from);  // a later block: its own time
+      if (!stuck) watch_unacknowledged(c, from);  // a later block gets its own timeout
     }
     if (!stuck) return;
     c->held[from].clear();
@@ -609,7 +609,7 @@ bool SimNet::has_room(const End& end) {
   return false;
 }
 
-// What fits into the window, or a part of it. REQUIRES: has_room().
+// Sends some or all of the bytes that fit into the window. REQUIRES: has_room().
 std::size_t SimNet::send_some(const ConnectionPtr& c, int side, const ConstBuffers& from) {
   End& end = c->end[side];
   std::size_t n = std::min(from.bytes(), faults.window_bytes - end.in_window);
@@ -660,7 +660,7 @@ void SimNet::try_connect(std::uint64_t id) {
   sim_.after(delay, kWorld, "syn", [this, id](bool) { syn(id); });
 }
 
-// No answer: once more after one, two, four... seconds.
+// Retries an unanswered connect after 1, 2, 4, ... seconds.
 void SimNet::retry_connect(std::uint64_t id) {
   Connecting& entry = connecting_.at(id);
   const Nanos wait = std::chrono::seconds(1) * (1 << std::min(entry.attempts++, 6));
@@ -746,7 +746,7 @@ void SimNet::end_connect(std::uint64_t id, error_code why) {
   StreamHandler handler(std::move(it->second.handler));
   auto c = it->second.connection;
   connecting_.erase(it);
-  if (c) {  // the peer believes in it already
+  if (c) {  // the peer already considers it established
     c->end[0].closed = true;
     send(c, 0, {{}, false, true});
   }

@@ -1,11 +1,11 @@
 #pragma once
-// SimNet: the simulated network. Ordered byte streams with latency, arbitrary chunks,
-// back-pressure, blocks, resets and silent deaths. Lives in the Sim's thread; outlives the Machines
-// on it, and the Sim outlives it.
+// SimNet is the simulated network. It provides TCP-like byte streams with latency, arbitrary
+// chunking and back-pressure, and it injects partitions, resets and peers that vanish without
+// notice. It runs on the Sim's thread. It must outlive the Machines, and the Sim must outlive it.
 //
-// Promises of a stream, as of TCP: bytes arrive in order, without holes, at most up to the first
-// reset; what was written before close() arrives (then end of file), unless a reset came first.
-// Two streams are not ordered with each other.
+// As with TCP, bytes arrive in order and without gaps until the stream is reset. Bytes written
+// before close() arrive, followed by end of file, unless a reset comes first. There is no ordering
+// between streams.
 #include <deque>
 #include <map>
 #include <memory>
@@ -19,7 +19,7 @@
 
 namespace narad::sim {
 
-// One direction between two nodes.
+// The properties of the link from one node to another.
 struct Link {
   Nanos latency_min = std::chrono::microseconds(100);
   Nanos latency_spread = std::chrono::milliseconds(2);
@@ -31,13 +31,13 @@ struct Link {
 
 struct NetFaults {
   Ppm connect_refused = 0;
-  Ppm connect_hang = 0;              // the first packet is lost: tried again, or given up
-  Ppm split_read = 250'000;          // a read returns less than there is
-  Ppm partial_write = 100'000;       // a write takes less than fits
-  Ppm reset_drops_unread = 500'000;  // a reset throws away what the receiver has not read yet
-  Ppm rst_on_crash = 500'000;        // after a power cut the peer hears a reset, else silence
-  Ppm crash_loses_tail = 500'000;    // what a crashed machine wrote last never arrives
-  Nanos give_up = std::chrono::seconds(15);  // unacknowledged bytes, unanswered connects
+  Ppm connect_hang = 0;              // the SYN is lost; the connect retries or times out
+  Ppm split_read = 250'000;          // a read returns fewer bytes than are available
+  Ppm partial_write = 100'000;       // a write accepts fewer bytes than would fit
+  Ppm reset_drops_unread = 500'000;  // a reset discards bytes that the receiver has not read
+  Ppm rst_on_crash = 500'000;        // after a power cut the peer gets a reset; otherwise nothing
+  Ppm crash_loses_tail = 500'000;    // the last bytes that a crashed machine wrote never arrive
+  Nanos give_up = std::chrono::seconds(15);  // timeout for unacknowledged bytes and for connects
   std::size_t window_bytes = 64 * 1024;      // written but not yet read by the peer
   std::size_t backlog = 128;                 // connections not yet accepted
 };
@@ -49,19 +49,20 @@ class SimNet {
   ~SimNet();
 
   NetFaults faults;
-  Link link;  // where no other is set
+  Link link;  // the default for pairs without set_link()
   void set_link(NodeId from, NodeId to, const Link& link) { links_[{from, to}] = link; }
   void clear_links() { links_.clear(); }
 
-  // One-way block: bytes from `from` to `to` wait until it is lifted or the sender gives up.
+  // Blocks one direction: bytes from `from` to `to` are held until unblock() or the sender's
+  // timeout.
   void block(NodeId from, NodeId to);
   void unblock(NodeId from, NodeId to);
   bool blocked(NodeId from, NodeId to) const { return blocked_.contains({from, to}); }
   // Blocks both ways between `side` and every other node.
   void partition(const std::set<NodeId>& side);
-  // Lifts all blocks. Links stay.
+  // Removes all blocks. Link settings are unchanged.
   void heal();
-  // Resets every connection between the two, now.
+  // Immediately resets every connection between the two nodes.
   void reset_connections(NodeId a, NodeId b);
 
   struct Stats {
@@ -73,13 +74,14 @@ class SimNet {
   std::vector<NodeId> nodes() const;
 
   // ---- for Machine ----------------------------------------------------------------------------
-  // The network door of one node, under that host name (a name or an IP literal).
+  // Registers a node under `host` (a name or an IP literal) and returns its Net implementation.
   std::unique_ptr<Net> add_node(NodeId node, const std::string& host, const Power& power);
   void remove_node(NodeId node);
-  // The machine has a running kernel: connects are refused rather than lost.
+  // Marks the machine's kernel as running, so that connects to a closed port are refused and not
+  // lost.
   void machine_up(NodeId node);
-  // The process is gone: destroys every handler the node left here, while its io_context lives.
-  // `power_cut`: nothing more leaves the machine; else its kernel closes all connections.
+  // Destroys every handler of a dead process. Call it while the node's io_context still exists.
+  // After a power cut the machine sends nothing more; otherwise its kernel closes all connections.
   void drop_node(NodeId node, bool power_cut);
 
  private:

@@ -1,11 +1,11 @@
 #pragma once
-// Solo: one machine on an empty network, to run a coroutine of a unit test.
+// Solo is a simulation with a single machine, for running a coroutine in a unit test.
 //
 //   Task<void> check(Env& env) { ... EXPECT_EQ(...); }
 //   TEST(Thing, ...) { sim::Solo solo; solo.run([](Env& env) { return check(env); }); }
 //
-// run() boots the machine if it is down, runs the task to its end, and leaves the machine up for
-// the next run() (kill() or machine.kill() in between as you like).
+// run() boots the machine if it is down, runs the task to completion, and leaves the machine up for
+// the next run(). Call kill() between runs to simulate a crash.
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/post.hpp>
 #include <exception>
@@ -32,8 +32,9 @@ class Solo {
     return machine.env();
   }
 
-  // Runs `make(env)`, a Task<T>, and answers its result; rethrows what it threw. Throws
-  // std::runtime_error if it has not ended after `limit` of virtual time, or the node died.
+  // Runs the Task<T> that `make(env)` creates, and returns its result or rethrows its exception.
+  // Throws std::runtime_error if the node dies or the task has not ended after `limit` of virtual
+  // time.
   template <class F>
   auto run(F make, Nanos limit = std::chrono::hours(1)) {
     using T = typename std::invoke_result_t<F&, Env&>::value_type;
