@@ -1,5 +1,5 @@
-// What the blocking door adds to a sync: an empty job, a sync in a job, and the same sync called
-// directly, in microseconds (median and 99th percentile of 2,000), and the ratio that matters.
+// Measures the overhead that the blocking pool adds to a sync. Times an empty job, a sync in a job
+// and a direct sync, in microseconds (median and 99th percentile of 2,000), and prints the ratio.
 #include <algorithm>
 #include <cstdio>
 #include <vector>

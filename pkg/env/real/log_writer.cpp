@@ -27,14 +27,14 @@ std::string_view name_of(LogLevel level) {
   return "INFO";
 }
 
-// The compiler is called from the build directory.
+// Strips the leading "../" that __FILE__ has because the compiler runs in the build directory.
 std::string_view source_path(const char* file) {
   std::string_view path = file;
   while (path.starts_with("../")) path.remove_prefix(3);
   return path;
 }
 
-// Not every number of C++ is one of JSON: "nan" and "inf" are quoted.
+// Returns whether the value can be written unquoted. "nan" and "inf" are not JSON numbers.
 bool is_plain(const LogField& field) {
   if (!field.is_number) return false;
   const std::string& v = field.value;
@@ -156,9 +156,9 @@ std::uint64_t LogWriter::dropped() const {
   return dropped_;
 }
 
-// All of `text`, or as much as the descriptor takes before it fails or the writer is to stop. Polls
-// first and writes no more than a pipe then takes at once: a blocking write to a reader that has
-// stopped could not be given up.
+// Writes `text`, stopping early if the descriptor fails or the writer is shutting down. It polls
+// first and writes at most PIPE_BUF bytes, because a write that blocks on a stalled reader could
+// not be interrupted.
 void LogWriter::write_out(std::string_view text) {
   constexpr std::size_t kChunk = PIPE_BUF;
   constexpr int kPollMs = 100;
@@ -173,7 +173,7 @@ void LogWriter::write_out(std::string_view text) {
     if (n > 0)
       text.remove_prefix(static_cast<std::size_t>(n));
     else if (n < 0 && errno != EINTR && errno != EAGAIN)
-      return;  // the reader is gone: there is nobody left to tell
+      return;  // the reader is gone, and the error cannot be reported anywhere
   }
 }
 
@@ -190,7 +190,7 @@ void LogWriter::work() {
     write_out(batch);
     lock.lock();
     written_bytes_ += batch.size();
-    if (queue_.empty()) append_dropped_notice();  // nobody may write for a long time
+    if (queue_.empty()) append_dropped_notice();  // the next write() may be far off
     written_.notify_all();
   }
 }

@@ -1,8 +1,10 @@
 #pragma once
-// Log lines to a descriptor, JSON or text, by a thread of its own. The caller formats and queues;
-// it never waits for the reader of the log. When the queue is full, lines are dropped and their
-// number is logged once there is room. (Own code rather than a logging library's: the queue's
-// bound, the count and the flush before an exit are the whole task.)
+// LogWriter is the production LogSink. It writes JSON or text lines to a file descriptor from its
+// own thread. The caller only formats and queues a line, so it never waits for the reader of the
+// log. When the queue is full, lines are dropped, and their number is logged once there is space.
+//
+// No logging library is used, because the bounded queue, the drop count and the flush before exit
+// are all that is needed.
 #include <atomic>
 #include <condition_variable>
 #include <mutex>
@@ -15,7 +17,7 @@
 
 namespace narad {
 
-// One line, newline included.
+// Formats one log line, including the newline, in one of these two forms:
 //   {"time":"2026-01-02T03:04:05.678Z","level":"INFO","source":{"file":"pkg/x.cpp","line":7},
 //    "msg":"partition opened","topic":"orders","partition":3}
 //   time=2026-01-02T03:04:05.678Z level=INFO source=pkg/x.cpp:7 msg="partition opened" topic=orders
@@ -32,8 +34,7 @@ class LogWriter final : public LogSink {
   void write(const LogRecord& record) override;
 
   void set_level(LogLevel level) { level_.store(level, std::memory_order_relaxed); }
-  // Waits until all that was queued before is written, but not longer than `limit`. False if it was
-  // not.
+  // Waits up to `limit` for all lines queued so far to be written. Returns false on a timeout.
   bool flush(Nanos limit);
   std::uint64_t dropped() const;
 

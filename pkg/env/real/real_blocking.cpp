@@ -48,7 +48,7 @@ void RealBlocking::work(unsigned index) {
     Item item = std::move(queue_.front());
     queue_.pop_front();
     lock.unlock();
-    item.job();  // an exception ends the process: nobody could be told
+    item.job();  // an exception terminates the process, since it cannot be reported
     // The handler is a suspended coroutine: it is neither run nor destroyed on this thread.
     auto executor = asio::prefer(item.executor, asio::execution::blocking.never);
     executor.execute(
@@ -65,7 +65,7 @@ void RealBlocking::stop() {
   wake_.notify_all();
   for (auto& thread : threads_) thread.join();
   threads_.clear();
-  // Destroying a handler may run code that calls run() again: not under the lock.
+  // Destroying a handler may call run() again, so do it without holding the lock.
   auto dropped = std::exchange(queue_, {});
 }
 

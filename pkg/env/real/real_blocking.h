@@ -1,6 +1,6 @@
 #pragma once
-// A small pool of threads for blocking jobs. Jobs start in the order they came; completions go to
-// the loop, which stays alive while jobs are out.
+// RealBlocking is a small thread pool for blocking jobs. Jobs start in FIFO order, and their
+// completions are posted to the loop. An outstanding job keeps the loop running.
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -18,8 +18,8 @@ class RealBlocking final : public Blocking {
   ~RealBlocking() override;
 
   void run(const char* name, UniqueFunction job, VoidHandler handler) override;
-  // Waits for the jobs that have started; those that have not are dropped, handlers and all. Call
-  // on the loop's thread while the loop's context lives. Later jobs are dropped, too. Idempotent.
+  // Waits for running jobs. Queued jobs, and any submitted later, are destroyed along with their
+  // handlers. Call it on the loop's thread while the loop's io_context still exists. Idempotent.
   void stop();
 
  private:

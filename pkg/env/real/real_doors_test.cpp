@@ -1,4 +1,5 @@
-// The doors that need a loop or threads: timers, blocking, net, signals, runtime.
+// Tests the Env implementations that need a loop or threads: timers, blocking, net, signals,
+// runtime.
 #include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>

@@ -131,7 +131,7 @@ class RealFile final : public File {
     range.l_len = static_cast<off_t>(bytes);
     if (uninterrupted([&] { return ::fcntl(fd_, F_OFD_SETLK, &range); }) == 0) return true;
     if (errno == EAGAIN || errno == EACCES) return false;
-    if (errno == EINVAL || errno == ENOLCK) return true;  // no record locks here, for anybody
+    if (errno == EINVAL || errno == ENOLCK) return true;  // the file system has no record locks
     return failed("lock", path_);
   }
 
@@ -145,8 +145,8 @@ class RealFile final : public File {
     return ok();
   }
 
-  // For file systems without fallocate. Blocks below the present end count as allocated: we write
-  // our files from the front.
+  // The fallback for file systems without fallocate. Blocks before the current end are assumed to
+  // be allocated, because Narad writes its files sequentially.
   Result<void> allocate_by_writing(std::uint64_t size) {
     static constexpr std::array<std::byte, 64 * 1024> kZeros{};
     NARAD_TRY(std::uint64_t end, this->size());

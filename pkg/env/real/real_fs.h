@@ -1,6 +1,7 @@
 #pragma once
-// Files of the kernel (fs.h). Usable without a loop: offline tools make one and call it directly.
-// New files are 0640 and new directories 0750, less the umask.
+// RealFs implements FileSystem (pkg/env/fs.h) with Linux system calls. It needs no loop, so offline
+// tools create one and call it directly. New files have mode 0640 and new directories 0750, before
+// the umask is applied.
 #include "pkg/env/fs.h"
 
 namespace narad {

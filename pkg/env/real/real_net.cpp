@@ -36,8 +36,8 @@ class RealStream final : public Stream {
     if (!ignored) peer_ = to_endpoint(peer);
   }
 
-  // Their handlers belong to the socket's loop. Told so, Asio does not ask them, which would cost
-  // as much as the rest.
+  // The handlers always belong to the socket's loop. Binding that executor saves Asio from querying
+  // the handler, which would double the cost of the call.
   void read_some(asio::mutable_buffer buffer, IoHandler handler) override {
     socket_.async_read_some(buffer,
                             asio::bind_executor(socket_.get_executor(), std::move(handler)));
@@ -81,8 +81,8 @@ class RealListener final : public Listener {
     acceptor_->close(ignored);
   }
 
-  // The handler keeps the acceptor: its slot refers to it until the handler has run, and may fire
-  // after this object is gone.
+  // The handler keeps the acceptor alive, because its cancellation slot refers to the acceptor
+  // until the handler has run, and may fire after this object is destroyed.
   void accept(StreamHandler handler) override {
     auto executor = asio::get_associated_executor(handler);
     auto slot = asio::get_associated_cancellation_slot(handler);
@@ -105,7 +105,7 @@ class RealListener final : public Listener {
   std::shared_ptr<Acceptor> acceptor_;
 };
 
-// One connect: the addresses still to try, and who waits.
+// A connect in progress: the addresses still to try, and the caller's handler.
 class Connecting : public std::enable_shared_from_this<Connecting> {
  public:
   Connecting(asio::io_context& context, std::uint16_t port, StreamHandler handler)
@@ -114,7 +114,8 @@ class Connecting : public std::enable_shared_from_this<Connecting> {
         socket_(context),
         handler_(std::move(handler)) {}
 
-  // The slot knows this object weakly: the handler, which this object owns, owns the slot.
+  // The slot holds a weak pointer to avoid a cycle: this object owns the handler, which owns the
+  // slot.
   void watch_cancellation() {
     auto slot = asio::get_associated_cancellation_slot(*handler_);
     if (!slot.is_connected()) return;
@@ -210,7 +211,7 @@ Result<std::unique_ptr<Listener>> RealNet::listen(const Endpoint& at) {
     if (!ec) acceptor.bind(local, ec);
     if (!ec) acceptor.listen(asio::socket_base::max_listen_connections, ec);
     if (!ec) return std::unique_ptr<Listener>(std::make_unique<RealListener>(std::move(acceptor)));
-    // A kernel without IPv6 says so here; anything else is final.
+    // A kernel without IPv6 returns one of these errors. Any other error is final.
     if (ec != asio::error::address_family_not_supported &&
         ec != boost::system::errc::address_not_available)
       break;
@@ -226,8 +227,8 @@ void RealNet::connect(const Endpoint& to, StreamHandler handler) {
   if (!ec) return connecting->start(std::vector<std::string>{to.host});
   if (to.host.empty() || to.host == "localhost")
     return connecting->start(std::vector<std::string>{"127.0.0.1", "::1"});
-  // The answer comes on the resolver's thread, which may also be the one to destroy it: it holds
-  // the connection only until it has been handed to the loop.
+  // This callback runs, and may be destroyed, on the resolver's thread, so it moves its reference
+  // to the connection into the handler that it posts to the loop.
   auto answer = [connecting, &context = context_](Result<std::vector<std::string>> r) mutable {
     asio::post(context, [connecting = std::move(connecting), r = std::move(r)]() mutable {
       connecting->start(std::move(r));

@@ -1,6 +1,6 @@
 #pragma once
-// TCP. Connections have TCP_NODELAY; listeners SO_REUSEADDR. An empty host listens on IPv6 and IPv4
-// at once where the kernel has both.
+// RealNet implements Net over TCP. Connections use TCP_NODELAY and listeners use SO_REUSEADDR. A
+// listener with an empty host accepts both IPv6 and IPv4 if the kernel supports both.
 #include <boost/asio/io_context.hpp>
 #include <memory>
 
@@ -15,10 +15,10 @@ class RealNet final : public Net {
   ~RealNet() override;
 
   Result<std::unique_ptr<Listener>> listen(const Endpoint& at) override;
-  // Tries the addresses of the name one after the other. Fails with the last one's error, or with
-  // host_not_found or host_not_found_try_again (asio::error).
+  // Tries the host's addresses in order. Fails with the error of the last attempt, or with
+  // asio::error::host_not_found or host_not_found_try_again if the lookup fails.
   void connect(const Endpoint& to, StreamHandler handler) override;
-  // Before the loop's context ends: no lookup completes any more.
+  // Abandons all name lookups. Call it before the loop's io_context is shut down.
   void stop() { resolver_.stop(); }
 
  private:

@@ -38,7 +38,7 @@ RealSignals::RealSignals(asio::io_context& context, Parking& parking, bool handl
 
 void RealSignals::wait(SignalHandler handler) {
   if (!handle_) {
-    // Not in the set: a set without signals keeps its waits past the shutdown of its context.
+    // Park the wait, because an empty signal_set keeps its waits after its context has shut down.
     auto executor = asio::get_associated_executor(handler);
     auto slot = asio::get_associated_cancellation_slot(handler);
     auto parked = [handler = std::move(handler)](error_code ec) mutable {

@@ -1,5 +1,5 @@
 #pragma once
-// Leaving the process, and the signals that ask for it.
+// The Linux implementations of Process and Signals.
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 
@@ -12,7 +12,7 @@ namespace narad {
 class RealProcess final : public Process {
  public:
   explicit RealProcess(LogWriter& log) : log_(log) {}
-  // Gives the log half a second, then _exit.
+  // Flushes the log for up to half a second, then calls _exit().
   void exit(int code, std::string_view why) override;
   std::string describe() const override;
   std::uint64_t descriptor_limit() const override;
@@ -23,7 +23,7 @@ class RealProcess final : public Process {
 
 class RealSignals final : public Signals {
  public:
-  // With `handle` false no signal is taken over, and waits are parked for good.
+  // If `handle` is false, no signal handler is installed and wait() ends only by cancellation.
   RealSignals(asio::io_context& context, Parking& parking, bool handle);
   void wait(SignalHandler handler) override;
 

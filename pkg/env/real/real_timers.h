@@ -1,5 +1,5 @@
 #pragma once
-// Timers on the loop (steady_timer is CLOCK_MONOTONIC).
+// RealTimers implements Timers with Asio's steady_timer (CLOCK_MONOTONIC) on the loop.
 #include <boost/asio/io_context.hpp>
 
 #include "pkg/env/timers.h"

@@ -1,7 +1,10 @@
 #pragma once
-// Names to addresses, by c-ares on a thread of its own (a static glibc cannot load its resolver,
-// and a slow name server must not hold up a disk). The thread starts with the first lookup; the
-// configuration (/etc/resolv.conf, /etc/hosts) is read afresh for each burst of lookups.
+// Resolver looks up host names with c-ares on its own thread. getaddrinfo() in a blocking job is
+// not an option: a statically linked glibc cannot load its resolver modules, and a slow name server
+// must not delay disk I/O.
+//
+// The thread starts with the first lookup. /etc/resolv.conf and /etc/hosts are read again for each
+// burst of lookups.
 #include <condition_variable>
 #include <deque>
 #include <functional>
@@ -16,23 +19,23 @@ namespace narad {
 
 struct ResolverOptions {
   std::string servers;    // "127.0.0.1:5353,…"; empty: the system's
-  int timeout_ms = 2000;  // of one try
+  int timeout_ms = 2000;  // per attempt
   int tries = 2;
   bool read_hosts_file = true;
 };
 
 class Resolver {
  public:
-  // IP literals, best first, never empty on success. not_found: no such name; unavailable: no
-  // answer.
+  // Receives a non-empty list of IP literals in order of preference, or an error: not_found if the
+  // name does not exist, unavailable if the lookup failed for another reason.
   using Answer = std::function<void(Result<std::vector<std::string>>)>;
 
   explicit Resolver(ResolverOptions options = {});
   ~Resolver();
 
-  // `answer` is called once, on the resolver's thread. Thread-safe. Not called after stop().
+  // Calls `answer` once, on the resolver's thread, unless stop() is called first. Thread-safe.
   void resolve(std::string name, Answer answer);
-  // Gives up all lookups and joins the thread; their answers are destroyed. Idempotent.
+  // Abandons all lookups, destroys their callbacks and joins the thread. Idempotent.
   void stop();
 
  private:

@@ -148,7 +148,7 @@ TEST(Resolver, StopWithLookupsOut_DropsTheirAnswers) {
   resolver.resolve("node.test", [](auto) { ADD_FAILURE() << "answered after stop"; });
 }
 
-// ---- through the network door ------------------------------------------------------------------
+// ---- through RealNet ---------------------------------------------------------------------------
 
 struct Connected {
   std::optional<error_code> ec;

@@ -29,12 +29,12 @@ class LoopContext : public asio::io_context {
   using asio::io_context::shutdown;
 };
 
-// Once per process; all of it may be repeated without harm.
+// Process-wide setup. Safe to repeat.
 void prepare_process() {
   ::signal(SIGPIPE, SIG_IGN);
-  // A file that OpenSSL would read on its own is a door we do not know.
+  // Do not let OpenSSL read its configuration file: that would be an input outside Narad's control.
   OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
-  // Thousands of connections and segments: take what we are allowed.
+  // A node can have thousands of connections and segments open, so raise the limit to the maximum.
   rlimit files{};
   if (::getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < files.rlim_max) {
     files.rlim_cur = files.rlim_max;
@@ -66,8 +66,8 @@ struct Runtime::Impl {
 
   ~Impl() { shutdown(); }
 
-  // As in simulation: nothing comes in any more, then all that waits is destroyed while the doors
-  // still stand; the doors go later.
+  // Follows the simulator's order: stop new completions, then destroy all suspended tasks while the
+  // Env implementations still exist. Those are destroyed later.
   void shutdown() {
     if (std::exchange(is_shut_down, true)) return;
     blocking.stop();

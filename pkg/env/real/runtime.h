@@ -1,6 +1,6 @@
 #pragma once
-// Runtime: the doors of this process on Linux, and the loop they complete on. Created once in main,
-// on the thread that runs the loop.
+// Runtime owns the event loop and the Linux implementations of all Env interfaces. main() creates
+// one per process, on the thread that runs the loop.
 //
 //   Runtime runtime(options);
 //   return runtime.run(serve(runtime.env(), config));
@@ -17,13 +17,15 @@ struct LogOptions {
   LogLevel level = LogLevel::info;
   Format format = Format::json;
   int fd = 1;                             // where lines go; not closed
-  std::size_t queue_bytes_max = 4 << 20;  // waiting for a slow reader; beyond it lines are dropped
+  std::size_t queue_bytes_max = 4 << 20;  // lines are dropped when this many bytes are queued
 };
 
 struct RuntimeOptions {
-  // Jobs that may block at once: the five syncs that end a move, beside one of the WAL.
+  // The number of concurrent blocking jobs. The default fits the five syncs that end a move plus
+  // one WAL sync.
   unsigned blocking_threads = 6;
-  // Take over SIGTERM, SIGINT and SIGHUP (Signals). Off in tests and short-lived tools.
+  // Whether to handle SIGTERM, SIGINT and SIGHUP through Signals. Off in tests and short-lived
+  // tools.
   bool handle_signals = false;
   LogOptions log;
 };
@@ -32,19 +34,18 @@ class Runtime {
  public:
   explicit Runtime(RuntimeOptions options = {});
   Runtime(const Runtime&) = delete;
-  // shutdown(), then flushes the log.
+  // Calls shutdown(), then flushes the log.
   ~Runtime();
 
   Env& env();
-  // Runs the loop until `main` ends; its value. An exception that leaves `main` is logged and
-  // answered kExitFailure. Tasks still suspended then stay so until the destructor. May be called
-  // again.
+  // Runs the loop until `main` ends, and returns its result. If `main` throws, logs the exception
+  // and returns kExitFailure. Other tasks stay suspended when run() returns. May be called again.
   int run(Task<int> main);
-  // Ends everything: waits for jobs in progress, destroys every suspended task. Afterwards nothing
-  // runs, but the doors still stand, so that objects which outlive their tasks (listeners, task
-  // groups) can be destroyed before the runtime. The destructor calls it. Idempotent.
+  // Waits for running jobs and destroys every suspended task. Nothing runs afterwards, but the Env
+  // interfaces remain valid, so that objects which outlive their tasks (listeners, task groups) can
+  // be destroyed before the runtime. The destructor calls it. Idempotent.
   void shutdown();
-  // Takes effect at once, from any thread.
+  // Takes effect immediately. Thread-safe.
   void set_log_level(LogLevel level);
 
  private:

@@ -40,7 +40,7 @@ std::uint64_t RealRandom::next() {
     }
     left_ = buffer_.size();
   }
-  // A number that was given out is not kept.
+  // Erase each number as it is returned, since it may become a secret.
   return std::exchange(buffer_[buffer_.size() - left_--], 0);
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Clock and randomness of the kernel.
+// The Linux implementations of Clock and Random.
 #include <array>
 #include <mutex>
 
@@ -15,7 +15,7 @@ class RealClock final : public Clock {
   Nanos wall() const noexcept override;  // CLOCK_REALTIME
 };
 
-// getrandom(2), a buffer at a time.
+// Reads from getrandom(2), one buffer at a time.
 class RealRandom final : public Random {
  public:
   std::uint64_t next() override;

@@ -1,5 +1,5 @@
 #pragma once
-// For tests: a certificate authority of its own, and certificates signed by it, as PEM files.
+// A temporary certificate authority for tests. It issues certificates and keys as PEM files.
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -16,7 +16,7 @@ namespace narad::testing {
 
 class CertificateAuthority {
  public:
-  // Files go to a directory of their own, which the destructor removes.
+  // Files are written to a temporary directory, which the destructor removes.
   explicit CertificateAuthority(const std::string& name)
       : dir_(std::filesystem::temp_directory_path() /
              ("narad-ca-" + name + "-" + std::to_string(::getpid()))) {
@@ -33,7 +33,8 @@ class CertificateAuthority {
   CertificateAuthority(const CertificateAuthority&) = delete;
 
   std::string ca_file() const { return path("ca"); }
-  // A new certificate and key; valid until `seconds` from now. `of`: "IP:127.0.0.1,DNS:localhost".
+  // Issues a certificate and key that expire in `seconds`. `of` lists the subject alternative
+  // names, such as "IP:127.0.0.1,DNS:localhost".
   TlsFiles issue(const std::string& name, long seconds = 3600, const std::string& of = {}) {
     EVP_PKEY* key = EVP_EC_gen("P-256");
     X509* certificate = sign(name, key, certificate_, seconds, of);

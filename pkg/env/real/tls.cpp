@@ -21,20 +21,20 @@ namespace narad {
 namespace {
 
 constexpr std::size_t kRecordBytes = 16 * 1024;  // the largest TLS record
-constexpr std::size_t kSealBytes = 64;           // what a record takes beyond its content, about
+constexpr std::size_t kSealBytes = 64;           // approximate overhead of one record
 constexpr std::size_t kReadBytes = 4 * 1024;
 
-// Empties a buffer, and gives its memory back: a connection may be idle for long.
+// Empties a buffer and frees its memory, because a connection may stay idle for a long time.
 void release(std::vector<char>& buffer) { std::vector<char>().swap(buffer); }
 
-// The sealed bytes of a connection, as OpenSSL reads and writes them. Its own memory BIO would
-// copy each once more, and keep the room for the most that it ever held.
+// The encrypted bytes of a connection, which OpenSSL reads and writes through bio(). OpenSSL's
+// memory BIO would add a copy and would never shrink from its peak size.
 struct Sealed {
   std::vector<char> arrived;  // [taken, filled) is not read yet
   std::size_t taken = 0, filled = 0;
   std::vector<char> leaving;
 
-  // Room for so many more, behind what is not read yet.
+  // Returns a buffer of `bytes` bytes that follows the unread data.
   asio::mutable_buffer space(std::size_t bytes) {
     if (taken < filled || arrived.size() != bytes) {
       std::vector<char> fresh(filled - taken + bytes);
@@ -44,8 +44,8 @@ struct Sealed {
     filled -= std::exchange(taken, 0);
     return asio::buffer(arrived) + filled;
   }
-  // Whether what is not read yet is no more than a part of one record of the handshake (RFC 8446,
-  // 5.1: type, version, length).
+  // Returns whether the unread data is at most an incomplete handshake record (RFC 8446,
+  // section 5.1: type, version, length).
   bool lacks_a_handshake_record() const {
     if (filled - taken < SSL3_RT_HEADER_LENGTH) return true;
     const auto byte = [this](std::size_t i) -> std::size_t {
@@ -55,7 +55,7 @@ struct Sealed {
     return byte(0) == SSL3_RT_HANDSHAKE && length <= kRecordBytes &&
            filled - taken < SSL3_RT_HEADER_LENGTH + length;
   }
-  // A BIO over this, which outlives it.
+  // Returns a BIO backed by this object, which must outlive it.
   BIO* bio() {
     static BIO_METHOD* const method = [] {
       BIO_METHOD* m = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "sealed bytes");
@@ -91,7 +91,7 @@ struct Sealed {
   }
 };
 
-// Why the last call of OpenSSL on this thread failed. Empties the queue.
+// Returns the error of the last OpenSSL call on this thread, and clears the error queue.
 error_code last_error() {
   const unsigned long code = ERR_get_error();
   ERR_clear_error();
@@ -107,7 +107,7 @@ Error load_error(std::string_view what, const std::string& file) {
                                            reason == nullptr ? "not readable" : reason));
 }
 
-// A read or a write that somebody waits for.
+// A pending read or write.
 class Operation {
  public:
   explicit operator bool() const { return handler_.has_value(); }
@@ -132,7 +132,7 @@ class Operation {
   asio::cancellation_slot slot_;
 };
 
-// One connection. Held by its TlsStream and by what is outstanding on the stream below.
+// The state of one connection, shared by its TlsStream and the operations on the underlying stream.
 class Engine : public std::enable_shared_from_this<Engine> {
  public:
   Engine(std::unique_ptr<Stream> under, LoopExecutor executor,
@@ -179,7 +179,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
     pump();
   }
 
-  // Says farewell if that can be done at once.
+  // Sends close_notify if that is possible without waiting.
   void close() {
     if (closed_) return;
     closed_ = true;
@@ -219,65 +219,66 @@ class Engine : public std::enable_shared_from_this<Engine> {
     writer_.finish(failed_, 0);
   }
 
-  // Goes as far as it can without waiting; what it waits for calls it again.
+  // Makes as much progress as possible without waiting. Each I/O completion calls it again.
   void pump() {
     if (failed_ || closed_) return;
-    error_code trouble;
-    bool hungry = false;
-    // A handshake holds 40 KiB: not for a caller that is silent, or takes its time to say hello.
+    error_code failure;
+    bool wants_read = false;
+    // A handshake allocates 40 KiB, so do not start one until the client's first record is
+    // complete.
     if (ssl_ == nullptr && !wire_.lacks_a_handshake_record()) begin(TlsSide::accepts);
     if (ssl_ == nullptr) {
-      hungry = true;
+      wants_read = true;
     } else if (!established()) {
-      judge(SSL_do_handshake(ssl_), hungry, trouble);
+      check_result(SSL_do_handshake(ssl_), wants_read, failure);
     }
-    if (!trouble && established()) {
-      if (writer_ && sealed_ == 0 && !to_seal_.empty()) seal(hungry, trouble);
-      if (!trouble && reader_) open(hungry, trouble);
+    if (!failure && established()) {
+      if (writer_ && sealed_ == 0 && !to_seal_.empty()) seal(wants_read, failure);
+      if (!failure && reader_) open(wants_read, failure);
     }
-    flush();  // also what tells the other side of the trouble
-    if (trouble) return fail(trouble);
-    if (hungry) fetch();
+    flush();  // also sends the TLS alert after an error
+    if (failure) return fail(failure);
+    if (wants_read) fetch();
   }
 
-  // What a call of OpenSSL that returned `result` says.
-  void judge(int result, bool& hungry, error_code& trouble) {
+  // Interprets the return value of an OpenSSL call.
+  void check_result(int result, bool& wants_read, error_code& failure) {
     if (result > 0) return;
     switch (SSL_get_error(ssl_, result)) {
       case SSL_ERROR_WANT_READ:
-        hungry = true;
+        wants_read = true;
         ERR_clear_error();
         return;
       case SSL_ERROR_ZERO_RETURN:
-        trouble = asio::error::eof;
+        failure = asio::error::eof;
         return;
       default:
-        trouble = last_error();
+        failure = last_error();
     }
   }
 
-  void seal(bool& hungry, error_code& trouble) {
+  void seal(bool& wants_read, error_code& failure) {
     const int n = SSL_write(ssl_, to_seal_.data(), static_cast<int>(to_seal_.size()));
-    if (n <= 0) return judge(n, hungry, trouble);
+    if (n <= 0) return check_result(n, wants_read, failure);
     sealed_ = static_cast<std::size_t>(n);
     release(to_seal_);
   }
 
-  void open(bool& hungry, error_code& trouble) {
+  void open(bool& wants_read, error_code& failure) {
     const auto size = static_cast<int>(std::min<std::size_t>(read_into_.size(), kRecordBytes));
     const int n = SSL_read(ssl_, read_into_.data(), size);
     if (n > 0) return reader_.finish({}, static_cast<std::size_t>(n));
     error_code why;
-    judge(n, hungry, why);
-    // The other side's farewell ends reading only.
+    check_result(n, wants_read, why);
+    // The peer's close_notify ends only the read direction.
     if (why == asio::error::eof)
       reader_.finish(why, 0);
     else
-      trouble = why;
+      failure = why;
   }
 
-  // Passes what is sealed to the stream below; a write is done once all of its bytes are there, so
-  // that one that fails has passed nothing on that the other side could open.
+  // Writes encrypted bytes to the underlying stream. A write completes only when all of its bytes
+  // are written, so a failed write has sent nothing that the peer could decrypt.
   void flush() {
     if (writing_) return;
     if (out_.empty()) out_.swap(wire_.leaving);
@@ -302,8 +303,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
     under_->write_some(buffers, IoHandler(asio::bind_executor(executor_, std::move(done))));
   }
 
-  // Unless the last read left bytes behind this one may wait for long: with no more room than who
-  // waits for it has.
+  // Reads more encrypted bytes. Unless the last read filled its buffer, this one may wait a long
+  // time, so its buffer is limited to about the size of the caller's.
   void fetch() {
     if (fetching_) return;
     fetching_ = true;
@@ -313,7 +314,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
                                  : kReadBytes;
     auto done = [self = shared_from_this()](error_code ec, std::size_t n) {
       self->fetching_ = false;
-      if (ec == asio::error::eof) ec = asio::error::connection_reset;  // without a farewell
+      if (ec == asio::error::eof) ec = asio::error::connection_reset;  // no close_notify
       if (ec) return self->fail(ec);
       self->wire_.filled += n;
       self->pump();
@@ -359,7 +360,7 @@ class TlsStream final : public Stream {
   std::shared_ptr<Engine> engine_;
 };
 
-// A handler of the net below that wraps the stream before it passes it on.
+// Returns a handler for the underlying Net that wraps the new stream in TLS and passes it on.
 StreamHandler wrapping(StreamHandler handler, LoopExecutor executor,
                        std::shared_ptr<std::shared_ptr<const TlsContext>> context, TlsSide side) {
   auto its_executor = asio::get_associated_executor(handler);
@@ -387,11 +388,11 @@ std::shared_ptr<TlsContext> TlsContext::make(int version_min) {
   std::shared_ptr<TlsContext> context(new TlsContext(ssl));
   SSL_CTX_set_min_proto_version(ssl, version_min);
   SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
-  // Connections are few and long; a session kept for later is memory for nothing.
+  // Connections are few and long-lived, so session resumption would only waste memory.
   SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_options(ssl, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_num_tickets(ssl, 0);
-  // Never ask the terminal.
+  // Never prompt for a passphrase.
   SSL_CTX_set_default_passwd_cb(ssl, [](char*, int, int, void*) { return 0; });
   return context;
 }
@@ -409,7 +410,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::trust(const TlsTrust& trus
   if (X509_VERIFY_PARAM_set1_ip_asc(wanted, trust.server.c_str()) != 1) {
     ERR_clear_error();
     X509_VERIFY_PARAM_set1_host(wanted, trust.server.c_str(), 0);
-    context->server_name_ = trust.server;  // which no IP literal may be
+    context->server_name_ = trust.server;  // SNI does not allow IP literals
   }
   return std::shared_ptr<const TlsContext>(context);
 }

@@ -1,17 +1,17 @@
 #pragma once
-// TLS over any Stream, by OpenSSL, and a network door whose streams are all TLS: for the cluster
-// plane (mutual) and for listeners of clients (certificate and key only).
+// TLS over any Stream, using OpenSSL, and TlsNet, a Net whose streams all use TLS. It serves
+// cluster traffic (mutual TLS) and client listeners (server certificate only).
 //
 //   auto context = TlsContext::load({cert, key, ca});
 //   TlsNet net(runtime.env().net, runtime.env().executor, context.value());
 //
-// A client that knows its server by name or address has a context for that one: TlsContext::trust.
+// A client that verifies its server by name or address uses TlsContext::trust() instead.
 //
-// The handshake happens within the first read or write, so that accepting never waits for a slow
-// client; whoever serves the stream watches the time anyway. Between nodes a certificate is checked
-// against the CA and its dates, not against a name: nodes are known by addresses that change, and
-// prove who they are in the preamble. The end of a stream without TLS's own farewell reads as a
-// reset.
+// The handshake runs inside the first read or write, so accept() never waits for a slow client; the
+// code that serves the stream applies its usual timeouts. Between nodes, a certificate is checked
+// against the CA and its validity period but not against a name, because node addresses change and
+// nodes prove their identity in the peer protocol's preamble. A stream that ends without a TLS
+// close_notify is reported as a reset.
 #include <memory>
 #include <string>
 
@@ -24,13 +24,13 @@ struct Env;
 struct TlsFiles {
   std::string cert_file;  // PEM: the certificate, then any intermediate ones
   std::string key_file;   // PEM, without a passphrase
-  std::string ca_file;    // PEM: whom to believe; empty if the other side need not prove itself
+  std::string ca_file;    // PEM: CAs that verify the peer; empty if it needs no certificate
 };
 
-// Which server a client means to talk to, and who may vouch for it.
+// The server that a client expects, and the CAs that verify its certificate.
 struct TlsTrust {
-  std::string server;   // name or IP literal: its certificate must be for that
-  std::string ca_file;  // PEM; empty: the authorities that this system believes
+  std::string server;   // the name or IP literal that the certificate must match
+  std::string ca_file;  // PEM; if empty, the system's trusted CAs are used
 };
 
 // Immutable once loaded; shared by all streams made with it.
@@ -39,15 +39,16 @@ class TlsContext {
   ~TlsContext();
   TlsContext(const TlsContext&) = delete;
 
-  // Reads the files (blocks). With a ca_file both sides must show a certificate and TLS is 1.3;
-  // else only the listening side does, and TLS is at least 1.2. invalid_argument, with the file and
-  // what is wrong with it.
+  // Loads the files, which blocks. With a ca_file, both sides must present a certificate and
+  // TLS 1.3 is required. Without one, only the listening side presents a certificate and the
+  // minimum is TLS 1.2. Returns invalid_argument with the file name and the problem.
   static Result<std::shared_ptr<const TlsContext>> load(const TlsFiles& files);
-  // Of a client, which shows no certificate. Errors and blocking as above; TLS is at least 1.2.
+  // Creates a context for a client without a certificate. The minimum is TLS 1.2. Blocks and fails
+  // like load().
   static Result<std::shared_ptr<const TlsContext>> trust(const TlsTrust& trust);
 
   void* native() const { return context_; }  // SSL_CTX
-  // To be told to the other side before its certificate; empty: nothing.
+  // Returns the name to send as the Server Name Indication (SNI), or an empty string for none.
   const std::string& server_name() const { return server_name_; }
 
  private:
@@ -59,19 +60,19 @@ class TlsContext {
 
 enum class TlsSide : std::uint8_t { connects, accepts };
 
-// `executor`: of the loop on which the stream is used.
+// Wraps `under` in TLS. `executor` is the loop on which the stream is used.
 std::unique_ptr<Stream> make_tls_stream(std::unique_ptr<Stream> under, LoopExecutor executor,
                                         std::shared_ptr<const TlsContext> context, TlsSide side);
 
 class TlsNet final : public Net {
  public:
-  // `under` outlives this and its listeners.
+  // `under` must outlive this object and its listeners.
   TlsNet(Net& under, LoopExecutor executor, std::shared_ptr<const TlsContext> context);
 
   Result<std::unique_ptr<Listener>> listen(const Endpoint& at) override;
   void connect(const Endpoint& to, StreamHandler handler) override;
 
-  // For connections from now on; those that are open keep theirs.
+  // Uses `context` for new connections. Open connections keep their current one.
   void replace(std::shared_ptr<const TlsContext> context) { *context_ = std::move(context); }
 
  private:
@@ -82,7 +83,7 @@ class TlsNet final : public Net {
   Current context_;
 };
 
-// The same doors with another one to the network.
+// Returns a copy of `env` that uses another Net.
 Env with_net(const Env& env, Net& net);
 
 }  // namespace narad
