@@ -1,4 +1,4 @@
-// Ack, extend and nack, single and in batches (http-api 1.11; decisions.md, "batch").
+// Handlers for ack, extend and nack, singly and in batches.
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
@@ -41,7 +41,8 @@ Result<SettleBatch> parse_settle_batch(std::string body) {
     return Error(Errc::invalid_argument, "mode must be ack, extend or nack");
   }
   if (batch.handles.empty() || batch.handles.size() > kSettleMax) {
-    return Error(Errc::invalid_argument, cat("handles must hold 1 to ", kSettleMax, " handles"));
+    return Error(Errc::invalid_argument,
+                 cat("handles must contain 1 to ", kSettleMax, " receipt handles"));
   }
   return batch;
 }
@@ -74,7 +75,7 @@ Task<http::Response> ack_batch(Context& context, http::Request request) {
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return http::error_response(404, "topic not found");
-  // A malformed handle is its own result; the others are settled all the same.
+  // A malformed handle fails on its own; the other handles are still settled.
   std::vector<int> statuses(batch.handles.size(), 0);
   std::vector<ReceiptHandle> handles;
   for (std::size_t i = 0; i < batch.handles.size(); ++i) {

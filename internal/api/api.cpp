@@ -20,7 +20,7 @@ constexpr bool kHasDryRun = true;
 http::RouteOptions body_of(std::uint64_t bytes_max) {
   http::RouteOptions options;
   options.body_bytes_max = bytes_max;
-  options.handler_refuses_large = true;  // so that 413 stands at its place, and is counted
+  options.handler_refuses_large = true;  // so that 413 follows the earlier checks and is counted
   return options;
 }
 http::RouteOptions long_poll() {
@@ -38,8 +38,9 @@ bool refuses_large(const RouteSpec& spec) {
   return spec.handler == produce || spec.handler == produce_batch;
 }
 
-// Whether the request needs a topic or a partition that is not in `view`.
-bool needs_news(const RouteSpec& spec, const http::Request& request, const metastore::State& view) {
+// Returns whether the request needs a topic or a partition that is not in `view`.
+bool needs_catch_up(const RouteSpec& spec, const http::Request& request,
+                    const metastore::State& view) {
   const std::string_view topic = topic_needed(spec.right, request);
   if (topic.empty()) return false;
   const metastore::TopicRow* row = view.topics.find(topic);
@@ -50,8 +51,9 @@ bool needs_news(const RouteSpec& spec, const http::Request& request, const metas
   return pinned && pinned.value() && *pinned.value() >= row->topic.partitions;
 }
 
-// Rights first, so that who may not do a thing learns nothing else; then the handler, or 413 in its
-// place where the body is of no use.
+// Runs the remaining checks and then the handler. Authorization comes first, so that an
+// unauthorized caller learns nothing else. An oversized body gets 413 instead of reaching the
+// handler, except on the produce routes.
 Task<http::Response> call_handler(const RouteSpec& spec, Context& context, http::Request request) {
   const security::Caller& caller = call_of(request).caller;
   auto denied = check_right(spec.right, request, caller, *context.broker.view());
@@ -67,12 +69,14 @@ Task<http::Response> call_handler(const RouteSpec& spec, Context& context, http:
     auto refusal = co_await refuse_below_level(context, spec.feature_level);
     if (refusal) co_return std::move(*refusal);
   }
-  // Made through another node a moment ago, perhaps: then it may be another's, too.
-  if (needs_news(spec, request, *context.broker.view())) {
+  // The topic may have just been created through another node. Catch up, then check the right
+  // again, because the topic may turn out to belong to another user.
+  if (needs_catch_up(spec, request, *context.broker.view())) {
     const Result<void> current = co_await context.broker.catch_up();
-    // Nobody tries again after 404 or 400: those take the leader's word.
-    if (!current && needs_news(spec, request, *context.broker.view())) {
-      const Error unsure = current.error().with_context("no such topic or partition is known here");
+    // Clients do not retry a 404 or 400, so those need confirmation from the leader.
+    if (!current && needs_catch_up(spec, request, *context.broker.view())) {
+      const Error unsure =
+          current.error().with_context("this node does not know the topic or partition");
       co_return fail_write(context, call_of(request), "find topic", unsure);
     }
     denied = check_right(spec.right, request, caller, *context.broker.view());
@@ -82,18 +86,20 @@ Task<http::Response> call_handler(const RouteSpec& spec, Context& context, http:
   co_return co_await spec.handler(context, std::move(request));
 }
 
-// Whether call_handler() would do nothing but call it.
+// Returns whether call_handler() would only call the handler, so that it can be skipped.
 bool goes_straight_through(const RouteSpec& spec, const Context& context,
                            const http::Request& request) {
   if (request.body_too_large || !spec.audit.empty()) return false;
   const metastore::ViewPtr view = context.broker.view();
-  if (spec.feature_level > view->feature_level || needs_news(spec, request, *view)) return false;
+  if (spec.feature_level > view->feature_level || needs_catch_up(spec, request, *view))
+    return false;
   return !check_right(spec.right, request, call_of(request).caller, *view);
 }
 
-// The answer to a request whose login fails, counted as Api::handle() would.
-Task<std::optional<http::Response>> refuse_stranger(Context& context,
-                                                    const http::Request& request) {
+// Returns the error response if authentication fails, and records it in the metrics as
+// Api::handle() would.
+Task<std::optional<http::Response>> refuse_unauthenticated(Context& context,
+                                                           const http::Request& request) {
   const Nanos began = context.env.clock.mono();
   Call call;
   auto refusal = co_await check_login(context.security, request, call);
@@ -104,7 +110,7 @@ Task<std::optional<http::Response>> refuse_stranger(Context& context,
   co_return refusal;
 }
 
-// What an error answer tells the client.
+// Returns the error text of a response, or "" if it is not an error.
 std::string error_text(const http::Response& response) {
   if (response.status < 300) return {};
   auto document = json::Document::parse(response.body, json::kBodyDepthMax);
@@ -206,10 +212,10 @@ Api::~Api() = default;
 http::Admit Api::admit() const {
   return [place = http::admit_with(router_), &context = *context_](http::Request& r) {
     http::Admission admission = place(r);
-    // Memory for bodies is shared: who has not logged in gets none worth speaking of.
-    if (asks_who(context.security, r)) {
+    // Memory for request bodies is shared, so unauthenticated clients may send only small bodies.
+    if (requires_login(context.security, r)) {
       admission.before_large_body = [&context](const http::Request& request) {
-        return refuse_stranger(context, request);
+        return refuse_unauthenticated(context, request);
       };
     } else if (context.security.enabled()) {
       admission.body_bytes_max = http::Admission::kSmallBodyMax;
@@ -222,8 +228,8 @@ http::Handler Api::handler() {
   return [this](http::Request&& request) { return handle(std::move(request)); };
 }
 
-// An administrative write, with its line in the record. The line is written even if the write was
-// cut off: it may have happened.
+// Runs an administrative write and records it in the audit log. The line is written even if the
+// request is interrupted, because the write may have been applied.
 Task<http::Response> Api::recorded(const RouteSpec& spec, http::Request request) {
   security::AuditEvent event;
   const auto call = std::static_pointer_cast<const Call>(request.context);
@@ -240,7 +246,8 @@ Task<http::Response> Api::recorded(const RouteSpec& spec, http::Request request)
   }
   if (cut_off) {
     co_await clear_cancellation();
-    response = http::error_response(503, "cut off before it was answered: it may have happened");
+    response = http::error_response(
+        503, "the request was interrupted before a response was sent: it may have been applied");
   }
   event.time = context_->env.clock.wall_millis();
   event.status = response.status;
@@ -252,8 +259,8 @@ Task<http::Response> Api::recorded(const RouteSpec& spec, http::Request request)
   co_return response;
 }
 
-// Before the login, so that a foreign page gets no prompt for one. A consume counts as a write: it
-// takes leases.
+// Runs before authentication, so that a cross-origin page cannot trigger a login prompt. A consume
+// counts as a write because it takes leases.
 std::optional<http::Response> Api::refuse_browser(const http::Request& request) const {
   const Options& options = context_->options;
   if (options.local_hosts_only) {
@@ -268,7 +275,7 @@ std::optional<http::Response> Api::refuse_browser(const http::Request& request) 
   return why ? std::optional(forbidden(*why)) : std::nullopt;
 }
 
-// No coroutine of its own: each costs a request as much as some handlers do.
+// Deliberately not a coroutine: an extra coroutine costs as much per request as some handlers do.
 Task<http::Response> Api::dispatch(const http::Route& route, http::Request& request) {
   const RouteSpec& spec = routes_[static_cast<std::size_t>(route.id)];
   if (!spec.audit.empty() && context_->security.audit().enabled()) {
@@ -292,8 +299,8 @@ Task<http::Response> Api::handle(http::Request&& request) {
   request.context = call;
   http::Response response;
   std::optional<http::Response> refusal = refuse_browser(request);
-  if (!refusal && asks_who(security, request)) {
-    refusal = co_await let_in(security, context_->env, request, *call);
+  if (!refusal && requires_login(security, request)) {
+    refusal = co_await admit_request(security, context_->env, request, *call);
   }
   if (refusal) {
     route = nullptr;  // none was reached
@@ -302,7 +309,7 @@ Task<http::Response> Api::handle(http::Request&& request) {
     response = router_.refuse(method, request.target);
   } else {
     response = co_await dispatch(*route, request);
-    // The answer to a write is never withheld: the write has happened.
+    // The response to a write is never withheld, because the write has already happened.
     if (is_read(method) && !context_->responses.charge(response)) {
       response = ResponseBudget::refusal();
     }

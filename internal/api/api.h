@@ -1,7 +1,10 @@
 #pragma once
-// The HTTP API of one node: routes, and the handler that http::Server calls. Lives on the node's
-// loop; the owner stops the server before it destroys this, and keeps the broker, security and
-// the registry alive.
+// Api is the HTTP API of one node: the router and the request handler that http::Server calls. It
+// authenticates and authorizes each request, runs the route's handler, and records metrics and
+// audit lines. It runs on the node's event loop and has no durable state.
+//
+// The owner must stop the server before destroying the Api. The broker, admin, security and
+// registry objects must outlive it.
 //
 //   Api api(env, broker, admin, security, registry, options);
 //   http::Server server(env, server_options, api.admit(), api.handler());
@@ -24,18 +27,19 @@ class Api {
   // REQUIRES: metrics::declare_narad_metrics(registry) was called.
   Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
       metrics::Registry& registry, Options options);
-  // With other routes than those of route_table().
+  // Serves `routes` instead of route_table().
   Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
       metrics::Registry& registry, Options options, std::vector<RouteSpec> routes);
   Api(const Api&) = delete;
   ~Api();
 
   const http::Router& router() const { return router_; }
+  // Returns the server's admission hook, which matches the route and sets the body size limit.
   http::Admit admit() const;
   http::Handler handler();
 
-  // Answers one request, whose `match` was filled with router(). Never fails: whatever goes wrong
-  // is an answer. A cancelled long poll throws operation_aborted, as every task does.
+  // Handles one request whose `match` was filled in by router(). Every failure is returned as an
+  // HTTP response. A cancelled long poll throws operation_aborted, like any cancelled task.
   // REQUIRES: the request lives until the task has ended.
   Task<http::Response> handle(http::Request&& request);
 

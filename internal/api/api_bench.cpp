@@ -1,5 +1,5 @@
-// What the handlers themselves cost, per request and message, with a broker that does nothing: no
-// socket, no disk. Each as a multiple of an empty coroutine on the same loop.
+// Benchmarks the handlers alone, per request and per message, with a no-op broker and no socket or
+// disk. Each cost is reported as a multiple of an empty coroutine on the same loop.
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/io_context.hpp>

@@ -47,9 +47,9 @@ bool same_name(std::string_view a, std::string_view b) {
   return true;
 }
 
-// Refuses a line that cannot hold a record within the limits, before a tree is built of it: a tree
-// takes up to forty times the size of its text. Blanks count for nothing, and a byte of a string
-// may be written as an escape of six.
+// Rejects a line that is too large to hold a valid record before it is parsed, because the parse
+// tree can take forty times the size of the text. Whitespace is not counted, and one byte of a
+// string may be written as a six-byte escape.
 Result<void> check_line_size(std::size_t number, std::string_view line) {
   constexpr std::size_t kEnvelopeBytes = 256;
   if (line.size() <= kMessageBytesMax) return ok();
@@ -124,7 +124,7 @@ Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body) {
     const std::uint32_t value_bytes = reader.u32();
     const ByteView key = reader.bytes(key_bytes);
     const ByteView value = reader.bytes(value_bytes);
-    if (!reader.ok()) return bad_record(number, "the body ends within it");
+    if (!reader.ok()) return bad_record(number, "the record is truncated");
     NARAD_TRY(check_record(number, as_chars(key), as_chars(value)));
     records.push_back({to_text(key), to_text(value)});
   }

@@ -1,15 +1,17 @@
 #pragma once
-// Bodies of `produce:batch` (decisions.md, "batch"). Pure; any bytes give a batch or an error that
-// names the first bad record, counted from 1.
+// Parsers for the request bodies of `produce:batch`. They are pure functions that accept arbitrary
+// bytes and return either the records or an error that names the first invalid record, counting
+// from 1. There are two formats:
 //
-//   application/vnd.narad.batch   "NRB1", u32 count, then per record u32 key length, u32 value
-//                                 length, key, value; little-endian; nothing after the last
-//   application/x-ndjson          one object a line: {"key":…,"value":…} or {"key":…,
-//                                 "value_base64":…}. A string value is a message of that text; any
-//                                 other JSON value is a message of its text, byte for byte. Blank
-//                                 lines are skipped.
+// application/vnd.narad.batch: "NRB1", a u32 record count, and then for each record a u32 key
+// length, a u32 value length, the key and the value. Integers are little-endian. No bytes may
+// follow the last record.
 //
-// An empty or missing key means that the server makes one.
+// application/x-ndjson: one object per line, either {"key":…,"value":…} or
+// {"key":…,"value_base64":…}. For a string value, the message is the string's content. For any
+// other JSON value, the message is its JSON text, byte for byte. Blank lines are skipped.
+//
+// If a key is empty or missing, the server generates one.
 #include <string>
 #include <string_view>
 #include <vector>

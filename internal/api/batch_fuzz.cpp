@@ -1,5 +1,5 @@
-// Any bytes as a binary batch: an error, or records within their limits that encode to the same
-// bytes.
+// Fuzzes the binary batch parser. Any input must yield an error, or records within the limits that
+// encode back to the same bytes.
 #include "internal/api/batch.h"
 #include "internal/api/options.h"
 #include "pkg/base/assert.h"

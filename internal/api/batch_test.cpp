@@ -32,7 +32,7 @@ TEST(BinaryBatch, EveryTruncation_IsRefusedWithTheRecordNamed) {
     EXPECT_EQ(parsed.error().code(), Errc::invalid_argument);
   }
   EXPECT_EQ(problem(parse_binary_batch(body.substr(0, body.size() - 1))),
-            "invalid_argument: record 2: the body ends within it");
+            "invalid_argument: record 2: the record is truncated");
   EXPECT_EQ(problem(parse_binary_batch(body + "x")),
             "invalid_argument: 1 bytes follow the last record");
 }
@@ -45,7 +45,7 @@ TEST(BinaryBatch, Limits_AreEnforcedBeforeAnythingIsAllocated) {
   EXPECT_EQ(problem(parse_binary_batch("NRB1" + u32(10'001))),
             "invalid_argument: a batch has at most 10000 records");
   EXPECT_EQ(problem(parse_binary_batch("NRB1" + u32(1) + u32(0xffffffff) + u32(0xffffffff))),
-            "invalid_argument: record 1: the body ends within it");
+            "invalid_argument: record 1: the record is truncated");
   EXPECT_EQ(problem(parse_binary_batch("NRB1" + u32(1) + record("k", ""))),
             "invalid_argument: record 1: message required");
   EXPECT_EQ(problem(parse_binary_batch("NRB1" + u32(1) + record("\xff", "v"))),

@@ -1,7 +1,8 @@
 #pragma once
-// What the HTTP handlers ask of the broker. Declared by its user (internal/api), implemented by
-// internal/node. All calls are made on the node's loop and take values; results carry the error
-// code that status.cpp turns into a status and the text that the client reads.
+// Broker is the interface through which the HTTP handlers manage topics and produce, consume and
+// settle messages. It is declared here so that the API does not depend on the implementation, which
+// is in internal/broker. All calls are made on the node's event loop and take their arguments by
+// value. status.cpp maps an error's code to the HTTP status, and its text is shown to the client.
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,15 +15,15 @@
 
 namespace narad::api {
 
-// Queue read: leases up to `max` records. Fewer than `max` are returned as soon as at least one is
-// there; none once `wait` has passed.
+// A request to lease up to `max` records. It returns as soon as at least one record is available,
+// or with no records once `wait` has passed.
 struct ConsumeRequest {
   std::string topic;
-  Incarnation incarnation{0};            // of the row the handler checked
-  std::optional<PartitionId> partition;  // pinned to it; otherwise any, from a rotating start
+  Incarnation incarnation{0};            // of the topic row that the handler checked
+  std::optional<PartitionId> partition;  // if unset, any partition, from a rotating start
   std::uint32_t max = 1;                 // 1 to kConsumeMax
-  Nanos wait{0};                         // long-poll budget, already clamped
-  bool local_only = false;               // only partitions of this node, never waits
+  Nanos wait{0};                         // long-poll timeout, already clamped
+  bool local_only = false;               // read only this node's partitions and never wait
   // With an empty result, receives the number of partitions that could not be read. May be null.
   std::uint32_t* unavailable = nullptr;
 };
@@ -46,62 +47,75 @@ struct PartitionStat {
   Offset next_offset{0};
   Offset high_watermark{0};
   std::uint64_t size_bytes = 0;
-  std::int64_t oldest_segment_at_s = 0;  // Unix seconds; 0 = unknown, left out of the answer
-  std::string owner_node;                // empty: left out
+  std::int64_t oldest_segment_at_s = 0;  // Unix seconds; 0 if unknown (omitted from the JSON)
+  std::string owner_node;                // omitted from the JSON if empty
 };
 
 struct Readiness {
   bool ready = false;
   bool shutting_down = false;
-  std::vector<std::string> waiting_for;  // why not ready, in words
-  std::string data_lost = {};            // why nothing that this node writes would last; or empty
+  // Human-readable reasons why the node is not ready. If it is ready, problems that do not prevent
+  // it from serving.
+  std::vector<std::string> waiting_for;
+  // If not empty, the reason why this node's writes would not be durable.
+  std::string data_lost = {};
 };
 
 class Broker {
  public:
   virtual ~Broker() = default;
 
-  // The state that this node has applied.
+  // Returns the metadata that this node has applied so far.
   virtual metastore::ViewPtr view() const = 0;
 
-  // Waits until view() shows all that was answered as done anywhere before this call, or until it
-  // cannot be had soon (about a second). Errors: unavailable, in that case.
+  // Waits until view() includes every change that any node acknowledged before this call. Errors:
+  // unavailable, if that takes longer than about a second.
   virtual Task<Result<void>> catch_up() { co_return ok(); }
 
-  // ---- topics. Durable and visible in view() when they answer.
-  // Errors: exists, unavailable, unknown_outcome.
+  // ---- Topics. A change is durable and visible in view() when its method returns.
+
+  // Creates a topic. Errors: exists, unavailable, unknown_outcome.
   virtual Task<Result<Topic>> create_topic(metastore::TopicSpec spec) = 0;
-  // Errors: not_found, invalid_argument (partitions not growing), conflict.
+  // Changes a topic's settings or partition count. Errors: not_found, invalid_argument (the
+  // partition count would not grow), conflict.
   virtual Task<Result<Topic>> alter_topic(std::string name, metastore::TopicPatch patch) = 0;
-  // Metadata is gone and the local data set aside when it answers. Errors: not_found.
+  // Deletes a topic. On return, its metadata is gone and its local data has been removed, or a
+  // retry of the removal is pending. Errors: not_found.
   virtual Task<Result<void>> delete_topic(std::string name) = 0;
-  // Errors: not_found, conflict (`version` is not the newest + 1 any more).
+  // Adds a schema version. Errors: not_found, conflict (`version` is no longer the latest + 1).
   virtual Task<Result<void>> put_schema(std::string name, Incarnation incarnation,
                                         std::uint32_t version, std::string schema) = 0;
-  // One entry per assigned partition (or just `partition`), ascending. Zero-valued entries, one per
-  // partition, if nothing is assigned. Errors: not_found, not_owner, unavailable.
+  // Returns one entry per assigned partition in ascending order, or only the entry for `partition`.
+  // If no partition is assigned, returns a zero-valued entry for each. Errors: not_found,
+  // not_owner, unavailable.
   virtual Task<Result<std::vector<PartitionStat>>> partition_stats(
       std::string topic, std::optional<PartitionId> partition) = 0;
 
-  // ---- messages.
-  // Durable in this node's ingress WAL when they answer ok; a batch is all or nothing. Errors:
-  // unavailable (disk full or failing, backlog over its limit, shutting down).
+  // ---- Messages.
+
+  // On success, the messages are durable in this node's ingress WAL. A batch is accepted or refused
+  // as a whole. Errors: unavailable (the disk is full or failing, the backlog is over its limit, or
+  // the node is shutting down).
   virtual Task<Result<void>> produce(MessagePtr message) = 0;
   virtual Task<Result<void>> produce_batch(std::vector<MessagePtr> messages) = 0;
-  // Empty: nothing within the wait. Errors: not_found, not_owner, data_loss, and unavailable, also
-  // when none of the partitions that it may read is available.
+  // Leases messages. Returns an empty vector if none became available within the wait. Errors:
+  // not_found, not_owner, data_loss, unavailable (including when none of the eligible partitions
+  // can be read).
   virtual Task<Result<std::vector<LeasedMessage>>> consume(ConsumeRequest request) = 0;
-  // Nothing at or past the high watermark. Errors: not_found, gone (below the oldest, or
-  // unreadable), not_owner, unavailable.
+  // Reads one record without leasing it. Returns nullopt for an offset at or above the high
+  // watermark. Errors: not_found, gone (the offset is no longer retained, or is unreadable),
+  // not_owner, unavailable.
   virtual Task<Result<std::optional<StoredRecord>>> replay(ReplayRequest request) = 0;
-  // Errors: gone (no live lease with that nonce), unavailable (acked-ahead window full).
+  // Acks, extends or nacks a lease. Errors: gone (no active lease has the handle's nonce),
+  // unavailable (the acked-ahead window is full).
   virtual Task<Result<void>> settle(std::string topic, Incarnation incarnation,
                                     ReceiptHandle handle, SettleMode mode) = 0;
-  // One outcome per handle, in their order.
+  // Like settle(), for several handles. Returns one result per handle, in the same order.
   virtual Task<std::vector<Result<void>>> settle_batch(std::string topic, Incarnation incarnation,
                                                        std::vector<ReceiptHandle> handles,
                                                        SettleMode mode) = 0;
 
+  // Returns the state that /healthz and /readyz report.
   virtual Readiness readiness() const = 0;
 };
 

@@ -61,7 +61,7 @@ std::optional<std::string> check_host(const http::Headers& headers, const Option
   if (is_local_or_literal(host) || std::ranges::any_of(options.trusted_origins, names_it)) {
     return std::nullopt;
   }
-  return cat("a development broker answers only for localhost or an IP address, not for ",
+  return cat("a development broker accepts requests only for localhost or an IP address, not for ",
              host.substr(0, kShownBytesMax),
              "; to allow that name, add its origin to http.trusted_origins");
 }

@@ -1,6 +1,7 @@
 #pragma once
-// Keeps a web page from using a visitor's browser, with its remembered login or its access to
-// localhost, as a client of the broker. Other clients send none of these headers. Pure.
+// Checks against cross-site request forgery and DNS rebinding. Without them, a web page could use a
+// visitor's browser, with its saved login or its access to localhost, as a client of the broker.
+// The origin check relies on headers that only browsers send. Pure functions.
 #include <optional>
 #include <string>
 
@@ -9,11 +10,12 @@
 
 namespace narad::api {
 
-// Why a request that changes something must be refused: a page of another origin made it.
+// Returns the reason to refuse a state-changing request if a page of another, untrusted origin made
+// it. Otherwise returns nullopt.
 std::optional<std::string> check_origin(const http::Headers& headers, const Options& options);
 
-// Why a request to a development broker must be refused: its Host is a DNS name that somebody else
-// may have pointed at this machine (DNS rebinding).
+// Returns the reason to refuse a request to a development broker if its Host is an untrusted DNS
+// name, which an attacker may have pointed at this machine. Otherwise returns nullopt.
 std::optional<std::string> check_host(const http::Headers& headers, const Options& options);
 
 }  // namespace narad::api

@@ -1,4 +1,4 @@
-// Members, as the local replica knows them (http-api 1.13), and what those that drain wait for.
+// Handler that lists the members from the local replica, with the status of each drain.
 #include <map>
 
 #include "internal/api/operation_json.h"
@@ -13,8 +13,8 @@ namespace {
 
 using Drains = std::map<std::string_view, const DrainVerdict*>;
 
-// One that leaves waits for nothing any more. Nothing of one that was not judged: its drain has
-// begun since.
+// A leaving member has no remaining reasons. A draining member without a verdict gets no drain
+// fields: its drain started after the verdicts were collected.
 void write_drain_of(json::Writer& w, const metastore::Member& member, const Drains& drains) {
   const auto at = drains.find(member.id);
   if (member.leaving) {
@@ -26,7 +26,7 @@ void write_drain_of(json::Writer& w, const metastore::Member& member, const Drai
   }
 }
 
-// With what drains() may take, the list comes within two seconds.
+// The deadline is short so that, together with drains(), the list is returned within two seconds.
 Task<ReportsByNode> ask_members(Context& context) {
   std::vector<std::string> alive;
   context.broker.view()->members.for_each([&](const auto& m) {
@@ -35,7 +35,7 @@ Task<ReportsByNode> ask_members(Context& context) {
   return context.admin.move_reports(std::move(alive), std::chrono::milliseconds(400));
 }
 
-// As it reports now, or else as its row has it.
+// Writes the release from the member's live report, or else from its metastore row.
 void write_release_of(json::Writer& w, const metastore::Member& member,
                       const ReportsByNode& reports) {
   if (const auto at = reports.find(member.id); at != reports.end() && at->second) {

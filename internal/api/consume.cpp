@@ -1,4 +1,4 @@
-// Consume: queue reads, pinned reads and replay (http-api 1.10).
+// Handler for consume: leasing from any partition or from one partition, and replay by offset.
 #include "internal/api/message_json.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
@@ -10,31 +10,31 @@ namespace {
 
 constexpr std::string_view kLines = "application/x-ndjson";
 
-// Whether the client names the media type of lines, and likes it no less than JSON.
+// Returns whether the Accept header names NDJSON with a quality at least that of JSON.
 bool accepts_lines(const http::Request& request) {
   const auto lines = http::accept_quality(request.headers, "Accept", kLines);
   const auto json = http::accept_quality(request.headers, "Accept", "application/json");
   return lines.value_or(0) > 0 && *lines >= json.value_or(0);
 }
 
-// 200 with the messages: one object, a list, or lines. Those that do not fit into `room` bytes are
-// left out and stay in `messages`; the others are taken off it.
+// Returns a 200 with the messages as one object, an array or NDJSON lines. Removes the included
+// messages from `messages`; those that do not fit into `bytes_max` bytes remain there.
 http::Response messages_response(std::string_view topic, std::vector<LeasedMessage>& messages,
-                                 bool list, MessageFormat format, std::uint64_t room) {
+                                 bool list, MessageFormat format, std::uint64_t bytes_max) {
   constexpr std::size_t kEndBytes = 2;
   std::size_t bytes = 64;
   for (const LeasedMessage& m : messages) {
     bytes += m.record.payload.size() + m.record.key.size() + topic.size() + 160;
   }
   std::string body;
-  body.reserve(std::min<std::uint64_t>(bytes, room));
+  body.reserve(std::min<std::uint64_t>(bytes, bytes_max));
   if (list && !format.lines) body += '[';
   auto m = messages.begin();
   for (; m != messages.end(); ++m) {
     const std::size_t before = body.size();
     if (m != messages.begin()) body += format.lines ? '\n' : ',';
     append_message(body, topic, m->handle.partition, m->record, &m->handle, format);
-    if (body.size() + kEndBytes <= room) continue;
+    if (body.size() + kEndBytes <= bytes_max) continue;
     body.resize(before);
     break;
   }
@@ -46,9 +46,9 @@ http::Response messages_response(std::string_view topic, std::vector<LeasedMessa
   return response;
 }
 
-// Ends the leases of messages that the response had no room for. One that cannot be ended expires.
-Task<void> give_back(Context& context, metastore::TopicRowPtr row,
-                     std::vector<LeasedMessage> messages) {
+// Nacks the messages that did not fit into the response. If a nack fails, its lease expires later.
+Task<void> nack_unsent(Context& context, metastore::TopicRowPtr row,
+                       std::vector<LeasedMessage> messages) {
   std::vector<ReceiptHandle> handles;
   handles.reserve(messages.size());
   for (const LeasedMessage& m : messages) handles.push_back(m.handle);
@@ -116,12 +116,12 @@ Task<http::Response> consume(Context& context, http::Request request) {
   std::vector<LeasedMessage>& messages = found.value();
   if (messages.empty()) co_return nothing_response(unavailable);
   const std::size_t leased = messages.size();
-  http::Response response =
-      messages_response(name, messages, query.max.has_value(), format, context.responses.room());
+  http::Response response = messages_response(name, messages, query.max.has_value(), format,
+                                              context.responses.available());
   if (messages.size() == leased || !context.responses.charge(response)) {
     response = ResponseBudget::refusal();
   }
-  if (!messages.empty()) co_await give_back(context, row, std::move(messages));
+  if (!messages.empty()) co_await nack_unsent(context, row, std::move(messages));
   co_return response;
 }
 

@@ -1,7 +1,7 @@
 #pragma once
-// Whether a move gets less than is written into its partition meanwhile: then copying alone never
-// comes to an end, and the rest is copied while the partition is frozen. Whoever orders or looks at
-// such a move is told.
+// Detects moves that will not converge. If a partition is written at least as fast as its move may
+// copy, the copy never catches up, and the remainder has to be copied while the partition is
+// frozen. The responses that start or explain such a move include a warning.
 #include <optional>
 
 #include "internal/api/move_json.h"
@@ -9,8 +9,9 @@
 
 namespace narad::api {
 
-// `move` is the partition's row with a target, of a move that is under way or would be. Nothing
-// also if its owner does not say in time what is written: the list of moves will.
+// Returns both rates if the move will not converge. `move` is the partition's assignment with the
+// destination filled in, for a running or a planned move. Also returns nullopt if the owner does
+// not report its write rate in time; the list of moves shows that rate later.
 Task<std::optional<TooSlow>> too_slow(Context& context, TopicPartition partition, Assignment move);
 
 }  // namespace narad::api

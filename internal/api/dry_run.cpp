@@ -12,8 +12,8 @@ namespace narad::api {
 namespace {
 
 constexpr std::string_view kName = "dry_run";
-constexpr std::size_t kBodyBytesMax =
-    4096;  // the routes that ignore a body get no larger one by mistake
+// Larger bodies are not searched: a body sent by mistake to a route that ignores it is small.
+constexpr std::size_t kBodyBytesMax = 4096;
 
 bool means_dry_run(std::string_view name) {
   std::string letters(name);
@@ -21,7 +21,7 @@ bool means_dry_run(std::string_view name) {
   return http::equal_ignoring_case(letters, "dryrun");
 }
 
-// As a member of a JSON object, or as a form field: `curl -d dry_run=1`.
+// Finds `dry_run` as a member of a JSON object or as a form field (`curl -d dry_run=1`).
 bool body_has_dry_run(const std::string& body) {
   if (body.empty() || body.size() > kBodyBytesMax) return false;
   const auto document = json::Document::parse(body, json::kBodyDepthMax);
@@ -45,7 +45,7 @@ Result<void> check_dry_run(const http::Request& request, bool supported) {
   std::erase_if(names, [](const std::string& name) { return !means_dry_run(name); });
   const bool in_body = body_has_dry_run(request.body);
   if (names.empty() && !in_body) return ok();
-  if (!supported) return refused("this request has no dry run");
+  if (!supported) return refused("this route does not support dry_run");
   if (in_body) return refused("dry_run belongs in the query, as ?dry_run=true");
   for (const std::string& name : names) {
     if (name != kName) return refused(cat("unknown parameter ", name, ": write dry_run"));

@@ -1,4 +1,5 @@
-// The cluster feature level: showing it, raising it, and refusing what needs a higher one.
+// Handlers that show and raise the cluster feature level, and the refusal of requests that need a
+// higher level.
 #include "internal/metastore/features.h"
 
 #include "internal/api/query_fields.h"
@@ -18,7 +19,8 @@ struct Survey {
   std::vector<MemberSupport> members;
 };
 
-// Every node is asked directly, because the leader may run a release that keeps no such record.
+// Queries every node directly, because the leader may run a release that does not record the
+// members' releases.
 Task<Survey> survey(Context& context) {
   const metastore::ViewPtr view = context.broker.view();
   std::vector<std::string> nodes;
@@ -76,7 +78,7 @@ Task<http::Response> raise_features(Context& context, http::Request request) {
   call.target =
       cat("level ", kSupportedFeatureLevel, skip_dead.value() ? ", past dead members" : "");
   if (const auto current = co_await context.broker.catch_up(); !current) {
-    co_return fail_order(context, call, "raise feature level", current.error());
+    co_return fail_operation(context, call, "raise feature level", current.error());
   }
   const Survey found = co_await survey(context);
   if (found.view->feature_level < kSupportedFeatureLevel) {
@@ -87,7 +89,7 @@ Task<http::Response> raise_features(Context& context, http::Request request) {
     }
     const metastore::RaiseFeatureLevel raise{kSupportedFeatureLevel, found.view->versions.members};
     const auto raised = co_await context.admin.raise_feature_level(raise);
-    if (!raised) co_return fail_order(context, call, "raise feature level", raised.error());
+    if (!raised) co_return fail_operation(context, call, "raise feature level", raised.error());
   }
   co_return http::json_response(200, features_body(kSupportedFeatureLevel, found.members));
 }

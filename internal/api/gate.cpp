@@ -33,7 +33,7 @@ std::optional<http::Response> check_admin(const security::Caller& caller) {
   return forbidden(cat("user ", security::name_of(caller), " has no admin grant"));
 }
 
-// The topic or the user that the path names.
+// Returns the topic or user named in the path.
 std::string_view subject_of(const http::Request& request) {
   NARAD_ASSERT(!request.match.route->params.empty(), request.match.route->pattern);
   return request.match.values[0];
@@ -77,7 +77,7 @@ std::string_view topic_needed(Right right, const http::Request& request) {
   return {};
 }
 
-bool asks_who(const security::Security& security, const http::Request& request) {
+bool requires_login(const security::Security& security, const http::Request& request) {
   return security.enabled() && !needs_no_login(request.path());
 }
 
@@ -95,8 +95,8 @@ Task<std::optional<http::Response>> check_login(security::Security& security,
   co_return std::nullopt;
 }
 
-Task<std::optional<http::Response>> let_in(security::Security& security, Env& env,
-                                           const http::Request& request, Call& call) {
+Task<std::optional<http::Response>> admit_request(security::Security& security, Env& env,
+                                                  const http::Request& request, Call& call) {
   call.caller = security.authenticator().recall(authorization_of(request), request.peer->host);
   if (call.caller == nullptr) {
     auto refusal = co_await check_login(security, request, call);

@@ -1,6 +1,7 @@
 #pragma once
-// What stands in front of every route: who is it, how much may they send, may they do this
-// (http-api 1.0.1, 1.0.2, 7). Private to this directory.
+// Authentication, rate limiting and authorization: the checks that run before every route's
+// handler. They turn the decisions of internal/security into HTTP responses. They run on the node's
+// event loop. Private to this directory.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,51 +11,57 @@
 
 namespace narad::api {
 
-// Who may use a route. Each is decided before its handler runs, but for the two that depend on the
-// body, which its handler asks for with the functions below.
+// The permission that a route requires. It is checked before the handler runs, except for
+// create_named and manage_when_read: those depend on the body, so the handler calls check_create()
+// or check_manage() itself.
 enum class Right : std::uint8_t {
-  unset,             // a route that nobody has thought about: refused
-  anybody,           // without credentials
-  any_user,          // whoever has logged in
-  produce,           // a grant on the topic, the first parameter of the route
-  consume,           // the same
-  manage,            // the topic's owner or an admin; if there is no topic, the handler says so
-  create_named,      // a create grant on the name in the body
-  manage_when_read,  // as manage, but a bad body is refused first
-  admin,             // root, or an admin grant
-  self_or_admin,     // the user who is the first parameter of the route, or an admin
+  unset,             // default for a route that names no right: always refused
+  anybody,           // no credentials needed
+  any_user,          // any authenticated user
+  produce,           // a produce grant on the topic in the route's first parameter
+  consume,           // a consume grant on that topic
+  manage,            // the topic's owner or an admin; the handler reports a missing topic
+  create_named,      // a create grant on the topic name in the body
+  manage_when_read,  // like manage, but an invalid body is refused first
+  admin,             // root, or a user with an admin grant
+  self_or_admin,     // the user in the route's first parameter, or an admin
 };
 
-// Who sent a request, and what its handler leaves for the record. Every handler has one.
+// Per-request state: the authenticated caller, and details that the handler fills in for the audit
+// log. Every request has one.
 struct Call {
-  security::Caller caller;     // null: security is off
-  mutable std::string target;  // of an administrative write, if the path does not name it
-  // It was answered that nobody knows whether it happened.
+  security::Caller caller;     // null if security is disabled
+  mutable std::string target;  // audit target, if the path does not name it
+  // True if the client was told that the write may or may not have been applied.
   mutable bool outcome_unknown = false;
 };
-// REQUIRES: the request went through Api::handle(). Lives as long as the request.
+// Returns the request's Call, which lives as long as the request.
+// REQUIRES: the request went through Api::handle().
 const Call& call_of(const http::Request& request);
 
-// Exactly these answer without credentials.
+// Returns true for the only paths that are served without credentials: /healthz, /readyz and
+// /metrics.
 bool needs_no_login(std::string_view path);
-// The value of the one Authorization header; empty if there is none or more.
+// Returns the value of the Authorization header, or "" unless there is exactly one.
 std::string_view authorization_of(const http::Request& request);
 
-// The topic that the request changes, or puts into or takes from; empty for others. "There is none"
-// must be true of the cluster then, not only of what this node has heard so far.
+// Returns the topic that the request changes, produces to or consumes from, or "" for other
+// requests. For such a request, "topic not found" must be true of the cluster and not only of this
+// node's replica, which may lag.
 std::string_view topic_needed(Right right, const http::Request& request);
 
-// Whether the request is let in only once it is known who sent it.
-bool asks_who(const security::Security& security, const http::Request& request);
-// Fills `call.caller`, or answers 401, 429, 500, 503. Needs no body. REQUIRES: asks_who().
+// Returns whether the request must be authenticated.
+bool requires_login(const security::Security& security, const http::Request& request);
+// Authenticates the request and fills in `call.caller`, or returns a 401, 429, 500 or 503 response.
+// Does not need the body. REQUIRES: requires_login().
 Task<std::optional<http::Response>> check_login(security::Security& security,
                                                 const http::Request& request, Call& call);
-// The same, and counts the request against its user's limits. Nothing else may have been done for
-// the request before.
-Task<std::optional<http::Response>> let_in(security::Security& security, Env& env,
-                                           const http::Request& request, Call& call);
+// Like check_login(), and also counts the request against the user's rate limits. Must be called
+// before any other work is done for the request.
+Task<std::optional<http::Response>> admit_request(security::Security& security, Env& env,
+                                                  const http::Request& request, Call& call);
 
-// 403 unless the caller has the right. `unset` is refused for everybody.
+// These return a 403 response unless the caller has the right. `unset` is refused for all callers.
 std::optional<http::Response> check_right(Right right, const http::Request& request,
                                           const security::Caller& caller,
                                           const metastore::State& state);
@@ -62,7 +69,7 @@ std::optional<http::Response> check_create(const security::Caller& caller, std::
 std::optional<http::Response> check_manage(const security::Caller& caller,
                                            const metastore::State& state, std::string_view topic);
 
-// {"error":"forbidden: …"}.
+// Returns a 403 response with the body {"error":"forbidden: <why>"}.
 http::Response forbidden(std::string_view why);
 
 }  // namespace narad::api

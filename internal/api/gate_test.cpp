@@ -1,4 +1,4 @@
-// Who is let in, how often, and to what (http-api 1.0.1, 1.0.2, 7).
+// Tests of authentication, rate limits and authorization.
 #include <gtest/gtest.h>
 
 #include <set>
@@ -101,7 +101,7 @@ TEST(Login, SixthWrongPassword_Is429WithoutRetryAfter) {
   EXPECT_EQ(response.status, 429);
   EXPECT_FALSE(response.headers.get("Retry-After"));
   EXPECT_EQ(f.error(response),
-            "too many failed logins for this user: one more try every 12 seconds");
+            "too many failed logins for this user: one attempt is allowed every 12 seconds");
   f.as("nobody", "w5");
   EXPECT_EQ(f.get("/v1/topics").status, 401);
 }
@@ -148,8 +148,8 @@ TEST(Rights, RouteThatNobodyThoughtAbout_IsRefusedEvenForRoot) {
             403);
 }
 
-// Every route of the table, with a body that is fine, for users with each kind of right. Whoever is
-// not listed for a route gets 403; nobody else does.
+// Calls every route with a valid body, as users with each kind of right. Exactly the users that are
+// not listed for a route get 403.
 TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
   struct Case {
     std::string_view route;

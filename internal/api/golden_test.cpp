@@ -1,4 +1,4 @@
-// The texts that people read, as one reviewed list: testdata/messages/api.txt.
+// Checks the API's error texts against the list in testdata/messages/api.txt.
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -11,8 +11,8 @@ namespace {
 
 constexpr const char* kFile = "testdata/messages/api.txt";
 
-// Status and text of an error answer: "404 topic not found".
-std::string told(const http::Response& response) {
+// Returns the status and text of an error response, such as "404 topic not found".
+std::string status_and_text(const http::Response& response) {
   auto document = json::Document::parse(response.body, 8);
   if (!document || !document.value().root().is(json::Kind::object)) return response.body;
   auto text = document.value().root().find("error");
@@ -39,7 +39,7 @@ TEST(ErrorTexts, GoldenFile_IsWhatClientsRead) {
         target_end == request.size() ? std::string() : request.substr(target_end + 1);
     const auto response = f.call(http::parse_method(request.substr(0, method_end)),
                                  request.substr(method_end + 1, target_end - method_end - 1), body);
-    EXPECT_EQ(cat(request, " -> ", told(response)), line);
+    EXPECT_EQ(cat(request, " -> ", status_and_text(response)), line);
     ++cases;
   }
   EXPECT_GT(cases, 50u);

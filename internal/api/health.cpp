@@ -1,4 +1,4 @@
-// Health, metrics and the description of the API (http-api 1.14, 7).
+// Handlers for liveness, readiness, metrics and the OpenAPI document.
 #include "internal/api/routes.h"
 #include "pkg/json/writer.h"
 
@@ -14,8 +14,8 @@ Task<http::Response> readyz(Context& context, http::Request) {
   const Readiness readiness = context.broker.readiness();
   json::Writer w;
   if (readiness.ready && !readiness.shutting_down) {
-    // It serves what it can: who would take it out of service for a full disk would keep consumers
-    // from emptying it.
+    // The node stays ready despite these problems. Taking it out of service for a full disk would
+    // keep consumers from emptying the disk.
     w.begin_object().member("status", "ready");
     if (!readiness.waiting_for.empty()) {
       w.key("troubles").begin_array();

@@ -1,5 +1,7 @@
 #pragma once
-// The narad_http_* metrics (http-api 5). Lives on the node's loop.
+// HttpMetrics records the narad_http_* metrics and the count of rejected produce requests. It
+// caches the metric cells for each route, method and status. The Api's Context owns it, and it runs
+// on the node's event loop.
 #include <map>
 #include <string_view>
 
@@ -14,7 +16,7 @@ class HttpMetrics {
   // REQUIRES: declare_narad_metrics(registry) was called. The registry outlives this.
   explicit HttpMetrics(metrics::Registry& registry);
 
-  // Counts a request as being served for as long as it lives.
+  // Counts one request as in flight for the lifetime of this object.
   class InFlight {
    public:
     explicit InFlight(metrics::Gauge& gauge) : gauge_(gauge) { gauge_.add(1); }
@@ -26,9 +28,10 @@ class HttpMetrics {
   };
   metrics::Gauge& in_flight() { return in_flight_; }
 
-  // `route` is null for what reached no route.
+  // Records a finished request. `route` is null if the request did not reach a route.
   void served(const http::Route* route, http::Method method, std::uint64_t bytes_in, int status,
               std::uint64_t bytes_out, Nanos took);
+  // Counts a rejected produce request.
   void rejected(std::string_view topic, std::string_view reason);
 
  private:

@@ -45,7 +45,7 @@ void append_payload(std::string& out, std::string_view payload, MessageFormat fo
 
 void append_message(std::string& out, std::string_view topic, PartitionId partition,
                     const StoredRecord& record, const ReceiptHandle* handle, MessageFormat format) {
-  // A topic name needs no escaping (http-api 2.1).
+  // Topic names contain only A-Z a-z 0-9 . _ -, so they need no escaping.
   out += R"({"topic":")";
   out += topic;
   out += R"(","partition":)";

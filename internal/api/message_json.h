@@ -1,5 +1,6 @@
 #pragma once
-// A message as JSON (http-api 1.10), written by hand: this is the hot path of consume. Pure.
+// Serializes a consumed message as JSON. It appends to a string directly instead of using
+// json::Writer, because this is the hot path of consume. Pure function.
 #include <string>
 #include <string_view>
 
@@ -9,13 +10,14 @@
 namespace narad::api {
 
 struct MessageFormat {
-  bool base64 = false;  // every payload as base64 (`encoding=base64`)
-  bool lines = false;   // one message a line: a payload that contains CR or LF as base64
+  bool base64 = false;  // encode every payload as base64 (`encoding=base64`)
+  bool lines = false;   // NDJSON: encode a payload that contains CR or LF as base64
 };
 
-// Appends the object, keys in the order of the contract, no newline. The payload is spliced in as
-// it is if it is one JSON value, else written as a string if it is UTF-8, else as base64 with
-// `payload_encoding`. `handle` is null on replay, and then left out.
+// Appends the message object to `out`, without a newline. The order of its keys is part of the API.
+// The payload is embedded unchanged if it is a single JSON value, written as a string if it is
+// UTF-8, and otherwise written as base64 with `payload_encoding`. For a replay, `handle` is null
+// and `receipt_handle` is omitted.
 void append_message(std::string& out, std::string_view topic, PartitionId partition,
                     const StoredRecord& record, const ReceiptHandle* handle, MessageFormat format);
 

@@ -18,11 +18,11 @@ using metastore::MoveOutcome;
 using metastore::MoveRecord;
 using metastore::State;
 
-// A move that is under way.
+// A running move.
 struct Running {
   TopicPartition partition;
   const Assignment* row = nullptr;
-  const MoveRecord* record = nullptr;  // null: the history has forgotten it
+  const MoveRecord* record = nullptr;  // null if it was dropped from the history
 };
 
 bool fits(const MovesShown& shown, std::string_view topic, std::string_view from,
@@ -68,23 +68,23 @@ void write_report(json::Writer& w, const wire::MoveReport& r, std::uint64_t budg
   w.end_object();
 }
 
-// What the destination says of the move, or why it says nothing.
-struct Said {
+// The destination's report for a move, or the reason why there is none.
+struct Progress {
   const wire::MoveReport* report = nullptr;
-  std::string silence;
+  std::string error;
 };
-Said said_of(const Running& running, const ReportsByNode& reports) {
+Progress progress_of(const Running& running, const ReportsByNode& reports) {
   const std::string& node = running.row->target_node;
   const auto at = reports.find(node);
-  if (at == reports.end()) return {nullptr, cat("node ", node, " was not asked")};
+  if (at == reports.end()) return {nullptr, cat("node ", node, " was not queried")};
   if (!at->second) return {nullptr, at->second.error().text()};
   for (const wire::MoveReport& r : at->second.value().moves) {
     if (r.move.move_id == running.row->move_id) return {&r, {}};
   }
-  return {nullptr, cat("node ", node, " does not work on it yet")};
+  return {nullptr, cat("node ", node, " has not started the move yet")};
 }
 
-// The words, and beside them what they mean.
+// Writes the reasons why the move is blocked, and an explanation of each.
 void write_blocks(json::Writer& w, const Assignment& move,
                   const std::vector<std::string_view>& blocks) {
   w.key("blocked").begin_array();
@@ -99,7 +99,7 @@ void write_blocks(json::Writer& w, const Assignment& move,
   w.end_array();
 }
 
-// Left out if nothing makes it wait.
+// Writes `paused_by`, unless no pause applies to the move.
 void write_pauses(json::Writer& w, const State& state, const Assignment& move) {
   const auto by = metastore::pauses_of(state, move);
   if (by.empty()) return;
@@ -108,7 +108,7 @@ void write_pauses(json::Writer& w, const State& state, const Assignment& move) {
   w.end_array();
 }
 
-// Of a move under way, without the braces.
+// Writes the fields of a running move, without the enclosing braces.
 void write_running(json::Writer& w, const State& state, const metastore::Receivers& receivers,
                    const Running& running, const ReportsByNode* reports) {
   const Assignment& a = *running.row;
@@ -118,11 +118,11 @@ void write_running(json::Writer& w, const State& state, const metastore::Receive
   if (running.record != nullptr) w.member("reason", running.record->reason);
   w.member("from_status", metastore::standing_of(state, a.owner_node));
   w.member("to_status", metastore::standing_of(state, a.target_node));
-  Said said;
-  if (reports != nullptr) said = said_of(running, *reports);
+  Progress progress;
+  if (reports != nullptr) progress = progress_of(running, *reports);
   std::vector<std::string_view> blocks = metastore::blocks_of(state, a);
-  if (said.report != nullptr && !said.report->blocked.empty()) {
-    blocks.push_back(said.report->blocked);
+  if (progress.report != nullptr && !progress.report->blocked.empty()) {
+    blocks.push_back(progress.report->blocked);
   }
   write_blocks(w, a, blocks);
   write_pauses(w, state, a);
@@ -130,15 +130,15 @@ void write_running(json::Writer& w, const State& state, const metastore::Receive
   if (running.record != nullptr && running.record->started.value() > 0) {
     w.member("started_at", seconds_of(running.record->started));
   }
-  if (said.report != nullptr) {
+  if (progress.report != nullptr) {
     w.key("report");
-    write_report(w, *said.report, metastore::budget_of(state, receivers, a));
+    write_report(w, *progress.report, metastore::budget_of(state, receivers, a));
   } else if (reports != nullptr) {
-    w.member("report_error", said.silence);
+    w.member("report_error", progress.error);
   }
 }
 
-// Of a move that has ended, without the braces.
+// Writes the fields of an ended move, without the enclosing braces.
 void write_ended(json::Writer& w, const MoveRecord& m) {
   w.member("topic", m.topic).member("partition", m.partition);
   w.member("from", m.from_node).member("to", m.to_node).member("id", m.move_id);
@@ -147,7 +147,7 @@ void write_ended(json::Writer& w, const MoveRecord& m) {
   if (!m.why.empty()) w.member("why", m.why);
   if (m.started.value() > 0) w.member("started_at", seconds_of(m.started));
   if (m.ended.value() > 0) w.member("ended_at", seconds_of(m.ended));
-  // By the clocks of two nodes, perhaps.
+  // The two times may come from different nodes' clocks, so `ended` can precede `started`.
   if (m.started.value() > 0 && m.ended >= m.started) {
     w.member("took_ms", m.ended.value() - m.started.value());
   }
@@ -210,7 +210,7 @@ std::optional<std::uint64_t> seconds_left(const wire::MoveReport& r) {
 
 std::string moves_body(const State& state, const MovesShown& shown) {
   json::Writer w;
-  // For the reports only.
+  // Needed only for the budgets in the reports.
   const metastore::Receivers receivers =
       shown.reports != nullptr ? metastore::receivers_of(state) : metastore::Receivers();
   w.begin_object().key("moves").begin_array();
@@ -310,42 +310,42 @@ Result<std::uint64_t> parse_throttle(std::string body) {
   json::Decoder d(document.root());
   d.field("max_bytes_per_second", rate);
   NARAD_TRY(d.finish());
-  if (!rate) return invalid("max_bytes_per_second: how many? 0: no limit");
+  if (!rate) return invalid("max_bytes_per_second is required (0 for no limit)");
   return *rate;
 }
 
-std::string pause_body(const State& state, const metastore::PauseRequest& wish,
+std::string pause_body(const State& state, const metastore::PauseRequest& request,
                        const metastore::PauseAnswer& answer) {
   json::Writer w;
   w.begin_object();
-  if (wish.partition) {
-    w.member("topic", wish.partition->topic).member("partition", wish.partition->partition);
+  if (request.partition) {
+    w.member("topic", request.partition->topic).member("partition", request.partition->partition);
     w.member("id", answer.now.move_id);
-  } else if (!wish.node.empty()) {
-    w.member("node", wish.node);
+  } else if (!request.node.empty()) {
+    w.member("node", request.node);
   }
-  w.member("paused", wish.pause).member("changed", answer.changed);
-  if (wish.partition) write_pauses(w, state, answer.now);
+  w.member("paused", request.pause).member("changed", answer.changed);
+  if (request.partition) write_pauses(w, state, answer.now);
   w.end_object();
   return w.take() + "\n";
 }
 
 Result<metastore::MoveRequest> parse_move_request(std::string body) {
-  metastore::MoveRequest wish;
+  metastore::MoveRequest request;
   std::optional<std::uint32_t> partition;
   NARAD_TRY(auto document, json::parse_body(std::move(body)));
   json::Decoder d(document.root());
-  d.field("topic", wish.partition.topic)
+  d.field("topic", request.partition.topic)
       .field("partition", partition)
-      .field("to", wish.to)
-      .field("disk", wish.disk)
-      .field("max_bytes_per_second", wish.max_bytes_per_second);
+      .field("to", request.to)
+      .field("disk", request.disk)
+      .field("max_bytes_per_second", request.max_bytes_per_second);
   NARAD_TRY(d.finish());
-  if (wish.partition.topic.empty()) return invalid("topic: which one is to move?");
-  if (!partition) return invalid("partition: which one of the topic is to move?");
-  if (wish.to.empty()) return invalid("to: which node is it to move to?");
-  wish.partition.partition = PartitionId(*partition);
-  return wish;
+  if (request.partition.topic.empty()) return invalid("topic is required");
+  if (!partition) return invalid("partition is required");
+  if (request.to.empty()) return invalid("to is required: the id of the destination node");
+  request.partition.partition = PartitionId(*partition);
+  return request;
 }
 
 }  // namespace narad::api

@@ -1,5 +1,6 @@
 #pragma once
-// Moves as bodies: what is under way, what has ended, what an order came to (http-api 7). Pure.
+// JSON request and response bodies of the move and throttle routes. Pure functions. Every *_body()
+// result ends with a newline.
 #include <optional>
 #include <set>
 #include <string>
@@ -15,55 +16,60 @@ class Writer;
 
 namespace narad::api {
 
-// A destination that has received nothing for so long is stalled, and no time is predicted.
+// A move whose destination has received no data for this long is stalled and gets no time estimate.
 inline constexpr std::uint64_t kStalledAfterMs = 30'000;
-// Seconds until what is left has been copied, at the rate of now; nothing where that would be a
-// guess: nothing arrives, or as much is written as arrives.
+// Returns the estimated seconds until the copy is complete, at the current rates. Returns nullopt
+// if there is no basis for an estimate: no data is arriving, or the partition is written at least
+// as fast as it is copied.
 std::optional<std::uint64_t> seconds_left(const wire::MoveReport& report);
-// Seconds since a byte arrived, if bytes are left and it is too long ago.
+// Returns the seconds since data last arrived, if data remains to be copied and the move is
+// stalled.
 std::optional<std::uint64_t> stalled_seconds(const wire::MoveReport& report);
 
+// Selects the moves and details that moves_body() includes.
 struct MovesShown {
-  std::string topic, node;                 // only of this topic, from or to this node; empty: all
-  const ReportsByNode* reports = nullptr;  // of the destinations, if they were asked
-  std::optional<std::size_t> history;      // so many that have ended, the newest first
+  std::string topic, node;                 // filter by topic, source or destination; empty: all
+  const ReportsByNode* reports = nullptr;  // the destinations' reports, if they were queried
+  std::optional<std::size_t> history;      // number of ended moves to include, newest first
 };
-// `{"moves":[…]}`, with what all moves are held to if that is set, and "history" if asked for; and
-// a newline.
+// Returns `{"moves":[…]}`, plus the cluster-wide pause and throttle if set, and "history" if
+// requested.
 std::string moves_body(const metastore::State& state, const MovesShown& shown);
-// The destinations of the moves under way that would be shown.
+// Returns the destinations of the running moves that `shown` selects.
 std::set<std::string> destinations(const metastore::State& state, const MovesShown& shown);
 
-// One move, under way or ended, and a newline; nothing if it is not known (any more).
+// Returns the body for one running or ended move, or nullopt if the id is unknown or has been
+// dropped from the history.
 std::optional<std::string> move_body(const metastore::State& state, RaftIndex move_id,
                                      const ReportsByNode& reports);
-// Where a move that is under way goes; empty if it is not under way.
+// Returns the destination of a running move, or "" if the move is not running.
 std::string destination_of(const metastore::State& state, RaftIndex move_id);
 
-// Of a move whose partition takes in as much as it may fetch, or more: both in bytes a second.
+// The write rate and the rate limit, both in bytes per second, of a move that will not converge
+// because the write rate is at least the limit.
 struct TooSlow {
   std::uint64_t written = 0;
   std::uint64_t budget = 0;
 };
-// As "will_not_converge"; nothing if there is nothing to say.
+// Writes the "will_not_converge" member, unless `slow` is empty.
 void write_too_slow(json::Writer& w, const std::optional<TooSlow>& slow);
-// What an order came to, and a newline.
+// These return the response bodies for a start request and an abort request.
 std::string start_body(const TopicPartition& partition, const metastore::StartAnswer& answer,
                        const std::optional<TooSlow>& slow);
 std::string abort_body(const TopicPartition& partition, const metastore::AbortAnswer& answer);
 
-// What each node may receive by moves: `{"set":false}`, or true with "max_bytes_per_second"; after
-// an order whether it changed anything. And a newline.
+// Returns `{"set":false}`, or `{"set":true,"max_bytes_per_second":…}` if the cluster-wide throttle
+// is set. `changed` is included in the response to a request that sets or clears it.
 std::string throttle_body(std::optional<std::uint64_t> rate, std::optional<bool> changed);
-// `{"max_bytes_per_second":…}`. All errors are invalid_argument.
+// Parses `{"max_bytes_per_second":…}`. All errors are invalid_argument.
 Result<std::uint64_t> parse_throttle(std::string body);
 
-// What an order to hold moves back, or not to, came to: as `state` shows it; and a newline.
-// REQUIRES: it was not refused.
-std::string pause_body(const metastore::State& state, const metastore::PauseRequest& wish,
+// Returns the response body for a pause or resume request. `state` supplies the pauses that still
+// apply to the move. REQUIRES: the request was not refused.
+std::string pause_body(const metastore::State& state, const metastore::PauseRequest& request,
                        const metastore::PauseAnswer& answer);
 
-// `{"topic":…,"partition":…,"to":…[,"disk":…][,"max_bytes_per_second":…]}`. All errors are
+// Parses `{"topic":…,"partition":…,"to":…[,"disk":…][,"max_bytes_per_second":…]}`. All errors are
 // invalid_argument.
 Result<metastore::MoveRequest> parse_move_request(std::string body);
 

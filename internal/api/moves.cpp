@@ -1,5 +1,4 @@
-// Moves of partitions: look at them, start one, abort one, hold them back (http-api 1.13, 7;
-// move-requirements ABT).
+// Handlers that list, start, abort, pause and resume partition moves.
 #include "internal/api/convergence.h"
 #include "internal/api/gate.h"
 #include "internal/api/move_json.h"
@@ -11,11 +10,11 @@
 namespace narad::api {
 namespace {
 
-// A destination that is slower is named as one that did not answer.
+// A destination that takes longer to report is shown as not responding.
 constexpr Nanos kReportDeadline = std::chrono::milliseconds(1500);
 
-// 409, with where the partition is and where it goes (ABT-7).
-http::Response refuse_order(const metastore::OrderRefusal& why, const Assignment& now) {
+// Returns a 409 that includes the partition's current owner and destination.
+http::Response refuse_move_request(const metastore::OrderRefusal& why, const Assignment& now) {
   Refusal refusal;
   refusal.text = why.detail;
   refusal.code = why.rule;
@@ -30,36 +29,36 @@ std::string aborted_by(const security::Caller& caller) {
 }
 
 Task<http::Response> pause_or_resume(Context& context, const Call& call,
-                                     metastore::PauseRequest wish) {
-  const std::string_view op = wish.pause ? "pause moves" : "resume moves";
-  auto answer = co_await context.admin.pause_moves(wish);
-  if (!answer) co_return fail_order(context, call, op, answer.error());
+                                     metastore::PauseRequest params) {
+  const std::string_view op = params.pause ? "pause moves" : "resume moves";
+  auto answer = co_await context.admin.pause_moves(params);
+  if (!answer) co_return fail_operation(context, call, op, answer.error());
   const metastore::PauseAnswer& a = answer.value();
-  if (a.refusal) co_return refuse_order(*a.refusal, a.now);
-  co_return http::json_response(200, pause_body(*context.broker.view(), wish, a));
+  if (a.refusal) co_return refuse_move_request(*a.refusal, a.now);
+  co_return http::json_response(200, pause_body(*context.broker.view(), params, a));
 }
 
 Task<http::Response> pause_one(Context& context, http::Request request, bool pause) {
   const Call& call = call_of(request);
-  metastore::PauseRequest wish;
-  wish.pause = pause;
-  wish.partition.emplace().topic = std::string(request.match.param("topic"));
-  call.target = cat(wish.partition->topic, '/', request.match.param("partition"));
+  metastore::PauseRequest params;
+  params.pause = pause;
+  params.partition.emplace().topic = std::string(request.match.param("topic"));
+  call.target = cat(params.partition->topic, '/', request.match.param("partition"));
   const auto index = parse_number<std::uint32_t>(request.match.param("partition"));
   if (!index) co_return http::error_response(400, "invalid partition");
-  wish.partition->partition = PartitionId(*index);
-  co_return co_await pause_or_resume(context, call, std::move(wish));
+  params.partition->partition = PartitionId(*index);
+  co_return co_await pause_or_resume(context, call, std::move(params));
 }
 
 Task<http::Response> pause_many(Context& context, http::Request request, bool pause) {
   const Call& call = call_of(request);
   auto node = parse_pause_query(http::Query(request.query()));
   if (!node) co_return fail(context.env.log, "pause moves", node.error());
-  metastore::PauseRequest wish;
-  wish.pause = pause;
-  wish.node = std::move(node.value());
-  call.target = wish.node.empty() ? std::string("all") : wish.node;
-  co_return co_await pause_or_resume(context, call, std::move(wish));
+  metastore::PauseRequest params;
+  params.pause = pause;
+  params.node = std::move(node.value());
+  call.target = params.node.empty() ? std::string("all") : params.node;
+  co_return co_await pause_or_resume(context, call, std::move(params));
 }
 
 }  // namespace
@@ -84,7 +83,7 @@ Task<http::Response> list_moves(Context& context, http::Request request) {
 
 Task<http::Response> get_move(Context& context, http::Request request) {
   const auto id = parse_number<std::uint64_t>(request.match.param("id"));
-  if (!id) co_return http::error_response(400, "a move has a number as its id");
+  if (!id) co_return http::error_response(400, "the move id must be a number");
   const metastore::ViewPtr view = context.broker.view();
   const RaftIndex move_id(*id);
   ReportsByNode reports;
@@ -95,20 +94,21 @@ Task<http::Response> get_move(Context& context, http::Request request) {
   const auto body = move_body(*view, move_id, reports);
   if (body) co_return http::json_response(200, *body);
   co_return http::error_response(
-      404, cat("no move ", move_id, " is known: the last ", metastore::kMovesKept, " are kept"));
+      404, cat("no move ", move_id, " is known: the history keeps the last ", metastore::kMovesKept,
+               " moves"));
 }
 
 Task<http::Response> start_move(Context& context, http::Request request) {
   const Call& call = call_of(request);
-  auto wish = parse_move_request(std::move(request.body));
-  if (!wish) co_return fail(context.env.log, "start move", wish.error());
-  const TopicPartition partition = wish.value().partition;
-  call.target = cat(to_string(partition), " to ", wish.value().to);
-  auto answer = co_await context.admin.start_move(std::move(wish.value()));
-  if (!answer) co_return fail_order(context, call, "start move", answer.error());
+  auto params = parse_move_request(std::move(request.body));
+  if (!params) co_return fail(context.env.log, "start move", params.error());
+  const TopicPartition partition = params.value().partition;
+  call.target = cat(to_string(partition), " to ", params.value().to);
+  auto answer = co_await context.admin.start_move(std::move(params.value()));
+  if (!answer) co_return fail_operation(context, call, "start move", answer.error());
   using metastore::StartOutcome;
   const metastore::StartAnswer& a = answer.value();
-  if (a.outcome == StartOutcome::refused) co_return refuse_order(a.refusal, a.now);
+  if (a.outcome == StartOutcome::refused) co_return refuse_move_request(a.refusal, a.now);
   const bool changed = a.outcome == StartOutcome::started || a.outcome == StartOutcome::given;
   std::optional<TooSlow> slow;
   if (a.outcome == StartOutcome::started) slow = co_await too_slow(context, partition, a.now);
@@ -117,23 +117,23 @@ Task<http::Response> start_move(Context& context, http::Request request) {
 
 Task<http::Response> abort_move(Context& context, http::Request request) {
   const Call& call = call_of(request);
-  metastore::AbortRequest wish;
-  wish.partition.topic = std::string(request.match.param("topic"));
-  call.target = cat(wish.partition.topic, '/', request.match.param("partition"));
+  metastore::AbortRequest params;
+  params.partition.topic = std::string(request.match.param("topic"));
+  call.target = cat(params.partition.topic, '/', request.match.param("partition"));
   const auto index = parse_number<std::uint32_t>(request.match.param("partition"));
   if (!index) co_return http::error_response(400, "invalid partition");
-  wish.partition.partition = PartitionId(*index);
+  params.partition.partition = PartitionId(*index);
   auto target = parse_abort_query(http::Query(request.query()));
   if (!target) co_return fail(context.env.log, "abort move", target.error());
-  wish.target = std::move(target.value());
-  const TopicPartition partition = wish.partition;
-  auto answer = co_await context.admin.abort_move(std::move(wish), aborted_by(call.caller));
-  if (!answer) co_return fail_order(context, call, "abort move", answer.error());
+  params.target = std::move(target.value());
+  const TopicPartition partition = params.partition;
+  auto answer = co_await context.admin.abort_move(std::move(params), aborted_by(call.caller));
+  if (!answer) co_return fail_operation(context, call, "abort move", answer.error());
   const metastore::AbortAnswer& a = answer.value();
   if (!a.read.target_node.empty()) {
     call.target = cat(to_string(partition), " to ", a.read.target_node);
   }
-  if (!a.aborted) co_return refuse_order(a.refusal, a.now);
+  if (!a.aborted) co_return refuse_move_request(a.refusal, a.now);
   co_return http::json_response(202, abort_body(partition, a));
 }
 

@@ -1,4 +1,4 @@
-// Moves over HTTP: what is under way, what has ended, orders (http-api 1.13, 7; ABT, OBS).
+// Tests of the move routes: listing running and ended moves, start, abort, pause and throttle.
 #include <gtest/gtest.h>
 
 #include "internal/api/move_json.h"
@@ -28,31 +28,35 @@ struct WithMembers : Base {
     }
     mark_used(kP);
   }
-  Incarnation life() const { return this->broker.view()->topics.find("orders")->topic.incarnation; }
+  Incarnation incarnation() const {
+    return this->broker.view()->topics.find("orders")->topic.incarnation;
+  }
   const Assignment& row(PartitionId p = kP) const {
     return *this->broker.view()->assignment("orders", p);
   }
   void mark_used(PartitionId p) {
     const auto& a = row(p);
-    apply(metastore::MarkUsed{"orders", life(), p, a.owner_node, a.owner_disk});
+    apply(metastore::MarkUsed{"orders", incarnation(), p, a.owner_node, a.owner_disk});
   }
   void apply(const metastore::Command& command) {
     const auto result = this->broker.apply(command);
     NARAD_ASSERT(result.done(), result.text);
   }
   RaftIndex set_target(const std::string& to, PartitionId p = kP) {
-    apply(metastore::SetTarget{"orders", life(), p, row(p).owner_node, row(p).move_id, to, "d1",
-                               "joined", UnixMillis(1'783'615'000'500)});
+    apply(metastore::SetTarget{"orders", incarnation(), p, row(p).owner_node, row(p).move_id, to,
+                               "d1", "joined", UnixMillis(1'783'615'000'500)});
     return row(p).move_id;
   }
-  void arm() { apply(metastore::ArmFreeze{"orders", life(), kP, row().owner_node, row().move_id}); }
+  void arm() {
+    apply(metastore::ArmFreeze{"orders", incarnation(), kP, row().owner_node, row().move_id});
+  }
   void flip(std::string receipt = {}) {
-    apply(metastore::CompleteMove{"orders", life(), kP, row().owner_node, row().move_id,
+    apply(metastore::CompleteMove{"orders", incarnation(), kP, row().owner_node, row().move_id,
                                   row().freeze_epoch, UnixMillis(1'783'615'002'700),
                                   std::move(receipt)});
   }
   void clear() {
-    apply(metastore::ClearTarget{"orders", life(), kP, row().target_node, row().move_id,
+    apply(metastore::ClearTarget{"orders", incarnation(), kP, row().target_node, row().move_id,
                                  "target_dead", UnixMillis(1'783'615'009'000)});
   }
   void die(const std::string& node) {
@@ -201,7 +205,7 @@ TEST(ListMoves, OBS_3_ADestinationThatDoesNotAnswer_IsNamedAndTheOthersAreShown)
   EXPECT_NE(response.body.find(R"("phase":"copying")"), std::string::npos);
   f.broker.reports.erase("n2");
   f.broker.reports.emplace("n2", wire::MoveReports{});
-  EXPECT_NE(f.get("/v1/cluster/moves?detail=1").body.find("node n2 does not work on it yet"),
+  EXPECT_NE(f.get("/v1/cluster/moves?detail=1").body.find("node n2 has not started the move yet"),
             std::string::npos);
 }
 
@@ -740,9 +744,9 @@ TEST(PauseMoves, ThatRest_AreNotStalled) {
 TEST(MoveAnswers, FitTheirSchemas) {
   Moving f;
   expect_fits("Moves", f.get("/v1/cluster/moves").body);
-  const char* wish = R"({"topic":"orders","partition":1,"to":"n2"})";
-  expect_fits("MoveWish", wish);
-  const auto started = f.post("/v1/cluster/moves", wish);
+  const char* move_request = R"({"topic":"orders","partition":1,"to":"n2"})";
+  expect_fits("MoveWish", move_request);
+  const auto started = f.post("/v1/cluster/moves", move_request);
   expect_fits("MoveStarted", started.body);
   const std::string path = cat("/v1/cluster/moves/", text(started, "id"));
   f.broker.reports.emplace("n2", wire::MoveReports{{report_of(f.row().move_id)}});

@@ -1,5 +1,5 @@
-// Any bytes as lines of a batch: an error, or records within their limits; what they hold survives
-// being written as base64 lines and read again. The payload rule of consume takes each of them.
+// Fuzzes the NDJSON batch parser. Any input must yield an error, or records within the limits that
+// survive a round trip through base64 lines and that consume can serialize.
 #include "internal/api/batch.h"
 #include "internal/api/message_json.h"
 #include "internal/api/options.h"

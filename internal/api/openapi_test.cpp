@@ -72,7 +72,7 @@ TEST(OpenApi, Operations_AreComplete) {
   }
 }
 
-// Whoever must log in is told so, and everybody else is not.
+// The document declares authentication for exactly the routes that require it.
 TEST(OpenApi, Security_IsThatOfTheTable) {
   const auto doc = document();
   for (const RouteSpec& spec : route_table(Options{})) {

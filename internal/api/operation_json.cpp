@@ -38,7 +38,7 @@ void write_copy(json::Writer& w, const std::string& node, const QuarantinedCopy&
   w.end_object();
 }
 
-// What goes with a member that leaves, since nobody else has it (QUA-7).
+// Writes the member's quarantined copies. No other node has them, so they leave with the member.
 void write_quarantined(json::Writer& w, const std::string& node,
                        const Result<wire::QuarantinedCopies>& kept) {
   w.key("quarantine").begin_object();
@@ -69,7 +69,7 @@ void write_drain(json::Writer& w, const DrainVerdict& verdict) {
 }
 
 std::string verdict_body(const DrainVerdict& verdict, const QuarantineByNode& quarantined) {
-  // What holds already is granted again.
+  // Repeating a decommission that is already in progress always succeeds.
   const bool possible = verdict.draining || verdict.leaving || !verdict.hopeless();
   json::Writer w;
   w.begin_object().member("node", verdict.node).member("possible", possible);

@@ -1,6 +1,6 @@
 #pragma once
-// Departures, plans and their reasons as bodies (http-api 7). Each ends with a newline, but for
-// write_drain(). Pure.
+// JSON response bodies of the decommission, safe-to-stop, quarantine, rebalance and explain routes.
+// Pure functions. Every *_body() result ends with a newline.
 #include <string>
 
 #include "internal/api/admin.h"
@@ -15,24 +15,24 @@ class Writer;
 
 namespace narad::api {
 
-// The two members that the answer about members has of one that drains: `drain` and
-// `decommission_blocked`.
+// Writes the `drain` and `decommission_blocked` fields of a draining member in the member list.
 void write_drain(json::Writer& w, const DrainVerdict& verdict);
 
-// So many of the copies that a member keeps aside are named in a verdict; the rest is counted.
+// A drain verdict lists at most this many of the member's quarantined copies and counts the rest.
 inline constexpr std::size_t kQuarantinedShown = 5;
-// A verdict by itself, `possible` if a drain would be accepted; with what the member keeps in
-// quarantine, as far as it was asked.
+// Returns the body for a decommission dry run. `possible` is true if the decommission would be
+// accepted. The member's quarantined copies are included if `quarantined` has an entry for it.
 std::string verdict_body(const DrainVerdict& verdict, const QuarantineByNode& quarantined);
-// Why a drain is not begun: everything that would never pass. REQUIRES: verdict.hopeless().
+// Returns the refusal of a decommission, with every reason that would not clear by itself.
+// REQUIRES: verdict.hopeless().
 Refusal hopeless_drain(const DrainVerdict& verdict);
 
 std::string stop_body(const StopVerdict& verdict);
-// A node that is slower is named as one that did not answer.
+// A node that takes longer to list its quarantined copies is reported as not responding.
 inline constexpr Nanos kQuarantineDeadline = std::chrono::milliseconds(1500);
 std::string quarantine_body(const QuarantineByNode& quarantined);
 std::string rebalance_body(const RebalanceOutcome& outcome, bool dry_run);
-// `slow`: of the move that it is on, or would be.
+// `slow` describes the partition's running move, or the move that the planner would start.
 std::string explanation_body(const Explanation& explanation, const std::optional<TooSlow>& slow);
 
 }  // namespace narad::api

@@ -1,5 +1,4 @@
-// Members that are to leave or to stop, and plans: orders, verdicts, explanations (http-api 1.13,
-// 7; move-requirements DEC).
+// Handlers for decommission, safe-to-stop, rebalance and explain.
 #include "internal/api/convergence.h"
 #include "internal/api/gate.h"
 #include "internal/api/operation_json.h"
@@ -11,7 +10,7 @@
 namespace narad::api {
 namespace {
 
-// A conflict as a refusal with its rule.
+// Converts a conflict error into a 409 refusal that names `rule`.
 http::Response refuse_with(std::string_view rule, const Error& why) {
   Refusal refusal;
   refusal.text = std::string(why.text());
@@ -24,9 +23,9 @@ Task<http::Response> show_verdict(Context& context, const Call& call, std::strin
                                   bool wal_lost) {
   auto verdict = co_await context.admin.drain_verdict(std::move(node), wal_lost);
   if (!verdict && verdict.error().code() == Errc::conflict) {
-    co_return refuse_with("alive", verdict.error());  // as the order
+    co_return refuse_with("alive", verdict.error());  // same as without dry_run
   }
-  if (!verdict) co_return fail_order(context, call, "look at member", verdict.error());
+  if (!verdict) co_return fail_operation(context, call, "check member", verdict.error());
   std::vector<std::string> asked{verdict.value().node};
   const QuarantineByNode kept =
       co_await context.admin.quarantine(std::move(asked), kQuarantineDeadline);
@@ -50,7 +49,7 @@ Task<http::Response> decommission(Context& context, http::Request request) {
   if (!outcome && outcome.error().code() == Errc::conflict) {
     co_return refuse_with("alive", outcome.error());
   }
-  if (!outcome) co_return fail_order(context, call, "decommission member", outcome.error());
+  if (!outcome) co_return fail_operation(context, call, "decommission member", outcome.error());
   if (!outcome.value().accepted) co_return refuse(hopeless_drain(outcome.value().verdict));
   co_return http::empty_response(204);
 }
@@ -64,14 +63,14 @@ Task<http::Response> cancel_decommission(Context& context, http::Request request
     const bool there = context.broker.view()->members.contains(node);
     co_return refuse_with(there ? "leaving" : "left", cancelled.error());
   }
-  if (!cancelled) co_return fail_order(context, call, "cancel decommission", cancelled.error());
+  if (!cancelled) co_return fail_operation(context, call, "cancel decommission", cancelled.error());
   co_return http::empty_response(204);
 }
 
 Task<http::Response> safe_to_stop(Context& context, http::Request request) {
   std::string node(request.match.param("id"));
   auto verdict = co_await context.admin.safe_to_stop(std::move(node));
-  if (!verdict) co_return fail_write(context, call_of(request), "look at member", verdict.error());
+  if (!verdict) co_return fail_write(context, call_of(request), "check member", verdict.error());
   co_return http::json_response(200, stop_body(verdict.value()));
 }
 
@@ -82,7 +81,7 @@ Task<http::Response> hold_for_stop(Context& context, http::Request request) {
   if (!hold_ms) co_return fail(context.env.log, "hold member", hold_ms.error());
   call.target = cat(node, " for ", hold_ms.value(), " ms");
   auto verdict = co_await context.admin.hold_for_stop(std::move(node), hold_ms.value());
-  if (!verdict) co_return fail_order(context, call, "hold member", verdict.error());
+  if (!verdict) co_return fail_operation(context, call, "hold member", verdict.error());
   co_return http::json_response(200, stop_body(verdict.value()));
 }
 
@@ -90,7 +89,7 @@ Task<http::Response> release_member(Context& context, http::Request request) {
   const Call& call = call_of(request);
   std::string node(request.match.param("id"));
   auto released = co_await context.admin.release(std::move(node));
-  if (!released) co_return fail_order(context, call, "release member", released.error());
+  if (!released) co_return fail_operation(context, call, "release member", released.error());
   co_return http::empty_response(204);
 }
 
@@ -100,7 +99,7 @@ Task<http::Response> rebalance(Context& context, http::Request request) {
   if (!dry_run) co_return fail(context.env.log, "rebalance", dry_run.error());
   call.target = dry_run.value() ? "all partitions (dry run)" : "all partitions";
   auto outcome = co_await context.admin.rebalance(dry_run.value());
-  if (!outcome) co_return fail_order(context, call, "rebalance", outcome.error());
+  if (!outcome) co_return fail_operation(context, call, "rebalance", outcome.error());
   co_return http::json_response(200, rebalance_body(outcome.value(), dry_run.value()));
 }
 
@@ -111,7 +110,7 @@ Task<http::Response> explain(Context& context, http::Request request) {
   auto explanation = co_await context.admin.explain(partition);
   if (!explanation) co_return fail_write(context, call_of(request), "explain", explanation.error());
   const Explanation& e = explanation.value();
-  // Of the move that is under way, or of the one that the next pass would begin.
+  // Check the convergence of the running move, or of the move that the next pass would start.
   Assignment move;
   if (const auto view = context.broker.view(); e.used) {
     const Assignment* row = view->assignment(partition.topic, partition.partition);

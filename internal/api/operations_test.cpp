@@ -1,5 +1,5 @@
-// Departures and plans over HTTP (http-api 1.13, 7; DEC, OBS). What is decided is tested where it
-// is (internal/cluster/operations_test.cpp); here it is canned.
+// Tests of the decommission, safe-to-stop, rebalance and explain routes. The decisions are canned
+// here; internal/cluster/operations_test.cpp tests how they are made.
 #include <gtest/gtest.h>
 
 #include "internal/api/operation_json.h"
@@ -447,7 +447,8 @@ TEST(DryRun, Unsupported_Is400OnEveryRouteThatChangesTheCluster) {
                           : method == "PUT"   ? f.put(target, "")
                           : method == "PATCH" ? f.patch(target, "")
                                               : f.remove(target);
-    EXPECT_EQ(f.error(response), "this request has no dry run; nothing was changed") << pattern;
+    EXPECT_EQ(f.error(response), "this route does not support dry_run; nothing was changed")
+        << pattern;
     EXPECT_EQ(response.status, 400) << pattern;
     ++routes;
   }

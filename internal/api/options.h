@@ -1,5 +1,5 @@
 #pragma once
-// What the API takes from the configuration (http-api 4). Values; set once at start.
+// The API's fixed limits and its configurable options. The options are set once, at startup.
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -12,9 +12,9 @@ namespace narad::api {
 inline constexpr std::uint64_t kMessageBytesMax = std::uint64_t{1} << 20;  // payload, JSON body
 inline constexpr std::uint64_t kKeyBytesMax = std::uint64_t{64} << 10;     // in a batch
 inline constexpr std::uint32_t kBatchRecordsMax = 10'000;
-inline constexpr std::uint32_t kConsumeMax = 1'000;   // messages of one answer
-inline constexpr std::size_t kSettleMax = 1'000;      // handles of one ack:batch
-inline constexpr std::size_t kMovesShownMax = 1'000;  // ended moves of one answer
+inline constexpr std::uint32_t kConsumeMax = 1'000;   // messages per response
+inline constexpr std::size_t kSettleMax = 1'000;      // handles per ack:batch request
+inline constexpr std::size_t kMovesShownMax = 1'000;  // ended moves per response
 
 struct Options {
   std::uint32_t default_partitions = 3;
@@ -25,9 +25,9 @@ struct Options {
   std::int64_t default_max_acked_ahead = 1024;
   Nanos max_consume_wait = std::chrono::seconds(10);  // 0: kWaitCeiling
   std::uint64_t max_batch_bytes = std::uint64_t{16} << 20;
-  std::uint64_t response_bytes_max = std::uint64_t{256} << 20;  // of all unsent responses together
-  std::vector<std::string> trusted_origins;
-  bool local_hosts_only = false;
+  std::uint64_t response_bytes_max = std::uint64_t{256} << 20;  // total for all unsent responses
+  std::vector<std::string> trusted_origins;  // exempt from the checks in browser_guard.h
+  bool local_hosts_only = false;             // apply check_host(), for a development broker
 };
 
 inline constexpr Nanos kWaitCeiling = std::chrono::seconds(30);

@@ -1,4 +1,4 @@
-// Produce, single and in batches (http-api 1.9; decisions.md, "batch").
+// Handlers for produce, singly and in batches.
 #include <array>
 #include <charconv>
 
@@ -11,10 +11,11 @@
 namespace narad::api {
 namespace {
 
-// Messages larger than this, together, are validated off the loop.
+// A message or batch larger than this is validated in a blocking job instead of on the loop.
 constexpr std::size_t kValidateInlineBytesMax = 32 << 10;
 
-// "key-1", "key-2", … "key-a": the keys of keyless messages, counted per process in base 36.
+// Generates a key for a message without one: "key-1", "key-2", … "key-a", from a per-process
+// counter in base 36.
 std::string next_key(Context& context) {
   std::array<char, 16> digits;
   auto [end, ec] =
@@ -22,13 +23,14 @@ std::string next_key(Context& context) {
   return cat("key-", std::string_view(digits.data(), end));
 }
 
-// What produce needs to know of the topic, looked up once.
+// The topic's row and schema, looked up once per request.
 struct Destination {
   metastore::TopicRowPtr row;
-  SchemaPtr schema;  // null: any payload goes
+  SchemaPtr schema;  // null if any payload is accepted
 };
 
-// 404 before 409 (http-api 1.9), and before anything that depends on the topic.
+// The API reports a missing topic (404) before a conflict (409) and before any other error that
+// depends on the topic.
 Result<Destination> find_destination(Context& context, const std::string& name) {
   Destination to;
   to.row = context.broker.view()->topics.get(name);
@@ -53,7 +55,7 @@ MessagePtr make_message(Context& context, const Topic& topic, std::string key,
   return message;
 }
 
-// The number of the first message that the schema refuses, and why.
+// The number of the first record that violates the schema, and the violation.
 struct InvalidRecord {
   std::size_t number;
   Error why;

@@ -1,4 +1,4 @@
-// What nodes keep aside instead of deleting it (http-api 7; move-requirements QUA).
+// Handler that lists the copies that nodes have quarantined instead of deleting them.
 #include "internal/api/operation_json.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"

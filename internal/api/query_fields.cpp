@@ -13,7 +13,7 @@ constexpr std::size_t kPageMax = 1000;
 Error invalid(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
 Error invalid_partition() { return invalid("invalid partition"); }
 
-// A non-negative integer as release 2.x reads one: an optional '+', digits, at most 63 bits.
+// Parses a non-negative integer: an optional '+', then digits, with a value of at most 63 bits.
 std::optional<std::uint64_t> parse_index(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);
   auto n = parse_number<std::uint64_t>(text);
@@ -23,14 +23,14 @@ std::optional<std::uint64_t> parse_index(std::string_view text) {
   return n;
 }
 
-// The first occurrence; an empty value counts as absent. Bad escapes are overlooked.
+// Returns the parameter's first value. An empty value counts as absent. Bad escapes are ignored.
 std::optional<std::string> given(const http::Query& query, std::string_view name) {
   auto value = query.first(name);
   if (value && value->empty()) value.reset();
   return value;
 }
 
-// The rules of produce: at most once, no bad escape.
+// Returns the parameter's value, rejecting duplicates and bad escapes, as produce requires.
 Result<std::optional<std::string>> single(const http::Query& query, std::string_view name) {
   if (query.count(name) > 1) return invalid(cat(name, " is given more than once"));
   return query.get(name);
@@ -51,9 +51,9 @@ Result<bool> parse_switch(const http::Query& query, std::string_view name) {
   return invalid(cat(name, " must be 1 or 0"));
 }
 
-// The value of a query that is one field, `name` (with its '='): the usual case on the way of
-// messages, which need not be looked through for each field that there could be. Nothing if it is
-// anything else, empty or badly escaped.
+// Fast path for the usual produce and ack query, which has one parameter: it avoids scanning the
+// query once per possible parameter. Returns the value if `name` (including its '=') is the only
+// parameter. Returns nullopt for any other query, an empty value or a bad escape.
 std::optional<std::string> only_value(const http::Query& query, std::string_view name) {
   const std::string_view raw = query.raw();
   if (!raw.starts_with(name) || raw.size() == name.size()) return std::nullopt;
@@ -66,17 +66,17 @@ Result<void> check_names(const http::Query& query) {
   return ok();
 }
 
-// Of an order, where a value that is overlooked would do what was not meant: once, and readable. An
-// empty one counts as absent.
-Result<std::optional<std::string>> of_order(const http::Query& query, std::string_view name) {
+// Returns a parameter of a cluster operation. Ignoring a malformed value could run an unintended
+// operation, so duplicates and bad escapes are errors. An empty value counts as absent.
+Result<std::optional<std::string>> strict_param(const http::Query& query, std::string_view name) {
   NARAD_TRY(check_names(query));
   NARAD_TRY(auto text, single(query, name));
   if (text && text->empty()) text.reset();
   return text;
 }
 
-Result<bool> parse_order_switch(const http::Query& query, std::string_view name) {
-  NARAD_TRY(const auto text, of_order(query, name));
+Result<bool> parse_strict_switch(const http::Query& query, std::string_view name) {
+  NARAD_TRY(const auto text, strict_param(query, name));
   if (!text || *text == "0" || *text == "false") return false;
   if (*text == "1" || *text == "true") return true;
   return invalid(cat(name, " must be 1 or 0"));
@@ -121,7 +121,8 @@ Result<ProduceQuery> parse_produce_query(http::Query query) {
 
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query) {
   NARAD_TRY(check_names(query));
-  if (query.count("key") > 0) return invalid("key: each record of a batch carries its own");
+  if (query.count("key") > 0)
+    return invalid("key is not allowed in the query of a batch: set it on each record");
   return produce_partition(query);
 }
 
@@ -143,7 +144,8 @@ Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& optio
     if (!n || *n == 0 || *n > kConsumeMax) {
       return invalid(cat("max must be an integer from 1 to ", kConsumeMax));
     }
-    if (out.offset) return invalid("max does not go with offset: a replay reads one message");
+    if (out.offset)
+      return invalid("max cannot be combined with offset: a replay reads one message");
     out.max = static_cast<std::uint32_t>(*n);
   }
   if (auto text = given(query, "wait")) {
@@ -199,39 +201,42 @@ Result<bool> parse_members_query(http::Query query) { return parse_switch(query,
 
 Result<DrainQuery> parse_drain_query(http::Query query) {
   DrainQuery out;
-  NARAD_TRY(out.dry_run, parse_order_switch(query, "dry_run"));
-  NARAD_TRY(out.wal_lost, parse_order_switch(query, "wal_lost"));
+  NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
+  NARAD_TRY(out.wal_lost, parse_strict_switch(query, "wal_lost"));
   return out;
 }
 
 Result<std::uint64_t> parse_hold_query(http::Query query) {
-  NARAD_TRY(const auto text, of_order(query, "hold_ms"));
+  NARAD_TRY(const auto text, strict_param(query, "hold_ms"));
   const auto ms = text ? parse_index(*text) : std::nullopt;
   if (ms && *ms >= metastore::kHoldMsMin && *ms <= metastore::kHoldMsMax) return *ms;
   return invalid(cat("hold_ms must be an integer from ", metastore::kHoldMsMin, " to ",
                      metastore::kHoldMsMax));
 }
 
-Result<bool> parse_raise_query(http::Query query) { return parse_order_switch(query, "skip_dead"); }
+Result<bool> parse_raise_query(http::Query query) {
+  return parse_strict_switch(query, "skip_dead");
+}
 
 Result<bool> parse_rebalance_query(http::Query query) {
-  return parse_order_switch(query, "dry_run");
+  return parse_strict_switch(query, "dry_run");
 }
 
 Result<std::optional<std::string>> parse_abort_query(http::Query query) {
-  return of_order(query, "target");
+  return strict_param(query, "target");
 }
 
 Result<std::string> parse_pause_query(http::Query query) {
-  NARAD_TRY(auto node, of_order(query, "node"));
+  NARAD_TRY(auto node, strict_param(query, "node"));
   if (node) return std::move(*node);
-  // All of them are asked for with no word about a node, not with an empty one.
-  if (query.count("node") > 0) return invalid("node: which one?");
+  // Only an absent `node` selects all moves; an empty one is an error.
+  if (query.count("node") > 0)
+    return invalid("node must not be empty: omit it to select all moves");
   return std::string();
 }
 
 Result<std::optional<std::string>> parse_quarantine_query(http::Query query) {
-  return of_order(query, "node");
+  return strict_param(query, "node");
 }
 
 Result<PartitionId> partition_in(const Topic& topic, std::uint64_t partition) {

@@ -1,6 +1,6 @@
 #pragma once
-// Query parameters of the API, with the contract's rules for each route (http-api 1.4 to 1.11).
-// Pure: values, or the text of the 400.
+// Parsers for the query parameters of each route. They are pure functions that return the parsed
+// values, or an invalid_argument error whose text becomes the 400 response.
 #include <optional>
 #include <string>
 
@@ -17,21 +17,21 @@ struct ListQuery {
 };
 Result<ListQuery> parse_list_query(http::Query query);
 
-// `partition` of GET topic; empty value = absent.
+// Parses `partition` for GET /v1/topics/{topic}. An empty value counts as absent.
 Result<std::optional<std::uint64_t>> parse_stats_query(http::Query query);
 
 struct ProduceQuery {
-  std::string key;                         // empty: the server makes one
-  std::optional<std::uint64_t> partition;  // may still be out of range
+  std::string key;                         // if empty, the server generates one
+  std::optional<std::uint64_t> partition;  // not yet checked against the topic
 };
 Result<ProduceQuery> parse_produce_query(http::Query query);
-// For batches: `partition` only.
+// Parses `partition` for a batch. `key` is refused, because each record has its own.
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query);
 
 struct ConsumeQuery {
   std::optional<std::uint64_t> partition;
   std::optional<Offset> offset;      // replay
-  std::optional<std::uint32_t> max;  // given: the answer is a list
+  std::optional<std::uint32_t> max;  // if set, the response is an array
   Nanos wait{0};                     // clamped
   bool local_only = false;
   bool base64 = false;
@@ -45,36 +45,37 @@ struct SettleQuery {
 Result<SettleQuery> parse_settle_query(http::Query query);
 
 struct MovesQuery {
-  bool detail = false;                 // ask the destinations
-  bool history = false;                // those that have ended, too
-  std::size_t limit = kMovesShownMax;  // of the ended ones, 1 to kMovesShownMax
-  std::string topic, node;             // only of this topic, from or to this node; empty: all
+  bool detail = false;                 // query the destinations for progress
+  bool history = false;                // include ended moves
+  std::size_t limit = kMovesShownMax;  // number of ended moves, 1 to kMovesShownMax
+  std::string topic, node;             // filter by topic, source or destination; empty: all
 };
 Result<MovesQuery> parse_moves_query(http::Query query);
 
 struct DrainQuery {
   bool dry_run = false;
-  bool wal_lost = false;  // what the ingress WAL of that member holds is given up
+  bool wal_lost = false;  // abandon the messages in the member's ingress WAL
 };
 Result<DrainQuery> parse_drain_query(http::Query query);
-// `detail`: whether the members are asked how full they are.
+// Parses `detail`: whether to query the members for their disk usage.
 Result<bool> parse_members_query(http::Query query);
-// `hold_ms`: how long a member is to be held for a stop.
+// Parses `hold_ms`: how long to hold a member for a stop.
 Result<std::uint64_t> parse_hold_query(http::Query query);
-// `skip_dead` of a raise of the feature level.
+// Parses `skip_dead` for a request to raise the feature level.
 Result<bool> parse_raise_query(http::Query query);
-// `dry_run` of a rebalance.
+// Parses `dry_run` for a rebalance.
 Result<bool> parse_rebalance_query(http::Query query);
-// The node that a move must go to if it is to be aborted; nothing: wherever it goes.
+// Parses `target`: abort the move only if it has this destination. nullopt means any destination.
 Result<std::optional<std::string>> parse_abort_query(http::Query query);
 
-// The one node whose moves are to wait or to go on; empty: all moves.
+// Parses `node`: the node whose moves to pause or resume. Returns "" for all moves.
 Result<std::string> parse_pause_query(http::Query query);
 
-// The one node whose quarantine is asked for; nothing: every member's.
+// Parses `node`: the node whose quarantined copies to list. nullopt means every member.
 Result<std::optional<std::string>> parse_quarantine_query(http::Query query);
 
-// The partition as an id, if the topic has it; invalid_argument "invalid partition" otherwise.
+// Returns `partition` as an id, or invalid_argument ("invalid partition") if the topic has no such
+// partition.
 Result<PartitionId> partition_in(const Topic& topic, std::uint64_t partition);
 
 }  // namespace narad::api

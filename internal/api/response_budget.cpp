@@ -22,14 +22,14 @@ class Charge {
 
 }  // namespace
 
-std::uint64_t ResponseBudget::room() const {
+std::uint64_t ResponseBudget::available() const {
   return std::max(kSmallBytes, (bytes_max_ - std::min(*used_, bytes_max_)) / 2);
 }
 
 bool ResponseBudget::charge(http::Response& response) {
   if (response.body.size() <= kSmallBytes || response.charge != nullptr) return true;
-  if (response.body.size() > room()) return false;
-  if (response.body.capacity() > room()) response.body.shrink_to_fit();
+  if (response.body.size() > available()) return false;
+  if (response.body.capacity() > available()) response.body.shrink_to_fit();
   response.charge = std::make_shared<const Charge>(used_, response.body.capacity());
   return true;
 }

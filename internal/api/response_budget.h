@@ -1,7 +1,7 @@
 #pragma once
-// Bounds the memory of responses that clients have not read yet. A response may take at most half
-// of what is left, as a request body may, so that large ones cannot shut out small ones. Lives on
-// the node's loop.
+// ResponseBudget limits the memory held by responses that clients have not read yet. Like a request
+// body, a response may use at most half of the remaining budget, so large responses cannot starve
+// small ones. The Api's Context owns it, and it runs on the node's event loop.
 #include <cstdint>
 #include <memory>
 
@@ -11,16 +11,17 @@ namespace narad::api {
 
 class ResponseBudget {
  public:
-  // Responses up to this size are not counted: the limit on connections bounds them.
+  // Responses up to this size are not counted, because the connection limit bounds their total.
   static constexpr std::uint64_t kSmallBytes = 4096;
 
   explicit ResponseBudget(std::uint64_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // The largest body that charge() accepts now.
-  std::uint64_t room() const;
-  // Counts the body until the response is destroyed; false if there is no room for it.
+  // Returns the largest body size that charge() currently accepts.
+  std::uint64_t available() const;
+  // Counts the body against the budget until the response is destroyed. Returns false if it does
+  // not fit.
   [[nodiscard]] bool charge(http::Response& response);
-  // The 503 for a response that found no room.
+  // Returns the 503 that replaces a response that does not fit.
   static http::Response refusal();
 
  private:

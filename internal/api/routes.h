@@ -1,5 +1,6 @@
 #pragma once
-// The table of routes, and what every handler may use. Private to this directory.
+// The route table, the declarations of all handlers, and the context and helpers that they share.
+// Handlers run on the node's event loop. Private to this directory.
 #include <span>
 
 #include "internal/api/admin.h"
@@ -14,6 +15,7 @@
 
 namespace narad::api {
 
+// The dependencies and state that all handlers share. Owned by the Api.
 struct Context {
   Context(Env& e, Broker& b, Admin& a, security::Security& s, metrics::Registry& r, Options o)
       : env(e),
@@ -35,8 +37,8 @@ struct Context {
   std::uint64_t generated_keys = 0;  // since the start of the process
 };
 
-// One route's code. The context outlives the task. Anything it awaits may take long; state read
-// from the view before is old afterwards.
+// The handler of one route. The context outlives the task. Any co_await may take a long time, so
+// state that was read from the view before it may be stale afterwards.
 using RouteHandler = Task<http::Response> (*)(Context& context, http::Request request);
 
 struct RouteSpec {
@@ -44,12 +46,13 @@ struct RouteSpec {
   RouteHandler handler;
   http::RouteOptions options;
   Right right = Right::unset;
-  std::string_view audit{};  // the name of an administrative write in the record; empty: none
-  bool has_dry_run = false;  // it takes ?dry_run=
-  // Below this cluster feature level it answers 409 and names the nodes to upgrade.
+  std::string_view audit{};  // audit log action of an administrative write; otherwise empty
+  bool has_dry_run = false;  // the route supports ?dry_run=
+  // Below this cluster feature level, the route responds with 409 and names the nodes to upgrade.
   std::uint64_t feature_level = kBaseFeatureLevel;
 };
-// All of them; a route's id is its index here. Batch bodies are limited by `options`.
+// Returns all routes. A route's id is its index in the result. `options` supplies the size limit
+// for batch bodies.
 std::vector<RouteSpec> route_table(const Options& options);
 
 // topics.cpp
@@ -71,7 +74,8 @@ Task<http::Response> list_members(Context& context, http::Request request);
 // features.cpp
 Task<http::Response> get_features(Context& context, http::Request request);
 Task<http::Response> raise_features(Context& context, http::Request request);
-// The 409 of a route that needs `level`; nothing if the cluster has reached it after all.
+// Returns the 409 response for a route that needs feature level `level`, or nullopt if catching up
+// with the leader shows that the cluster has reached it.
 Task<std::optional<http::Response>> refuse_below_level(Context& context, std::uint64_t level);
 // moves.cpp
 Task<http::Response> list_moves(Context& context, http::Request request);
@@ -109,23 +113,27 @@ Task<http::Response> readyz(Context& context, http::Request request);
 Task<http::Response> metrics_text(Context& context, http::Request request);
 Task<http::Response> openapi(Context& context, http::Request request);
 
-// The OpenAPI 3.1 document (openapi.json, embedded by the build).
+// Returns the OpenAPI 3.1 document (openapi.json, embedded by the build).
 std::string_view openapi_document();
 
-// As fail(), for writes of metadata: when the consensus is not to be had, the contract has a
-// sentence of its own. The record learns it if nobody knows whether it happened.
+// Like fail(), for metadata writes. Prefixes `unavailable` and `unknown_outcome` errors with
+// "control plane temporarily unavailable", a text that is part of the API. An unknown outcome is
+// also noted in `call` for the audit log.
 http::Response fail_write(Context& context, const Call& call, std::string_view op,
                           const Error& error);
 
-// As fail_write(), for orders about the cluster: an unknown outcome is told in its own words.
-http::Response fail_order(Context& context, const Call& call, std::string_view op,
-                          const Error& error);
+// Like fail_write(), for cluster operations. An `unknown_outcome` error keeps its own text, without
+// the prefix.
+http::Response fail_operation(Context& context, const Call& call, std::string_view op,
+                              const Error& error);
 
-// 413, as every route answers a body over its limit. Produce checks its query first, so its
-// handlers do it themselves; for the others it is done before they are called.
+// Returns the 413 response for a body over the route's limit. The produce handlers call it
+// themselves, because they validate the query first. For other routes it is called before the
+// handler runs.
 http::Response too_large();
 
-// The value of a media-type header without parameters, in lower case: "application/json".
+// Returns a media type header's value in lower case and without parameters, such as
+// "application/json".
 std::string media_type(std::string_view header);
 
 }  // namespace narad::api

@@ -1,5 +1,5 @@
 #pragma once
-// Whether answers are what the OpenAPI document says.
+// Test helper that validates a body against a named schema of the OpenAPI document.
 #include <gtest/gtest.h>
 
 #include "internal/api/routes.h"

@@ -1,6 +1,7 @@
 #pragma once
-// Compiled JSON Schemas, one per schema version in use, and the rules of http-api 2.6. Lives on the
-// node's loop; what it hands out is immutable and may be used in jobs.
+// Compilation of topic schemas, validation of messages against them, and a cache of each topic's
+// latest compiled schema. The cache runs on the node's event loop. Compiled schemas are immutable,
+// so blocking jobs may use them.
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -16,17 +17,19 @@ namespace narad::api {
 
 using SchemaPtr = std::shared_ptr<const jsonschema::Schema>;
 
-// invalid_argument "invalid schema: …" unless `text` is an object or a boolean that compiles.
+// Compiles a JSON Schema. Returns invalid_argument ("invalid schema: …") unless `text` is a valid
+// schema, which is an object or a boolean.
 Result<SchemaPtr> compile_schema(std::string_view text);
 
-// ok, or invalid_argument, with the place where it fails (or that it is not JSON). Pure; takes up
-// to 50 ms for the largest message.
+// Validates a message. Returns invalid_argument with the location of the violation, or with the
+// syntax error if the message is not JSON. Pure; takes up to 50 ms for the largest message.
 Result<void> check_message(const jsonschema::Schema& schema, const std::string& message);
 
 class SchemaCache {
  public:
-  // The compiled form of a topic's newest schema; null if it has none. `internal` if a stored
-  // schema does not compile: nothing can be said about a message then, so none is taken.
+  // Returns the compiled form of the topic's latest schema, or null if it has none. Returns
+  // `internal` if the stored schema does not compile: messages cannot be validated then, so none
+  // are accepted.
   Result<SchemaPtr> get(const metastore::TopicRow& row);
   std::size_t size() const { return compiled_.size(); }
 
@@ -36,8 +39,8 @@ class SchemaCache {
     std::uint32_t version = 0;
     SchemaPtr schema;
   };
-  // By topic name; a newer version or another life replaces the entry. Bounded by kTopicsMax: when
-  // full it starts afresh.
+  // Keyed by topic name. A different schema version or topic incarnation replaces the entry. The
+  // cache is cleared when it would exceed kTopicsMax entries.
   static constexpr std::size_t kTopicsMax = 4096;
   std::unordered_map<std::string, Entry> compiled_;
 };

@@ -1,4 +1,5 @@
-// The API behind its server, over simulated streams: what only shows on the wire.
+// Tests of the API behind http::Server, over simulated streams, for behaviour that is visible only
+// on the wire.
 #include "pkg/http/server.h"
 
 #include <gtest/gtest.h>

@@ -31,7 +31,7 @@ int status_of(Errc code) {
     case Errc::unavailable:
     case Errc::owner_down:
     case Errc::unknown_outcome:
-    case Errc::cancelled:  // work that was given up because the node stops: come again
+    case Errc::cancelled:  // abandoned because the node is stopping; the client should retry
       return 503;
     case Errc::unreachable:
       return 502;
@@ -45,7 +45,7 @@ int status_of(Errc code) {
 http::Response fail(LogSink& log, std::string_view op, const Error& error) {
   const int status = status_of(error.code());
   if (error.code() == Errc::owner_down || error.code() == Errc::unreachable) {
-    return http::text_response(status, error.text());  // as routing answers (http-api 1.0.3)
+    return http::text_response(status, error.text());  // routing errors are plain text
   }
   if (status != 500) return http::error_response(status, error.text());
   NARAD_LOG_ERROR(log, "request failed", {"op", op}, {"code", to_string(error.code())},

@@ -1,5 +1,5 @@
 #pragma once
-// The one table from errors to HTTP statuses (decisions.md, "Errors"), and error answers.
+// The only mapping from error codes to HTTP statuses, and the functions that build error responses.
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,22 +13,24 @@ namespace narad::api {
 
 int status_of(Errc code);
 
-// The answer to a request that failed with `error` while doing `op` ("create topic"). A 500 says
-// "<op> failed" and its cause goes to the log; every other status carries the error's own text.
+// Returns the response to a request that failed with `error` during `op` (such as "create topic").
+// For a 500, the text is "<op> failed" and the cause is logged. Every other status carries the
+// error's own text.
 http::Response fail(LogSink& log, std::string_view op, const Error& error);
 
-// A verb of the cluster that is refused, with every rule that stands in its way (http-api 7).
+// One rule that blocks a cluster operation.
 struct Reason {
-  std::string rule;    // one word, for programs
-  std::string detail;  // for people
+  std::string rule;    // machine-readable name
+  std::string detail;  // human-readable explanation
 };
+// A refused cluster operation, with every rule that blocks it.
 struct Refusal {
   std::string text;
-  std::string code;  // the rule that decided
+  std::string code;  // the rule that caused the refusal
   std::vector<Reason> reasons;
-  std::vector<std::pair<std::string, std::string>> more{};  // further members
+  std::vector<std::pair<std::string, std::string>> more{};  // additional JSON fields
 };
-// 409 {"error":…,"code":…,"reasons":[{"rule":…,"detail":…}],…}.
+// Returns a 409 with the body {"error":…,"code":…,"reasons":[{"rule":…,"detail":…}],…}.
 http::Response refuse(const Refusal& refusal);
 
 }  // namespace narad::api

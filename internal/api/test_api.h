@@ -1,6 +1,7 @@
 #pragma once
-// For the tests of this directory: a broker that applies metadata commands for real, keeps what is
-// produced, and answers consume and settle as the test says; and an Api over it.
+// Test fixtures: a fake broker and an Api on top of it. The fake applies metadata commands with the
+// real state machine, records produced messages, and returns the consume and settle results that
+// the test sets.
 #include <deque>
 #include <map>
 
@@ -186,19 +187,19 @@ class FakeBroker final : public Broker, public Admin {
     for (const ReceiptHandle& h : handles) out.push_back(settle_one(h, mode));
     co_return out;
   }
-  Task<Result<metastore::StartAnswer>> start_move(metastore::MoveRequest wish) override {
-    return metastore::start_move(*env, *proposer, std::move(wish));
+  Task<Result<metastore::StartAnswer>> start_move(metastore::MoveRequest request) override {
+    return metastore::start_move(*env, *proposer, std::move(request));
   }
-  Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortRequest wish,
+  Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortRequest request,
                                                   std::string why) override {
-    return metastore::abort_move(*env, *proposer, std::move(wish), std::move(why));
+    return metastore::abort_move(*env, *proposer, std::move(request), std::move(why));
   }
   Task<Result<metastore::RateAnswer>> set_move_rate(
       std::optional<std::uint64_t> bytes_per_second) override {
     return metastore::set_move_rate(*proposer, bytes_per_second);
   }
-  Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest wish) override {
-    return metastore::pause_moves(*proposer, std::move(wish));
+  Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest request) override {
+    return metastore::pause_moves(*proposer, std::move(request));
   }
   Task<std::optional<std::uint64_t>> write_rate(TopicPartition partition, Nanos) override {
     asked_for_rate.push_back(std::move(partition));

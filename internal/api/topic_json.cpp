@@ -50,7 +50,8 @@ std::string take_line(json::Writer& w) {
   return out;
 }
 
-// 0 means the server's default, -1 for ever; anything else is a time of at least an hour.
+// 0 selects the server's default and -1 keeps messages forever. Other values must be at least an
+// hour.
 Result<std::int64_t> resolve_retention(std::int64_t given, const Options& options) {
   if (given == 0) return options.default_retention_ms;
   if (given == kKeepForEver) return std::int64_t{0};

@@ -1,6 +1,6 @@
 #pragma once
-// The topic object of the contract and its statistics as JSON (http-api 1.2, 1.5), and the bodies
-// that create and change a topic. Pure.
+// JSON request and response bodies of the topic routes. Pure functions. Every *_body() result ends
+// with a newline.
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,15 +10,16 @@
 
 namespace narad::api {
 
-// `{"name":…}` and a newline.
+// Returns the topic object, `{"name":…}`.
 std::string topic_body(const Topic& topic);
-// The same with `partition_stats`.
+// Returns the topic object with `partition_stats` added.
 std::string topic_body(const Topic& topic, const std::vector<PartitionStat>& stats);
-// {"next_page_token":…,"topics":[…]}.
+// Returns {"next_page_token":…,"topics":[…]}.
 std::string topic_list_body(const std::vector<metastore::TopicRowPtr>& rows,
                             std::string_view next_page_token);
 
-// A create body as it was written. Rights are checked on it, before anything else is looked at.
+// A create request as the client sent it. Permissions are checked on it before its values are
+// validated.
 struct NewTopic {
   std::string name;
   std::int64_t partitions = 0, retention_ms = 0, visibility_timeout_ms = 0;
@@ -28,18 +29,21 @@ struct NewTopic {
   std::optional<std::int64_t> fanout_delay_ms;
 };
 Result<NewTopic> read_create(std::string body);
-// Checked and with every default filled in; its schema has not been compiled yet. invalid_argument
-// in the order of http-api 1.3 up to the bounds.
+// Validates the request and fills in the defaults. Does not compile the schema. Returns
+// invalid_argument for the first problem, checking in this order: name, parent, fan-out delay,
+// partitions, retention, visibility timeout, per-partition limits.
 Result<metastore::TopicSpec> resolve_create(NewTopic body, const Options& options);
 
-// A change, in the three steps in which it is applied. An empty step was not asked for.
+// A topic change, split into the three steps in which it is applied. A step that was not requested
+// is empty.
 struct TopicChange {
   metastore::TopicPatch settings;  // retention, visibility, caps
   metastore::TopicPatch growth;    // partitions
   std::optional<std::string> schema;
   bool has_settings() const;
 };
-// invalid_argument as http-api 1.6 says; at least one field must be given.
+// Parses and validates a change request. Returns invalid_argument if a value is invalid or the
+// request changes nothing.
 Result<TopicChange> parse_change(std::string body, const Options& options);
 
 }  // namespace narad::api

@@ -1,4 +1,4 @@
-// Topics: create, list, look at, change, delete (http-api 1.3 to 1.7).
+// Handlers that create, list, get, change and delete topics.
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
@@ -13,15 +13,16 @@ constexpr int kSchemaTries = 3;
 
 http::Response not_found() { return http::error_response(404, "topic not found"); }
 
-// Adds the next version of a topic's schema. Somebody else may add one meanwhile: then the new one
-// is judged against theirs.
+// Adds the next version of a topic's schema. If another request adds a version first, this one is
+// checked against that version and retried.
 Task<Result<void>> add_schema(Context& context, std::string name, std::string schema) {
   for (int attempt = 1;; ++attempt) {
     const metastore::ViewPtr view = context.broker.view();
     const metastore::TopicRow* row = view->topics.find(name);
     if (row == nullptr) co_return Error(Errc::not_found, "topic not found");
     if (row->topic.role == TopicRole::child) {
-      co_return Error(Errc::conflict, "the schema of a child topic is that of its parent");
+      co_return Error(Errc::conflict,
+                      "cannot change the schema of a child topic: it uses its parent's schema");
     }
     const metastore::SchemaVersion* latest = row->schema();
     if (latest != nullptr) {
@@ -47,8 +48,8 @@ http::Response fail_write(Context& context, const Call& call, std::string_view o
               control_plane ? error.with_context("control plane temporarily unavailable") : error);
 }
 
-http::Response fail_order(Context& context, const Call& call, std::string_view op,
-                          const Error& error) {
+http::Response fail_operation(Context& context, const Call& call, std::string_view op,
+                              const Error& error) {
   if (error.code() != Errc::unknown_outcome) return fail_write(context, call, op, error);
   call.outcome_unknown = true;
   return fail(context.env.log, op, error);
@@ -81,7 +82,7 @@ Task<http::Response> list_topics(Context& context, http::Request request) {
   auto query = parse_list_query(http::Query(request.query()));
   if (!query) co_return fail(context.env.log, "list topics", query.error());
   const metastore::ViewPtr view = context.broker.view();
-  // One more than the page, to know whether there is another.
+  // Fetch one extra row to find out whether there is another page.
   auto rows = view->topics.after(query.value().page_token, query.value().limit + 1);
   std::string next;
   if (rows.size() > query.value().limit) {
@@ -95,7 +96,7 @@ Task<http::Response> get_topic(Context& context, http::Request request) {
   auto wanted = parse_stats_query(http::Query(request.query()));
   if (!wanted) co_return fail(context.env.log, "get topic", wanted.error());
   const std::string name(request.match.param("topic"));
-  // Made through another node a moment ago, perhaps.
+  // The topic may have just been created through another node.
   if (!context.broker.view()->topics.contains(name)) (void)co_await context.broker.catch_up();
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRowPtr row = view->topics.get(name);
@@ -125,7 +126,7 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
     co_return std::move(*denied);
   }
   if (!context.broker.view()->topics.contains(name)) co_return not_found();
-  // One step after the other: what was done stays done if a later one is refused.
+  // The steps are applied in order. If one is refused, the earlier ones stay applied.
   if (change.has_settings()) {
     auto altered = co_await context.broker.alter_topic(name, change.settings);
     if (!altered) co_return fail_write(context, call_of(request), "alter topic", altered.error());

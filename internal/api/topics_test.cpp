@@ -228,17 +228,17 @@ TEST(ChangeTopic, Schema_MustStayCompatible) {
 TEST(ChangeTopic, SchemaRaced_IsJudgedAgainstTheWinner) {
   Fixture f;
   f.topic("orders");
-  const Incarnation life = f.broker.view()->topics.find("orders")->topic.incarnation;
+  const Incarnation incarnation = f.broker.view()->topics.find("orders")->topic.incarnation;
   f.broker.before_put_schema = [&] {
-    f.broker.apply(
-        metastore::PutSchema{"orders", life, 1, R"({"properties":{"a":{"type":"string"}}})"});
+    f.broker.apply(metastore::PutSchema{"orders", incarnation, 1,
+                                        R"({"properties":{"a":{"type":"string"}}})"});
   };
   // Fits an empty history, but not the rival's version.
   auto response = f.patch("/v1/topics/orders", R"({"schema":{"properties":{}}})");
   EXPECT_EQ(response.status, 400) << response.body;
   f.broker.before_put_schema = [&] {
-    f.broker.apply(
-        metastore::PutSchema{"orders", life, 2, R"({"properties":{"a":{"type":"string"}}})"});
+    f.broker.apply(metastore::PutSchema{"orders", incarnation, 2,
+                                        R"({"properties":{"a":{"type":"string"}}})"});
   };
   response =
       f.patch("/v1/topics/orders", R"({"schema":{"properties":{"a":{"type":"string"},"b":{}}}})");

@@ -1,5 +1,5 @@
-// Any bytes as the bodies that change users: what is taken obeys every rule, and is shown as it was
-// given.
+// Fuzzes the parsers of user request bodies. An accepted body must satisfy every validation rule
+// and be serialized with the values that it gave.
 #include "internal/api/user_json.h"
 #include "pkg/base/assert.h"
 #include "pkg/json/document.h"

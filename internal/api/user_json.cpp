@@ -31,7 +31,7 @@ void write_user(json::Writer& w, const User& user) {
   w.end_object();
 }
 
-// A grant as it was written; its action is looked at once the whole body is known to be sound.
+// A grant as the client sent it. Its action is validated after the whole body has been decoded.
 struct RawGrant {
   std::string action;
   std::vector<std::string> patterns;
@@ -61,7 +61,8 @@ Result<std::vector<Grant>> to_grants(std::vector<RawGrant> raw) {
   return out;
 }
 
-// Length is not looked at here: what bcrypt cannot take is no bad request (http-api 1.12).
+// The length is not checked here: the API reports a password that is too long for bcrypt as 500,
+// not as 400.
 Result<void> check_password(std::string_view field, std::string_view password) {
   if (password.empty()) return invalid(cat(field, " must not be empty"));
   if (!security::has_control(password)) return ok();

@@ -1,5 +1,5 @@
 #pragma once
-// The user object of the contract and the bodies that change users (http-api 1.12). Pure.
+// JSON request and response bodies of the user routes. Pure functions.
 #include <optional>
 #include <string>
 #include <vector>
@@ -9,12 +9,12 @@
 
 namespace narad::api {
 
-// `{"username":…}` and a newline; never anything of the password.
+// Returns `{"username":…}` and a newline. Never includes the password or its hash.
 std::string user_body(const User& user);
-// `[…]` and a newline, ascending by name.
+// Returns an array of all users in ascending name order, and a newline.
 std::string user_list_body(const metastore::State& state);
 
-// The three bodies, checked. All errors are invalid_argument.
+// These parse and validate the three request bodies. All errors are invalid_argument.
 Result<security::NewUser> parse_new_user(std::string body);
 Result<std::vector<Grant>> parse_grants(std::string body);
 struct PasswordChange {

@@ -1,4 +1,4 @@
-// Users: create, list, look at, delete, grants, password (http-api 1.12).
+// Handlers that create, list, get and delete users, and set their grants and passwords.
 #include "internal/api/gate.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
@@ -8,23 +8,24 @@
 namespace narad::api {
 namespace {
 
-// A change names the version of the user it was judged for; if somebody else was faster, it is
-// judged again.
+// A change carries the version of the user row that it was checked against. If another request
+// changes the row first, the checks run again, for at most this many attempts.
 constexpr int kTries = 3;
 
 http::Response not_found() { return http::error_response(404, "user not found"); }
 
 http::Response only_root(const security::Caller& caller) {
   return forbidden(cat("user ", security::name_of(caller),
-                       " is not root, and only root hands out admin grants"));
+                       " is not root, and only root can assign admin grants"));
 }
 
 bool changed_meanwhile(const Result<User>& result) {
   return !result && result.error().code() == Errc::conflict;
 }
 
-// The user that a change is about; null if there is none. That this node knows of none proves
-// nothing: a 404 for a deletion would leave an account open that is believed to be closed.
+// Returns the user to change, or null if it does not exist. Catches up with the leader before
+// returning null: a wrong 404 for a deletion would leave open an account that the caller believes
+// is closed.
 Task<Result<metastore::UserPtr>> user_to_change(Context& context, std::string name) {
   if (!context.security.view()->users.contains(name)) {
     NARAD_CO_TRY(co_await context.broker.catch_up());
@@ -39,8 +40,9 @@ Task<http::Response> create_user(Context& context, http::Request request) {
   auto user = parse_new_user(std::move(request.body));
   if (!user) co_return fail(context.env.log, "create user", user.error());
   call.target = user.value().username;
-  if (!security::may_hand_out(call.caller, user.value().grants)) co_return only_root(call.caller);
-  if (context.security.view()->users.contains(call.target)) {  // deleted elsewhere, perhaps
+  if (!security::may_assign_grants(call.caller, user.value().grants))
+    co_return only_root(call.caller);
+  if (context.security.view()->users.contains(call.target)) {  // the local replica may be stale
     const Result<void> current = co_await context.broker.catch_up();
     if (!current) co_return fail_write(context, call, "create user", current.error());
   }
@@ -69,7 +71,8 @@ Task<http::Response> delete_user(Context& context, http::Request request) {
     const metastore::UserPtr user = found.value();
     if (user == nullptr) co_return not_found();
     if (user->root) co_return forbidden("the root user cannot be deleted");
-    if (security::name_of(caller) == name) co_return forbidden("nobody deletes the own account");
+    if (security::name_of(caller) == name)
+      co_return forbidden("users cannot delete their own account");
     auto deleted = co_await context.security.delete_user(user);
     if (deleted) co_return http::empty_response(204);
     if (changed_meanwhile(deleted) && attempt < kTries) continue;
@@ -82,8 +85,9 @@ Task<http::Response> set_user_grants(Context& context, http::Request request) {
   const std::string name(request.match.param("username"));
   const auto grants = parse_grants(std::move(request.body));
   if (!grants) co_return fail(context.env.log, "set grants", grants.error());
-  if (security::name_of(caller) == name) co_return forbidden("nobody changes the own grants");
-  if (!security::may_hand_out(caller, grants.value())) co_return only_root(caller);
+  if (security::name_of(caller) == name)
+    co_return forbidden("users cannot change their own grants");
+  if (!security::may_assign_grants(caller, grants.value())) co_return only_root(caller);
   for (int attempt = 1;; ++attempt) {
     const auto found = co_await user_to_change(context, name);
     if (!found) co_return fail_write(context, call_of(request), "set grants", found.error());
@@ -108,7 +112,7 @@ Task<http::Response> set_user_password(Context& context, http::Request request) 
     const metastore::UserPtr user = found.value();
     if (user == nullptr) co_return not_found();
     if (user->root && !security::is_root(caller)) {
-      co_return forbidden("only root changes the password of root");
+      co_return forbidden("only root can change the root password");
     }
     if (!security::is_admin(caller)) {
       const std::string current = change.value().current_password.value_or("");

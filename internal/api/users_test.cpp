@@ -1,4 +1,4 @@
-// Users (http-api 1.12).
+// Tests of the user routes.
 #include <gtest/gtest.h>
 
 #include "internal/api/test_api.h"

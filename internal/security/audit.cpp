@@ -7,7 +7,7 @@
 namespace narad::security {
 namespace {
 
-// What a client chose may be as long as its request.
+// Limit for text that the client controls, which could otherwise be as long as its request.
 constexpr std::size_t kTextMax = 1024;
 
 std::string_view outcome_of(const AuditEvent& e) {
@@ -16,7 +16,7 @@ std::string_view outcome_of(const AuditEvent& e) {
   return e.status < 500 ? "refused" : "failed";
 }
 
-// At the end as it is now: whoever rotates may also have cut the file.
+// Appends at the file's current size, because a log rotation tool may have truncated the file.
 Result<void> append(File& file, const std::string& text) {
   NARAD_TRY(const std::uint64_t end, file.size());
   NARAD_TRY(write_all(file, as_bytes(text), end));
@@ -97,7 +97,7 @@ Task<void> Audit::write_batch(std::vector<std::shared_ptr<Line>> batch) {
 Task<void> Audit::record(AuditEvent event) {
   if (!enabled()) co_return;
   auto line = std::make_shared<Line>(env_, audit_line(event));
-  if (ended_) {  // not open, or not any more
+  if (ended_) {  // not opened yet, or already closed
     NARAD_LOG_ERROR(env_.log, "an audit line could not be written", {"file", path_},
                     {"error", "the file is not open"}, {"line", line->text});
     co_return;

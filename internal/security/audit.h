@@ -1,12 +1,13 @@
 #pragma once
-// The record of administrative writes: one JSON object a line, appended to `audit.file`. Lives on
-// the node's loop.
+// Audit is the log of administrative writes: one JSON object per line, appended to `audit.file`.
+// Security owns it, and it runs on the node's event loop.
 //
-// A line is on disk before its request is answered; lines of one moment share a sync. It names who,
-// from where, what and how it ended, and never holds a password. If it cannot be written, an error
-// with all of it goes to the log, and the request is answered all the same: what it did is done.
+// A line is synced to disk before the response to its request is sent; concurrent lines share one
+// sync. It records the user, the client address, the action and the outcome, and never a password.
+// If a line cannot be written, it is logged in full as an error and the response is still sent,
+// because the request has already taken effect.
 //
-// Rotation: rename the file, then reopen() (SIGHUP).
+// To rotate the log, rename the file and then call reopen() (SIGHUP).
 #include <memory>
 #include <string>
 #include <vector>
@@ -18,37 +19,37 @@ namespace narad::security {
 
 struct AuditEvent {
   UnixMillis time{0};
-  std::string user;      // empty: security is off
+  std::string user;      // empty if security is disabled
   std::string remote;    // host:port
-  std::string action;    // "create_topic"
-  std::string target;    // of what; empty: the request did not get as far as a name
-  int status = 0;        // HTTP
-  std::string error;     // what the client was told; empty if done
-  bool unknown = false;  // nobody could tell the client whether it happened
+  std::string action;    // such as "create_topic"
+  std::string target;    // object of the action; empty if the request failed before naming it
+  int status = 0;        // HTTP status
+  std::string error;     // error text sent to the client; empty on success
+  bool unknown = false;  // the write may or may not have been applied
 };
 
-// {"time":…,"user":…,"remote":…,"action":…,"target":…,"outcome":…,"status":…[,"error":…]}, without
-// a newline. `outcome` is done (2xx), refused (4xx), failed (5xx: it may have happened) or
-// unknown (5xx: the client was told that it may have happened). `target` and `error` are cut at
-// 1 KiB. Pure.
+// Returns {"time":…,"user":…,"remote":…,"action":…,"target":…,"outcome":…,"status":…[,"error":…]}
+// without a newline. `outcome` is done (2xx), refused (4xx), failed (5xx; the write may still have
+// been applied) or unknown (5xx, and the client was told that it may have been applied). `target`
+// and `error` are truncated to 1 KiB. Pure.
 std::string audit_line(const AuditEvent& event);
 
 class Audit {
  public:
-  // An empty path: nothing is recorded.
+  // An empty path disables the audit log.
   Audit(Env& env, std::string path);
   ~Audit();
 
   bool enabled() const { return !path_.empty(); }
-  // Opens the file, so that a wrong path is found at start. Errors: what the disk said.
+  // Opens the file, so that a bad path is detected at startup. Errors: those of the file system.
   Task<Result<void>> open();
-  // Answers once the line is on disk, or was logged instead. A caller that goes away does not take
-  // the line back.
+  // Returns once the line is on disk, or has been logged as an error instead. The line is written
+  // even if the caller is cancelled.
   Task<void> record(AuditEvent event);
-  // The following lines go to the file that has the name now. Errors: it cannot be opened; the file
-  // so far goes on.
+  // Opens the path again and writes later lines to that file. If that fails, returns the error and
+  // keeps using the previous file.
   Task<Result<void>> reopen() { return open(); }
-  // Writes what waits, and closes.
+  // Writes the queued lines and closes the file.
   Task<void> stop();
 
  private:
@@ -61,7 +62,7 @@ class Audit {
   std::shared_ptr<File> file_;
   std::vector<std::shared_ptr<Line>> waiting_;
   bool stopping_ = false;
-  bool ended_ = true;  // no write_loop runs
+  bool ended_ = true;  // write_loop() is not running
   Event work_;
   Event idle_;
   TaskGroup tasks_;

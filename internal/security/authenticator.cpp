@@ -14,14 +14,14 @@ Error wrong_credentials() { return Error(Errc::unauthenticated, "authentication 
 Error locked_out() {
   return Error(
       Errc::busy,
-      cat("too many failed logins for this user: one more try every ",
+      cat("too many failed logins for this user: one attempt is allowed every ",
           std::chrono::duration_cast<std::chrono::seconds>(Failures::kAttemptEvery).count(),
           " seconds"));
 }
 
 }  // namespace
 
-// One password that is being looked at, and all who wait for it.
+// One queued or running password check, shared by all requests that wait for its result.
 struct Authenticator::Check {
   Check(Env& env, std::string u, std::string p, metastore::UserPtr r, Fingerprint f)
       : username(std::move(u)),
@@ -63,7 +63,7 @@ Authenticator::Verified* Authenticator::verified(const std::string& username,
   return &known->second;
 }
 
-// Whether a wrong password would cost an attempt now.
+// Returns whether a wrong password would currently be checked, and so use an attempt.
 bool Authenticator::would_check(const std::string& username) const {
   return checks_.size() < kWaitingMax && failures_.attempts_left(username, env_.clock.mono()) > 0;
 }
@@ -88,7 +88,8 @@ Result<std::shared_ptr<Authenticator::Check>> Authenticator::begin_check(
     const std::string& username, std::string password, const metastore::UserPtr& user,
     const Fingerprint& credentials) {
   if (checks_.size() >= kWaitingMax) {
-    return Error(Errc::unavailable, "too many passwords wait to be checked");
+    return Error(Errc::unavailable,
+                 "too many logins are waiting for a password check; retry later");
   }
   const Nanos now = env_.clock.mono();
   const auto verdict = user != nullptr
@@ -96,13 +97,15 @@ Result<std::shared_ptr<Authenticator::Check>> Authenticator::begin_check(
                            : failures_.admit_unknown(credentials, now);
   if (verdict == Failures::Verdict::wrong) return wrong_credentials();
   if (verdict == Failures::Verdict::locked_out) return locked_out();
-  // To look at it would find out nothing. The wait is about that of a check that begins now.
-  if (user == nullptr && strangers_ >= kStrangersMax) return last_stranger_;
+  // The result is known to be a refusal. Sharing the newest check delays it about as long as a new
+  // check would.
+  if (user == nullptr && unknown_user_checks_ >= kUnknownUserChecksMax)
+    return last_unknown_user_check_;
   auto check = std::make_shared<Check>(env_, username, std::move(password), user, credentials);
   checks_.emplace(credentials, check);
   if (user == nullptr) {
-    ++strangers_;
-    last_stranger_ = check;
+    ++unknown_user_checks_;
+    last_unknown_user_check_ = check;
   }
   tasks_.spawn("password check", run_check(check));
   return check;
@@ -126,7 +129,7 @@ void Authenticator::remember(const Check& check, bool right) {
 Task<void> Authenticator::run_check(std::shared_ptr<Check> check) {
   Mutex::Guard turn = co_await turn_.lock();
   const std::string hash(check->row != nullptr ? check->row->password_hash
-                                               : std::string(kNobodysHash));
+                                               : std::string(kDummyHash));
   auto job = [password = std::exchange(check->password, {}), hash] {
     return verify_password(password, hash);
   };
@@ -141,7 +144,7 @@ Task<void> Authenticator::run_check(std::shared_ptr<Check> check) {
     if (check->row != nullptr) failures_.unchecked(check->username, env_.clock.mono());
   }
   checks_.erase(check->credentials);
-  if (check->row == nullptr && --strangers_ == 0) last_stranger_.reset();
+  if (check->row == nullptr && --unknown_user_checks_ == 0) last_unknown_user_check_.reset();
   check->outcome.emplace(std::move(right));
   check->done.notify_all();
 }
@@ -152,7 +155,7 @@ Task<Result<metastore::UserPtr>> Authenticator::identify(std::string authorizati
   if (!given) co_return wrong_credentials();
   const std::string username = std::move(given->username);
   const Fingerprint credentials = fingerprint_of(username, given->password);
-  // Twice only if the user's password was changed while it was checked.
+  // A second check is needed only if the user's password changed during the first.
   for (int attempt = 0; attempt < 3; ++attempt) {
     if (Verified* known = verified(username, credentials)) {
       const bool checked = attempt > 0;
@@ -188,7 +191,7 @@ Task<Result<std::string>> Authenticator::hash(std::string password) {
 
 Task<Result<bool>> Authenticator::is_password_of(metastore::UserPtr user, std::string password) {
   const auto known = verified_.find(user->username);
-  // One password has this hash, and it is known which: no other needs to be hashed to be wrong.
+  // The correct password's fingerprint is cached, so any other password is wrong without hashing.
   if (known != verified_.end() && known->second.row->password_hash == user->password_hash) {
     co_return known->second.credentials == fingerprint_of(user->username, password);
   }

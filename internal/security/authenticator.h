@@ -1,19 +1,23 @@
 #pragma once
-// Who sent this request? Lives on the node's loop.
+// Authenticator maps an Authorization header to a user. A bcrypt check takes one core for 50 ms, so
+// the class avoids repeating checks and limits how many a client can cause. Security owns it, it
+// runs on the node's event loop, and its state is in memory only.
 //
-// A right password is checked once: its fingerprint is kept with the row it was checked against,
-// and counts as long as that user has the same hash; so a changed password, changed grants and a
-// deleted user take effect with the next request. Passwords are hashed one at a time (each takes a
-// core for 50 ms), equal ones once for all who wait. Nothing here holds a password longer than the
-// check of it takes.
+// A correct password is hashed once. Its fingerprint is then cached with the user's row, and stays
+// valid while the user has the same password hash. Each use rereads the row, so a changed password,
+// changed grants or a deletion take effect with the next request. Passwords are hashed one at a
+// time, and concurrent requests with the same credentials share one check. No password is kept
+// longer than its check takes.
 //
-// While a wrong password would be refused unseen, the right one is too, or the difference would
-// tell a guesser which it is. Hosts that have logged in with it are exempt: guessing locks out no
-// client that runs.
+// While wrong passwords are being refused without a check (the user is locked out or the queue is
+// full), the correct password is refused too; otherwise the difference would reveal it to an
+// attacker. Hosts that have already logged in with it are exempt, so guessing cannot lock out a
+// running client.
 //
-// A name that nobody has is refused after a hash, as a wrong password is. But such names have few
-// places in the row, and who finds them taken is refused together with the last in them: whoever
-// invents names by the thousand keeps nobody out who has one.
+// An unknown username is refused after a hash, like a wrong password, so that timing does not
+// reveal which users exist. Unknown names get only a few slots in the queue. When those are taken,
+// further such requests wait for the newest one and are refused with it, so a flood of invented
+// names cannot keep real users out.
 #include <map>
 #include <memory>
 #include <string>
@@ -28,39 +32,41 @@ namespace narad::security {
 
 class Authenticator {
  public:
-  // Checks that wait for their turn. Beyond it: unavailable.
+  // Maximum number of queued checks. Further logins fail with `unavailable`.
   static constexpr std::size_t kWaitingMax = 256;
-  // Of those, the ones of users that do not exist. Beyond it one stands for others too.
-  static constexpr std::size_t kStrangersMax = 4;
-  // Hosts remembered for a user. Beyond it the one that was not seen for longest is forgotten.
+  // Maximum number of queued checks for unknown usernames. Further ones share the newest check.
+  static constexpr std::size_t kUnknownUserChecksMax = 4;
+  // Maximum number of hosts remembered per user. The least recently seen host is evicted.
   static constexpr std::size_t kHostsMax = 1024;
 
   // REQUIRES: the proposer outlives this.
   Authenticator(Env& env, metastore::Proposer& proposer);
 
-  // The user, if this host has logged in with this value of the Authorization header. Fast.
+  // Fast path: returns the user if this host has already logged in with these credentials, and null
+  // otherwise. Never hashes.
   metastore::UserPtr recall(std::string_view authorization, const std::string& host);
-  // The user. Errors: unauthenticated (none, garbled or wrong credentials, in the same words), busy
-  // (too many wrong passwords for this user), internal (hashing fails), unavailable (too many
-  // passwords wait to be checked). If the caller goes away the check goes on: its result counts.
+  // Returns the authenticated user. If the caller is cancelled, the check continues and its result
+  // is still recorded. Errors: unauthenticated (missing, malformed or wrong credentials, all with
+  // the same text), busy (too many failed logins for this user), internal (hashing failed),
+  // unavailable (too many queued checks).
   Task<Result<metastore::UserPtr>> identify(std::string authorization, std::string host);
 
-  // Hashes a new password, in turn with the checks. Errors: those of hash_password.
+  // Hashes a new password, queueing behind the running checks. Errors: those of hash_password().
   Task<Result<std::string>> hash(std::string password);
-  // Whether it is this user's password, without counting a failure. Answered at once if the user
-  // has logged in with what this row holds.
+  // Returns whether `password` is the user's password, without counting a failed login. Needs no
+  // hashing if the user has already logged in with the password in this row.
   Task<Result<bool>> is_password_of(metastore::UserPtr user, std::string password);
 
   Task<void> stop();
   const Failures& failures() const { return failures_; }
-  std::uint64_t hashed() const { return hashed_; }  // checks since the start
+  std::uint64_t hashed() const { return hashed_; }  // number of checks since startup
 
  private:
   struct Check;
   struct Verified {
     Fingerprint credentials;
     metastore::UserPtr row;
-    std::map<std::string, std::uint64_t> hosts;  // each with the number of its last login
+    std::map<std::string, std::uint64_t> hosts;  // host -> sequence number of its last login
   };
   Fingerprint fingerprint_of(std::string_view username, std::string_view password) const;
   Verified* verified(const std::string& username, const Fingerprint& credentials);
@@ -78,9 +84,9 @@ class Authenticator {
   Failures failures_;
   std::unordered_map<std::string, Verified> verified_;  // by username
   std::unordered_map<Fingerprint, std::shared_ptr<Check>> checks_;
-  std::size_t strangers_ = 0;             // checks of users that do not exist
-  std::shared_ptr<Check> last_stranger_;  // the newest of them: done after the others
-  Mutex turn_;                            // held while a job hashes
+  std::size_t unknown_user_checks_ = 0;             // queued checks for unknown usernames
+  std::shared_ptr<Check> last_unknown_user_check_;  // the newest of them, which ends last
+  Mutex turn_;                                      // held while a job hashes
   std::uint64_t hashed_ = 0;
   std::uint64_t logins_ = 0;
   TaskGroup tasks_;

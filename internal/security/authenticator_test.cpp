@@ -259,20 +259,20 @@ TEST(Authenticator, FloodOfInventedNames_KeepsNobodyOutAndCostsFewHashes) {
   EXPECT_EQ(logins->answers.back(), std::nullopt);
   logins->answers.pop_back();
   for (const auto& answer : logins->answers) EXPECT_EQ(answer, Errc::unauthenticated);
-  EXPECT_EQ(w.authenticator.hashed(), Authenticator::kStrangersMax + 1);
+  EXPECT_EQ(w.authenticator.hashed(), Authenticator::kUnknownUserChecksMax + 1);
 }
 
 TEST(Authenticator, NameTakenWhileItStoodInvented_IsLookedAtAgain) {
   World w;
   auto logins = std::make_shared<Logins>();
-  logins->answers.resize(Authenticator::kStrangersMax + 1);
+  logins->answers.resize(Authenticator::kUnknownUserChecksMax + 1);
   TaskGroup group(w.solo.env());
   for (std::size_t i = 0; i < logins->answers.size(); ++i) {
     group.spawn("login",
                 login_task(w.authenticator, basic_header(cat("new-", i), "pw"), logins, i));
   }
   w.wait(Nanos(1));
-  w.add(cat("new-", Authenticator::kStrangersMax), "pw");
+  w.add(cat("new-", Authenticator::kUnknownUserChecksMax), "pw");
   w.solo.run([&](Env& env) { return all_done(env, logins); });
   w.solo.run([&](Env&) { return group.stop(); });
   EXPECT_EQ(logins->answers.back(), std::nullopt) << "the one that had no place of its own";

@@ -1,4 +1,4 @@
-// Any bytes as an Authorization header: what is taken is written back to the same credentials.
+// Fuzzes the Authorization header parser. Accepted credentials must survive a round trip.
 #include "internal/security/credentials.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"

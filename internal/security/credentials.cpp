@@ -9,8 +9,9 @@ namespace narad::security {
 namespace {
 
 constexpr std::string_view kScheme = "basic ";
-// Far above what can be right: usernames have at most 64 characters, passwords 72 bytes. Longer
-// ones are looked at all the same, so that they are wrong in the same way as others.
+// Far above the size of valid credentials (a username of 64 characters and a password of 72 bytes).
+// Oversized credentials within this limit are still checked, so that they fail in the same way as
+// other wrong ones.
 constexpr std::size_t kHeaderBytesMax = 8192;
 
 bool is_basic(std::string_view text) {

@@ -1,5 +1,6 @@
 #pragma once
-// What a client says of itself: the Authorization header of HTTP Basic (RFC 7617). Pure.
+// Parses and builds the Authorization header of HTTP Basic authentication (RFC 7617). Pure
+// functions.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -8,17 +9,18 @@ namespace narad::security {
 
 struct Credentials {
   std::string username;  // without ':'
-  std::string password;  // may hold ':' and may be empty
+  std::string password;  // may contain ':' and may be empty
 };
 
-// Whether there is an ASCII control character in it, which no Authorization header may carry.
+// Returns whether `text` contains an ASCII control character, which Basic credentials must not.
 bool has_control(std::string_view text);
 
-// "Basic " in any case, one space, then padded base64 of "username:password" in UTF-8 without
-// control characters. Nothing for anything else.
+// Parses "Basic" (in any case), one space, and the padded base64 of "username:password", which must
+// be UTF-8 without control characters. Returns nullopt for anything else.
 std::optional<Credentials> parse_basic(std::string_view authorization);
 
-// The header value of these credentials. REQUIRES: no ':' in the username.
+// Returns the header value for these credentials.
+// REQUIRES: the username contains no ':'.
 std::string basic_header(std::string_view username, std::string_view password);
 
 }  // namespace narad::security

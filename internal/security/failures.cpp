@@ -10,7 +10,7 @@ bool Failures::idle(const Entry& entry, Nanos now) {
   return entry.full_at <= now && (entry.remembered.empty() || entry.remembered.back().until <= now);
 }
 
-// Keeps the number of entries within twice of what is in use.
+// Drops idle entries, which keeps the map within twice the number of active ones.
 void Failures::sweep(Nanos now) {
   if (users_.size() < sweep_at_) return;
   std::erase_if(users_, [now](const auto& item) { return idle(item.second, now); });

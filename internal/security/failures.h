@@ -1,9 +1,11 @@
 #pragma once
-// Guessing passwords is slow (http-api 1.0.1): per user a bucket of five attempts, one back every
-// 12 s, and a memory of wrong passwords that costs nothing to answer from. Pure: time is passed in.
+// Failures tracks failed logins to slow down password guessing. Each user has a token bucket of
+// five attempts that regains one every 12 s, and a cache of recent wrong passwords, which are
+// refused without hashing or using an attempt. The Authenticator owns it. It does no I/O, and the
+// caller passes in the time.
 //
-// Users that do not exist have no bucket, but their wrong passwords are remembered too (the latest
-// few thousand of all of them together), so that a client with an old name costs no hashing.
+// Unknown usernames have no bucket, but their credentials are cached too (the latest few thousand,
+// across all such names), so that a client with an outdated username causes no repeated hashing.
 #include <deque>
 #include <map>
 #include <string>
@@ -23,22 +25,24 @@ class Failures {
   static constexpr std::size_t kUnknownMax = 4096;
 
   enum class Verdict {
-    check,       // look at the password; an attempt was taken for it
+    check,       // verify the password; an attempt has been used
     wrong,       // known to be wrong
     locked_out,  // no attempt left
   };
-  // `hash` is what the user's password is checked against: with another one nothing that was
-  // remembered counts any more. `credentials` covers username and password.
+  // Decides how to treat a login. `hash` is the user's current password hash; when it changes, the
+  // cached wrong passwords are discarded. `credentials` is the fingerprint of the username and
+  // password.
   Verdict admit(const std::string& user, const std::string& hash, const Fingerprint& credentials,
                 Nanos now);
-  // What the check that admit() allowed has shown. The password was right: its attempt comes back.
+  // These record the result of a check that admit() allowed. right() refunds the attempt, and
+  // wrong() caches the credentials.
   void right(const std::string& user, Nanos now);
   void wrong(const std::string& user, const std::string& hash, const Fingerprint& credentials,
              Nanos now);
-  // It could not be checked: its attempt comes back.
+  // Refunds the attempt when the password could not be checked.
   void unchecked(const std::string& user, Nanos now) { right(user, now); }
 
-  // The same for a user that does not exist: check or wrong, never locked out.
+  // Like admit() and wrong(), for an unknown username. The verdict is never locked_out.
   Verdict admit_unknown(const Fingerprint& credentials, Nanos now);
   void wrong_unknown(const Fingerprint& credentials, Nanos now);
 
@@ -52,7 +56,7 @@ class Failures {
     Nanos until{0};
   };
   struct Entry {
-    Nanos full_at{0};  // when all attempts are back
+    Nanos full_at{0};  // when the bucket is full again
     std::string hash;
     std::deque<Wrong> remembered;  // oldest first
   };
@@ -62,8 +66,8 @@ class Failures {
 
   std::map<std::string, Entry> users_;
   std::size_t sweep_at_ = 64;
-  std::unordered_map<Fingerprint, Nanos> unknown_;  // until when
-  std::deque<Fingerprint> unknown_order_;           // oldest first; as many as in unknown_
+  std::unordered_map<Fingerprint, Nanos> unknown_;  // expiry times
+  std::deque<Fingerprint> unknown_order_;           // the keys of unknown_, oldest first
 };
 
 }  // namespace narad::security

@@ -33,7 +33,7 @@ struct Words {
   }
 };
 
-// Up to eight bytes, the first one lowest.
+// Loads up to eight bytes as a little-endian integer.
 std::uint64_t load(const char* at, std::size_t bytes) {
   std::uint64_t word = 0;
   std::memcpy(&word, at, bytes);

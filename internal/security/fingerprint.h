@@ -1,6 +1,7 @@
 #pragma once
-// Fingerprints of credentials: 128 bits under a random key (SipHash-2-4 with its longer output), so
-// that caches hold no passwords and nobody without the key can aim for one. Pure; a value.
+// A Fingerprint is a 128-bit keyed hash of credentials (SipHash-2-4 with 128-bit output). Caches
+// store fingerprints instead of passwords. The key is random, so an attacker cannot construct a
+// collision. Pure.
 #include <cstdint>
 #include <functional>
 #include <string_view>
@@ -10,7 +11,7 @@ namespace narad::security {
 struct Fingerprint {
   std::uint64_t low = 0;
   std::uint64_t high = 0;
-  // Without an early end, as passwords are compared.
+  // Compares in constant time, as for passwords.
   friend bool operator==(const Fingerprint& a, const Fingerprint& b) {
     return ((a.low ^ b.low) | (a.high ^ b.high)) == 0;
   }

@@ -1,5 +1,5 @@
-// A pattern and a topic name, with a NUL between them: what is valid matches exactly what begins
-// with it, and decides the right of the user who has it.
+// Fuzzes grant patterns. The input is a pattern and a topic name, separated by a NUL. A valid
+// pattern must match exactly the expected names, and authorization must agree with the match.
 #include <algorithm>
 
 #include "internal/model/names.h"

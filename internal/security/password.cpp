@@ -13,7 +13,7 @@ namespace {
 
 constexpr unsigned long kCost = 10;
 
-// What crypt_rn works on is large, and holds the password: cleared before it is given back.
+// crypt_rn's work area is large and contains the password, so it is wiped before it is freed.
 struct Wiped {
   void operator()(crypt_data* data) const {
     ::explicit_bzero(data, sizeof *data);
@@ -28,7 +28,7 @@ Result<std::string> crypt(const std::string& password, const std::string& settin
   return std::string(hash);
 }
 
-// Without an early end: how much of a hash agrees is nobody's business.
+// Compares in constant time, so that timing does not reveal how much of a hash matches.
 bool equal(std::string_view a, std::string_view b) {
   if (a.size() != b.size()) return false;
   unsigned char difference = 0;
@@ -59,14 +59,14 @@ Result<std::string> hash_password(std::string_view password, const Salt& salt) {
   std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> setting;
   const char* made = ::crypt_gensalt_rn("$2b$", kCost, bytes.data(), static_cast<int>(bytes.size()),
                                         setting.data(), static_cast<int>(setting.size()));
-  if (made == nullptr) return Error(Errc::internal, "bcrypt is not to be had in this build");
+  if (made == nullptr) return Error(Errc::internal, "bcrypt is not available in this build");
   return crypt(std::string(password), made);
 }
 
 Result<bool> verify_password(std::string_view password, const std::string& hash) {
-  // libxcrypt knows older kinds too, and takes anything for one of them.
+  // libxcrypt also supports older hash schemes and would treat arbitrary text as one of them.
   if (!is_password_hash(hash)) {
-    return Error(Errc::internal, "the stored password hash is not one of bcrypt");
+    return Error(Errc::internal, "the stored password hash is not a bcrypt hash");
   }
   const bool possible = validate_password(password).has_value();
   NARAD_TRY(std::string found, crypt(std::string(password.substr(0, kPasswordBytesMax)), hash));

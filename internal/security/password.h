@@ -1,6 +1,7 @@
 #pragma once
-// Hashing passwords with bcrypt (libxcrypt), cost 10: some 50 ms of one core. Both functions are
-// pure but slow: call them inside jobs of the blocking door.
+// Password hashing with bcrypt (libxcrypt) at cost 10, which takes about 50 ms of one core.
+// hash_password() and verify_password() are pure but slow: call them in a blocking job, not on the
+// event loop.
 #include <array>
 #include <cstdint>
 #include <string>
@@ -10,20 +11,21 @@
 
 namespace narad::security {
 
-// What bcrypt takes: more would be cut off, and so would everything after a NUL.
+// bcrypt's input limit. It would ignore further bytes, and also everything after a NUL.
 inline constexpr std::size_t kPasswordBytesMax = 72;
-// invalid_argument: empty, too long, or with a NUL in it.
+// Returns invalid_argument if the password is empty, too long or contains a NUL.
 Result<void> validate_password(std::string_view password);
 
 using Salt = std::array<std::uint64_t, 2>;
-// "$2b$10$…". Errors: those of validate_password; internal if the library refuses.
+// Returns a hash of the form "$2b$10$…". Errors: those of validate_password(); internal if the
+// library fails.
 Result<std::string> hash_password(std::string_view password, const Salt& salt);
-// Takes as long whatever the password is. A password that validate_password refuses is wrong.
-// internal: the hash cannot be checked.
+// Returns whether the password matches the hash, taking the same time for any password. A password
+// that validate_password() rejects never matches. Errors: internal if the hash cannot be checked.
 Result<bool> verify_password(std::string_view password, const std::string& hash);
 
-// A hash that no password has, for users that do not exist.
-inline constexpr std::string_view kNobodysHash =
+// A hash that no password matches. Logins with an unknown username are checked against it.
+inline constexpr std::string_view kDummyHash =
     "$2b$10$CwTycUXWue0Thq9StjUM0uAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 
 }  // namespace narad::security

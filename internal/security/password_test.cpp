@@ -48,9 +48,9 @@ TEST(Password, WhatBcryptWouldCutOff_IsWrongAndNotTaken) {
 }
 
 TEST(Password, NobodysHash_IsCheckedLikeAnyOtherAndIsNobodys) {
-  ASSERT_TRUE(is_password_hash(kNobodysHash));
+  ASSERT_TRUE(is_password_hash(kDummyHash));
   for (const char* password : {"", "a", "admin", "secret"}) {
-    const auto right = verify_password(password, std::string(kNobodysHash));
+    const auto right = verify_password(password, std::string(kDummyHash));
     ASSERT_TRUE(right) << right.error().text();
     EXPECT_FALSE(right.value());
   }

@@ -8,7 +8,7 @@ namespace narad::security {
 namespace {
 
 constexpr Nanos kBurst = std::chrono::seconds(1);
-// No answer or body is larger; keeps the product below within 63 bits.
+// No request or response body is larger. The cap keeps the product in charge() within 63 bits.
 constexpr std::uint64_t kChargeMax = std::uint64_t{1} << 32;
 
 }  // namespace

@@ -1,7 +1,8 @@
 #pragma once
-// Rate limits (http-api section 7): so many requests and bytes a second for each user, with a burst
-// of one second's worth. Pure: time is passed in. Bytes count once they are known (a body that has
-// arrived, an answer that was made), so a user may be in debt, and waits until it is paid.
+// Rates enforces per-user limits on requests and bytes per second, with a burst of one second's
+// worth. Bytes are charged after the fact, once the sizes of the request and response bodies are
+// known, so a user can go into debt and must then wait until it is paid off. Security owns it. It
+// does no I/O, and the caller passes in the time.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -13,13 +14,15 @@ namespace narad::security {
 
 class Rates {
  public:
-  // 0: no limit.
+  // A limit of 0 means no limit.
   Rates(std::uint64_t requests_per_second, std::uint64_t bytes_per_second)
       : requests_per_second_(requests_per_second), bytes_per_second_(bytes_per_second) {}
 
   bool limited() const { return requests_per_second_ > 0 || bytes_per_second_ > 0; }
-  // Counts a request; or answers how long to wait until one would be let in, and counts nothing.
+  // Counts a request and returns nullopt. If the user is over a limit, counts nothing and returns
+  // the time until a request would be admitted.
   std::optional<Nanos> admit(const std::string& user, Nanos now);
+  // Counts `bytes` against the user's byte limit.
   void charge(const std::string& user, std::uint64_t bytes, Nanos now);
 
   std::size_t size() const { return users_.size(); }
@@ -27,7 +30,7 @@ class Rates {
 
  private:
   struct Entry {
-    // When what was used will have been earned again.
+    // The times at which the user's past usage will be paid off.
     Nanos requests_paid{0};
     Nanos bytes_paid{0};
   };

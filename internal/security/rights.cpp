@@ -34,7 +34,7 @@ bool may_manage(const Caller& caller, const Topic* topic) {
   return !topic->owner.empty() && topic->owner == caller->username;
 }
 
-bool may_hand_out(const Caller& caller, const std::vector<Grant>& grants) {
+bool may_assign_grants(const Caller& caller, const std::vector<Grant>& grants) {
   return is_root(caller) || (is_admin(caller) && !has_admin_grant(grants));
 }
 

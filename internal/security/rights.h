@@ -1,8 +1,5 @@
 #pragma once
-// Who may do what (http-api 1.0.2). Pure.
-//
-// A Caller is who sent a request: a user, or nobody in particular if security is off, who then
-// counts as root.
+// Authorization rules: which actions a caller's grants and topic ownership allow. Pure functions.
 #include <string_view>
 
 #include "internal/metastore/state.h"
@@ -10,20 +7,23 @@
 
 namespace narad::security {
 
-// Null: security is off. The row as it was when the request was let in.
+// The sender of a request: the user's row at the time of authentication. Null if security is
+// disabled; a null caller has the rights of root.
 using Caller = metastore::UserPtr;
 
-// "" if security is off.
+// Returns the username, or "" if security is disabled.
 std::string_view name_of(const Caller& caller);
 bool is_root(const Caller& caller);
-// Root, or an admin grant: everything, on every topic.
+// Returns true for root and for users with an admin grant, who may act on every topic.
 bool is_admin(const Caller& caller);
-// `action` on the topic: by a grant with a pattern that matches, or as admin.
+// Returns whether the caller is an admin or has an `action` grant with a pattern that matches
+// `topic`.
 bool may(const Caller& caller, GrantAction action, std::string_view topic);
-// Change and delete it: admin, or its owner. `topic` null (there is none): yes, so that the 404
-// shows.
+// Returns whether the caller may change or delete the topic, as an admin or as its owner. Returns
+// true for a null `topic` (it does not exist), so that the caller gets 404 instead of 403.
 bool may_manage(const Caller& caller, const Topic* topic);
-// Hand these grants to somebody: admin grants by root only, others by any admin.
-bool may_hand_out(const Caller& caller, const std::vector<Grant>& grants);
+// Returns whether the caller may assign these grants to a user. Only root may assign admin grants;
+// any admin may assign the others.
+bool may_assign_grants(const Caller& caller, const std::vector<Grant>& grants);
 
 }  // namespace narad::security

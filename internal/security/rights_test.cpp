@@ -59,7 +59,7 @@ TEST(Rights, AdminRootAndNobody_MayEverything) {
     Topic topic;
     topic.owner = "somebody";
     EXPECT_TRUE(may_manage(caller, &topic));
-    EXPECT_TRUE(may_hand_out(caller, {{GrantAction::produce, {"*"}}}));
+    EXPECT_TRUE(may_assign_grants(caller, {{GrantAction::produce, {"*"}}}));
   }
 }
 
@@ -77,12 +77,12 @@ TEST(Rights, Owner_ManagesHisTopicOnly) {
 TEST(Rights, AdminGrants_AreHandedOutByRootOnly) {
   const std::vector<Grant> scoped{{GrantAction::create, {"*"}}};
   const std::vector<Grant> admin{{GrantAction::create, {"*"}}, {GrantAction::admin, {}}};
-  EXPECT_TRUE(may_hand_out(user_with({}, true), admin));
-  EXPECT_TRUE(may_hand_out(Caller(), admin));
-  EXPECT_TRUE(may_hand_out(user_with({{GrantAction::admin, {}}}), scoped));
-  EXPECT_TRUE(may_hand_out(user_with({{GrantAction::admin, {}}}), {}));
-  EXPECT_FALSE(may_hand_out(user_with({{GrantAction::admin, {}}}), admin));
-  EXPECT_FALSE(may_hand_out(user_with({{GrantAction::create, {"*"}}}), {}));
+  EXPECT_TRUE(may_assign_grants(user_with({}, true), admin));
+  EXPECT_TRUE(may_assign_grants(Caller(), admin));
+  EXPECT_TRUE(may_assign_grants(user_with({{GrantAction::admin, {}}}), scoped));
+  EXPECT_TRUE(may_assign_grants(user_with({{GrantAction::admin, {}}}), {}));
+  EXPECT_FALSE(may_assign_grants(user_with({{GrantAction::admin, {}}}), admin));
+  EXPECT_FALSE(may_assign_grants(user_with({{GrantAction::create, {"*"}}}), {}));
 }
 
 TEST(Rights, Name_IsEmptyForNobody) {

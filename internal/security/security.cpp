@@ -10,7 +10,7 @@
 namespace narad::security {
 namespace {
 
-// 192 random bits in the alphabet that needs no escaping anywhere.
+// Returns 192 random bits in URL-safe base64, which needs no escaping.
 std::string random_password(Random& random) {
   const std::array<std::uint64_t, 3> bits{random.next(), random.next(), random.next()};
   std::string text = to_base64(std::as_bytes(std::span(bits)));
@@ -25,15 +25,15 @@ bool has_administrator(const metastore::State& state) {
   return found;
 }
 
-// The first user's password comes from the environment, not from a request: one that the header of
-// a login cannot carry would make a user that nobody can be.
+// The root password comes from the environment, so the API's validation has not run on it. If an
+// Authorization header could not carry it, root could never log in.
 Result<void> check_admin_password(std::string_view password) {
   NARAD_TRY(validate_password(password));
   const auto back = parse_basic(basic_header(kRootUser, password));
   if (back && back->username == kRootUser && back->password == password) return ok();
   return Error(Errc::invalid_argument,
-               "HTTP Basic cannot carry this password back: it must be UTF-8 without control "
-               "characters (a line break at its end is one)");
+               "this password cannot be sent with HTTP Basic: it must be UTF-8 without control "
+               "characters (check for a trailing newline)");
 }
 
 }  // namespace
@@ -75,29 +75,30 @@ Task<void> Security::seed_loop() {
   const bool generated = options_.admin_password.empty();
   const std::string password = generated ? random_password(env_.random) : options_.admin_password;
   std::string hashed;
-  for (bool told = false;;) {
+  for (bool warned = false;;) {
     const metastore::ViewPtr view = proposer_.view();
     if (!view->users.empty()) {
-      // A try whose answer was lost may have worked: the salt tells whose user this is.
+      // An earlier proposal may have succeeded although its response was lost. The salted hash
+      // shows whether this node created the user.
       const User* root = view->users.find(kRootUser);
       if (root != nullptr && root->password_hash == hashed) announce_root(password);
       if (!has_administrator(*view)) {
         NARAD_LOG_WARN(env_.log,
-                       "no user may administer: start once with security.enabled=false on loopback "
-                       "and give one of them the admin grant");
+                       "no user has the admin grant: start once with security.enabled=false on "
+                       "loopback and give a user the admin grant");
       }
       co_return;
     }
-    // What is missing here may only not have arrived yet; the leader is asked, and the entry itself
-    // is refused if there is a user after all.
+    // The local replica may lag, so only a caught-up leader proposes the user. The metastore also
+    // refuses the entry if a user exists by then.
     if (!proposer_.leader().is_self || !proposer_.caught_up()) {
       co_await proposer_.changed().wait_for(kSeedEvery);
       continue;
     }
     auto root = co_await seed(password, hashed);
     if (root) co_return announce_root(password);
-    if (root.error().code() != Errc::exists && !std::exchange(told, true)) {
-      NARAD_LOG_WARN(env_.log, "the first user cannot be made yet; trying again",
+    if (root.error().code() != Errc::exists && !std::exchange(warned, true)) {
+      NARAD_LOG_WARN(env_.log, "cannot create the first user yet; retrying",
                      {"error", root.error()});
     }
     co_await sleep_for(env_, kSeedEvery);
@@ -109,12 +110,12 @@ void Security::announce_root(const std::string& password) {
     NARAD_LOG_WARN(env_.log, "first user made; its password is shown this once",
                    {"user", kRootUser}, {"password", password});
   } else {
-    NARAD_LOG_INFO(env_.log, "first user made, with the password that was given",
-                   {"user", kRootUser});
+    NARAD_LOG_INFO(env_.log, "first user made, with the configured password", {"user", kRootUser});
   }
 }
 
-// Fills `hashed` once: all tries propose the same.
+// Proposes the root user. Fills `hashed` on the first call, so that every attempt proposes the same
+// hash.
 Task<Result<User>> Security::seed(std::string password, std::string& hashed) {
   if (hashed.empty()) {
     NARAD_CO_TRY(hashed, co_await authenticator_.hash(std::move(password)));

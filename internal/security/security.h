@@ -1,10 +1,11 @@
 #pragma once
-// Security: everything about users that a node does, over any Proposer. Lives on the node's loop;
-// the proposer outlives it.
+// Security is the node's entry point for authentication, rate limits, the audit log and changes to
+// users. It owns the Authenticator, Rates and Audit objects and runs on the node's event loop.
+// Users are stored in the metastore through a Proposer, which must outlive this object.
 //
-// With `enabled` the first user, `admin`, is made by the node that leads as soon as there is none
-// (tried every 2 s). With it off every request is allowed and nobody has a name; users can be
-// managed all the same, which is the way back in for those who have lost every password.
+// If security is enabled and there are no users, the leader creates the root user, `admin`,
+// retrying every 2 s. If security is disabled, every request is allowed and callers are anonymous.
+// Users can still be managed then, which is how an operator recovers after losing every password.
 #include <functional>
 
 #include "internal/security/audit.h"
@@ -17,10 +18,10 @@ inline constexpr std::string_view kRootUser = "admin";
 
 struct Options {
   bool enabled = true;
-  std::string admin_password;             // of the first user; empty: random, logged once
-  std::uint64_t requests_per_second = 0;  // for each user; 0: no limit
+  std::string admin_password;             // root's initial password; empty: random, logged once
+  std::uint64_t requests_per_second = 0;  // per user; 0: no limit
   std::uint64_t bytes_per_second = 0;
-  std::string audit_file;  // empty: no record
+  std::string audit_file;  // empty: no audit log
 };
 
 struct NewUser {
@@ -37,11 +38,12 @@ class Security {
   Security(const Security&) = delete;
   ~Security();  // REQUIRES: stop() has ended, or start() was never called
 
-  // Errors: the audit file cannot be opened; an admin password that bcrypt cannot take or
-  // that no login could send.
+  // Opens the audit log and starts the task that creates the root user. Fails if the audit file
+  // cannot be opened, or if the admin password is invalid for bcrypt or cannot be sent with HTTP
+  // Basic.
   Task<Result<void>> start();
   Task<void> stop();
-  // SIGHUP: opens the audit file anew.
+  // Reopens the audit file. Called on SIGHUP.
   Task<Result<void>> reload() { return audit_.reopen(); }
 
   bool enabled() const { return options_.enabled; }
@@ -50,9 +52,10 @@ class Security {
   Audit& audit() { return audit_; }
   metastore::ViewPtr view() const { return proposer_.view(); }
 
-  // ---- changing users, all durable when they answer. Errors of all: not_found, exists,
-  // invalid_argument, conflict (it was changed since `user` was read), unavailable,
-  // unknown_outcome; a password that bcrypt cannot take is `internal`, as the contract has it.
+  // ---- Changes to users. Each is durable when its method returns. Errors: not_found, exists,
+  // invalid_argument, conflict (the row has changed since `user` was read), unavailable,
+  // unknown_outcome. A password that bcrypt cannot accept is `internal`, because the API specifies
+  // status 500 for it.
   Task<Result<User>> create_user(NewUser user);
   Task<Result<User>> set_grants(metastore::UserPtr user, std::vector<Grant> grants);
   Task<Result<User>> set_password(metastore::UserPtr user, std::string password);

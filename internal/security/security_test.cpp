@@ -73,7 +73,7 @@ TEST(Seeding, OutcomeUnknown_ShowsThePasswordIfItsUserAppears) {
     w.wait(std::chrono::seconds(5));
     ASSERT_GE(w.proposer.refused.size(), 2u);
     auto first = std::get<metastore::CreateUser>(w.proposer.refused.front());
-    if (!ours) first.password_hash = kNobodysHash;
+    if (!ours) first.password_hash = kDummyHash;
     w.proposer.apply(first);
     w.wait(std::chrono::seconds(5));
     EXPECT_EQ(w.solo.machine.log().count("first user made; its password is shown this once"),
@@ -83,8 +83,8 @@ TEST(Seeding, OutcomeUnknown_ShowsThePasswordIfItsUserAppears) {
 
 TEST(Seeding, UsersExist_ChangesNothing) {
   World w;
-  w.proposer.apply(metastore::CreateUser{
-      "ann", std::string(kNobodysHash), {{GrantAction::admin, {}}}, false, {}});
+  w.proposer.apply(
+      metastore::CreateUser{"ann", std::string(kDummyHash), {{GrantAction::admin, {}}}, false, {}});
   ASSERT_TRUE(w.start(with_password("given")));
   w.wait(std::chrono::seconds(10));
   EXPECT_EQ(w.root(), nullptr);
@@ -93,12 +93,12 @@ TEST(Seeding, UsersExist_ChangesNothing) {
 
 TEST(Seeding, NobodyMayAdminister_SaysTheWayOut) {
   World w;
-  w.proposer.apply(metastore::CreateUser{"ann", std::string(kNobodysHash), {}, false, {}});
+  w.proposer.apply(metastore::CreateUser{"ann", std::string(kDummyHash), {}, false, {}});
   ASSERT_TRUE(w.start());
   w.wait(std::chrono::seconds(1));
   EXPECT_EQ(w.solo.machine.log().count(
-                "no user may administer: start once with security.enabled=false on loopback and "
-                "give one of them the admin grant"),
+                "no user has the admin grant: start once with security.enabled=false on loopback "
+                "and give a user the admin grant"),
             1u);
 }
 
@@ -121,11 +121,11 @@ TEST(Seeding, OnlyTheLeaderSeeds_AndTriesAgainEveryTwoSeconds) {
 TEST(Seeding, AnotherNodeWasFaster_ItsUserStays) {
   World w;
   w.proposer.before_apply = [&w] {
-    w.proposer.apply(metastore::CreateUser{"admin", std::string(kNobodysHash), {}, true, {}});
+    w.proposer.apply(metastore::CreateUser{"admin", std::string(kDummyHash), {}, true, {}});
   };
   ASSERT_TRUE(w.start(with_password("given")));
   w.wait(std::chrono::seconds(5));
-  EXPECT_EQ(w.root()->password_hash, kNobodysHash);
+  EXPECT_EQ(w.root()->password_hash, kDummyHash);
 }
 
 TEST(Seeding, SecurityOff_MakesNobody) {
@@ -152,8 +152,8 @@ TEST(Start, PasswordThatNoLoginCanSend_IsRefused) {
     ASSERT_FALSE(started) << password;
     EXPECT_EQ(started.error().code(), Errc::invalid_argument);
     EXPECT_EQ(started.error().text(),
-              "NARAD_ADMIN_PASSWORD: HTTP Basic cannot carry this password back: it must be UTF-8 "
-              "without control characters (a line break at its end is one)");
+              "NARAD_ADMIN_PASSWORD: this password cannot be sent with HTTP Basic: it must be "
+              "UTF-8 without control characters (check for a trailing newline)");
   }
   World w;
   ASSERT_TRUE(w.start(with_password("caf\xc3\xa9: 100 %")));

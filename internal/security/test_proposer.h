@@ -1,5 +1,6 @@
 #pragma once
-// For tests of this directory and its users: a Proposer that applies at once, and can refuse.
+// A Proposer for tests of this directory and its dependents. It applies commands immediately, or
+// refuses them with a given error.
 #include <optional>
 
 #include "internal/metastore/apply.h"
@@ -14,7 +15,7 @@ class TestProposer final : public metastore::Proposer {
   std::optional<Error> refuse;
   std::vector<metastore::Command> refused;
   bool leads = true;
-  std::function<void()> before_apply;  // a rival that is faster
+  std::function<void()> before_apply;  // simulates a concurrent change that wins the race
   std::size_t proposals = 0;
 
   metastore::CommandResult apply(const metastore::Command& command) {
