@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::uint64_t kSmallFileBytesMax = 64 * 1024;
 
-// The names in a directory, without those that any volume mounted there may have.
+// Lists a directory, without the entries that a volume mounted there may always have.
 Result<std::vector<std::string>> list_content(FileSystem& fs, const std::string& directory) {
   NARAD_TRY(auto names, fs.list(directory));
   std::erase_if(names, is_volume_entry);
@@ -43,7 +43,7 @@ bool lists(const std::vector<std::string>& ids, const std::string& id) {
   return std::ranges::find(ids, id) != ids.end();
 }
 
-// Neither a disk nor in doubt: there is no disk.id, and nothing is stored.
+// Returns true if the directory has neither a disk.id nor any data.
 bool is_blank(const Disk& disk) { return disk.id.empty() && disk.missing.empty(); }
 
 // Finds out which disk a directory is.
@@ -56,7 +56,7 @@ Result<Disk> identify_disk(FileSystem& fs, const std::string& path, const Identi
     disk.id = id.value();
     if (!lists(identity.disk_ids, disk.id)) {
       disk.missing = cat("disk.id in ", path, " names disk ", disk.id,
-                         ", which node.json does not list: it belongs to another node");
+                         ", which node.json does not list: the disk belongs to another node");
     }
     return disk;
   }
@@ -71,18 +71,19 @@ Result<Disk> identify_disk(FileSystem& fs, const std::string& path, const Identi
   return disk;
 }
 
-// Reports the disks that are `expected` and in none of the directories. A volume that is not
-// mounted looks like a new disk: what was put there would lie on the wrong file system, and be
+// Marks the disks that are `expected` but were found in no directory as missing. A volume that is
+// not mounted looks like a new disk. Data written there would land on the wrong file system and be
 // hidden by the next mount.
 void note_absent_disks(std::vector<Disk>& disks, std::vector<std::string> expected) {
   for (const Disk& disk : disks) std::erase(expected, disk.id);
   if (expected.empty()) return;
   std::string absent;
-  for (const std::string& id : expected) absent += cat("disk ", id, " of this node is nowhere; ");
+  for (const std::string& id : expected)
+    absent += cat("disk ", id, " of this node was not found; ");
   absent +=
-      "mount it at a directory of storage.data_dirs and start the node again, or, if it is gone "
-      "for good, name its id in storage.lost_disks";
-  std::size_t accounted_for = 0;  // by directories that are of no use
+      "mount it at a directory listed in storage.data_dirs and restart the node, or, if it is "
+      "permanently lost, add its id to storage.lost_disks";
+  std::size_t accounted_for = 0;  // absent disks that an unusable directory already reports
   for (Disk& disk : std::span(disks).subspan(1)) {
     if (is_blank(disk)) disk.missing = cat(disk.path, " is empty");
     if (disk.missing.empty()) continue;
@@ -102,8 +103,8 @@ Result<void> adopt_disk(FileSystem& fs, Random& random, const std::string& ident
   return replace_file(fs, join_path(disk.path, kDiskIdName), as_bytes(disk.id + "\n"));
 }
 
-// The disks that `options` name, each ready for use or with the reason why not. Enters new ones in
-// `identity` and its file.
+// Returns the disks that `options` names, each either ready for use or with the reason why it is
+// not. Adds new disks to `identity` and node.json.
 Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataDirOptions& options,
                                      Identity& identity) {
   const std::string identity_path = join_path(options.data_dir, kIdentityName);
@@ -118,8 +119,8 @@ Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataD
   for (const std::string& id : options.lost_disks) std::erase(expected, id);
   note_absent_disks(disks, expected);
   for (Disk& disk : disks) {
-    const bool further = &disk != &disks.front();
-    if (further && is_blank(disk)) {  // it may just have got an id by another name
+    const bool additional = &disk != &disks.front();
+    if (additional && is_blank(disk)) {  // it may just have received an id under another path
       NARAD_TRY(disk, identify_disk(fs, disk.path, identity));
     }
     if (!disk.missing.empty()) continue;
@@ -129,15 +130,15 @@ Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataD
     if (const Disk& same = *std::ranges::find(disks, disk.id, &Disk::id); &same != &disk) {
       return Error(Errc::invalid_argument,
                    cat(same.path, " and ", disk.path, " are both disk ", disk.id,
-                       ": name each disk once. storage.data_dirs lists those beside "
-                       "storage.data_dir"));
+                       ": name each disk once. storage.data_dirs lists only the disks in addition "
+                       "to storage.data_dir"));
     }
     for (const char* name : {kTopicsName, kQuarantineName, kDeletedName}) {
       NARAD_TRY(make_directories(fs, join_path(disk.path, name)));
     }
-    if (further && !lists(expected, disk.id)) expected.push_back(disk.id);
+    if (additional && !lists(expected, disk.id)) expected.push_back(disk.id);
   }
-  // Only now that each carries its id: a crash must not leave a disk expected that never was.
+  // Written after every disk.id, so that a crash cannot leave an id expected that no disk has.
   if (expected != identity.expected_disk_ids) {
     identity.expected_disk_ids = std::move(expected);
     NARAD_TRY(write_identity(fs, identity_path, identity));
@@ -145,29 +146,29 @@ Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataD
   return disks;
 }
 
-// A metastore that was emptied knows no topic: every directory would look like a leftover, every
-// record of the ingress WAL like one of a deleted topic. It is made before the first of either.
+// Fails if the metastore is empty although there is data. The metastore is created before any data,
+// so it must have been wiped. Every topic directory would then look like a leftover, and every
+// record in the ingress WAL like that of a deleted topic.
 Result<void> check_metastore_is_there(FileSystem& fs, const DataDir& dir, bool may_rejoin) {
-  // A cluster of others knows the metadata; until they have told it, nothing here is touched.
+  // Other members have the metadata. No data is touched until this node has received it.
   const Identity& self = dir.identity();
   if (may_rejoin && (self.joined || self.bootstrap_members.size() > 1)) return ok();
   NARAD_TRY(auto stores, list_content(fs, dir.metastore_path()));
   if (!stores.empty()) return ok();
-  std::string witness;
+  std::string example;
   NARAD_TRY(auto wal, list_content(fs, dir.ingress_path()));
-  if (!wal.empty()) witness = join_path(dir.ingress_path(), wal.front());
+  if (!wal.empty()) example = join_path(dir.ingress_path(), wal.front());
   for (const Disk& disk : dir.disks()) {
     if (!disk.missing.empty()) continue;
     NARAD_TRY(auto topics, list_content(fs, join_path(disk.path, kTopicsName)));
-    if (!topics.empty()) witness = join_path(join_path(disk.path, kTopicsName), topics.front());
+    if (!topics.empty()) example = join_path(join_path(disk.path, kTopicsName), topics.front());
   }
-  if (witness.empty()) return ok();
+  if (example.empty()) return ok();
   return Error(Errc::data_loss,
-               cat(dir.metastore_path(), " is empty, but there is data (", witness,
-                   "). Without its "
-                   "metadata nobody can tell what is still wanted, so nothing is touched: restore "
-                   "the metastore directory from a backup, or move the data away and start with an "
-                   "empty data directory."));
+               cat(dir.metastore_path(), " is empty, but there is data (", example,
+                   "). The node cannot tell which data is still needed without the metadata, so "
+                   "nothing was changed: restore the metastore directory from a backup, or move "
+                   "the data away and start with an empty data directory."));
 }
 
 }  // namespace
@@ -191,7 +192,7 @@ Result<std::unique_ptr<DataDir>> DataDir::open(FileSystem& fs, Random& random, U
     return Error(Errc::unavailable, cat("data directory ", dir->root_, " is in use by ", holder,
                                         ". Stop it first, or give another --data-dir."));
   }
-  // Only a help for people: who holds the lock. The lock itself is the kernel's.
+  // The content only tells an operator who holds the lock. The kernel enforces the lock.
   if (auto r = dir->lock_->truncate(0); r) {
     if (auto w = write_all(*dir->lock_, as_bytes(options.holder + "\n"), 0); !w) {
       return w.error().with_context(cat("write ", lock_path));
@@ -211,11 +212,11 @@ Result<std::unique_ptr<DataDir>> DataDir::open(FileSystem& fs, Random& random, U
   } else if (content.error().code() == Errc::not_found) {
     NARAD_TRY(bool used, holds_anything(fs, dir->root_));
     if (used) {
-      return Error(Errc::data_loss,
-                   cat(identity_path,
-                       " is missing, but the directory holds data. It names this "
-                       "node and must not be guessed: restore it from a backup, or start with an "
-                       "empty data directory."));
+      return Error(
+          Errc::data_loss,
+          cat(identity_path,
+              " is missing, but the directory holds data. It identifies this node and cannot be "
+              "regenerated: restore it from a backup, or start with an empty data directory."));
     }
     dir->identity_.node_id = options.node_id.empty() ? options.default_node_id : options.node_id;
     dir->identity_.created_at = now;  // written with its first disk
@@ -233,7 +234,7 @@ Result<std::unique_ptr<DataDir>> DataDir::open(FileSystem& fs, Random& random, U
 Result<Identity> DataDir::adopt_cluster(FileSystem& fs, const std::string& data_dir,
                                         Identity identity, Adoption adoption) {
   const std::uint64_t cluster_id = adoption.cluster_id;
-  if (cluster_id == 0) return Error(Errc::invalid_argument, "a cluster has an id that is not 0");
+  if (cluster_id == 0) return Error(Errc::invalid_argument, "the cluster id must not be 0");
   if (identity.cluster_id != 0 && identity.cluster_id != cluster_id) {
     return Error(Errc::conflict, cat("data directory ", data_dir, " belongs to cluster ",
                                      to_hex16(identity.cluster_id), ", not ", to_hex16(cluster_id),
@@ -326,12 +327,13 @@ Result<std::string> free_name(FileSystem& fs, const std::string& wanted) {
 }
 
 // A directory name may not pass 255 bytes; "@", 16 digits and a number are added to the topic.
-std::string name_of_life(const std::string& topic, std::string_view suffix) {
+std::string incarnation_name(const std::string& topic, std::string_view suffix) {
   return cat(topic.size() + 1 + suffix.size() + 4 <= 255 ? topic : topic.substr(0, 200), "@",
              suffix);
 }
 
-// A free path like `name` in the work directory on the volume of `parent`, which is made if absent.
+// Returns an unused path based on `name` in the work directory on the volume of `parent`. Creates
+// the work directory if it is absent.
 Result<std::string> claim_name(FileSystem& fs, const Disk& disk, WorkKind kind,
                                const std::string& parent, const std::string& name) {
   NARAD_TRY(const std::string where, work_directory(fs, disk.path, kind, parent));
@@ -368,7 +370,7 @@ Result<std::string> move_content(FileSystem& fs, const Disk& disk, WorkKind kind
 Result<std::string> move_topic(FileSystem& fs, const Disk& disk, const std::string& topic,
                                WorkKind kind, std::string_view suffix) {
   const std::string from = topic_path(disk, topic);
-  const std::string name = name_of_life(topic, suffix);
+  const std::string name = incarnation_name(topic, suffix);
   NARAD_TRY(const FileStat directory, fs.stat_link(from));
   NARAD_TRY(const FileStat parent, fs.stat(parent_path(from)));
   if (directory.is_directory && directory.volume != parent.volume) {
@@ -388,12 +390,12 @@ Result<void> remove_deleted(FileSystem& fs, const std::string& path) {
 }
 
 // Removes the entries of the disk's work directories for deletions whose names begin with `prefix`.
-// One that cannot be removed does not keep the others.
+// A failure to remove one entry does not stop the removal of the others.
 Result<void> remove_leftovers(FileSystem& fs, const Disk& disk, std::string_view prefix) {
   NARAD_TRY(const auto places, work_directories(fs, disk.path, WorkKind::deleted));
   const auto remove = [&](const std::string& where, const std::string& name) -> Result<void> {
-    // The attempt may have failed at these: a power cut must not bring back a directory that was
-    // emptied.
+    // The earlier attempt may have failed at these syncs. A power cut must not bring an emptied
+    // directory back to its old path.
     NARAD_TRY(fs.sync_dir(where));
     NARAD_TRY(fs.sync_dir(join_path(disk.path, kTopicsName)));
     return remove_deleted(fs, join_path(where, name));
@@ -414,7 +416,7 @@ Result<void> remove_leftovers(FileSystem& fs, const Disk& disk, std::string_view
 void warn_if_link(FileSystem& fs, LogSink& log, const std::string& path) {
   const auto stat = fs.stat_link(path);
   if (!stat || !stat.value().is_link) return;
-  NARAD_LOG_WARN(log, "a symbolic link is removed; the files that it points to are not",
+  NARAD_LOG_WARN(log, "removing a symbolic link; the files that it points to are kept",
                  {"path", path});
 }
 }  // namespace
@@ -423,14 +425,15 @@ Result<std::string> quarantine_topic(FileSystem& fs, const Disk& disk, const std
   auto incarnation = read_topic_incarnation(fs, topic_path(disk, topic));
   const std::string suffix = incarnation ? to_hex16(incarnation.value().value()) : "unknown";
   NARAD_TRY(std::string to, move_topic(fs, disk, topic, WorkKind::quarantine, suffix));
-  if (!to.empty()) note_quarantine(fs, to, "the metadata does not know this life of the topic");
+  if (!to.empty())
+    note_quarantine(fs, to, "the metastore does not know this incarnation of the topic");
   return to;
 }
 
 Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
                                const std::string& topic, Incarnation incarnation) {
-  const std::string life = to_hex16(incarnation.value());
-  NARAD_TRY(remove_leftovers(fs, disk, name_of_life(topic, life)));
+  const std::string incarnation_text = to_hex16(incarnation.value());
+  NARAD_TRY(remove_leftovers(fs, disk, incarnation_name(topic, incarnation_text)));
   auto present = read_topic_incarnation(fs, topic_path(disk, topic));
   if (!present) {
     if (present.error().code() == Errc::not_found) return ok();
@@ -439,16 +442,19 @@ Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
   if (present.value() != incarnation) return ok();
   const auto quarantined = find_quarantined_in_topic(fs, disk, topic);
   if (!quarantined) {
-    NARAD_LOG_WARN(log, "quarantined copies of a deleted topic go unnamed: they cannot be listed",
+    NARAD_LOG_WARN(log,
+                   "cannot list the quarantined copies of a deleted topic; removing them without "
+                   "logging each one",
                    {"topic", topic}, {"why", quarantined.error()});
   }
   for (const QuarantinedCopy& copy :
        quarantined ? quarantined.value() : std::vector<QuarantinedCopy>()) {
-    NARAD_LOG_WARN(log, "a quarantined copy is removed: its topic was deleted", {"topic", topic},
-                   {"path", copy.path}, {"bytes", copy.bytes}, {"why", copy.why});
+    NARAD_LOG_WARN(log, "a quarantined copy is removed because its topic was deleted",
+                   {"topic", topic}, {"path", copy.path}, {"bytes", copy.bytes}, {"why", copy.why});
   }
   warn_if_link(fs, log, topic_path(disk, topic));
-  NARAD_TRY(const std::string moved, move_topic(fs, disk, topic, WorkKind::deleted, life));
+  NARAD_TRY(const std::string moved,
+            move_topic(fs, disk, topic, WorkKind::deleted, incarnation_text));
   // Proof: the caller saw the deletion of this very incarnation applied, and the directory carried
   // it when it was moved.
   return remove_deleted(fs, moved);
@@ -477,34 +483,37 @@ Result<std::string> quarantine_partition(FileSystem& fs, const Disk& disk, const
 }
 
 namespace {
-// Whether recovery took this file's bytes out of the log, and a record may be among them. Zeros,
-// which a power cut leaves of a write that never arrived, are none.
+// Returns true if recovery took this file's bytes out of the log and they may contain a record. A
+// file of zeros, which a power cut leaves of a write that never reached the disk, contains none.
 bool may_be_salvaged(FileSystem& fs, const std::string& directory, const std::string& name) {
-  constexpr std::uint64_t kLookedAtBytesMax = 16u << 20;
+  constexpr std::uint64_t kScanBytesMax = 16u << 20;
   if (!name.ends_with(seglog::kCutSuffix) && name.find(seglog::kStraySuffix) == name.npos) {
     return false;
   }
-  const auto bytes = read_file(fs, join_path(directory, name), kLookedAtBytesMax);
+  const auto bytes = read_file(fs, join_path(directory, name), kScanBytesMax);
   return !bytes || as_chars(bytes.value()).find_first_not_of('\0') != name.npos;
 }
 
-// The rename comes first: it needs no room, and a crash behind it keeps too much, never too little.
+// Quarantines the partition's directory, then removes the files in `proven` from it. The rename
+// comes first because it needs no free space, and a crash after it keeps too much, never too
+// little.
 Result<void> quarantine_without(FileSystem& fs, LogSink& log, const Disk& disk,
                                 const TopicPartition& tp, const std::vector<std::string>& proven) {
-  NARAD_TRY(
-      const std::string aside,
-      quarantine_partition(fs, disk, tp, "only what recovery had cut off its log is nowhere else"));
-  NARAD_TRY(const FileStat stat, fs.stat_link(aside));
+  NARAD_TRY(const std::string quarantined_path,
+            quarantine_partition(
+                fs, disk, tp, "holds data that recovery cut from the log; no other node has it"));
+  NARAD_TRY(const FileStat stat, fs.stat_link(quarantined_path));
   if (stat.is_link) return ok();  // nothing is removed through a link
-  NARAD_LOG_WARN(log, "a copy is removed, but for what recovery had cut off its log",
-                 {"partition", to_string(tp)}, {"path", aside});
+  NARAD_LOG_WARN(
+      log, "removing a partition copy; the data that recovery cut from its log stays in quarantine",
+      {"partition", to_string(tp)}, {"path", quarantined_path});
   for (const std::string& name : proven) {
-    // `hwm` names the log, without which no frame can be verified.
+    // `hwm` holds the log's identity, which is needed to verify frames.
     if (name == seglog::kHwmName || name == kQuarantineNoteName) continue;
     // Proof: the REQUIRES of delete_partition_data().
-    NARAD_TRY(remove_tree(fs, join_path(aside, name)));
+    NARAD_TRY(remove_tree(fs, join_path(quarantined_path, name)));
   }
-  return fs.sync_dir(aside);
+  return fs.sync_dir(quarantined_path);
 }
 }  // namespace
 
@@ -533,7 +542,7 @@ Result<std::vector<std::string>> list_topic_directories(FileSystem& fs, const Di
   std::vector<std::string> directories;
   for (std::string& name : names) {
     const auto stat = fs.stat(join_path(where, name));
-    // A link to a volume that is not mounted: its partitions answer `data_missing`.
+    // Skips a link to a volume that is not mounted. Its partitions report `data_missing`.
     if (!stat && stat.error().code() != Errc::not_found) return stat.error();
     if (stat && stat.value().is_directory) directories.push_back(std::move(name));
   }
@@ -546,8 +555,8 @@ Result<std::size_t> count_unmarked_topics(FileSystem& fs, const std::vector<Disk
     if (!disk.missing.empty()) continue;
     NARAD_TRY(auto topics, list_topic_directories(fs, disk));
     for (const std::string& topic : topics) {
-      const auto life = read_topic_incarnation(fs, topic_path(disk, topic));
-      if (!life && life.error().code() == Errc::not_found) ++unmarked;
+      const auto marker = read_topic_incarnation(fs, topic_path(disk, topic));
+      if (!marker && marker.error().code() == Errc::not_found) ++unmarked;
     }
   }
   return unmarked;

@@ -1,7 +1,10 @@
 #pragma once
-// The data directory of one node: who may use it (LOCK), whose it is (node.json), which disks
-// belong to it (disk.id on each), and where things lie in it (storage.md, "Data directory").
-// Synchronous: run inside a blocking job, or before the loop starts.
+// The data directory of a node: its lock (LOCK), its identity (node.json), the disks that belong to
+// it (disk.id on each), and the topic and partition directories on those disks. The node owns one
+// DataDir for as long as it runs. Directories are renamed before they are deleted, so a crash never
+// leaves a half-deleted topic or partition in place.
+//
+// All calls block: run them in a blocking job, or before the event loop starts.
 #include <memory>
 #include <string>
 #include <vector>
@@ -18,65 +21,66 @@ class LogSink;
 
 namespace narad::datadir {
 
-// Identity lives here, not in an address.
+// The content of node.json. A node is identified by its data directory, not by its address.
 struct Identity {
   std::string node_id;
   std::uint64_t cluster_id = 0;  // 0: belongs to no cluster yet
-  // The configuration with which this node founded its cluster, or means to (written before the
-  // Raft store): empty if it joined.
+  // The Raft configuration with which this node bootstrapped its cluster, or is about to (it is
+  // written before the Raft store). Empty if the node joined.
   std::vector<raft::Member> bootstrap_members;
-  bool joined = false;  // a cluster of others
+  bool joined = false;  // joined a cluster that other nodes bootstrapped
   UnixMillis created_at{0};
-  std::vector<std::string> disk_ids;  // of every disk this node has ever had, in order of arrival
-  // Of the further disks, those that every start counts on, until an operator gives one up.
+  std::vector<std::string> disk_ids;  // every disk that this node has ever had, oldest first
+  // The additional disks that must be present at every start, until listed in storage.lost_disks.
   std::vector<std::string> expected_disk_ids;
 };
 
+// The cluster that adopt_cluster() records in node.json.
 struct Adoption {
   std::uint64_t cluster_id = 0;
-  bool joined = false;                          // a cluster of others; else this node founds it
-  std::vector<raft::Member> bootstrap_members;  // with this configuration; empty: not known
+  bool joined = false;  // true: joins an existing cluster; false: bootstraps it
+  std::vector<raft::Member> bootstrap_members;  // the initial configuration; empty if unknown
 };
 
 // One directory that holds partitions. `missing` says why it cannot be used; empty if it can.
 struct Disk {
   std::string id;    // 16 hex digits, from disk.id
-  std::string path;  // empty for one that is counted on and in no directory
+  std::string path;  // empty if the disk is expected but was found in no directory
   std::string missing;
 };
 
 struct DataDirOptions {
   std::string data_dir;                // holds LOCK, node.json, ingress/, metastore/ and partitions
-  std::vector<std::string> more_dirs;  // storage.data_dirs: further disks for partitions
-  std::vector<std::string> lost_disks;  // storage.lost_disks: ids that are not counted on any more
-  std::string node_id;                  // configured id; empty: keep or take `default_node_id`
-  std::string default_node_id;          // host name
-  std::string holder;                   // written into LOCK, for whoever finds it taken
-  // An empty metastore is filled by a cluster that this node belongs to, or not at all.
+  std::vector<std::string> more_dirs;  // storage.data_dirs: additional disks for partitions
+  std::vector<std::string> lost_disks;  // storage.lost_disks: ids that are no longer expected
+  std::string node_id;          // configured id; empty: the stored one, or else `default_node_id`
+  std::string default_node_id;  // host name
+  std::string holder;           // written into LOCK, and shown by a process that finds it locked
+  // Accepts an empty metastore beside existing data if other cluster members can fill it again.
   bool may_rejoin = false;
 };
 
 class DataDir {
  public:
-  // Locks the directory, reads or creates node.json and disk.id files, and makes the fixed
+  // Locks the directory, reads or creates node.json and the disk.id files, and creates the fixed
   // subdirectories. Errors: unavailable if another process holds LOCK (the text names it); conflict
   // if node.json names another node id; data_loss if node.json is damaged; invalid_argument if two
-  // directories are one disk. No data is changed on error.
+  // directories are the same disk. No data is changed on error.
   static Result<std::unique_ptr<DataDir>> open(FileSystem& fs, Random& random, UnixMillis now,
                                                const DataDirOptions& options);
 
   const Identity& identity() const { return identity_; }
 
-  // Makes the node belong to a cluster. Durable in node.json when it answers; after a crash
-  // meanwhile it belongs to it or to none. Repeating it changes nothing. Answers the identity for
-  // set_identity(). conflict if it belongs to another cluster. Fit for a job: touches nothing but
-  // the file.
+  // Records in node.json that the node belongs to a cluster, and returns the identity to pass to
+  // set_identity(). The change is atomic, idempotent, and durable on return. Fails with conflict if
+  // the node belongs to another cluster. Touches only the file, so it can run in a blocking job.
   static Result<Identity> adopt_cluster(FileSystem& fs, const std::string& data_dir,
                                         Identity identity, Adoption adoption);
   void set_identity(Identity identity) { identity_ = std::move(identity); }
   const std::vector<Disk>& disks() const { return disks_; }
   std::size_t disks_missing() const;
-  // The disk named by an assignment; an empty id means the first one. Null if unknown.
+  // Returns the disk that an assignment names, or null if unknown. An empty id means the first
+  // disk.
   const Disk* disk(const std::string& id) const;
 
   std::string ingress_path() const { return join_path(root_, kIngressName); }
@@ -90,56 +94,62 @@ class DataDir {
   std::vector<Disk> disks_;
 };
 
-// The id in <directory>/disk.id; not_found if there is none.
+// Returns the id in <directory>/disk.id, or not_found if the file is absent.
 Result<std::string> read_disk_id(FileSystem& fs, const std::string& directory);
 
-// <disk>/topics/<topic>; names are at most 255 characters, which every supported file system takes.
+// Returns <disk>/topics/<topic>. A topic name has at most 255 characters, which every supported
+// file system accepts.
 std::string topic_path(const Disk& disk, const std::string& topic);
 std::string partition_path(const Disk& disk, const TopicPartition& tp);
 
-// The incarnation that a topic directory carries; not_found if the directory or the file is absent.
+// Returns the incarnation in a topic directory's topic.incarnation, or not_found if the directory
+// or the file is absent.
 Result<Incarnation> read_topic_incarnation(FileSystem& fs, const std::string& topic_directory);
 
-// Makes the topic directory of this incarnation if it is absent. conflict if the directory there
-// belongs to another life of the name (quarantine_topic it first).
+// Creates the directory of this incarnation of the topic if it is absent. Fails with conflict if
+// the existing directory belongs to another incarnation; call quarantine_topic() first.
 Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::string& topic,
                                   Incarnation incarnation);
 
-// Renames a topic directory to .quarantine/<topic>@<incarnation>[.N]; answers the new path. Keeps
-// every byte. On another volume it goes to the quarantine there (work_directories.h). The
-// path is empty if the directory is a mount point that holds nothing.
+// Renames a topic directory to .quarantine/<topic>@<incarnation>[.N] and returns the new path. No
+// data is removed. A directory on another volume goes to that volume's quarantine
+// (work_directories.h). Returns an empty path if the directory is an empty mount point.
 Result<std::string> quarantine_topic(FileSystem& fs, const Disk& disk, const std::string& topic);
 
-// Removes the data of a deleted topic: the directory is first renamed into .deleted/, so that a
-// crash half-way is finished by finish_deletes(), an error by calling again. REQUIRES (proof): the
-// deletion of exactly this incarnation has been applied by the metastore, behind a barrier. Leaves
-// a directory of another incarnation alone. Quarantined copies in it go with it; `log` is told of
-// each before (G19).
+// Removes the data of a deleted topic, and leaves a directory of another incarnation alone. The
+// directory is first renamed into .deleted/. After a crash, finish_deletes() completes the removal;
+// after an error, call this again. Quarantined copies inside the directory are removed too, and
+// each is logged first. REQUIRES (proof): the metastore has applied the deletion of exactly this
+// incarnation, as seen after a barrier.
 Result<void> delete_topic_data(FileSystem& fs, LogSink& log, const Disk& disk,
                                const std::string& topic, Incarnation incarnation);
+// Completes the removals that a crash or an error interrupted.
 Result<void> finish_deletes(FileSystem& fs, const Disk& disk);
 
-// The partitions that have a directory under a topic's. Quarantined copies are none.
+// Returns the partitions that have a directory in the topic's directory, without quarantined
+// copies.
 Result<std::vector<PartitionId>> list_partition_directories(FileSystem& fs, const Disk& disk,
                                                             const std::string& topic);
 
-// Renames a partition's directory to <name>.quarantine[.N] beside it; answers the new path. Keeps
-// every byte (QUA-1, G18), and says `why` in it (quarantine_note.h), as quarantine_topic()
-// does.
+// Renames a partition's directory to <name>.quarantine[.N] in the same parent and returns the new
+// path. No data is removed. `why` is stored in the directory (quarantine_note.h).
 Result<std::string> quarantine_partition(FileSystem& fs, const Disk& disk, const TopicPartition& tp,
                                          std::string_view why);
 
-// Removes one partition's directory, by way of .deleted/ as delete_topic_data(). REQUIRES (proof):
-// the caller knows that every record of its log that is still wanted lies at the partition's owner.
-// That proves nothing of what recovery took out of the log (`.cut`, `.stray`), which no move
-// carries: such files stay, with `hwm` alone, as by quarantine_partition(), and `log` is told.
+// Removes one partition's directory, through .deleted/ like delete_topic_data().
+// REQUIRES (proof): the caller knows that the partition's owner has every record of this log that
+// is still needed.
+//
+// That proof does not cover the files that recovery took out of the log (`.cut`, `.stray`), because
+// moves do not copy them. If such files may hold a record, they and `hwm` are quarantined as by
+// quarantine_partition(), and a warning is logged.
 Result<void> delete_partition_data(FileSystem& fs, LogSink& log, const Disk& disk,
                                    const TopicPartition& tp);
 
-// Names under <disk>/topics that are directories.
+// Returns the names of the directories in <disk>/topics.
 Result<std::vector<std::string>> list_topic_directories(FileSystem& fs, const Disk& disk);
-// How many of them do not say which life of the topic they are of: nobody touches those but the
-// sweep of a start (SWP-20). Disks that are missing are passed over.
+// Counts the topic directories that have no topic.incarnation. Only the start-up sweep acts on
+// those. Missing disks are skipped.
 Result<std::size_t> count_unmarked_topics(FileSystem& fs, const std::vector<Disk>& disks);
 
 }  // namespace narad::datadir

@@ -56,7 +56,7 @@ TEST_F(DataDirTest, FirstStart_MakesAnIdentityThatStays) {
     first = dir.value()->identity();
   }
   EXPECT_EQ(first.node_id, "host");
-  EXPECT_EQ(first.cluster_id, 0u) << "it belongs to no cluster before it founds or joins one";
+  EXPECT_EQ(first.cluster_id, 0u) << "it belongs to no cluster before it bootstraps or joins one";
   fs.freeze();
   fs.power_cycle();
   auto again = open(options());
@@ -379,13 +379,13 @@ TEST_F(DataDirTest, TopicOfAnotherLife_IsSetAsideNotRemoved) {
   ASSERT_TRUE(make_topic_directory(fs, disk, "t", Incarnation(1)));
   write(topic_path(disk, "t") + "/kept", "data");
   EXPECT_EQ(make_topic_directory(fs, disk, "t", Incarnation(2)).error().code(), Errc::conflict);
-  // Not that life: nothing happens.
+  // Another incarnation: nothing happens.
   EXPECT_TRUE(delete_topic_data(fs, log, disk, "t", Incarnation(2)));
   EXPECT_TRUE(fs.seen_bytes(topic_path(disk, "t") + "/kept"));
-  auto aside = quarantine_topic(fs, disk, "t");
-  ASSERT_TRUE(aside) << aside.error().text();
-  EXPECT_EQ(aside.value(), "/data/.quarantine/t@0000000000000001");
-  EXPECT_TRUE(fs.seen_bytes(aside.value() + "/kept"));
+  auto quarantined = quarantine_topic(fs, disk, "t");
+  ASSERT_TRUE(quarantined) << quarantined.error().text();
+  EXPECT_EQ(quarantined.value(), "/data/.quarantine/t@0000000000000001");
+  EXPECT_TRUE(fs.seen_bytes(quarantined.value() + "/kept"));
   EXPECT_TRUE(make_topic_directory(fs, disk, "t", Incarnation(2)));
 }
 
@@ -439,14 +439,15 @@ TEST_F(DataDirTest, DeletedTopic_NamesTheQuarantinedCopiesThatGoWithIt) {
     ASSERT_TRUE(quarantine_partition(fs, disk, {topic, PartitionId(3)}, "old"));
   }
   ASSERT_TRUE(delete_topic_data(fs, log, disk, "t", Incarnation(2)));
-  EXPECT_TRUE(log.lines.empty()) << "another life of it: nothing is removed";
+  EXPECT_TRUE(log.lines.empty()) << "another incarnation: nothing is removed";
   const std::string copy = partition_path(disk, {"t", PartitionId(3)}) + ".quarantine";
   ASSERT_TRUE(exists(fs, copy).value());
   ASSERT_TRUE(delete_topic_data(fs, log, disk, "t", Incarnation(1)));
   EXPECT_FALSE(exists(fs, copy).value());
-  EXPECT_EQ(log.lines, std::vector<std::string>{cat(
-                           "warn: a quarantined copy is removed: its topic was deleted; topic=t; ",
-                           "path=", copy, "; bytes=9; why=old")});
+  EXPECT_EQ(log.lines,
+            std::vector<std::string>{
+                cat("warn: a quarantined copy is removed because its topic was deleted; topic=t; ",
+                    "path=", copy, "; bytes=9; why=old")});
 }
 
 }  // namespace

@@ -12,8 +12,8 @@
 namespace narad::datadir {
 namespace {
 
-// Released one at a time, so that a program that keeps filling the disk gets only what is left of
-// one.
+// The reserve is released one piece at a time, so a program that keeps filling the disk can take
+// only the rest of one piece.
 constexpr std::uint64_t kPieces = 32;
 constexpr std::uint64_t kShareOfVolume = 32;
 
@@ -51,7 +51,7 @@ class DiskReserve::ReservedFile final : public File {
     return reserve_.with_reserve(path_, [&] { return file_->allocate(size); });
   }
 
-  // A failed sync is never repeated: its second answer would prove nothing.
+  // A failed sync is never retried: a later success would not prove that the data is durable.
   Result<void> sync() override { return file_->sync(); }
   Result<void> datasync() override { return file_->datasync(); }
   Result<void> write_back() override { return file_->write_back(); }
@@ -133,7 +133,7 @@ Result<DiskReserve::Level> DiskReserve::refill_directory(const std::string& dire
   if (!there) {
     NARAD_TRY(inner_.mkdir(directory));
   }
-  // Nothing here is synced: what a crash loses or cuts short is made again.
+  // No sync is needed: the next refill restores pieces that a crash lost or truncated.
   for (std::uint64_t n = 0; n < kPieces; ++n) {
     const std::string path = join_path(directory, cat(n / 10, n % 10));
     const auto stat = inner_.stat(path);

@@ -5,7 +5,7 @@
 // The reserve is a directory of allocated files on each volume. DiskReserve wraps the node's file
 // system: when a write fails with ENOSPC it deletes one of those files and tries again at once, so
 // that another program has no time to take the space. Message data (WAL and log segments, staged
-// copies) never draws on the reserve. Thread-safe, as every FileSystem; blocking.
+// copies) never draws on the reserve. Thread-safe, like every FileSystem. Calls block.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -16,15 +16,16 @@ namespace narad::datadir {
 
 class DiskReserve final : public FileSystem {
  public:
-  // `disks`: the data directory and the further ones. A volume's reserve is `bytes`, but at most a
-  // thirty-second of its size. `inner` outlives this, and this outlives the files that it opens.
+  // `disks` lists the data directory and the additional disks. A volume's reserve is `bytes`, but
+  // at most 1/32 of its size. `inner` must outlive this object, which must outlive the files that
+  // it opens.
   DiskReserve(FileSystem& inner, std::vector<std::string> disks, std::uint64_t bytes);
 
   struct Level {
     std::uint64_t held = 0;
     std::uint64_t wanted = 0;
   };
-  // Brings the reserves of one disk to their size, as far as that leaves as much again free.
+  // Refills the reserves of one disk, but always leaves as much space free as a full reserve takes.
   // REQUIRES: the node holds the lock of its data directory; one call at a time.
   Result<Level> refill(const std::string& disk);
 
@@ -47,7 +48,7 @@ class DiskReserve final : public FileSystem {
 
  private:
   class ReservedFile;
-  // Repeats `call` for as long as it finds the disk full and some of the reserve can be released.
+  // Repeats `call` while it fails with a full disk and part of the reserve can be released.
   template <class F>
   auto with_reserve(const std::string& path, F call) -> decltype(call());
   bool release_for(const std::string& path);

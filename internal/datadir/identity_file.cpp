@@ -15,7 +15,7 @@ constexpr int kFormatVersion = 1;
 Error damaged(std::string why) { return Error(Errc::data_loss, std::move(why)); }
 
 Result<void> parse_bootstrap_members(const json::value& list, std::vector<raft::Member>& out) {
-  const Error bad(Errc::data_loss, "founding is not a list of replicas");
+  const Error bad(Errc::data_loss, "\"founding\" is not a valid list of replicas");
   if (!list.is_array()) return bad;
   for (const auto& item : list.get_array()) {
     if (!item.is_object()) return bad;
@@ -68,7 +68,7 @@ Result<Identity> decode_identity(ByteView content) {
   identity.node_id = std::string(node_id->get_string());
   if (!cluster_id->get_string().empty()) {
     auto cluster = parse_hex16(std::string_view(cluster_id->get_string()));
-    if (!cluster) return damaged("no cluster_id of 16 hex digits");
+    if (!cluster) return damaged("cluster_id is not 16 hex digits");
     identity.cluster_id = *cluster;
   }
   if (const auto* joined = object.if_contains("joined"); joined != nullptr) {
@@ -98,10 +98,12 @@ Result<Identity> parse_identity(const std::string& path, ByteView content) {
   if (identity) return identity;
   const std::string& why = identity.error().text();
   if (identity.error().code() == Errc::unavailable) {
-    return Error(Errc::unavailable, cat(path, " has ", why, "; this release knows ", kFormatVersion,
-                                        ". Run the release that wrote it. Nothing was changed."));
+    return Error(Errc::unavailable,
+                 cat(path, " has ", why, "; this release supports version ", kFormatVersion,
+                     ". Run the release that wrote it. Nothing was changed."));
   }
-  return damaged(cat(path, " is damaged (", why, "). It names this node and must not be guessed: ",
+  return damaged(cat(path, " is damaged (", why,
+                     "). It identifies this node and cannot be regenerated: ",
                      "restore it from a backup, or start with an empty data directory to join as a "
                      "new node."));
 }

@@ -1,5 +1,6 @@
 #pragma once
-// `node.json`, which says whose a data directory is (storage.md, "Data directory"). Pure.
+// The format of `node.json`, which records the node, cluster and disks that a data directory
+// belongs to. Pure: does no I/O.
 #include <string>
 
 #include "pkg/base/bytes.h"

@@ -1,5 +1,5 @@
-// Any bytes as `node.json`: refused by its name, or read and then written so that it reads the same
-// again.
+// Parses arbitrary bytes as `node.json`. They must be rejected with an error that names the file,
+// or survive a round trip unchanged.
 #include "internal/datadir/data_dir.h"
 #include "internal/datadir/identity_file.h"
 #include "pkg/base/assert.h"

@@ -18,8 +18,8 @@ inline constexpr const char* kAuditName = "audit";
 inline constexpr const char* kDiskIdName = "disk.id";
 inline constexpr const char* kTopicsName = "topics";
 inline constexpr const char* kStagingName = ".moves";
-inline constexpr const char* kQuarantineName =
-    ".quarantine";  // also a suffix of partition directories
+// Also the suffix of a quarantined partition directory.
+inline constexpr const char* kQuarantineName = ".quarantine";
 inline constexpr const char* kDeletedName = ".deleted";
 inline constexpr const char* kReserveName = ".reserve";
 

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view kSuffix = kQuarantineName;
 
-// Names in a directory that may be absent.
+// Lists a directory. An absent directory counts as empty.
 Result<std::vector<std::string>> names_in(FileSystem& fs, const std::string& directory) {
   auto names = fs.list(directory);
   const bool absent =
@@ -22,7 +22,7 @@ Result<std::vector<std::string>> names_in(FileSystem& fs, const std::string& dir
   return names;
 }
 
-// Where the suffix begins; npos if that is no such name.
+// Returns the position of the quarantine suffix, or npos if this is not a quarantine name.
 std::size_t suffix_of(std::string_view name) {
   // A topic may have ".quarantine" in its own name: only what follows the partition counts.
   const std::size_t dash = name.rfind('-');
@@ -33,7 +33,7 @@ std::size_t suffix_of(std::string_view name) {
   return rest.empty() || rest.front() == '.' ? at : name.npos;
 }
 
-// What it is a copy of, by its name.
+// Derives the copy's topic and partition from its directory name.
 void name_copy(QuarantinedCopy& copy, std::string_view name, const std::string& topic) {
   const std::string_view stem = name.substr(0, suffix_of(name));
   if (copy.kind == QuarantineKind::topic) {
@@ -53,21 +53,21 @@ class Finder {
  public:
   explicit Finder(FileSystem& fs) : fs_(fs) {}
 
-  Result<void> look_at(const Disk& disk) {
+  Result<void> scan_disk(const Disk& disk) {
     disk_ = disk.id;
-    NARAD_TRY(look_in_all(disk, WorkKind::quarantine, QuarantineKind::topic));
-    NARAD_TRY(look_in_all(disk, WorkKind::staging, QuarantineKind::staged));
+    NARAD_TRY(scan_work_directories(disk, WorkKind::quarantine, QuarantineKind::topic));
+    NARAD_TRY(scan_work_directories(disk, WorkKind::staging, QuarantineKind::staged));
     const std::string topics = join_path(disk.path, kTopicsName);
     NARAD_TRY(auto names, names_in(fs_, topics));
     for (const std::string& topic : names) {
       if (is_volume_entry(topic)) continue;
-      NARAD_TRY(look_in(join_path(topics, topic), QuarantineKind::partition, topic));
+      NARAD_TRY(scan_directory(join_path(topics, topic), QuarantineKind::partition, topic));
     }
     return ok();
   }
-  Result<void> look_at_topic(const Disk& disk, const std::string& topic) {
+  Result<void> scan_topic(const Disk& disk, const std::string& topic) {
     disk_ = disk.id;
-    return look_in(topic_path(disk, topic), QuarantineKind::partition, topic);
+    return scan_directory(topic_path(disk, topic), QuarantineKind::partition, topic);
   }
   std::vector<QuarantinedCopy> take() {
     std::sort(found_.begin(), found_.end(),
@@ -76,15 +76,15 @@ class Finder {
   }
 
  private:
-  Result<void> look_in_all(const Disk& disk, WorkKind where, QuarantineKind kind) {
+  Result<void> scan_work_directories(const Disk& disk, WorkKind where, QuarantineKind kind) {
     NARAD_TRY(const auto directories, work_directories(fs_, disk.path, where));
     for (const std::string& directory : directories) {
-      NARAD_TRY(look_in(directory, kind));
+      NARAD_TRY(scan_directory(directory, kind));
     }
     return ok();
   }
-  Result<void> look_in(const std::string& directory, QuarantineKind kind,
-                       const std::string& topic = {}) {
+  Result<void> scan_directory(const std::string& directory, QuarantineKind kind,
+                              const std::string& topic = {}) {
     NARAD_TRY(auto names, names_in(fs_, directory));
     for (const std::string& name : names) {
       if (kind != QuarantineKind::topic && !is_quarantine_name(name)) continue;
@@ -93,7 +93,7 @@ class Finder {
       copy.disk = disk_;
       copy.path = join_path(directory, name);
       auto bytes = tree_bytes(fs_, copy.path);
-      // An operator may take one away while it is looked at.
+      // An operator may remove a copy during the scan.
       if (!bytes && bytes.error().code() == Errc::not_found) continue;
       if (!bytes) return bytes.error();
       copy.bytes = bytes.value();
@@ -120,7 +120,7 @@ Result<std::vector<QuarantinedCopy>> find_quarantined(FileSystem& fs,
   Finder finder(fs);
   for (const Disk& disk : disks) {
     if (!disk.missing.empty()) continue;
-    NARAD_TRY(finder.look_at(disk));
+    NARAD_TRY(finder.scan_disk(disk));
   }
   return finder.take();
 }
@@ -128,7 +128,7 @@ Result<std::vector<QuarantinedCopy>> find_quarantined(FileSystem& fs,
 Result<std::vector<QuarantinedCopy>> find_quarantined_in_topic(FileSystem& fs, const Disk& disk,
                                                                const std::string& topic) {
   Finder finder(fs);
-  NARAD_TRY(finder.look_at_topic(disk, topic));
+  NARAD_TRY(finder.scan_topic(disk, topic));
   return finder.take();
 }
 

@@ -1,8 +1,8 @@
 #pragma once
-// What this node keeps aside instead of deleting it (QUA-7, QUA-8): topic directories in
-// <disk>/.quarantine, partition copies beside their path, and staged copies in <disk>/.moves.
-// Nothing here is ever removed by the broker, but what is in the directory of a topic that somebody
-// deletes (G19).
+// Lists the copies that this node has quarantined instead of deleting them: topic directories in
+// <disk>/.quarantine, partition copies beside their normal path, and staged copies in
+// <disk>/.moves. The broker never removes a quarantined copy, unless it is inside the directory of
+// a topic that is deleted.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,18 +13,20 @@
 
 namespace narad::datadir {
 
-// In the order of their paths. Disks that are missing are passed over. Blocks: call from a job.
+// Returns all quarantined copies, sorted by path. Skips missing disks. Blocking: call it from a
+// job.
 Result<std::vector<QuarantinedCopy>> find_quarantined(FileSystem& fs,
                                                       const std::vector<Disk>& disks);
 
-// Of these, the copies that lie in the directory of a topic, and go with it when it is deleted.
+// Returns the copies inside a topic's directory, which are removed if the topic is deleted.
 Result<std::vector<QuarantinedCopy>> find_quarantined_in_topic(FileSystem& fs, const Disk& disk,
                                                                const std::string& topic);
 
-// The same as the first in a job, as much of it as one answer takes.
+// Runs find_quarantined() in a blocking job and returns as many copies as fit in one response.
 Task<Result<wire::QuarantinedCopies>> list_quarantined(Env& env, std::vector<Disk> disks);
 
-// "00003.quarantine", "orders-3.quarantine.2": a name that quarantine_partition() or a move gives.
+// Returns true for a name that quarantine_partition() or a move gives to a quarantined copy, such
+// as "00003.quarantine" or "orders-3.quarantine.2".
 bool is_quarantine_name(std::string_view name);
 
 }  // namespace narad::datadir

@@ -1,6 +1,6 @@
 #pragma once
-// The word that stands in a copy that was set aside: why. When the file was written is since when.
-// Blocks: call from a job.
+// A small file in a quarantined directory that records why it was quarantined. The file's
+// modification time records when. Blocking: call these functions from a job.
 #include <string>
 #include <string_view>
 
@@ -10,8 +10,8 @@ namespace narad::datadir {
 
 inline constexpr std::string_view kQuarantineNoteName = "quarantined";
 
-// Leaves it in a directory that has just been set aside. A copy in which it cannot be written is as
-// good a copy, and is shown without it.
+// Writes the note into a directory that has just been quarantined. Errors are ignored: the copy is
+// then listed without a reason.
 void note_quarantine(FileSystem& fs, const std::string& directory, std::string_view why);
 
 struct QuarantineNote {

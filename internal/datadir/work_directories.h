@@ -1,6 +1,6 @@
 #pragma once
-// The directories into which, or out of which, topics and partitions are renamed: for staging,
-// quarantine and deletion. Blocking; call from a job.
+// Locates the work directories for staging, quarantine and deletion, which topic and partition
+// directories are renamed into or out of. Blocking: call these functions from a job.
 //
 // They normally lie at the top of a disk, as `.moves`, `.quarantine` and `.deleted`. A rename
 // cannot cross volumes, though, and an operator may have mounted or linked in `topics/` or the
@@ -16,12 +16,12 @@ namespace narad::datadir {
 
 enum class WorkKind : std::uint8_t { staging, quarantine, deleted, reserve };
 
-// The work directory on the volume of `parent`, which is `<disk>/topics` or a topic's directory,
-// present or to come. It may not exist yet.
+// Returns the work directory on the volume of `parent`, which is `<disk>/topics` or a topic's
+// directory. Neither `parent` nor the result needs to exist yet.
 Result<std::string> work_directory(FileSystem& fs, const std::string& disk, WorkKind kind,
                                    const std::string& parent);
 
-// Every path at which the disk may have a work directory of that kind.
+// Returns every path at which the disk may have a work directory of that kind.
 Result<std::vector<std::string>> work_directories(FileSystem& fs, const std::string& disk,
                                                   WorkKind kind);
 
