@@ -12,7 +12,7 @@
 namespace narad::storage {
 namespace {
 
-constexpr std::string_view kFirstWord = "clock";
+constexpr std::string_view kFilePrefix = "clock";
 constexpr std::uint64_t kBytesMax = 256;
 constexpr std::int64_t kMillisMax = 9'000'000'000'000;  // fits in Nanos
 constexpr Nanos kWriteEvery = std::chrono::seconds(55);
@@ -24,13 +24,13 @@ std::string date(Nanos wall) { return format_rfc3339(UnixMillis(millis(wall))); 
 
 // clock RIGHT SEEN DOUBTED MISDATED_UNTIL MISDATED_BY, in milliseconds
 std::string to_text(const Memory& m) {
-  return cat(kFirstWord, ' ', millis(m.right), ' ', millis(m.seen), ' ', millis(m.doubted), ' ',
+  return cat(kFilePrefix, ' ', millis(m.right), ' ', millis(m.seen), ' ', millis(m.doubted), ' ',
              millis(m.misdated.until), ' ', millis(m.misdated.by), '\n');
 }
 
 std::optional<Memory> parse(std::string_view text) {
-  if (!text.starts_with(kFirstWord) || !text.ends_with('\n')) return std::nullopt;
-  text.remove_prefix(kFirstWord.size());
+  if (!text.starts_with(kFilePrefix) || !text.ends_with('\n')) return std::nullopt;
+  text.remove_prefix(kFilePrefix.size());
   text.remove_suffix(1);
   std::array<Nanos, 5> numbers{};
   for (Nanos& number : numbers) {
@@ -66,11 +66,10 @@ Task<void> ClockWatch::start(bool has_topics) {
     clock_.believe(now());
   }
   if (!clock_.right(Nanos(0))) {
-    told_ = true;
+    warned_ = true;
     NARAD_LOG_WARN(env_.log,
-                   "nothing says whether the wall clock is right: nothing expires on this node "
-                   "until other members say so or it has run for a day; see that NTP sets the "
-                   "clock",
+                   "cannot verify the wall clock: nothing expires on this node until other members "
+                   "confirm the time or the node has run for a day; check that NTP sets the clock",
                    {"clock", date(now().wall)});
   }
   (void)trusted();
@@ -86,26 +85,26 @@ bool ClockWatch::trusted() {
   }
   const TrustedClock::Reading reading = now();
   const std::optional<Nanos> right = clock_.right(reading.steady);
-  const bool trusted = clock_.look(reading, alone);
-  if (trusted && told_) {
-    told_ = false;
-    NARAD_LOG_WARN(env_.log, "the wall clock counts as right again: what is too old by it expires",
+  const bool trusted = clock_.check(reading, alone);
+  if (trusted && warned_) {
+    warned_ = false;
+    NARAD_LOG_WARN(env_.log, "the wall clock is trusted again: expiry resumes",
                    {"clock", date(reading.wall)});
-  } else if (!trusted && right && !told_ && (alone || last_heard_ || !clock_.vouches(reading))) {
-    // Not at every start, before the others had time to speak.
-    told_ = true;
+  } else if (!trusted && right && !warned_ && (alone || last_heard_ || !clock_.vouches(reading))) {
+    // The condition avoids a warning at every start, before the leader has responded.
+    warned_ = true;
     NARAD_LOG_WARN(
         env_.log,
-        "the wall clock is not what it should be: nothing expires on this node until it "
-        "is; see that NTP sets the clock",
+        "the wall clock differs from the expected time: nothing expires on this node until they "
+        "agree; check that NTP sets the clock",
         {"clock", date(reading.wall)}, {"expected", date(*right)},
-        {"by", alone ? "what this node knew before; after a day it takes the clock as it is"
+        {"by", alone ? "this node's last known time; after a day the node accepts the wall clock"
                      : "the clocks of most members"});
   }
   return trusted;
 }
 
-UnixMillis ClockWatch::told_to_others() {
+UnixMillis ClockWatch::reported_time() {
   (void)trusted();
   const TrustedClock::Reading reading = now();
   return UnixMillis(clock_.vouches(reading) ? millis(reading.wall) : 0);
@@ -129,10 +128,10 @@ Task<void> ClockWatch::remember() {
     written_at_ = reading.steady;
     written_misdated_ = memory.misdated;
   } else if (trouble != trouble_) {
-    NARAD_LOG_WARN(env_.log,
-                   "what time it is cannot be written down: after a restart nothing may expire on "
-                   "this node for a day",
-                   {"file", path_}, {"error", trouble});
+    NARAD_LOG_WARN(
+        env_.log,
+        "cannot write the clock file: after a restart, expiry on this node may be delayed by a day",
+        {"file", path_}, {"error", trouble});
   }
   trouble_ = trouble;
 }

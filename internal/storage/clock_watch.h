@@ -1,6 +1,7 @@
 #pragma once
-// Asks TrustedClock about the clocks of this node: brings it what the leader said and what an
-// earlier life wrote down, and tells people when its answer changes. Lives on the node's loop.
+// Connects TrustedClock to this node. It feeds in the leader's time and the state that the previous
+// process saved in the `clock` file, saves that state again, and logs when the wall clock loses or
+// regains trust. Owned by the node; runs on its event loop.
 //
 //   ClockWatch clock(env, data_dir, alone, heard);
 //   co_await clock.start(has_topics);
@@ -17,26 +18,26 @@ namespace narad::storage {
 
 class ClockWatch {
  public:
-  // The cluster's time, from the leader's answer to a heartbeat.
+  // The cluster's time, from the leader's response to a heartbeat.
   struct LeaderTime {
     Nanos sent_boot{0};  // Clock::boot() just before the heartbeat was sent
     UnixMillis wall{0};  // the time according to most members' clocks; 0 if unknown
   };
   using Answer = std::optional<LeaderTime>;
-  // `alone`: this node has no other members beside it. `heard`: the last answer of the leader.
+  // `alone` returns true if this node is the only member. `heard` returns the latest leader time.
   ClockWatch(Env& env, const std::string& data_dir, std::function<bool()> alone,
              std::function<Answer()> heard);
 
-  // `has_topics`: something is on the disks that could expire.
+  // Loads the `clock` file. `has_topics` is true if the disks hold data that could expire.
   Task<void> start(bool has_topics);
-  // Looks at the clocks.
+  // Checks the clocks. Returns true if the wall clock may be used to expire data.
   bool trusted();
-  // What the others may be told that the wall clock shows; 0: nothing.
-  UnixMillis told_to_others();
+  // Returns the wall time to report to other members, or 0 if this node cannot vouch for it.
+  UnixMillis reported_time();
   const TrustedClock::Misdated& misdated() const { return clock_.misdated(); }
-  // Nothing is kept for longer than `longest`: see TrustedClock::forget.
+  // `longest` is the longest retention of any topic. See TrustedClock::forget().
   void forget(Nanos longest);
-  // Writes down what the next life has to know; at most once a minute, unless it matters at once.
+  // Saves the state for the next process: about once a minute, or at once if misdated() changed.
   Task<void> remember();
 
  private:
@@ -50,8 +51,8 @@ class ClockWatch {
   std::optional<Nanos> last_heard_;
   std::optional<Nanos> written_at_;
   TrustedClock::Misdated written_misdated_;
-  std::string trouble_;
-  bool told_ = false;  // that it is in doubt
+  std::string trouble_;  // the error of the last write; empty if it succeeded
+  bool warned_ = false;  // the loss of trust has been logged
 };
 
 }  // namespace narad::storage

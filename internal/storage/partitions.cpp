@@ -12,18 +12,20 @@
 namespace narad::storage {
 namespace {
 
-// What the system says about a file is not about the client: EACCES is no 403, and ENOENT no 404.
-Error blame_disk(const Error& error) {
+// Maps an OS error to unavailable. It is not the client's fault: EACCES must not become 403, nor
+// ENOENT 404.
+Error as_unavailable(const Error& error) {
   if (error.os_errno() == 0) return error;
   return Error(Errc::unavailable, error.text(), error.os_errno());
 }
 
-// Why a topic's directory is not used. If it does not say whose it is, an operator may know.
-Error of_unknown_life(const Error& why, Incarnation expected) {
+// Adds repair advice to an error about a topic directory whose incarnation is unknown.
+Error unknown_incarnation_error(const Error& why, Incarnation expected) {
   if (why.os_errno() != 0) return why;
-  return Error(Errc::unavailable,
-               cat(why.text(), "; if the directory is of the present topic of that name, write ",
-                   to_hex16(expected.value()), " into its topic.incarnation"));
+  return Error(
+      Errc::unavailable,
+      cat(why.text(), "; if the directory belongs to the current topic of that name, write ",
+          to_hex16(expected.value()), " into its topic.incarnation"));
 }
 
 }  // namespace
@@ -64,16 +66,17 @@ Partitions::~Partitions() = default;
 std::shared_ptr<Partitions::TopicSlot> Partitions::topic_slot(const std::string& topic) {
   if (const auto at = topics_.find(topic); at != topics_.end()) return at->second;
   forget_topics();
-  auto tell = [listener = wake_listener_, topic](std::uint64_t records) {
+  auto notify = [listener = wake_listener_, topic](std::uint64_t records) {
     if (*listener) (*listener)(topic, records);
   };
-  auto slot = std::make_shared<TopicSlot>(env_, std::move(tell));
+  auto slot = std::make_shared<TopicSlot>(env_, std::move(notify));
   topics_.emplace(topic, slot);
   return slot;
 }
 
-// Whoever works on a topic or waits for its messages holds a share of its slot, or is noted in it:
-// of the others nothing is lost. Keeps their number within twice of what was in use.
+// Drops unused topic slots, keeping their number within twice the number in use. A task that works
+// on a topic or waits for its messages holds a reference to the slot or is registered in it, so no
+// state is lost.
 void Partitions::forget_topics() {
   if (topics_.size() < forget_at_) return;
   std::erase_if(topics_, [](const auto& item) {
@@ -113,12 +116,12 @@ bool Partitions::still_here(const OpenPartition& partition) const {
          row->owner_disk == partition.disk;
 }
 
-// Not of a topic that was deleted: that is closed when it is removed.
+// Returns false for a partition of a deleted topic, which is closed when the topic is removed.
 bool Partitions::has_moved(const OpenPartition& partition) const {
   const auto view = metastore_.view();
   const Assignment* row = view->assignment(partition.id.topic, partition.id.partition);
-  const bool lives = row != nullptr && row->incarnation == partition.incarnation;
-  return lives && !still_here(partition);
+  const bool same_incarnation = row != nullptr && row->incarnation == partition.incarnation;
+  return same_incarnation && !still_here(partition);
 }
 
 std::vector<std::shared_ptr<OpenPartition>> Partitions::open_now() const {
@@ -157,17 +160,18 @@ Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, O
     co_return Pin(it->second, env_.clock);
   }
   NARAD_CO_TRY(Assignment row, check(id, incarnation));
-  // Its first use is an entry: without a leader it would hold the topic's lock until it gives up.
+  // First use needs a metastore entry. Without a leader, fail early instead of timing out.
   if (!row.used && purpose == OpenFor::commit && metastore_.leader().node.empty()) {
-    co_return Error(Errc::unavailable, cat("partition ", to_string(id),
-                                           " was never used, and nobody leads the metadata now"));
+    co_return Error(Errc::unavailable,
+                    cat("partition ", to_string(id),
+                        " cannot be used for the first time: the metastore has no leader"));
   }
   const bool has_files = row.used || purpose == OpenFor::commit;
-  if (has_files && !open_.contains(id) && !co_await make_room(1)) {
+  if (has_files && !open_.contains(id) && !co_await close_idle_to_fit(1)) {
     co_return Error(Errc::unavailable,
                     cat("partition ", to_string(id), " cannot be opened: ", open_count(),
-                        " busy partitions use up the file descriptors of this node. Raise its "
-                        "limit (ulimit -n)"));
+                        " busy partitions use up the file descriptors of this node. Raise the open "
+                        "file limit (ulimit -n)"));
   }
   Task<Result<Pin>> opening = open_now_or_wait(std::move(id), incarnation, purpose);
   co_return co_await shield_.run("open partition", std::move(opening));
@@ -178,7 +182,7 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
   auto slot = topic_slot(id.topic);
   auto guard = co_await slot->lock.lock();
   for (;;) {
-    // Somebody else may have opened it, or deleted the topic, while we waited.
+    // Another task may have opened it, or deleted the topic, while we waited.
     NARAD_CO_TRY(const Assignment row, check(id, incarnation));
     if (!row.used && purpose == OpenFor::read) {
       co_return Error(Errc::not_found, cat("partition ", to_string(id), " was never used"));
@@ -189,11 +193,11 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
     co_await marked_.wait();
     guard = co_await slot->lock.lock();
   }
-  co_await close_lives(id.topic, [&](Incarnation life) { return life != incarnation; });
+  co_await close_incarnations(id.topic, [&](Incarnation stored) { return stored != incarnation; });
   if (auto it = open_.find(id); it != open_.end()) {
     const auto there = it->second;
     if (still_here(*there)) co_return Pin(there, env_.clock);
-    // Of an earlier ownership: it went away, and perhaps came back to another disk.
+    // Opened under an earlier ownership: it moved away, and may have come back to another disk.
     open_.erase(it);
     co_await close(there);
   }
@@ -203,7 +207,7 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
   --opening_;
   missing_.erase(id);
   if (!files && row.used && wire::is_data_missing(files.error())) missing_.emplace(id, row);
-  if (!files) co_return blame_disk(files.error());
+  if (!files) co_return as_unavailable(files.error());
   auto opened = std::move(files).value();
   if (!row.used) {
     co_return co_await begin_use(std::move(opened), row, std::move(slot), std::move(guard));
@@ -223,9 +227,9 @@ Result<void> Partitions::check_opened(const OpenPartition& opened) const {
   return Error(Errc::unavailable, cat("partition ", to_string(opened.id), " has just been moved"));
 }
 
-// The empty log is durable, and no frame is in it. From this entry on an absent directory means
-// lost data, never a partition to be created. Nobody may know for seconds whether it was applied:
-// others open and close partitions of the topic meanwhile, this one too.
+// At this point the empty log is durable and has no frames. Once the entry is applied, an absent
+// directory means lost data, never a partition to create. The outcome may stay unknown for seconds,
+// so other tasks can open and close partitions of the topic meanwhile, including this one.
 Task<Result<Pin>> Partitions::begin_use(std::shared_ptr<OpenPartition> opened, Assignment row,
                                         std::shared_ptr<TopicSlot> slot, Mutex::Guard guard) {
   const TopicPartition id = opened->id;
@@ -237,8 +241,9 @@ Task<Result<Pin>> Partitions::begin_use(std::shared_ptr<OpenPartition> opened, A
   guard = co_await slot->lock.lock();
   opened->being_marked = false;
   marked_.notify_all();
-  if (find_open(id) != opened) {  // and whoever took it out has closed it
-    co_return Error(Errc::unavailable, cat("partition ", to_string(id), " was closed meanwhile"));
+  if (find_open(id) != opened) {  // the task that removed it has also closed it
+    co_return Error(Errc::unavailable,
+                    cat("partition ", to_string(id), " was closed while it was being opened"));
   }
   if (used) used = check_opened(*opened);
   if (used) co_return std::move(pin);
@@ -263,8 +268,9 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     TopicPartition id, Assignment row, std::shared_ptr<TopicSlot> slot) {
   const datadir::Disk* disk = data_.disk(row.owner_disk);
   if (disk == nullptr) {
-    co_return wire::data_missing(cat("partition ", to_string(id), " lies on disk ", row.owner_disk,
-                                     ", which its owner ", options_.node_id, " does not have"));
+    co_return wire::data_missing(cat("partition ", to_string(id), " is stored on disk ",
+                                     row.owner_disk, ", which its owner ", options_.node_id,
+                                     " does not have"));
   }
   if (const std::string why = why_unusable(*disk); !why.empty()) co_return wire::data_missing(why);
   auto opened = std::make_shared<OpenPartition>();
@@ -280,36 +286,36 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
                   used = row.used, directory = opened->directory,
                   caught_up = metastore_.caught_up(),
                   view = metastore_.view()]() -> Result<std::string> {
-    // Another life of the name left its directory: its removal failed, or has yet to come.
-    std::string aside;
-    const auto life = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, id.topic));
-    if (life && life.value() != incarnation) {
-      if (!caught_up && !view->was_deleted(id.topic, life.value())) {
-        return Error(Errc::unavailable,
-                     cat("the directory of topic ", id.topic,
-                         " may be of a later life than this node has heard of yet"));
+    // Another incarnation may have left its directory, if its removal failed or is still pending.
+    std::string quarantined;
+    const auto stored = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, id.topic));
+    if (stored && stored.value() != incarnation) {
+      if (!caught_up && !view->was_deleted(id.topic, stored.value())) {
+        return Error(Errc::unavailable, cat("the directory of topic ", id.topic,
+                                            " may belong to a newer incarnation; this node has not "
+                                            "caught up with the metadata yet"));
       }
-      NARAD_TRY(aside, clear_incarnation(fs, log, disk, id.topic, life.value(), *view));
-    } else if (!life && life.error().code() != Errc::not_found) {
-      return of_unknown_life(life.error(), incarnation);
+      NARAD_TRY(quarantined, clear_incarnation(fs, log, disk, id.topic, stored.value(), *view));
+    } else if (!stored && stored.error().code() != Errc::not_found) {
+      return unknown_incarnation_error(stored.error(), incarnation);
     }
     NARAD_TRY(bool there, exists(fs, directory));
     if (used && !there) {
       return wire::data_missing(cat(directory,
-                                    " of a used partition is gone. "
-                                    "Bring the disk back, or restore it from a backup."));
+                                    " is missing, but the partition has been used. Reattach the "
+                                    "disk, or restore the directory from a backup."));
     }
     if (auto made = datadir::make_topic_directory(fs, disk, id.topic, incarnation); !made) {
-      return of_unknown_life(made.error(), incarnation);
+      return unknown_incarnation_error(made.error(), incarnation);
     }
     NARAD_TRY(make_directories(fs, directory));
-    return aside;
+    return quarantined;
   };
-  NARAD_CO_TRY(std::string aside,
+  NARAD_CO_TRY(std::string quarantined,
                co_await blocking(env_, "partition directory", std::move(prepare)));
-  if (!aside.empty()) {
-    NARAD_LOG_WARN(env_.log, "directory of an earlier life of the topic set aside",
-                   {"topic", id.topic}, {"path", aside});
+  if (!quarantined.empty()) {
+    NARAD_LOG_WARN(env_.log, "quarantined the directory of an earlier incarnation of the topic",
+                   {"topic", id.topic}, {"path", quarantined});
   }
 
   auto acked = [&fs = env_.fs, directory = opened->directory, identity = row.incarnation.value()] {
@@ -359,14 +365,15 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
 Task<void> Partitions::close(std::shared_ptr<OpenPartition> partition) {
   // Delivery first: it reads the log until it is closed.
   if (auto closed = co_await partition->delivery->close(); !closed) {
-    NARAD_LOG_WARN(env_.log, "consumer state not stored; what was acked last is delivered again",
+    NARAD_LOG_WARN(env_.log,
+                   "cannot save consumer state; recently acked messages will be delivered again",
                    {"partition", to_string(partition->id)}, {"error", closed.error()});
   }
   co_await partition->log->close();
 }
 
-Task<void> Partitions::close_lives(const std::string& topic,
-                                   const std::function<bool(Incarnation)>& which) {
+Task<void> Partitions::close_incarnations(const std::string& topic,
+                                          const std::function<bool(Incarnation)>& which) {
   std::vector<std::shared_ptr<OpenPartition>> doomed;
   for (const auto& [id, partition] : open_) {
     if (id.topic == topic && which(partition->incarnation)) doomed.push_back(partition);
@@ -385,14 +392,14 @@ Task<Result<void>> Partitions::remove_topic(std::string topic, Incarnation incar
 Task<Result<void>> Partitions::remove_whole_topic(std::string topic, Incarnation incarnation) {
   auto slot = topic_slot(topic);
   auto guard = co_await slot->lock.lock();
-  co_await close_lives(topic, [&](Incarnation life) { return life == incarnation; });
+  co_await close_incarnations(topic, [&](Incarnation stored) { return stored == incarnation; });
   slot->waiters->wake_all(false);
   std::erase_if(missing_, [&](const auto& item) { return item.second.incarnation == incarnation; });
   auto remove = [&fs = env_.fs, &log = env_.log, disks = data_.disks(), topic,
                  incarnation]() -> Result<void> {
-    Result<void> all = ok();  // a disk that fails does not keep the others full
+    Result<void> all = ok();  // a failure on one disk does not stop the others
     for (const datadir::Disk& disk : disks) {
-      if (!disk.missing.empty()) continue;  // doubt keeps data: found again when the disk is back
+      if (!disk.missing.empty()) continue;  // its data is found again when the disk is back
       // Proof: our REQUIRES; delete_topic_data checks that the directory is of this incarnation.
       auto removed = datadir::delete_topic_data(fs, log, disk, topic, incarnation);
       if (all) all = std::move(removed);
@@ -428,35 +435,35 @@ Task<Result<std::string>> Partitions::work_closed(TopicPartition id, Check may, 
 
 namespace {
 
-// A partition with messages lives in a directory of its topic's life, which was made before the
-// first of them: whatever the file there says.
-bool lives_there(const metastore::TopicRow& row, const std::string& node,
-                 const datadir::Disk& disk) {
+// Returns true if a used partition of the topic is on this disk. The topic's directory was created
+// before the first message, so it belongs to the current incarnation whatever topic.incarnation
+// says.
+bool has_used_partition(const metastore::TopicRow& row, const std::string& node,
+                        const datadir::Disk& disk) {
   return std::any_of(row.assignments.begin(), row.assignments.end(), [&](const Assignment& a) {
     return a.used && a.owner_node == node && (a.owner_disk.empty() || a.owner_disk == disk.id);
   });
 }
 
-Error damaged_life(const datadir::Disk& disk, const metastore::TopicRow& row) {
+Error damaged_incarnation_error(const datadir::Disk& disk, const metastore::TopicRow& row) {
   const std::string file =
       join_path(datadir::topic_path(disk, row.topic.name), datadir::kIncarnationName);
-  return Error(
-      Errc::data_loss,
-      cat(file,
-          " is missing or damaged, and partitions with messages live beside it. If "
-          "nobody has replaced that directory, write ",
-          to_hex16(row.topic.incarnation.value()), " into the file and start the node again"));
+  return Error(Errc::data_loss,
+               cat(file,
+                   " is missing or damaged, and the directory holds partitions with messages. If "
+                   "the directory has not been replaced, write ",
+                   to_hex16(row.topic.incarnation.value()), " into the file and restart the node"));
 }
 
 }  // namespace
 
 Result<std::string> clear_incarnation(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
-                                      const std::string& topic, std::optional<Incarnation> life,
+                                      const std::string& topic, std::optional<Incarnation> stored,
                                       const metastore::State& view) {
-  if (life && view.was_deleted(topic, *life)) {
-    // Proof: the applied state holds the deletion of this very incarnation; a crash or a bad disk
-    // kept it from being carried out, or its turn has yet to come.
-    NARAD_TRY(datadir::delete_topic_data(fs, log, disk, topic, *life));
+  if (stored && view.was_deleted(topic, *stored)) {
+    // Proof: the applied state holds the deletion of exactly this incarnation. The removal is still
+    // pending, or a crash or disk error interrupted it.
+    NARAD_TRY(datadir::delete_topic_data(fs, log, disk, topic, *stored));
     return std::string();
   }
   return datadir::quarantine_topic(fs, disk, topic);
@@ -468,14 +475,15 @@ Task<Result<std::string>> Partitions::sweep_directory(const datadir::Disk& disk,
   auto guard = co_await slot->lock.lock();  // neither made, opened nor removed meanwhile
   auto job = [&fs = env_.fs, &log = env_.log, disk, topic, self = options_.node_id,
               view = metastore_.view()]() -> Result<std::string> {
-    const auto life = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
-    if (!life && life.error().code() != Errc::not_found) return life.error();
+    const auto stored = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
+    if (!stored && stored.error().code() != Errc::not_found) return stored.error();
     const auto* row = view->topics.find(topic);
-    if (life && row != nullptr && life.value() == row->topic.incarnation) return std::string();
-    if (row != nullptr && lives_there(*row, self, disk)) return damaged_life(disk, *row);
+    if (stored && row != nullptr && stored.value() == row->topic.incarnation) return std::string();
+    if (row != nullptr && has_used_partition(*row, self, disk))
+      return damaged_incarnation_error(disk, *row);
     NARAD_TRY(bool there, exists(fs, datadir::topic_path(disk, topic)));
     if (!there) return std::string();
-    const auto known = life ? std::optional(life.value()) : std::nullopt;
+    const auto known = stored ? std::optional(stored.value()) : std::nullopt;
     return clear_incarnation(fs, log, disk, topic, known, *view);
   };
   co_return co_await blocking(env_, "topic directory", std::move(job));
@@ -497,11 +505,12 @@ Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
       if (!assignment.used || assignment.owner_node != options_.node_id) continue;
       const TopicPartition id{row->topic.name, PartitionId(p)};
       const std::int64_t retention_ms = row->topic.retention_ms;
-      // What was written before the clock was put right is old enough by now whatever its time is.
+      // Once a full retention period has passed since the clock was corrected, every misdated file
+      // has expired.
       const bool outlived = since_right > std::chrono::milliseconds(retention_ms);
-      const UnixMillis judged = outlived ? now : UnixMillis(now.value() - off.count());
+      const UnixMillis effective_now = outlived ? now : UnixMillis(now.value() - off.count());
       const Nanos began = env_.clock.mono();
-      auto outcome = co_await retain(id, assignment, retention_ms, judged, trusted);
+      auto outcome = co_await retain(id, assignment, retention_ms, effective_now, trusted);
       if (outcome && options_.retained) {
         options_.retained(id, outcome.value(), env_.clock.mono() - began);
       }
@@ -523,7 +532,7 @@ Task<Result<seglog::RetentionOutcome>> Partitions::retain(TopicPartition id, Ass
   auto guard = co_await slot->lock.lock();  // neither opened, closed nor removed meanwhile
   if (!check(id, row.incarnation)) co_return seglog::RetentionOutcome{};
   if (auto it = open_.find(id); it != open_.end()) {
-    auto partition = it->second;  // not pinned: retention is no use that keeps it from being idle
+    auto partition = it->second;  // not pinned: retention does not count as use
     co_return co_await partition->log->apply_retention(now, retention_ms, trusted);
   }
   const datadir::Disk* disk = data_.disk(row.owner_disk);
@@ -554,7 +563,7 @@ Task<bool> Partitions::close_if_idle(std::shared_ptr<OpenPartition> partition, N
   auto slot = topic_slot(partition->id.topic);
   auto guard = co_await slot->lock.lock();
   if (!is_idle(*partition, unused_for)) co_return false;
-  open_.erase(partition->id);  // nobody finds it any more; opening it again waits for the lock
+  open_.erase(partition->id);  // a new open() now waits for the lock
   co_await close(partition);
   co_return true;
 }
@@ -566,7 +575,7 @@ Task<bool> Partitions::close_if_elsewhere(std::shared_ptr<OpenPartition> partiti
   open_.erase(partition->id);
   co_await close(partition);
   wake_topic(partition->id.topic);
-  NARAD_LOG_INFO(env_.log, "partition closed: it has another home now",
+  NARAD_LOG_INFO(env_.log, "partition closed: it has moved",
                  {"partition", to_string(partition->id)}, {"directory", partition->directory});
   co_return true;
 }
@@ -592,7 +601,7 @@ Task<std::size_t> Partitions::close_idle() {
   co_return closed;
 }
 
-Task<bool> Partitions::make_room(std::size_t wanted) {
+Task<bool> Partitions::close_idle_to_fit(std::size_t wanted) {
   while (options_.open_max && !closing_ && open_count() + wanted > options_.open_max()) {
     std::shared_ptr<OpenPartition> oldest;
     for (const auto& [id, partition] : open_) {

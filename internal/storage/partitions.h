@@ -1,11 +1,15 @@
 #pragma once
-// The open partitions of a node: opens them on first use, keeps log and delivery together, closes
-// idle ones, and removes those of deleted topics. Lives on the node's loop.
+// The set of open partitions of a node. It opens a partition's log and delivery state together on
+// first use, closes idle partitions, and removes those of deleted topics. Owned by the node; runs
+// on its event loop.
 //
-// One lock per topic name orders opening, closing and removing of its partitions; other topics are
-// never held up by it, and it is not held while the metastore is asked for anything. Whoever works
-// with a partition holds a Pin: a pinned partition is not closed for idleness. Opening, closing and
-// removing run to their end even if the caller is cancelled.
+// One lock per topic name orders the opening, closing and removal of the topic's partitions. It
+// never blocks other topics, and it is not held during a metastore request. Code that uses a
+// partition holds a Pin, which keeps the partition from being closed as idle. Opening, closing and
+// removal run to completion even if the caller is cancelled.
+//
+// A partition's empty log is durable before the metastore marks it `used`. A used partition without
+// files has therefore lost data: it fails with `data_missing` and is never created again.
 #include <functional>
 #include <map>
 #include <memory>
@@ -36,11 +40,12 @@ struct OpenPartition {
   std::shared_ptr<delivery::Delivery> delivery;
   Nanos last_used{0};
   std::uint32_t pins = 0;
-  // Nobody works with it yet: the entry that marks its first use is on its way.
+  // True while the metastore entry that marks its first use is pending. It is not usable until
+  // then.
   bool being_marked = false;
 };
 
-// Keeps a partition open while it lives. Movable; on the loop only.
+// Keeps a partition from being closed as idle while the Pin exists. Movable; event loop only.
 class [[nodiscard]] Pin {
  public:
   Pin() = default;
@@ -63,26 +68,29 @@ struct PartitionsOptions {
   Nanos idle_close{0};                         // 0: never
   std::uint64_t read_ahead_bytes = 64u << 20;  // of all deliveries together
   std::size_t cache_bytes = 128u << 20;        // of recent records, of all partitions together
-  // How many partitions may be open now; idle ones are closed to keep to it. Empty: any number.
+  // Returns the current limit on open partitions. Idle ones are closed to stay within it. Empty: no
+  // limit.
   std::function<std::uint64_t()> open_max;
   std::function<bool(OriginId, Sequence)> handed_over;  // PartitionOptions::handed_over
-  // The gate of the ownership that the row shows; empty: partitions have none.
+  // Returns the commit gate for the ownership in the assignment. Empty: partitions have no gate.
   std::function<std::shared_ptr<CommitGate>(const TopicPartition&, const Assignment&)> gate;
   DiskTimer timed;  // PartitionOptions::timed
-  // Is told what each run of retention on a partition removed, and how long it took. May be empty.
+  // Called after retention has run on a partition, with the outcome and duration. May be empty.
   std::function<void(const TopicPartition&, const seglog::RetentionOutcome&, Nanos)> retained;
 };
 
 enum class OpenFor : std::uint8_t {
   read,    // a partition never used has nothing to read: not_found
-  commit,  // marks it used (a metastore entry) and creates it if it never was
+  commit,  // on first use, creates the partition and marks it used in the metastore
 };
 
-// Makes way for another life of a topic's name: a directory of the life `life` (nothing: unknown)
-// is removed if `view` holds the deletion of that life, else set aside; answers where to, empty if
-// it was removed. REQUIRES: nothing of that life is open; `view` is an applied state. Blocking.
+// Clears the directory of `topic` so that another incarnation can use the name. `stored` is the
+// incarnation that the directory belongs to, if known. If `view` records its deletion, the
+// directory is removed and the result is empty. Otherwise it is quarantined and the result is its
+// new path. Blocking. REQUIRES: no partition of that incarnation is open; `view` is an applied
+// state.
 Result<std::string> clear_incarnation(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
-                                      const std::string& topic, std::optional<Incarnation> life,
+                                      const std::string& topic, std::optional<Incarnation> stored,
                                       const metastore::State& view);
 
 class Partitions {
@@ -92,55 +100,63 @@ class Partitions {
              metastore::Proposer& metastore);
   ~Partitions();  // REQUIRES: close_all() has returned, or nothing was opened
 
-  // Errors: not_found (no such topic or partition, or never used and opened for reading), gone
-  // (another incarnation), not_owner, unavailable (not assigned yet; the disk or the directory of a
-  // used partition is missing: `data_missing`; closing; or what opening met).
+  // Returns the partition pinned, and opens it if necessary. Errors:
+  // - not_found: no such topic or partition, or it was never used and is opened for reading;
+  // - gone: the topic has another incarnation;
+  // - not_owner: another node owns the partition;
+  // - unavailable: it has no owner yet, the disk or directory of a used partition is missing
+  //   (`data_missing`), the node is stopping, or opening the files failed.
   Task<Result<Pin>> open(TopicPartition id, Incarnation incarnation, OpenFor purpose);
 
-  // The waiters of all partitions of a topic.
+  // Returns the waiting consumers of a topic, which all of its partitions share.
   std::shared_ptr<delivery::Waiters> topic_waiters(const std::string& topic);
-  // Topics of which something is kept in memory: all that are in use, and some that were.
+  // Per-topic state is kept for all topics in use. Unused entries are dropped once there are this
+  // many.
   static constexpr std::size_t kTopicsKept = 1024;
   std::size_t topics_kept() const { return topics_.size(); }
 
-  // Wakes everybody on this node who waits for messages of any topic.
+  // Wakes every waiting consumer on this node.
   void wake_all();
-  // Wakes everybody who waits for messages of that topic, here and on other nodes.
+  // Wakes every consumer that waits for the topic, on this node and on others.
   void wake_topic(const std::string& topic);
 
-  // `listener` is told of messages that became available here and that nobody here sleeps for;
-  // empty: nobody is.
+  // `listener` is called when messages become available here and no local consumer waits for them.
+  // Pass an empty function to remove it.
   using WakeListener = std::function<void(const std::string& topic, std::uint64_t records)>;
   void on_wake(WakeListener listener) { *wake_listener_ = std::move(listener); }
 
-  // Sets the directory of a topic aside unless it belongs to the life that the metastore shows, or
-  // deletes it if the metastore holds the deletion of its life. Answers the new path, or nothing if
-  // it stayed. REQUIRES: the view is behind a barrier made after the directory was found.
+  // Checks a topic directory against the metastore. The directory is kept if it belongs to the
+  // current incarnation, deleted if the metastore records the deletion of its incarnation, and
+  // quarantined otherwise. Returns the quarantine path, or an empty string. Fails with data_loss,
+  // and changes nothing, if topic.incarnation is damaged, or if it is missing or wrong while the
+  // disk holds used partitions of the topic. REQUIRES: a metastore barrier has completed since the
+  // directory was found.
   Task<Result<std::string>> sweep_directory(const datadir::Disk& disk, std::string topic);
 
-  // What is open now, in order. Pointers stay valid; the partitions may close.
+  // Returns the open partitions, sorted. The pointers stay valid, but the partitions may close.
   std::vector<std::shared_ptr<OpenPartition>> open_now() const;
   // Also counts those that are being opened.
   std::size_t open_count() const { return open_.size() + opening_; }
-  // Null if it is not open.
+  // Returns null if the partition is not open.
   std::shared_ptr<OpenPartition> find_open(const TopicPartition& id) const;
 
   // Closes the open partitions of that incarnation and removes its data from every disk.
   // REQUIRES (proof): the metastore applied the deletion of this incarnation.
   Task<Result<void>> remove_topic(std::string topic, Incarnation incarnation);
 
-  // Runs `work` in a job while nobody can open, close or remove a partition of the topic here, and
-  // with this one closed; `may`, asked before anything is closed and once more right before the
-  // job, can refuse. Runs to its end even if the caller is cancelled.
+  // Closes the partition and runs `work` in a blocking job while holding the topic's lock, so that
+  // no partition of the topic is opened, closed or removed meanwhile. `may` can refuse: it is
+  // called before the partition is closed and again afterwards. Runs to completion even if the
+  // caller is cancelled.
   using Check = std::function<Result<void>()>;
   using Work = std::function<Result<std::string>(FileSystem&)>;
-  // `on`: only an open partition on that disk is closed; empty: on any.
+  // If `on` is not empty, the partition is closed only if it is open on that disk.
   Task<Result<std::string>> with_closed(TopicPartition id, Check may, Work work,
                                         std::string on = {});
 
-  // Deletes what the retention of each topic allows, on open and on closed partitions. `trusted`:
-  // the wall clock may judge. `misdated`: what the times of files may be off by. Answers the first
-  // error, after having tried all.
+  // Applies each topic's retention to its open and closed partitions. `trusted` is true if the wall
+  // clock may be used to expire data. `misdated` bounds the error in file times. Tries every
+  // partition, then returns the first error or the partitions from which segments were deleted.
   struct Retained {
     TopicPartition id;
     seglog::RetentionOutcome outcome;
@@ -148,24 +164,24 @@ class Partitions {
   Task<Result<std::vector<Retained>>> apply_retention(UnixMillis now, bool trusted,
                                                       const TrustedClock::Misdated& misdated = {});
 
-  // Closes what has another home now by the applied state, and lets those who wait there look
-  // again; answers how many.
+  // Closes the partitions that have moved according to the applied state, and wakes their waiting
+  // consumers so that they poll again. Returns the number closed.
   Task<std::size_t> close_elsewhere();
-  // Closes what nobody has used for the idle time; answers how many.
+  // Closes the partitions that have been unused for the idle time. Returns the number closed.
   Task<std::size_t> close_idle();
-  // Closes idle partitions, least recently used first, until `wanted` more may be opened; false if
-  // too few are idle.
-  Task<bool> make_room(std::size_t wanted);
+  // Closes idle partitions, least recently used first, until `wanted` more can be opened. Returns
+  // false if too few are idle.
+  Task<bool> close_idle_to_fit(std::size_t wanted);
   Task<void> close_all();
 
   // ---- files that have vanished (storage_watch.h)
-  // By disk id, why its partitions must not be opened. Replaces the earlier list.
+  // Sets the disks whose partitions must not be opened (disk id to reason), replacing the last set.
   void set_vanished_disks(std::map<std::string, std::string> why) { vanished_ = std::move(why); }
-  // Why the disk cannot be used; empty if it can.
+  // Returns why the disk cannot be used, or an empty string if it can.
   std::string why_unusable(const datadir::Disk& disk) const;
-  // Closes a partition whose files are gone, so that nothing is committed to files without a name.
+  // Closes a partition whose files are gone, so that nothing is committed to unlinked files.
   Task<void> close_vanished(std::shared_ptr<OpenPartition> partition);
-  // Those whose last opening failed with `data_missing`, under the ownership of that time.
+  // Returns the partitions whose last open failed with `data_missing`, with their assignment then.
   const std::map<TopicPartition, Assignment>& failed_as_missing() const { return missing_; }
 
  private:
@@ -183,28 +199,30 @@ class Partitions {
   bool is_idle(const OpenPartition& partition, Nanos unused_for) const;
   Task<bool> close_if_open(std::shared_ptr<OpenPartition> partition);
   Task<bool> close_if_elsewhere(std::shared_ptr<OpenPartition> partition);
-  // Whether the applied state still shows the ownership it was opened under.
+  // Returns true if the applied state still shows the ownership that it was opened under.
   bool still_here(const OpenPartition& partition) const;
   bool has_moved(const OpenPartition& partition) const;
   std::shared_ptr<TopicSlot> topic_slot(const std::string& topic);
   void forget_topics();
-  // The row of the partition, or the error of open().
+  // Returns the partition's assignment, or the error that open() should return.
   Result<Assignment> check(const TopicPartition& id, Incarnation incarnation) const;
   Task<Result<void>> mark_used(TopicPartition id, Assignment row);
-  // Marks the first use of a partition whose empty log was just opened. REQUIRES: the topic's lock,
-  // in `guard`, which is let go meanwhile.
+  // Marks the first use of a partition whose empty log was just opened. REQUIRES: `guard` holds the
+  // topic's lock. The lock is released during the metastore request.
   Task<Result<Pin>> begin_use(std::shared_ptr<OpenPartition> opened, Assignment row,
                               std::shared_ptr<TopicSlot> slot, Mutex::Guard guard);
-  // An error if what was just opened has no place here any more.
+  // Fails if a partition that was just opened no longer belongs here.
   Result<void> check_opened(const OpenPartition& opened) const;
   Task<Result<std::shared_ptr<OpenPartition>>> open_files(TopicPartition id, Assignment row,
                                                           std::shared_ptr<TopicSlot> slot);
   Task<Result<seglog::RetentionOutcome>> retain(TopicPartition id, Assignment row,
                                                 std::int64_t retention_ms, UnixMillis now,
                                                 bool trusted);
-  // Closes what is open of the topic's lives for which `which` holds. REQUIRES: the topic's lock.
-  Task<void> close_lives(const std::string& topic, const std::function<bool(Incarnation)>& which);
-  // Closes one that is not in the map any more.
+  // Closes the topic's open partitions whose incarnation matches `which`. REQUIRES: the topic's
+  // lock.
+  Task<void> close_incarnations(const std::string& topic,
+                                const std::function<bool(Incarnation)>& which);
+  // Closes a partition that is not in `open_`.
   Task<void> close(std::shared_ptr<OpenPartition> partition);
 
   Env& env_;

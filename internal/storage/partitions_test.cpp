@@ -1,4 +1,4 @@
-// Opening and closing partitions of one topic beside each other.
+// Tests concurrent opening and closing of the partitions of one topic.
 #include "internal/storage/partitions.h"
 
 #include "internal/moves/host/move_world_for_test.h"

@@ -1,5 +1,5 @@
 #pragma once
-// Fits a partition log to what delivery reads from.
+// Adapts a partition log to delivery::RecordSource, the interface that delivery reads from.
 #include <memory>
 
 #include "internal/delivery/record_source.h"

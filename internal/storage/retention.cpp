@@ -50,7 +50,8 @@ Task<void> retention_loop(Env& env, const datadir::DataDir& data, Partitions& pa
     const UnixMillis now = env.clock.wall_millis();
     auto removed = co_await partitions.apply_retention(now, trusted, clock.misdated());
     if (!removed) {
-      NARAD_LOG_WARN(env.log, "retention could not run everywhere", {"error", removed.error()});
+      NARAD_LOG_WARN(env.log, "retention failed for at least one partition",
+                     {"error", removed.error()});
       continue;
     }
     for (const auto& item : removed.value()) {

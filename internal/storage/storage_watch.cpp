@@ -36,7 +36,7 @@ bool is_absent(const Result<T>& result) {
   return !result && result.error().code() == Errc::not_found;
 }
 
-// Asks twice: a listing can miss both the old and the new file while segments roll.
+// Lists twice: a listing can miss both the old and the new file while segments roll.
 bool has_no_file(FileSystem& fs, const std::string& directory, std::string_view suffix) {
   const auto has_none = [&] {
     const auto names = fs.list(directory);
@@ -102,9 +102,9 @@ Task<void> StorageWatch::check(bool wal_open) {
   std::vector<std::pair<std::string, std::string>> paths;  // the job must own no partition
   paths.reserve(probed.size());
   for (const Probe& probe : probed) paths.emplace_back(probe.directory, probe.active);
-  auto look = [&fs = env_.fs, disks = data_.disks(), paths = std::move(paths), wal_open,
-               fixed = std::vector{data_.ingress_path(), data_.metastore_path()},
-               identities = identities_] {
+  auto job = [&fs = env_.fs, disks = data_.disks(), paths = std::move(paths), wal_open,
+              fixed = std::vector{data_.ingress_path(), data_.metastore_path()},
+              identities = identities_] {
     Findings found{identities, {}, {}, {}};
     for (const datadir::Disk& disk : disks) {
       const std::string why = disk.missing.empty() ? why_vanished(fs, disk) : std::string();
@@ -127,7 +127,7 @@ Task<void> StorageWatch::check(bool wal_open) {
     }
     return found;
   };
-  Findings found = co_await blocking(env_, "storage watch", std::move(look));
+  Findings found = co_await blocking(env_, "storage watch", std::move(job));
   co_await take(std::move(found), std::move(probed));
 }
 
@@ -150,7 +150,8 @@ Task<void> StorageWatch::take(Findings found, std::vector<Probe> probed) {
       continue;
     }
     if (missing_.insert_or_assign(probe.id, probe.row).second) {
-      NARAD_LOG_ERROR(env_.log, "the files of a partition are missing; it answers 503",
+      NARAD_LOG_ERROR(env_.log,
+                      "the files of a partition are missing; requests for it fail with 503",
                       {"partition", to_string(probe.id)}, {"directory", probe.directory});
     }
     if (probe.open) co_await partitions_.close_vanished(probe.open);

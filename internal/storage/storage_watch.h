@@ -1,8 +1,8 @@
 #pragma once
-// Notices files that vanish under a running node: a removed or replaced data directory, an
-// unmounted disk, a deleted partition directory. Open files keep working after their names are
-// gone, so no write would fail, and the node would go on promising durability for data that a
-// restart cannot find. Lives on the node's loop.
+// Detects files that vanish under a running node: a removed or replaced data directory, an
+// unmounted disk, a deleted partition directory. Open files keep working after they are unlinked,
+// so no write would fail, and the node would go on promising durability for data that a restart
+// cannot find. Owned by the node; runs on its event loop.
 #include <string>
 #include <vector>
 
@@ -14,19 +14,19 @@ class StorageWatch {
  public:
   static constexpr Nanos kInterval = std::chrono::seconds(3);
 
-  // References outlive this.
+  // The referenced objects must outlive this one.
   StorageWatch(Env& env, const datadir::DataDir& data, Partitions& partitions,
                metastore::Proposer& metastore);
 
-  // One check. `wal_open`: the ingress WAL has been opened, so it must have a segment. The first
-  // call, and then every fifth, also looks at the partitions that are not open.
+  // Runs one check. `wal_open` means that the ingress WAL has been opened, so it must have a
+  // segment. The first call, and then every fifth, also checks the partitions that are not open.
   Task<void> check(bool wal_open);
 
-  // Why the data directory is no longer the one that the node started with; empty if it is.
+  // Returns why the data directory is no longer the one that the node started with; empty if it is.
   const std::string& data_dir_lost() const { return data_dir_lost_; }
-  // The used partitions of this node whose files are missing, in order.
+  // Returns this node's used partitions whose files are missing, sorted.
   std::vector<TopicPartition> missing() const;
-  // One line for each kind of finding, for /readyz.
+  // Returns one line for each kind of problem, for /readyz.
   std::vector<std::string> troubles() const;
 
  private:
@@ -43,8 +43,8 @@ class StorageWatch {
   std::vector<FileStat> identities_;  // of the WAL's and the metastore's directories, at the start
   std::uint64_t checks_ = 0;
   std::string data_dir_lost_;
-  std::map<std::string, std::string> vanished_disks_;  // by id: why
-  std::map<TopicPartition, Assignment> missing_;       // under that ownership
+  std::map<std::string, std::string> vanished_disks_;  // disk id to reason
+  std::map<TopicPartition, Assignment> missing_;       // with the assignment when found missing
 };
 
 }  // namespace narad::storage

@@ -50,17 +50,16 @@ Task<Result<void>> TopicCleanup::find_directories() {
   }
   for (const QuarantinedCopy& copy : quarantined.value()) {
     NARAD_LOG_ERROR(env_.log,
-                    "a copy is in quarantine: Narad never removes it. See whether its records are "
-                    "wanted, bring them back, then remove it",
+                    "a copy is in quarantine and Narad never removes it. Check whether its records "
+                    "are needed, recover them, then remove it",
                     {"path", copy.path}, {"bytes", copy.bytes}, {"why", copy.why});
   }
   co_return ok();
 }
 
-// Carries out deletions that the metastore holds, and quarantines directories of which it knows
-// neither the topic nor its deletion. Those are never removed, since an emptied or older metastore
-// must not take the data along. The state is read behind a barrier made after the directories were
-// found.
+// Carries out the deletions that the metastore records. A directory for which it has neither the
+// topic nor a deletion is quarantined, never removed, because a wiped or older metastore must not
+// cause data loss. The state is read after a barrier that began after the directories were found.
 Task<Result<void>> TopicCleanup::sweep(Partitions& partitions) {
   Result<void> outcome = ok();
   if (!directories_.empty()) {
@@ -82,24 +81,25 @@ Task<Result<void>> TopicCleanup::sweep_directory(Partitions& partitions,
                                                  const FoundDirectory& found) {
   auto swept = co_await partitions.sweep_directory(found.disk, found.topic);
   if (!swept && swept.error().code() == Errc::data_loss) {
-    // It waits for a person, and the other topics do not wait for that.
-    NARAD_LOG_ERROR(env_.log, "topic directory is damaged and stays as it is",
+    // This needs an operator. It must not block the other topics.
+    NARAD_LOG_ERROR(env_.log, "topic directory is damaged; leaving it unchanged",
                     {"topic", found.topic}, {"why", swept.error()});
     co_return ok();
   }
-  NARAD_CO_TRY(const std::string aside, std::move(swept));
-  if (!aside.empty()) {
-    NARAD_LOG_WARN(env_.log, "topic directory unknown to the metastore set aside", {"path", aside});
+  NARAD_CO_TRY(const std::string quarantined, std::move(swept));
+  if (!quarantined.empty()) {
+    NARAD_LOG_WARN(env_.log, "quarantined a topic directory that is unknown to the metastore",
+                   {"path", quarantined});
   }
   co_return ok();
 }
 
 Task<void> TopicCleanup::sweep_until_done(Partitions& partitions) {
-  for (std::string told;;) {
+  for (std::string logged;;) {
     auto swept = co_await sweep(partitions);
     if (swept) co_return;
-    if (std::exchange(told, swept.error().text()) != swept.error().text()) {
-      NARAD_LOG_INFO(env_.log, "start-up sweep waits", {"why", swept.error()});
+    if (std::exchange(logged, swept.error().text()) != swept.error().text()) {
+      NARAD_LOG_INFO(env_.log, "start-up sweep is waiting", {"why", swept.error()});
     }
     co_await sleep_for(env_, kSweepRetry);
   }
@@ -136,14 +136,14 @@ Task<void> TopicCleanup::purge_loop(Partitions& partitions) {
 }
 
 Task<bool> TopicCleanup::purge(Partitions& partitions, std::string deleted_id) {
-  const auto life = metastore::parse_deleted_id(deleted_id);
-  NARAD_ASSERT(life.has_value(), deleted_id);  // checked where it was read
-  const auto& [topic, incarnation] = *life;
+  const auto parsed = metastore::parse_deleted_id(deleted_id);
+  NARAD_ASSERT(parsed.has_value(), deleted_id);  // checked where it was read
+  const auto& [topic, incarnation] = *parsed;
   // Proof: this node has applied the deletion of this very incarnation.
   auto removed = co_await partitions.remove_topic(topic, incarnation);
   if (!removed) {
-    NARAD_LOG_ERROR(env_.log, "data of a deleted topic not removed; trying again", {"topic", topic},
-                    {"error", removed.error()});
+    NARAD_LOG_ERROR(env_.log, "cannot remove the data of a deleted topic; will retry",
+                    {"topic", topic}, {"error", removed.error()});
   }
   co_return removed.has_value();
 }

@@ -1,7 +1,7 @@
 #pragma once
 // Removes the directories of deleted topics, and quarantines directories of topics that the
-// metastore does not know. What a disk refuses is logged and tried again; it never keeps the node
-// from starting. Lives on the node's loop.
+// metastore does not know. A removal that fails is logged and retried; it never keeps the node from
+// starting. Owned by the node; runs on its event loop.
 #include <string>
 #include <vector>
 
@@ -11,18 +11,18 @@ namespace narad::storage {
 
 class TopicCleanup {
  public:
-  // References outlive this.
+  // The referenced objects must outlive this one.
   TopicCleanup(Env& env, const datadir::DataDir& data, metastore::Proposer& metastore);
 
-  // At the start: finishes removals that a crash interrupted, names what is in quarantine, and
-  // notes which topic directories there are. Fails only if those cannot be listed.
+  // Call at start-up. Finishes removals that a crash interrupted, logs the quarantined copies, and
+  // lists the topic directories. Fails only if those cannot be listed.
   Task<Result<void>> find_directories();
   bool found_any() const { return !directories_.empty(); }
 
-  // One attempt to deal with each directory that was found and is not dealt with yet.
+  // Makes one attempt to keep, remove or quarantine each listed directory that is not yet swept.
   Task<Result<void>> sweep(Partitions& partitions);
   Task<void> sweep_until_done(Partitions& partitions);
-  // Every directory has had its first attempt.
+  // Returns true once every directory has had its first attempt.
   bool swept_once() const { return swept_once_; }
   Task<void> wait_for_first_sweep();
 

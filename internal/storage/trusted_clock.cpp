@@ -4,12 +4,12 @@
 
 namespace narad::storage {
 
-// A word that is earlier than what is known holds the clock back (agrees()), but is not learned:
-// the leader may have heard too few yet, and one of them may be behind.
+// A reported time that is earlier than the reference suspends trust (see agrees()), but does not
+// replace the reference: the leader may have heard from too few members, and one may be behind.
 void TrustedClock::heard(Nanos steady, Nanos wall) {
-  word_ = wall - steady;
-  if (right_ && !own_ && *word_ <= *right_ + kApartMax) return;
-  right_ = word_;
+  reported_ = wall - steady;
+  if (right_ && !own_ && *reported_ <= *right_ + kApartMax) return;
+  right_ = reported_;
   own_ = false;
   pause_ = Nanos(0);
 }
@@ -25,26 +25,26 @@ void TrustedClock::recall(Reading now, const Memory& memory) {
 
 void TrustedClock::believe(Reading now) {
   right_ = now.wall - now.steady;
-  own_ = !word_;
+  own_ = !reported_;
   pause_ = Nanos(0);
 }
 
 bool TrustedClock::agrees(Nanos ahead, bool alone) const {
   if (!right_ || ahead < *right_ - kApartMax || ahead > *right_ + kApartMax + pause_) return false;
-  return alone || (word_ && ahead <= *word_ + kApartMax);
+  return alone || (reported_ && ahead <= *reported_ + kApartMax);
 }
 
-bool TrustedClock::look(Reading now, bool alone) {
+bool TrustedClock::check(Reading now, bool alone) {
   const Nanos ahead = now.wall - now.steady;
-  const Nanos passed = looked_ ? now.steady - *looked_ : Nanos(0);
-  looked_ = now.steady;
-  if (alone) word_.reset();
+  const Nanos passed = checked_at_ ? now.steady - *checked_at_ : Nanos(0);
+  checked_at_ = now.steady;
+  if (alone) reported_.reset();
   if (agrees(ahead, alone)) {
     if (!alone) {
-      right_ = word_;
+      right_ = reported_;
       pause_ = Nanos(0);
     } else if (pause_ > Nanos(0)) {
-      believe(now);  // for so long it was off
+      believe(now);  // the machine was off for that long
     }
     trust(now);
     return true;
@@ -53,12 +53,13 @@ bool TrustedClock::look(Reading now, bool alone) {
   trusted_ = false;
   lowest_ = std::min(lowest_.value_or(ahead), ahead);
   if (right_ && ahead < *right_ - kApartMax) {
-    // Known at once: the next life may start with a clock that is right.
+    // Record this at once: the next process may start with a correct clock.
     misdated_ = {*right_ + now.steady, std::max(*right_ - ahead, misdated_.by)};
   }
   const bool enough = waited(ahead, passed);
   seen_ = ahead;
-  const bool others_agree = word_ && ahead >= *word_ - kApartMax && ahead <= *word_ + kApartMax;
+  const bool others_agree =
+      reported_ && ahead >= *reported_ - kApartMax && ahead <= *reported_ + kApartMax;
   if (!enough || !(alone || others_agree)) return false;
   believe(now);
   trust(now);
@@ -77,11 +78,12 @@ void TrustedClock::forget(Nanos wall, Nanos longest) {
 void TrustedClock::trust(Reading now) {
   const Nanos ahead = now.wall - now.steady;
   Nanos lowest = lowest_.value_or(ahead);
-  // Nobody could say whether it was off for so long, or its clock was behind in its last life.
+  // It is unknown whether the node was off for that long or its clock was behind before the
+  // restart.
   if (doubted_ >= kDoubtMax && before_) lowest = std::min(lowest, *before_);
   const Nanos behind = ahead - lowest;
   if (behind > kApartMax) misdated_ = {now.wall, std::max(behind, misdated_.by)};
-  // What counted as right may have been ahead.
+  // The reference time may have been ahead.
   misdated_.until = std::min(misdated_.until, now.wall);
   lowest_.reset();
   before_.reset();
@@ -90,9 +92,9 @@ void TrustedClock::trust(Reading now) {
   trusted_ = true;
 }
 
-// Pauses that the steady clock does not count (of a virtual machine, or between two lives) make the
-// wall clock step forwards by hours, every day perhaps. Only what is no such pause begins the time
-// anew.
+// Pauses that the steady clock does not count (a suspended virtual machine, a restart) make the
+// wall clock step forward by hours, perhaps every day. Only a step that cannot be such a pause
+// restarts the wait.
 bool TrustedClock::waited(Nanos ahead, Nanos passed) {
   const bool anew = seen_ && (ahead < *seen_ - kApartMax || ahead > *seen_ + kDoubtMax);
   doubted_ = anew ? Nanos(0) : doubted_ + passed;

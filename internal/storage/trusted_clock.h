@@ -1,23 +1,25 @@
 #pragma once
-// Decides whether the wall clock may be used to expire anything. Pure.
+// A state machine that decides whether the wall clock may be used to expire data. A clock that is a
+// year ahead would otherwise make retention delete every record. Pure: ClockWatch does the I/O, and
+// saves Memory across restarts.
 //
-// What counts as the right time is what others said it was, or what this node last knew, carried on
-// by the clock that no step changes (Clock::boot). The wall clock is trusted while it agrees with
-// that. At the start nothing is known, and so nothing expires: a clock that is a year ahead would
-// delete every record there is.
+// The reference time is the time that other members reported, or that this node last trusted,
+// advanced by the steady clock (Clock::boot), which clock steps do not affect. The wall clock is
+// trusted while it agrees with the reference. Without a reference, nothing expires.
 //
-// Who vouches for it, and how far the wall clock may be from that:
-// - the members of the cluster: 5 minutes from what the leader last said that they show. A member
-//   whose clock is ahead of what it knows itself says nothing for a day: if all follow a time
-//   server that steps a year ahead, or a whole site starts so, nobody vouches for that time;
-// - nobody else, but it was trusted here before: 5 minutes from that; at a start up to 15 minutes
-//   later than that, since the machine may have been off;
-// - nobody, and nothing is known: it is not trusted yet.
+// The source of the reference sets the tolerance:
+// - Other members: the wall clock must be within 5 minutes of the time that the leader last
+//   reported. A member whose clock is ahead of its own reference reports no time for a day. So if
+//   all members follow a time server that steps a year ahead, or a whole site starts with such a
+//   time, no member vouches for it.
+// - Only this node's last trusted time: within 5 minutes of that. At start-up the wall clock may
+//   be up to 15 minutes later still, because the machine may have been off.
+// - No source: the wall clock is not trusted yet.
 //
-// A node that is alone cannot tell a longer pause from a clock that is wrong, nor can a cluster of
-// which most were off. It waits until it has run for a day with that clock, which is time for NTP
-// or a person to put it right, and then takes it as it is: a node that never expired anything would
-// fill its disk.
+// A single node cannot tell a longer downtime from a wrong clock, nor can a cluster in which most
+// nodes were off. The node then waits until it has run for a day, which gives NTP or an operator
+// time to correct the clock. After that it accepts the clock, because a node that never expired
+// anything would fill its disk.
 #include <optional>
 
 #include "pkg/env/clock.h"
@@ -29,7 +31,7 @@ class TrustedClock {
   static constexpr Nanos kApartMax = std::chrono::minutes(5);
   static constexpr Nanos kPauseMax = std::chrono::minutes(15);
   static constexpr Nanos kDoubtMax = std::chrono::hours(24);
-  // What is as old as that is too old for whatever a topic may be told to keep later.
+  // An upper bound on any retention that a topic may be given later.
   static constexpr Nanos kKeptMax = std::chrono::hours(10 * 366 * 24);
 
   // Both clocks of this machine at one moment.
@@ -37,40 +39,41 @@ class TrustedClock {
     Nanos steady{0};  // Clock::boot()
     Nanos wall{0};
   };
-  // The clock was behind until `until` (if it still is: until now, by the right time): a file that
-  // was last written before may look older than it is, by `by` at most.
+  // The wall clock was behind until `until` (if it still is, `until` is the current reference
+  // time). A file last written before then may appear older than it is, by at most `by`.
   struct Misdated {
     Nanos until{0};
     Nanos by{0};
     friend bool operator==(const Misdated&, const Misdated&) = default;
   };
-  // What the next life of the node has to know.
+  // The state that is saved across restarts.
   struct Memory {
-    Nanos right{0};    // the time that counted as right; 0: none did
-    Nanos seen{0};     // what the wall clock showed
-    Nanos doubted{0};  // how long the node has run with a clock in doubt
+    Nanos right{0};    // the reference time; 0 if there was none
+    Nanos seen{0};     // the wall clock's reading
+    Nanos doubted{0};  // how long the node has run with an untrusted clock
     Misdated misdated;
     friend bool operator==(const Memory&, const Memory&) = default;
   };
 
-  // The others said that it was `wall` when the steady clock showed that.
+  // Records that the cluster's time was `wall` when the steady clock read `steady`.
   void heard(Nanos steady, Nanos wall);
-  // At the start.
+  // Restores the saved state at start-up.
   void recall(Reading now, const Memory& memory);
-  // Takes the clock as it is. REQUIRES: nothing is here that could expire too early.
+  // Makes the wall clock the reference. REQUIRES: the node has no data that could expire too early.
   void believe(Reading now);
 
-  // Whether it may expire things now. Ask every few seconds: a step is seen by the next look.
-  // `alone`: there is nobody else who could say what time it is.
-  bool look(Reading now, bool alone);
-  // Whether the others may be told what the wall clock shows. REQUIRES: look() was asked just now.
+  // Returns true if the wall clock may expire data now. Call it every few seconds; the next call
+  // detects a clock step. `alone` means that there is no other member to report the time.
+  bool check(Reading now, bool alone);
+  // Returns true if the wall time may be reported to other members. REQUIRES: check() was just
+  // called.
   bool vouches(Reading now) const;
-  // Forgets Misdated once it makes no difference. Nothing is kept for longer than `longest`: what
-  // was written before `until` is too old by then, whatever its time says. What is kept for ever
-  // counts as kKeptMax. REQUIRES: trusted().
+  // Clears Misdated once it no longer matters. `longest` is the longest retention of any topic:
+  // that long after `until`, every misdated file has expired whatever its timestamp. Unlimited
+  // retention counts as kKeptMax. REQUIRES: trusted().
   void forget(Nanos wall, Nanos longest);
   bool trusted() const { return trusted_; }
-  // What counts as the right time; nothing if nobody has said and nothing is remembered.
+  // Returns the reference time, or nullopt if none was reported or restored.
   std::optional<Nanos> right(Nanos steady) const;
   const Misdated& misdated() const { return misdated_; }
   Memory memory(Reading now) const;
@@ -78,18 +81,18 @@ class TrustedClock {
  private:
   bool agrees(Nanos ahead, bool alone) const;
   void trust(Reading now);
-  // True once it has been in doubt for long enough.
+  // Returns true once the clock has been untrusted for kDoubtMax.
   bool waited(Nanos ahead, Nanos passed);
 
-  // Times of the wall clock are kept as how far it is ahead of the steady one.
-  std::optional<Nanos> right_;
-  bool own_ = false;             // right_ rests on nothing but this clock
-  std::optional<Nanos> word_;    // what the others said last
-  Nanos pause_{0};               // so much later than right_ is as good
-  std::optional<Nanos> before_;  // what the last life saw last
-  std::optional<Nanos> seen_;    // at the last look
-  std::optional<Nanos> looked_;  // the steady clock then
-  std::optional<Nanos> lowest_;  // since it is in doubt, and just before
+  // Wall times are stored as offsets from the steady clock.
+  std::optional<Nanos> right_;       // the reference time
+  bool own_ = false;                 // right_ is based only on this node's clock
+  std::optional<Nanos> reported_;    // the time that the leader last reported
+  Nanos pause_{0};                   // extra tolerance above right_, for downtime
+  std::optional<Nanos> before_;      // the previous process's last reading
+  std::optional<Nanos> seen_;        // the reading at the last check
+  std::optional<Nanos> checked_at_;  // the steady clock at the last check
+  std::optional<Nanos> lowest_;      // the lowest reading since just before trust was lost
   Nanos doubted_{0};
   Misdated misdated_;
   bool trusted_ = false;
