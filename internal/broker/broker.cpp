@@ -13,29 +13,29 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Word from other nodes may get lost: a waiting consume looks again this often.
+// A notification from another node may be lost, so a waiting consume polls again this often.
 constexpr Nanos kRepoll = 5s;
-constexpr Nanos kRepollUncovered = 1s;  // if an owner could not be told that somebody waits
+constexpr Nanos kRepollUncovered = 1s;  // if registering interest with an owner failed
 constexpr Nanos kConfirmDeadline = 5s;
 constexpr Nanos kCatchUpRound = 500ms;
 constexpr Nanos kAskDeadline = 5s;  // for the messages of one owner
-constexpr Nanos kSilence = 1s;      // a call that fails sooner has held nobody up
-constexpr Nanos kListenAgain = 250ms;
-// How long a request goes after a partition that changes its owner.
+constexpr Nanos kSlowFailure = 1s;  // an owner that fails faster than this is not skipped
+constexpr Nanos kProbeInterval = 250ms;
+// How long a request is retried while a partition changes its owner.
 constexpr Nanos kOwnerRetryTimeout = 2s;
 constexpr Nanos kOwnerRetryInterval = 50ms;
 
 Error stale_handle() { return Error(Errc::gone, "receipt handle is not a live lease"); }
 
 template <class T>
-bool says_not_owner(const Result<T>& result) {
+bool is_not_owner(const Result<T>& result) {
   return !result && result.error().code() == Errc::not_owner;
 }
 
-// Or it has not heard yet of a topic or a partition that is known here.
+// Also true if the other node does not know a topic or partition yet that this node knows.
 template <class T>
-bool sees_it_otherwise(const Result<T>& result) {
-  return says_not_owner(result) || (!result && result.error().code() == Errc::not_found);
+bool view_differs(const Result<T>& result) {
+  return is_not_owner(result) || (!result && result.error().code() == Errc::not_found);
 }
 
 std::uint32_t owned_by(const metastore::TopicRow& row, const std::string& node) {
@@ -65,10 +65,10 @@ Broker::Broker(Env& env, std::string node_id, Parts parts,
 
 metastore::ViewPtr Broker::view() const { return metastore_.view(); }
 
-// One round for all who wait for one: names that do not exist may be asked for by the thousand.
+// Concurrent callers share one barrier: clients may ask for thousands of names that do not exist.
 Task<Result<void>> Broker::catch_up() {
   if (metastore_.leader().node.empty()) {
-    co_return Error(Errc::unavailable, "nobody leads the metadata now");
+    co_return Error(Errc::unavailable, "the metastore has no leader");
   }
   NARAD_CO_TRY(co_await barriers_.confirmed());
   co_return ok();
@@ -107,8 +107,8 @@ Result<std::string> Broker::owner_of(const metastore::TopicRow& row, PartitionId
   return owner;
 }
 
-// Also those whose partitions were never used as far as is known here: the first message of one may
-// be there before this node hears of it.
+// Includes owners whose partitions are unused according to this node's view: a partition's first
+// message may arrive before this node learns of it.
 std::vector<std::string> Broker::owners_elsewhere(const metastore::TopicRow& row) const {
   std::vector<std::string> owners;
   if (remote_ == nullptr) return owners;
@@ -123,7 +123,7 @@ std::vector<std::string> Broker::owners_elsewhere(const metastore::TopicRow& row
 
 Deadline Broker::retry_deadline() const { return Deadline::after(env_, kOwnerRetryTimeout); }
 
-Task<bool> Broker::ask_again(Deadline retry_deadline) {
+Task<bool> Broker::wait_to_retry(Deadline retry_deadline) {
   if (retry_deadline.passed(env_)) co_return false;
   (void)co_await metastore_.changed().wait_for(
       std::min(kOwnerRetryInterval, retry_deadline.left(env_)));
@@ -139,7 +139,7 @@ Task<Result<Topic>> Broker::create_topic(metastore::TopicSpec spec) {
 Task<Result<Topic>> Broker::alter_topic(std::string name, metastore::TopicPatch patch) {
   auto result = co_await metastore::alter_topic(metastore_, name, std::move(patch));
   if (result) {
-    // Caps may have grown, partitions may have come: let those who wait look again.
+    // Limits may have grown or partitions been added: let waiting consumers poll again.
     partitions_.topic_waiters(name)->wake_all(false);
   }
   co_return result;
@@ -149,8 +149,8 @@ Task<Result<void>> Broker::delete_topic(std::string name) {
   NARAD_CO_TRY(Incarnation incarnation, co_await metastore::delete_topic(metastore_, name));
   // Proof for the removal: the metastore has just applied the deletion of this incarnation.
   if (auto removed = co_await partitions_.remove_topic(name, incarnation); !removed) {
-    NARAD_LOG_ERROR(env_.log, "data of a deleted topic not removed; trying again", {"topic", name},
-                    {"error", removed.error()});
+    NARAD_LOG_ERROR(env_.log, "cannot remove the data of a deleted topic; will retry",
+                    {"topic", name}, {"error", removed.error()});
   }
   co_return ok();
 }
@@ -166,7 +166,7 @@ Task<Result<std::vector<api::PartitionStat>>> Broker::partition_stats(
   const Deadline until = retry_deadline();
   for (;;) {
     auto stats = co_await gather_stats(topic, only);
-    if (!stats.elsewhere || !co_await ask_again(until)) co_return std::move(stats.result);
+    if (!stats.elsewhere || !co_await wait_to_retry(until)) co_return std::move(stats.result);
   }
 }
 
@@ -186,7 +186,7 @@ Task<Broker::Routed<Broker::PartitionStats>> Broker::gather_stats(std::string to
     }
     auto owner = owner_of(*found, PartitionId(p));
     if (!owner && owner.error().code() == Errc::owner_down) {
-      // No partial answer (http-api 1.5).
+      // The API never returns partial statistics.
       co_return Answer{Error(Errc::not_owner, owner.error().text())};
     }
     if (!owner) co_return Answer{owner.error()};
@@ -201,17 +201,17 @@ Task<Broker::Routed<Broker::PartitionStats>> Broker::gather_stats(std::string to
       part = co_await remote_->stats(owner, std::move(call));
     }
     if (!part && part.error().code() == Errc::unreachable) {
-      co_return Answer{Error(Errc::internal, part.error().text())};  // 500 (http-api 1.5)
+      co_return Answer{Error(Errc::internal, part.error().text())};  // the API responds 500
     }
-    if (!part) co_return Answer{part.error(), sees_it_otherwise(part)};
+    if (!part) co_return Answer{part.error(), view_differs(part)};
     std::move(part.value().begin(), part.value().end(), std::back_inserter(stats));
   }
-  // One entry per assignment; where nothing is assigned at all, one per partition (http-api 1.5).
+  // One entry per assigned partition. If none is assigned, one empty entry per partition.
   if (by_owner.empty()) {
     for (const PartitionId p : unassigned) {
-      api::PartitionStat nobodys;
-      nobodys.index = p;
-      stats.push_back(std::move(nobodys));
+      api::PartitionStat unowned;
+      unowned.index = p;
+      stats.push_back(std::move(unowned));
     }
   }
   std::sort(stats.begin(), stats.end(),
@@ -245,7 +245,7 @@ Task<Result<void>> Broker::produce_batch(std::vector<MessagePtr> messages) {
 
 Task<Result<Broker::Messages>> Broker::consume(api::ConsumeRequest request) {
   const Deadline deadline = Deadline::after(env_, request.wait);
-  // Enrolled before the first look, so that a message which lands meanwhile is not missed.
+  // Registered before the first poll, so that a message that arrives meanwhile is not missed.
   delivery::Waiters::Ticket ticket(env_, partitions_.topic_waiters(request.topic));
   const Nanos began = env_.clock.mono();
   const auto count = [&](ConsumeEnd end) {
@@ -266,14 +266,13 @@ Task<Result<Broker::Messages>> Broker::consume(api::ConsumeRequest request) {
       const Next next = co_await prepare_to_wait(request);
       if (next == Next::give_up) break;
       if (next == Next::poll_again) continue;
-      Nanos retry_deadline = deadline.left(env_);
+      Nanos timeout = deadline.left(env_);
       if (unavailable.partitions > 0) {
-        retry_deadline =
-            std::min(retry_deadline, kRepollUncovered);  // nothing announces their return
+        timeout = std::min(timeout, kRepollUncovered);  // nothing announces their return
       } else if (remote_ != nullptr) {
-        retry_deadline = std::min(retry_deadline, next == Next::wait ? kRepoll : kRepollUncovered);
+        timeout = std::min(timeout, next == Next::wait ? kRepoll : kRepollUncovered);
       }
-      const bool woken = co_await ticket.wait(Deadline::after(env_, retry_deadline));
+      const bool woken = co_await ticket.wait(Deadline::after(env_, timeout));
       if (!woken && deadline.passed(env_)) break;
     }
   } catch (...) {
@@ -294,7 +293,7 @@ void Broker::Unavailable::add(std::uint32_t count, const Error& error) {
   if (why.empty()) why = error.text();
 }
 
-// Adds the partitions of dead owners, which nobody was asked about.
+// Also counts the partitions of dead owners, which were not polled.
 Result<void> Broker::check_available(const api::ConsumeRequest& request,
                                      Unavailable& unavailable) const {
   const auto topic = view()->topics.get(request.topic);
@@ -328,10 +327,10 @@ Task<Result<Broker::Messages>> Broker::poll(const api::ConsumeRequest& request,
     bool all_answered = true;
     Messages there =
         co_await poll_remote_owners(request, ticket.told_by(), all_answered, unavailable);
-    // Nothing anywhere: there is nothing for the others either.
+    // If no node has messages, the wake-up need not be passed on to other waiters.
     if (!there.empty() || (here && all_answered)) ticket.used();
     if (!there.empty()) co_return there;
-    // What landed here while others were asked must not be missed at the last look.
+    // The last poll must not miss messages that arrived here while other nodes were polled.
     if (ticket.woken()) {
       failed = 0;
       here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
@@ -348,7 +347,7 @@ Task<Result<Broker::Messages>> Broker::poll_pinned(const api::ConsumeRequest& re
   const Deadline until = retry_deadline();
   for (;;) {
     auto found = co_await poll_owner(request);
-    if (!found.elsewhere || request.local_only || !co_await ask_again(until)) {
+    if (!found.elsewhere || request.local_only || !co_await wait_to_retry(until)) {
       co_return std::move(found.result);
     }
   }
@@ -368,12 +367,12 @@ Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const api::ConsumeRequ
     wire::ConsumeCall call{request.topic, request.incarnation, request.partition, request.max};
     found = co_await remote_->consume(std::move(owner.value()), std::move(call), kAskDeadline);
   }
-  const bool elsewhere = sees_it_otherwise(found);
+  const bool elsewhere = view_differs(found);
   co_return Answer{std::move(found), elsewhere};
 }
 
-// Asks the other owners in turn until one has something, the one `first` before the others. One
-// that does not answer keeps nobody from the messages of the others.
+// Polls the other owners in turn, starting with `first`, until one has messages. An owner that does
+// not respond does not block the messages of the others.
 Task<Broker::Messages> Broker::poll_remote_owners(const api::ConsumeRequest& request,
                                                   std::string first, bool& all_answered,
                                                   Unavailable& unavailable) {
@@ -387,42 +386,43 @@ Task<Broker::Messages> Broker::poll_remote_owners(const api::ConsumeRequest& req
                                 : rotation_.next(*view(), request.incarnation) % owners.size();
   for (std::size_t i = 0; i < owners.size(); ++i) {
     const std::string& owner = owners[(begin + i) % owners.size()];
-    if (silent_.contains(owner)) {
+    if (unresponsive_.contains(owner)) {
       all_answered = false;
       unavailable.add(owned_by(*topic.value(), owner),
-                      Error(Errc::unreachable, cat("node ", owner, " does not answer")));
+                      Error(Errc::unreachable, cat("node ", owner, " is not responding")));
       continue;
     }
     wire::ConsumeCall call{request.topic, request.incarnation, std::nullopt, request.max};
-    const Deadline soon = Deadline::after(env_, kSilence);
-    // Cut short it would leave leases behind that nobody has: it is given the time it needs.
+    const Deadline soon = Deadline::after(env_, kSlowFailure);
+    // Use the full deadline: a call that is cut short would leave leases that no client holds.
     std::uint32_t failed = 0;
     auto part = co_await remote_->consume(owner, std::move(call), kAskDeadline, &failed);
     if (part && !part.value().empty()) co_return std::move(part.value());
     if (!part) unavailable.add(failed > 0 ? failed : owned_by(*topic.value(), owner), part.error());
     all_answered = all_answered && part;
-    const bool in_vain = !part && part.error().code() == Errc::unreachable && soon.passed(env_);
-    if (in_vain && !tasks_.stopping() && silent_.insert(owner).second) {
-      tasks_.spawn("listen for an owner", listen_for(owner));
+    const bool slow_failure =
+        !part && part.error().code() == Errc::unreachable && soon.passed(env_);
+    if (slow_failure && !tasks_.stopping() && unresponsive_.insert(owner).second) {
+      tasks_.spawn("listen for an owner", probe_owner(owner));
     }
   }
   co_return Messages{};
 }
 
-// With word of nothing, which goes the way of a consume and leaves no lease.
-Task<void> Broker::listen_for(std::string silent_owner) {
-  while (is_alive(silent_owner)) {
+// Probes the owner with an empty wake call, which uses the consume lane but takes no lease.
+Task<void> Broker::probe_owner(std::string owner) {
+  while (is_alive(owner)) {
     wire::WakeCall nothing;
-    const auto answer = co_await remote_->wake(silent_owner, std::move(nothing));
+    const auto answer = co_await remote_->wake(owner, std::move(nothing));
     if (answer || answer.error().code() != Errc::unreachable) break;
-    co_await sleep_for(env_, kListenAgain);
+    co_await sleep_for(env_, kProbeInterval);
   }
-  silent_.erase(silent_owner);
+  unresponsive_.erase(owner);
 }
 
 Task<Broker::Next> Broker::prepare_to_wait(const api::ConsumeRequest& request) {
   auto topic = row(request.topic, request.incarnation);
-  if (!topic) co_return Next::poll_again;  // which says what became of it
+  if (!topic) co_return Next::poll_again;  // the poll reports the error
   std::vector<std::string> owners;
   if (request.partition) {
     auto owner = owner_of(*topic.value(), *request.partition);
@@ -434,12 +434,12 @@ Task<Broker::Next> Broker::prepare_to_wait(const api::ConsumeRequest& request) {
     const bool may_come = std::any_of(rows.begin(), rows.end(), [&](const Assignment& a) {
       return a.owner_node == node_id_ || is_alive(a.owner_node);
     });
-    if (!may_come) co_return Next::give_up;  // http-api 1.10: nobody could bring a message
+    if (!may_come) co_return Next::give_up;  // no live owner could deliver a message
   }
   Next next = Next::wait;
   for (std::string& owner : owners) {
     LongPollNotifier::Cover cover = LongPollNotifier::Cover::none;
-    if (!silent_.contains(owner))
+    if (!unresponsive_.contains(owner))
       cover = co_await notifier_->cover(std::move(owner), request.topic);
     if (cover == LongPollNotifier::Cover::fresh) next = Next::poll_again;
     if (cover == LongPollNotifier::Cover::none && next == Next::wait) next = Next::wait_briefly;
@@ -451,7 +451,7 @@ Task<Result<std::optional<StoredRecord>>> Broker::replay(api::ReplayRequest requ
   const Deadline until = retry_deadline();
   for (;;) {
     auto record = co_await replay_at_owner(request);
-    if (!record.elsewhere || !co_await ask_again(until)) co_return std::move(record.result);
+    if (!record.elsewhere || !co_await wait_to_retry(until)) co_return std::move(record.result);
   }
 }
 
@@ -470,7 +470,7 @@ Task<Broker::Routed<std::optional<StoredRecord>>> Broker::replay_at_owner(
     wire::ReplayCall call{std::move(id), request.incarnation, request.offset};
     record = co_await remote_->replay(std::move(owner.value()), std::move(call));
   }
-  const bool elsewhere = sees_it_otherwise(record);
+  const bool elsewhere = view_differs(record);
   co_return Answer{std::move(record), elsewhere};
 }
 
@@ -490,7 +490,7 @@ Task<Result<void>> Broker::settle(std::string topic, Incarnation incarnation, Re
     auto outcomes =
         co_await settle_at(std::move(owner.value()), topic, incarnation, std::move(one), mode);
     Result<void>& outcome = outcomes.front();
-    if (!says_not_owner(outcome) || !co_await ask_again(until)) co_return std::move(outcome);
+    if (!is_not_owner(outcome) || !co_await wait_to_retry(until)) co_return std::move(outcome);
   }
 }
 
@@ -511,7 +511,7 @@ Task<std::vector<Result<void>>> Broker::settle_batch(std::string topic, Incarnat
       results[left[k]] = std::move(settled[k].result);
       if (settled[k].elsewhere) again.push_back(left[k]);
     }
-    if (again.empty() || !co_await ask_again(until)) co_return results;
+    if (again.empty() || !co_await wait_to_retry(until)) co_return results;
     left = std::move(again);
   }
 }
@@ -522,7 +522,8 @@ Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
                                                             SettleMode mode) {
   std::vector<Routed<void>> results(handles.size(), Routed<void>{ok()});
   auto found = row(topic, incarnation);
-  // The topic may have grown. Nobody tries again after "no such lease": it takes the leader's word.
+  // The topic may have grown. Clients do not retry a stale handle, so confirm with the leader
+  // first.
   const auto unknown = [&](const ReceiptHandle& handle) {
     return handle.partition.value() >= found.value()->assignments.size();
   };
@@ -541,8 +542,9 @@ Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
     if (owner) {
       by_owner[owner.value()].push_back(i);
     } else if (owner.error().code() == Errc::not_found) {
-      results[i].result = current ? stale_handle()
-                                  : current.error().with_context("no such partition is known here");
+      results[i].result =
+          current ? stale_handle()
+                  : current.error().with_context("this node does not know the partition");
     } else {
       results[i].result = owner.error();
     }
@@ -553,7 +555,7 @@ Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
     for (std::size_t i : indices) part.push_back(handles[i]);
     auto outcomes = co_await settle_at(owner, topic, incarnation, std::move(part), mode);
     for (std::size_t k = 0; k < indices.size(); ++k) {
-      const bool elsewhere = says_not_owner(outcomes[k]);
+      const bool elsewhere = is_not_owner(outcomes[k]);
       results[indices[k]] = {std::move(outcomes[k]), elsewhere};
     }
   }
@@ -586,7 +588,7 @@ void Broker::end_waits() {
   partitions_.wake_all();
 }
 
-// ---- hand-over -------------------------------------------------------------------------------
+// ---- dispatch --------------------------------------------------------------------------------
 
 dispatch::Route Broker::route(const TopicPartition& partition, Incarnation incarnation) const {
   dispatch::Route route;
@@ -617,9 +619,8 @@ Task<Result<CommitOutcome>> Broker::commit(TopicPartition partition, CommitBatch
 }
 
 Task<Result<bool>> Broker::confirm_gone(std::string topic, Incarnation incarnation) {
-  // Behind a barrier, so that a row which this node has not heard of yet counts. Proof is the
-  // deletion itself, never that the topic is not there: a metastore put back from a backup lacks
-  // the topics that are younger than it.
+  // The barrier makes sure that this node has every committed row. Only a recorded deletion is
+  // proof, never the topic's absence: a metastore restored from a backup lacks newer topics.
   NARAD_CO_TRY(co_await metastore_.barrier(kConfirmDeadline));
   const auto view = metastore_.view();
   if (view->was_deleted(topic, incarnation)) co_return true;

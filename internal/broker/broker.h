@@ -1,8 +1,8 @@
 #pragma once
-// The broker as clients of this node see it: what the HTTP handlers ask (api::Broker) and where the
-// dispatcher hands records over (dispatch::CommitTarget). Decides by the applied state where a
-// partition lives, and asks this node's own partitions or the node that owns them. Lives on the
-// node's loop.
+// Routes requests to the node that owns a partition. It implements api::Broker for the HTTP
+// handlers and dispatch::CommitTarget for the dispatcher. It looks up the owner in the applied
+// metastore state, then calls LocalBroker or RemoteOwners. Owned by the node; runs on its event
+// loop. It has no durable state.
 #include <functional>
 #include <memory>
 #include <set>
@@ -30,7 +30,7 @@ using ConsumeObserver = std::function<void(const std::string& topic, ConsumeEnd 
 
 class Broker final : public api::Broker, public dispatch::CommitTarget {
  public:
-  // All of them outlive the broker. `remote` and `wakes` are null on a node without peers.
+  // All of these must outlive the broker. `remote` and `notifier` are null on a node without peers.
   struct Parts {
     metastore::Proposer& metastore;
     ingress::Ingress& ingress;
@@ -41,7 +41,8 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
     Drain* drain = nullptr;  // null: never refuses
     // Called with the outcome and duration of each consume request. May be empty.
     ConsumeObserver on_consume_end = {};
-    // Why this node must not accept messages, such as a lost data directory; empty if it may.
+    // Returns why this node must not accept messages, such as a lost data directory; empty if it
+    // may.
     std::function<std::string()> unfit = {};
   };
   Broker(Env& env, std::string node_id, Parts parts, std::function<api::Readiness()> readiness);
@@ -67,9 +68,9 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
                                                SettleMode mode) override;
   api::Readiness readiness() const override;
 
-  // Answers every waiting consume with what there is, now and from now on: the node is stopping.
+  // Ends all current and future long polls at once. Called when the node is stopping.
   void end_waits();
-  // After the last call. Idempotent.
+  // Call after the last request. Idempotent.
   Task<void> stop();
 
   // ---- dispatch::CommitTarget
@@ -80,29 +81,30 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
 
  private:
   using Messages = std::vector<api::LeasedMessage>;
-  // The row of that life of the topic, or not_found.
+  // Returns the row of that incarnation of the topic, or not_found.
   Result<metastore::TopicRowPtr> row(const std::string& topic, Incarnation incarnation) const;
-  // Who owns the partition and may be asked: this node's id, another one's; or not_owner (nobody,
-  // or no way to ask), owner_down (known dead).
+  // Returns the id of the partition's owner, which may be this node. Errors: not_found (no such
+  // partition), not_owner (it has no owner, or this node has no peers), owner_down (the owner is
+  // dead).
   Result<std::string> owner_of(const metastore::TopicRow& row, PartitionId partition) const;
   bool is_alive(const std::string& node) const;
-  // unavailable if this node is to take no messages any more.
+  // Fails with unavailable if this node must not accept messages.
   Result<Drain::Admitted> admit();
-  // The live nodes other than this one with used partitions of the topic.
+  // Returns the other live nodes that own partitions of the topic.
   std::vector<std::string> owners_elsewhere(const metastore::TopicRow& row) const;
 
-  // An answer, and whether it only says that whoever was asked is not the owner. The nodes see a
-  // new owner one after the other, so that is asked again for a while.
+  // A result, and whether it only means that the node that was asked is not the owner. Nodes learn
+  // of a new owner at different times, so such a request is retried for a while.
   template <class T>
   struct Routed {
     Result<T> result;
     bool elsewhere = false;
   };
-  // Waits a little for the next attempt; false once it has taken too long.
-  Task<bool> ask_again(Deadline retry_deadline);
+  // Waits briefly before the next attempt. Returns false if the deadline has passed.
+  Task<bool> wait_to_retry(Deadline retry_deadline);
   Deadline retry_deadline() const;
 
-  // The partitions that one look of an unpinned consume could not read, and one of the reasons.
+  // The number of partitions that one poll of an unpinned consume could not read, and one reason.
   struct Unavailable {
     std::uint32_t partitions = 0;
     std::string why;
@@ -111,13 +113,13 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   };
   Task<Result<Messages>> poll(const api::ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
                               Unavailable& unavailable);
-  // unavailable if those are all the partitions that the request may read.
+  // Fails with unavailable if every partition that the request may read is unavailable.
   Result<void> check_available(const api::ConsumeRequest& request, Unavailable& unavailable) const;
   Task<Result<Messages>> poll_pinned(const api::ConsumeRequest& request);
   Task<Routed<Messages>> poll_owner(const api::ConsumeRequest& request);
   Task<Messages> poll_remote_owners(const api::ConsumeRequest& request, std::string first,
                                     bool& all_answered, Unavailable& unavailable);
-  Task<void> listen_for(std::string silent_owner);
+  Task<void> probe_owner(std::string owner);
   // What to do before waiting.
   enum class Next : std::uint8_t { wait, wait_briefly, poll_again, give_up };
   Task<Next> prepare_to_wait(const api::ConsumeRequest& request);
@@ -145,9 +147,9 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   const std::function<std::string()> unfit_;
   cluster::ReadIndexBatcher barriers_;  // of catch_up()
   bool waits_ended_ = false;
-  Rotation rotation_;  // of the owners that an unpinned consume asks
-  // Owners that have kept an unpinned consume waiting in vain: passed over until they answer again.
-  std::set<std::string> silent_;
+  Rotation rotation_;  // which owner an unpinned consume polls first
+  // Owners that were slow to fail an unpinned consume. They are skipped until they respond again.
+  std::set<std::string> unresponsive_;
   TaskGroup tasks_;
 };
 

@@ -9,14 +9,14 @@
 namespace narad::broker {
 namespace {
 
-constexpr Nanos kLookAgain = std::chrono::seconds(1);
-constexpr std::string_view kFirstWord = "drain ";
+constexpr Nanos kPollInterval = std::chrono::seconds(1);
+constexpr std::string_view kFilePrefix = "drain ";
 constexpr std::uint64_t kFileBytesMax = 4096;
 
-// "drain 17\n"; 0 if it is anything else.
+// Parses "drain 17\n". Returns 0 for anything else.
 RaftIndex parse(std::string_view text) {
-  if (!text.starts_with(kFirstWord) || !text.ends_with('\n')) return RaftIndex(0);
-  text.remove_prefix(kFirstWord.size());
+  if (!text.starts_with(kFilePrefix) || !text.ends_with('\n')) return RaftIndex(0);
+  text.remove_prefix(kFilePrefix.size());
   text.remove_suffix(1);
   return RaftIndex(parse_number<std::uint64_t>(text).value_or(0));
 }
@@ -33,7 +33,7 @@ Drain::Drain(Env& env, std::string node_id, metastore::Proposer& metastore, std:
       tasks_(env) {}
 
 Task<void> Drain::start() {
-  // The text of the file; nothing if there is none. What cannot be read counts as a file.
+  // Returns the file's text, or nullopt if it is absent. A read error counts as a present file.
   auto job = [&fs = env_.fs, path = path_]() -> Result<std::optional<std::string>> {
     NARAD_TRY(bool there, exists(fs, path));
     if (!there) return std::optional<std::string>();
@@ -47,7 +47,7 @@ Task<void> Drain::start() {
     drain_id_ = read ? parse(*read.value()) : RaftIndex(0);
     NARAD_LOG_INFO(env_.log,
                    "this node was being decommissioned when it stopped: it takes no messages from "
-                   "clients until it hears otherwise",
+                   "clients unless the decommission is cancelled",
                    {"drain", drain_id_}, {"file", path_},
                    {"error", read ? std::string() : std::string(read.error().text())});
   }
@@ -93,7 +93,7 @@ wire::DrainStatus Drain::status() const {
 Task<void> Drain::follow() {
   for (;;) {
     co_await follow_once();
-    (void)co_await metastore_.changed().wait_for(kLookAgain);
+    (void)co_await metastore_.changed().wait_for(kPollInterval);
   }
 }
 
@@ -114,7 +114,7 @@ Task<void> Drain::follow_once() {
     co_await remember(drain);
     co_return;
   }
-  if (member == nullptr) co_return;  // not yet, or not any more: as it is
+  if (member == nullptr) co_return;  // not a member yet, or no longer: change nothing
   // A state that is older than the drain says nothing about its end.
   const bool newer = drain_id_.value() > 0 ? view->applied >= drain_id_ : metastore_.caught_up();
   if (refusing_ && newer) {
@@ -128,7 +128,7 @@ Task<void> Drain::follow_once() {
 
 Task<void> Drain::remember(RaftIndex drain_id) {
   file_ = true;
-  auto job = [&fs = env_.fs, path = path_, text = cat(kFirstWord, drain_id, "\n")] {
+  auto job = [&fs = env_.fs, path = path_, text = cat(kFilePrefix, drain_id, "\n")] {
     return replace_file(fs, path, as_bytes(text));
   };
   auto written = co_await blocking(env_, "drain file", std::move(job));
@@ -136,14 +136,14 @@ Task<void> Drain::remember(RaftIndex drain_id) {
   const std::string trouble = written ? std::string() : std::string(written.error().text());
   if (!trouble.empty() && trouble != trouble_) {
     NARAD_LOG_WARN(env_.log,
-                   "that this node is being decommissioned cannot be written down; until it can, "
-                   "it does not leave",
+                   "cannot write the draining file; the decommission of this node is blocked until "
+                   "the write succeeds",
                    {"file", path_}, {"error", trouble});
   }
   trouble_ = trouble;
 }
 
-// Proof: the applied state holds the end of the drain that the file names, so nobody counts on it.
+// Proof: the applied state shows that the drain in the file has ended, so no leader relies on it.
 Task<void> Drain::forget() {
   auto job = [&fs = env_.fs, path = path_]() -> Result<void> {
     NARAD_TRY(bool there, exists(fs, path));

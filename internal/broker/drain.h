@@ -1,14 +1,14 @@
 #pragma once
-// This node's side of its own decommission: from the moment on at which it hears that it drains, it
-// refuses what clients produce, and it says what is left of the messages it took before (DEC-13 to
-// DEC-15, G46). The same while an operator holds it for a stop, but that ends with the process.
-// Lives on the node's loop.
+// This node's side of its own decommission. Once the node learns that it is draining, it refuses
+// produce requests and reports how many accepted messages are not yet dispatched. It does the same
+// while an operator holds it for a stop, but a hold ends with the process. Owned by the node; runs
+// on its event loop.
 //
-// What it says once must stay true, whatever happens to this process: a leader lets the node go on
-// the strength of it. So before it says that it refuses, that is durable in `draining` in the data
-// directory, and a start that finds the file refuses from its first moment on, before it has heard
-// of anybody. The file names the drain; it is removed once the state that this node has applied
-// holds that drain's end.
+// The leader removes the node on the strength of that report, so the report must stay true across a
+// crash. Before the node reports that it refuses, it durably writes the file `draining` in the data
+// directory. A process that finds the file refuses from the start, before it has contacted any
+// other node. The file names the drain, and is removed once the applied state shows that this drain
+// has ended.
 #include <functional>
 #include <string>
 
@@ -21,7 +21,7 @@ namespace narad::broker {
 
 class Drain {
  public:
-  // Counts a produce that was let in until it is answered. Movable; on the loop only.
+  // Counts an admitted produce request until it completes. Movable; event loop only.
   class [[nodiscard]] Admitted {
    public:
     Admitted() = default;
@@ -42,25 +42,25 @@ class Drain {
     Drain* drain_ = nullptr;
   };
 
-  // What the ingress WAL holds that was not handed over yet; nothing if it is not open.
+  // Returns the number of undispatched records in the ingress WAL, or nullopt if it is not open.
   using Backlog = std::function<std::optional<std::uint64_t>()>;
 
-  // `metastore` outlives this, and this outlives every Admitted.
+  // `metastore` must outlive this object, which must outlive every Admitted.
   Drain(Env& env, std::string node_id, metastore::Proposer& metastore, std::string data_dir,
         Backlog backlog);
 
-  // Reads what an earlier process left, and follows the metastore from then on. A file that cannot
-  // be read counts as one: refusing too much loses nothing.
+  // Reads the `draining` file of an earlier process, then follows the metastore. An unreadable file
+  // counts as a drain, because refusing too much loses no data.
   Task<void> start();
   Task<void> stop() { return tasks_.stop(); }
 
-  // Errors: unavailable, saying where to produce instead.
+  // Admits one produce request. Fails with unavailable during a drain or a hold.
   Result<Admitted> admit();
-  // What is left of messages also while it does not drain.
+  // Returns the drain status. The backlog is reported even if the node is not draining.
   wire::DrainStatus status() const;
 
  private:
-  // The hold for a stop that was given to this process; 0: none.
+  // Returns the id of the stop hold that was granted to this process, or 0.
   RaftIndex hold() const;
   Task<void> follow();
   Task<void> follow_once();
@@ -73,12 +73,13 @@ class Drain {
   const std::string path_;
   const Backlog backlog_;
   bool refusing_ = false;
-  RaftIndex drain_id_{0};  // for which it refuses; 0: of a file that cannot be read
+  RaftIndex drain_id_{0};  // the drain that causes the refusal; 0 if the file is unreadable
   bool durable_ = false;   // the file names drain_id_
-  bool file_ = false;      // there may be one
+  bool file_ = false;      // the file may exist
   std::uint64_t unanswered_ = 0;
-  std::string trouble_;  // the last error of the file that was logged
-  // Of the member, as of this version; and as the start found it, which was for an earlier process.
+  std::string trouble_;  // the last write error that was logged
+  // hold_id_ caches the member's hold as of members_seen_. earlier_hold_ is the hold found at
+  // start-up, which was granted to an earlier process.
   mutable RaftIndex members_seen_{0}, hold_id_{0};
   RaftIndex earlier_hold_{0};
   TaskGroup tasks_;

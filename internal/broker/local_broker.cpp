@@ -9,13 +9,13 @@
 namespace narad::broker {
 namespace {
 
-// How long a consume that has found messages goes on to fill its answer from other partitions.
+// How long a consume that has found messages keeps filling its response from other partitions.
 constexpr Nanos kFillTime = std::chrono::milliseconds(10);
-// Keys and payloads of one answer, of all partitions together; one record may exceed it. Two of the
-// largest fit into an answer between nodes.
+// The limit on keys and payloads in one response, across partitions. One record may exceed it. A
+// response between nodes has space for two records of the largest size.
 constexpr std::uint64_t kAnswerBytes = 16u << 20;
 
-// A lease that cannot be live because its partition has nothing out: what release 2.x answers.
+// Also the error for a handle whose partition was never used, and so has no leases.
 Error stale_handle() { return Error(Errc::gone, "receipt handle is not a live lease"); }
 
 Result<void> settle_result(delivery::SettleStatus status) {
@@ -81,10 +81,10 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
     std::uint32_t* unavailable) {
   NARAD_CO_TRY(auto topic, row(name, incarnation));
   const auto count = static_cast<std::uint32_t>(topic->assignments.size());
-  std::uint32_t begin = 0, looks = count;
+  std::uint32_t begin = 0, to_poll = count;
   if (pinned) {
     begin = pinned->value();
-    looks = 1;
+    to_poll = 1;
     if (begin >= count) co_return Error(Errc::not_found, "no such partition");
     const std::string& owner = topic->assignments[begin].owner_node;
     if (owner.empty()) co_return Error(Errc::not_owner, "the partition has no owner yet");
@@ -99,19 +99,18 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
   std::vector<api::LeasedMessage> messages;
   Nanos first_lease{0};
   std::uint64_t bytes = 0;
-  for (std::uint32_t i = 0; i < looks; ++i) {
-    // The leases of what was found run already: a slow disk elsewhere must not eat them up.
+  for (std::uint32_t i = 0; i < to_poll; ++i) {
+    // The leases taken so far are already running. A slow disk must not use up their time.
     if (!messages.empty() && env_.clock.mono() - first_lease > kFillTime) break;
     const std::uint32_t p = (begin + i) % count;
     const Assignment& assignment = topic->assignments[p];
     if (!assignment.used || assignment.owner_node != node_id_) continue;
-    const auto room = max - static_cast<std::uint32_t>(messages.size());
+    const auto remaining = max - static_cast<std::uint32_t>(messages.size());
     const std::uint64_t left = kAnswerBytes - std::min(bytes, kAnswerBytes);
     if (left == 0) break;
-    auto part = co_await consume_from(TopicPartition{name, PartitionId(p)}, topic, room, left);
+    auto part = co_await consume_from(TopicPartition{name, PartitionId(p)}, topic, remaining, left);
     if (!part) {
-      // One bad partition does not keep the messages of the others back, and one that has just
-      // moved away is nobody's trouble here.
+      // A failing partition does not block the others. One that has just moved is not a failure.
       if (!pinned && part.error().code() == Errc::not_owner) continue;
       trouble = part.error();
       ++failed;
@@ -131,20 +130,20 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(TopicPar
                                                                         metastore::TopicRowPtr row,
                                                                         std::uint32_t max,
                                                                         std::uint64_t bytes_max) {
-  const Incarnation life = row->topic.incarnation;
+  const Incarnation incarnation = row->topic.incarnation;
   std::vector<api::LeasedMessage> messages;
-  if (auto may = may_lease(id, life); !may) {
+  if (auto may = may_lease(id, incarnation); !may) {
     if (may.error().code() == Errc::not_owner) co_return may.error();
-    // No freeze: the node has not heard from a leader since it started, which may last.
-    if (!metastore_.caught_up() && !may_settle(id, life)) co_return may.error();
-    co_return messages;  // whoever waits is woken when that is over
+    // Not a freeze: the node has not heard from a leader since it started, which may take long.
+    if (!metastore_.caught_up() && !may_settle(id, incarnation)) co_return may.error();
+    co_return messages;  // waiting consumers are woken when leasing resumes
   }
   // A partition that was closed because it has just moved is not unavailable.
   const auto unless_moved = [&](const Error& error) {
-    const auto may = may_lease(id, life);
+    const auto may = may_lease(id, incarnation);
     return !may && may.error().code() == Errc::not_owner ? may.error() : error;
   };
-  auto opened = co_await partitions_.open(id, life, storage::OpenFor::read);
+  auto opened = co_await partitions_.open(id, incarnation, storage::OpenFor::read);
   if (!opened) co_return unless_moved(opened.error());
   const storage::Pin& pin = opened.value();
   delivery::ConsumeOptions options;
@@ -152,8 +151,9 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(TopicPar
   options.bytes_max = bytes_max;
   options.visibility = visibility_of(row->topic);
   options.caps = caps_of(row->topic);
-  // Asked when leases are taken, so that a freeze which began meanwhile counts.
-  if (moves_ != nullptr) options.may_lease = [this, &id, life] { return !!may_lease(id, life); };
+  // Checked when leases are taken, so that a freeze that began meanwhile counts.
+  if (moves_ != nullptr)
+    options.may_lease = [this, &id, incarnation] { return !!may_lease(id, incarnation); };
   auto result = co_await pin->delivery->consume(std::move(options));
   if (!result) co_return unless_moved(result.error());
   messages.reserve(result.value().records.size());
@@ -180,7 +180,7 @@ Task<Result<std::optional<StoredRecord>>> LocalBroker::replay(TopicPartition id,
   if (offset >= pin->log->hwm()) co_return nothing;
   auto batch = co_await pin->log->read(offset, 1, 0);
   if (!batch) {
-    // Closed under our hands because it moved?
+    // The partition may have been closed during the read because it moved.
     auto may = may_settle(id, incarnation);
     co_return !may && may.error().code() == Errc::not_owner ? may.error() : batch.error();
   }
@@ -209,7 +209,7 @@ Task<Result<api::PartitionStat>> LocalBroker::stat(TopicPartition id, metastore:
   api::PartitionStat stat;
   stat.index = id.partition;
   stat.owner_node = assignment.owner_node;
-  stat.segments = 1;  // what an owned partition has from its first day (http-api 1.5)
+  stat.segments = 1;  // the API reports one segment even for an unused partition
   if (!assignment.used) co_return stat;
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, row->topic.incarnation, storage::OpenFor::read));
@@ -265,7 +265,7 @@ Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnati
   co_return results;
 }
 
-// ---- hand-over -------------------------------------------------------------------------------
+// ---- dispatch --------------------------------------------------------------------------------
 
 Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch batch) {
   if (metastore_.view()->applied < batch.assignment_index) {

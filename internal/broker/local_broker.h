@@ -1,7 +1,7 @@
 #pragma once
-// What this node does with the partitions that live here: for its own clients, for clients that
-// reached another node, and for the dispatchers of all nodes. Nothing here waits for messages or
-// asks another node. Lives on the node's loop.
+// Serves consume, settle, replay, statistics and commit requests from the partitions that this node
+// owns. Its callers are this node's Broker and, through peer_routes.h, other nodes. It never waits
+// for messages or forwards a request. Owned by the node; runs on its event loop.
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,34 +16,35 @@ namespace narad::broker {
 
 class LocalBroker {
  public:
-  // All of them outlive the broker. `moves` says what leases and settlements may do while a
-  // partition is moved; null: always all.
+  // The referenced objects must outlive the broker. `moves` decides whether leasing and settling
+  // are allowed while a partition is moved. If it is null, they always are.
   LocalBroker(Env& env, std::string node_id, metastore::Proposer& metastore,
               storage::Partitions& partitions, moves::Source* moves = nullptr);
 
-  // Leases up to `max` records of `partition`, or of any that lives here, from a rotating start. A
-  // partition that is frozen for a move has nothing at the moment.
-  // Errors: not_found, not_owner (pinned only), unavailable, data_loss. If nothing was found and
-  // some partitions could not be read, the error is that of one of them, and `unavailable` (which
-  // may be null) receives their number.
+  // Leases up to `max` records from `partition`, or from any local partitions, starting at a
+  // rotating position. A partition that is frozen for a move returns no records. Errors: not_found,
+  // not_owner (pinned only), unavailable, data_loss. If nothing was found and some partitions could
+  // not be read, the error is that of one of them, and `unavailable` (which may be null) receives
+  // their number.
   Task<Result<std::vector<api::LeasedMessage>>> consume(std::string topic, Incarnation incarnation,
                                                         std::optional<PartitionId> partition,
                                                         std::uint32_t max,
                                                         std::uint32_t* unavailable = nullptr);
-  // As api::Broker::replay.
+  // See api::Broker::replay().
   Task<Result<std::optional<StoredRecord>>> replay(TopicPartition id, Incarnation incarnation,
                                                    Offset offset);
-  // One outcome per handle, in their order. Errors as api::Broker::settle, and not_owner.
+  // Returns one outcome per handle, in order. Errors: those of api::Broker::settle(), and
+  // not_owner.
   Task<std::vector<Result<void>>> settle(std::string topic, Incarnation incarnation,
                                          std::vector<ReceiptHandle> handles, SettleMode mode);
-  // In the order of `partitions`. Errors: not_found, not_owner, unavailable.
+  // Returns statistics in the order of `partitions`. Errors: not_found, not_owner, unavailable.
   Task<Result<std::vector<api::PartitionStat>>> stats(std::string topic, Incarnation incarnation,
                                                       std::vector<PartitionId> partitions);
-  // As dispatch::CommitTarget::commit; not_owner if the partition lives elsewhere.
+  // See dispatch::CommitTarget::commit(). Fails with not_owner if another node owns the partition.
   Task<Result<CommitOutcome>> commit(TopicPartition id, CommitBatch batch);
 
  private:
-  // The row of that life of the topic, or not_found.
+  // Returns the row of that incarnation of the topic, or not_found.
   Result<metastore::TopicRowPtr> row(const std::string& topic, Incarnation incarnation) const;
   Result<void> may_lease(const TopicPartition& id, Incarnation incarnation) const;
   Result<void> may_settle(const TopicPartition& id, Incarnation incarnation) const;

@@ -1,4 +1,4 @@
-// What a node does about partitions that live elsewhere: nothing, and it says so.
+// Tests that LocalBroker refuses requests for partitions that another node owns.
 #include "internal/broker/local_broker.h"
 
 #include <gtest/gtest.h>
@@ -89,24 +89,24 @@ void expect_not_owner(const Result<T>& result) {
 Task<void> check(Env& env) {
   World w;
   co_await open(env, w);
-  const Incarnation life = w.topic.incarnation;
+  const Incarnation incarnation = w.topic.incarnation;
   // Ours: committed, leased, acked.
   auto committed = co_await w.broker->commit({"orders", w.here}, batch(w, w.here));
   EXPECT_TRUE(committed);
-  auto got = co_await w.broker->consume("orders", life, w.here, 1);
+  auto got = co_await w.broker->consume("orders", incarnation, w.here, 1);
   EXPECT_TRUE(got && got.value().size() == 1);
   std::vector<ReceiptHandle> ours{got.value().front().handle};
-  auto acked = co_await w.broker->settle("orders", life, ours, SettleMode::ack);
+  auto acked = co_await w.broker->settle("orders", incarnation, ours, SettleMode::ack);
   EXPECT_TRUE(acked.front());
   // Not ours: whatever is asked is refused as such, an ack above all: it would be lost.
   std::vector<ReceiptHandle> theirs{ReceiptHandle{w.there, Offset(0), 7}};
-  auto settled = co_await w.broker->settle("orders", life, theirs, SettleMode::ack);
+  auto settled = co_await w.broker->settle("orders", incarnation, theirs, SettleMode::ack);
   expect_not_owner(settled.front());
   auto elsewhere = co_await w.broker->commit({"orders", w.there}, batch(w, w.there));
   expect_not_owner(elsewhere);
-  auto leased = co_await w.broker->consume("orders", life, w.there, 1);
+  auto leased = co_await w.broker->consume("orders", incarnation, w.there, 1);
   expect_not_owner(leased);
-  auto read = co_await w.broker->replay({"orders", w.there}, life, Offset(0));
+  auto read = co_await w.broker->replay({"orders", w.there}, incarnation, Offset(0));
   expect_not_owner(read);
   co_await w.partitions->close_all();
   co_await w.store->close();

@@ -10,9 +10,9 @@ using namespace std::chrono_literals;
 
 constexpr Nanos kInterest = 10s;  // how long an owner remembers; renewed at half of it
 constexpr Nanos kInterestMax = 60s;
-constexpr Nanos kGather = 2ms;  // between two words to one node
+constexpr Nanos kGather = 2ms;  // between two notifications to one node
 constexpr std::size_t kInterestsMax = 200'000;
-constexpr std::size_t kToldMax = 50'000;  // then expired ones are looked for
+constexpr std::size_t kRegistrationsMax = 50'000;  // above this, expired entries are dropped
 
 }  // namespace
 
@@ -25,34 +25,34 @@ LongPollNotifier::LongPollNotifier(Env& env, RemoteOwners& owners, storage::Part
 LongPollNotifier::~LongPollNotifier() = default;
 
 Task<LongPollNotifier::Cover> LongPollNotifier::cover(std::string node, std::string topic) {
-  if (told_.size() > kToldMax) forget_expired();
-  auto& entry = told_[{node, topic}];
-  if (!entry) entry = std::make_shared<Told>(env_);
-  const std::shared_ptr<Told> told = entry;
-  if (told->calling) {
-    // Somebody else's call counts for us too, whatever comes of it: a node that does not answer is
-    // not asked by one after the other. Look again, since that call may be older than our look.
-    co_await told->done.wait();
-    co_return told->until > env_.clock.mono() ? Cover::fresh : Cover::none;
+  if (registrations_.size() > kRegistrationsMax) forget_expired();
+  auto& entry = registrations_[{node, topic}];
+  if (!entry) entry = std::make_shared<Registration>(env_);
+  const std::shared_ptr<Registration> registration = entry;
+  if (registration->calling) {
+    // Share the outcome of the call in flight, so that waiters do not call an unresponsive node one
+    // after another. Poll again, because a message may have arrived since our last poll.
+    co_await registration->done.wait();
+    co_return registration->until > env_.clock.mono() ? Cover::fresh : Cover::none;
   }
   const Nanos now = env_.clock.mono();
-  if (told->until > now + kInterest / 2) co_return Cover::held;
-  const bool held = told->until > now;
-  told->calling = true;
+  if (registration->until > now + kInterest / 2) co_return Cover::held;
+  const bool held = registration->until > now;
+  registration->calling = true;
   wire::InterestCall call;
   call.ttl_ms = static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(kInterest).count());
   call.topics.push_back(topic);
   struct Release {  // also if the caller is cancelled
-    Told& told;
+    Registration& registration;
     ~Release() {
-      told.calling = false;
-      told.done.notify_all();
+      registration.calling = false;
+      registration.done.notify_all();
     }
-  } release{*told};
+  } release{*registration};
   const auto answer = co_await owners_.interest(std::move(node), std::move(call));
   // Counted from before the call: the owner remembers at least as long.
-  if (answer) told->until = now + kInterest;
+  if (answer) registration->until = now + kInterest;
   if (held) co_return Cover::held;
   co_return answer ? Cover::fresh : Cover::none;
 }
@@ -65,7 +65,7 @@ void LongPollNotifier::interested(const std::string& node, const wire::InterestC
     auto& nodes = interests_[topic];
     auto it = nodes.find(node);
     if (it == nodes.end()) {
-      if (interest_count_ >= kInterestsMax) continue;  // it looks again by itself
+      if (interest_count_ >= kInterestsMax) continue;  // the node still polls periodically
       it = nodes.emplace(node, Interest{}).first;
       ++interest_count_;
     }
@@ -86,8 +86,9 @@ void LongPollNotifier::forget_expired() {
     partitions_.topic_waiters(topic->first)->set_watched(false);
     topic = interests_.erase(topic);
   }
-  std::erase_if(
-      told_, [&](const auto& item) { return !item.second->calling && item.second->until <= now; });
+  std::erase_if(registrations_, [&](const auto& item) {
+    return !item.second->calling && item.second->until <= now;
+  });
 }
 
 void LongPollNotifier::woken(const std::string& node, const wire::WakeCall& call) {
@@ -108,7 +109,7 @@ void LongPollNotifier::available(const std::string& topic, std::uint64_t records
       continue;
     }
     Peer& peer = peers_[it->first];
-    peer.word[topic] += records;
+    peer.pending[topic] += records;
     if (!peer.sending) {
       peer.sending = true;
       tasks_.spawn("wake elsewhere", send(it->first));
@@ -122,11 +123,11 @@ void LongPollNotifier::available(const std::string& topic, std::uint64_t records
 
 Task<void> LongPollNotifier::send(std::string node) {
   for (;;) {
-    auto word = std::exchange(peers_[node].word, {});
-    if (word.empty()) break;
+    auto pending = std::exchange(peers_[node].pending, {});
+    if (pending.empty()) break;
     wire::WakeCall call;
-    call.topics.reserve(word.size());
-    for (auto& [topic, records] : word) call.topics.push_back({topic, records});
+    call.topics.reserve(pending.size());
+    for (auto& [topic, records] : pending) call.topics.push_back({topic, records});
     (void)co_await owners_.wake(node, std::move(call));
     co_await sleep_for(env_, kGather);
   }

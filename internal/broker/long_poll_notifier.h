@@ -1,9 +1,11 @@
 #pragma once
-// Wakes long-polls on one node for messages that land on another. A node whose client waits tells
-// the owners of the topic that it is interested, for a while; an owner sends word when messages are
-// there that nobody sleeps for on the owner itself, gathering what comes while an earlier word is
-// under way. Word may be lost: whoever waits
-// looks again by itself now and then. Lives on the node's loop.
+// Wakes long polls on one node when messages arrive on another. A node with a waiting client
+// registers a time-limited interest with the topic's owners. An owner notifies the interested nodes
+// when it has messages that no local consumer waits for. Messages that arrive while a notification
+// is in flight are batched into the next one.
+//
+// Notifications may be lost, so waiting consumers also poll periodically. Owned by the node; runs
+// on its event loop. It has no durable state.
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -17,34 +19,34 @@ namespace narad::broker {
 
 class LongPollNotifier {
  public:
-  // Both outlive this. Listens to `partitions` until it is stopped.
+  // Both references must outlive this object. Listens to `partitions` until stop().
   LongPollNotifier(Env& env, RemoteOwners& owners, storage::Partitions& partitions);
   ~LongPollNotifier();  // REQUIRES: stop() has returned, or the node was killed
 
   enum class Cover : std::uint8_t {
-    held,   // the owner knew already: nothing can have been missed
-    fresh,  // it knows from now on: look once more before waiting
-    none,   // it cannot be told
+    held,   // the interest was already registered, so no message was missed
+    fresh,  // newly registered: poll once more before waiting
+    none,   // registration failed
   };
-  // Sees to it that `node` sends word about `topic`.
+  // Registers or renews this node's interest in `topic` with `node`.
   Task<Cover> cover(std::string node, std::string topic);
 
-  // What other nodes said.
+  // Handlers for calls from other nodes.
   void interested(const std::string& node, const wire::InterestCall& call);
   void woken(const std::string& node, const wire::WakeCall& call);
 
   Task<void> stop();
 
  private:
-  struct Interest {  // of another node, in a topic that lives here
+  struct Interest {  // another node's interest in a topic that has partitions here
     Nanos until{0};
   };
   struct Peer {
-    std::map<std::string, std::uint64_t> word;  // topic -> records, to be sent
+    std::map<std::string, std::uint64_t> pending;  // topic -> records, to be sent
     bool sending = false;
   };
-  struct Told {  // another node about a topic
-    explicit Told(Env& env) : done(env) {}
+  struct Registration {  // this node's interest, as registered with an owner
+    explicit Registration(Env& env) : done(env) {}
     Nanos until{0};
     bool calling = false;
     Event done;
@@ -59,7 +61,8 @@ class LongPollNotifier {
   std::map<std::string, std::map<std::string, Interest>> interests_;  // topic -> node
   std::size_t interest_count_ = 0;
   std::map<std::string, Peer> peers_;
-  std::map<std::pair<std::string, std::string>, std::shared_ptr<Told>> told_;  // node, topic
+  std::map<std::pair<std::string, std::string>, std::shared_ptr<Registration>>
+      registrations_;  // node, topic
   TaskGroup tasks_;
 };
 

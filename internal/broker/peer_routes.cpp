@@ -105,11 +105,11 @@ void add_broker_routes(peer::Server& server, LocalBroker& local, LongPollNotifie
   };
   peer::RouteOptions commits;
   commits.body_bytes_max = 32u << 20;  // 4 MiB of records raw, one larger record, and their frame
-  // A commit goes on when its sender gives up: half of it would be no better than all of it.
+  // A commit runs to completion even if its sender gives up: stopping half-way would gain nothing.
   commits.runs_to_its_end = true;
   add("POST /peer/v1/commit", commit, commits);
   add("POST /peer/v1/consume", consume);
-  // It does what was asked at once, or after a partition has opened: no deadline to watch.
+  // Settling waits at most for a partition to open, so it needs no deadline.
   peer::RouteOptions settlements;
   settlements.runs_to_its_end = true;
   add("POST /peer/v1/settle", settle, settlements);

@@ -1,14 +1,14 @@
 #pragma once
-// What other nodes may ask of this one about messages: the routes of the cluster plane that answer
-// from the partitions that live here (the other end is remote_owners.h). Listed with lanes and
-// deadlines in docs/internals/peer-protocol.md.
+// The peer routes through which other nodes commit to and read from this node's partitions.
+// remote_owners.h is the client side. docs/internals/peer-protocol.md lists their lanes and
+// deadlines.
 #include "internal/broker/local_broker.h"
 #include "internal/broker/long_poll_notifier.h"
 #include "internal/peer/server.h"
 
 namespace narad::broker {
 
-// Everything outlives `server`. REQUIRES: `server` does not listen yet.
+// `local` and `notifier` must outlive `server`. REQUIRES: `server` is not listening yet.
 void add_broker_routes(peer::Server& server, LocalBroker& local, LongPollNotifier& notifier);
 
 }  // namespace narad::broker

@@ -9,15 +9,15 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The dispatcher counts an answer only so long after sending (decisions.md, "Cluster plane").
+// The dispatcher accepts the response to a commit only for a limited time after sending it.
 constexpr Nanos kCommitDeadline = 10s;
 constexpr Nanos kReadDeadline = 5s;
 constexpr Nanos kWakeDeadline = 2s;
 // Larger bodies travel on a connection of their own: the small ones would wait behind them.
 constexpr std::size_t kQuickBytes = 64 * 1024;
-constexpr std::uint32_t kQuickRecords = 16;  // asked for at most, as their size is not known
+constexpr std::uint32_t kQuickRecords = 16;  // limits a consume, whose response size is unknown
 
-// A refusal of the plane itself carries no code.
+// An error from the peer server itself has no error code, so derive one from the status.
 Error refusal(const http::Response& response) {
   Error error = wire::decode_error(response.body);
   if (error.code() != Errc::internal || response.status == 500) return error;
@@ -75,8 +75,9 @@ Task<Result<std::vector<Result<void>>>> RemoteOwners::settle(std::string node,
                                        wire::encode(call), kReadDeadline));
   NARAD_CO_TRY(auto outcomes, wire::decode_settled(body));
   if (outcomes.size() != count) {
-    co_return Error(Errc::internal,
-                    cat("asked about ", count, " handles, answered about ", outcomes.size()));
+    co_return Error(Errc::internal, cat("the settle request had ", count,
+                                        " handles, but the number of outcomes in the response is ",
+                                        outcomes.size()));
   }
   co_return outcomes;
 }

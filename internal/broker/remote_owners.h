@@ -1,9 +1,9 @@
 #pragma once
-// Asks other nodes about the partitions that live there: encodes, calls, decodes, and turns what
-// the plane says into errors. The other end is peer_routes.h. Lives on the node's loop.
+// The client for partitions that other nodes own. It encodes a call, sends it to the peer, and
+// decodes the response or error. peer_routes.h is the server side. Runs on the node's event loop.
 //
-// Errors of every call: `unreachable` if the node did not answer whole in time (whether it acted is
-// unknown), otherwise the error that it answered.
+// Every call fails with `unreachable` if no complete response arrived in time; the other node may
+// or may not have acted. Otherwise an error is the one that the node returned.
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,8 +20,8 @@ class RemoteOwners {
   explicit RemoteOwners(peer::Caller& caller) : caller_(caller) {}
 
   Task<Result<CommitOutcome>> commit(std::string node, wire::CommitCall call);
-  // With an error, `unavailable` (which may be null) receives how many partitions the owner could
-  // not read, if it says so.
+  // On error, `unavailable` (which may be null) receives the number of partitions that the owner
+  // could not read, if the owner reports it.
   Task<Result<std::vector<api::LeasedMessage>>> consume(std::string node, wire::ConsumeCall call,
                                                         Nanos deadline,
                                                         std::uint32_t* unavailable = nullptr);

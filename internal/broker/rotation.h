@@ -1,6 +1,7 @@
 #pragma once
-// Where the next look at a topic begins. Each topic has a count of its own: with one for all, a
-// client that reads two topics in turn would begin at every other place only, and starve the rest.
+// Round-robin counters that choose where the next poll of a topic starts. Each topic has its own.
+// With a shared counter, a client that reads two topics in turn would start at only every other
+// position and starve the rest.
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -11,9 +12,9 @@ namespace narad::broker {
 
 class Rotation {
  public:
-  // One more than the last time for that topic, which is one of `view`.
+  // Returns the topic's counter and increments it. `topic` must exist in `view`.
   std::uint32_t next(const metastore::State& view, Incarnation topic) {
-    if (turns_.size() > 2 * view.topics.size()) turns_.clear();  // most are of deleted ones
+    if (turns_.size() > 2 * view.topics.size()) turns_.clear();  // most belong to deleted topics
     return turns_[topic]++;
   }
 
