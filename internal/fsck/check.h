@@ -1,8 +1,8 @@
 #pragma once
-// Offline checks of what a node has stored. They read and report; nothing is ever changed.
-// Blocking: for a command, before any loop starts.
+// The offline checks behind `narad fsck`. They read a node's stored data and add findings to a
+// Report; they never change anything. They block, so call them before any event loop starts.
 //
-// A check never stops at the first finding, and never calls clean what it could not look at.
+// A check never stops at the first finding, and never reports as clean what it could not read.
 #include <string>
 
 #include "internal/fsck/report.h"
@@ -12,29 +12,29 @@
 namespace narad::fsck {
 
 struct CheckOptions {
-  // Verify payloads of partition segments too, not their headers alone.
+  // Verify the payloads of partition segments, not only their headers.
   bool payloads = false;
-  // Go on although a node has the directory open: what it writes meanwhile may look like damage.
+  // Continue even if a node has the directory open. Its writes may then look like damage.
   bool allow_live = false;
 };
 
-// A whole data directory: names, identities, every partition (check_partition), the ingress WAL
-// (check_wal) and the databases of the metastore.
+// Checks a whole data directory: file names, identity files, every partition (check_partition), the
+// ingress WAL (check_wal) and the metastore's databases.
 void check_quick(FileSystem& fs, const std::string& data_dir, Report& report,
                  const CheckOptions& options = {});
 
-// The ingress WAL in `ingress_dir`: exactly what a start would refuse or cut off, where every
-// damaged stretch lies, which records it costs, and what can be done. Reads all of it.
+// Checks the ingress WAL in `ingress_dir`, reading all of it. Reports exactly what start-up would
+// refuse or truncate, every damaged byte range, the records lost with it, and a remedy.
 void check_wal(FileSystem& fs, const std::string& ingress_dir, Report& report,
                const CheckOptions& options = {});
 
-// One partition directory: segments against each other and the high watermark, consumer state
-// within it. `incarnation` of its topic, if known.
+// Checks one partition directory: the segments against each other and the high watermark, and the
+// consumer state against the high watermark. `incarnation` is the topic's, if known.
 void check_partition(FileSystem& fs, const std::string& directory,
                      std::optional<Incarnation> incarnation, Report& report,
                      const CheckOptions& options = {});
 
-// Whichever of the three `path` is, by what lies in it.
+// Runs one of the three checks above, chosen by the files in `path`.
 void check_path(FileSystem& fs, const std::string& path, Report& report,
                 const CheckOptions& options = {});
 

@@ -94,7 +94,7 @@ TEST(CheckQuick, IdentityFiles_AreHeldAgainstEachOther) {
        {Case{"/data/node.json", "{}", "/data/node.json: is damaged: no format version"},
         Case{"/data/node.json", "{\"format\":", "/data/node.json: is damaged: not a JSON object"},
         Case{"/data/node.json", R"({"format":1,"node_id":"n1","cluster_id":"1","disks":[]})",
-             "/data/node.json: is damaged: no cluster_id of 16 hex digits"},
+             "/data/node.json: is damaged: cluster_id is not 16 hex digits"},
         Case{"/data/disk.id", "what\n", "/data/disk.id: is damaged: 16 hex digits expected"},
         Case{"/data/disk.id", "00000000000000d2\n",
              "/data/disk.id: names disk 00000000000000d2, which node.json does not list"},
@@ -131,7 +131,7 @@ TEST(CheckQuick, WalMissingBesidePartitions_IsAProblem) {
   for (const std::string& name : names) ASSERT_TRUE(fs->remove(join_path(testing::kIngress, name)));
   EXPECT_THAT(
       texts(quick(*fs), Kind::problem),
-      ElementsAre(HasSubstr("messages that were accepted and not yet handed over are lost")));
+      ElementsAre(HasSubstr("messages that were accepted but not yet dispatched are lost")));
   ASSERT_TRUE(fs->rmdir(testing::kIngress));
   EXPECT_EQ(quick(*fs).result(), kProblems);
 }
@@ -194,7 +194,7 @@ TEST(ReadOnlyFs, EveryCallThatWrites_IsRefused) {
 
 TEST(Report, TextAndJson_SayTheSame) {
   Report report;
-  Finding& f = report.problem("/data/x", "has bytes that do not verify");
+  Finding& f = report.problem("/data/x", "has corrupt bytes");
   f.bytes = Span{10, 20};
   f.offsets = Span{5, 6};
   f.remedy = "say \"please\"";
@@ -203,7 +203,7 @@ TEST(Report, TextAndJson_SayTheSame) {
   report.counters.partitions = 1;
   EXPECT_EQ(report.result(), kProblems | kUnchecked);
   EXPECT_EQ(report.text(),
-            "problem: /data/x: has bytes that do not verify\n"
+            "problem: /data/x: has corrupt bytes\n"
             "    bytes 10 to 19, offset 5\n"
             "    what to do: say \"please\"\n"
             "note: /data/y: is odd\n"

@@ -1,4 +1,4 @@
-// Consumer state: `consumer.offset` and `consumer.acks` of a partition.
+// Checks a partition's consumer state: `consumer.offset` and `consumer.acks`.
 #include <algorithm>
 
 #include "internal/delivery/consumer_state.h"
@@ -14,7 +14,7 @@ using delivery::OffsetRun;
 using delivery::Readability;
 
 constexpr const char* kDeliveredAgain =
-    "none needed: the node delivers again what these acks covered";
+    "none needed: the node delivers the affected messages again";
 
 class ConsumerCheck {
  public:
@@ -48,8 +48,8 @@ class ConsumerCheck {
                               " was acked, but the high watermark is ", hwm_));
       f.offsets = Span{hwm_.value(), snapshot.positions.frontier.value()};
       f.remedy =
-          "the records in between were committed and are gone: restore them from a backup, or go "
-          "on: the node counts them as lost";
+          "the records in between were committed and are gone: restore them from a backup, or "
+          "start the node, which counts them as lost";
     }
     check_runs(snapshot_path_, snapshot.positions.acked_ahead);
   }
@@ -70,7 +70,7 @@ class ConsumerCheck {
     if (foreign > 0 && !snapshot_unread_) {
       Finding& f = in_.report.problem(
           journal_path_, cat("holds ", foreign, foreign == 1 ? " entry" : " entries",
-                             " of a snapshot that is missing or damaged; they do not count"));
+                             " of a snapshot that is missing or damaged; the node ignores them"));
       f.remedy = kDeliveredAgain;
     }
     if (journal.problem.empty()) return;
@@ -83,8 +83,7 @@ class ConsumerCheck {
     } else {
       in_.report
           .note(journal_path_,
-                "ends with an entry whose write never completed (the ordinary picture after a "
-                "crash)")
+                "ends with an entry whose write never completed (normal after a crash)")
           .bytes = rest;
     }
   }
@@ -117,8 +116,8 @@ class ConsumerCheck {
           path, cat("holds acks of records that do not exist: the high watermark is ", hwm_));
       f.offsets = Span{std::max(run.begin, hwm_).value(), run.end.value()};
       f.remedy =
-          "the records were committed and are gone: restore them from a backup, or go on: the node "
-          "counts them as lost";
+          "the records were committed and are gone: restore them from a backup, or start the node, "
+          "which counts them as lost";
     }
   }
 
@@ -128,7 +127,7 @@ class ConsumerCheck {
   const std::optional<Incarnation> incarnation_;
   const Offset hwm_;
   std::optional<std::uint64_t> follows_;  // sequence of the snapshot
-  bool snapshot_unread_ = false;          // there is one, but nothing is known about it
+  bool snapshot_unread_ = false;          // a snapshot exists but could not be checked
 };
 
 }  // namespace

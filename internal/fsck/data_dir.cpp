@@ -1,4 +1,4 @@
-// A whole data directory, and which kind of thing a path is.
+// Checks a whole data directory, and chooses the check that fits a path.
 #include <algorithm>
 
 #include "internal/datadir/data_dir.h"
@@ -15,10 +15,10 @@ namespace {
 
 constexpr std::uint64_t kSmallFileBytesMax = 64 * 1024;
 constexpr const char* kIdentityRemedy =
-    "restore it from a backup: it names this node and must not be guessed";
+    "restore it from a backup: it identifies this node and cannot be regenerated";
 
-// Holds the lock of a data directory while it is checked. False (and a finding) if a node has it
-// and the options do not allow that.
+// Takes the data directory's lock for the duration of the check. If a node holds it and the options
+// do not allow that, adds a finding and returns false.
 bool lock_directory(Context& in, const std::string& directory, std::unique_ptr<File>& lock) {
   const std::string path = join_path(directory, datadir::kLockName);
   auto file = in.fs.open(path, OpenMode::read);
@@ -33,7 +33,7 @@ bool lock_directory(Context& in, const std::string& directory, std::unique_ptr<F
     return true;
   }
   if (in.options.allow_live) {
-    in.report.note(directory, "is in use; what is written meanwhile may look like damage");
+    in.report.note(directory, "is in use; concurrent writes may look like damage");
     return true;
   }
   std::string holder = "another process";
@@ -42,7 +42,7 @@ bool lock_directory(Context& in, const std::string& directory, std::unique_ptr<F
     while (!holder.empty() && holder.back() == '\n') holder.pop_back();
   }
   in.report.unchecked(directory, cat("is in use by ", holder)).remedy =
-      "stop the node first, or give --allow-live";
+      "stop the node first, or pass --allow-live";
   return false;
 }
 
@@ -75,9 +75,9 @@ class DataDirCheck {
       if (wal && !wal.value()) {
         in_.report
             .problem(wal_path,
-                     "holds no WAL, though there are partitions with data: messages that were "
-                     "accepted and not yet handed over are lost")
-            .remedy = "see that the right disk is mounted; restore the directory from a backup";
+                     "holds no WAL, although there are partitions with data: messages that were "
+                     "accepted but not yet dispatched are lost")
+            .remedy = "check that the right disk is mounted; restore the directory from a backup";
       }
     }
     if (has(datadir::kMetastoreName))
@@ -109,7 +109,8 @@ class DataDirCheck {
     }
   }
 
-  // The disks it lists; nothing (and a finding) if it makes no sense.
+  // Returns the disk ids that node.json lists. If it is invalid, adds a finding and returns
+  // nullopt.
   std::optional<std::vector<std::string>> read_node_json(const std::string& path,
                                                          const Bytes& bytes) {
     auto identity = datadir::decode_identity(bytes);
@@ -132,7 +133,8 @@ class DataDirCheck {
       if (is_volume_entry(topic)) continue;
       const std::string path = join_path(topics_path, topic);
       if (!validate_topic_name(topic)) {
-        in_.report.problem(path, "is not named like a topic").remedy = "move it away";
+        in_.report.problem(path, "is not a valid topic name").remedy =
+            "move it out of the topics directory";
         continue;
       }
       ++in_.report.counters.topics;
@@ -171,7 +173,7 @@ class DataDirCheck {
       if (named && digits == name.size()) {
         check_partition_files(in_, inner, incarnation);
       } else if (named && name.substr(digits).starts_with(datadir::kQuarantineName)) {
-        in_.report.note(inner, "is a copy that was set aside; give its path to check it");
+        in_.report.note(inner, "is a quarantined copy; pass its path to check it");
       } else {
         report_stray_name(in_, path, name);
       }
@@ -182,7 +184,7 @@ class DataDirCheck {
     const std::string path = join_path(root_, datadir::kQuarantineName);
     if (const auto names = names_in(in_, path)) {
       for (const std::string& name : *names) {
-        in_.report.note(join_path(path, name), "was set aside; give its path to check it");
+        in_.report.note(join_path(path, name), "is quarantined; pass its path to check it");
       }
     }
   }
@@ -191,7 +193,7 @@ class DataDirCheck {
   const std::string root_;
 };
 
-// Checks of parts of a data directory heed its lock, too.
+// A check of one part of a data directory also takes the directory's lock.
 template <class Check>
 void with_lock(FileSystem& fs, const std::string& root, Report& report, const CheckOptions& options,
                Check check) {
@@ -218,7 +220,7 @@ SmallFile small_file(Context& in, const std::string& path, std::uint64_t limit) 
   } else if (bytes.error().code() == Errc::not_found) {
     out.missing = true;
   } else if (bytes.error().code() == Errc::too_large) {
-    in.report.problem(path, "is far larger than such a file ever is");
+    in.report.problem(path, "is far too large for a file of this kind");
   } else {
     in.report.unchecked(path, bytes.error());
   }
@@ -230,7 +232,7 @@ void report_stray_name(Context& in, const std::string& directory, const std::str
   if (name.ends_with(".tmp")) {
     in.report.note(path, "is a temporary file that a crash has left; the node removes it");
   } else {
-    in.report.note(path, "is not known here; it is left alone");
+    in.report.note(path, "is not a file that Narad uses; it is left alone");
   }
 }
 
@@ -246,7 +248,7 @@ void check_wal(FileSystem& fs, const std::string& ingress_dir, Report& report,
     const bool wal = std::any_of(names.value().begin(), names.value().end(), [](const auto& name) {
       return ingress::parse_segment_name(name) || name == "checkpoint";
     });
-    // (Empty under its own name is a node that has stored nothing yet.)
+    // An empty directory named `ingress` belongs to a node that has stored nothing yet.
     const bool fresh = names.value().empty() && ingress_dir.ends_with("/ingress");
     if (!wal && !fresh) {
       report.unchecked(ingress_dir,

@@ -1,4 +1,4 @@
-// The metastore directory: CURRENT, and the databases it names.
+// Checks the metastore directory: CURRENT and the databases that it names.
 #include "internal/fsck/parts.h"
 #include "pkg/base/text.h"
 #include "pkg/sqlite/damage.h"
@@ -13,7 +13,7 @@ constexpr const char* kRemedy =
 // The one database whose commits are synced one by one (internal/raftnode).
 constexpr std::string_view kRaftLog = "raft";
 
-// The checksums and the structure of the whole file, with its write-ahead log.
+// Checks the checksums and structure of a whole database, including its write-ahead log.
 void check_database(Context& in, std::string_view name, const std::string& path) {
   sqlite::Options options;
   options.open_as = sqlite::OpenAs::read_only;
@@ -41,7 +41,9 @@ void check_metastore_files(Context& in, const std::string& directory) {
   if (text.missing) {
     for (const std::string& name : *names) {
       if (!name.ends_with(".db")) continue;
-      in.report.problem(directory, cat("holds ", name, " but no CURRENT to say which is live"))
+      in.report
+          .problem(directory,
+                   cat("holds ", name, " but no CURRENT file, which names the live databases"))
           .remedy = kRemedy;
       return;
     }

@@ -1,5 +1,5 @@
-// One partition directory: the segments of its log against each other, against the high watermark
-// and against what a start would decide (pkg/seglog/recovery.h).
+// Checks one partition directory: its segments against each other, against the high watermark, and
+// against what start-up recovery would decide (pkg/seglog/recovery.h).
 #include <algorithm>
 #include <map>
 
@@ -19,12 +19,11 @@ namespace {
 constexpr std::size_t kScanWindow = 1u << 20;
 constexpr std::size_t kControlBytesMax = seglog::kHeaderBytes + 12 + 24 * seglog::kOriginsMax;
 constexpr const char* kDamageRemedy =
-    "restore the file from a backup, or go on: consumers pass over these records, which are "
-    "counted "
-    "as lost";
+    "restore the file from a backup, or start the node: consumers skip these records, which are "
+    "counted as lost";
 
 constexpr const char* kNothingLost =
-    "none needed for the records; but the disk has changed bytes, so look after it";
+    "none needed for the records, but check the disk: it has corrupted data";
 
 struct Segment {
   Offset base{0};
@@ -45,7 +44,7 @@ class PartitionCheck {
     if (segments_.empty()) {
       if (hwm_file_) {
         in_.report.problem(directory_, "has a high watermark but no segment: the log is missing")
-            .remedy = "see that the right disk is mounted; restore the files from a backup";
+            .remedy = "check that the right disk is mounted; restore the files from a backup";
       } else {
         in_.report.note(directory_, "holds no log");
       }
@@ -58,7 +57,7 @@ class PartitionCheck {
       scan_sealed(segments_[n], segments_[n + 1].base);
     }
     scan_active(segments_.back());
-    // A log that could not be read to its end says nothing about what lies above.
+    // Consumer state can be checked only against a log whose end is known.
     if (end_known_) check_consumer_state(in_, directory_, incarnation_, hwm_value());
   }
 
@@ -81,13 +80,14 @@ class PartitionCheck {
       } else if (const auto sum = seglog::parse_log_file_name(name, seglog::kSumSuffix)) {
         attached.push_back({*sum, path});
       } else if (seglog::parse_log_file_name(name, seglog::kCutSuffix)) {
-        in_.report.note(path, "holds bytes that a start has cut off the log and set aside");
+        in_.report.note(path, "holds bytes that start-up recovery cut from the log");
       } else if (seglog::parse_log_file_name(name, seglog::kFreshSuffix)) {
-        in_.report.note(path, "is a copy that was not finished; the next start removes it");
+        in_.report.note(path, "is an unfinished copy; the next start removes it");
       } else if (name.find(cat(seglog::kSegmentSuffix, seglog::kStraySuffix)) != name.npos) {
-        in_.report.note(path, "was named like a segment and was none; a start has set it aside");
+        in_.report.note(
+            path, "was named like a segment but is not one; start-up recovery quarantined it");
       } else if (name == delivery::kUnreadableSnapshotFileName) {
-        in_.report.note(path, "is consumer state that could not be read and was set aside");
+        in_.report.note(path, "is consumer state that could not be read and was quarantined");
       } else if (name != seglog::kHwmName && name != delivery::kSnapshotFileName &&
                  name != delivery::kJournalFileName) {
         report_stray_name(in_, directory_, name);
@@ -105,7 +105,7 @@ class PartitionCheck {
     const std::string path = join_path(directory_, seglog::kHwmName);
     const SmallFile file = small_file(in_, path, 64 * 1024);
     if (file.missing && !segments_.empty()) {
-      in_.report.note(path, "is missing; the next start takes the end of the last intact frame");
+      in_.report.note(path, "is missing; the next start rebuilds it from the last intact frame");
     }
     hwm_file_ = !file.missing;
     if (!file.bytes) return;
@@ -116,14 +116,14 @@ class PartitionCheck {
       return;
     }
     if (!state.value) {
-      in_.report.problem(path, "has no slot that verifies").remedy =
-          "none needed: the next start takes the end of the last intact frame";
+      in_.report.problem(path, "has no valid slot").remedy =
+          "none needed: the next start rebuilds it from the last intact frame";
       return;
     }
     hwm_ = state.value;
   }
 
-  // The log id, without which no frame can be told from noise.
+  // Finds the log id, which is needed to verify frames.
   bool identify() {
     std::optional<LogId> found;
     if (hwm_) found = hwm_->log;
@@ -142,7 +142,7 @@ class PartitionCheck {
             "check it with the release that wrote it";
         return false;
       }
-      if (check.status != seglog::HeaderStatus::good) continue;  // the scan says where and what
+      if (check.status != seglog::HeaderStatus::good) continue;  // the scan reports the damage
       if (found && *found != check.control.log) {
         in_.report
             .problem(segment.path,
@@ -155,10 +155,9 @@ class PartitionCheck {
     }
     if (!found) {
       in_.report
-          .problem(
-              directory_,
-              "has no control frame and no high watermark that verify, so nothing in it can be "
-              "verified")
+          .problem(directory_,
+                   "has no valid control frame and no valid high watermark, so nothing in it can "
+                   "be verified")
           .remedy = "restore the directory from a backup";
       return false;
     }
@@ -166,17 +165,17 @@ class PartitionCheck {
     return true;
   }
 
-  // As a start does it (pkg/seglog/open.cpp).
+  // Mirrors start-up recovery (pkg/seglog/open.cpp).
   void drop_strays() {
     for (std::size_t i = 1; i < segments_.size();) {
       if (!is_stray(i)) {
         ++i;
         continue;
       }
-      Finding& f = in_.report.problem(
-          segments_[i].path,
-          "is named like a segment and is none: the segment before goes on past its base");
-      f.remedy = "none needed: the next start sets it aside, and the records behind it stay";
+      Finding& f = in_.report.problem(segments_[i].path,
+                                      "is named like a segment but is not one: the previous "
+                                      "segment continues past its base offset");
+      f.remedy = "none needed: the next start quarantines it, and no record is lost";
       segments_.erase(segments_.begin() + static_cast<std::ptrdiff_t>(i));
     }
   }
@@ -213,7 +212,7 @@ class PartitionCheck {
     }
   }
 
-  // What consumers have acked was committed.
+  // Every record that consumers have acked was committed.
   void read_acked_end() {
     if (!incarnation_) return;
     auto end = delivery::acked_end(in_.fs, directory_, incarnation_->value());
@@ -230,7 +229,7 @@ class PartitionCheck {
     return options;
   }
 
-  // Every item of a segment; false if it could not be read to its end.
+  // Passes every item of a segment to `take`. Returns false if it could not be read to its end.
   template <class Take>
   bool scan(const Segment& segment, seglog::ScanOptions options, Take take) {
     auto file = in_.fs.open(segment.path, OpenMode::read);
@@ -258,7 +257,7 @@ class PartitionCheck {
 
   void check_time(const Segment& segment, const seglog::ScanItem& item) {
     if (item.header.commit_time < last_commit_) {
-      Finding& f = in_.report.problem(segment.path, cat("has a commit time that goes back: ",
+      Finding& f = in_.report.problem(segment.path, cat("has a commit time that goes backwards: ",
                                                         format_rfc3339(item.header.commit_time),
                                                         " after ", format_rfc3339(last_commit_)));
       f.bytes = Span{item.at, item.at + item.bytes};
@@ -285,25 +284,25 @@ class PartitionCheck {
       return;
     }
     if (item.from == item.to && item.at + item.bytes == segment.bytes) {
-      // A write that failed as the segment was left: they were never part of the log.
-      in_.report.note(segment.path, "has bytes behind its last frame; no record is missing there")
+      // Left by a write that failed as the segment was sealed. These bytes were never in the log.
+      in_.report.note(segment.path, "has bytes after its last frame; no record is missing there")
           .bytes = Span{item.at, item.at + item.bytes};
       return;
     }
     if (item.from == item.to) {
-      Finding& f = in_.report.problem(segment.path,
-                                      "has bytes that do not verify; no record is missing there");
+      Finding& f =
+          in_.report.problem(segment.path, "has corrupt bytes; no record is missing there");
       f.bytes = Span{item.at, item.at + item.bytes};
       f.remedy = kNothingLost;
       return;
     }
-    Finding& f = in_.report.problem(segment.path, "has bytes that do not verify");
+    Finding& f = in_.report.problem(segment.path, "has corrupt bytes");
     f.bytes = Span{item.at, item.at + item.bytes};
     f.offsets = Span{item.from.value(), item.to.value()};
     f.remedy = kDamageRemedy;
   }
 
-  // The active segment, judged as a start would.
+  // Checks the active segment as start-up recovery would.
   void scan_active(const Segment& segment) {
     const Offset known = std::max(segment.base, hwm_ ? hwm_->hwm : Offset(0));
     const Offset persisted = std::max(known, acked_end_);
@@ -314,9 +313,8 @@ class PartitionCheck {
     const bool whole =
         scan(segment, std::move(options), [&](const seglog::ScanItem& item) -> Result<void> {
           if (item.kind == seglog::ScanItem::Kind::damage) {
-            Finding& f =
-                found.emplace_back(Kind::problem, segment.path,
-                                   "has bytes that do not verify, though they were durable");
+            Finding& f = found.emplace_back(Kind::problem, segment.path,
+                                            "has corrupt bytes in data that had been synced");
             f.bytes = Span{item.at, item.at + item.bytes};
             f.remedy = kDamageRemedy;
             if (item.from < item.to) {
@@ -338,8 +336,8 @@ class PartitionCheck {
     if (plan.cut_at) {
       in_.report
           .note(segment.path,
-                "ends with a write that never completed (the ordinary picture after a power cut); "
-                "nothing in it was acknowledged, and the next start sets it aside")
+                "ends with a write that never completed (normal after a power cut); nothing in it "
+                "was acknowledged, and the next start moves it to a .cut file")
           .bytes = Span{*plan.cut_at, segment.bytes};
     }
     if (hwm_ && hwm_->hwm > plan.end && found.empty()) {
@@ -355,8 +353,8 @@ class PartitionCheck {
               ": they were committed, and the disk has lost them"));
       f.offsets = Span{plan.end.value(), acked_end_.value()};
       f.remedy =
-          "restore the file from a backup, or go on: the next start counts them as lost and does "
-          "not give their offsets again";
+          "restore the file from a backup, or start the node, which counts them as lost and does "
+          "not reuse their offsets";
     }
     hwm_found_ = plan.hwm;
     end_known_ = true;

@@ -1,4 +1,4 @@
-// One partition: what a start would make of it, and what was acked.
+// Tests the check of one partition against start-up recovery and against the consumer state.
 #include <gmock/gmock.h>
 
 #include "internal/fsck/check.h"
@@ -258,7 +258,7 @@ TEST(CheckConsumer, PositionsAboveTheLog_AreALoss) {
               HasSubstr("consumers have acked records below 80: they were committed"));
 }
 
-// As a start judges it: the last commit, damaged, with a watermark file that lags.
+// The last commit is damaged and the `hwm` file lags. The check must agree with start-up recovery.
 TEST(CheckPartition, DamagedLastCommitThatWasAcked_IsAProblem) {
   for (const bool acked : {false, true}) {
     auto fs = partition(false);

@@ -1,5 +1,5 @@
 #pragma once
-// The checks of single things, behind the public ones of check.h.
+// The per-component checks and helpers that implement check.h.
 #include <optional>
 #include <string>
 
@@ -14,20 +14,20 @@ struct Context {
   const CheckOptions& options;
 };
 
-// The names in a directory; nothing (and a finding) if it cannot be listed.
+// Lists a directory. On failure, adds a finding and returns nullopt.
 std::optional<std::vector<std::string>> names_in(Context& in, const std::string& directory);
-// A whole small file. One that is there and cannot be read is a finding already.
+// The content of a small file. If the file exists but cannot be read, small_file() adds a finding.
 struct SmallFile {
   std::optional<Bytes> bytes;
   bool missing = false;
 };
 SmallFile small_file(Context& in, const std::string& path, std::uint64_t limit);
-// A temporary file of a crash, or a name that is not Narad's.
+// Adds a note about a temporary file that a crash left, or a name that Narad does not use.
 void report_stray_name(Context& in, const std::string& directory, const std::string& name);
 
 void check_partition_files(Context& in, const std::string& directory,
                            std::optional<Incarnation> incarnation);
-// `hwm`: nothing at or above it exists.
+// `hwm` is the high watermark: no record exists at or above it.
 void check_consumer_state(Context& in, const std::string& directory,
                           std::optional<Incarnation> incarnation, Offset hwm);
 void check_wal_files(Context& in, const std::string& directory);

@@ -1,7 +1,7 @@
 #pragma once
-// The file door with the writing taken out: what every check reads through. A call that would
-// change something is a bug of the check and is answered with EROFS without reaching the disk.
-// Counts what is read.
+// A read-only FileSystem wrapper that every check reads through. A call that would change something
+// is a bug in the check, and fails with EROFS without reaching the disk. It also counts the files
+// and bytes read.
 #include <set>
 #include <string>
 
@@ -12,10 +12,10 @@ namespace narad::fsck {
 
 class ReadOnlyFs final : public FileSystem {
  public:
-  // Both outlive it.
+  // Both references must outlive this object.
   ReadOnlyFs(FileSystem& fs, Counters& counters) : fs_(fs), counters_(counters) {}
 
-  // Mode `read` only; locks may be taken on what it opens.
+  // Accepts only OpenMode::read. The returned file can be locked.
   Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override;
   Result<std::vector<std::string>> list(const std::string& directory) override {
     return fs_.list(directory);

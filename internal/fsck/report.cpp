@@ -87,7 +87,7 @@ std::string Report::text() const {
   checked += cat(", ", counted(counters.wal_segments, "WAL segment", "WAL segments"));
   if (counters.wal_segments > 0) {
     checked += cat(" with ", counted(counters.wal_records, "intact record", "intact records"), ", ",
-                   counters.wal_records_pending, " of them not handed over yet");
+                   counters.wal_records_pending, " of them not yet dispatched");
   }
   out += cat("checked: ", checked, "; ", counted(counters.files, "file", "files"), ", ",
              format_bytes(counters.bytes_read), " read\n");

@@ -1,5 +1,5 @@
 #pragma once
-// What a check found, for people and for programs. Pure.
+// The findings of a check, and their rendering as text and JSON. Pure: does no I/O.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,9 +10,9 @@
 
 namespace narad::fsck {
 
-// Result bits, as fsck(8) has them: the exit status of `narad fsck` is these ORed.
+// Result bits, as in fsck(8). The exit status of `narad fsck` is their bitwise OR.
 inline constexpr int kClean = 0;
-inline constexpr int kProblems = 4;   // left on the disk
+inline constexpr int kProblems = 4;   // problems remain on the disk
 inline constexpr int kUnchecked = 8;  // something could not be checked: never "clean"
 inline constexpr int kUsage = 16;
 
@@ -24,9 +24,9 @@ struct Span {
 };
 
 enum class Kind : std::uint8_t {
-  note,       // worth knowing, nothing is wrong (a tail that the next start cuts off)
+  note,       // informational, such as an incomplete tail that the next start truncates
   problem,    // damaged, missing or contradictory
-  unchecked,  // could not be looked at, so nothing is known about it
+  unchecked,  // could not be checked, so nothing is known about it
 };
 std::string_view to_string(Kind kind);
 
@@ -51,12 +51,13 @@ struct Counters {
   std::uint64_t segments = 0;  // of partitions
   std::uint64_t wal_segments = 0;
   std::uint64_t wal_records = 0;          // intact
-  std::uint64_t wal_records_pending = 0;  // of those, not handed over yet
+  std::uint64_t wal_records_pending = 0;  // intact and not yet dispatched
 };
 
 class Report {
  public:
-  // Answers the finding, to add spans and a remedy to; valid until the next is added.
+  // Each returns the new finding, for adding spans and a remedy. It is valid until the next is
+  // added.
   Finding& note(std::string where, std::string what);
   Finding& problem(std::string where, std::string what);
   // `where` could not be checked because of `error`.
@@ -66,12 +67,12 @@ class Report {
   Counters counters;
   const std::vector<Finding>& findings() const { return findings_; }
   std::size_t count(Kind kind) const;
-  // The bits above.
+  // Returns the result bits above.
   int result() const;
 
-  // One paragraph a finding, in the order found, and a summary that ends with the verdict.
+  // Returns one paragraph per finding, in the order found, and a summary that ends with the result.
   std::string text() const;
-  // One document on one line (no line break behind it), version 1 (docs: cli-and-operators):
+  // Returns one JSON document (format version 1) on one line, without a trailing newline:
   // {"version", "result", "clean", "findings":
   // [{"kind", "where", "what", "remedy"?, "bytes"?, "offsets"?, "sequences"?}], "checked": {…}};
   // spans are {"from", "to"}, the end not included.

@@ -1,5 +1,5 @@
-// The ingress WAL: what a start decides about it (internal/ingress), and where every stretch lies
-// that does not verify.
+// Checks the ingress WAL: reports what start-up would decide (internal/ingress), and locates every
+// corrupt byte range.
 #include <algorithm>
 
 #include "internal/fsck/parts.h"
@@ -22,8 +22,9 @@ struct Found {
   Frame frame;
 };
 
-// The next intact frame at or behind `from` whose sequence is possible: not below `expected`, and
-// no further above it than the bytes between could hold, or than a compacted segment goes.
+// Returns the next intact frame at or after `from` whose sequence is plausible: at least
+// `expected`, and no further above it than the skipped bytes could hold or a compacted segment
+// allows.
 std::optional<Found> next_frame(ByteView bytes, std::uint64_t from, const SegmentHeader& header,
                                 Sequence expected) {
   for (std::uint64_t at = from; at + kFrameBytesMin <= bytes.size(); ++at) {
@@ -54,7 +55,7 @@ class WalCheck {
     }
     drop_superseded();
     read_checkpoint();
-    judge();
+    check_startup();
     for (std::size_t n = 0; n < segments_.size(); ++n) check_segment(n);
     if (!refused_) return;
     check_end();
@@ -62,7 +63,7 @@ class WalCheck {
   }
 
  private:
-  // How many of a span of records are lost. Only its header says whether a segment is compacted.
+  // How many records of a span are lost. Only a segment's header says whether it is compacted.
   enum class Extent : std::uint8_t { all, some, unknown };
   struct Segment {
     Sequence first;
@@ -81,7 +82,7 @@ class WalCheck {
     for (const Sequence name : superseded.value()) {
       const auto segment = std::ranges::find(segments_, name, &Segment::first);
       in_.report.note(segment->path,
-                      "was compacted into a segment before it; the next start removes it");
+                      "was compacted into an earlier segment; the next start removes it");
       segments_.erase(segment);
     }
   }
@@ -91,7 +92,7 @@ class WalCheck {
     const SmallFile file = small_file(in_, path, 1u << 20);
     if (file.missing && !segments_.empty() && segments_.front().first > Sequence(1)) {
       in_.report.problem(path, "is missing").remedy =
-          "none needed: all records are handed over again, and those known are recognised";
+          "none needed: all records are dispatched again, and known duplicates are skipped";
     }
     if (!file.bytes) return;
     const Bytes& bytes = *file.bytes;
@@ -102,15 +103,15 @@ class WalCheck {
     const auto slot = two_slot::decode(bytes, ingress::kCheckpointMagic, ingress::kCheckpointSeed);
     const auto value = slot ? ingress::decode_checkpoint(slot->value) : std::nullopt;
     if (!value) {
-      in_.report.problem(path, "has no slot that verifies").remedy =
-          "none needed: all records are handed over again, and those known are recognised";
+      in_.report.problem(path, "has no valid slot").remedy =
+          "none needed: all records are dispatched again, and known duplicates are skipped";
       return;
     }
     checkpoint_ = value;
   }
 
-  // What a start would do.
-  void judge() {
+  // Reports what start-up would do with this WAL.
+  void check_startup() {
     auto inspection = ingress::inspect_wal(in_.fs, directory_);
     if (!inspection) {
       const Error& error = inspection.error();
@@ -124,28 +125,28 @@ class WalCheck {
       return;
     }
     for (const std::string& remark : inspection.value().remarks) {
-      const bool said = remark.find("is not part of the WAL") != std::string::npos ||
-                        remark.find("/checkpoint is ") != std::string::npos;
-      if (!said) in_.report.note(directory_, remark);
+      const bool reported = remark.find("is not part of the WAL") != std::string::npos ||
+                            remark.find("/checkpoint is ") != std::string::npos;
+      if (!reported) in_.report.note(directory_, remark);
     }
     if (const auto& cut = inspection.value().cut) {
       cut_at_ = cut->at;
       in_.report
-          .note(cut->path,
-                cat("ends with writes that never completed (the ordinary picture after a power "
-                    "cut): nothing from record ",
-                    cut->first_lost, " on was acknowledged, and the next start cuts it off"))
+          .note(cut->path, cat("ends with writes that never completed (normal after a power cut): "
+                               "nothing from record ",
+                               cut->first_lost,
+                               " on was acknowledged, and the next start truncates the file there"))
           .bytes = Span{cut->at, cut->at + cut->bytes};
     }
   }
 
-  bool handed_over(Sequence sequence) const {
+  bool was_dispatched(Sequence sequence) const {
     return checkpoint_ && sequence < checkpoint_->lowest;
   }
   void count(Sequence sequence) {
     ++in_.report.counters.wal_records;
     reached_ = std::max(reached_, sequence.next());
-    if (!handed_over(sequence)) ++in_.report.counters.wal_records_pending;
+    if (!was_dispatched(sequence)) ++in_.report.counters.wal_records_pending;
   }
 
   void check_segment(std::size_t n) {
@@ -164,7 +165,7 @@ class WalCheck {
       expected_.reset();
       return;
     }
-    // Space that was reserved, or a segment that was begun, and nothing written.
+    // Preallocated space, or a new segment to which nothing was written.
     const bool blank =
         std::all_of(bytes.begin(), bytes.end(), [](std::byte b) { return b == std::byte{0}; });
     if (blank && n + 1 == segments_.size()) {
@@ -177,10 +178,10 @@ class WalCheck {
     if (header.state == HeaderState::damaged) {
       extent = Extent::unknown;
       origin = origin_before_;
-      Finding& f = in_.report.problem(segment.path, "has a header that does not verify");
+      Finding& f = in_.report.problem(segment.path, "has a corrupt header");
       f.bytes = Span{0, ingress::kSegmentHeaderBytes};
       if (origin != OriginId(0)) {
-        f.what += "; its records are looked for under the origin of the segment before";
+        f.what += "; its records are checked with the origin id of the previous segment";
       }
     } else if (header.header.first != segment.first) {
       in_.report
@@ -192,11 +193,11 @@ class WalCheck {
     walk(n, bytes, SegmentHeader{origin, segment.first, header.header.compacted}, extent);
   }
 
-  // Against the end of the segment before.
+  // Checks that the segment begins where the previous one ended.
   void check_beginning(const Segment& segment) {
     if (expected_ && segment.first > *expected_) {
       lost(segment.path, std::nullopt, {expected_->value(), segment.first.value()},
-           "begins later than the segment before it ends");
+           "begins later than the previous segment ends");
     } else if (!expected_ && checkpoint_ && segment.path == segments_.front().path &&
                segment.first > checkpoint_->lowest) {
       lost(segment.path, std::nullopt, {checkpoint_->lowest.value(), segment.first.value()},
@@ -204,7 +205,7 @@ class WalCheck {
     }
   }
 
-  // Frames from the start on; where one does not verify, the next that does.
+  // Reads the frames in order. After a corrupt one, continues at the next intact frame.
   void walk(std::size_t n, ByteView bytes, const SegmentHeader& header, Extent extent) {
     const Segment& segment = segments_[n];
     const bool last = n + 1 == segments_.size();
@@ -219,7 +220,7 @@ class WalCheck {
         at += frame->bytes;
         continue;
       }
-      if (last && cut_at_ && at >= *cut_at_) break;  // said already
+      if (last && cut_at_ && at >= *cut_at_) break;  // already reported
       const auto next = next_frame(bytes, at, header, expected);
       if (!next) {
         if (header.compacted) break;
@@ -227,7 +228,7 @@ class WalCheck {
         return;
       }
       lost(segment.path, Span{at, next->at}, {expected.value(), next->frame.sequence.value()},
-           "has bytes that do not verify", extent);
+           "has corrupt bytes", extent);
       expected = next->frame.sequence;
       at = next->at;
     }
@@ -236,11 +237,12 @@ class WalCheck {
     if (header.compacted && !header.ends_at(at)) {
       lost(segment.path, Span{at, std::max(at, header.compacted->bytes)},
            {expected.value(), expected_->value()},
-           "has no intact record behind this point, though it was stored with more", Extent::some);
+           "has no intact record after this point, although it was written with more",
+           Extent::some);
     }
   }
 
-  // From `at` on there is no frame any more.
+  // Reports the rest of a segment that has no intact frame from `at` on.
   void tail(std::size_t n, ByteView bytes, std::uint64_t at, Sequence expected, Extent extent) {
     const Segment& segment = segments_[n];
     std::uint64_t end = bytes.size();
@@ -249,7 +251,7 @@ class WalCheck {
       const Sequence next = segments_[n + 1].first;
       if (next > expected) {
         lost(segment.path, Span{at, std::max(end, at + 1)}, {expected.value(), next.value()},
-             "has no intact record behind this point, though the next segment begins later",
+             "has no intact record after this point, although the next segment begins later",
              extent);
       } else if (end > at) {
         in_.report.note(segment.path, "has stray bytes at its end; no record is missing there")
@@ -259,8 +261,8 @@ class WalCheck {
       return;
     }
     if (end == at) return;  // reserved space
-    Finding& f = in_.report.problem(
-        segment.path, cat("has bytes that do not verify, from record ", expected, " on"));
+    Finding& f =
+        in_.report.problem(segment.path, cat("has corrupt bytes, from record ", expected, " on"));
     f.bytes = Span{at, end};
   }
 
@@ -274,8 +276,8 @@ class WalCheck {
     f.bytes = bytes;
     f.sequences = sequences;
     reached_ = std::max(reached_, Sequence(sequences.to));
-    if (handed_over(Sequence(sequences.to - 1))) {
-      f.remedy = "none needed for these records: they were handed over to their partitions";
+    if (was_dispatched(Sequence(sequences.to - 1))) {
+      f.remedy = "none needed for these records: they were dispatched to their partitions";
       return;
     }
     const std::uint64_t from =
@@ -283,7 +285,7 @@ class WalCheck {
     if (extent == Extent::all) lost_pending_ += sequences.to - from;
   }
 
-  // Against how far the checkpoint knows the records to have reached.
+  // Checks that the records reach as far as the checkpoint says.
   void check_end() {
     if (!checkpoint_) return;
     const Sequence from = std::max({reached_, expected_.value_or(reached_), checkpoint_->lowest});
@@ -299,11 +301,11 @@ class WalCheck {
         directory_,
         cat("acknowledged records are damaged or missing, so a node does not start on this WAL",
             lost_pending_ > 0
-                ? cat("; at least ", lost_pending_, " of them had not been handed over")
+                ? cat("; at least ", lost_pending_, " of them had not been dispatched")
                 : std::string()));
     f.remedy =
-        cat("copy the directory to a safe place first. If a backup has the damaged files, put them "
-            "back. Otherwise move the directory aside (mv ",
+        cat("copy the directory to a safe place first. If a backup has intact copies of the "
+            "damaged files, restore them. Otherwise rename the directory (mv ",
             directory_, " ", directory_, ".damaged) and start the node, which begins a new WAL");
     if (counters.wal_records_pending == 0) return;
     f.remedy += cat("; keep the old one, because ", counters.wal_records_pending,
@@ -315,10 +317,10 @@ class WalCheck {
   std::vector<Segment> segments_;  // ascending
   std::optional<ingress::Checkpoint> checkpoint_;
   bool refused_ = false;
-  std::optional<std::uint64_t> cut_at_;  // of the last segment: said already, and harmless
-  std::optional<Sequence> expected_;     // where the segment before ended, if known
+  std::optional<std::uint64_t> cut_at_;  // where start-up truncates the last segment; harmless
+  std::optional<Sequence> expected_;     // where the previous segment ended, if known
   OriginId origin_before_{0};
-  Sequence reached_{0};  // behind the last record that was found, or named as lost
+  Sequence reached_{0};  // one past the last record that was found or reported as lost
   std::uint64_t lost_pending_ = 0;
 };
 

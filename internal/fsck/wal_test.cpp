@@ -1,4 +1,4 @@
-// The ingress WAL: what a start refuses, and where.
+// Tests the check of the ingress WAL: which damage makes start-up refuse it, and where it lies.
 #include <gmock/gmock.h>
 
 #include <fstream>
@@ -86,7 +86,7 @@ TEST(CheckWal, AllSegmentsGone_TheirWaitingRecordsAreCounted) {
   ingress::CheckpointFile checkpoint(*fs, kIngress, 100);
   ASSERT_TRUE(checkpoint.store({Sequence(5), Sequence(0), Sequence(31)}));
   for (const SegmentFile& segment : segments(*fs)) ASSERT_TRUE(fs->remove(segment.path));
-  EXPECT_THAT(check(*fs).text(), HasSubstr("at least 26 of them had not been handed over"));
+  EXPECT_THAT(check(*fs).text(), HasSubstr("at least 26 of them had not been dispatched"));
 }
 
 TEST(CheckWal, TornEnd_IsANote) {
@@ -166,7 +166,7 @@ TEST(CheckWal, DamageThatWasHandedOver_NeedsNothing) {
   const auto all = segments(*fs);
   ASSERT_TRUE(fs->corrupt(all[0].path, frame_at(*fs, all[0], 1) + 30, std::byte{1}));
   const Report report = check(*fs);
-  EXPECT_THAT(report.findings()[0].remedy, HasSubstr("were handed over"));
+  EXPECT_THAT(report.findings()[0].remedy, HasSubstr("were dispatched"));
 }
 
 TEST(CheckWal, CheckpointMissingOrDamaged_IsAProblemThatStartsAnyway) {
@@ -174,9 +174,9 @@ TEST(CheckWal, CheckpointMissingOrDamaged_IsAProblemThatStartsAnyway) {
   auto missing = fs->clone();
   testing::put(*fs, kIngress + "/checkpoint", "garbage");
   ASSERT_FALSE(start_refuses(*fs));
-  EXPECT_THAT(texts(check(*fs), Kind::problem), ElementsAre(HasSubstr("no slot that verifies")));
+  EXPECT_THAT(texts(check(*fs), Kind::problem), ElementsAre(HasSubstr("no valid slot")));
   ASSERT_TRUE(missing->remove(kIngress + "/checkpoint"));
-  EXPECT_EQ(check(*missing).result(), kClean) << "nothing was handed over then";
+  EXPECT_EQ(check(*missing).result(), kClean) << "nothing was dispatched then";
 }
 
 // Of the first two segments only the last two records are left; the second has not been removed.
@@ -193,7 +193,7 @@ std::unique_ptr<sim::SimFs> compacted_wal() {
 TEST(CheckWal, CompactedSegment_LacksNothing) {
   const Report report = check(*compacted_wal());
   EXPECT_EQ(report.findings().size(), 1u) << report.text();
-  EXPECT_THAT(report.text(), HasSubstr("was compacted into a segment before it"));
+  EXPECT_THAT(report.text(), HasSubstr("was compacted into an earlier segment"));
   EXPECT_LT(report.counters.wal_records, 30u);
 }
 
