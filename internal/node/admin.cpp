@@ -28,13 +28,13 @@ Task<void> Admin::stop() {
 
 // ---- moves -----------------------------------------------------------------------------------
 
-Task<Result<metastore::StartAnswer>> Admin::start_move(metastore::MoveRequest wish) {
-  return metastore::start_move(env_, metastore_, std::move(wish));
+Task<Result<metastore::StartAnswer>> Admin::start_move(metastore::MoveRequest request) {
+  return metastore::start_move(env_, metastore_, std::move(request));
 }
 
-Task<Result<metastore::AbortAnswer>> Admin::abort_move(metastore::AbortRequest wish,
+Task<Result<metastore::AbortAnswer>> Admin::abort_move(metastore::AbortRequest request,
                                                        std::string why) {
-  return metastore::abort_move(env_, metastore_, std::move(wish), std::move(why));
+  return metastore::abort_move(env_, metastore_, std::move(request), std::move(why));
 }
 
 Task<Result<metastore::RateAnswer>> Admin::set_move_rate(
@@ -42,8 +42,8 @@ Task<Result<metastore::RateAnswer>> Admin::set_move_rate(
   return metastore::set_move_rate(metastore_, bytes_per_second);
 }
 
-Task<Result<metastore::PauseAnswer>> Admin::pause_moves(metastore::PauseRequest wish) {
-  return metastore::pause_moves(metastore_, std::move(wish));
+Task<Result<metastore::PauseAnswer>> Admin::pause_moves(metastore::PauseRequest request) {
+  return metastore::pause_moves(metastore_, std::move(request));
 }
 
 Task<std::optional<std::uint64_t>> Admin::write_rate(TopicPartition partition, Nanos deadline) {
@@ -52,7 +52,7 @@ Task<std::optional<std::uint64_t>> Admin::write_rate(TopicPartition partition, N
   if (row == nullptr || row->owner_node.empty()) co_return std::nullopt;
   if (row->owner_node == node_id_) {
     const auto open = partitions_.find_open(partition);
-    co_return open ? open->log->stats().bytes_per_second : 0;  // nobody has written into it lately
+    co_return open ? open->log->stats().bytes_per_second : 0;  // closed: no recent writes
   }
   if (peers_ == nullptr) co_return std::nullopt;
   wire::MoveRef outside_of_any{std::move(partition), row->incarnation, RaftIndex(0)};
@@ -75,7 +75,8 @@ Task<api::QuarantineByNode> Admin::quarantine(std::vector<std::string> nodes, Na
 Task<Result<wire::QuarantinedCopies>> Admin::quarantine_of(std::string node, Nanos deadline) {
   if (node == node_id_ && own_quarantine_) co_return co_await own_quarantine_();
   if (node == node_id_ || peers_ == nullptr) {
-    co_return Error(Errc::unavailable, cat("what ", node, " keeps aside is not known here"));
+    co_return Error(Errc::unavailable,
+                    cat("this node cannot list the quarantined copies of node ", node));
   }
   co_return co_await moves::host::ask_for_quarantine(*peers_, std::move(node), deadline);
 }

@@ -32,11 +32,11 @@ class Admin final : public api::Admin {
   };
   Admin(Env& env, std::string node_id, Parts parts);
 
-  Task<Result<metastore::StartAnswer>> start_move(metastore::MoveRequest wish) override;
+  Task<Result<metastore::StartAnswer>> start_move(metastore::MoveRequest request) override;
   Task<Result<metastore::RateAnswer>> set_move_rate(
       std::optional<std::uint64_t> bytes_per_second) override;
-  Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest wish) override;
-  Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortRequest wish,
+  Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest request) override;
+  Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortRequest request,
                                                   std::string why) override;
   Task<std::optional<std::uint64_t>> write_rate(TopicPartition partition, Nanos deadline) override;
   Task<api::ReportsByNode> move_reports(std::vector<std::string> nodes, Nanos deadline) override;

@@ -7,7 +7,7 @@
 namespace narad::node {
 namespace {
 
-// Those of metastore::blocks_of(): present with 0 from the start, so that an alarm sees them rise.
+// The values of metastore::blocks_of(). Their series start at 0, so that an alert sees them rise.
 constexpr std::array<std::string_view, 3> kBlocks{"source_dead", "target_dead",
                                                   "target_not_member"};
 

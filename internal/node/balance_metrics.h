@@ -1,6 +1,6 @@
 #pragma once
-// Publishes what holds moves and departures up, as the leader sees it (OBS-4, OBS-7). Gauges are
-// set each time: what is over, or seen by another leader now, becomes 0.
+// Publishes gauges of the moves and decommissions that are blocked, as the leader sees them. Every
+// call sets every gauge, so one returns to 0 when the block ends or this node stops leading.
 #include <set>
 #include <string>
 #include <utility>
@@ -13,7 +13,7 @@ namespace narad::node {
 class BalanceMetrics {
  public:
   explicit BalanceMetrics(metrics::Registry& registry) : registry_(registry) {}
-  // An empty report: this node does not lead.
+  // Pass an empty report if this node is not the leader.
   void publish(const cluster::BalancerReport& report);
 
  private:
@@ -21,7 +21,7 @@ class BalanceMetrics {
   void publish_drains(const cluster::BalancerReport& report);
 
   metrics::Registry& registry_;
-  std::set<std::pair<std::string, std::string>> drains_;  // node and reason, with a series
+  std::set<std::pair<std::string, std::string>> drains_;  // node and reason of each series
 };
 
 }  // namespace narad::node

@@ -1,5 +1,5 @@
-// How whole nodes come to a cluster, with real identity files: founding cut short at any disk call,
-// and directories of a cluster that are started as lone nodes.
+// Tests cluster formation with whole nodes and real identity files: a bootstrap interrupted at any
+// disk call, and a cluster member's directory started as a single node.
 #include <gtest/gtest.h>
 
 #include "internal/datadir/data_dir.h"

@@ -1,4 +1,4 @@
-// Requests to one of three whole nodes for what lies on the others, which lag or fall silent.
+// Tests requests to one of three nodes for partitions on the others, which lag or stop responding.
 #include <gtest/gtest.h>
 
 #include <set>

@@ -1,4 +1,4 @@
-// What a node knows of topics that were made through another one.
+// Tests how a node learns of topics that were created through another node.
 #include <gtest/gtest.h>
 
 #include "internal/node/cluster_for_test.h"
@@ -60,9 +60,9 @@ class AckAhead : public testing::TestWithParam<bool> {
  protected:
   Result<void> ack(int node, const ReceiptHandle& handle) {
     api::Broker& broker = c.broker(node);
-    const Incarnation life = topic.incarnation;
-    if (!GetParam()) return c.on(node, broker.settle("t", life, handle, SettleMode::ack));
-    return c.on(node, broker.settle_batch("t", life, {handle}, SettleMode::ack)).at(0);
+    const Incarnation incarnation = topic.incarnation;
+    if (!GetParam()) return c.on(node, broker.settle("t", incarnation, handle, SettleMode::ack));
+    return c.on(node, broker.settle_batch("t", incarnation, {handle}, SettleMode::ack)).at(0);
   }
   Cluster c{5};
   Topic topic;

@@ -1,5 +1,4 @@
-// A wall clock that is wrong deletes nothing: its rules as a table, and whole nodes that live by
-// it.
+// Tests that a wrong wall clock deletes nothing: first TrustedClock's rules, then whole nodes.
 #include "internal/storage/clock_watch.h"
 
 #include <gtest/gtest.h>
@@ -27,8 +26,8 @@ struct MembershipService {
   Reading at(Nanos off) const { return {steady, kNow + steady + off}; }
   // Looks now and every minute until `time` has passed.
   bool runs(Nanos time, Nanos off) {
-    for (const Nanos end = steady + time; steady < end; steady += 1min) clock.look(at(off), alone);
-    return clock.look(at(off), alone);
+    for (const Nanos end = steady + time; steady < end; steady += 1min) clock.check(at(off), alone);
+    return clock.check(at(off), alone);
   }
 };
 
@@ -106,7 +105,7 @@ TEST(TrustedClock, PutForward_SaysThatFilesLookTooOld) {
     d.clock.heard(0s, kNow);
     EXPECT_FALSE(d.runs(1min, -2h));
     const storage::TrustedClock::Misdated at_once{kNow + d.steady, 2h};
-    EXPECT_EQ(d.clock.misdated(), at_once) << "the next life may start with the right time";
+    EXPECT_EQ(d.clock.misdated(), at_once) << "the next process may start with the right time";
     EXPECT_TRUE(d.runs(0s, 0s));
     const storage::TrustedClock::Misdated expected{kNow + d.steady, 2h};
     EXPECT_EQ(d.clock.misdated(), expected);
@@ -184,7 +183,7 @@ struct Site {
         MembershipService& d = desks[i];
         d.steady += 1min;
         const Reading now = d.at(off[i]);
-        (void)d.clock.look(now, false);
+        (void)d.clock.check(now, false);
         if (d.clock.vouches(now)) {
           const auto wall = std::chrono::duration_cast<std::chrono::milliseconds>(now.wall);
           leader.heard(members[i].node, now.steady, UnixMillis(wall.count()));
@@ -192,7 +191,7 @@ struct Site {
         if (const auto time_is = leader.reached(members, now.steady)) {
           d.clock.heard(now.steady, std::chrono::milliseconds(time_is->value()));
         }
-        trusted += d.clock.look(now, false) ? 1 : 0;
+        trusted += d.clock.check(now, false) ? 1 : 0;
       }
     }
     return trusted;
@@ -435,7 +434,7 @@ TEST(ClusterClock, MemberThatStartsAhead_DeletesNothingUntilItAgrees) {
   machine.boot();
   c.sim.run_for(5min);
   ASSERT_TRUE(c.all_ready());
-  for (int i = 1; i <= 3; ++i) EXPECT_EQ(trusted(i), i != ahead) << "whoever leads";
+  for (int i = 1; i <= 3; ++i) EXPECT_EQ(trusted(i), i != ahead) << "regardless of the leader";
   EXPECT_GE(segments(machine), all);
 
   machine.clock().step_wall(-365 * kDay);

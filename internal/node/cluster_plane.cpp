@@ -53,7 +53,7 @@ constexpr Nanos kHeartbeatAgeRound = std::chrono::seconds(3);
 constexpr Nanos kSizeDeadline = std::chrono::milliseconds(500);
 
 Task<http::Response> serve_proposal(metastore::Metastore* metastore, http::Request request) {
-  // The caller waits no longer than its own deadline, which the server watches.
+  // The caller's own deadline, which the server enforces, may end the request earlier.
   constexpr Nanos kDeadline = std::chrono::seconds(30);
   http::Response response;
   response.body = co_await metastore->serve_forwarded(std::move(request.body), kDeadline);
@@ -66,17 +66,17 @@ Task<http::Response> serve_proposal(metastore::Metastore* metastore, http::Reque
 Result<void> ClusterPlane::check(const Config& config) {
   if (config.cluster.secret.empty() && config.security.enabled) {
     return Error(Errc::invalid_argument,
-                 "cluster.peers names other nodes, but there is no secret by which they know each "
-                 "other. Set NARAD_CLUSTER_SECRET to the same long random text on every node (make "
-                 "one with: openssl rand -hex 32), or give security.enabled=false "
-                 "(NARAD_SECURITY_ENABLED=false) if the network itself keeps strangers out.");
+                 "cluster.peers names other nodes, but no cluster secret is set to authenticate "
+                 "them. Set NARAD_CLUSTER_SECRET to the same long random string on every node "
+                 "(generate one with: openssl rand -hex 32), or set security.enabled=false "
+                 "(NARAD_SECURITY_ENABLED=false) if only trusted hosts can reach the network.");
   }
   return ok();
 }
 
 namespace {
 
-// All of it follows from three lengths of time, in the proportions of the defaults.
+// Derives every interval from three settings, in the same proportions as the defaults.
 cluster::MembershipOptions membership_options(const Config& config) {
   const Config::Timing& timing = config.timing;
   cluster::MembershipOptions options;
@@ -119,7 +119,7 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
                           std::function<wire::DrainStatus()> drain) {
   metastore_ = &metastore;
   consensus_ = std::make_unique<cluster::RaftConsensus>(metastore);
-  // It asks this object who this node is, so it cannot be made before the metastore is there.
+  // Membership asks this object for the node's identity, which needs the metastore.
   membership_.reset(new cluster::Membership(env_, *this, *consensus_, peers_,
                                             rules(config_, data_.identity().node_id), configured_,
                                             std::move(drain), options_));
@@ -151,7 +151,7 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   });
   peer::RouteOptions proposals;
   proposals.body_bytes_max = 8u << 20;
-  // What was proposed may still be applied: an answer is worth waiting for.
+  // A proposal may still be applied after its sender gives up, so the handler is not cancelled.
   proposals.runs_to_its_end = true;
   server_.route(
       "POST /peer/v1/propose", peer::Lane::control,
@@ -160,9 +160,9 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   NARAD_TRY(Endpoint at, parse_endpoint(config_.cluster.addr));
   if (config_.security.cluster_tls_cert_file.empty())
     NARAD_LOG_WARN(env_.log,
-                   "nodes talk to each other without TLS: whoever can read or change what passes "
-                   "between them reads and changes messages; give security.cluster_tls_cert_file, "
-                   "_key_file and _ca_file, or keep strangers out of that network",
+                   "nodes talk to each other without TLS: anyone on the network path can read and "
+                   "change messages; set security.cluster_tls_cert_file, _key_file and _ca_file, "
+                   "or restrict the network to trusted hosts",
                    {"cluster_addr", config_.cluster.addr});
   return server_.listen(at);
 }
@@ -182,7 +182,7 @@ Task<std::optional<std::uint64_t>> ClusterPlane::size_of(ClusterPlane* self,
   co_return answer->value().front().size_bytes;
 }
 
-Task<void> ClusterPlane::hand_over() {
+Task<void> ClusterPlane::transfer_leadership() {
   if (membership_) (void)co_await membership_->hand_over();
 }
 
@@ -193,7 +193,7 @@ Task<void> ClusterPlane::stop(Nanos grace) {
   co_await peers_.stop();
 }
 
-// ---- the consensus to others -----------------------------------------------------------------
+// ---- Raft transport and forwarding -----------------------------------------------------------
 
 void ClusterPlane::send(const std::string& node, raft::Message message) {
   raft_lane_.send(node, std::move(message));
@@ -205,15 +205,16 @@ Task<Result<std::string>> ClusterPlane::forward(std::string leader, std::string 
   NARAD_CO_TRY(auto response, co_await peers_.call(std::move(leader), peer::Lane::control,
                                                    std::move(call), deadline));
   if (response.status == 200) co_return std::move(response.body);
-  // The plane itself refused it, or its deadline passed in the handler.
+  // The peer server itself refused the call, or the deadline passed in the handler.
   const Errc code = response.status >= 500 ? Errc::unknown_outcome : Errc::unavailable;
-  co_return Error(code, cat("the leader's node answered ", response.status, ": ", response.body));
+  co_return Error(code,
+                  cat("the leader responded with status ", response.status, ": ", response.body));
 }
 
 Task<Result<wire::HeartbeatAgeAnswer>> ClusterPlane::heartbeat_age(std::string node) {
   const auto elsewhere = [this] {
-    return Error(Errc::not_leader,
-                 cat("this node does not lead the cluster; ", metastore_->leader().node, " may"));
+    return Error(Errc::not_leader, cat("this node is not the leader; last known leader: \"",
+                                       metastore_->leader().node, "\""));
   };
   const cluster::RaftView before = consensus_->raft();
   if (!before.leads) co_return elsewhere();
@@ -246,7 +247,7 @@ api::ClusterInfo ClusterPlane::cluster_info() const {
   return info;
 }
 
-// ---- who is who --------------------------------------------------------------------------------
+// ---- identities and addresses ----------------------------------------------------------------
 
 peer::Sender ClusterPlane::identity() const {
   peer::Sender self;

@@ -1,15 +1,15 @@
 #pragma once
-// What connects this node with the others: the listener and the calls of the cluster plane, the
-// transport of the consensus, forwarding of proposals, and membership. Binds the interfaces that
-// those parts declare to each other; decides nothing. Lives on the node's loop.
+// The node-to-node side of a node: the peer server and client, the Raft transport, the forwarding
+// of proposals, and membership. It connects the interfaces that these parts declare and makes no
+// decisions of its own. Owned by Node; runs on its event loop.
 //
 //   ClusterPlane plane(env, config, data);
 //   metastore = open(..., {.transport = &plane, .forwarder = &plane});
-//   plane.attach(metastore);                 // then wakes, partitions, local broker
-//   plane.listen(local, wakes, desk);
+//   plane.attach(metastore, drain);  // then create the partitions, local broker and notifier
+//   plane.listen(local, notifier, move_handlers);
 //   plane.form(...)  ->  plane.start()
 //   ...
-//   plane.hand_over(); ...; plane.stop();
+//   plane.transfer_leadership(); ...; plane.stop();
 #include <functional>
 #include <map>
 #include <memory>
@@ -41,46 +41,46 @@ class ClusterPlane final : public raftnode::Transport,
                            private peer::AddressBook,
                            private cluster::FormationHost {
  public:
-  // Whether the configuration speaks of other nodes at all.
+  // Returns true if the configuration lists peers.
   static bool wanted(const Config& config) { return !config.cluster.peers.empty(); }
-  // invalid_argument, saying what to set, if nodes could not trust each other.
+  // Fails with invalid_argument, naming the setting, if nodes could not authenticate each other.
   static Result<void> check(const Config& config);
 
-  // `data` outlives this. REQUIRES: wanted(), check() passed.
+  // `data` must outlive this object. REQUIRES: wanted() is true and check() has passed.
   ClusterPlane(Env& env, const Config& config, datadir::DataDir& data, NodeRelease release);
   ~ClusterPlane() override;  // REQUIRES: stop() has returned, or the node was killed
 
-  // `metastore` outlives the use of this, up to stop(). `drain`: what heartbeats say of this node's
-  // drain.
+  // `metastore` must stay valid until stop(). `drain` returns the drain status for heartbeats.
   void attach(metastore::Metastore& metastore, std::function<wire::DrainStatus()> drain);
   broker::RemoteOwners& owners() { return owners_; }
 
-  // Adds every route and listens. Errors: as of Net::listen, with what to do.
+  // Adds every peer route and listens. Errors: those of Net::listen(), with what to do.
   Result<void> listen(broker::LocalBroker& local, broker::LongPollNotifier& notifier,
                       moves::host::MoveHandlers moves);
-  // Until this node is a member; may take for ever. `removed` has told the process to end.
+  // Waits, perhaps forever, until this node is a member. If the result is `removed`, the process
+  // has already been told to exit.
   Task<Result<cluster::Formed>> form() { return membership_->form(); }
-  // REQUIRES: form() has answered, and not `removed`.
+  // REQUIRES: form() has returned a result other than `removed`.
   void start() { membership_->start(); }
 
-  Task<void> hand_over();
+  Task<void> transfer_leadership();
   Task<void> stop(Nanos grace);
 
   std::vector<std::string> why_not_ready() const { return membership_->why_not_ready(); }
   cluster::Membership& membership() { return *membership_; }
   cluster::Operations& operations() { return *operations_; }
-  // What this node sees of moves and departures while it leads; empty while it does not.
+  // Returns the leader's view of moves and decommissions; empty if this node is not the leader.
   cluster::BalancerReport balance() const;
-  // How long this node, as the leader, has not heard of `node` (moves: force-promote). Answered
-  // only behind a round of the majority, so a leader that was replaced says not_leader. unavailable
-  // if there was no such round in time.
+  // Returns the time since this leader last heard from `node`, for force-promotion. It first
+  // confirms its leadership with a quorum, so a deposed leader fails with not_leader. Fails with
+  // unavailable if the quorum does not respond in time.
   Task<Result<wire::HeartbeatAgeAnswer>> heartbeat_age(std::string node);
-  // Calls of parts that are composed elsewhere; valid up to stop().
+  // The peer client, for parts that are constructed elsewhere. Valid until stop().
   peer::Caller& caller() { return peers_; }
-  // Who leads and who votes, by the newest configuration.
+  // Returns the leader and each member's role, according to the latest Raft configuration.
   api::ClusterInfo cluster_info() const;
   std::vector<Endpoint> endpoints() const { return server_.local(); }
-  // "other: refused: …" for each node that cannot be reached.
+  // The connections to other nodes, which record why a node cannot be reached.
   const peer::Peers& peers() const { return peers_; }
 
   // ---- raftnode::Transport, metastore::Forwarder
@@ -88,7 +88,7 @@ class ClusterPlane final : public raftnode::Transport,
   Task<Result<std::string>> forward(std::string leader, std::string body, Nanos deadline) override;
 
  private:
-  // How many bytes a partition takes at its owner, for plans.
+  // Returns the size of a partition at its owner, for the planner.
   static Task<std::optional<std::uint64_t>> size_of(ClusterPlane* self, broker::LocalBroker* local,
                                                     std::string owner, TopicPartition partition,
                                                     Incarnation incarnation);
@@ -112,7 +112,7 @@ class ClusterPlane final : public raftnode::Transport,
   const NodeRelease release_;
   metastore::Metastore* metastore_ = nullptr;
   std::unique_ptr<cluster::RaftConsensus> consensus_;  // from attach() on
-  std::map<std::string, Endpoint> configured_;         // where each peer listens, by cluster.peers
+  std::map<std::string, Endpoint> configured_;         // peer addresses from cluster.peers
   peer::Peers peers_;
   peer::Server server_;
   peer::RaftLane raft_lane_;

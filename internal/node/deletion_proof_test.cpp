@@ -1,5 +1,5 @@
-// What may be deleted, and on what proof: a deletion that the metastore holds, never the mere
-// absence of a topic.
+// Tests that data is removed only for a deletion that the metastore records, never because a topic
+// is merely absent.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -93,7 +93,7 @@ void put_files_back(FileSystem& fs, const std::string& directory, const Files& f
 
 class DeletionProof : public testing::Test {
  protected:
-  // One life of a node: starts, runs `step`, stops cleanly.
+  // Starts a node, runs `step`, and stops the node cleanly.
   template <class Step>
   void live(Step step) {
     solo.run([&](Env& env) { return one_life(env, this, &step); });

@@ -23,7 +23,7 @@ class DescriptorBudget {
   constexpr std::uint64_t partitions_max(std::uint64_t connections) const {
     return std::max(eighth(), shared_ - std::min(shared_, connections + eighth())) / kPerPartition;
   }
-  // Connections over the limit that are accepted to be answered; they come out of the reserve.
+  // Connections over the limit that are still accepted to get a response. They use the reserve.
   constexpr std::uint64_t turned_away_max() const {
     return std::min<std::uint64_t>(64, reserved_ / 4);
   }

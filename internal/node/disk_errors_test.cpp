@@ -1,5 +1,5 @@
-// Whole nodes on a disk that turns read-only or denies access: a request that meets it is answered
-// 503 with the reason, what was accepted stays, and all goes on without a restart afterwards.
+// Tests whole nodes on a disk that turns read-only or denies access. Affected requests get 503 with
+// the reason, accepted messages are kept, and the node recovers without a restart.
 #include <gmock/gmock.h>
 
 #include <algorithm>
@@ -39,7 +39,7 @@ class RefusingDisk : public ::testing::TestWithParam<int> {
     boot();
     const auto created = create("orders");
     ASSERT_TRUE(created) << created.error().text();
-    life = created.value().incarnation;
+    incarnation = created.value().incarnation;
     ASSERT_TRUE(produce());
     hand_over();
     close_partition();
@@ -73,14 +73,14 @@ class RefusingDisk : public ::testing::TestWithParam<int> {
   Result<void> produce(std::size_t padding_bytes = 0) {
     const std::string payload = cat("message ", ++sent, std::string(padding_bytes, '.'));
     const UnixMillis now = machine.env().clock.wall_millis();
-    auto message =
-        std::make_shared<Message>(Message{life, "orders", PartitionId(0), "k", now, payload});
+    auto message = std::make_shared<Message>(
+        Message{incarnation, "orders", PartitionId(0), "k", now, payload});
     auto answer = ask(broker().produce(std::move(message)));
     if (answer) accepted.push_back(payload);
     return answer;
   }
-  auto consume() { return ask(broker().consume({"orders", life, std::nullopt, 100})); }
-  auto replay() { return ask(broker().replay({"orders", life, PartitionId(0), Offset(0)})); }
+  auto consume() { return ask(broker().consume({"orders", incarnation, std::nullopt, 100})); }
+  auto replay() { return ask(broker().replay({"orders", incarnation, PartitionId(0), Offset(0)})); }
   auto stats() { return ask(broker().partition_stats("orders", std::nullopt)); }
   void hand_over() {
     sim.run_for(100ms);
@@ -131,7 +131,7 @@ class RefusingDisk : public ::testing::TestWithParam<int> {
   sim::Sim sim{1};
   sim::SimNet net{sim};
   sim::Machine machine{sim, net, 0, "n1"};
-  Incarnation life{0};
+  Incarnation incarnation{0};
   int sent = 0;
   std::vector<std::string> accepted;
 };

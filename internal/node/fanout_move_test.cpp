@@ -1,5 +1,5 @@
-// The links of a parent through a move under load. A stub stands in for the engine of fan-out: it
-// follows each link at whoever owns the partition, and takes its cursors up by the rules.
+// Tests a parent topic's fan-out links across a move under load. A stub replaces the fan-out
+// engine: it follows each link on the partition's current owner and resumes by the cursor rules.
 #include <gtest/gtest.h>
 
 #include "internal/moves/host/links_for_test.h"
@@ -67,8 +67,9 @@ class Follower {
       cursors_.clear();
       co_return;
     }
-    const Incarnation life = row->incarnation;
-    auto pin = co_await node_.partitions().open({"orders", kP}, life, storage::OpenFor::read);
+    const Incarnation incarnation = row->incarnation;
+    auto pin =
+        co_await node_.partitions().open({"orders", kP}, incarnation, storage::OpenFor::read);
     if (!pin) co_return;
     const std::vector<wire::ChildLink> links = all_->links->links;
     for (const wire::ChildLink& link : links) {

@@ -129,7 +129,7 @@ TEST(Links, TopicDirectoryIsALink_OnlyTheLinkIsDeletedAndTheNodeStartsAgain) {
   c.sim.run_for(30s);
   EXPECT_EQ(segments_in(c.machine(1), "/big/").size(), 1u);
   EXPECT_EQ(
-      c.machine(1).log().count("a symbolic link is removed; the files that it points to are not"),
+      c.machine(1).log().count("removing a symbolic link; the files that it points to are kept"),
       1u);
 
   c.machine(1).kill(sim::Machine::Kill::process_exit);

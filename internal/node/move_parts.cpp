@@ -15,7 +15,7 @@
 
 namespace narad::node {
 
-// From attach() on; the second half on a node with peers only.
+// Set by attach(). The members from `owners` on are set only on a node with peers.
 struct MoveParts::Parts {
   std::unique_ptr<moves::host::SourcePartitions> source_partitions;
   std::unique_ptr<moves::host::OwnSource> own;
@@ -60,8 +60,8 @@ MoveParts::MoveParts(Env& env, const Config& config, const datadir::DataDir& dat
 
 MoveParts::~MoveParts() = default;
 
-// The last answered heartbeat of this process; a partition that is being moved is committed to
-// under it (moves.md, "Move lease").
+// Returns this process's last acknowledged heartbeat. It grants the move lease, without which
+// nothing is committed to a partition that is being moved.
 std::optional<moves::LeaseProof> MoveParts::lease_proof() const {
   if (plane_ == nullptr) return std::nullopt;
   const auto& last = plane_->membership().heartbeats().last();
@@ -130,25 +130,24 @@ void MoveParts::start(std::function<std::uint64_t()> accepted) {
 
 Task<void> MoveParts::capacity_loop() {
   for (;;) {
-    auto look = [&fs = env_.fs, disks = data_.disks()] { return datadir::free_space(fs, disks); };
+    auto job = [&fs = env_.fs, disks = data_.disks()] { return datadir::free_space(fs, disks); };
     const std::vector<datadir::FreeDisk> disks =
-        co_await blocking(env_, "room on disks", std::move(look));
+        co_await blocking(env_, "room on disks", std::move(job));
     capacity_ =
         moves::host::capacity_of(disks, parts_->runner->promises(), config_.moves.max_disk_percent);
     co_await sleep_for(env_, config_.timing.heartbeat);
   }
 }
 
-// In a task of its own, so that it holds up no move (the ticks of a sweep that runs are passed
-// over).
+// Runs in its own task, so that it blocks no move. Ticks that arrive during a sweep are skipped.
 Task<void> MoveParts::sweep_loop() {
   for (;;) {
     co_await sweep_due_.wait();
-    // What a move that was called off has staged may be the only copy, too.
+    // The staging directory of an aborted move may also hold the only copy.
     const RaftIndex emptied = parts_->runner->idle() ? emptied_under() : RaftIndex(0);
     const auto left = co_await parts_->sweep->run();
     if (!left) {
-      NARAD_LOG_WARN(env_.log, "copies of partitions that live elsewhere were not looked at",
+      NARAD_LOG_WARN(env_.log, "cannot check for stale copies of partitions that other nodes own",
                      {"error", left.error()});
     } else if (left.value() == 0 && emptied != RaftIndex(0)) {
       swept_under_ = emptied;
@@ -156,8 +155,8 @@ Task<void> MoveParts::sweep_loop() {
   }
 }
 
-// The drain of this node, once it has nothing to lose any more; 0 before, and without one. It stays
-// so: a draining node is given nothing.
+// Returns the id of this node's drain once the node neither owns nor receives a partition, and 0
+// otherwise. That state is stable, because a draining node is assigned nothing.
 RaftIndex MoveParts::emptied_under() const {
   const metastore::ViewPtr view = metastore_.view();
   const metastore::Member* self = view->members.find(node_id_);

@@ -1,13 +1,13 @@
 #pragma once
-// Everything about moves of one node, bound to each other and to the node: the owner's side
-// (moves::Source), the runner with the places where copies go, the sweep, and the calls to other
-// nodes. Decides nothing. Lives on the node's loop.
+// Constructs and connects the parts of a node that move partitions: the source side
+// (moves::Source), the runner and its installer, the sweep of stale copies, and the calls to other
+// nodes. It makes no decisions of its own. Owned by Node; runs on its event loop.
 //
 //   MoveParts moves(env, config, data, metastore, plane, hooks);
 //   partition_options.gate = ... moves.gate(...)
-//   moves.attach(partitions, trusted, misdated);       // freezes are followed from here on
-//   plane->listen(local, wakes, moves.desk());
-//   moves.start(accepted);                   // once the node is ready: copies are made
+//   moves.attach(partitions, trusted, misdated);  // freezes take effect from here on
+//   plane->listen(local, notifier, moves.handlers());
+//   moves.start(accepted);  // once the node is ready; copying starts
 //   ...
 //   co_await moves.stop_working();  co_await plane->stop();  co_await moves.stop();
 #include <functional>
@@ -35,7 +35,7 @@ struct MoveStats {
 
 class MoveParts {
  public:
-  // References outlive this. `plane`: null on a node without peers, which has no moves.
+  // The references must outlive this object. `plane` is null on a node without peers or moves.
   MoveParts(Env& env, const Config& config, const datadir::DataDir& data,
             metastore::Proposer& metastore, ClusterPlane* plane, moves::host::MoveHooks hooks);
   ~MoveParts();  // REQUIRES: stop() has returned, or the node was killed
@@ -43,21 +43,22 @@ class MoveParts {
   moves::Source& source() { return *source_; }
   std::shared_ptr<CommitGate> gate(const TopicPartition& id, const Assignment& row);
 
-  // `misdated`: what the times of files here may be off by.
+  // `misdated` returns the bound on the error in this node's file times.
   void attach(storage::Partitions& partitions, std::function<bool()> clock_trusted,
               std::function<storage::TrustedClock::Misdated()> misdated);
-  // What ClusterPlane::listen() needs. REQUIRES: attached, and a plane.
-  moves::host::MoveHandlers handlers();  // without `reports`, which tell of the whole node
-  // Works on moves to this node, and sweeps; copying leaves room to what is committed here, and to
-  // the records `accepted`, a number that grows. Nothing without a plane. REQUIRES: attached.
+  // Returns the handlers for ClusterPlane::listen(). REQUIRES: attach() was called; a plane exists.
+  moves::host::MoveHandlers handlers();  // without `reports`, which covers the whole node
+  // Starts the moves to this node and the sweep; does nothing without a plane. Copying yields to
+  // client writes, measured by local commits and by `accepted`, a growing count of accepted
+  // records. REQUIRES: attach() was called.
   void start(std::function<std::uint64_t()> accepted);
   Task<void> stop_working();
   Task<void> stop();
 
   std::vector<wire::MoveReport> reports() const;
   MoveStats stats() const;
-  // wire::DrainStatus::unchecked_copies, under that drain (0: none). After a start the node may
-  // know of it before its metastore does.
+  // Returns wire::DrainStatus::unchecked_copies for that drain (0: none). The caller passes the
+  // drain because, after a restart, the node may know of it before its metastore does.
   bool has_unchecked_copies(RaftIndex drain) const;
 
  private:
@@ -75,13 +76,13 @@ class MoveParts {
   const moves::host::MoveHooks hooks_;
   const std::string node_id_;
 
-  // In the order of their making.
+  // In order of construction.
   struct Parts;
-  std::unique_ptr<metastore::Proposer> source_metastore_;  // null: that of the node
+  std::unique_ptr<metastore::Proposer> source_metastore_;  // null: use metastore_
   std::unique_ptr<metastore::Proposer> runner_metastore_;
   std::unique_ptr<moves::Source> source_;
   std::unique_ptr<Parts> parts_;
-  wire::MemberCapacity capacity_;  // of this node's disks, as of the last look
+  wire::MemberCapacity capacity_;  // of this node's disks, as last measured
   Event sweep_due_;
   RaftIndex swept_under_{0};  // the drain under which nothing was left for the sweep
   TaskGroup tasks_;

@@ -50,7 +50,7 @@ struct Node::Impl {
   Task<Result<void>> enter(metastore::Command command);
   Task<void> start_clock();
   Task<Result<void>> open_parts();
-  Task<Result<void>> start_answering(Endpoint at);
+  Task<Result<void>> start_http(Endpoint at);
   void open_admin();
   void start_dispatching();
   void start_loops();
@@ -79,7 +79,7 @@ struct Node::Impl {
   api::Readiness readiness() const;
   bool replaced() const { return broker && plane && plane->membership().heartbeats().replaced(); }
 
-  // Orders about members and plans on a node without peers: it is the leader, and all there is.
+  // Cluster operations on a node without peers, which is the leader and the only member.
   struct Alone {
     Alone(Env& env, metastore::Metastore& metastore, const std::string& node, broker::Drain& drain)
         : consensus(metastore),
@@ -99,7 +99,7 @@ struct Node::Impl {
   const std::string& node_id() const { return data->identity().node_id; }
 
   bool ready = false;
-  bool belongs = false;  // to a cluster with others
+  bool belongs = false;  // has bootstrapped or joined a cluster with peers
   bool shutting_down = false;
   bool stopped = false;
   Event stop_ended;
@@ -113,13 +113,13 @@ struct Node::Impl {
   std::unique_ptr<storage::TopicCleanup> cleanup;
   std::unique_ptr<storage::ClockWatch> clock;
   std::unique_ptr<Alone> alone;      // null on a node with peers: the plane has its operations
-  std::unique_ptr<MoveParts> moves;  // gates of partitions: outlives them
+  std::unique_ptr<MoveParts> moves;  // outlives the partitions, which use its gates
   std::unique_ptr<storage::Partitions> partitions;
   std::unique_ptr<storage::StorageWatch> storage;
   std::unique_ptr<ingress::Ingress> ingress;
   std::unique_ptr<broker::LocalBroker> local;
   std::unique_ptr<broker::LongPollNotifier> notifier;
-  wire::DiskUse disk_use;  // as the metrics have it
+  wire::DiskUse disk_use;  // as last measured for the metrics
   std::unique_ptr<broker::Drain> drain;
   std::unique_ptr<broker::Broker> broker;
   std::unique_ptr<Admin> admin;
@@ -166,30 +166,32 @@ constexpr Nanos kMetricsRefresh = std::chrono::seconds(5);
 constexpr std::uint64_t kRefreshesPerSize = 6;
 constexpr Nanos kQuarantineScanInterval = std::chrono::minutes(1);
 
-// Whoever makes a node with certificates in its settings has to give it doors with TLS: without,
-// passwords would cross the network readable while the operator believes otherwise.
+// If certificates are configured, the caller must supply an Env with TLS. Otherwise passwords would
+// cross the network in clear text while the operator believes them encrypted.
 Result<void> check_tls(const Config& config, const NodeOptions& options) {
   if (!config.http.tls_cert_file.empty() && options.http_env == nullptr)
-    return Error(Errc::internal, "http.tls_cert_file is set, but there is no TLS for clients here");
-  if (!config.security.cluster_tls_cert_file.empty() && options.cluster_env == nullptr)
     return Error(Errc::internal,
-                 "security.cluster_tls_cert_file is set, but there is no TLS between nodes here");
+                 "http.tls_cert_file is set, but the node was created without TLS for clients");
+  if (!config.security.cluster_tls_cert_file.empty() && options.cluster_env == nullptr)
+    return Error(
+        Errc::internal,
+        "security.cluster_tls_cert_file is set, but the node was created without TLS for peers");
   return ok();
 }
 
-// Served to whoever reaches it, unless security is off: then it is said once, aloud.
+// Parses http.addr. Warns if security is off and the address is not loopback.
 Result<Endpoint> http_endpoint(Env& env, const Config& config) {
   NARAD_TRY(Endpoint at, parse_endpoint(config.http.addr));
   if (!config.security.enabled && !is_loopback(at)) {
     NARAD_LOG_WARN(env.log,
-                   "security.enabled=false: whoever reaches this address may do everything",
+                   "security.enabled=false: anyone who can reach this address has full access",
                    {"http_addr", config.http.addr});
   }
   return at;
 }
 
-// Routes that say how the node is (http-api 1.14).
-bool answers_always(std::string_view path) {
+// Health and metrics routes are served even if the node is not ready or is at its connection limit.
+bool is_always_served(std::string_view path) {
   return path == "/healthz" || path == "/readyz" || path == "/metrics";
 }
 
@@ -227,15 +229,15 @@ security::Options security_options(const Config& config) {
 }  // namespace
 
 Task<Result<void>> Node::reload() {
-  // A start that fails meanwhile lets go of its own.
+  // Hold a reference: a start that fails meanwhile drops its own.
   const std::shared_ptr<security::Security> security = impl_->security;
   if (security == nullptr) co_return ok();
   co_return co_await security->reload();
 }
 
-// Every record of a partition came through the WAL, and a WAL is never without a file once it was
-// opened: one that is gone beside used partitions took with it what was accepted and not yet handed
-// over. Nothing is made worse by going on, so the node says it and starts.
+// Every record of a partition came through the WAL, and a WAL that was once opened always has a
+// file. If it is absent beside used partitions, its undispatched records are lost. Starting makes
+// nothing worse, so the node logs an error and continues.
 Task<Result<void>> Node::Impl::check_wal_present(std::string directory) {
   bool used = false;
   metastore->view()->topics.for_each([&](const auto& row) {
@@ -244,14 +246,14 @@ Task<Result<void>> Node::Impl::check_wal_present(std::string directory) {
     }
   });
   if (!used) co_return ok();
-  auto look = [&fs = env.fs, directory]() { return ingress::has_wal(fs, directory); };
-  auto there = co_await blocking(env, "look for the ingress WAL", std::move(look));
-  // What keeps it from being read is said by opening it.
+  auto job = [&fs = env.fs, directory]() { return ingress::has_wal(fs, directory); };
+  auto there = co_await blocking(env, "look for the ingress WAL", std::move(job));
+  // A read error is reported when the WAL is opened.
   if (there && !there.value()) {
     NARAD_LOG_ERROR(
         env.log,
-        "the ingress WAL is missing beside partitions that hold data: messages that were "
-        "accepted and not yet handed over are lost; is the right disk mounted?",
+        "the ingress WAL is missing although partitions hold data: messages that were accepted but "
+        "not yet dispatched are lost; check that the right disk is mounted",
         {"directory", directory});
   }
   co_return ok();
@@ -274,7 +276,7 @@ Task<Result<void>> Node::Impl::start() {
   NARAD_CO_TRY(co_await open_data());
   auto opened = co_await open_metastore();
   if (opened) opened = co_await open_parts();
-  if (opened && options.serve_http) opened = co_await start_answering(at);
+  if (opened && options.serve_http) opened = co_await start_http(at);
   if (!opened) {
     const Error error = opened.error();
     co_await tasks.stop();
@@ -320,7 +322,7 @@ Task<Result<void>> Node::Impl::open_data() {
   NARAD_CO_TRY(data, co_await blocking(env, "data directory", std::move(open)));
   for (const datadir::Disk& disk : data->disks()) {
     if (!disk.missing.empty()) {
-      NARAD_LOG_ERROR(env.log, "disk missing; partitions placed on it answer 503",
+      NARAD_LOG_ERROR(env.log, "disk missing; requests for its partitions fail with 503",
                       {"path", disk.path}, {"why", disk.missing});
     }
   }
@@ -336,7 +338,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
   }
   metastore::MetastoreOptions how;
   how.node_id = data->identity().node_id;
-  // A node that belongs to others begins nothing anew, whatever is left on its disk.
+  // A member of a multi-node cluster never bootstraps alone, whatever is left on its disk.
   const bool has_others = data->identity().joined || data->identity().bootstrap_members.size() > 1;
   how.bootstrap_alone = plane == nullptr && !has_others;
   how.raft.tick = config.timing.raft_tick;
@@ -368,8 +370,8 @@ Task<Result<void>> Node::Impl::open_metastore() {
   co_return co_await bootstrap_alone();
 }
 
-// A lone node founds its cluster, and is its one member. An id that the metastore holds is the
-// right one.
+// Bootstraps a cluster whose only member is this node. If node.json has no cluster id yet and the
+// metastore has one, that id is used.
 Task<Result<void>> Node::Impl::bootstrap_alone() {
   const std::string stored = metastore->view()->cluster_id;
   if (data->identity().cluster_id == 0) {
@@ -386,7 +388,8 @@ Task<Result<void>> Node::Impl::bootstrap_alone() {
     co_return Error(
         Errc::conflict,
         cat("metastore of ", data->root(), " belongs to cluster ", stored, ", node.json to ",
-            cluster_id, ": files of two nodes are mixed. Restore both from one backup."));
+            cluster_id,
+            ": the directory mixes files of two nodes. Restore both from the same backup."));
   }
   if (stored.empty()) {
     metastore::BootstrapCluster found;
@@ -411,7 +414,7 @@ Task<Result<void>> Node::Impl::bootstrap_alone() {
   member.now = env.clock.wall_millis();
   metastore::Command command = std::move(member);
   NARAD_CO_TRY(co_await enter(std::move(command)));
-  // It has no controller to give a home to what was never used and lies on a disk that it lacks.
+  // There is no controller, so reassign here the unused partitions whose disk is missing.
   for (auto& assignment : cluster::assign_unassigned(*metastore->view(), SIZE_MAX)) {
     command = std::move(assignment);
     NARAD_CO_TRY(co_await enter(std::move(command)));
@@ -435,11 +438,11 @@ Task<void> Node::Impl::start_clock() {
   clock = std::make_unique<storage::ClockWatch>(env, data->root(), alone_now, heard);
   co_await clock->start(cleanup->found_any());
   if (plane) {
-    plane->membership().heartbeats().tell_time([this] { return clock->told_to_others(); });
+    plane->membership().heartbeats().tell_time([this] { return clock->reported_time(); });
   }
 }
 
-// Everything between the metastore and HTTP.
+// Opens every part between the metastore and HTTP.
 Task<Result<void>> Node::Impl::open_parts() {
   const std::string node_id = data->identity().node_id;
   cleanup = std::make_unique<storage::TopicCleanup>(env, *data, *metastore);
@@ -473,7 +476,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   moves->attach(
       *partitions, [this] { return clock->trusted() && clock->misdated().by == Nanos(0); },
       [this] { return clock->misdated(); });
-  // A lone node is its own majority. Others wait for theirs, and go on meanwhile.
+  // A single node is its own quorum and sweeps at once. Other nodes sweep in the background.
   if (plane || !co_await cleanup->sweep(*partitions)) {
     tasks.spawn("directory sweep", cleanup->sweep_until_done(*partitions));
   }
@@ -542,7 +545,7 @@ void Node::Impl::start_dispatching() {
   dispatcher->start();
 }
 
-Task<Result<void>> Node::Impl::start_answering(Endpoint at) {
+Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   security = std::make_shared<security::Security>(env, *metastore, security_options(config));
   NARAD_CO_TRY(co_await security->start());
   api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry, api_options(config));
@@ -555,24 +558,24 @@ Task<Result<void>> Node::Impl::start_answering(Endpoint at) {
     return descriptors.connections_max(partitions->open_count());
   };
   server_options.turned_away_max = descriptors.turned_away_max();
-  server_options.served_when_full = answers_always;
+  server_options.served_when_full = is_always_served;
   if (const std::uint64_t most = descriptors.connections_max(0);
       most < config.http.max_connections) {
     NARAD_LOG_INFO(env.log,
                    "the limit on open files allows fewer connections than http.max_connections",
                    {"open_files", env.process.descriptor_limit()}, {"connections", most});
   }
-  // Three batches of the largest size at once always find room (http/server.h).
+  // Three batches of the largest size always fit at once (see pkg/http/server.h).
   server_options.buffered_bytes_max =
       std::max<std::size_t>(server_options.buffered_bytes_max,
                             std::size_t{4} * static_cast<std::size_t>(config.http.max_batch_bytes));
   server_options.header_bytes_max = static_cast<std::size_t>(config.http.max_header_bytes);
-  // Until this node knows what the cluster knows, "no such topic" would be a lie.
+  // Until this node has caught up with the metadata, "no such topic" could be wrong.
   auto handler = [this, inner = api->handler()](http::Request&& request) {
-    if (ready || answers_always(request.path())) return inner(std::move(request));
+    if (ready || is_always_served(request.path())) return inner(std::move(request));
     return not_ready();
   };
-  // So would "no such user", which a large body is told before any handler.
+  // So could "no such user", which a request with a large body gets before any handler runs.
   auto admit = [this, inner = api->admit()](http::Request& request) {
     http::Admission admission = inner(request);
     if (!ready && admission.before_large_body) {
@@ -606,11 +609,11 @@ void Node::Impl::start_loops() {
               storage::idle_close_loop(env, *partitions, config.timing.idle_check,
                                        [this](std::size_t closed) { count_idle_closed(closed); }));
   tasks.spawn("metrics", metrics_loop());
-  if (server) tasks.spawn("disk metrics", disk_metrics_loop());  // else nobody can ask for them
+  if (server) tasks.spawn("disk metrics", disk_metrics_loop());  // served only over HTTP
   tasks.spawn("quarantine", quarantine_loop());
 }
 
-// Ready once this node belongs to the cluster and has seen what the others know.
+// Makes the node ready once it is a member and has caught up with the metadata.
 Task<void> Node::Impl::become_member() {
   auto formed = co_await plane->form();
   if (!formed) {
@@ -625,28 +628,28 @@ Task<void> Node::Impl::become_member() {
   while (!metastore->caught_up() || metastore->view()->members.find(node_id()) == nullptr) {
     (void)co_await metastore->changed().wait_for(kMembershipPoll);
   }
-  // SWP-20: no topic is made here before what lies about was looked at.
+  // No topic may be created here before the existing topic directories have been checked.
   co_await cleanup->wait_for_first_sweep();
   become_ready();
 }
 
-// A member that hears of no leader serves after a while from what it knows (http-api 1.14): it
-// takes messages, and hands over what it can. One that was never admitted knows nothing.
+// A member without a leader starts serving from its local metadata after kReadyAnyway: it accepts
+// messages and dispatches those that it can. A node that was never admitted has no metadata.
 Task<void> Node::Impl::serve_anyway() {
   co_await sleep_for(env, kReadyAnyway);
   while (!belongs || metastore->view()->members.find(node_id()) == nullptr) {
     (void)co_await metastore->changed().wait_for(kMembershipPoll);
   }
   if (ready) co_return;
-  NARAD_LOG_WARN(env.log, "no leader was heard of within a minute: serving from what is known here",
+  NARAD_LOG_WARN(env.log, "no leader for 60 s; serving from local metadata",
                  {"why", joined(plane->why_not_ready())});
   become_ready();
 }
 
-// Why this node must not accept messages; empty if it may.
+// Returns why this node must not accept messages; empty if it may.
 std::string Node::Impl::why_unfit() const {
-  // No owner takes commits from it, and no decommission would wait for its WAL.
-  if (replaced()) return cat("another disk has taken the place of this one as node ", node_id());
+  // No owner accepts commits from a replaced node, and no decommission would wait for its WAL.
+  if (replaced()) return cat("another data directory has replaced this one as node ", node_id());
   return storage ? storage->data_dir_lost() : std::string();
 }
 
@@ -656,7 +659,7 @@ Task<void> Node::Impl::storage_loop() {
         .set(static_cast<double>(storage->missing().size()));
     co_await sleep_for(env, storage::StorageWatch::kInterval);
     co_await storage->check(ingress->is_open());
-    (void)co_await partitions->make_room(0);  // connections may have grown
+    (void)co_await partitions->close_idle_to_fit(0);  // connections may have grown
     if (round % kChecksPerRefill == 0) co_await refill_reserve();
   }
 }
@@ -667,7 +670,7 @@ Task<void> Node::Impl::refill_reserve() {
   for (const datadir::Disk& disk : data->disks()) {
     if (!partitions->why_unusable(disk).empty()) continue;
     auto job = [reserve = options.reserve, path = disk.path] { return reserve->refill(path); };
-    // A disk that refuses this is reported by the writes that matter.
+    // Ignore errors: the writes that matter report a failing disk.
     const auto level = co_await blocking(env, "disk reserve", std::move(job));
     if (!level) continue;
     sum.held += level.value().held;
@@ -686,20 +689,20 @@ api::Readiness Node::Impl::readiness() const {
   r.ready = ready && !shutting_down && !replica.fault && why_unfit().empty();
   r.shutting_down = shutting_down;
   if (storage) r.data_lost = storage->data_dir_lost();
-  // A replica in trouble knows no leader, or is behind it, however well the others are.
+  // A failing replica has no leader or lags behind it however healthy the others are: report it
+  // first.
   if (replica.fault) {
     r.waiting_for.push_back(cat("metastore: ", replica.fault->text()));
   } else if (!replica.trouble.empty()) {
     r.waiting_for.push_back("metastore cannot write: " + replica.trouble);
   } else if (replaced()) {
     r.waiting_for.emplace_back(
-        "another disk has taken the place of this one: stop the process whose disk is the wrong "
-        "one");
+        "another data directory has replaced this one: stop the process that uses the wrong one");
   } else if (plane) {
     r.waiting_for = plane->why_not_ready();
   }
   if (!ready && belongs && !cleanup->swept_once()) {
-    r.waiting_for.emplace_back("directories of topics on the disks have not been looked at yet");
+    r.waiting_for.emplace_back("the topic directories on disk have not been checked yet");
   }
   if (!ready && r.waiting_for.empty()) r.waiting_for.emplace_back("start-up has not finished");
   if (ingress) {
@@ -759,7 +762,7 @@ Task<void> Node::Impl::metrics_loop() {
   }
 }
 
-// Apart from the others, which a slow disk must not hold up.
+// Separate from metrics_loop(), which a slow disk must not block.
 Task<void> Node::Impl::disk_metrics_loop() {
   for (std::uint64_t round = 0;; ++round) {
     co_await publisher.publish_ages(env, *partitions);
@@ -771,8 +774,9 @@ Task<void> Node::Impl::disk_metrics_loop() {
   }
 }
 
-// Counts what is set aside: by this process, an earlier one, or an operator who takes it away. And
-// the topic directories that carry no incarnation, which are left to the sweep of the next start.
+// Scans the disks for quarantined copies, because an earlier process may have left some and an
+// operator may remove them. Also counts the topic directories without an incarnation, which are
+// left for the next start-up sweep.
 Task<void> Node::Impl::quarantine_loop() {
   for (;;) {
     co_await count_quarantined();
@@ -803,14 +807,14 @@ Task<void> Node::Impl::count_orphans() {
 }
 
 Task<void> Node::Impl::stop() {
-  if (shutting_down) {  // somebody else stops it: wait for that
+  if (shutting_down) {  // another call is stopping the node: wait for it
     while (!stopped) co_await stop_ended.wait();
     co_return;
   }
   shutting_down = true;
   NARAD_LOG_INFO(env.log, "node stopping");
-  if (broker) broker->end_waits();  // long polls would hold the stop up for their whole wait
-  if (plane) co_await plane->hand_over();
+  if (broker) broker->end_waits();  // long polls would delay the stop for their whole wait
+  if (plane) co_await plane->transfer_leadership();
   if (server) co_await server->stop(config.http.shutdown_grace);
   co_await tasks.stop();
   co_await close_parts();
@@ -819,7 +823,7 @@ Task<void> Node::Impl::stop() {
   NARAD_LOG_INFO(env.log, "node stopped");
 }
 
-// In the reverse of the start order; whatever was opened, and only that.
+// Closes the parts that were opened, in reverse start order.
 Task<void> Node::Impl::close_parts() {
   if (security) co_await security->stop();
   if (moves) co_await moves->stop_working();

@@ -1,7 +1,8 @@
 #pragma once
-// Node: the composition root. Takes the doors and a configuration, and runs a broker: opens the
-// data directory, the metastore, the ingress WAL and the dispatcher, and answers HTTP. Start and
-// stop order live here alone. One object per process (or per simulated machine), on one loop.
+// One broker node, and the composition root. From an Env and a configuration it opens the data
+// directory, the metastore, the ingress WAL and the dispatcher, and serves HTTP. The order of start
+// and stop is defined only here. There is one Node per process (or simulated machine), and it runs
+// on one event loop.
 #include <functional>
 #include <memory>
 #include <string>
@@ -19,27 +20,25 @@
 
 namespace narad::node {
 
-// What is not configuration: sizes that simulation and tests draw small, and facts about the host.
+// Settings outside the configuration: sizes that tests and the simulator shrink, and host facts.
 struct NodeOptions {
   NodeRelease release{"dev", kSupportedFeatureLevel};
   std::string default_node_id = "narad";  // host name
-  bool serve_http = true;                 // false: only broker() answers (simulation)
+  bool serve_http = true;                 // false: requests go only through broker() (simulation)
   seglog::Knobs log;
   ingress::Options ingress;    // directory and backlog limit come from the configuration
   dispatch::Options dispatch;  // retry and grace come from the configuration
   std::size_t cache_bytes = 128u << 20;
   std::uint64_t read_ahead_bytes = 64u << 20;
-  // Entries of the Raft log between two snapshots; a tenth as many are kept behind one.
+  // Raft log entries between two snapshots. A tenth as many are kept after a snapshot covers them.
   std::uint64_t raft_snapshot_entries = raftnode::Options().snapshot_entries;
-  // For simulation: where the dispatcher hands over, in place of the broker itself (null: the
-  // broker).
+  // For simulation: wraps the broker as the dispatcher's commit target. Empty: no wrapper.
   std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)> wrap_target;
   moves::host::MoveHooks moves;
-  // The same doors as the node's, but for the network: with TLS. They outlive the node; null: those
-  // of the node.
+  // Like the node's Env, but with a TLS network. They must outlive the node. Null: the node's Env.
   Env* http_env = nullptr;
   Env* cluster_env = nullptr;
-  // The file system of the node's Env, if that keeps a reserve: the node refills it. Null: none.
+  // The Env's file system if it keeps a space reserve, which the node then refills; otherwise null.
   datadir::DiskReserve* reserve = nullptr;
   Nanos started_at{0};  // mono clock at process start, for narad_boot_duration_seconds
 };
@@ -50,32 +49,32 @@ class Node {
   Node(const Node&) = delete;
   ~Node();  // REQUIRES: stop() has returned, start() was never called, or the node was killed
 
-  // Ready to serve when it answers ok. On an error everything that was opened is closed again, and
-  // the text says what to do.
+  // Opens all parts and starts listening. A node with peers becomes ready later, in the background.
+  // On error, everything that was opened is closed again, and the error text says what to do.
   Task<Result<void>> start();
 
-  // Stops accepting, lets requests finish within http.shutdown_grace, hands over what it can,
-  // closes everything cleanly. May be called again, also while it runs. REQUIRES: start() has
-  // answered.
+  // Stops accepting requests, lets running ones finish within http.shutdown_grace, dispatches what
+  // it can, and closes everything cleanly. May be called again, even concurrently. REQUIRES:
+  // start() has returned.
   Task<void> stop();
 
-  // SIGHUP: opens the audit file anew. Errors: it cannot be opened; the one so far goes on.
+  // Reopens the audit file (on SIGHUP). If that fails, the old file stays in use.
   Task<Result<void>> reload();
 
-  // REQUIRES: start() answered ok.
+  // REQUIRES: start() has succeeded.
   api::Broker& broker();
   api::Admin& admin();
-  // Where HTTP listens (empty if serve_http is off).
+  // Returns the addresses on which HTTP listens; empty if serve_http is off.
   std::vector<Endpoint> http_endpoints() const;
   const std::string& node_id() const;
-  // Whether a disk of that id is here and can be used.
+  // Returns true if the disk with that id is present and usable.
   bool has_disk(const std::string& id) const;
   metrics::Registry& metrics();
   storage::Partitions& partitions();
   const ingress::Ingress& ingress() const;
   metastore::Proposer& metastore();
   MoveStats move_stats() const;
-  std::vector<wire::MoveReport> move_reports() const;  // of the moves whose target this node is
+  std::vector<wire::MoveReport> move_reports() const;  // moves whose destination is this node
   dispatch::PlanStats dispatch_stats() const;
 
  private:

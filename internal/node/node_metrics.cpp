@@ -11,7 +11,7 @@ namespace {
 double d(std::uint64_t n) { return static_cast<double>(n); }
 double seconds(Nanos span) { return std::chrono::duration<double>(span).count(); }
 
-// When the first readable record at `from` or above was committed; nothing if that is not known.
+// Returns the commit time of the first readable record at or above `from`, or nullopt if unknown.
 Task<std::optional<UnixMillis>> committed_at(std::shared_ptr<Partition> log, Offset from) {
   constexpr int kLostRangesMax = 8;
   for (int i = 0; i < kLostRangesMax; ++i) {
@@ -23,8 +23,8 @@ Task<std::optional<UnixMillis>> committed_at(std::shared_ptr<Partition> log, Off
   co_return std::nullopt;
 }
 
-// Of the files at and below `path`, but for temporary ones and the reserve. What goes away
-// meanwhile, or may not be looked at (lost+found), counts as nothing.
+// Returns the size of the files at and below `path`, without temporary files and the reserve. Files
+// that vanish meanwhile or are not accessible (lost+found) count as 0.
 std::uint64_t bytes_below(FileSystem& fs, const std::string& path, int depth_max) {
   const auto stat = fs.stat(path);
   if (!stat || path.ends_with("/.reserve") || path.ends_with("/@reserve")) return 0;
@@ -38,7 +38,7 @@ std::uint64_t bytes_below(FileSystem& fs, const std::string& path, int depth_max
   return bytes;
 }
 
-// What is published of each open partition.
+// The statistics that are published for each open partition.
 struct Counted {
   seglog::LogStats log;
   delivery::DeliveryStats consumers;
@@ -142,12 +142,12 @@ void NodeMetrics::publish_raft(const raftnode::Status& status) {
 
 Task<void> NodeMetrics::publish_ages(Env& env, const storage::Partitions& partitions) {
   const auto open = partitions.open_now();
-  std::map<std::uint64_t, Undispatched> oldest;
+  std::map<std::uint64_t, OldestUnacked> oldest;
   for (const auto& p : open) {
     if (partitions.find_open(p->id) != p) continue;
     const Offset first = std::max(p->delivery->stats().frontier, p->log->oldest());
     if (first >= p->log->hwm()) continue;
-    // What was known stays if the read fails: a bad disk must not end an alarm.
+    // Keep the last value if the read fails: a bad disk must not clear an alert.
     if (const auto known = oldest_.find(p->opening); known != oldest_.end()) {
       oldest.insert(*known);
       if (known->second.offset == first) continue;
@@ -214,7 +214,7 @@ void NodeMetrics::publish(const metastore::State& state, const storage::Partitio
   const auto open = partitions.open_now();
   std::set<std::uint64_t> alive;
   for (const auto& partition : open) alive.insert(partition->opening);
-  // Then gauges of partitions are set anew as a whole: those that have closed lose theirs.
+  // If a partition has closed, all partition gauges are cleared and set again, to drop its series.
   const bool any_closed =
       std::erase_if(published_, [&](const auto& item) { return !alive.contains(item.first); }) > 0;
   for (const Series& series : kOfPartitions) {

@@ -1,4 +1,4 @@
-// What whole nodes publish about what they do.
+// Tests the metrics that whole nodes publish.
 #include <gtest/gtest.h>
 
 #include "internal/metastore/topics.h"
@@ -22,7 +22,7 @@ class Measured : public testing::Test {
     spec.retention_ms = 600'000;
     spec.visibility_timeout_ms = 30'000;
     spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 100;
-    life = run(broker().create_topic(spec)).value().incarnation;
+    incarnation = run(broker().create_topic(spec)).value().incarnation;
   }
   void boot() {
     machine.boot([](Env& env) {
@@ -53,19 +53,19 @@ class Measured : public testing::Test {
     for (; count > 0; --count) {
       auto message = std::make_shared<Message>();
       message->topic = "orders";
-      message->incarnation = life;
+      message->incarnation = incarnation;
       message->payload = std::string(1000, 'x');
       ASSERT_TRUE(run(broker().produce(message)));
       sim.run_for(500ms);
     }
   }
   Task<Result<std::vector<api::LeasedMessage>>> consume(Nanos wait) {
-    return broker().consume({"orders", life, std::nullopt, 1, wait});
+    return broker().consume({"orders", incarnation, std::nullopt, 1, wait});
   }
   void ack(int count) {
     for (; count > 0; --count) {
       const ReceiptHandle handle = run(consume(1s)).value().at(0).handle;
-      ASSERT_TRUE(run(broker().settle("orders", life, handle, SettleMode::ack)));
+      ASSERT_TRUE(run(broker().settle("orders", incarnation, handle, SettleMode::ack)));
     }
   }
   double age_after(Nanos time) {
@@ -79,7 +79,7 @@ class Measured : public testing::Test {
   sim::Sim sim{7};
   sim::SimNet net{sim};
   sim::Machine machine{sim, net, 0, "n1"};
-  Incarnation life{0};
+  Incarnation incarnation{0};
 };
 
 TEST_F(Measured, Age_IsThatOfTheOldestMessageThatIsNotAcked) {

@@ -1,4 +1,4 @@
-// Orders about members and plans through whole nodes: whichever is asked, and one without peers.
+// Tests requests about members and plans, sent to any node of a cluster or to a node without peers.
 #include <gtest/gtest.h>
 
 #include "internal/node/cluster_for_test.h"
@@ -123,8 +123,8 @@ TEST(Alone, ANodeWithoutPeers_AnswersForItself) {
   ASSERT_TRUE(stop) << stop.error().text();
   ASSERT_EQ(stop.value().reasons.size(), 1u);
   EXPECT_EQ(stop.value().reasons[0].rule, StopRule::no_live_majority);
-  const auto aside = answer_of(sim, node, admin.quarantine({"n1"}, 1500ms));
-  EXPECT_TRUE(aside.at("n1"));
+  const auto quarantined = answer_of(sim, node, admin.quarantine({"n1"}, 1500ms));
+  EXPECT_TRUE(quarantined.at("n1"));
   EXPECT_EQ(answer_of(sim, node, admin.drain_verdict("n2", false)).error().code(), Errc::not_found);
   for (const bool dry_run : {true, false}) {
     const auto plan = answer_of(sim, node, admin.rebalance(dry_run));

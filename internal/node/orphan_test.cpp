@@ -1,4 +1,4 @@
-// Topic directories that do not say which life of the topic they are of: only a start judges them.
+// Tests topic directories without topic.incarnation, which only the start-up sweep acts on.
 #include <gtest/gtest.h>
 
 #include "internal/node/cluster_for_test.h"

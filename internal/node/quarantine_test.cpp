@@ -46,7 +46,7 @@ TEST(Quarantine, QUA_7_EveryCopyThatIsKeptAside_IsCountedWithItsBytes) {
   EXPECT_EQ(found.value(), expected);
 }
 
-// Each of the ways in which a copy is set aside says in it why, and since when that is so.
+// Every way of quarantining a copy records why and when.
 TEST(Quarantine, EveryCopy_SaysWhyAndSinceWhen) {
   sim::Solo solo;
   FileSystem& fs = solo.machine.disk();
@@ -71,7 +71,7 @@ TEST(Quarantine, EveryCopy_SaysWhyAndSinceWhen) {
   EXPECT_EQ(found.value()[2].why, "the owner has less");
 }
 
-// A disk on which nothing can be written any more keeps nobody from setting a copy aside.
+// A disk that accepts no more writes does not prevent a copy from being quarantined.
 TEST(Quarantine, WithoutRoomForItsReason_ACopyIsSetAsideAllTheSame) {
   sim::Solo solo;
   sim::SimFs& fs = solo.machine.disk();

@@ -1,4 +1,4 @@
-// Whole nodes whose replica of the metadata has a hard time: far behind, on a bad disk, stopped.
+// Tests whole nodes whose metastore replica is far behind, on a failing disk, or stopped.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -80,19 +80,19 @@ class Replica : public ::testing::Test, public Cluster {
 };
 
 TEST_F(Replica, AwayAcrossDeleteAndRecreate_PurgesThatLifeAloneAfterASnapshot) {
-  fill(create(leader, "orders"), "of the first life");
+  fill(create(leader, "orders"), "of the first incarnation");
   fill(create(leader, "kept"), "of another topic");
   sim.run_for(2s);
-  ASSERT_TRUE(holds(follower, "of the first life"));
+  ASSERT_TRUE(holds(follower, "of the first incarnation"));
   machine(follower).kill(sim::Machine::Kill::power_cut);
   ASSERT_TRUE(on(leader, broker(leader).delete_topic("orders")));
   const auto again = create(leader, "orders");
   outgrow_the_log();
   ASSERT_NO_FATAL_FAILURE(comes_by_snapshot(follower));
-  fill(again, "of the second life");
+  fill(again, "of the second incarnation");
   sim.run_for(5s);
-  EXPECT_FALSE(holds(follower, "of the first life"));
-  EXPECT_TRUE(holds(follower, "of the second life"));
+  EXPECT_FALSE(holds(follower, "of the first incarnation"));
+  EXPECT_TRUE(holds(follower, "of the second incarnation"));
   EXPECT_TRUE(holds(follower, "of another topic"));
   EXPECT_TRUE(machine(follower).disk().list("/data/.quarantine").value().empty());
   comes_by_snapshot(4);
@@ -160,7 +160,7 @@ TEST_F(Replica, ReplacedWhileItWasPaused_TakesNoMessagesUntilItIsLetInAgain) {
   ASSERT_TRUE(votes(4));
   EXPECT_FALSE(on(follower, broker(follower).produce(message)));
   EXPECT_FALSE(broker(follower).readiness().ready);
-  EXPECT_THAT(says(follower), Contains(HasSubstr("another disk has taken the place")));
+  EXPECT_THAT(says(follower), Contains(HasSubstr("another data directory has replaced this one")));
   machine(4).kill(sim::Machine::Kill::process_exit);
   EXPECT_TRUE(sim.run_until([&] { return votes(follower); }, 30s));
   EXPECT_TRUE(on(follower, broker(follower).produce(message)));

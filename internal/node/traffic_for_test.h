@@ -1,5 +1,5 @@
 #pragma once
-// For tests of whole nodes: what clients and operators do, one call each.
+// Helpers for tests of whole nodes: one function for each client or operator action.
 #include <gtest/gtest.h>
 
 #include <algorithm>
