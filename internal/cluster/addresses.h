@@ -1,6 +1,7 @@
 #pragma once
-// Where nodes are reached, as text and as endpoints: what a node says of itself, and what others
-// make of it. Identity is the node id; addresses may change at any time.
+// Address resolution for cluster members: the address that a node advertises, and the endpoint at
+// which it reaches each other node. A node is identified by its id; its address may change at any
+// time.
 #include <map>
 #include <optional>
 #include <string>
@@ -11,15 +12,15 @@
 
 namespace narad::cluster {
 
-// What a node advertises for a listening address: the address itself, unless its host is empty or
-// means every interface; then the host of this node's own entry in cluster.peers (empty: there is
-// none; then `fallback_host`).
+// Returns the address to advertise for `listen_addr`. That is the address itself, unless its host
+// is empty or a wildcard. The host then comes from `own_peer_addr`, this node's entry in
+// cluster.peers, or from `fallback_host` if that names no host either.
 std::string advertised(const std::string& listen_addr, const std::string& own_peer_addr,
                        const std::string& fallback_host);
 
-// What this process was told about addresses while its metastore was behind: by a peer that was
-// itself reached there and proved who it is, or by such a peer about others. It holds until the
-// metastore knows better: until the member's row is another than it was then.
+// Addresses that this process learned from authenticated peers while its metastore was behind: the
+// peer's own address, or those it reported for other members. A hint is valid until the member's
+// row in the metastore changes. Kept in memory only.
 class AddressHints {
  public:
   void put(const metastore::State& state, const std::string& node, Endpoint at);
@@ -28,25 +29,25 @@ class AddressHints {
  private:
   struct Hint {
     Endpoint at;
-    RaftIndex row;  // changed_at of the member's row then; 0: there was none
+    RaftIndex row;  // changed_at of the member's row when the hint was stored; 0: no row
   };
   std::map<std::string, Hint> hints_;
 };
 
-// In this order: a hint that holds; cluster_addr of the member as the metastore knows it; what
-// cluster.peers says of it.
+// Returns the first of: a valid hint, the member's cluster_addr in the metastore, its entry in
+// cluster.peers.
 std::optional<Endpoint> address_of(const metastore::State& state, const AddressHints& hints,
                                    const std::map<std::string, Endpoint>& configured,
                                    const std::string& node);
 
-// The same without hints: before there is a Membership, whose address_of() has them.
+// The same without hints, for use before a Membership (which owns the hints) exists.
 inline std::optional<Endpoint> address_of(const metastore::State& state,
                                           const std::map<std::string, Endpoint>& configured,
                                           const std::string& node) {
   return address_of(state, AddressHints{}, configured, node);
 }
 
-// What the metastore knows, for others who ask who this node is.
+// Returns the member addresses in the metastore, for the response to GET /peer/v1/who.
 std::vector<wire::MemberAddress> known_addresses(const metastore::State& state);
 
 }  // namespace narad::cluster

@@ -26,12 +26,12 @@ bool Balancer::leads(std::uint64_t term) const {
 
 Task<void> Balancer::run() {
   for (;;) {
-    // Not before this term's silence is counted from its beginning.
+    // Wait until the controller has reset the heartbeat ages for this term.
     while (!leads(leadership_.term)) (void)co_await leadership_.began.wait_for(options_.every);
     const std::uint64_t term = leadership_.term;
     report_ = {};
     watched_.clear();
-    told_.clear();
+    logged_.clear();
     co_await serve(term);
     report_ = {};
   }
@@ -42,10 +42,10 @@ Task<void> Balancer::serve(std::uint64_t term) {
     const bool bootstrapped = !consensus_.view()->cluster_id.empty();
     bool made = false;
     if (bootstrapped) {
-      auto outcome = co_await pass_alone();
+      auto outcome = co_await pass_with_lock();
       made = outcome.has_value();
       if (!made && leads(term)) {
-        NARAD_LOG_INFO(env_.log, "no pass over the moves now", {"why", outcome.error()});
+        NARAD_LOG_INFO(env_.log, "rebalance pass skipped", {"why", outcome.error()});
       }
     }
     if (made) {
@@ -57,18 +57,19 @@ Task<void> Balancer::serve(std::uint64_t term) {
   }
 }
 
-// Until members have changed, a move has ended, more is to be given out at once, or it is time.
+// Returns when membership changes, a move ends, more unused partitions await reassignment, or the
+// next periodic pass is due.
 Task<void> Balancer::wait_for_work(std::uint64_t term) {
   const Deadline next = Deadline::after(env_, options_.every);
   co_await sleep_for(env_, options_.pause);
   while (leads(term) && !next.passed(env_)) {
     const metastore::ViewPtr view = consensus_.view();
-    if (more_at_once_ || view->versions.members != seen_members_ || something_ended()) co_return;
+    if (more_at_once_ || view->versions.members != seen_members_ || any_move_ended()) co_return;
     (void)co_await consensus_.changed().wait_for(std::min(next.left(env_), options_.retry));
   }
 }
 
-bool Balancer::something_ended() const {
+bool Balancer::any_move_ended() const {
   const metastore::ViewPtr view = consensus_.view();
   if (view->versions.assignments == seen_assignments_) return false;
   return std::any_of(watched_.begin(), watched_.end(), [&](const MoveUnderWay& m) {
@@ -77,18 +78,18 @@ bool Balancer::something_ended() const {
   });
 }
 
-struct Balancer::Asked {
-  explicit Asked(Env& env) : ended(env) {}
+struct Balancer::RequestedPass {
+  explicit RequestedPass(Env& env) : ended(env) {}
   std::optional<Result<RebalanceOutcome>> outcome;
   Event ended;
 };
 
 Task<Result<RebalanceOutcome>> Balancer::rebalance() {
-  // All who ask before it begins share one.
-  std::shared_ptr<Asked> asked = waiting_;
+  // Callers that arrive before the pass starts share it.
+  std::shared_ptr<RequestedPass> asked = waiting_;
   if (!asked) {
-    asked = waiting_ = std::make_shared<Asked>(env_);
-    tasks_.spawn("pass", pass_asked(this, asked));  // which may begin at once
+    asked = waiting_ = std::make_shared<RequestedPass>(env_);
+    tasks_.spawn("pass", run_requested_pass(this, asked));  // which may begin at once
   }
   while (!asked->outcome && !tasks_.stopping()) {
     (void)co_await asked->ended.wait_for(options_.retry);
@@ -97,30 +98,30 @@ Task<Result<RebalanceOutcome>> Balancer::rebalance() {
   co_return *asked->outcome;
 }
 
-Task<void> Balancer::pass_asked(Balancer* self, std::shared_ptr<Asked> asked) {
+Task<void> Balancer::run_requested_pass(Balancer* self, std::shared_ptr<RequestedPass> asked) {
   Mutex::Guard guard = co_await self->placement_.lock();
   self->waiting_.reset();
   asked->outcome.emplace(co_await self->pass());
   asked->ended.notify_all();
 }
 
-Task<Result<RebalanceOutcome>> Balancer::pass_alone() {
+Task<Result<RebalanceOutcome>> Balancer::pass_with_lock() {
   Mutex::Guard guard = co_await placement_.lock();
   co_return co_await pass();
 }
 
 Task<Result<RebalanceOutcome>> Balancer::pass() {
   const std::uint64_t term = leadership_.term;
-  if (!leads(term)) co_return Error(Errc::not_leader, "this node does not lead");
+  if (!leads(term)) co_return Error(Errc::not_leader, "this node is not the leader");
   NARAD_CO_TRY(co_await consensus_.barrier(options_.barrier_deadline));
-  if (!leads(term)) co_return Error(Errc::not_leader, "this node leads no longer");
-  // Whatever changes from here on asks for another pass.
+  if (!leads(term)) co_return Error(Errc::not_leader, "this node is no longer the leader");
+  // Any change after this point triggers another pass.
   seen_members_ = consensus_.view()->versions.members;
   seen_assignments_ = consensus_.view()->versions.assignments;
   RebalanceOutcome out;
   co_await clear_targets(out);
   co_await set_targets(out);
-  tell_of_blocks();
+  report_blocked_moves();
   co_return out;
 }
 
@@ -137,7 +138,7 @@ Task<void> Balancer::clear_targets(RebalanceOutcome& out) {
   for (std::size_t i = 0; i < clears.size(); ++i) {
     if (!results[i] || !results[i]->done()) continue;
     const TopicPartition tp{clears[i].name, clears[i].partition};
-    NARAD_LOG_WARN(env_.log, "move called off", {"partition", to_string(tp)},
+    NARAD_LOG_WARN(env_.log, "move cancelled by the leader", {"partition", to_string(tp)},
                    {"to", clears[i].target_node}, {"move", clears[i].move_id},
                    {"why", clears[i].reason});
     out.cleared.push_back({tp, clears[i].target_node, clears[i].reason});
@@ -167,17 +168,16 @@ Task<void> Balancer::set_targets(RebalanceOutcome& out) {
         {tp, move.owner_node, move.target_node, move.target_disk, move.reason, at_once});
     if (at_once) continue;
     watched_.push_back({tp, row.move_id, move.owner_node, move.target_node, {}});
-    NARAD_LOG_INFO(env_.log, "partition is to move", {"partition", to_string(tp)},
+    NARAD_LOG_INFO(env_.log, "partition move planned", {"partition", to_string(tp)},
                    {"from", move.owner_node}, {"to", move.target_node}, {"reason", move.reason});
   }
   if (given > 0) {
-    NARAD_LOG_INFO(env_.log, "partitions that were never used have changed hands",
-                   {"partitions", given});
+    NARAD_LOG_INFO(env_.log, "unused partitions reassigned", {"partitions", given});
   }
   more_at_once_ = given > 0 && plan.given >= options_.planner.unused_max;
 }
 
-// ---- entries, together -----------------------------------------------------------------------
+// ---- batched proposals -------------------------------------------------------------------------
 
 struct Balancer::Batch {
   Batch(Env& env, std::size_t n) : results(n), pending(n), ended(env) {}
@@ -190,7 +190,7 @@ Task<void> Balancer::propose_one(Balancer* self, std::shared_ptr<Batch> batch, s
                                  metastore::Command entry) {
   auto result = co_await self->consensus_.propose(std::move(entry));
   if (!result || !result.value().done()) {
-    NARAD_LOG_INFO(self->env_.log, "target not written now",
+    NARAD_LOG_INFO(self->env_.log, "move target not updated",
                    {"why", result ? result.value().text : std::string(result.error().text())});
   }
   if (result) batch->results[i] = std::move(result.value());
@@ -198,7 +198,7 @@ Task<void> Balancer::propose_one(Balancer* self, std::shared_ptr<Batch> batch, s
   batch->ended.notify_all();
 }
 
-// They share syncs.
+// Proposes the entries concurrently, so that they share log syncs.
 Task<Balancer::Results> Balancer::propose_all(std::vector<metastore::Command> entries) {
   auto batch = std::make_shared<Batch>(env_, entries.size());
   for (std::size_t i = 0; i < entries.size(); ++i) {
@@ -230,7 +230,7 @@ Task<void> Balancer::retire() {
     const metastore::ViewPtr view = consensus_.view();
     for (const std::string& id : draining_members(*view)) {
       DrainVerdict verdict = check_drain(*view, id, inputs(id), DrainAsked::during);
-      tell_of_drain(verdict);
+      log_drain_reasons(verdict);
       if (next.empty() && may_leave(verdict)) next = id;
       hand_over = hand_over || (verdict.reasons.size() == 1 && verdict.has(DrainRule::is_leader));
       report_.drains.push_back(std::move(verdict));
@@ -238,10 +238,11 @@ Task<void> Balancer::retire() {
   }
   std::sort(report_.drains.begin(), report_.drains.end(),
             [](const auto& a, const auto& b) { return a.node < b.node; });
-  // One at a time: the guards of the next count this one as gone.
+  // One member leaves at a time, so that the checks for the next one count this one as gone.
   if (!next.empty()) {
-    // A pass may hold the lock for long; the controller has more to do than wait for it.
-    if (!std::exchange(letting_go_, true)) tasks_.spawn("let go", try_remove_member(this, next));
+    // A pass can hold the lock for a long time, and the controller must not wait for it.
+    if (!std::exchange(removing_member_, true))
+      tasks_.spawn("let go", try_remove_member(this, next));
   } else if (hand_over) {
     (void)co_await hand_over_leadership(env_, consensus_, options_.hand_over_deadline);
   }
@@ -249,12 +250,12 @@ Task<void> Balancer::retire() {
 
 Task<void> Balancer::try_remove_member(Balancer* self, std::string id) {
   (void)co_await self->remove_member(std::move(id));
-  self->letting_go_ = false;
+  self->removing_member_ = false;
 }
 
-// The step from which there is no way back. Judged once more, behind a barrier, under the lock that
-// keeps passes out; apply() refuses it if a partition names the member by then, or if its drain is
-// another one.
+// Marks the member as leaving, which cannot be undone. The check is repeated after a read barrier,
+// under the lock that excludes passes. apply() refuses the entry if a partition refers to the
+// member by then, or if its drain id has changed.
 Task<bool> Balancer::remove_member(std::string id) {
   Mutex::Guard guard = co_await placement_.lock();
   const std::uint64_t term = leadership_.term;
@@ -270,7 +271,7 @@ Task<bool> Balancer::remove_member(std::string id) {
   auto result = co_await consensus_.propose(std::move(entry));
   const bool done = result.has_value() && result.value().done();
   if (done) {
-    NARAD_LOG_INFO(env_.log, "member is empty and leaves the cluster", {"node", id});
+    NARAD_LOG_INFO(env_.log, "member is drained and is leaving the cluster", {"node", id});
   } else {
     NARAD_LOG_INFO(env_.log, "member cannot leave now", {"node", id},
                    {"why", result ? result.value().text : std::string(result.error().text())});
@@ -278,15 +279,15 @@ Task<bool> Balancer::remove_member(std::string id) {
   co_return done;
 }
 
-// ---- what is said of it ----------------------------------------------------------------------
+// ---- logging -----------------------------------------------------------------------------------
 
-void Balancer::tell_of_blocks() {
+void Balancer::report_blocked_moves() {
   report_.blocked.clear();
   for (const MoveUnderWay& m : moves_under_way(*consensus_.view())) {
     if (m.blocks.empty()) continue;
     report_.blocked.push_back(m);
     for (const std::string_view block : m.blocks) {
-      if (!told_.insert(cat("move ", m.move_id, " ", block)).second) continue;
+      if (!logged_.insert(cat("move ", m.move_id, " ", block)).second) continue;
       NARAD_LOG_ERROR(env_.log, "a move is blocked", {"partition", to_string(m.partition)},
                       {"from", m.from}, {"to", m.to}, {"move", m.move_id}, {"why", block},
                       {"detail", metastore::explain_block(block, m.from, m.to)});
@@ -294,22 +295,24 @@ void Balancer::tell_of_blocks() {
   }
 }
 
-// Each reason once per drain and term: what passes by itself quietly, the rest aloud.
-void Balancer::tell_of_drain(const DrainVerdict& verdict) {
+// Logs each reason once per drain and term: at INFO if it clears by itself, otherwise at WARN or
+// ERROR.
+void Balancer::log_drain_reasons(const DrainVerdict& verdict) {
   const metastore::ViewPtr view = consensus_.view();
   const metastore::Member* member = view->members.find(verdict.node);
   for (const DrainReason& r : verdict.reasons) {
-    if (!told_.insert(cat("drain ", member->drain_id, " ", to_string(r.rule))).second) continue;
-    const bool passes = r.rule == DrainRule::owns_partitions || r.rule == DrainRule::is_leader ||
-                        r.rule == DrainRule::ingress_backlog || r.rule == DrainRule::stale_copies;
+    if (!logged_.insert(cat("drain ", member->drain_id, " ", to_string(r.rule))).second) continue;
+    const bool transient = r.rule == DrainRule::owns_partitions || r.rule == DrainRule::is_leader ||
+                           r.rule == DrainRule::ingress_backlog ||
+                           r.rule == DrainRule::stale_copies;
     if (r.hopeless || r.rule == DrainRule::move_target) {
       NARAD_LOG_ERROR(env_.log, "decommission is blocked", {"node", verdict.node},
                       {"rule", to_string(r.rule)}, {"why", r.detail});
-    } else if (passes) {
-      NARAD_LOG_INFO(env_.log, "decommission waits", {"node", verdict.node},
+    } else if (transient) {
+      NARAD_LOG_INFO(env_.log, "decommission is waiting", {"node", verdict.node},
                      {"rule", to_string(r.rule)}, {"why", r.detail});
     } else {
-      NARAD_LOG_WARN(env_.log, "decommission waits", {"node", verdict.node},
+      NARAD_LOG_WARN(env_.log, "decommission is waiting", {"node", verdict.node},
                      {"rule", to_string(r.rule)}, {"why", r.detail});
     }
   }

@@ -1,14 +1,14 @@
 #pragma once
-// What the leader does about moves and departures: takes back targets that nobody can reach, gives
-// partitions new ones so that the cluster is even and draining members become empty, and lets a
-// member leave once nothing keeps it. It writes targets and nothing else (OWN-4): copying and
-// taking over is the destination's work. Lives on the node's loop of every node, and sleeps where
-// that does not lead.
+// The leader's rebalance and decommission loop. It cancels moves whose destination cannot finish
+// them, sets move targets that even out the cluster and empty draining members, and marks a drained
+// member as leaving. It never copies data: the destination copies the partition and proposes the
+// flip. Every node has a Balancer on its loop; it is idle unless the node is the leader.
 //
-// The decisions are planner.h, targets.h and decommission.h; each entry is checked again by
-// apply(). A pass runs every ten seconds, at once on gaining leadership, when members change, and
-// when a move has ended; one at a time, behind a barrier (PLN-7). The lock that orders passes also
-// spans judging a departure and writing it (DEC-11).
+// The decisions are made in planner.h, targets.h and decommission.h, and apply() checks each entry
+// again. A pass runs every ten seconds, on gaining leadership, when membership changes and when a
+// move ends. Passes run one at a time, each after a read barrier. The lock that serialises them is
+// also held from the final decommission check until its entry is written, so that no pass gives the
+// member a partition in between.
 #include <memory>
 #include <set>
 #include <string>
@@ -27,7 +27,7 @@ namespace narad::cluster {
 struct BalancerOptions {
   Nanos every = std::chrono::seconds(10);
   Nanos pause = std::chrono::milliseconds(100);  // between passes
-  Nanos retry = std::chrono::seconds(1);         // after a pass that could not be made
+  Nanos retry = std::chrono::seconds(1);         // after a failed pass
   Nanos hold_aborted = kHoldAborted;
   Nanos barrier_deadline = std::chrono::seconds(5);
   Nanos hand_over_deadline = std::chrono::milliseconds(500);
@@ -36,10 +36,10 @@ struct BalancerOptions {
   PlannerLimits planner;
 };
 
-// What this leader sees; empty while this node does not lead.
+// The leader's view of blocked moves and drains; empty on other nodes.
 struct BalancerReport {
-  std::vector<MoveUnderWay> blocked;  // moves that something holds up
-  std::vector<DrainVerdict> drains;   // one per member that drains, by id
+  std::vector<MoveUnderWay> blocked;
+  std::vector<DrainVerdict> drains;  // one per draining member, sorted by id
 };
 
 class Balancer {
@@ -49,36 +49,37 @@ class Balancer {
   void start();
   Task<void> stop() { return tasks_.stop(); }
 
-  // A pass now; it runs to its end whatever becomes of the caller. Errors: not_leader, unavailable.
+  // Runs a pass now. The pass completes even if the caller is cancelled. Errors: not_leader,
+  // unavailable.
   Task<Result<RebalanceOutcome>> rebalance();
-  // Whom a plan asks for the sizes of partitions; nobody before this is given.
+  // Sets the function that fetches partition sizes. Until then, plans are made without sizes.
   void ask_sizes(AskSize ask) { ask_size_ = std::move(ask); }
-  // Looks at the members that drain, and takes the next step of one that may go. Called every
-  // second by the controller of a leader.
+  // Checks the draining members and takes the next step for one that may leave. The leader's
+  // controller calls this every second.
   Task<void> retire();
 
   const BalancerReport& report() const { return report_; }
 
  private:
   struct Batch;
-  struct Asked;
+  struct RequestedPass;
   Task<void> run();
   Task<void> serve(std::uint64_t term);
   Task<Result<RebalanceOutcome>> pass();
-  Task<Result<RebalanceOutcome>> pass_alone();
-  static Task<void> pass_asked(Balancer* self, std::shared_ptr<Asked> asked);
+  Task<Result<RebalanceOutcome>> pass_with_lock();
+  static Task<void> run_requested_pass(Balancer* self, std::shared_ptr<RequestedPass> asked);
   Task<void> clear_targets(RebalanceOutcome& out);
   Task<void> set_targets(RebalanceOutcome& out);
-  // What came of each, in order; nothing: not known, or certainly not applied.
+  // One result per entry, in order; nullopt if the entry was not applied or its outcome is unknown.
   using Results = std::vector<std::optional<metastore::CommandResult>>;
   Task<Results> propose_all(std::vector<metastore::Command> entries);
   static Task<void> propose_one(Balancer* self, std::shared_ptr<Batch> batch, std::size_t i,
                                 metastore::Command entry);
   Task<void> wait_for_work(std::uint64_t term);
   bool leads(std::uint64_t term) const;
-  bool something_ended() const;
-  void tell_of_blocks();
-  void tell_of_drain(const DrainVerdict& verdict);
+  bool any_move_ended() const;
+  void report_blocked_moves();
+  void log_drain_reasons(const DrainVerdict& verdict);
   DrainInputs inputs(const std::string& node) const;
   static Task<void> try_remove_member(Balancer* self, std::string id);
   Task<bool> remove_member(std::string id);
@@ -90,13 +91,13 @@ class Balancer {
   AskSize ask_size_;
   Mutex placement_;
   BalancerReport report_;
-  std::vector<MoveUnderWay> watched_;  // as the last pass left them
-  std::set<std::string> told_;         // what was logged in this term
-  RaftIndex seen_members_{0};          // versions that the last pass began with
+  std::vector<MoveUnderWay> watched_;  // moves in flight after the last pass
+  std::set<std::string> logged_;       // keys of the messages logged in this term
+  RaftIndex seen_members_{0};          // versions at the start of the last pass
   RaftIndex seen_assignments_{0};
-  bool letting_go_ = false;
-  std::shared_ptr<Asked> waiting_;  // a pass that was asked for and has not begun
-  bool more_at_once_ = false;       // the last plan had more than it could give out
+  bool removing_member_ = false;
+  std::shared_ptr<RequestedPass> waiting_;  // a requested pass that has not started
+  bool more_at_once_ = false;               // the last plan reached PlannerLimits::unused_max
   TaskGroup tasks_;
 };
 

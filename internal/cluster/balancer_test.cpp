@@ -1,5 +1,5 @@
-// The leader's part in moves and departures, over real connections between simulated machines and a
-// consensus that never fails unless a test says so. Destinations are played by the test.
+// The leader's rebalance and decommission loop, over real connections between simulated machines
+// and a fake Raft group that fails only on request. The test acts as the destination of each move.
 #include "internal/cluster/balancer.h"
 
 #include <gmock/gmock.h>
@@ -274,7 +274,7 @@ TEST_F(Balance, DEC_10_TargetsAimedAtADrainingNode_AreCleared) {
   ASSERT_TRUE(until([&] { return moves().empty(); }, 3s));
 }
 
-// Its drain is taken back, a topic is created, and it is drained anew, all between the judgement
+// Its drain is cancelled, a topic is created, and it is drained again, all between the check
 // under the placement lock and the entry that would let it go.
 TEST_F(Balance, DEC_11_WhatLandsOnItWhileItIsLetGo_KeepsIt) {
   begin(4);
@@ -420,8 +420,8 @@ TEST_F(Balance, ABT_5_AbortedMove_IsPlannedAgainOnlyLater) {
   join("n4");
   ASSERT_TRUE(until([&] { return moves().size() == 3; }, 5s));
   const MoveUnderWay aborted = moves().front();
-  const Incarnation life = state().topics.find("orders")->topic.incarnation;
-  w().raft_group.apply(metastore::ClearTarget{"orders", life, aborted.partition.partition,
+  const Incarnation incarnation = state().topics.find("orders")->topic.incarnation;
+  w().raft_group.apply(metastore::ClearTarget{"orders", incarnation, aborted.partition.partition,
                                               aborted.to, aborted.move_id, "aborted by admin",
                                               w().machine("n1").clock().wall_millis()});
   w().sim.run_for(60s);
@@ -429,7 +429,7 @@ TEST_F(Balance, ABT_5_AbortedMove_IsPlannedAgainOnlyLater) {
   EXPECT_EQ(moves().size(), 3u) << "another one goes in its place";
   // Once nothing else is left to choose, its time comes.
   for (const MoveUnderWay& m : moves()) {
-    w().raft_group.apply(metastore::ClearTarget{"orders", life, m.partition.partition, m.to,
+    w().raft_group.apply(metastore::ClearTarget{"orders", incarnation, m.partition.partition, m.to,
                                                 m.move_id, "aborted by admin"});
     w().sim.run_for(1s);
   }

@@ -31,7 +31,7 @@ std::string join_words(const std::vector<std::string>& words) {
   return out;
 }
 
-// A report as a clause: "n2 (connection refused)".
+// Formats a report as "n2 (connection refused)".
 std::string describe(const PeerReport& r) {
   switch (r.kind) {
     case Kind::not_asked:
@@ -45,7 +45,7 @@ std::string describe(const PeerReport& r) {
   NARAD_ASSERT(false, "unknown kind");
 }
 
-// An answer that cannot be what the configuration says about that peer.
+// Returns why a peer's response contradicts this node's configuration or identity, or "".
 std::string contradiction(const OwnDisk& own, const PeerReport& r) {
   if (r.kind != Kind::answered) return {};
   if (r.who.node != r.id) {
@@ -60,8 +60,8 @@ std::string contradiction(const OwnDisk& own, const PeerReport& r) {
   return {};
 }
 
-// Two peers with one replica id: one disk is a copy of the other.
-std::string twins(const std::vector<PeerReport>& reports) {
+// Returns a reason if two peers have the same replica id (one disk is a copy of the other), or "".
+std::string duplicate_replicas(const std::vector<PeerReport>& reports) {
   std::map<ReplicaId, std::string> seen;
   for (const PeerReport& r : reports) {
     if (r.kind != Kind::answered) continue;
@@ -75,13 +75,13 @@ std::string twins(const std::vector<PeerReport>& reports) {
   return {};
 }
 
-// A peer's cluster that this node belongs to or may join; several different ones are a mistake.
+// The clusters that the peers belong to. More than one is a configuration error.
 struct Known {
-  std::map<std::uint64_t, std::vector<std::string>> members;  // cluster id -> who knows it
+  std::map<std::uint64_t, std::vector<std::string>> members;  // cluster id -> its peers
   const wire::WhoAnswer* bootstrapped_with_us = nullptr;
 };
 
-Known look_around(const OwnDisk& own, const std::vector<PeerReport>& reports) {
+Known known_clusters(const OwnDisk& own, const std::vector<PeerReport>& reports) {
   Known known;
   for (const PeerReport& r : reports) {
     if (r.kind != Kind::answered || r.who.cluster_id == 0) continue;
@@ -91,9 +91,10 @@ Known look_around(const OwnDisk& own, const std::vector<PeerReport>& reports) {
   return known;
 }
 
-// This node belongs to a cluster by node.json, but its Raft store is empty.
-Decision come_back(const BootstrapRules& rules, const OwnDisk& own, const Known& known) {
-  // Founding is written to node.json before the Raft store: it was interrupted there.
+// Decides for a node whose node.json names a cluster but whose Raft store is empty.
+Decision decide_with_empty_store(const BootstrapRules& rules, const OwnDisk& own,
+                                 const Known& known) {
+  // A bootstrap writes node.json before the Raft store, and this one was interrupted in between.
   if (names(own.bootstrap_members, own.node, own.replica))
     return Bootstrap{own.cluster_id, own.bootstrap_members};
   const wire::WhoAnswer* bootstrapped = known.bootstrapped_with_us;
@@ -101,15 +102,15 @@ Decision come_back(const BootstrapRules& rules, const OwnDisk& own, const Known&
     return Bootstrap{bootstrapped->cluster_id, bootstrapped->bootstrap_members};
   }
   if (rules.peers.empty()) {
-    // A node that never had others may begin again under its id; its data is looked after by the
-    // check that refuses data without metadata.
+    // A node that was always alone may bootstrap again under the same cluster id. Its data is
+    // protected by the start-up check that refuses data without metadata.
     const bool was_alone = !own.joined && own.bootstrap_members.size() <= 1;
     if (was_alone || rules.forced) {
       return Bootstrap{own.cluster_id, {{own.replica, own.node, raft::MemberRole::voter}}};
     }
     return Wait{cat("this node belongs to cluster ", to_hex16(own.cluster_id),
-                    ", but its Raft store is empty and cluster.peers names nobody to join: give "
-                    "cluster.peers, or restore the metastore directory from a backup")};
+                    ", but its Raft store is empty and cluster.peers lists no other node to join: "
+                    "set cluster.peers, or restore the metastore directory from a backup")};
   }
   return Join{own.cluster_id, {}};
 }
@@ -122,8 +123,8 @@ std::vector<std::string> missing_answers(const std::vector<PeerReport>& reports)
   return missing;
 }
 
-Bootstrap found_from(const BootstrapRules& rules, const OwnDisk& own,
-                     const std::vector<PeerReport>& reports) {
+Bootstrap bootstrap_from(const BootstrapRules& rules, const OwnDisk& own,
+                         const std::vector<PeerReport>& reports) {
   std::vector<raft::Member> nodes{{own.replica, own.node, raft::MemberRole::voter}};
   for (const PeerReport& r : reports) {
     if (r.kind != Kind::answered || !contains(rules.bootstrap_nodes, r.id)) continue;
@@ -132,36 +133,36 @@ Bootstrap found_from(const BootstrapRules& rules, const OwnDisk& own,
   return Bootstrap{0, bootstrap_configuration(std::move(nodes), rules.voters_max)};
 }
 
-// Nobody who answered knows a cluster, and this node has none.
-Decision out_of_nothing(const BootstrapRules& rules, const OwnDisk& own,
-                        const std::vector<PeerReport>& reports) {
+// Decides when neither this node nor any peer that responded has a cluster.
+Decision decide_without_cluster(const BootstrapRules& rules, const OwnDisk& own,
+                                const std::vector<PeerReport>& reports) {
   const std::vector<std::string> missing = missing_answers(reports);
   const bool may = contains(rules.bootstrap_nodes, own.node);
   if (rules.forced) {
-    // The operator answers for the silent ones. They join, whatever they are.
+    // The operator takes responsibility for the unreachable peers. All peers join afterwards.
     return Bootstrap{0, {{own.replica, own.node, raft::MemberRole::voter}}};
   }
   if (!may) {
     return Wait{cat("waiting for a cluster to join: this node is not in cluster.initial_members",
                     missing.empty() ? "; none of its peers has a cluster yet"
-                                    : cat("; no answer from ", join_words(missing)))};
+                                    : cat("; no response from ", join_words(missing)))};
   }
   if (!missing.empty()) {
     return Wait{
         cat("waiting to hear from ", join_words(missing),
-            " before a new cluster is founded, since they may know one. If their disks are gone "
-            "for good: narad serve --bootstrap on one node")};
+            " before bootstrapping a new cluster, because they may already belong to one. If their "
+            "disks are permanently lost, run narad serve --bootstrap on one node")};
   }
   for (const std::string& id : rules.bootstrap_nodes) {
     if (id != own.node && !contains(rules.peers, id)) {
       return Wait{cat("cluster.initial_members names ", id,
-                      ", which cluster.peers does not: add its address there")};
+                      ", which is not in cluster.peers: add its address there")};
     }
   }
   if (rules.bootstrap_nodes.front() != own.node) {
-    return Wait{cat("waiting for ", rules.bootstrap_nodes.front(), " to found the cluster")};
+    return Wait{cat("waiting for ", rules.bootstrap_nodes.front(), " to bootstrap the cluster")};
   }
-  return found_from(rules, own, reports);
+  return bootstrap_from(rules, own, reports);
 }
 
 }  // namespace
@@ -200,9 +201,9 @@ Decision decide_bootstrap(const BootstrapRules& rules, const OwnDisk& own,
   for (const PeerReport& r : reports) {
     if (auto why = contradiction(own, r); !why.empty()) return Wait{why};
   }
-  if (auto why = twins(reports); !why.empty()) return Wait{why};
-  const Known known = look_around(own, reports);
-  if (own.cluster_id != 0) return come_back(rules, own, known);
+  if (auto why = duplicate_replicas(reports); !why.empty()) return Wait{why};
+  const Known known = known_clusters(own, reports);
+  if (own.cluster_id != 0) return decide_with_empty_store(rules, own, known);
   if (known.members.size() > 1) {
     std::vector<std::string> parts;
     for (const auto& [id, who] : known.members) {
@@ -218,7 +219,7 @@ Decision decide_bootstrap(const BootstrapRules& rules, const OwnDisk& own,
   if (!known.members.empty()) {
     return Join{known.members.begin()->first, known.members.begin()->second};
   }
-  return out_of_nothing(rules, own, reports);
+  return decide_without_cluster(rules, own, reports);
 }
 
 }  // namespace narad::cluster

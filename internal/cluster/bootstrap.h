@@ -1,12 +1,12 @@
 #pragma once
-// What a starting node does about a cluster: goes on in its own, founds one, joins one, or waits.
-// Pure.
+// The bootstrap decision: whether a starting node resumes in its cluster, bootstraps a new one,
+// joins an existing one, or waits. Pure; formation.h does the I/O.
 //
-// One node founds: the first, by id, of those that may; it draws the cluster id and fixes the
-// configuration, and the others take both over from it. Two nodes can therefore never found
-// different clusters out of the same emptiness. It founds only if every configured peer has
-// answered, and all of them are empty: a wiped majority that comes up first waits for the others,
-// who may remember (traps.md 34).
+// Only one node creates a cluster: the one with the lowest id among those allowed to. It draws the
+// cluster id and fixes the initial configuration, and the others copy both from it, so one set of
+// empty nodes never becomes two clusters. Unless forced, it bootstraps only after every configured
+// peer has responded that it has no cluster. A wiped majority that starts first therefore waits for
+// the other nodes, which may still have the old cluster's state.
 #include <cstdint>
 #include <string>
 #include <variant>
@@ -19,50 +19,51 @@ namespace narad::cluster {
 
 using raft::ReplicaId;
 
-// What the configuration says.
+// The bootstrap settings from the configuration.
 struct BootstrapRules {
   std::vector<std::string> peers;            // node ids of all the others, sorted, unique
-  std::vector<std::string> bootstrap_nodes;  // who may found, this node included if it may; sorted
-  bool forced = false;                       // --bootstrap: do not wait for peers that are silent
+  std::vector<std::string> bootstrap_nodes;  // nodes that may bootstrap, perhaps this one; sorted
+  bool forced = false;                       // --bootstrap: do not wait for unreachable peers
   std::size_t voters_max = 5;
 };
 
-// From cluster.peers (which names this node too) and cluster.initial_members (empty: everybody).
+// Builds the rules from cluster.peers (which includes this node) and cluster.initial_members (empty
+// means all peers).
 BootstrapRules rules_of(const std::string& self, std::vector<std::string> peer_ids,
                         std::vector<std::string> initial_members, bool forced);
 
-// What lies on the disk of this node.
+// The membership state on this node's disk.
 struct OwnDisk {
   std::string node;
   ReplicaId replica;                            // of its Raft store; drawn when that was created
   bool raft_empty = true;                       // the Raft store holds no configuration
-  std::uint64_t cluster_id = 0;                 // of node.json; 0: none
-  std::vector<raft::Member> bootstrap_members;  // of node.json: it founded, or meant to
-  bool joined = false;                          // of node.json: it belongs to a cluster of others
+  std::uint64_t cluster_id = 0;                 // from node.json; 0: none
+  std::vector<raft::Member> bootstrap_members;  // from node.json: it began or finished a bootstrap
+  bool joined = false;                          // from node.json: it joined an existing cluster
 };
 
-// What one configured peer said when last asked.
+// The result of the last probe of one configured peer.
 struct PeerReport {
   std::string id;
   enum class Kind : std::uint8_t { not_asked, unreachable, refused, answered };
   Kind kind = Kind::not_asked;
-  std::string why;      // of unreachable and refused
-  wire::WhoAnswer who;  // of answered
+  std::string why;      // for unreachable and refused
+  wire::WhoAnswer who;  // for answered
 };
 
-// The Raft store holds a past: go on.
+// The Raft store already has a configuration: continue with it.
 struct Resume {};
-// Write this configuration as the beginning of the log. cluster_id 0: draw one.
+// Start the Raft log with this configuration. If cluster_id is 0, draw a random one.
 struct Bootstrap {
   std::uint64_t cluster_id = 0;
   std::vector<raft::Member> configuration;
 };
-// Become a member of this cluster, whose members are among `via`.
+// Join this cluster through one of the peers in `via`.
 struct Join {
   std::uint64_t cluster_id = 0;
   std::vector<std::string> via;  // empty: all peers
 };
-// Ask again later. `reason` says what is missing and what a person can do.
+// Probe again later. `reason` says what is missing and what the operator can do.
 struct Wait {
   std::string reason;
 };
@@ -72,9 +73,9 @@ using Decision = std::variant<Resume, Bootstrap, Join, Wait>;
 Decision decide_bootstrap(const BootstrapRules& rules, const OwnDisk& own,
                           const std::vector<PeerReport>& reports);
 
-// Voters and learners of a new cluster: an odd number of voters, at most voters_max, the first ones
-// by node id; the rest begin as learners, up to as many as others can be told of
-// (wire::kBootstrapNodesMax): whoever is beyond joins what was founded.
+// Returns the initial Raft configuration. The first nodes by id are voters: an odd number, at most
+// voters_max. The rest start as non-voters. Nodes beyond wire::kBootstrapNodesMax, the most that a
+// peer can be told of, are left out and join afterwards.
 std::vector<raft::Member> bootstrap_configuration(std::vector<raft::Member> nodes,
                                                   std::size_t voters_max);
 

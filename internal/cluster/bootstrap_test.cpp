@@ -78,7 +78,7 @@ TEST(Bootstrap, AllEmpty_TheFirstFoundsAndTheOthersWaitForIt) {
   EXPECT_EQ(name_of(decide_bootstrap(three("n1"), empty_disk("n1"), {empty("n2"), empty("n3")})),
             "found 0 n1 n2 n3");
   const auto d = decide_bootstrap(three("n2"), empty_disk("n2"), {empty("n1"), empty("n3")});
-  EXPECT_EQ(reason(d), "waiting for n1 to found the cluster");
+  EXPECT_EQ(reason(d), "waiting for n1 to bootstrap the cluster");
 }
 
 TEST(Bootstrap, PeerThatFoundedWithThisReplica_IsFollowed) {
@@ -96,7 +96,7 @@ TEST(Bootstrap, PeerThatFoundedWithAnEarlierLifeOfThisNode_IsJoined) {
   EXPECT_EQ(name_of(d), cat("join ", kCluster));
 }
 
-// traps.md 34: a wiped majority that comes up first must not begin a second cluster.
+// A wiped majority that starts first must not bootstrap a second cluster.
 TEST(Bootstrap, WipedMajorityWithASilentPeer_Waits) {
   const auto d = decide_bootstrap(three("n1"), empty_disk("n1"), {empty("n2"), silent("n3")});
   EXPECT_THAT(reason(d), HasSubstr("n3 (no route)"));
@@ -167,7 +167,7 @@ TEST(Bootstrap, MoreFoundersThanOthersCanBeToldOf_TheRestJoins) {
   }
   const auto d = decide_bootstrap(rules, empty_disk(ids.front()), reports);
   ASSERT_TRUE(std::holds_alternative<Bootstrap>(d)) << reason(d);
-  // What the founder says of itself from then on.
+  // The report of the bootstrapping node from then on.
   wire::WhoAnswer who{
       ids.front(), replica_of(ids.front()), kCluster, std::get<Bootstrap>(d).configuration, "", {}};
   const auto told = wire::decode_who_answer(wire::encode(who));
@@ -221,7 +221,7 @@ TEST(Bootstrap, FounderWhoseRaftStoreWasEmptied_OnlyJoins) {
             cat("join ", kCluster));
   // Nobody to ask: it must not begin anew what others may hold.
   const auto alone = decide_bootstrap(rules_of("n1", {}, {}, false), own, {});
-  EXPECT_THAT(reason(alone), HasSubstr("names nobody to join"));
+  EXPECT_THAT(reason(alone), HasSubstr("lists no other node to join"));
   own.bootstrap_members.clear();
   own.joined = true;
   EXPECT_EQ(name_of(decide_bootstrap(rules_of("n1", {}, {}, false), own, {})), "wait");

@@ -6,14 +6,15 @@
 namespace narad::cluster {
 namespace {
 
-// A plan that finds no room for one partition looks at the next; it is not asked for all of them.
+// When a partition does not fit, the planner tries the next one. This bound keeps it from fetching
+// the size of every partition.
 constexpr int kRounds = 8;
 
 bool counts(const wire::MemberCapacity& capacity, RaftIndex move) {
   return std::find(capacity.moves.begin(), capacity.moves.end(), move) != capacity.moves.end();
 }
 
-// Partitions on their way to a member that says what it has room for, and has not counted them.
+// Visits the partitions that are moving to a member whose reported capacity does not include them.
 template <class F>
 void for_each_uncounted(const metastore::State& state, const Capacities& capacities, F visit) {
   state.topics.for_each([&](const metastore::TopicRowPtr& row) {
@@ -57,7 +58,7 @@ std::vector<TopicPartition> sizes_wanted(const metastore::State& state, const Mo
     copies = true;
     want({m.name, m.partition});
   }
-  // Only what else is to go there makes these matter.
+  // The sizes of moves in flight matter only if this plan copies data too.
   if (copies)
     for_each_uncounted(state, capacities, [&](const auto& tp, const Assignment&) { want(tp); });
   return wanted;

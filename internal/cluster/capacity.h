@@ -1,8 +1,8 @@
 #pragma once
-// What the planner is told of disks and of the partitions that are to go there (trap 66): members
-// say with their heartbeats how much their disks have room for, and owners are asked how large the
-// partitions are that a plan would move. Pure but for plan_with_capacities(), which asks and plans
-// again until it knows enough of what it plans.
+// Disk capacity for the rebalance planner, so that it does not send a partition to a disk that is
+// too full for it. Members report their free space in heartbeats, and owners are asked for the
+// sizes of the partitions that a plan would move. Pure, except for plan_with_capacities(), which
+// alternates between planning and fetching sizes.
 #include <functional>
 #include <map>
 #include <optional>
@@ -15,25 +15,27 @@
 
 namespace narad::cluster {
 
-using Capacities = std::map<std::string, wire::MemberCapacity>;  // by node, as it said last
-using Sizes = std::map<TopicPartition, std::uint64_t>;           // bytes, as far as they are known
+using Capacities = std::map<std::string, wire::MemberCapacity>;  // by node, as last reported
+using Sizes = std::map<TopicPartition, std::uint64_t>;           // bytes, where known
 
-// The limits with the room that is left on each disk once everything that is on its way there has
-// arrived. What a member has counted itself is not taken off twice.
+// Returns `limits` with the free space that each disk will have once its incoming moves have
+// finished. Moves that the member has already subtracted are not subtracted again.
 PlannerLimits with_capacities(PlannerLimits limits, const metastore::State& state,
                               const Capacities& capacities, const Sizes& sizes);
 
-// Partitions whose size that plan rests on and nobody has asked for: those that it moves, and those
-// that are on their way to a disk without being counted there.
+// Returns the partitions whose sizes the plan depends on and that are not in `sizes` yet: those
+// that it moves, and those already moving to a disk whose reported free space does not include
+// them.
 std::vector<TopicPartition> sizes_wanted(const metastore::State& state, const MovePlan& plan,
                                          const Capacities& capacities, const Sizes& sizes);
 
-// How many bytes the partition takes at its owner; nothing if it does not say so soon.
+// Asks the owner for a partition's size in bytes. Returns nullopt if there is no prompt response.
 using AskSize = std::function<Task<std::optional<std::uint64_t>>(
     std::string owner, TopicPartition partition, Incarnation incarnation)>;
 
-// Who does not answer counts as having room, and a partition of unknown size as small: the
-// destination turns away what does not fit (metastore::kTargetFull).
+// Plans, fetches the missing sizes and plans again, for a bounded number of rounds. A member that
+// reports no capacity is assumed to have enough, and a partition of unknown size to be small. That
+// is safe because the destination rejects a move that does not fit (metastore::kTargetFull).
 Task<MovePlan> plan_with_capacities(metastore::ViewPtr view, PlannerLimits limits,
                                     Capacities capacities, AskSize ask);
 

@@ -1,5 +1,5 @@
-// Membership as it runs: real metastores over real Raft, on simulated disks and connections. First
-// directed situations, each named after what went wrong elsewhere; then random faults.
+// Membership end to end: real metastores over real Raft, on simulated disks and connections.
+// Directed scenarios for known failure modes come first, then random faults.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -26,7 +26,7 @@ struct Setup {
   std::string http_addr;
   std::map<std::string, std::uint16_t> ports;  // in cluster.peers, where not kPort
   std::uint16_t port = kPort;                  // of its own
-  int life = 0;                                // of the disk: another directory after each wipe
+  int disk_generation = 0;                     // selects another directory after each wipe
   std::uint64_t cluster_id = 0;
   std::vector<raft::Member> bootstrap_members;
   bool joined = false;
@@ -155,7 +155,7 @@ class Node final : public FormationHost,
     options.raft.promote_learners = false;
     options.forwarder = n;
     auto opened = co_await metastore::Metastore::open(
-        n->env, cat("/data", n->setup.life, "/metastore"), std::move(options));
+        n->env, cat("/data", n->setup.disk_generation, "/metastore"), std::move(options));
     NARAD_ASSERT(opened.has_value(), opened.error().text());
     n->store = std::move(opened.value());
     n->consensus = std::make_unique<RaftConsensus>(*n->store);
@@ -212,7 +212,7 @@ class Cluster {
   void kill(const std::string& id) { machine(id).kill(sim::Machine::Kill::power_cut); }
   void wipe(const std::string& id) {
     Setup& s = setup(id);
-    ++s.life;
+    ++s.disk_generation;
     s.cluster_id = 0;
     s.bootstrap_members.clear();
     s.joined = false;

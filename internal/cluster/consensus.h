@@ -1,6 +1,6 @@
 #pragma once
-// What membership needs of the consensus. Declared by its user; internal/node binds it to
-// internal/raftnode and the metastore. Lives on the node's loop.
+// The interface to Raft and the metastore that this directory uses. raft_consensus.h is the real
+// implementation, and world_for_test.h has a fake. Used on the node's loop.
 #include <set>
 #include <string>
 #include <vector>
@@ -14,16 +14,16 @@ namespace narad::cluster {
 
 using raft::ReplicaId;
 
-// The consensus as this node sees it now.
+// A snapshot of this node's Raft state.
 struct RaftView {
-  bool leads = false;  // this node, and an entry of its own term is committed
+  bool leads = false;  // this node is the leader and has committed an entry of its own term
   std::uint64_t term = 0;
   std::string leader;                 // node id; empty: none known
   raft::Configuration configuration;  // the newest in the log, committed or not; may be empty
   ReplicaId self;
-  bool stopped = false;  // for good: this replica applies nothing any more
-  // Of the leader only: replicas that answered within the last election time (itself included),
-  // and the learners among them that hold nearly all that is committed.
+  bool stopped = false;  // this replica has permanently stopped applying entries
+  // Set on the leader only: the replicas that responded within the last election timeout (including
+  // the leader), and the non-voters among them that have nearly all committed entries.
   std::set<ReplicaId> reachable;
   std::vector<ReplicaId> caught_up;
 };
@@ -32,22 +32,22 @@ class Consensus {
  public:
   virtual ~Consensus() = default;
   virtual RaftView raft() const = 0;
-  virtual std::string leader_node() const { return raft().leader; }  // cheap where it matters
-  virtual bool caught_up() const = 0;                                // as metastore::Proposer
-  // The newest state applied on this node. Take it again after each co_await.
+  virtual std::string leader_node() const { return raft().leader; }  // override to avoid the copy
+  virtual bool caught_up() const = 0;                                // see metastore::Proposer
+  // Returns the newest state applied on this node. Call it again after each co_await.
   virtual metastore::ViewPtr view() const = 0;
   // Notified after each new view, and when leader, term or role of this node may have changed.
   virtual Event& changed() = 0;
 
-  // As metastore::Proposer.
+  // See metastore::Proposer.
   virtual Task<Result<metastore::CommandResult>> propose(metastore::Command command) = 0;
-  // A read index from a majority round begun after the call, applied here when it answers.
+  // Returns a read index from a quorum round that began after the call, once it is applied locally.
   virtual Task<Result<RaftIndex>> barrier(Nanos deadline) = 0;
-  // Committed when it answers ok. Errors: not_leader, unavailable and those of raft::apply():
-  // certainly not done; unknown_outcome.
+  // Returns ok once the change is committed. After not_leader, unavailable or an error of
+  // raft::apply(), the change was certainly not made. After unknown_outcome it may have been.
   virtual Task<Result<>> propose_change(raft::ConfigurationChange change) = 0;
-  // Hands leadership to the replica of that node; ok once this one leads no longer. Errors:
-  // not_leader, not_found, unavailable (it did not happen in time).
+  // Transfers leadership to that node's replica. Returns ok once this node is no longer the leader.
+  // Errors: not_leader, not_found, unavailable (timed out).
   virtual Task<Result<>> transfer_leadership(std::string node, Nanos deadline) = 0;
 };
 

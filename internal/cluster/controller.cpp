@@ -28,7 +28,8 @@ Task<bool> hand_over_leadership(Env& env, Consensus& consensus, Nanos limit) {
   std::string node = member->node;
   auto handed = co_await consensus.transfer_leadership(node, limit);
   if (!handed) {
-    NARAD_LOG_WARN(env.log, "leadership not handed over; the others elect a leader by themselves",
+    NARAD_LOG_WARN(env.log,
+                   "leadership transfer failed; if this node stops, the others will elect a leader",
                    {"to", node}, {"why", handed.error()});
     co_return false;
   }
@@ -70,7 +71,7 @@ Task<void> Controller::run() {
   }
 }
 
-// As long as this node leads in `term`.
+// Runs for as long as this node is the leader in `term`.
 Task<void> Controller::lead(std::uint64_t term) {
   leadership_.liveness.elected(env_.clock.mono());
   leadership_.drains.clear();
@@ -79,12 +80,12 @@ Task<void> Controller::lead(std::uint64_t term) {
   leadership_.clocks = {};
   leadership_.term = term;
   leadership_.began.notify_all();
-  leadership_.settled.notify_all();
+  leadership_.mark_resolved.notify_all();
   seen_members_ = seen_assignments_ = RaftIndex(0);
   held_since_.clear();
   NARAD_LOG_INFO(env_.log, "leading the cluster", {"term", term});
   while (leads(term)) {
-    if (co_await found_entry()) {
+    if (co_await ensure_bootstrap_entry()) {
       co_await mark_dead();
       co_await promote();
       co_await balancer_.retire();
@@ -103,20 +104,22 @@ Task<void> Controller::lead(std::uint64_t term) {
 Task<void> Controller::propose(metastore::Command entry, const char* what) {
   auto result = co_await consensus_.propose(std::move(entry));
   if (!result) {
-    NARAD_LOG_INFO(env_.log, "controller: not done now", {"what", what}, {"why", result.error()});
+    NARAD_LOG_INFO(env_.log, "controller: proposal failed", {"what", what},
+                   {"why", result.error()});
   } else if (!result.value().done()) {
-    NARAD_LOG_INFO(env_.log, "controller: refused", {"what", what}, {"why", result.value().text});
+    NARAD_LOG_INFO(env_.log, "controller: proposal refused", {"what", what},
+                   {"why", result.value().text});
   }
 }
 
-// The first entry of the cluster. True once it is applied.
-Task<bool> Controller::found_entry() {
+// Proposes the cluster's first entry, which stores its id. Returns true once it is applied.
+Task<bool> Controller::ensure_bootstrap_entry() {
   if (!consensus_.view()->cluster_id.empty()) co_return true;
   if (cluster_id_() == 0) co_return false;
   metastore::BootstrapCluster entry;
   entry.cluster_id = to_hex16(cluster_id_());
   metastore::Command command = std::move(entry);
-  co_await propose(std::move(command), "founding entry");
+  co_await propose(std::move(command), "bootstrap entry");
   co_return !consensus_.view()->cluster_id.empty();
 }
 
@@ -125,14 +128,14 @@ Task<void> Controller::mark(metastore::MarkDead entry) {
   metastore::Command command = std::move(entry);
   auto result = co_await consensus_.propose(std::move(command));
   if (!result && result.error().code() == Errc::unknown_outcome) {
-    // It may still apply. A round after it settles that: what it could become is applied then.
+    // The entry may still commit. After a later read barrier, its outcome is visible locally.
     (void)co_await consensus_.barrier(options_.barrier_deadline);
   }
   if (result && result.value().done()) {
-    NARAD_LOG_WARN(env_.log, "member marked dead: not heard for too long", {"node", id});
+    NARAD_LOG_WARN(env_.log, "member marked dead: its heartbeats timed out", {"node", id});
   }
   leadership_.liveness.mark_ended(id);
-  leadership_.settled.notify_all();
+  leadership_.mark_resolved.notify_all();
 }
 
 Task<void> Controller::mark_dead() {
@@ -140,22 +143,22 @@ Task<void> Controller::mark_dead() {
                                                 env_.clock.wall_millis());
   if (stamps) {
     metastore::Command command = std::move(*stamps);
-    co_await propose(std::move(command), "stamps");
+    co_await propose(std::move(command), "heartbeat stamps");
   }
   std::vector<metastore::MarkDead> marks =
       leadership_.liveness.overdue(*consensus_.view(), env_.clock.mono());
   for (metastore::MarkDead& entry : marks) {
-    // One that was heard while the others were being marked is not.
+    // Skip a member whose heartbeat arrived while the others were being marked.
     const bool heard = leadership_.liveness.recently_heard(entry.id, env_.clock.mono());
     if (heard) {
       leadership_.liveness.mark_ended(entry.id);
-      leadership_.settled.notify_all();
+      leadership_.mark_resolved.notify_all();
       continue;
     }
-    // What this node judged as the leader says nothing once another leads.
+    // This node's heartbeat ages mean nothing once it has lost leadership.
     if (!consensus_.raft().leads) {
       leadership_.liveness.mark_ended(entry.id);
-      leadership_.settled.notify_all();
+      leadership_.mark_resolved.notify_all();
       continue;
     }
     co_await mark(std::move(entry));
@@ -193,8 +196,8 @@ Task<void> Controller::depart() {
   }
 }
 
-// Ends holds for a stop whose time is over. It is counted on this leader's clock from when it first
-// saw them: after a change of leaders a hold lasts longer, never shorter.
+// Releases expired holds for a stop. A hold's time is counted on this leader's clock from when it
+// first saw the hold, so a change of leader can lengthen a hold but never shorten it.
 Task<void> Controller::release() {
   std::vector<metastore::ReleaseMember> over;
   std::map<RaftIndex, Nanos> held;
@@ -208,14 +211,14 @@ Task<void> Controller::release() {
   });
   held_since_ = std::move(held);
   for (metastore::ReleaseMember& entry : over) {
-    NARAD_LOG_INFO(env_.log, "a member that was held for a stop has not stopped: it counts again",
-                   {"node", entry.id});
+    NARAD_LOG_INFO(env_.log, "hold for a stop expired; releasing the member", {"node", entry.id});
     metastore::Command command = std::move(entry);
     co_await propose(std::move(command), "release member");
   }
 }
 
-// Once every member is alive and has reported, in this term, that it supports this release's level.
+// Raises the level once every member is alive and has reported, in this term, that it supports this
+// release's level.
 Task<void> Controller::raise_feature_level() {
   const metastore::ViewPtr view = consensus_.view();
   if (view->feature_level >= kSupportedFeatureLevel) co_return;
@@ -233,7 +236,7 @@ Task<void> Controller::raise_feature_level() {
   }
 }
 
-// Looked at again only when members or assignments have changed.
+// Assigns the partitions that need an owner. Scans only if members or assignments have changed.
 Task<void> Controller::assign() {
   const metastore::ViewPtr view = consensus_.view();
   if (view->versions.members == seen_members_ && view->versions.assignments == seen_assignments_) {

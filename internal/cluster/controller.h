@@ -1,12 +1,13 @@
 #pragma once
-// What the leader does by itself: founding entry, stamps, dead marks, promotions, departures,
-// partitions that nobody owns, the feature level, and (balancer.h) those that are to live
-// elsewhere. On gaining leadership at once and then every second: a look costs next to nothing when
-// nothing is to be done. Lives on the node's loop of every node and sleeps where that does not
-// lead.
+// The leader's periodic loop. It writes the bootstrap entry, heartbeat stamps and dead marks,
+// promotes non-voters, removes leaving members, releases expired holds, assigns partitions that
+// need an owner and raises the feature level. It also owns the Balancer (balancer.h). It runs on
+// gaining leadership and then every second, which is cheap when there is nothing to do. Every node
+// has a Controller on its loop; it is idle unless the node is the leader.
 //
-// Everything it does is an entry whose preconditions apply() checks again, or one membership change
-// of Raft; it repeats what is not done at its next look, so no outcome needs to be remembered.
+// Each action is a metastore entry whose preconditions apply() checks again, or a single Raft
+// configuration change. An action that fails is derived again on the next tick, so no outcome has
+// to survive a crash.
 #include <functional>
 #include <string>
 
@@ -23,13 +24,13 @@ struct ControllerOptions {
   Nanos barrier_deadline = std::chrono::seconds(5);
   Nanos hand_over_deadline = std::chrono::milliseconds(500);
   std::size_t voters_max = 5;
-  std::size_t assignments_max = 256;  // per look
+  std::size_t assignments_max = 256;  // per tick
   BalancerOptions balancer;
 };
 
 class Controller {
  public:
-  // `cluster_id` answers the id of node.json.
+  // `cluster_id` returns the cluster id in node.json.
   Controller(Env& env, Consensus& consensus, Leadership& leadership,
              std::function<std::uint64_t()> cluster_id, ControllerOptions options = {});
 
@@ -41,7 +42,7 @@ class Controller {
  private:
   Task<void> run();
   Task<void> lead(std::uint64_t term);
-  Task<bool> found_entry();
+  Task<bool> ensure_bootstrap_entry();
   Task<void> mark_dead();
   Task<void> mark(metastore::MarkDead entry);
   Task<void> promote();
@@ -58,16 +59,16 @@ class Controller {
   const std::function<std::uint64_t()> cluster_id_;
   const ControllerOptions options_;
   Balancer balancer_;
-  RaftIndex seen_members_{0};  // versions looked at by assign()
+  RaftIndex seen_members_{0};  // versions that assign() last scanned
   RaftIndex seen_assignments_{0};
-  std::map<RaftIndex, Nanos> held_since_;  // as this leader first saw each hold for a stop
+  std::map<RaftIndex, Nanos> held_since_;  // when this leader first saw each hold, by hold id
   TaskGroup tasks_;
 };
 
 VoterInputs inputs_of(const RaftView& raft, std::size_t voters_max);
 
-// Before a stop: lets the best other voter lead, within `limit`. True if this node does not lead
-// when it answers.
+// Transfers leadership to the best other voter within `limit`, for example before a stop. Returns
+// true if this node is not the leader afterwards.
 Task<bool> hand_over_leadership(Env& env, Consensus& consensus, Nanos limit);
 
 }  // namespace narad::cluster

@@ -16,10 +16,10 @@ using metastore::MemberStatus;
 using metastore::State;
 using raft::MemberRole;
 
-class Judge {
+class DrainCheck {
  public:
-  Judge(const State& state, const Member& member, const DrainInputs& inputs, DrainAsked asked,
-        bool wal_lost)
+  DrainCheck(const State& state, const Member& member, const DrainInputs& inputs, DrainAsked asked,
+             bool wal_lost)
       : state_(state), member_(member), inputs_(inputs), asked_(asked), wal_lost_(wal_lost) {
     verdict_.node = member.id;
     verdict_.draining = member.draining;
@@ -28,7 +28,7 @@ class Judge {
 
   DrainVerdict run() {
     if (member_.leaving) return std::move(verdict_);
-    look_at_partitions();
+    scan_partitions();
     check_partitions();
     check_inbound();
     check_messages();
@@ -41,23 +41,23 @@ class Judge {
  private:
   bool dead() const { return member_.status == MemberStatus::dead; }
   const std::string& id() const { return member_.id; }
-  void keep(DrainRule rule, std::string detail, bool hopeless = false) {
+  void add_reason(DrainRule rule, std::string detail, bool hopeless = false) {
     verdict_.reasons.push_back({rule, std::move(detail), hopeless});
   }
 
-  void look_at_partitions() {
+  void scan_partitions() {
     state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
       for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
         const Assignment& a = row->assignments[p];
-        if (a.used && !a.target_node.empty() && takes_a_place(state_, a)) ++in_flight_;
+        if (a.used && !a.target_node.empty() && occupies_move_slot(state_, a)) ++in_flight_;
         if (state_.paused(a)) ++(a.owner_node == id() ? paused_ : paused_elsewhere_);
-        if (a.owner_node == id()) look_at_owned(*row, a, p);
-        if (a.target_node == id() && a.owner_node != id()) look_at_inbound(*row, a, p);
+        if (a.owner_node == id()) count_owned(*row, a, p);
+        if (a.target_node == id() && a.owner_node != id()) count_inbound(*row, a, p);
       }
     });
   }
 
-  void look_at_owned(const metastore::TopicRow& row, const Assignment& a, std::uint32_t p) {
+  void count_owned(const metastore::TopicRow& row, const Assignment& a, std::uint32_t p) {
     ++verdict_.partitions;
     if (!a.used) ++verdict_.unused;
     if (!a.target_node.empty()) ++outbound_;
@@ -70,7 +70,7 @@ class Judge {
     if (first.empty()) first = to_string(TopicPartition{row.topic.name, PartitionId(p)});
   }
 
-  void look_at_inbound(const metastore::TopicRow& row, const Assignment& a, std::uint32_t p) {
+  void count_inbound(const metastore::TopicRow& row, const Assignment& a, std::uint32_t p) {
     ++verdict_.inbound;
     const Member* source = state_.members.find(a.owner_node);
     const bool lost = source == nullptr || source->status == MemberStatus::dead;
@@ -86,64 +86,66 @@ class Judge {
     if (verdict_.partitions == 0) return;
     const std::uint64_t used = verdict_.partitions - verdict_.unused;
     if (dead() && used > 0) {
-      keep(
-          DrainRule::dead_owner,
-          cat(id(), " is dead and owns ", counted(used, "partition", "partitions"),
-              " with messages (", first_used_, used > 1 ? " and more" : "",
-              "): nobody can copy them. Start ", id(), " again with its disks; it is drained then"),
-          true);
+      add_reason(DrainRule::dead_owner,
+                 cat(id(), " is dead and owns ", counted(used, "partition", "partitions"),
+                     " with messages (", first_used_, used > 1 ? " and more" : "",
+                     "), which cannot be copied while it is down. Start ", id(),
+                     " again with its disks so that it can be drained"),
+                 true);
     }
     if (!dead() && stranded_ > 0) {
-      keep(DrainRule::dead_owner,
-           cat(id(), " owns ", counted(stranded_, "partition", "partitions"), " with messages (",
-               first_stranded_, stranded_ > 1 ? " and more" : "",
-               ") on disks that it does not have: nobody can copy them. Mount those disks and "
-               "start it again; if they are gone for good, delete those topics"),
-           true);
+      add_reason(
+          DrainRule::dead_owner,
+          cat(id(), " owns ", counted(stranded_, "partition", "partitions"), " with messages (",
+              first_stranded_, stranded_ > 1 ? " and more" : "",
+              ") on disks that are missing, so the messages cannot be copied. Mount those disks "
+              "and restart the node; if the disks are permanently lost, delete those topics"),
+          true);
     }
     if (!has_receiver()) {
-      keep(DrainRule::no_receiver,
-           cat("no other member can take its ",
-               counted(verdict_.partitions, "partition", "partitions"),
-               ": none is alive that neither drains nor leaves. Add a node, or cancel another "
-               "drain"),
-           true);
+      add_reason(DrainRule::no_receiver,
+                 cat("no other member can take this node's ",
+                     counted(verdict_.partitions, "partition", "partitions"),
+                     ": all others are dead, draining, leaving or held for a stop. Add a node, or "
+                     "cancel another decommission"),
+                 true);
     }
     const std::uint64_t moving = dead() ? verdict_.unused : verdict_.partitions;
     if (moving == 0) return;
-    keep(DrainRule::owns_partitions,
-         cat("owns ", counted(moving, "partition", "partitions"), ", ",
-             outbound_ == 0 ? std::string("none") : cat(outbound_), " on the way (",
-             first_used_.empty() || dead() ? first_unused_ : first_used_,
-             moving > 1 ? " and more" : "", ")", what_waits_for_a_person()));
+    add_reason(DrainRule::owns_partitions,
+               cat(id(), " owns ", counted(moving, "partition", "partitions"), ", ",
+                   outbound_ == 0 ? std::string("none") : cat(outbound_), " being moved (",
+                   first_used_.empty() || dead() ? first_unused_ : first_used_,
+                   moving > 1 ? " and more" : "", ")", pause_or_abort_hint()));
   }
 
-  // Paused moves keep their places among those that are under way at once.
-  std::string what_waits_for_a_person() const {
+  // Returns a suffix that names the pause or abort that delays the member's moves, or "". Paused
+  // moves still count against the limit on concurrent moves.
+  std::string pause_or_abort_hint() const {
     if (state_.moves_paused) {
-      return "; all moves are paused: narad cluster moves resume --all lets them go on";
+      return "; all moves are paused: resume them with narad cluster moves resume --all";
     }
     if (member_.moves_paused) {
-      return cat("; its moves are paused: narad cluster moves resume --node ", id(),
-                 " lets them go on");
+      return cat("; its moves are paused: resume them with narad cluster moves resume --node ",
+                 id());
     }
     if (paused_ > 0) {
       return cat("; ", paused_, " of these moves ", paused_ == 1 ? "is" : "are",
-                 " paused: narad cluster moves says by what, narad cluster moves resume lets them "
-                 "go on");
+                 " paused: see which pause applies with narad cluster moves, and lift it with "
+                 "narad cluster moves resume");
     }
     for (const TopicPartition& held : held_partitions(state_, member_.last_seen, kHoldAborted)) {
       const Assignment* a = state_.assignment(held.topic, held.partition);
       if (a == nullptr || a->owner_node != id() || !a->target_node.empty()) continue;
       return cat("; a move of ", to_string(held),
-                 " was aborted, so none is planned for five minutes: narad cluster moves start "
-                 "begins one now");
+                 " was aborted, so the planner skips that partition for five minutes: to move it "
+                 "now, use narad cluster moves start");
     }
-    const bool places_left = in_flight_ < PlannerLimits{}.in_flight_max;
-    if (outbound_ > 0 || paused_elsewhere_ == 0 || places_left) return {};
-    return cat("; its own wait for a place, and ",
-               counted(paused_elsewhere_, "paused move of another node takes one",
-                       "paused moves of other nodes take some"),
+    const bool slots_left = in_flight_ < PlannerLimits{}.in_flight_max;
+    if (outbound_ > 0 || paused_elsewhere_ == 0 || slots_left) return {};
+    return cat("; its moves are waiting for a free move slot, and ",
+               counted(paused_elsewhere_, "paused move of another node occupies a slot",
+                       "paused moves of other nodes occupy slots"),
                ": see narad cluster moves");
   }
 
@@ -158,78 +160,88 @@ class Judge {
   void check_inbound() {
     if (verdict_.inbound == 0) return;
     if (rescues_ == 0) {
-      keep(DrainRule::move_target,
-           cat("is the destination of ", counted(verdict_.inbound, "move", "moves"), " (",
-               first_inbound_, "), which the leader calls off"));
+      add_reason(DrainRule::move_target,
+                 cat(id(), " is the destination of ", counted(verdict_.inbound, "move", "moves"),
+                     " (", first_inbound_, "), which the leader will cancel"));
       return;
     }
-    keep(DrainRule::move_target,
-         cat("is the destination of ", counted(verdict_.inbound, "move", "moves"), ", and ",
-             first_rescue_, " may have its last copy here, since that node is dead: ", id(),
-             " stays until it owns the partition and has moved it on. Start the dead node again, "
-             "or abort the move if its disks are gone for good"));
+    add_reason(
+        DrainRule::move_target,
+        cat(id(), " is the destination of ", counted(verdict_.inbound, "move", "moves"),
+            " and may have the last copy of ", first_rescue_, ", because that source is dead. ",
+            id(),
+            " stays in the cluster until it owns the partition and has moved it to another node. "
+            "Start the dead node again, or abort the move if its disks are permanently lost"));
   }
 
-  // What it took from clients and has not handed over.
+  // Checks for messages that the member accepted but has not dispatched to their partitions.
   void check_messages() {
     if (dead()) {
       if (wal_lost_ || member_.wal_lost) return;
-      keep(DrainRule::unreachable,
-           cat(id(),
-               " is dead: whether its ingress WAL holds messages that were accepted and not "
-               "handed over is not known. Start it again, or give them up with --wal-lost"));
+      add_reason(
+          DrainRule::unreachable,
+          cat(id(),
+              " is dead, and its ingress WAL may hold accepted messages that have not reached "
+              "their partitions. Start it again, or give up those messages with --wal-lost"));
       return;
     }
-    if (asked_ == DrainAsked::before || !inputs_.leader_told) return;
+    if (asked_ == DrainAsked::before || !inputs_.has_leader_facts) return;
     if (!inputs_.status) {
-      keep(DrainRule::unreachable, cat("the leader has not heard from ", id(),
-                                       " what its ingress WAL holds; it says so every 5 s"));
+      add_reason(
+          DrainRule::unreachable,
+          cat("the leader has no heartbeat from ", id(),
+              " yet, so the backlog of its ingress WAL is unknown; heartbeats are sent every 5 s"));
       return;
     }
     const wire::DrainStatus& s = *inputs_.status;
     if (s.empty_under(member_.drain_id)) return;
     if (s.drain_id != member_.drain_id || !s.refuses_produce) {
-      keep(DrainRule::ingress_backlog, cat(id(), " has not said yet that it refuses messages"));
+      add_reason(DrainRule::ingress_backlog,
+                 cat(id(), " has not yet confirmed that it refuses produce requests"));
     } else if (!s.wal_open) {
-      keep(DrainRule::ingress_backlog,
-           cat(id(), " cannot open its ingress WAL: see its log and /readyz"));
+      add_reason(DrainRule::ingress_backlog,
+                 cat(id(), " cannot open its ingress WAL: see its log and /readyz"));
     } else {
-      keep(DrainRule::ingress_backlog,
-           cat("its ingress WAL holds ",
-               counted(s.wal_records, "message that is", "messages that are"),
-               " not handed over to a partition yet, and ", s.unanswered, " being accepted"));
+      add_reason(
+          DrainRule::ingress_backlog,
+          cat("the ingress WAL of ", id(), " holds ", counted(s.wal_records, "message", "messages"),
+              " not yet dispatched to a partition, with ",
+              counted(s.unanswered, "produce request", "produce requests"), " in progress"));
     }
   }
 
-  // The node takes its disks along, and with them what only a stale copy has (SWP).
+  // The node's disks leave with it, including any records that exist only in a stale copy there.
   void check_copies() {
     if (dead() || !inputs_.status) return;
     if (inputs_.status->disk_missing) {
-      keep(DrainRule::stale_copies,
-           cat("lacks one of its disks (its /readyz says which), which may hold records that the "
-               "owners of its former partitions do not have. Mount it and start ",
-               id(),
-               " again; if it is gone for good, name it in storage.lost_disks and take "
-               "its directory out of storage.data_dirs"));
+      add_reason(DrainRule::stale_copies,
+                 cat(id(),
+                     " is missing a disk (its /readyz names it), which may hold records that the "
+                     "current owners of its former partitions do not have. Mount it and start ",
+                     id(),
+                     " again; if the disk is permanently lost, add it to storage.lost_disks and "
+                     "remove its directory from storage.data_dirs"));
       return;
     }
     if (asked_ == DrainAsked::before || !inputs_.status->unchecked_copies) return;
     if (verdict_.partitions + verdict_.inbound > 0) return;
-    keep(DrainRule::stale_copies,
-         "looks whether the owners of the partitions that were here have everything that is left "
-         "of them on its disks; while an owner does not answer it asks again, and its log says "
-         "whom");
+    add_reason(DrainRule::stale_copies,
+               cat(id(),
+                   " is checking that the current owners of its former partitions have every "
+                   "record in its stale copies; it retries while an owner does not respond, and "
+                   "its log names that owner"));
   }
 
   void check_leadership() {
     if (inputs_.leader != id()) return;
-    keep(DrainRule::is_leader, "leads the cluster, and hands that over once nothing else keeps it");
+    add_reason(DrainRule::is_leader,
+               cat(id(), " is the leader; it transfers leadership once no other reason remains"));
   }
 
-  // The voters that would be left, and how many of them are alive.
+  // The voters that would remain without this member, and how many of them are alive.
   struct Rest {
     std::size_t voters = 0, alive = 0;
-    std::vector<std::string> candidates;  // non-voters that can take a vote over
+    std::vector<std::string> candidates;  // non-voters that could be promoted
     std::vector<std::string> dead;
   };
   Rest rest() const {
@@ -241,7 +253,7 @@ class Judge {
       const bool gone =
           row != nullptr && (row->leaving || (asked_ == DrainAsked::before && row->draining));
       if (gone) continue;
-      // One that is held for a stop may be away at any moment.
+      // A member that is held for a stop may go down at any moment.
       const bool alive = row != nullptr && row->status == MemberStatus::alive && !row->held();
       if (m.role != MemberRole::voter) {
         if (alive && row->receives()) r.candidates.push_back(m.node);
@@ -258,12 +270,12 @@ class Judge {
     const raft::Member* own = inputs_.configuration.find_node(id());
     if (own == nullptr || own->role != MemberRole::voter) return;
     Rest r = rest();
-    // Once nothing else keeps it, only votes that are there count.
+    // At the last step only actual voters count, not non-voters that could be promoted.
     const bool last = asked_ == DrainAsked::during && verdict_.reasons.empty();
     std::string next;
     while (!r.candidates.empty() && (r.voters < kMinVoters || r.alive * 2 <= r.voters)) {
       if (last) {
-        next = cat("; ", r.candidates.front(), " becomes one first");
+        next = cat("; waiting for ", r.candidates.front(), " to be promoted to voter");
         break;
       }
       r.candidates.pop_back();
@@ -271,19 +283,23 @@ class Judge {
       ++r.alive;
     }
     if (r.voters < kMinVoters) {
-      keep(DrainRule::min_voters,
-           cat("without it the metadata would have ", counted(r.voters, "voter", "voters"),
-               ", and needs ", kMinVoters, next.empty() ? cat(": add a node first") : next),
-           next.empty());
+      add_reason(DrainRule::min_voters,
+                 cat("without ", id(), " the cluster would have ",
+                     counted(r.voters, "voter", "voters"), ", but it needs at least ", kMinVoters,
+                     next.empty() ? cat(": add a node first") : next),
+                 next.empty());
     }
     if (r.alive * 2 <= r.voters) {
       std::string names;
       for (const std::string& d : r.dead) names += cat(names.empty() ? "" : ", ", d);
-      keep(DrainRule::no_live_majority,
-           cat("without it only ", r.alive, " of ", r.voters, " voters would be alive (",
-               names.empty() ? std::string("none is") : cat(names, " not"), ")",
-               next.empty() ? cat(": start them again, or decommission them first") : next),
-           next.empty());
+      add_reason(
+          DrainRule::no_live_majority,
+          cat("without ", id(), " only ", r.alive, " of ", r.voters,
+              " voters would be alive, which is not a quorum (",
+              names.empty() ? std::string("no voter remains")
+                            : cat("dead or held for a stop: ", names),
+              ")", next.empty() ? cat(": start them again, or decommission them first") : next),
+          next.empty());
     }
   }
 
@@ -294,7 +310,7 @@ class Judge {
   const bool wal_lost_;
   std::uint64_t outbound_ = 0, rescues_ = 0;
   std::uint64_t paused_ = 0, paused_elsewhere_ = 0, in_flight_ = 0;
-  std::uint64_t stranded_ = 0;  // with messages, on disks that a living owner does not have
+  std::uint64_t stranded_ = 0;  // partitions with messages, on disks that the member is missing
   std::string first_stranded_;
   std::string first_used_, first_unused_, first_inbound_, first_rescue_;
   DrainVerdict verdict_;
@@ -306,7 +322,7 @@ DrainVerdict check_drain(const State& state, const std::string& node, const Drai
                          DrainAsked asked, bool wal_lost) {
   const Member* member = state.members.find(node);
   NARAD_ASSERT(member != nullptr, node);
-  return Judge(state, *member, inputs, asked, wal_lost).run();
+  return DrainCheck(state, *member, inputs, asked, wal_lost).run();
 }
 
 bool may_leave(const DrainVerdict& verdict) {

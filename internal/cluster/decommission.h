@@ -1,7 +1,8 @@
 #pragma once
-// Whether a member may leave the cluster, and everything that keeps it (moves.md, "Decommission";
-// DEC). Pure: the same function judges an operator's request, says what a drain waits for, and lets
-// the controller take the step from which there is no way back.
+// The decommission check: decides whether a member may leave the cluster and lists every reason why
+// it may not. One pure function validates an operator's request, reports what a drain is waiting
+// for, and gates the leader's irreversible step of marking the member as leaving, so all three
+// apply the same rules.
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,30 +16,32 @@ namespace narad::cluster {
 
 inline constexpr std::size_t kMinVoters = 3;
 
-// What the state does not hold.
+// Inputs of the check that are not in the metastore's state.
 struct DrainInputs {
-  raft::Configuration configuration;  // the newest
+  raft::Configuration configuration;  // the newest, committed or not
   std::string leader;                 // node id
-  // What the member last told this leader of its drain; nothing: it told nothing yet.
+  // The drain status in the member's last heartbeat to this leader; nullopt if none has arrived.
   std::optional<wire::DrainStatus> status;
-  bool leader_told = true;  // false: no leader was asked, and what only it knows is left out
+  // False if the leader's facts were not fetched. A live member's ingress WAL is then not checked.
+  bool has_leader_facts = true;
 };
 
 enum class DrainAsked : std::uint8_t {
-  before,  // may a drain begin? Others that drain count as gone already
-  during,  // what does it wait for? Only others that are leaving count as gone
+  before,  // May a drain begin? Other draining members count as already gone.
+  during,  // What blocks the drain? Only other members that are leaving count as gone.
 };
 
-// REQUIRES: `node` is a member. `wal_lost`: what its ingress WAL holds is given up if it is dead
-// (besides the member's own mark).
+// Returns every reason that keeps `node` in the cluster. If the member is dead, `wal_lost` (like
+// the member's own stored flag) gives up the messages in its ingress WAL. REQUIRES: `node` is a
+// member.
 DrainVerdict check_drain(const metastore::State& state, const std::string& node,
                          const DrainInputs& inputs, DrainAsked asked, bool wal_lost = false);
 
-// It may be told to leave now: it drains, and nothing keeps it.
+// Returns true if the member may be marked as leaving: it is draining and no reason remains.
 bool may_leave(const DrainVerdict& verdict);
 
-// The members that drain and do not leave yet, in the order in which they are to go: dead ones
-// first (DEC-7), then by id.
+// Returns the members that are draining but not yet leaving, in the order in which they should
+// leave: dead members first, then by id.
 std::vector<std::string> draining_members(const metastore::State& state);
 
 }  // namespace narad::cluster

@@ -14,19 +14,19 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-// With what a drain is judged by.
+// Adds the inputs of the decommission check.
 struct Draining : MembersFixture {
   using MembersFixture::MembersFixture;
   void empty_wal(const std::string& id) {
     inputs.status = wire::DrainStatus{member(id).drain_id, true, 0, true, 0};
   }
-  DrainVerdict judge(const std::string& id, DrainAsked asked, bool wal_lost = false) const {
+  DrainVerdict check(const std::string& id, DrainAsked asked, bool wal_lost = false) const {
     return check_drain(state, id, inputs, asked, wal_lost);
   }
   std::vector<std::string> rules(const std::string& id, DrainAsked asked,
                                  bool wal_lost = false) const {
     std::vector<std::string> out;
-    for (const DrainReason& r : judge(id, asked, wal_lost).reasons) {
+    for (const DrainReason& r : check(id, asked, wal_lost).reasons) {
       out.push_back(cat(to_string(r.rule), r.hopeless ? "!" : ""));
     }
     return out;
@@ -42,10 +42,10 @@ TEST(Decommission, EmptyNodeOfFour_MayGo) {
   t.drain("n4");
   t.empty_wal("n4");
   EXPECT_THAT(t.rules("n4", during), IsEmpty());
-  EXPECT_TRUE(may_leave(t.judge("n4", during)));
-  EXPECT_FALSE(may_leave(t.judge("n3", during))) << "it does not drain";
+  EXPECT_TRUE(may_leave(t.check("n4", during)));
+  EXPECT_FALSE(may_leave(t.check("n3", during))) << "it does not drain";
   t.run(metastore::Leaving{"n4", t.member("n4").drain_id});
-  EXPECT_FALSE(may_leave(t.judge("n4", during))) << "it is on its way already";
+  EXPECT_FALSE(may_leave(t.check("n4", during))) << "it is on its way already";
 }
 
 TEST(Decommission, DEC_16_EverythingThatKeepsIt_IsSaidAtOnce) {
@@ -57,7 +57,7 @@ TEST(Decommission, DEC_16_EverythingThatKeepsIt_IsSaidAtOnce) {
   t.drain("n1");
   EXPECT_THAT(t.rules("n1", during), ElementsAre("owns_partitions", "move_target", "unreachable",
                                                  "is_leader", "min_voters!", "no_live_majority!"));
-  const DrainVerdict v = t.judge("n1", during);
+  const DrainVerdict v = t.check("n1", during);
   EXPECT_EQ(v.partitions, 1u);
   EXPECT_EQ(v.inbound, 1u);
   EXPECT_TRUE(v.hopeless());
@@ -68,10 +68,10 @@ TEST(Decommission, DEC_17_NoReceiver_IsHopelessOnlyIfItOwnsSomething) {
   Draining t(4);
   for (const char* id : {"n1", "n2", "n3"}) t.drain(id);
   t.die("n3");
-  EXPECT_EQ(t.judge("n4", before).has(DrainRule::no_receiver), false);
+  EXPECT_EQ(t.check("n4", before).has(DrainRule::no_receiver), false);
   t.topic("orders", "n4");
-  EXPECT_TRUE(t.judge("n4", before).has(DrainRule::no_receiver));
-  EXPECT_TRUE(t.judge("n4", before).hopeless());
+  EXPECT_TRUE(t.check("n4", before).has(DrainRule::no_receiver));
+  EXPECT_TRUE(t.check("n4", before).hopeless());
 }
 
 TEST(Decommission, DEC_17_DeadOwner_IsHopelessForWhatHoldsMessages) {
@@ -84,7 +84,7 @@ TEST(Decommission, DEC_17_DeadOwner_IsHopelessForWhatHoldsMessages) {
   t.topic("orders", "n4");
   t.die("n4");
   EXPECT_THAT(t.rules("n4", before), ElementsAre("dead_owner!", "owns_partitions", "unreachable"));
-  EXPECT_THAT(t.judge("n4", before).reasons[0].detail, HasSubstr("orders/0"));
+  EXPECT_THAT(t.check("n4", before).reasons[0].detail, HasSubstr("orders/0"));
 }
 
 TEST(Decommission, DEC_17_DisksThatItDoesNotHave_AreHopelessForWhatHoldsMessages) {
@@ -93,7 +93,7 @@ TEST(Decommission, DEC_17_DisksThatItDoesNotHave_AreHopelessForWhatHoldsMessages
   t.topic("orders", "n4");
   t.run(metastore::RegisterMember{"n4", "h", "c", "b", {"another"}, UnixMillis(1)});
   EXPECT_THAT(t.rules("n4", before), Contains("dead_owner!"));
-  EXPECT_THAT(t.judge("n4", before).reasons[0].detail, HasSubstr("orders/0"));
+  EXPECT_THAT(t.check("n4", before).reasons[0].detail, HasSubstr("orders/0"));
 }
 
 TEST(Decommission, DEC_5_FewerThanThreeVoters_AreNeverLeft) {
@@ -102,7 +102,7 @@ TEST(Decommission, DEC_5_FewerThanThreeVoters_AreNeverLeft) {
   t.drain("n3");
   t.empty_wal("n3");
   EXPECT_THAT(t.rules("n3", during), ElementsAre("min_voters!"));
-  EXPECT_FALSE(may_leave(t.judge("n3", during)));
+  EXPECT_FALSE(may_leave(t.check("n3", during)));
 }
 
 TEST(Decommission, DEC_5_NonVoterThatCanTakeTheVote_MakesItPossible) {
@@ -112,7 +112,8 @@ TEST(Decommission, DEC_5_NonVoterThatCanTakeTheVote_MakesItPossible) {
   EXPECT_THAT(t.rules("n3", during), ElementsAre("unreachable")) << "nothing was heard yet";
   t.empty_wal("n3");
   EXPECT_THAT(t.rules("n3", during), ElementsAre("min_voters")) << "the last thing: until n4 votes";
-  EXPECT_THAT(t.judge("n3", during).reasons[0].detail, HasSubstr("n4 becomes one first"));
+  EXPECT_THAT(t.check("n3", during).reasons[0].detail,
+              HasSubstr("waiting for n4 to be promoted to voter"));
   t.die("n4");
   EXPECT_THAT(t.rules("n3", during), ElementsAre("min_voters!"));
 }
@@ -121,10 +122,10 @@ TEST(Decommission, DEC_5_TwoDrainsOfFourVoters_TheSecondIsRefusedUpFront) {
   Draining t(4);
   t.drain("n3");
   EXPECT_THAT(t.rules("n4", before), ElementsAre("min_voters!"));
-  // Both begun at the same moment: whoever is let go first, the other stays.
+  // Both drains begin at the same moment: once one member leaves, the other must stay.
   t.drain("n4");
   t.empty_wal("n3");
-  EXPECT_TRUE(may_leave(t.judge("n3", during)));
+  EXPECT_TRUE(may_leave(t.check("n3", during)));
   t.run(metastore::Leaving{"n3", t.member("n3").drain_id});
   t.empty_wal("n4");
   EXPECT_THAT(t.rules("n4", during), ElementsAre("min_voters!"));
@@ -136,7 +137,8 @@ TEST(Decommission, DEC_6_LiveMajorityOfTheRest_IsNeeded) {
   t.die("n4");
   t.die("n5");
   EXPECT_THAT(t.rules("n3", before), ElementsAre("no_live_majority!"));
-  EXPECT_THAT(t.judge("n3", before).reasons[0].detail, HasSubstr("n4, n5 not"));
+  EXPECT_THAT(t.check("n3", before).reasons[0].detail,
+              HasSubstr("dead or held for a stop: n4, n5)"));
   EXPECT_THAT(t.rules("n5", before), ElementsAre("unreachable")) << "a dead one may go";
   t.run(metastore::RegisterMember{"n4", "h", "c", "b", {"d"}, UnixMillis(1)});
   EXPECT_THAT(t.rules("n3", before), IsEmpty());
@@ -156,7 +158,7 @@ TEST(Decommission, DEC_9_NonVoter_IsUnderNoVoterGuard) {
   t.drain("n4");
   t.empty_wal("n4");
   EXPECT_THAT(t.rules("n4", during), IsEmpty());
-  EXPECT_TRUE(may_leave(t.judge("n4", during)));
+  EXPECT_TRUE(may_leave(t.check("n4", during)));
 }
 
 TEST(Decommission, DEC_10_DEC_12_Destination_StaysAndSaysWhetherItIsTheLastHolder) {
@@ -166,11 +168,11 @@ TEST(Decommission, DEC_10_DEC_12_Destination_StaysAndSaysWhetherItIsTheLastHolde
   t.drain("n4");
   t.empty_wal("n4");
   EXPECT_THAT(t.rules("n4", during), ElementsAre("move_target"));
-  EXPECT_THAT(t.judge("n4", during).reasons[0].detail, HasSubstr("which the leader calls off"));
+  EXPECT_THAT(t.check("n4", during).reasons[0].detail, HasSubstr("which the leader will cancel"));
   t.die("n2");
   EXPECT_THAT(t.rules("n4", during), ElementsAre("move_target"));
-  EXPECT_THAT(t.judge("n4", during).reasons[0].detail,
-              HasSubstr("orders/0 from n2 may have its last copy here"));
+  EXPECT_THAT(t.check("n4", during).reasons[0].detail,
+              HasSubstr("may have the last copy of orders/0 from n2"));
 }
 
 TEST(Decommission, DEC_13_DEC_15_MessagesItTook_KeepIt) {
@@ -181,14 +183,15 @@ TEST(Decommission, DEC_13_DEC_15_MessagesItTook_KeepIt) {
   const auto detail = [&](wire::DrainStatus s) {
     t.inputs.status = s;
     EXPECT_THAT(t.rules("n4", during), ElementsAre("ingress_backlog"));
-    return t.judge("n4", during).reasons[0].detail;
+    return t.check("n4", during).reasons[0].detail;
   };
-  EXPECT_THAT(detail({drain, false, 0, true, 0}), HasSubstr("not said yet that it refuses"));
-  EXPECT_THAT(detail({RaftIndex(1), true, 0, true, 0}), HasSubstr("not said yet that it refuses"));
+  EXPECT_THAT(detail({drain, false, 0, true, 0}), HasSubstr("not yet confirmed that it refuses"));
+  EXPECT_THAT(detail({RaftIndex(1), true, 0, true, 0}),
+              HasSubstr("not yet confirmed that it refuses"));
   EXPECT_THAT(detail({drain, true, 0, false, 0}), HasSubstr("cannot open its ingress WAL"));
-  EXPECT_THAT(detail({drain, true, 0, true, 1}), HasSubstr("holds 1 message that is not handed"));
-  EXPECT_THAT(detail({drain, true, 2, true, 0}), HasSubstr("2 being accepted"));
-  t.inputs.leader_told = false;
+  EXPECT_THAT(detail({drain, true, 0, true, 1}), HasSubstr("holds 1 message not yet dispatched"));
+  EXPECT_THAT(detail({drain, true, 2, true, 0}), HasSubstr("2 produce requests in progress"));
+  t.inputs.has_leader_facts = false;
   EXPECT_THAT(t.rules("n4", during), IsEmpty()) << "the leader knows, and was not asked";
 }
 
@@ -198,9 +201,9 @@ TEST(Decommission, WalOfADeadNode_IsGivenUpInSoManyWords) {
   EXPECT_THAT(t.rules("n4", before), ElementsAre("unreachable"));
   EXPECT_THAT(t.rules("n4", before, true), IsEmpty());
   t.drain("n4");
-  EXPECT_FALSE(may_leave(t.judge("n4", during)));
+  EXPECT_FALSE(may_leave(t.check("n4", during)));
   ASSERT_TRUE(t.run(metastore::SetDraining{"n4", true, true}).done());
-  EXPECT_TRUE(may_leave(t.judge("n4", during)));
+  EXPECT_TRUE(may_leave(t.check("n4", during)));
   // Back again: its WAL is what it says it is.
   t.join("n4");
   EXPECT_THAT(t.rules("n4", during), ElementsAre("unreachable"));
@@ -214,9 +217,9 @@ TEST(Decommission, SWP_2_CopiesThatAreNotJudgedYet_KeepIt) {
   t.inputs.status->unchecked_copies = true;
   EXPECT_THAT(t.rules("n4", before), IsEmpty());
   EXPECT_THAT(t.rules("n4", during), ElementsAre("stale_copies"));
-  EXPECT_FALSE(may_leave(t.judge("n4", during)));
+  EXPECT_FALSE(may_leave(t.check("n4", during)));
   t.inputs.status->unchecked_copies = false;
-  EXPECT_TRUE(may_leave(t.judge("n4", during)));
+  EXPECT_TRUE(may_leave(t.check("n4", during)));
 }
 
 TEST(Decommission, DiskThatIsMissing_KeepsItAndIsNamedBeforehand) {
@@ -225,7 +228,7 @@ TEST(Decommission, DiskThatIsMissing_KeepsItAndIsNamedBeforehand) {
   t.empty_wal("n4");
   t.inputs.status->disk_missing = true;
   EXPECT_THAT(t.rules("n4", before), ElementsAre("stale_copies"));
-  const DrainVerdict verdict = t.judge("n4", during);
+  const DrainVerdict verdict = t.check("n4", during);
   ASSERT_FALSE(may_leave(verdict));
   EXPECT_THAT(verdict.reasons.at(0).detail, HasSubstr("Mount it and start n4 again"));
 }
@@ -235,9 +238,9 @@ TEST(Decommission, DEC_8_Leader_IsKeptByThatAlone) {
   t.drain("n1");
   t.empty_wal("n1");
   EXPECT_THAT(t.rules("n1", during), ElementsAre("is_leader"));
-  EXPECT_FALSE(may_leave(t.judge("n1", during)));
+  EXPECT_FALSE(may_leave(t.check("n1", during)));
   t.inputs.leader = "n2";
-  EXPECT_TRUE(may_leave(t.judge("n1", during)));
+  EXPECT_TRUE(may_leave(t.check("n1", during)));
 }
 
 TEST(Decommission, OwnPartitions_AreCountedWithWhatIsOnItsWay) {
@@ -249,8 +252,8 @@ TEST(Decommission, OwnPartitions_AreCountedWithWhatIsOnItsWay) {
   t.empty_wal("n4");
   t.move("a", "n2");
   EXPECT_THAT(t.rules("n4", during), ElementsAre("owns_partitions"));
-  const DrainVerdict v = t.judge("n4", during);
-  EXPECT_THAT(v.reasons[0].detail, HasSubstr("owns 3 partitions, 1 on the way (a/0 and more)"));
+  const DrainVerdict v = t.check("n4", during);
+  EXPECT_THAT(v.reasons[0].detail, HasSubstr("owns 3 partitions, 1 being moved (a/0 and more)"));
   EXPECT_EQ(v.partitions, 3u);
   EXPECT_EQ(v.unused, 1u);
 }
@@ -265,7 +268,7 @@ TEST(Decommission, AbortedMove_IsSaidWithWhatBeginsAnother) {
       t.run(metastore::ClearTarget{"a", a.incarnation, PartitionId(0), "n2", a.move_id,
                                    "aborted by admin", t.state.members.find("n4")->last_seen})
           .done());
-  EXPECT_THAT(t.judge("n4", during).reasons.at(0).detail, HasSubstr("a move of a/0 was aborted"));
+  EXPECT_THAT(t.check("n4", during).reasons.at(0).detail, HasSubstr("a move of a/0 was aborted"));
 }
 
 TEST(Decommission, PausedMoves_AreSaidWithWhatLetsThemGoOn) {
@@ -278,27 +281,33 @@ TEST(Decommission, PausedMoves_AreSaidWithWhatLetsThemGoOn) {
   }
   t.drain("n4");
   t.empty_wal("n4");
-  const auto detail = [&] { return t.judge("n4", during).reasons.at(0).detail; };
+  const auto detail = [&] { return t.check("n4", during).reasons.at(0).detail; };
   const auto pause = [&](const std::string& name, bool paused) {
     const Assignment& a = t.row(name);
     ASSERT_TRUE(
         t.run(metastore::PauseMove{name, a.incarnation, PartitionId(0), a.move_id, paused}).done());
   };
   t.move("c", "n2");
-  EXPECT_EQ(detail(), "owns 2 partitions, none on the way (a/0 and more)");
+  EXPECT_EQ(detail(), "n4 owns 2 partitions, none being moved (a/0 and more)");
   pause("c", true);
   EXPECT_THAT(detail(), ::testing::Not(HasSubstr("paused"))) << "there are places left";
   for (const std::string& name : others) t.move(name, "n2");
-  EXPECT_THAT(detail(), HasSubstr("none on the way (a/0 and more); its own wait for a place, and 1 "
-                                  "paused move of another node takes one"));
+  EXPECT_THAT(
+      detail(),
+      HasSubstr(
+          "none being moved (a/0 and more); its moves are waiting for a free move slot, and 1 "
+          "paused move of another node occupies a slot"));
   t.move("a", "n2");
   EXPECT_THAT(detail(), ::testing::Not(HasSubstr("paused"))) << "others' pauses do not hold it";
   pause("a", true);
-  EXPECT_THAT(detail(), HasSubstr("1 on the way (a/0 and more); 1 of these moves is paused: "));
+  EXPECT_THAT(detail(), HasSubstr("1 being moved (a/0 and more); 1 of these moves is paused: "));
   t.run(metastore::PauseMoves{"n4", true});
-  EXPECT_THAT(detail(), HasSubstr("its moves are paused: narad cluster moves resume --node n4"));
+  EXPECT_THAT(
+      detail(),
+      HasSubstr("its moves are paused: resume them with narad cluster moves resume --node n4"));
   t.run(metastore::PauseMoves{"", true});
-  EXPECT_THAT(detail(), HasSubstr("all moves are paused: narad cluster moves resume --all"));
+  EXPECT_THAT(detail(),
+              HasSubstr("all moves are paused: resume them with narad cluster moves resume --all"));
 }
 
 }  // namespace

@@ -8,7 +8,7 @@ namespace narad::cluster {
 
 using Phase = Standing::Phase;
 
-// The answers of one round, as they come in.
+// Collects the responses of one round of probes.
 struct Formation::Probe {
   std::vector<PeerReport> reports;
   std::size_t open = 0;
@@ -55,7 +55,7 @@ void Formation::add_routes(peer::Server& server) {
       [this](peer::Sender, http::Request) { return serve_who(this); }, open);
 }
 
-void Formation::say(Phase phase, std::string detail) {
+void Formation::set_phase(Phase phase, std::string detail) {
   if (phase != phase_ || detail != detail_) {
     NARAD_LOG_INFO(env_.log, "membership", {"now", detail});
   }
@@ -66,7 +66,7 @@ void Formation::say(Phase phase, std::string detail) {
 void Formation::removed(const wire::MemberRefusal& refusal) {
   const std::string text =
       removed_text(host_.disk().node, refusal.removed_at, refusal.removed_ms, host_.data_dir());
-  say(Phase::removed, text);
+  set_phase(Phase::removed, text);
   env_.process.exit(kExitRemoved, text);
 }
 
@@ -91,7 +91,7 @@ Task<void> Formation::probe(std::size_t index, std::shared_ptr<Probe> round) {
     } else if (auto who = wire::decode_who_answer(answer.value().response.body); !who) {
       report.why = who.error().text();
     } else if (who.value().node != answer.value().who.node_id) {
-      report.why = cat(answer.value().who.node_id, " answers as ", who.value().node);
+      report.why = cat(answer.value().who.node_id, " identifies itself as ", who.value().node);
     } else {
       report.kind = PeerReport::Kind::answered;
       report.who = std::move(who.value());
@@ -102,7 +102,7 @@ Task<void> Formation::probe(std::size_t index, std::shared_ptr<Probe> round) {
   probed_.notify_all();
 }
 
-Task<std::vector<PeerReport>> Formation::look_around() {
+Task<std::vector<PeerReport>> Formation::probe_peers() {
   auto round = std::make_shared<Probe>();
   round->reports.resize(rules_.peers.size());
   round->open = rules_.peers.size();
@@ -114,15 +114,15 @@ Task<std::vector<PeerReport>> Formation::look_around() {
 }
 
 Task<Result<>> Formation::bootstrap(Bootstrap decision) {
-  say(Phase::bootstrapping, "founding a cluster");
+  set_phase(Phase::bootstrapping, "bootstrapping a new cluster");
   const bool draws = decision.cluster_id == 0;
   while (decision.cluster_id == 0) decision.cluster_id = env_.random.next();
   NARAD_CO_TRY(co_await host_.adopt(decision.cluster_id, decision.configuration));
   auto begun = co_await host_.bootstrap(decision.configuration);
   if (!begun && begun.error().code() != Errc::exists) co_return begun.error();
-  NARAD_LOG_INFO(env_.log, draws ? "cluster founded" : "founding of the cluster followed",
-                 {"cluster", to_hex16(decision.cluster_id)},
-                 {"members", decision.configuration.size()});
+  NARAD_LOG_INFO(
+      env_.log, draws ? "cluster bootstrapped" : "bootstrapped with an existing cluster id",
+      {"cluster", to_hex16(decision.cluster_id)}, {"members", decision.configuration.size()});
   co_return ok();
 }
 
@@ -161,43 +161,43 @@ Task<bool> Formation::try_join(Join decision) {
       co_return true;
     }
   }
-  say(Phase::joining, last);
+  set_phase(Phase::joining, last);
   co_return false;
 }
 
 Task<bool> Formation::rejoin() {
   const bool admitted = co_await try_join(Join{host_.disk().cluster_id, {}});
-  if (phase_ != Phase::removed) say(Phase::member, "member");
+  if (phase_ != Phase::removed) set_phase(Phase::member, "member");
   co_return admitted;
 }
 
 Task<Result<Formed>> Formation::run() {
   for (;;) {
-    // Only a node without a past depends on what others say.
+    // The peers' reports matter only to a node whose Raft store is empty.
     std::vector<PeerReport> reports(rules_.peers.size());
-    if (host_.disk().raft_empty) reports = co_await look_around();
+    if (host_.disk().raft_empty) reports = co_await probe_peers();
     Decision decision = decide_bootstrap(rules_, host_.disk(), reports);
     if (std::holds_alternative<Resume>(decision)) {
-      say(Phase::member, "going on as a member");
+      set_phase(Phase::member, "resuming as a member");
       co_return Formed::resumed;
     }
-    if (auto* founds = std::get_if<Bootstrap>(&decision)) {
-      NARAD_CO_TRY(co_await bootstrap(std::move(*founds)));
-      say(Phase::member, "member");
+    if (auto* bootstraps = std::get_if<Bootstrap>(&decision)) {
+      NARAD_CO_TRY(co_await bootstrap(std::move(*bootstraps)));
+      set_phase(Phase::member, "member");
       co_return Formed::bootstrapped;
     }
     if (auto* joins = std::get_if<Join>(&decision)) {
       if (host_.disk().cluster_id == 0) {
         NARAD_CO_TRY(co_await host_.adopt(joins->cluster_id, {}));
       }
-      if (phase_ != Phase::joining) say(Phase::joining, "asking to be let in");
+      if (phase_ != Phase::joining) set_phase(Phase::joining, "requesting to join");
       if (co_await try_join(std::move(*joins))) {
         if (phase_ == Phase::removed) co_return Formed::removed;
-        say(Phase::member, "member");
+        set_phase(Phase::member, "member");
         co_return Formed::joined;
       }
     } else {
-      say(Phase::waiting, std::get<Wait>(decision).reason);
+      set_phase(Phase::waiting, std::get<Wait>(decision).reason);
     }
     co_await sleep_for(env_, options_.every);
   }

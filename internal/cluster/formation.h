@@ -1,10 +1,11 @@
 #pragma once
-// From whatever lies on the disk to a replica that belongs to a cluster: asks the configured peers
-// every two seconds, decides (bootstrap.h), founds or asks to be let in, until one of it has
-// happened. Lives on the node's loop.
+// The start-up loop that makes this node a member of a cluster. Every two seconds it probes the
+// configured peers, decides what to do (bootstrap.h), and then bootstraps or requests to join,
+// until one of the two succeeds. Runs on the node's loop.
 //
-// Order, so that every crash leaves a state from which the same way is taken again: node.json says
-// which cluster (and, for a founder, with which configuration), then the Raft store begins.
+// It first writes the cluster id (and, for a bootstrap, the initial configuration) to node.json,
+// and only then initialises the Raft store. After a crash at any point, the node therefore reaches
+// the same decision again.
 #include <functional>
 #include <map>
 #include <string>
@@ -20,19 +21,19 @@ class Server;
 
 namespace narad::cluster {
 
-// What formation needs of its node.
+// The interface through which Formation reads and writes its node's state.
 class FormationHost {
  public:
   virtual ~FormationHost() = default;
   virtual OwnDisk disk() const = 0;
   virtual wire::MemberInfo member_info() const = 0;
   virtual std::string leader() const = 0;    // node id; empty: none known
-  virtual std::string data_dir() const = 0;  // for people
-  // Durable in node.json when it answers. `founding` empty: it joins.
+  virtual std::string data_dir() const = 0;  // for messages
+  // Stores the cluster in node.json; durable on return. `bootstrap_members` is empty for a join.
   virtual Task<Result<>> adopt(std::uint64_t cluster_id,
                                std::vector<raft::Member> bootstrap_members) = 0;
-  // The Raft store begins with this configuration; durable when it answers. `exists` counts as
-  // done.
+  // Initialises the Raft store with this configuration; durable on return. The caller treats the
+  // error `exists` as success.
   virtual Task<Result<>> bootstrap(std::vector<raft::Member> configuration) = 0;
 };
 
@@ -40,7 +41,7 @@ enum class Formed : std::uint8_t {
   resumed,
   bootstrapped,
   joined,
-  removed,  // the process is ending with kExitRemoved
+  removed,  // the process is exiting with kExitRemoved
 };
 
 struct FormationOptions {
@@ -51,22 +52,23 @@ struct FormationOptions {
 
 class Formation {
  public:
-  // `addresses`: where each peer of the rules listens. `known`: the members this node knows, for
-  // others who ask.
+  // `addresses` has the endpoint of each peer in `rules`. `known` returns the members that this
+  // node reports to peers that probe it.
   using Known = std::function<std::vector<wire::MemberAddress>()>;
   Formation(Env& env, FormationHost& host, peer::Caller& caller, BootstrapRules rules,
             std::map<std::string, Endpoint> addresses, Known known, FormationOptions options = {});
 
-  // "Who are you", for others. Add before the server listens, and before run().
+  // Adds GET /peer/v1/who. Call it before the server listens and before run().
   void add_routes(peer::Server& server);
-  // Ends when this node is a member, was removed, or on an error of its disk. May take for ever:
-  // cancel it.
+  // Returns when this node is a member, learns that it was removed, or has a disk error. It can
+  // wait indefinitely; cancel it to stop.
   Task<Result<Formed>> run();
   Task<void> stop() { return tasks_.stop(); }
-  // Asks once to be let in again, of a node that has formed already. True if it was.
+  // Makes one join attempt for a node that has already formed. Returns true if the node was
+  // admitted, or learned that it was removed.
   Task<bool> rejoin();
-  // What every configured peer says now; within the probe deadline.
-  Task<std::vector<PeerReport>> look_around();
+  // Probes every configured peer and returns the reports within probe_deadline.
+  Task<std::vector<PeerReport>> probe_peers();
 
   Standing::Phase phase() const { return phase_; }
   const std::string& detail() const { return detail_; }
@@ -77,7 +79,7 @@ class Formation {
   Task<void> probe(std::size_t index, std::shared_ptr<Probe> round);
   Task<Result<>> bootstrap(Bootstrap decision);
   Task<bool> try_join(Join decision);  // true: admitted, or phase_ is removed
-  void say(Standing::Phase phase, std::string detail);
+  void set_phase(Standing::Phase phase, std::string detail);
   void removed(const wire::MemberRefusal& refusal);
 
   Env& env_;
@@ -89,7 +91,7 @@ class Formation {
   const FormationOptions options_;
   Standing::Phase phase_ = Standing::Phase::starting;
   std::string detail_;
-  std::size_t first_asked_ = 0;  // peers are asked to let this node in from a rotating start
+  std::size_t first_asked_ = 0;  // rotates the peer that gets the first join request
   Event probed_;
   TaskGroup tasks_;
 };

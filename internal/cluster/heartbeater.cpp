@@ -27,20 +27,20 @@ Heartbeater::Heartbeater(Env& env, Consensus& consensus, peer::Caller& caller,
 
 void Heartbeater::start() { tasks_.spawn("heartbeats", run()); }
 
-bool Heartbeater::has_to_tell() const {
+bool Heartbeater::hold_changed() const {
   const wire::DrainStatus now = drain_();
-  return now.hold_id != told_.hold_id;
+  return now.hold_id != reported_.hold_id;
 }
 
-// A new leader hears of this node at once; it knows nobody yet.
+// Sends immediately when the leader changes, because a new leader has no heartbeats yet.
 Task<void> Heartbeater::run() {
   for (;;) {
     const std::string leader = consensus_.leader_node();
     const bool answered = co_await beat(leader);
-    const bool awaited = told_.hold_id.value() != 0 && !told_.nothing_left();
+    const bool awaited = reported_.hold_id.value() != 0 && !reported_.nothing_left();
     const Nanos pause = answered && !awaited ? options_.every : options_.retry;
     const Deadline next = Deadline::after(env_, pause);
-    while (!next.passed(env_) && consensus_.leader_node() == leader && !has_to_tell()) {
+    while (!next.passed(env_) && consensus_.leader_node() == leader && !hold_changed()) {
       (void)co_await consensus_.changed().wait_for(next.left(env_));
     }
   }
@@ -53,7 +53,7 @@ void Heartbeater::fail(std::string why) {
   changed_.notify_all();
 }
 
-// Whom to ask while no leader is known; empty: there is nobody.
+// Returns the node to try while no leader is known, or "" if there is none.
 std::string Heartbeater::next_other() {
   if (!hint_.empty()) return std::exchange(hint_, {});
   const std::vector<std::string> others = others_();
@@ -64,10 +64,10 @@ Task<bool> Heartbeater::beat(std::string leader) {
   const wire::HeartbeatRequest request{info_(), drain_(),
                                        capacity_ ? capacity_() : wire::MemberCapacity{},
                                        time_ ? time_() : UnixMillis(0)};
-  told_ = request.drain;
-  // It would never learn of a partition that it is given: better that it counts as dead.
+  reported_ = request.drain;
+  // This node would never learn of partitions assigned to it, so it should be marked dead.
   if (consensus_.raft().stopped) {
-    fail("none is sent, since the metadata replica has stopped");
+    fail("not sent, because this node's metadata replica has stopped");
     co_return false;
   }
   const std::string self = request.member.id;
@@ -84,7 +84,7 @@ Task<bool> Heartbeater::beat(std::string leader) {
   std::optional<HeartbeatOutcome> outcome =
       co_await with_timeout(env_, options_.deadline, std::move(asking));
   if (!outcome) {
-    fail(cat(leader, " did not answer within ", format_duration(options_.deadline)));
+    fail(cat(leader, " did not respond within ", format_duration(options_.deadline)));
     co_return false;
   }
   if (const auto* refused = std::get_if<MemberRefusal>(&*outcome)) {
@@ -117,7 +117,7 @@ Task<HeartbeatOutcome> Heartbeater::ask(std::string leader, wire::HeartbeatReque
       co_await caller_.call(leader, peer::Lane::control, std::move(call), options_.deadline);
   MemberRefusal none;
   if (!response) {
-    none.error = cat(leader, " does not answer: ", response.error().text());
+    none.error = cat(leader, " did not respond: ", response.error().text());
     co_return none;
   }
   if (response.value().status != 200) {

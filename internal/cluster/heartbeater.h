@@ -1,8 +1,9 @@
 #pragma once
-// Says to the leader every five seconds that this node is here, and keeps what came of it: when the
-// last answered heartbeat was sent, on the clock that counts suspended time, and which index it
-// named. Leases rest on that (moves.md). While it knows no leader it asks the others in turn: one
-// of them may know it, or know that this node was removed. Lives on the node's loop.
+// Sends this node's heartbeat to the leader every five seconds. It records when the last
+// acknowledged heartbeat was sent, on the clock that includes suspended time, and the Raft index in
+// the response; a move's source may commit only under a lease derived from these. While no leader
+// is known, it sends to the other nodes in turn, since one of them may know the leader or know that
+// this node was removed. Runs on the node's loop.
 #include <functional>
 #include <optional>
 #include <string>
@@ -18,7 +19,7 @@ namespace narad::cluster {
 struct HeartbeatOptions {
   Nanos every = std::chrono::seconds(5);
   Nanos deadline = std::chrono::seconds(4);
-  // After one that was not answered, and while somebody waits for what this node says.
+  // The interval after a failed heartbeat, and while a hold waits for the ingress WAL to empty.
   Nanos retry = std::chrono::seconds(1);
 };
 
@@ -28,44 +29,47 @@ class Heartbeater {
     Nanos sent_boot{0};  // Clock::boot() before it was sent
     RaftIndex index{0};
     std::uint64_t term = 0;
-    UnixMillis wall{0};  // the time by most members' clocks; 0: not known
+    UnixMillis wall{0};  // the time according to a majority of members; 0: unknown
   };
   using Info = std::function<wire::MemberInfo()>;
   using Drain = std::function<wire::DrainStatus()>;
   using Others = std::function<std::vector<std::string>()>;
   using OnRemoved = std::function<void(const wire::MemberRefusal&)>;
 
-  // `desk` is this node's own, asked while it leads itself. `others`: node ids to ask while no
-  // leader is known.
+  // `service` is this node's own, called directly while this node is the leader. `others` returns
+  // the node ids to try while no leader is known.
   Heartbeater(Env& env, Consensus& consensus, peer::Caller& caller, MembershipService& service,
               Info info, Drain drain, Others others, OnRemoved on_removed,
               HeartbeatOptions options = {});
 
-  // What this node says of its disks; it says nothing before this is given.
+  // Sets the source of the disk capacity in heartbeats. Until then, none is reported.
   void report_capacity(std::function<wire::MemberCapacity()> capacity) {
     capacity_ = std::move(capacity);
   }
-  // What this node says that its wall clock shows, 0 for nothing; without this, nothing.
+  // Sets the source of the wall time in heartbeats. None is reported until then, or if it returns
+  // 0.
   void tell_time(std::function<UnixMillis()> time) { time_ = std::move(time); }
   void start();
   Task<void> stop() { return tasks_.stop(); }
 
   const std::optional<Answered>& last() const { return last_; }
-  // Why the last heartbeat was not answered; empty if it was, or none was sent yet.
+  // Returns why the last heartbeat failed; empty if it succeeded or none has been sent.
   const std::string& trouble() const { return trouble_; }
-  // The last heartbeat was refused because this node is not in the configuration: its admission was
-  // never committed, or another disk was started under its id. It has to ask again.
+  // Returns true if the last heartbeat was refused because this replica is not in the Raft
+  // configuration: its admission never committed, or another data directory was started under its
+  // node id. The node must then request to join again.
   bool unknown() const { return unknown_; }
-  // A leader has said that another disk has this node's place, and none has answered since.
+  // Returns true if a leader reported that another data directory has this node's id, and no
+  // heartbeat has succeeded since.
   bool replaced() const { return replaced_; }
-  // After each answer and each failure.
+  // Notified after each success and each failure.
   Event& changed() { return changed_; }
 
  private:
   Task<void> run();
   Task<bool> beat(std::string leader);
-  // The leader is asked whether this node may stop, and was not told yet that nothing is left.
-  bool has_to_tell() const;
+  // Returns true if this node's hold for a stop has changed since the last heartbeat.
+  bool hold_changed() const;
   std::string next_other();
   Task<HeartbeatOutcome> ask(std::string leader, wire::HeartbeatRequest request);
   static Task<HeartbeatOutcome> ask_own(MembershipService& service, wire::HeartbeatRequest request);
@@ -83,11 +87,11 @@ class Heartbeater {
   const OnRemoved on_removed_;
   const HeartbeatOptions options_;
   std::optional<Answered> last_;
-  wire::DrainStatus told_;  // with the last heartbeat
+  wire::DrainStatus reported_;  // as sent in the last heartbeat
   std::string trouble_;
   bool unknown_ = false;
   bool replaced_ = false;
-  std::string hint_;  // whom another node named as the leader
+  std::string hint_;  // the leader according to another node
   std::size_t asked_ = 0;
   Event changed_;
   TaskGroup tasks_;

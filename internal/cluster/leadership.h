@@ -1,7 +1,7 @@
 #pragma once
-// What the desk and the controller of one node share while it leads: who was heard when, what each
-// said of its drain and its clock, and a signal that a dead mark's outcome is known. Lives on the
-// node's loop.
+// The leader's in-memory state, shared by its MembershipService, Controller and Balancer: heartbeat
+// ages, the contents of each member's last heartbeat, and a signal that a dead mark's outcome is
+// known. The Controller resets it at each election. Used on the node's loop.
 #include <map>
 #include <string>
 
@@ -14,16 +14,16 @@ namespace narad::cluster {
 
 struct Leadership {
   explicit Leadership(Env& env, LivenessTiming timing = {})
-      : liveness(timing), settled(env), began(env) {}
-  std::uint64_t term = 0;  // in which this node leads and counts silence; 0: it does not
+      : liveness(timing), mark_resolved(env), began(env) {}
+  std::uint64_t term = 0;  // the term that this state belongs to; 0: this node is not the leader
   Liveness liveness;
-  // By member, as last heard in this term.
+  // By member id, from its last heartbeat in this term.
   std::map<std::string, wire::DrainStatus> drains;
   std::map<std::string, wire::MemberCapacity> capacities;
   std::map<std::string, NodeRelease> releases;
   MemberClocks clocks;
-  Event settled;  // after each Liveness::mark_ended()
-  Event began;    // this node leads, since now
+  Event mark_resolved;  // notified after each Liveness::mark_ended()
+  Event began;          // notified when this node has become the leader
 };
 
 }  // namespace narad::cluster

@@ -55,7 +55,7 @@ std::optional<metastore::Heartbeats> Liveness::stamps_due(const metastore::State
     if (m != nullptr && m->status == metastore::MemberStatus::alive) stamps.ids.push_back(id);
   }
   to_stamp_.clear();
-  // Who is no member is forgotten, so that this does not grow with every name ever heard.
+  // Forget ids that are not members, so that the map stays bounded.
   std::erase_if(heard_, [&](const auto& h) { return !state.members.contains(h.first); });
   if (stamps.ids.empty()) return std::nullopt;
   return stamps;

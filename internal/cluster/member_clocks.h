@@ -1,9 +1,9 @@
 #pragma once
-// What time it is, by the wall clocks of the members as their leader hears of them: the latest time
-// that a majority of them have reached. So one clock that is ahead moves it for nobody, whoever
-// leads, and those that are behind only hold it back: things are kept too long then, not deleted
-// too early. A member that doubts its own clock says nothing (internal/storage/trusted_clock.h);
-// what it said before is carried on. Pure.
+// The cluster's wall time, as the leader computes it from heartbeats: the latest time that a
+// majority of the members' clocks have reached. A single clock that is ahead cannot advance it,
+// even the leader's. Clocks that are behind can only delay it, so data is kept too long rather than
+// deleted too early. A member that doubts its own clock reports no time
+// (internal/storage/trusted_clock.h), and its last report is extrapolated. Pure.
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -19,11 +19,12 @@ namespace narad::cluster {
 
 class MemberClocks {
  public:
-  // `steady`: the leader's clock that no step changes, when the member said so.
+  // Records a member's wall time. `steady` is the leader's monotonic time when the report arrived.
   void heard(const std::string& member, Nanos steady, UnixMillis wall) {
     ahead_[member] = std::chrono::milliseconds(wall.value()) - steady;
   }
-  // Nothing while too few were heard, and in a cluster of one: a clock cannot vouch for itself.
+  // Returns nullopt until a majority has reported, and always in a one-node cluster, where there is
+  // no second clock to compare with.
   std::optional<UnixMillis> reached(const std::vector<raft::Member>& members, Nanos steady) const {
     std::vector<Nanos> ahead;
     for (const raft::Member& m : members) {
@@ -37,7 +38,7 @@ class MemberClocks {
   }
 
  private:
-  std::map<std::string, Nanos> ahead_;  // of the steady clock; of those who have gone, too
+  std::map<std::string, Nanos> ahead_;  // wall minus steady time; includes former members
 };
 
 }  // namespace narad::cluster

@@ -1,5 +1,6 @@
 #pragma once
-// For tests of what is judged of members: some of them in a state that commands are applied to.
+// Test fixture for the pure membership checks: a metastore state with members, and helpers that
+// apply commands to it.
 #include <gtest/gtest.h>
 
 #include <string>

@@ -33,7 +33,7 @@ Membership::Membership(Env& env, FormationHost& host, Consensus& consensus, peer
 
 Membership::~Membership() = default;
 
-// Every other node that is known from anywhere.
+// Returns every other node in cluster.peers or in the metastore.
 std::vector<std::string> Membership::others() const {
   std::set<std::string> ids(peers_.begin(), peers_.end());
   consensus_.view()->members.for_each(
@@ -45,8 +45,8 @@ std::vector<std::string> Membership::others() const {
 void Membership::add_routes(peer::Server& server) {
   formation_.add_routes(server);
   service_.add_routes(server);
-  // One that joined while this node was away may need its vote, with no configured peer left to say
-  // where the answer goes.
+  // Learn addresses from heartbeats. A node that joined while this one was down may need its vote,
+  // and there may be no configured peer left to ask for that node's address.
   service_.on_heard([this](const peer::Sender& sender, const wire::MemberInfo& info) {
     const metastore::ViewPtr view = consensus_.view();
     if (view->members.contains(info.id) || configured_.contains(info.id)) return;
@@ -67,12 +67,12 @@ std::optional<Endpoint> Membership::address_of(const std::string& node) const {
   return cluster::address_of(*consensus_.view(), hints_, configured_, node);
 }
 
-// While the metastore is behind, what it says of addresses may be old, or nothing at all: all nodes
-// may have moved at once, or a newcomer's leader may be none of its configured peers. Then the
-// configured peers are asked who they are and whom they know.
+// Probes the configured peers for their own addresses and those of the members they know. While the
+// metastore is behind, its addresses can be stale or missing: all nodes may have changed address at
+// once, or a new node's leader may not be among its configured peers.
 Task<void> Membership::learn_addresses() {
-  const std::vector<PeerReport> reports = co_await formation_.look_around();
-  tell_of_strangers(reports);
+  const std::vector<PeerReport> reports = co_await formation_.probe_peers();
+  warn_of_foreign_peers(reports);
   const metastore::ViewPtr view = consensus_.view();
   const std::uint64_t cluster = host_.disk().cluster_id;
   for (const PeerReport& r : reports) {
@@ -84,18 +84,19 @@ Task<void> Membership::learn_addresses() {
       }
     }
   }
-  // What was reached itself counts for more.
+  // An address that this node reached itself overrides one that a peer reported.
   for (const PeerReport& r : reports) {
     if (r.kind != PeerReport::Kind::answered || r.who.cluster_id != cluster) continue;
     hints_.put(*view, r.id, configured_.at(r.id));
   }
 }
 
-// An admission may have reached this node's log and then been lost with its leader: the node is a
-// member by its own log only. It asks again, as the replica it is.
+// Refreshes addresses, and rejoins if the leader does not know this node. That happens when an
+// admission reached this node's log but was lost with the leader that proposed it. The node then
+// requests to join again with the same replica id.
 Task<void> Membership::keep_in_touch() {
-  // Once in any case: a node with a cluster of its own lacks nothing, and would never notice that
-  // it is configured into another.
+  // Always probe once. Otherwise a healthy node that has its own cluster would never notice that
+  // its configured peers belong to another.
   for (bool first = true;; first = false) {
     if (first || !consensus_.caught_up()) co_await learn_addresses();
     if (heartbeater_.unknown()) (void)co_await formation_.rejoin();
@@ -103,18 +104,18 @@ Task<void> Membership::keep_in_touch() {
   }
 }
 
-// Configured peers that do not answer, or want nothing to do with this node, or belong elsewhere.
-void Membership::tell_of_strangers(const std::vector<PeerReport>& reports) {
+// Warns of configured peers that are unreachable, refuse this node, or belong to another cluster.
+void Membership::warn_of_foreign_peers(const std::vector<PeerReport>& reports) {
   const std::uint64_t cluster = host_.disk().cluster_id;
   for (const PeerReport& r : reports) {
     std::string why;
     if (r.kind != PeerReport::Kind::answered) why = r.why;
     if (r.kind == PeerReport::Kind::answered && r.who.cluster_id != cluster &&
         r.who.cluster_id != 0) {
-      why = cat("it belongs to cluster ", to_hex16(r.who.cluster_id), ", this node to ",
+      why = cat("the peer belongs to cluster ", to_hex16(r.who.cluster_id), ", this node to ",
                 to_hex16(cluster));
     }
-    std::string& told = told_of_[r.id];
+    std::string& told = logged_problems_[r.id];
     if (told != why && !why.empty()) {
       NARAD_LOG_WARN(env_.log, "a configured peer does not answer as a member of this cluster",
                      {"peer", r.id}, {"why", why});

@@ -1,10 +1,10 @@
 #pragma once
-// Everything membership of one node, put together for internal/node: formation, the desk, the
-// heartbeats, the controller. Lives on the node's loop.
+// The entry point of this directory: owns one node's Formation, MembershipService, Heartbeater and
+// Controller. internal/node creates it and runs it on the node's loop.
 //
 //   Membership m(env, host, consensus, peers, rules, addresses, drain);
 //   m.add_routes(server);  server.listen(...);
-//   co_await m.form();     // until this node is a member; may take for ever
+//   co_await m.form();     // until this node is a member; can wait indefinitely
 //   m.start();
 //   ...
 //   co_await m.hand_over();  co_await m.stop();
@@ -37,16 +37,16 @@ class Membership {
 
   void add_routes(peer::Server& server);
   Task<Result<Formed>> form() { return formation_.run(); }
-  // REQUIRES: form() has answered, and not `removed`.
+  // REQUIRES: form() has returned, and not with `removed`.
   void start();
-  // Lets another node lead, within half a second; before anything else stops.
+  // Transfers leadership, if this node has it, within half a second. Call it first in a shutdown.
   Task<bool> hand_over();
   Task<void> stop();
 
-  // Where that node listens for others, for peer::AddressBook.
+  // Returns the node's cluster endpoint, for peer::AddressBook.
   std::optional<Endpoint> address_of(const std::string& node) const;
 
-  // Why this node is not ready as far as membership goes; empty if it is.
+  // Returns the membership reasons why this node is not ready; empty if there are none.
   std::vector<std::string> why_not_ready() const;
   Standing standing() const;
   const Heartbeater& heartbeats() const { return heartbeater_; }
@@ -55,7 +55,7 @@ class Membership {
   Leadership& leadership() { return leadership_; }
   Balancer& balancer() { return controller_.balancer(); }
   const Balancer& balancer() const { return controller_.balancer(); }
-  // How long this leader has not heard of the member; of no meaning while it does not lead.
+  // Returns the time since the member's last heartbeat. Meaningful only on the leader.
   Nanos heartbeat_age(const std::string& node) const {
     return leadership_.liveness.heartbeat_age(node, env_.clock.mono());
   }
@@ -64,7 +64,7 @@ class Membership {
   Task<void> watch_leader();
   Task<void> keep_in_touch();
   Task<void> learn_addresses();
-  void tell_of_strangers(const std::vector<PeerReport>& reports);
+  void warn_of_foreign_peers(const std::vector<PeerReport>& reports);
   std::vector<std::string> others() const;
 
   Env& env_;
@@ -76,7 +76,7 @@ class Membership {
   const std::vector<std::string> peers_;
   const std::map<std::string, Endpoint> configured_;
   AddressHints hints_;
-  std::map<std::string, std::string> told_of_;  // peer -> what was said of it last
+  std::map<std::string, std::string> logged_problems_;  // peer -> the problem last logged for it
   Formation formation_;
   MembershipService service_;
   Heartbeater heartbeater_;

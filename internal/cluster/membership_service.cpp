@@ -31,8 +31,8 @@ http::Response respond(const std::variant<Answer, MemberRefusal>& outcome) {
   return http::json_response(200, wire::encode(std::get<Answer>(outcome)) + "\n");
 }
 
-bool says_something_new(const metastore::State& state, const metastore::Member& m,
-                        const wire::MemberInfo& info) {
+bool needs_update(const metastore::State& state, const metastore::Member& m,
+                  const wire::MemberInfo& info) {
   metastore::RegisterMember stored;
   metastore::set_release(stored, state, info.release);
   if (m.version != stored.version || m.feature_level != stored.feature_level) return true;
@@ -40,7 +40,8 @@ bool says_something_new(const metastore::State& state, const metastore::Member& 
          m.cluster_addr != info.cluster_addr || m.boot_id != info.boot_id || m.disks != info.disks;
 }
 
-// The WAL is on the first disk, which may have lost nothing but its metastore.
+// Returns true if the node still has its first disk, which holds the ingress WAL. That disk may
+// have lost only its metastore.
 bool has_its_wal(const metastore::State& state, const wire::MemberInfo& info) {
   const metastore::Member* m = state.members.find(info.id);
   return m != nullptr && !m->disks.empty() && !info.disks.empty() && m->disks[0] == info.disks[0];
@@ -86,19 +87,19 @@ void MembershipService::add_routes(peer::Server& server) {
       members);
 }
 
-// The refusal if another node leads, or nobody.
-std::optional<MemberRefusal> MembershipService::not_here() const {
+// Returns a refusal unless this node is the leader.
+std::optional<MemberRefusal> MembershipService::refuse_if_not_leader() const {
   const RaftView raft = consensus_.raft();
   if (raft.leads) return std::nullopt;
   const bool known = !raft.leader.empty() && raft.leader != node_;
   MemberRefusal r =
-      refusal(Refused::not_leader, known ? cat(node_, " does not lead: ask ", raft.leader)
+      refusal(Refused::not_leader, known ? cat(node_, " is not the leader: ask ", raft.leader)
                                          : cat(node_, " knows no leader at the moment"));
   if (known) r.leader = raft.leader;
   return r;
 }
 
-// A tombstone in any applied state is the truth for ever: no round is needed to tell of it.
+// Tombstones are permanent, so any applied state is enough to refuse; no read barrier is needed.
 std::optional<MemberRefusal> MembershipService::refuse_removed(const std::string& id) const {
   const metastore::ViewPtr view = consensus_.view();
   const metastore::Tombstone* t = view->tombstones.find(id);
@@ -137,18 +138,19 @@ Task<HeartbeatOutcome> MembershipService::heartbeat(wire::HeartbeatRequest reque
   const std::string& id = request.member.id;
   if (auto removed = refuse_removed(id)) co_return *removed;
   if (auto old = refuse_too_old(request.member)) co_return *old;
-  if (auto elsewhere = not_here()) co_return *elsewhere;
+  if (auto elsewhere = refuse_if_not_leader()) co_return *elsewhere;
   const RaftView raft = consensus_.raft();
   const raft::Member* configured = raft.configuration.find_node(id);
   if (configured == nullptr) {
     co_return refusal(Refused::unknown,
-                      cat(id, " is not a member of this cluster, and asks to be let in"));
+                      cat(id, " is not a member of this cluster and must request to join"));
   }
   if (configured->replica != request.member.replica) {
     co_return refusal(Refused::replaced,
-                      cat("another disk has taken the place of this one under node id ", id,
-                          ": stop the process whose disk is the wrong one, and the other is let "
-                          "in. Keep both disks: either may hold messages that are nowhere else"));
+                      cat("node id ", id,
+                          " is now registered to another data directory: stop the process that has "
+                          "the wrong one, and the other will be admitted. Keep both directories: "
+                          "either may hold messages that exist nowhere else"));
   }
   leadership_.liveness.heard(id, env_.clock.mono());
   leadership_.drains[id] = request.drain;
@@ -159,8 +161,8 @@ Task<HeartbeatOutcome> MembershipService::heartbeat(wire::HeartbeatRequest reque
 
   auto round = co_await rounds_.confirmed();
   if (!round) co_return refusal_of(round.error());
-  // A dead mark on its way may commit after that round: its outcome comes first.
-  while (leadership_.liveness.marking(id)) co_await leadership_.settled.wait();
+  // A dead mark in flight may commit after that round, so wait for its outcome.
+  while (leadership_.liveness.marking(id)) co_await leadership_.mark_resolved.wait();
   if (auto removed = refuse_removed(id)) co_return *removed;
   if (auto old = refuse_too_old(request.member)) co_return *old;
 
@@ -168,7 +170,7 @@ Task<HeartbeatOutcome> MembershipService::heartbeat(wire::HeartbeatRequest reque
   answer.index = round.value();
   const metastore::ViewPtr view = consensus_.view();
   const metastore::Member* member = view->members.find(id);
-  if (member == nullptr || says_something_new(*view, *member, request.member)) {
+  if (member == nullptr || needs_update(*view, *member, request.member)) {
     auto row = co_await registered(request.member);
     if (!row) {
       if (auto removed = refuse_removed(id)) co_return *removed;
@@ -183,31 +185,33 @@ Task<HeartbeatOutcome> MembershipService::heartbeat(wire::HeartbeatRequest reque
   co_return answer;
 }
 
-// An emptied disk shows an empty WAL. Of a member that drains that would count as handed over.
-bool MembershipService::handed_over(const std::string& id) const {
+// Returns false for a draining member whose ingress WAL is neither known to be empty nor given up.
+// Admitting a wiped disk then would report an empty WAL, as if every message had been dispatched.
+bool MembershipService::wal_accounted_for(const std::string& id) const {
   const metastore::ViewPtr view = consensus_.view();
   const metastore::Member* member = view->members.find(id);
   if (member == nullptr || !member->draining || member->wal_lost) return true;
-  const auto said = leadership_.drains.find(id);
-  return said != leadership_.drains.end() && said->second.empty_under(member->drain_id);
+  const auto reported = leadership_.drains.find(id);
+  return reported != leadership_.drains.end() && reported->second.empty_under(member->drain_id);
 }
 
-Task<Result<>> MembershipService::let_in(const wire::MemberInfo& info) {
+Task<Result<>> MembershipService::admit(const wire::MemberInfo& info) {
   const RaftView raft = consensus_.raft();
   const raft::Member* old = raft.configuration.find_node(info.id);
   if (old != nullptr && old->replica == info.replica) co_return ok();
   if (old != nullptr && raft.reachable.contains(old->replica)) {
-    co_return Error(Errc::conflict,
-                    cat("node id ", info.id,
-                        " is in use: its replica still answers. Two processes have the same "
-                        "cluster.node_id, or the old one has not stopped yet"));
+    co_return Error(
+        Errc::conflict,
+        cat("node id ", info.id,
+            " is in use: its registered replica still responds. Two processes have the same "
+            "cluster.node_id, or the old one has not stopped yet"));
   }
-  if (old != nullptr && !has_its_wal(*consensus_.view(), info) && !handed_over(info.id)) {
+  if (old != nullptr && !has_its_wal(*consensus_.view(), info) && !wal_accounted_for(info.id)) {
     co_return Error(Errc::conflict,
                     cat(info.id,
-                        " is being decommissioned, and what the ingress WAL on its former "
-                        "disk holds is not known: start it with that disk, or give those messages "
-                        "up with: narad cluster decommission ",
+                        " is being decommissioned, and the ingress WAL on its former disk may "
+                        "still hold messages: start it with that disk, or give up those messages "
+                        "with: narad cluster decommission ",
                         info.id, " --wal-lost"));
   }
   raft::ConfigurationChange change;
@@ -218,7 +222,7 @@ Task<Result<>> MembershipService::let_in(const wire::MemberInfo& info) {
                  {"replica", to_hex16(info.replica.value())},
                  {"replaces", old == nullptr ? std::string() : to_hex16(old->replica.value())});
   auto changed = co_await consensus_.propose_change(std::move(change));
-  // What the former disk said of its WAL is not true of this one, which may come back with a
+  // The WAL status reported from the former disk does not apply to this one, which may have a
   // backlog.
   if (consensus_.raft().configuration.find(info.replica) != nullptr) {
     leadership_.drains.erase(info.id);
@@ -229,12 +233,12 @@ Task<Result<>> MembershipService::let_in(const wire::MemberInfo& info) {
 Task<JoinOutcome> MembershipService::join(wire::JoinRequest request) {
   const wire::MemberInfo& info = request.member;
   if (auto removed = refuse_removed(info.id)) co_return *removed;
-  if (auto elsewhere = not_here()) co_return *elsewhere;
+  if (auto elsewhere = refuse_if_not_leader()) co_return *elsewhere;
   auto round = co_await rounds_.confirmed();
   if (!round) co_return refusal_of(round.error());
   const std::string cluster = consensus_.view()->cluster_id;
   if (cluster.empty()) {
-    co_return refusal(Refused::unavailable, "the cluster is being founded: try again");
+    co_return refusal(Refused::unavailable, "the cluster is still being bootstrapped: try again");
   }
   if (cluster != to_hex16(request.cluster_id)) {
     co_return refusal(Refused::other_cluster,
@@ -243,11 +247,11 @@ Task<JoinOutcome> MembershipService::join(wire::JoinRequest request) {
   if (auto removed = refuse_removed(info.id)) co_return *removed;
   if (auto old = refuse_too_old(info)) co_return *old;
   leadership_.releases.erase(info.id);  // until its first heartbeat
-  if (auto let = co_await let_in(info); !let) {
-    if (let.error().code() == Errc::conflict) {
-      co_return refusal(Refused::replaced, let.error().text());
+  if (auto admitted = co_await admit(info); !admitted) {
+    if (admitted.error().code() == Errc::conflict) {
+      co_return refusal(Refused::replaced, admitted.error().text());
     }
-    co_return refusal_of(let.error());
+    co_return refusal_of(admitted.error());
   }
   auto row = co_await registered(info);
   if (!row) {
@@ -268,8 +272,8 @@ Task<JoinOutcome> MembershipService::join_anywhere(wire::JoinRequest request) {
   auto response = co_await caller_.call(raft.leader, peer::Lane::control, std::move(call),
                                         options_.forward_deadline);
   if (!response) {
-    co_return refusal(Refused::unavailable, cat("leader ", raft.leader, " does not answer ", node_,
-                                                ": ", response.error().text()));
+    co_return refusal(Refused::unavailable, cat("leader ", raft.leader, " did not respond to ",
+                                                node_, ": ", response.error().text()));
   }
   if (response.value().status != 200) {
     co_return wire::decode_refusal(response.value().status, response.value().body);
@@ -285,7 +289,10 @@ Task<http::Response> MembershipService::serve_heartbeat(MembershipService* self,
   if (!request) co_return respond(refusal(Refused::invalid, request.error().text()));
   const wire::MemberInfo& info = request.value().member;
   if (info.id != sender.node_id || info.replica != sender.replica) {
-    co_return respond(refusal(Refused::invalid, cat(sender.node_id, " speaks for ", info.id)));
+    co_return respond(
+        refusal(Refused::invalid,
+                cat(sender.node_id,
+                    " sent a heartbeat with another node id or replica id, for node ", info.id)));
   }
   if (self->on_heard_) self->on_heard_(sender, info);
   HeartbeatOutcome outcome = co_await self->heartbeat(std::move(request.value()));
@@ -298,13 +305,16 @@ Task<http::Response> MembershipService::serve_join(MembershipService* self, peer
   if (!request) co_return respond(refusal(Refused::invalid, request.error().text()));
   const wire::MemberInfo& info = request.value().member;
   if (info.id != sender.node_id || info.replica != sender.replica) {
-    co_return respond(refusal(Refused::invalid, cat(sender.node_id, " speaks for ", info.id)));
+    co_return respond(refusal(
+        Refused::invalid,
+        cat(sender.node_id, " sent a join request with another node id or replica id, for node ",
+            info.id)));
   }
   JoinOutcome outcome = co_await self->join_anywhere(std::move(request.value()));
   co_return respond(outcome);
 }
 
-// From a member, which has checked whose request it is.
+// The forwarding member has already checked the identity of the joining node.
 Task<http::Response> MembershipService::serve_forwarded(MembershipService* self, http::Request r) {
   auto request = wire::decode_join_request(r.body);
   if (!request) co_return respond(refusal(Refused::invalid, request.error().text()));

@@ -1,12 +1,13 @@
 #pragma once
-// The leader's side of membership: lets newcomers in, hears heartbeats. Every node has one: where
-// it does not lead, it says who does (heartbeats) or passes the request on (joining). Lives on the
-// node's loop.
+// The server side of membership: handles join requests and heartbeats. Every node has one, on its
+// loop. A node that is not the leader forwards join requests, and responds to heartbeats with the
+// leader's id.
 //
-// A heartbeat is answered only after a read-index round that began after it arrived, and names that
-// index; a member that is marked dead, or that says something new of itself, only once the entry
-// that says so has been applied. So whoever has an answer knows: at that index, which lies after
-// its question, the cluster counted it as alive.
+// The leader acknowledges a heartbeat only after a read-index round that began after the heartbeat
+// arrived, and the response carries that index. If the member is marked dead or reports changed
+// details, the leader also waits until the entry that updates its row is applied. An
+// acknowledgement therefore proves that the cluster counted the member as alive at that index, at a
+// time after the heartbeat was sent.
 #include <functional>
 #include <string>
 #include <variant>
@@ -42,7 +43,7 @@ class MembershipService {
                     std::string node, MembershipServiceOptions options = {});
 
   void add_routes(peer::Server& server);
-  // Told of every heartbeat of another node, whether this one leads or not.
+  // Called for every heartbeat from another node, whether or not this node is the leader.
   using OnHeard = std::function<void(const peer::Sender&, const wire::MemberInfo&)>;
   void on_heard(OnHeard heard) { on_heard_ = std::move(heard); }
   Task<void> stop() { return rounds_.stop(); }
@@ -52,13 +53,13 @@ class MembershipService {
   std::uint64_t rounds() const { return rounds_.rounds(); }
 
  private:
-  // Passes it on if another node leads.
+  // Like join(), but forwards the request if another node is the leader.
   Task<JoinOutcome> join_anywhere(wire::JoinRequest request);
   // Brings the member's row up to date and waits until it is applied.
   Task<Result<metastore::Member>> registered(const wire::MemberInfo& info);
-  bool handed_over(const std::string& id) const;
-  Task<Result<>> let_in(const wire::MemberInfo& info);
-  std::optional<wire::MemberRefusal> not_here() const;
+  bool wal_accounted_for(const std::string& id) const;
+  Task<Result<>> admit(const wire::MemberInfo& info);
+  std::optional<wire::MemberRefusal> refuse_if_not_leader() const;
   std::optional<wire::MemberRefusal> refuse_removed(const std::string& id) const;
   std::optional<wire::MemberRefusal> refuse_too_old(const wire::MemberInfo& info) const;
 

@@ -26,7 +26,7 @@ PartitionPlace place_of(const Assignment& a) {
   return {a.owner_node, a.owner_disk, a.target_node, a.target_disk, a.move_id};
 }
 
-// The partition's row, or not_found that says what is missing.
+// Returns the partition's assignment, or not_found naming the topic or partition.
 Result<Assignment> row_of(const State& state, const TopicPartition& tp) {
   if (!state.topics.contains(tp.topic)) return Error(Errc::not_found, "topic not found");
   const Assignment* a = state.assignment(tp.topic, tp.partition);
@@ -34,17 +34,18 @@ Result<Assignment> row_of(const State& state, const TopicPartition& tp) {
   return *a;
 }
 
-// Between judging a member and holding it something may change; that often it is judged again.
+// Membership can change between the check and the hold entry. The check is made this many times.
 constexpr int kHoldTries = 5;
 
-// What it has of clients' messages passes once it takes no more of them.
-bool passes(const StopVerdict& verdict) {
+// Returns true if the only reasons are an ingress backlog, which clears once the member refuses
+// produce requests.
+bool only_backlog(const StopVerdict& verdict) {
   return std::all_of(verdict.reasons.begin(), verdict.reasons.end(),
                      [](const StopReason& r) { return r.rule == StopRule::ingress_backlog; });
 }
 
-// An order to decommission it asks for nothing new.
-bool holds(const Member& m, bool wal_lost) {
+// Returns true if a decommission request would change nothing about the member.
+bool already_requested(const Member& m, bool wal_lost) {
   return m.leaving || (m.draining && (!wal_lost || m.wal_lost));
 }
 
@@ -63,8 +64,9 @@ std::string standing_for_receiving(const Member& m) {
   return m.held() ? "held" : "";
 }
 
-std::string told(const State& state, const MovePlan& plan, const Explained& e,
-                 const Assignment& a) {
+// Returns the sentence that `narad cluster explain` shows.
+std::string explanation_text(const State& state, const MovePlan& plan, const Explained& e,
+                             const Assignment& a) {
   const auto share_of = [&](const std::string& node) {
     const auto at = std::find_if(plan.shares.begin(), plan.shares.end(),
                                  [&](const Share& s) { return s.node == node; });
@@ -73,39 +75,40 @@ std::string told(const State& state, const MovePlan& plan, const Explained& e,
   const Share owner = share_of(a.owner_node);
   const Member* member = state.members.find(a.owner_node);
   const bool drains = member != nullptr && member->draining;
-  const std::string why =
-      drains ? cat(a.owner_node, " is being decommissioned")
-             : cat(a.owner_node, " has ", owner.owned, " partitions and a share of ", owner.share);
+  const std::string why = drains ? cat(a.owner_node, " is being decommissioned")
+                                 : cat(a.owner_node, " has ", owner.owned,
+                                       " partitions and its share is ", owner.share);
   switch (e.verdict) {
     case Verdict::moves:
-      return cat(why, ": the next pass sends it to ", e.to);
+      return cat(why, ": the next rebalance pass moves the partition to ", e.to);
     case Verdict::waits:
-      return cat(why, ": it is to go to ", e.to, " once fewer moves are under way");
+      return cat(why, ": the partition will move to ", e.to, " once fewer moves are in progress");
     case Verdict::in_flight:
-      return cat("it is on its way from ", a.owner_node, " to ", a.target_node, " (move ",
-                 a.move_id, state.paused(a) ? "), and paused" : ")");
+      return cat("the partition is moving from ", a.owner_node, " to ", a.target_node, " (move ",
+                 a.move_id, state.paused(a) ? "); the move is paused" : ")");
     case Verdict::at_home:
-      return cat(why, ": it stays");
+      return cat(why, ": the partition stays");
     case Verdict::pinned:
-      return cat("an operator has moved it to ", a.owner_node, ": it stays until that node drains");
+      return cat("an operator moved the partition to ", a.owner_node,
+                 ": it stays until that node is drained");
     case Verdict::held:
-      return "an operator aborted its last move a short while ago: it stays for some minutes";
+      return "an operator recently aborted the partition's last move: it stays for a few minutes";
     case Verdict::dead_owner:
-      return cat("its owner ", a.owner_node, " is dead, so nobody can copy it: start ",
+      return cat("the owner ", a.owner_node, " is dead, so the partition cannot be copied: start ",
                  a.owner_node, " again with its disks");
     case Verdict::disk_missing:
-      return cat("it lies on disk ", a.owner_disk, ", which ", a.owner_node,
-                 " does not have, so nobody can copy it: mount that disk and start ", a.owner_node,
-                 " again");
+      return cat("the partition is on disk ", a.owner_disk, ", which is missing on ", a.owner_node,
+                 ", so it cannot be copied: mount that disk and start ", a.owner_node, " again");
     case Verdict::no_receiver:
       return cat(why,
-                 ", but no member is there to take it: none is alive that neither drains nor "
-                 "leaves");
+                 ", but no member can take the partition: all are dead, draining, leaving or held "
+                 "for a stop");
     case Verdict::no_room:
       return cat(why,
-                 ", but nobody who could take it has room for it. Free space there, or add a node");
+                 ", but no eligible member has enough free space for the partition. Free some disk "
+                 "space, or add a node");
     case Verdict::unassigned:
-      return "nobody owns it yet: it is placed as soon as a member is alive that can take it";
+      return "the partition has no owner yet: it is assigned as soon as a live member can take it";
   }
   return {};
 }
@@ -145,7 +148,7 @@ void Operations::add_routes(peer::Server& server) {
       [this](peer::Sender, http::Request) { return serve_rebalance(this); }, pass);
 }
 
-// ---- the leader's node -----------------------------------------------------------------------
+// ---- facts that only the leader has ------------------------------------------------------------
 
 wire::LeaderFacts Operations::own_facts() const {
   wire::LeaderFacts facts;
@@ -170,19 +173,19 @@ Task<Result<wire::LeaderFacts>> Operations::facts() {
   const RaftView raft = consensus_.raft();
   if (raft.leads) co_return own_facts();
   if (raft.leader.empty() || raft.leader == node_ || caller_ == nullptr) {
-    co_return Error(Errc::unavailable, "no leader of the metadata is known at the moment");
+    co_return Error(Errc::unavailable, "no metadata leader is known at the moment");
   }
   peer::Call call(http::Method::get, "/peer/v1/leader/facts");
   auto response = co_await caller_->call(raft.leader, peer::Lane::control, std::move(call),
                                          options_.ask_deadline);
   if (!response) {
     co_return Error(Errc::unavailable,
-                    cat("leader ", raft.leader, " does not answer: ", response.error().text()));
+                    cat("leader ", raft.leader, " did not respond: ", response.error().text()));
   }
   if (response.value().status != 200) {
     co_return Error(
         Errc::unavailable,
-        cat("leader ", raft.leader, " answered ",
+        cat("leader ", raft.leader, " responded: ",
             wire::decode_refusal(response.value().status, response.value().body).error));
   }
   auto facts = wire::decode_leader_facts(response.value().body);
@@ -192,14 +195,14 @@ Task<Result<wire::LeaderFacts>> Operations::facts() {
 
 Task<http::Response> Operations::serve_facts(Operations* self) {
   if (!self->consensus_.raft().leads) {
-    co_return respond(Error(Errc::not_leader, cat(self->node_, " does not lead")));
+    co_return respond(Error(Errc::not_leader, cat(self->node_, " is not the leader")));
   }
   co_return http::json_response(200, wire::encode(self->own_facts()) + "\n");
 }
 
 Task<http::Response> Operations::serve_rebalance(Operations* self) {
   if (self->balancer_ == nullptr) {
-    co_return respond(Error(Errc::not_leader, cat(self->node_, " does not lead")));
+    co_return respond(Error(Errc::not_leader, cat(self->node_, " is not the leader")));
   }
   auto outcome = co_await self->balancer_->rebalance();
   if (!outcome) co_return respond(outcome.error());
@@ -208,7 +211,7 @@ Task<http::Response> Operations::serve_rebalance(Operations* self) {
 
 // ---- common ----------------------------------------------------------------------------------
 
-// What everybody was told before this call, everywhere.
+// Returns a view that includes every write acknowledged on any node before this call.
 Task<Result<metastore::ViewPtr>> Operations::fresh_view() {
   auto round = co_await consensus_.barrier(options_.barrier_deadline);
   if (!round) {
@@ -223,19 +226,20 @@ DrainInputs Operations::inputs(const std::string& node, const wire::LeaderFacts*
   DrainInputs p;
   p.configuration = raft.configuration;
   p.leader = raft.leader;
-  p.leader_told = facts != nullptr;
+  p.has_leader_facts = facts != nullptr;
   const wire::MemberFacts* f = facts == nullptr ? nullptr : facts->find(node);
   if (f != nullptr) p.status = f->drain;
   return p;
 }
 
-// Its outcome, or an error that says whether it may have happened.
+// Returns the entry's result, or an error that says whether it may have been applied.
 Task<Result<metastore::CommandResult>> Operations::propose(metastore::Command command) {
   auto result = co_await consensus_.propose(std::move(command));
   if (result) co_return result;
   if (result.error().code() != Errc::unknown_outcome) co_return result.error();
-  co_return Error(Errc::unknown_outcome, cat("it may have happened: look before you try again (",
-                                             result.error().text(), ")"));
+  co_return Error(Errc::unknown_outcome,
+                  cat("the change may have been applied: check before you retry (",
+                      result.error().text(), ")"));
 }
 
 // ---- members ---------------------------------------------------------------------------------
@@ -263,8 +267,9 @@ Task<Result<DrainVerdict>> Operations::verdict(std::string node, bool wal_lost) 
   if (member == nullptr) co_return no_member(node);
   const DrainAsked asked = member->draining ? DrainAsked::during : DrainAsked::before;
   DrainVerdict verdict = check_drain(*view, node, inputs(node, &known), asked, wal_lost);
-  if (holds(*member, wal_lost) || (!member->draining && verdict.hopeless())) co_return verdict;
-  State after = *view;  // what its entry would come to (DEC-18)
+  if (already_requested(*member, wal_lost) || (!member->draining && verdict.hopeless()))
+    co_return verdict;
+  State after = *view;  // a dry run must fail wherever apply() would refuse the real entry
   const auto entered =
       metastore::apply(after, after.applied.next(), metastore::SetDraining{node, true, wal_lost});
   if (!entered.done()) co_return metastore::to_error(entered);
@@ -283,7 +288,7 @@ Task<Result<DrainOutcome>> Operations::decommission(std::string node, bool wal_l
   }
   out.verdict = check_drain(*view, node, inputs(node, nullptr), DrainAsked::before, wal_lost);
   out.already = member->draining;
-  if (holds(*member, wal_lost)) {
+  if (already_requested(*member, wal_lost)) {
     out.accepted = true;
     co_return out;
   }
@@ -310,11 +315,12 @@ Task<Result<>> Operations::cancel(std::string node) {
   co_return ok();
 }
 
-// The moves away from it that began under that drain. One that stays under way (its flip won, or no
-// leader was there) does no harm: the next passes even out what it leaves.
+// Cancels the outgoing moves that this drain started. A move that survives (its flip won the race,
+// or there was no leader) is harmless: later passes restore the balance.
 Task<void> Operations::clear_moves_of(std::string node, RaftIndex drain_id) {
   const metastore::ViewPtr view = consensus_.view();
-  // The targets of a dead one may hold the last copies, and take over only while their moves last.
+  // If the source is dead, its destinations may hold the last copies, and they can force-promote
+  // only while their moves exist.
   const Member* source = view->members.find(node);
   if (source == nullptr || source->status == metastore::MemberStatus::dead) co_return;
   std::vector<metastore::ClearTarget> clears;
@@ -323,7 +329,7 @@ Task<void> Operations::clear_moves_of(std::string node, RaftIndex drain_id) {
       const Assignment& a = row->assignments[p];
       if (a.owner_node != node || a.target_node.empty() || a.move_id < drain_id) continue;
       const auto* m = view->moves.find(metastore::move_key(a.move_id));
-      if (m == nullptr || m->reason != kDraining) continue;  // an operator's own
+      if (m == nullptr || m->reason != kDraining) continue;  // not started by the drain
       clears.push_back({row->topic.name, a.incarnation, PartitionId(p), a.target_node, a.move_id,
                         "drain cancelled", env_.clock.wall_millis()});
     }
@@ -350,16 +356,16 @@ Task<Result<StopVerdict>> Operations::hold_for_stop(std::string node, std::uint6
     if (!view->members.contains(node)) co_return no_member(node);
     NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
     StopVerdict verdict = check_stop(*view, node, consensus_.raft().configuration, known);
-    if (!passes(verdict)) co_return verdict;
+    if (!only_backlog(verdict)) co_return verdict;
     metastore::Command entry =
         metastore::HoldMember{node, hold_ms, view->versions.members, env_.clock.wall_millis()};
     NARAD_CO_TRY(auto result, co_await propose(std::move(entry)));
-    // Something has changed since it was judged: it is judged again.
+    // Membership changed after the check, so check again.
     if (result.code == metastore::ResultCode::conflict) continue;
     if (!result.done()) co_return metastore::to_error(result);
     co_return co_await wait_until_empty(std::get<Member>(std::move(result.row)));
   }
-  co_return Error(Errc::unavailable, "the members of the cluster are changing: try again");
+  co_return Error(Errc::unavailable, "the cluster's membership is changing: try again");
 }
 
 Task<Result<StopVerdict>> Operations::wait_until_empty(Member held) {
@@ -367,9 +373,9 @@ Task<Result<StopVerdict>> Operations::wait_until_empty(Member held) {
   for (;;) {
     auto verdict = co_await safe_to_stop(held.id);
     if (verdict && verdict.value().safe()) co_return verdict;
-    const bool hopeless = verdict && !passes(verdict.value());
+    const bool hopeless = verdict && !only_backlog(verdict.value());
     if (!hopeless && !end.passed(env_)) {
-      co_await sleep_for(env_, options_.look_every);
+      co_await sleep_for(env_, options_.poll_interval);
       continue;
     }
     metastore::Command entry = metastore::ReleaseMember{held.id, held.hold_id};
@@ -400,11 +406,12 @@ Task<Result<RebalanceOutcome>> Operations::rebalance(bool dry_run) {
                                                          std::move(call), options_.pass_deadline));
       if (response.status == 200) co_return wire::decode_rebalance_outcome(response.body);
       co_return Error(Errc::unavailable,
-                      cat("leader ", raft.leader, " answered: ",
+                      cat("leader ", raft.leader, " responded: ",
                           wire::decode_refusal(response.status, response.body).error));
     }
-    if (!raft.leads) co_return Error(Errc::unavailable, "no leader of the metadata is known now");
-    // A lone node has nowhere to move anything to: what it would do is what it does.
+    if (!raft.leads)
+      co_return Error(Errc::unavailable, "no metadata leader is known at the moment");
+    // A single node has nowhere to move partitions, so the dry run gives the real result.
   }
   NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
   NARAD_CO_TRY(const metastore::ViewPtr view, co_await fresh_view());
@@ -413,7 +420,7 @@ Task<Result<RebalanceOutcome>> Operations::rebalance(bool dry_run) {
     return std::chrono::milliseconds(f == nullptr ? 0 : f->silent_ms);
   };
   RebalanceOutcome out;
-  State after = *view;  // as it would be once those targets are taken back
+  State after = *view;  // the state once those targets are cleared
   const auto clears =
       targets_to_clear(after, consensus_.raft().configuration, heartbeat_age, options_.targets);
   for (const metastore::ClearTarget& c : clears) {
@@ -440,7 +447,7 @@ Task<Result<RebalanceOutcome>> Operations::rebalance(bool dry_run) {
 Task<Result<Explanation>> Operations::explain(TopicPartition partition) {
   NARAD_CO_TRY(const metastore::ViewPtr view, co_await fresh_view());
   NARAD_CO_TRY(const Assignment row, row_of(*view, partition));
-  // Without a leader it is said what is known here.
+  // Without a leader, explain from local metadata and without disk capacities.
   const Result<wire::LeaderFacts> known = co_await facts();
   PlannerLimits limits =
       with_orders(options_.planner, *view, env_.clock.wall_millis(), options_.hold_aborted);
@@ -453,7 +460,7 @@ Task<Result<Explanation>> Operations::explain(TopicPartition partition) {
   out.place = place_of(row);
   out.used = row.used;
   out.verdict = to_string(e->verdict);
-  out.text = told(*view, plan, *e, row);
+  out.text = explanation_text(*view, plan, *e, row);
   out.would_go_to = e->to;
   view->members.for_each([&](const std::shared_ptr<const Member>& m) {
     ReceiverShare r;

@@ -1,11 +1,11 @@
 #pragma once
-// What operators ask of members and plans, on whichever node they ask: shows, verdicts, and the
-// entries that follow from them. Lives on the node's loop. Orders to move one partition are
-// metastore/move_orders.h.
+// The operator commands on members and plans: decommission, safe-to-stop, rebalance and explain.
+// They work on any node and run on the node's loop. Requests to move a single partition are in
+// internal/metastore/move_orders.h.
 //
-// Writes are entries whose preconditions apply() checks, made through any node; what was judged is
-// read behind a barrier. Only the leader knows how long it has not
-// heard of whom, and what members said of their drains: its node is asked for that.
+// Checks read the metastore after a read barrier. Writes are metastore entries whose preconditions
+// apply() checks again. Heartbeat ages and drain statuses are known only to the leader, so other
+// nodes fetch them from it (wire::LeaderFacts).
 #include <functional>
 #include <string>
 #include <vector>
@@ -28,12 +28,12 @@ inline constexpr std::string_view kRebalanceRoute = "POST /peer/v1/rebalance";
 
 struct OperationsOptions {
   Nanos barrier_deadline = std::chrono::seconds(5);
-  Nanos ask_deadline = std::chrono::milliseconds(1500);  // of another node, for a show
-  Nanos pass_deadline = std::chrono::seconds(15);        // of the leader, for a pass
-  // For a member that is held to say that nothing is left of what it took, and between two looks.
+  Nanos ask_deadline = std::chrono::milliseconds(1500);  // for fetching the leader's facts
+  Nanos pass_deadline = std::chrono::seconds(15);        // for a rebalance pass on the leader
+  // How long to wait for a held member to report an empty ingress WAL, and how often to poll.
   Nanos empty_deadline = std::chrono::seconds(8);
-  Nanos look_every = std::chrono::milliseconds(100);
-  Nanos hold_aborted = kHoldAborted;  // as the balancer's
+  Nanos poll_interval = std::chrono::milliseconds(100);
+  Nanos hold_aborted = kHoldAborted;  // same as in BalancerOptions
   TargetRules targets;
   PlannerLimits planner;
 };
@@ -47,41 +47,46 @@ class Operations {
     std::string node;
     Balancer* balancer = nullptr;
     peer::Caller* caller = nullptr;
-    // What this node says of itself where nobody sends heartbeats; empty: there are heartbeats.
+    // Returns this node's drain status on a node that sends no heartbeats; otherwise unset.
     std::function<wire::DrainStatus()> own_status = {};
   };
-  // Whom a plan asks for the sizes of partitions; nobody before this is given.
+  // Sets the function that fetches partition sizes. Until then, plans are made without sizes.
   void ask_sizes(AskSize ask) { ask_size_ = std::move(ask); }
   Operations(Env& env, Parts parts, OperationsOptions options = {});
 
   void add_routes(peer::Server& server);
 
-  // ---- shows, from the local replica
-  // What each draining member waits for, by id.
+  // ---- status, from the local replica
+  // Returns what each draining member is waiting for, sorted by node id.
   Task<std::vector<DrainVerdict>> drains();
 
   // ---- members. Errors: not_found (no such member), unavailable.
-  // Whether it could be decommissioned, or what its drain waits for; changes nothing.
+  // Returns whether the member could be decommissioned, or what its drain is waiting for. Changes
+  // nothing.
   Task<Result<DrainVerdict>> verdict(std::string node, bool wal_lost);
-  // Errors also: conflict (wal_lost of a living member), unknown_outcome.
+  // Starts draining the member, unless a reason rules that out (DrainVerdict::hopeless()). Further
+  // errors: conflict (wal_lost for a live member), unknown_outcome.
   Task<Result<DrainOutcome>> decommission(std::string node, bool wal_lost);
-  // Ends the drain, and the moves that it began. Errors also: conflict (it is leaving, or left),
-  // unknown_outcome.
+  // Cancels the drain and, unless the member is dead, the moves that the drain started. Further
+  // errors: conflict (the member is leaving or has left), unknown_outcome.
   Task<Result<>> cancel(std::string node);
 
-  // Whether it may be stopped for a while. Errors: not_found, unavailable.
+  // Returns whether the member can be stopped temporarily. Errors: not_found, unavailable.
   Task<Result<StopVerdict>> safe_to_stop(std::string node);
-  // The same, and if it may, it stays so until it is back, or for so long at least: it gets
-  // nothing, takes no messages from clients, and others are told that they may not. Errors also:
-  // invalid_argument (the length), unknown_outcome.
+  // Like safe_to_stop(), but also reserves the stop if it is safe. The hold lasts until the member
+  // has restarted or at least `hold_ms` have passed. A held member receives no partitions, refuses
+  // produce requests, and counts as stopped when other members are checked. Further errors:
+  // invalid_argument (`hold_ms`), unknown_outcome.
   Task<Result<StopVerdict>> hold_for_stop(std::string node, std::uint64_t hold_ms);
-  // It is not to stop after all. Errors: not_found, unavailable, unknown_outcome.
+  // Releases the member's hold. Errors: not_found, unavailable, unknown_outcome.
   Task<Result<>> release(std::string node);
 
   // ---- plans
-  // What a pass would do; or does, on the leader. Errors: unavailable, unknown_outcome.
+  // Runs a rebalance pass on the leader or, with `dry_run`, returns what a pass would do. Errors:
+  // unavailable, unknown_outcome.
   Task<Result<RebalanceOutcome>> rebalance(bool dry_run);
-  // Errors: not_found (topic, partition), unavailable.
+  // Returns the planner's decision for one partition and its reason. Errors: not_found (topic or
+  // partition), unavailable.
   Task<Result<Explanation>> explain(TopicPartition partition);
 
  private:

@@ -1,5 +1,5 @@
-// What operators ask of members and plans, on the leader and on others, over real connections
-// between simulated machines. Destinations are played by the test.
+// Operator commands on members and plans, on the leader and on followers, over real connections
+// between simulated machines. The test acts as the destination of each move.
 #include "internal/cluster/operations.h"
 
 #include <gmock/gmock.h>
@@ -442,7 +442,7 @@ TEST_F(Operate, Explain_NamesTheRuleAndEachMembersShare) {
     const bool goes = row("orders", p).owner_node == "n4";
     EXPECT_EQ(e.value().verdict, goes ? "in_flight" : "at_home") << e.value().text;
     EXPECT_EQ(e.value().place.target.empty(), !goes);
-    EXPECT_THAT(e.value().text, HasSubstr(goes ? "on its way" : "stays"));
+    EXPECT_THAT(e.value().text, HasSubstr(goes ? "is moving from" : "stays"));
     ASSERT_EQ(e.value().members.size(), 4u);
     EXPECT_EQ(e.value().members[3].standing, "draining");
     EXPECT_EQ(e.value().members[0].standing, "");

@@ -1,7 +1,7 @@
 #pragma once
-// Where partitions that need a home (State::needs_home) should live. Pure. New topics are placed by
-// apply() itself; what it could not place (no member was fit) the controller assigns later, by the
-// same round.
+// Round-robin placement of partitions that need an owner (State::needs_home). Pure. The metastore's
+// apply() places the partitions of a new topic itself. If no member was eligible then, the
+// controller assigns them later with this function, which continues the same round robin.
 #include <vector>
 
 #include "internal/metastore/command.h"
@@ -9,8 +9,8 @@
 
 namespace narad::cluster {
 
-// At most `max` of them, in order of topics and partitions; none while no member may receive:
-// alive, neither draining nor leaving.
+// Returns at most `max` assignments, in topic and partition order. Returns none if no member can
+// receive partitions (Member::receives()).
 std::vector<metastore::AssignPartition> assign_unassigned(const metastore::State& state,
                                                           std::size_t max);
 

@@ -17,16 +17,16 @@ struct Item {
   TopicPartition partition;
   const Assignment* row = nullptr;
   const metastore::TopicRow* topic = nullptr;
-  std::size_t explained = 0;  // its place there
+  std::size_t explained = 0;  // index into MovePlan::explained
 };
 
 struct Receiver {
   const Member* member = nullptr;
-  std::size_t count = 0;  // settled here, or on their way here
+  std::size_t count = 0;  // partitions that are here or moving here
   std::size_t share = 0;
-  std::vector<Item> settled;
+  std::vector<Item> movable;
   std::map<std::string, std::size_t> on_disk;
-  std::vector<std::string> disks;  // those that take more
+  std::vector<std::string> disks;  // the disks that are not full
 };
 
 class Planner {
@@ -59,7 +59,7 @@ class Planner {
     return limits_.full.contains({node, disk}) ||
            (capacity != capacity_.end() && capacity->second == 0);
   }
-  // What is not known counts as enough.
+  // Unknown capacity counts as enough.
   bool fits(const std::string& node, const std::string& disk, std::uint64_t bytes) const {
     const auto capacity = capacity_.find({node, disk});
     return capacity == capacity_.end() || capacity->second >= bytes;
@@ -68,10 +68,11 @@ class Planner {
     const auto size = limits_.sizes.find(item.partition);
     return size == limits_.sizes.end() || !item.row->used ? 0 : size->second;
   }
-  // How much there must be on a disk for this one to go there. Those that were never used leave a
-  // disk without any room: if they came back for the first byte, they would go to and fro.
+  // Returns the free space that a disk needs to receive this partition. An unused partition leaves
+  // a disk that is completely full; without a margin it would move back as soon as one byte was
+  // free.
   std::uint64_t need_of(const Item& item) const {
-    return item.row->used ? size_of(item) : kRoomForNew;
+    return item.row->used ? size_of(item) : kFreeBytesForUnused;
   }
 
   void count(const metastore::TopicRow& topic) {
@@ -84,10 +85,10 @@ class Planner {
         verdict = Verdict::unassigned;
       } else if (!a.target_node.empty()) {
         verdict = Verdict::in_flight;
-        if (takes_a_place(state_, a)) ++in_flight_;
+        if (occupies_move_slot(state_, a)) ++in_flight_;
         take_in(a.target_node, a.target_disk);
       } else {
-        verdict = settled(std::move(item));
+        verdict = classify(std::move(item));
       }
     }
   }
@@ -99,29 +100,29 @@ class Planner {
     ++it->second.on_disk[disk];
   }
 
-  // A move would wait for that disk, in the place of one that gets on.
+  // A move would block on the missing disk and occupy a slot that another move could use.
   static bool lost_disk(const Item& item, const Member& owner) {
     const auto& disks = owner.disks;
     return item.row->used &&
            std::find(disks.begin(), disks.end(), item.row->owner_disk) == disks.end();
   }
 
-  Verdict settled(Item item) {
+  Verdict classify(Item item) {
     const std::string owner = item.row->owner_node;
     const bool held = limits_.held.contains(item.partition);
     if (auto it = receivers_.find(owner); it != receivers_.end()) {
-      // It is no work for its owner either, which takes its share of the others.
+      // It puts no load on its owner, so it does not count towards the owner's share.
       if (lost_disk(item, *it->second.member)) return Verdict::disk_missing;
       const bool asked_for = held || limits_.pinned.contains(item.partition);
       if (!item.row->used && !asked_for && !fits(owner, item.row->owner_disk, 1) &&
-          somebody_has_room()) {
-        homeless_.push_back(std::move(item));
+          any_receiver_has_space()) {
+        displaced_.push_back(std::move(item));
         return Verdict::waits;
       }
       take_in(owner, item.row->owner_disk);
       if (held) return Verdict::held;
       if (limits_.pinned.contains(item.partition)) return Verdict::pinned;
-      it->second.settled.push_back(std::move(item));
+      it->second.movable.push_back(std::move(item));
       return Verdict::at_home;
     }
     const Member* member = state_.members.find(owner);
@@ -130,19 +131,19 @@ class Planner {
     if (dead && (bytes || member == nullptr || !member->draining)) return Verdict::dead_owner;
     if (held) return Verdict::held;
     if (!dead && lost_disk(item, *member)) return Verdict::disk_missing;
-    // What is held for a stop has nothing but what was never used, and that goes: its first record
-    // would wait until the member is back.
+    // The owner is held for a stop. Only its unused partitions move, because their first record
+    // would otherwise wait until the member is back.
     if (!dead && !member->draining && bytes) return Verdict::at_home;
-    homeless_.push_back(std::move(item));  // its owner drains, or is held
+    displaced_.push_back(std::move(item));  // its owner drains, or is held
     return receivers_.empty() ? Verdict::no_receiver : Verdict::waits;
   }
 
-  bool somebody_has_room() const {
+  bool any_receiver_has_space() const {
     return std::any_of(receivers_.begin(), receivers_.end(),
                        [](const auto& r) { return !r.second.disks.empty(); });
   }
 
-  // One that has no room keeps what it has, if that is less than its share would be.
+  // Computes the shares. A receiver whose disks are all full is capped at its current count.
   void share_out() {
     std::vector<Receiver*> sharing;
     for (auto& [id, r] : receivers_) sharing.push_back(&r);
@@ -150,19 +151,19 @@ class Planner {
       share_out(sharing);
       before = sharing.size();
       std::erase_if(sharing, [](Receiver* r) {
-        const bool short_of_room = r->disks.empty() && r->count < r->share;
-        if (short_of_room) r->share = r->count;
-        return short_of_room;
+        const bool short_of_space = r->disks.empty() && r->count < r->share;
+        if (short_of_space) r->share = r->count;
+        return short_of_space;
       });
-      room_lacks_ = room_lacks_ || before != sharing.size();
+      share_capped_ = share_capped_ || before != sharing.size();
     }
     for (const auto& [id, r] : receivers_) plan_.shares.push_back({id, r.count, r.share});
   }
 
-  // The larger shares go to those who hold most, so that nobody gives away what it would get back.
+  // The receivers that own the most get the larger shares, which minimises the number of moves.
   void share_out(std::vector<Receiver*> by_count) const {
     if (by_count.empty()) return;
-    std::size_t all = homeless_.size();
+    std::size_t all = displaced_.size();
     for (const Receiver* r : by_count) all += r->count;
     std::sort(by_count.begin(), by_count.end(), [](const Receiver* a, const Receiver* b) {
       return a->count != b->count ? a->count > b->count : a->member->id < b->member->id;
@@ -177,37 +178,38 @@ class Planner {
 
   void choose() {
     if (receivers_.empty()) return;
-    for (const Item& item : homeless_) (void)place(item, reason_of(item));
+    for (const Item& item : displaced_) (void)place(item, reason_of(item));
     for (auto& [id, r] : receivers_) {
-      // The last ones go: those that came last in the order of names. In place of one that is too
-      // large for those who lack some the one before it does.
+      // Move the partitions that come last in name order. If one is too large for every receiver
+      // below its share, try the one before it.
       std::size_t surplus = r.count > r.share ? r.count - r.share : 0;
-      while (surplus > 0 && !r.settled.empty()) {
-        const Item item = std::move(r.settled.back());
-        r.settled.pop_back();
+      while (surplus > 0 && !r.movable.empty()) {
+        const Item item = std::move(r.movable.back());
+        r.movable.pop_back();
         if (place(item, kJoined) != Placed::too_large) --surplus;
       }
     }
   }
 
-  // Of a partition that cannot stay.
+  // Returns the move reason for a partition that cannot stay on its owner.
   std::string_view reason_of(const Item& item) const {
     const Member& owner = *state_.members.find(item.row->owner_node);
     if (owner.draining) return kDraining;
     return owner.held() ? kHeld : kDiskFull;
   }
 
-  enum class Placed : std::uint8_t { yes, nobody_lacks_any, too_large };
+  enum class Placed : std::uint8_t { yes, all_at_share, too_large };
   Placed place(const Item& item, std::string_view reason) {
-    bool too_large = false;  // for somebody who lacks some
+    bool too_large = false;  // for some receiver that is below its share
     Receiver* target = best_for(item, too_large);
-    // What cannot stay goes to anybody who has room: evenness comes second.
-    if (target == nullptr && too_large && reason != kJoined) target = anybody_for(item);
+    // A partition that cannot stay goes to any receiver with free space; balance comes second.
+    if (target == nullptr && too_large && reason != kJoined) target = any_receiver_for(item);
     if (target == nullptr) {
-      // Everybody has its share: more are on their way than fit, or somebody has no room for his.
-      const bool no_room = reason != kJoined && (room_lacks_ || too_large);
+      // No receiver is available: moves in flight have filled the shares, or a receiver has no free
+      // space for its share.
+      const bool no_room = reason != kJoined && (share_capped_ || too_large);
       if (no_room) plan_.explained[item.explained].verdict = Verdict::no_room;
-      return too_large ? Placed::too_large : Placed::nobody_lacks_any;
+      return too_large ? Placed::too_large : Placed::all_at_share;
     }
     ++plan_.wanted;
     Explained& explained = plan_.explained[item.explained];
@@ -245,9 +247,9 @@ class Planner {
     return true;
   }
 
-  // The receiver that lacks most; among equals one that does not hold the parent's partition.
-  // Balance wins over keeping parent and child apart. `too_large`: somebody who lacks some has no
-  // room for this one.
+  // Returns the receiver furthest below its share. On a tie it prefers one that does not hold the
+  // parent topic's partition, so balance wins over keeping parent and child apart. Sets `too_large`
+  // if a receiver below its share lacks the free space for this partition.
   Receiver* best_for(const Item& item, bool& too_large) {
     Receiver* best = nullptr;
     bool best_apart = false;
@@ -275,8 +277,8 @@ class Planner {
     return a != nullptr && (a->target_node.empty() ? a->owner_node : a->target_node) == node;
   }
 
-  // Who has fewest of those that have room.
-  Receiver* anybody_for(const Item& item) {
+  // Returns the receiver with the fewest partitions among those with enough free space.
+  Receiver* any_receiver_for(const Item& item) {
     Receiver* best = nullptr;
     for (auto& [id, r] : receivers_) {
       const bool fewer = best == nullptr || r.count < best->count;
@@ -285,7 +287,7 @@ class Planner {
     return best;
   }
 
-  // Of those that have room for so much; nothing if there is none.
+  // Returns the disk with the fewest partitions among those with `bytes` free, if there is one.
   std::optional<std::string> emptiest_disk(const Receiver& r, std::uint64_t bytes) const {
     const std::string* best = nullptr;
     std::size_t best_load = 0;
@@ -301,11 +303,11 @@ class Planner {
 
   const State& state_;
   const PlannerLimits& limits_;
-  std::map<std::pair<std::string, std::string>, std::uint64_t> capacity_;  // what this plan leaves
+  std::map<std::pair<std::string, std::string>, std::uint64_t> capacity_;  // left after this plan
   std::map<std::string, Receiver> receivers_;
-  std::vector<Item> homeless_;  // that cannot stay where they are
-  bool room_lacks_ = false;     // somebody gets less than a share for lack of room
-  std::size_t in_flight_ = 0;   // moves, those of this plan included
+  std::vector<Item> displaced_;  // partitions that cannot stay on their owner
+  bool share_capped_ = false;    // a receiver's share was capped because its disks are full
+  std::size_t in_flight_ = 0;    // moves, those of this plan included
   MovePlan plan_;
 };
 

@@ -1,15 +1,14 @@
 #pragma once
-// Which partitions should move where: the smallest set of moves that evens out how many partitions
-// each node owns and empties the nodes that drain. Pure: the same state gives the same plan, and a
-// plan that is under way is never undone by the next one.
+// The rebalance planner: computes the smallest set of moves that evens out the number of partitions
+// per node and empties the draining nodes. Pure: the same state gives the same plan, and a plan
+// never undoes the moves that an earlier one started.
 //
-// With T movable partitions over R receivers (members that are alive, neither drain nor leave, and
-// are not held for a stop)
-// each receiver's share is floor(T/R) or ceil(T/R); the nodes that hold most keep the larger
-// shares. A partition that is on its way counts where it goes and is left alone; one whose owner is
-// dead does not count at all, unless that owner drains and the partition was never used: there is
-// nothing of it to be copied (moves.md, "Planner and controller"; PLN, DEC). Nothing goes to a disk
-// that has no room for it; then another partition goes there, or it goes elsewhere.
+// A receiver is a member that is alive and not draining, leaving or held for a stop. With T movable
+// partitions and R receivers, each receiver's share is floor(T/R) or ceil(T/R); the nodes that own
+// the most get the larger shares. A moving partition counts towards its destination and is left
+// alone. A partition whose owner is dead is not counted, unless the owner is draining and the
+// partition was never used, so that there is nothing to copy. No partition is sent to a disk that
+// lacks the free space for it: the planner picks another partition or another destination.
 #include <cstdint>
 #include <map>
 #include <set>
@@ -22,55 +21,55 @@
 
 namespace narad::cluster {
 
-// Reasons that the planner gives its moves.
+// The reasons that the planner records with its moves.
 inline constexpr std::string_view kDraining = "draining";
 inline constexpr std::string_view kJoined = "joined";
-inline constexpr std::string_view kHeld = "held";  // its owner is held for a stop
-// It was never used, and its disk has no room for a first record.
+inline constexpr std::string_view kHeld = "held";  // the owner is held for a stop
+// The partition is unused, and its disk has no free space for a first record.
 inline constexpr std::string_view kDiskFull = "disk_full";
-// Bytes that a disk must have room for to be given a partition that was never used.
-inline constexpr std::uint64_t kRoomForNew = 64u << 20;
+// Free bytes that a disk needs in order to receive an unused partition.
+inline constexpr std::uint64_t kFreeBytesForUnused = 64u << 20;
 
 struct PlannerLimits {
-  std::size_t in_flight_max = 8;  // moves, of the whole cluster
-  // Partitions that were never used and change hands at once: in one plan. They are no moves, and
-  // take no place of one.
+  std::size_t in_flight_max = 8;  // concurrent moves in the whole cluster
+  // The most unused partitions that one plan reassigns. They change owner immediately, without a
+  // copy, and do not count against in_flight_max.
   std::size_t unused_max = 256;
-  // Partitions that an operator's abort keeps where they are for a while.
+  // Partitions that stay in place for a while because an operator aborted their move.
   std::set<TopicPartition> held{};
-  // Partitions that an operator has put where they are: they go only if their owner drains.
+  // Partitions that an operator placed. They move only if their owner is drained.
   std::set<TopicPartition> pinned{};
-  // Disks (of a node) that had no room for a partition a short while ago: they get none.
+  // Disks, as (node, disk), that recently rejected a move for lack of space. They receive nothing.
   std::set<std::pair<std::string, std::string>> full{};
-  // Bytes that disks have room for, and that partitions take, as far as they are known (rooms.h).
+  // Free bytes per (node, disk) and bytes per partition, where known (capacity.h).
   std::map<std::pair<std::string, std::string>, std::uint64_t> capacity{};
   std::map<TopicPartition, std::uint64_t> sizes{};
 };
 
-// Why a partition stays, or what is done about it.
+// The planner's decision for one partition.
 enum class Verdict : std::uint8_t {
   moves,         // part of this plan
-  in_flight,     // is moving already
+  in_flight,     // already moving
   at_home,       // its owner has no more than its share
-  waits,         // would move, but enough others are moving
-  pinned,        // an operator has put it there
-  held,          // an operator aborted its last move a short while ago
-  dead_owner,    // its owner is dead: nobody can copy it now
-  disk_missing,  // its owner does not have the disk that it lies on: nobody can copy it now
-  no_receiver,   // there is nobody to take it
-  no_room,       // nobody who could take it has room for more
-  unassigned,    // nobody owns it: placement, not a move
+  waits,         // would move, but the limit on concurrent moves is reached
+  pinned,        // an operator placed it
+  held,          // an operator recently aborted its last move
+  dead_owner,    // cannot be copied: its owner is dead
+  disk_missing,  // cannot be copied: its disk is missing on the owner
+  no_receiver,   // no member can receive partitions
+  no_room,       // no eligible receiver has enough free space
+  unassigned,    // has no owner, so it needs placement (placement.h), not a move
 };
 std::string_view to_string(Verdict verdict);
 
 struct Explained {
   TopicPartition partition;
   Verdict verdict = Verdict::at_home;
-  std::string to{};  // where it would go: of moves and waits
+  std::string to{};  // the destination, for `moves` and `waits`
 };
 
-// A member that takes partitions: what it has (on its way included) before this plan, and should
-// have.
+// A receiver's number of partitions before this plan, including incoming moves, and the number that
+// it should have.
 struct Share {
   std::string node;
   std::size_t owned = 0;
@@ -78,9 +77,9 @@ struct Share {
 };
 
 struct MovePlan {
-  std::vector<metastore::SetTarget> moves;  // at most what the limits leave room for
+  std::vector<metastore::SetTarget> moves;  // as many as the limits allow
   std::size_t wanted = 0;                   // moves that would be made without limits
-  std::size_t given = 0;                    // of `moves`, never used: they change hands at once
+  std::size_t given = 0;                    // unused partitions in `moves`: reassigned at once
   std::vector<Explained> explained;         // every partition, in order
   std::vector<Share> shares;                // by node id
 };

@@ -308,7 +308,7 @@ TEST(Planner, NeverUsed_TakeNoPlaceOfAMoveAndLeaveInAFewPasses) {
   metastore::check_invariants(c.state);
 }
 
-// What PLN-8 keeps from moving is what cannot be copied.
+// A dead owner's partitions stay only if they have data that would have to be copied.
 TEST(Planner, NeverUsedOfADeadNodeThatIsToGo_AreGivenAway) {
   Cluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
@@ -451,7 +451,7 @@ TEST(Planner, NewPartitionsOnAFullDisk_GoElsewhereBeforeTheirFirstRecord) {
   EXPECT_EQ(c.owned(), (Counts{{"a", 3}, {"b", 0}, {"c", 3}}));
   limits.capacity[{"b", "d1"}] = 1;
   EXPECT_TRUE(plan_moves(c.state, limits).moves.empty()) << "a little room brings none back";
-  limits.capacity[{"b", "d1"}] = kRoomForNew;
+  limits.capacity[{"b", "d1"}] = kFreeBytesForUnused;
   EXPECT_EQ(plan_moves(c.state, limits).moves.size(), 2u);
   for (const char* id : {"a", "b", "c"}) limits.capacity[{id, "d1"}] = 0;
   EXPECT_TRUE(plan_moves(c.state, limits).moves.empty()) << "nobody has room: they stay";

@@ -2,7 +2,7 @@
 
 namespace narad::cluster {
 
-// As the core counts for its own promotions (raft::Options::caught_up_entries).
+// The same threshold as the Raft core uses for its promotions (raft::Options::caught_up_entries).
 constexpr std::uint64_t kCaughtUpEntries = 16;
 
 RaftView RaftConsensus::raft() const {

@@ -1,5 +1,5 @@
 #pragma once
-// Consensus over the metastore and its Raft group. Lives on the node's loop.
+// The real Consensus: an adapter over the metastore and its Raft group. Used on the node's loop.
 #include "internal/cluster/consensus.h"
 #include "internal/metastore/metastore.h"
 
@@ -7,8 +7,8 @@ namespace narad::cluster {
 
 class RaftConsensus final : public Consensus {
  public:
-  // `store` outlives this. It was opened with raft.promote_learners = false: the controller
-  // promotes, by rules that know members (voters.h).
+  // `store` outlives this. It must be opened with raft.promote_learners = false, because the
+  // controller promotes non-voters by rules that consider member state (voters.h).
   explicit RaftConsensus(metastore::Metastore& store) : store_(store) {}
 
   RaftView raft() const override;

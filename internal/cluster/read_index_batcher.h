@@ -1,6 +1,7 @@
 #pragma once
-// One read-index round for all who wait for one: a caller is served by the first round that begins
-// after its call, and all who call while a round runs share the next. Lives on the node's loop.
+// Batches read-index rounds, so that many concurrent callers cost one quorum round trip. A caller
+// gets the result of the first round that begins after its call; callers that arrive during a round
+// share the next one. Runs on the node's loop.
 #include <functional>
 #include <memory>
 #include <optional>
@@ -13,13 +14,13 @@ namespace narad::cluster {
 
 class ReadIndexBatcher {
  public:
-  // One round, within that time: metastore::Proposer::barrier(), Consensus::barrier().
+  // Runs one round within `deadline`: metastore::Proposer::barrier() or Consensus::barrier().
   using Barrier = std::function<Task<Result<RaftIndex>>(Nanos deadline)>;
   ReadIndexBatcher(Env& env, Barrier barrier, Nanos deadline)
       : barrier_(std::move(barrier)), deadline_(deadline), ended_(env), tasks_(env) {}
 
-  // The index of a round begun after this call; at most twice the deadline. Errors: those of the
-  // barrier.
+  // Returns the index of a round that began after this call. Takes at most twice the deadline.
+  // Errors: those of the barrier.
   Task<Result<RaftIndex>> confirmed();
   std::uint64_t rounds() const { return count_; }
   Task<void> stop() { return tasks_.stop(); }
@@ -31,7 +32,7 @@ class ReadIndexBatcher {
   Task<void> run();
   const Barrier barrier_;
   const Nanos deadline_;
-  std::shared_ptr<Round> next_;  // not begun
+  std::shared_ptr<Round> next_;  // the round that has not begun yet
   bool running_ = false;
   std::uint64_t count_ = 0;
   Event ended_;

@@ -8,14 +8,14 @@ std::vector<std::string> why_not_ready(const Standing& s) {
   const std::string which = s.cluster_id == 0 ? "" : cat(" ", to_hex16(s.cluster_id));
   switch (s.phase) {
     case Phase::starting:
-      return {"membership: asking the configured peers"};
+      return {"membership: contacting the configured peers"};
     case Phase::waiting:
       return {cat("membership: ", s.detail)};
     case Phase::bootstrapping:
-      return {"membership: founding a cluster"};
+      return {"membership: bootstrapping a new cluster"};
     case Phase::joining:
       return {cat("membership: joining cluster", which,
-                  s.detail.empty() ? "" : cat("; last answer: ", s.detail))};
+                  s.detail.empty() ? "" : cat("; last response: ", s.detail))};
     case Phase::removed:
       return {cat("membership: ", s.detail)};
     case Phase::member:
@@ -29,11 +29,11 @@ std::vector<std::string> why_not_ready(const Standing& s) {
   } else if (!s.caught_up) {
     out.push_back(cat("catching up with the metadata of leader ", s.leader));
   } else if (!s.bootstrap_entry) {
-    out.push_back("the first entry of the cluster is not applied yet");
+    out.push_back("the cluster's bootstrap entry has not been applied on this node yet");
   }
   if (!s.heartbeat.empty() && !s.leader.empty()) out.push_back(cat("heartbeat: ", s.heartbeat));
   if (s.dead && s.caught_up) {
-    out.push_back("the cluster counts this node as dead until its next heartbeat is answered");
+    out.push_back("this node is marked dead until the leader acknowledges its next heartbeat");
   }
   return out;
 }
@@ -42,7 +42,7 @@ std::string removed_text(const std::string& node, RaftIndex removed_at, UnixMill
                          const std::string& data_dir) {
   return cat("node ", node, " was removed from its cluster",
              removed_ms.value() > 0 ? cat(" at ", format_rfc3339(removed_ms)) : "", " (entry ",
-             removed_at, "). Its id does not come back. To use this machine again, move ",
+             removed_at, "). Its node id cannot be reused. To use this machine again, move ",
              data_dir.empty() ? std::string("its data directory") : data_dir,
              " away and start with an empty one under a new node id");
 }

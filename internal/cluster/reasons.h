@@ -1,6 +1,6 @@
 #pragma once
-// Why a node is not ready, or not a member: one sentence each, for /readyz, the log and `narad
-// cluster members`; and words that reasons share. Pure.
+// Texts that explain why a node is not ready or not a member, for /readyz, the log and `narad
+// cluster members`. Also has the pluralisation helper that other reasons use. Pure.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,14 +10,15 @@
 
 namespace narad::cluster {
 
+// A snapshot of this node's membership state.
 struct Standing {
   enum class Phase : std::uint8_t {
-    starting,       // nobody was asked yet
-    waiting,        // `detail` says for whom
-    bootstrapping,  // writing the beginning of the cluster
-    joining,        // asked to be let in; `detail` is the last answer
+    starting,       // no peer has been probed yet
+    waiting,        // `detail` says for what
+    bootstrapping,  // writing the initial Raft configuration
+    joining,        // a join was requested; `detail` is the last response
     member,         // admitted
-    removed,        // `detail` says when and what to do
+    removed,        // `detail` says when, and what to do
   };
   Phase phase = Phase::starting;
   std::string detail;
@@ -25,16 +26,16 @@ struct Standing {
   std::string leader;  // node id; empty: none known
   bool self_leads = false;
   bool caught_up = false;
-  bool bootstrap_entry = false;  // the metastore of this node knows its cluster id
-  bool dead = false;             // this node's own member row says dead
-  Nanos without_leader{0};       // for how long none has been known
-  std::string heartbeat;         // why the last heartbeat was not answered; empty: it was
+  bool bootstrap_entry = false;  // the local metastore has applied the cluster id
+  bool dead = false;             // this node's own member row is marked dead
+  Nanos without_leader{0};       // how long no leader has been known
+  std::string heartbeat;         // why the last heartbeat failed; empty if it succeeded
 };
 
-// Empty: as far as membership goes the node is ready.
+// Returns the membership reasons why the node is not ready; empty if there are none.
 std::vector<std::string> why_not_ready(const Standing& s);
 
-// What a removed node says when it starts again.
+// Returns the message with which a removed node exits.
 std::string removed_text(const std::string& node, RaftIndex removed_at, UnixMillis removed_ms,
                          const std::string& data_dir);
 

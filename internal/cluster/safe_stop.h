@@ -1,8 +1,9 @@
 #pragma once
-// Whether a member may be stopped for a while without anybody noticing, and everything that speaks
-// against it (`narad cluster safe-to-stop`). Pure. Says how things stand: what is true of the
-// moment may have changed by the time that the member stops, unless it is held
-// (metastore::HoldMember). Of others that are held it counts as if they had stopped already.
+// The check behind `narad cluster safe-to-stop`: decides whether a member can be stopped
+// temporarily without affecting clients, moves or the quorum, and lists every reason why not. Pure.
+//
+// The verdict describes one moment. It may be out of date by the time the member stops, unless the
+// member is held for the stop (metastore::HoldMember). Other held members count as already stopped.
 #include <string>
 
 #include "internal/metastore/state.h"
@@ -12,11 +13,11 @@
 
 namespace narad::cluster {
 
-// A voter that the leader has not heard for so long does not count as one that answers: two
-// heartbeats, long before it is marked dead.
+// A member whose heartbeat age exceeds this counts as unreachable. It is two heartbeat intervals,
+// well before the member would be marked dead.
 inline constexpr std::uint64_t kAnswersWithinMs = 10'000;
 
-// REQUIRES: `node` is a member. `facts`: of the leader.
+// `facts` come from the leader. REQUIRES: `node` is a member.
 StopVerdict check_stop(const metastore::State& state, const std::string& node,
                        const raft::Configuration& configuration, const wire::LeaderFacts& facts);
 

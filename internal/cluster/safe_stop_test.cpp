@@ -28,12 +28,12 @@ struct Quiet : MembersFixture {
     }
     NARAD_ASSERT(false, id);
   }
-  StopVerdict judge(const std::string& id) const {
+  StopVerdict check(const std::string& id) const {
     return check_stop(state, id, inputs.configuration, facts);
   }
   std::vector<std::string> rules(const std::string& id) const {
     std::vector<std::string> out;
-    for (const StopReason& r : judge(id).reasons) out.emplace_back(to_string(r.rule));
+    for (const StopReason& r : check(id).reasons) out.emplace_back(to_string(r.rule));
     return out;
   }
 };
@@ -42,16 +42,16 @@ TEST(SafeStop, OneOfThreeWithNothingOnIt_MayBeStopped) {
   Quiet t(3);
   t.topic("orders", "n1");
   t.topic("empty", "n3", false);
-  EXPECT_TRUE(t.judge("n3").safe()) << "what was never used is given to another";
-  EXPECT_TRUE(t.judge("n2").safe());
-  EXPECT_EQ(t.judge("n2").node, "n2");
+  EXPECT_TRUE(t.check("n3").safe()) << "what was never used is given to another";
+  EXPECT_TRUE(t.check("n2").safe());
+  EXPECT_EQ(t.check("n2").node, "n2");
 }
 
 TEST(SafeStop, MessagesThatNobodyElseHas_AreNamed) {
   Quiet t(3);
   t.topic("a", "n2");
   t.topic("b", "n2");
-  const StopVerdict v = t.judge("n2");
+  const StopVerdict v = t.check("n2");
   ASSERT_THAT(t.rules("n2"), ElementsAre("owns_partitions"));
   EXPECT_FALSE(v.safe());
   EXPECT_THAT(v.reasons[0].detail, HasSubstr("only copy of 2 partitions with messages"));
@@ -65,9 +65,9 @@ TEST(SafeStop, MovesFromAndToIt_AreNamed) {
   t.move("a", "n3");
   t.move("b", "n3");
   EXPECT_THAT(t.rules("n2"), ElementsAre("owns_partitions", "move_source"));
-  EXPECT_THAT(t.judge("n2").reasons[1].detail, HasSubstr("1 move (a/0 to n3)"));
+  EXPECT_THAT(t.check("n2").reasons[1].detail, HasSubstr("1 move (a/0 to n3)"));
   EXPECT_THAT(t.rules("n3"), ElementsAre("move_target"));
-  EXPECT_THAT(t.judge("n3").reasons[0].detail, HasSubstr("2 moves (a/0 from n2 and more)"));
+  EXPECT_THAT(t.check("n3").reasons[0].detail, HasSubstr("2 moves (a/0 from n2 and more)"));
   EXPECT_THAT(t.rules("n4"), IsEmpty());
 }
 
@@ -75,16 +75,16 @@ TEST(SafeStop, ACopyOfADeadOwnersPartition_IsSaidToBeTheLast) {
   Quiet t(4);
   t.topic("a", "n2");
   t.move("a", "n3");
-  EXPECT_THAT(t.judge("n3").reasons[0].detail, testing::Not(HasSubstr("last copy")));
+  EXPECT_THAT(t.check("n3").reasons[0].detail, testing::Not(HasSubstr("last copy")));
   t.die("n2");
-  EXPECT_THAT(t.judge("n3").reasons[0].detail, HasSubstr("last copy"));
+  EXPECT_THAT(t.check("n3").reasons[0].detail, HasSubstr("last copy"));
 }
 
 TEST(SafeStop, MessagesThatItHasNotHandedOver_AreCounted) {
   Quiet t(3);
   t.of("n3").drain->wal_records = 7;
   ASSERT_THAT(t.rules("n3"), ElementsAre("ingress_backlog"));
-  EXPECT_THAT(t.judge("n3").reasons[0].detail, HasSubstr("7 messages"));
+  EXPECT_THAT(t.check("n3").reasons[0].detail, HasSubstr("7 messages"));
   t.of("n3").drain->wal_records = 0;
   t.of("n3").drain->unanswered = 1;
   EXPECT_THAT(t.rules("n3"), ElementsAre("ingress_backlog")) << "it may be accepted yet";
@@ -120,7 +120,7 @@ TEST(SafeStop, Majority_IsCountedWithoutItAmongAllVoters) {
     Quiet t(vote.voters);
     for (const std::string& id : vote.silent) t.of(id).silent_ms = kAnswersWithinMs + 1;
     bool kept = false;
-    for (const StopReason& r : t.judge("n1").reasons) {
+    for (const StopReason& r : t.check("n1").reasons) {
       kept = kept || r.rule == StopRule::no_live_majority;
     }
     EXPECT_EQ(kept, !vote.spared) << vote.voters << " voters, " << vote.silent.size() << " silent";
@@ -131,12 +131,12 @@ TEST(SafeStop, ADeadVoter_DoesNotAnswer_AndANonVoterIsNotCounted) {
   Quiet t(3, 1);
   t.die("n3");
   ASSERT_THAT(t.rules("n2"), ElementsAre("no_live_majority")) << "whatever was heard of n3 before";
-  EXPECT_THAT(t.judge("n2").reasons[0].detail, HasSubstr("1 of 3 voters"));
-  EXPECT_THAT(t.judge("n2").reasons[0].detail, HasSubstr("n3"));
+  EXPECT_THAT(t.check("n2").reasons[0].detail, HasSubstr("1 of 3 voters"));
+  EXPECT_THAT(t.check("n2").reasons[0].detail, HasSubstr("n3"));
   EXPECT_THAT(t.rules("n4"), IsEmpty()) << "it has no vote to miss";
 }
 
-// Just elected, a leader counts no silence yet: whoever it has not heard may be gone.
+// Under a new leader all heartbeat ages are small, but a member that has sent none may be down.
 TEST(SafeStop, AVoterThatThisLeaderNeverHeard_DoesNotAnswer) {
   Quiet t(3);
   t.of("n3") = {"n3", 200, std::nullopt};
@@ -148,7 +148,7 @@ TEST(SafeStop, AnotherThatIsHeld_DoesNotAnswer) {
   Quiet t(3);
   ASSERT_TRUE(t.hold("n3").done());
   ASSERT_THAT(t.rules("n2"), ElementsAre("no_live_majority"));
-  EXPECT_THAT(t.judge("n2").reasons[0].detail, HasSubstr("(n3 is about to stop)"));
+  EXPECT_THAT(t.check("n2").reasons[0].detail, HasSubstr("(n3 is about to stop)"));
   Quiet five(5);
   ASSERT_TRUE(five.hold("n3").done());
   EXPECT_THAT(five.rules("n2"), IsEmpty()) << "of five, two may be away";
@@ -158,10 +158,10 @@ TEST(SafeStop, OneThatIsHeld_MayStopOnceItTakesNoMoreMessages) {
   Quiet t(3);
   ASSERT_TRUE(t.hold("n3").done());
   ASSERT_THAT(t.rules("n3"), ElementsAre("ingress_backlog"));
-  EXPECT_EQ(t.judge("n3").held_until, UnixMillis(0));
+  EXPECT_EQ(t.check("n3").held_until, UnixMillis(0));
   t.of("n3").drain->hold_id = t.member("n3").hold_id;
   EXPECT_THAT(t.rules("n3"), IsEmpty());
-  EXPECT_EQ(t.judge("n3").held_until, UnixMillis(60'005));
+  EXPECT_EQ(t.check("n3").held_until, UnixMillis(60'005));
   t.of("n3").drain->wal_records = 1;
   EXPECT_THAT(t.rules("n3"), ElementsAre("ingress_backlog"));
 }
@@ -176,7 +176,7 @@ TEST(SafeStop, EveryReason_IsSaidAtOnce) {
   t.of("n3").silent_ms = kAnswersWithinMs + 1;
   EXPECT_THAT(t.rules("n2"), ElementsAre("owns_partitions", "move_source", "move_target",
                                          "ingress_backlog", "no_live_majority"));
-  for (const StopReason& r : t.judge("n2").reasons) EXPECT_FALSE(r.detail.empty());
+  for (const StopReason& r : t.check("n2").reasons) EXPECT_FALSE(r.detail.empty());
 }
 
 }  // namespace

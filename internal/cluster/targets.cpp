@@ -21,14 +21,14 @@ void for_each_move(const State& state, F visit) {
   });
 }
 
-// Moves that were cleared less than `hold` ago, for a reason that begins so.
+// Visits the moves that were cleared less than `hold` ago with a reason that starts with `why`.
 template <class F>
 void for_each_cleared(const State& state, std::string_view why, UnixMillis now, Nanos hold,
                       F visit) {
   const auto hold_ms = std::chrono::duration_cast<std::chrono::milliseconds>(hold).count();
   state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
     const bool so = m->outcome == metastore::MoveOutcome::cleared && m->why.starts_with(why);
-    const auto age = now.minus(m->ended);  // by two nodes' clocks: apart, but not held for hours
+    const auto age = now.minus(m->ended);  // two nodes' clocks: negative if they are skewed
     if (so && age < hold_ms && age > -hold_ms) visit(*m);
   });
 }
@@ -38,7 +38,7 @@ bool lost(const State& state, const std::string& node) {
   return m == nullptr || m->status == MemberStatus::dead;
 }
 
-// Why the target is to be taken back, or empty.
+// Returns why the move must be cancelled, or "". These codes are stored in the move history.
 std::string_view why_clear(const State& state, const raft::Configuration& configuration,
                            const HeartbeatAge& heartbeat_age, const TargetRules& rules,
                            const Assignment& a) {
@@ -48,7 +48,7 @@ std::string_view why_clear(const State& state, const raft::Configuration& config
   const bool no_disk = std::find(disks.begin(), disks.end(), a.target_disk) == disks.end();
   if (no_disk && !lost(state, a.owner_node)) return "target_disk_missing";
   const bool dead = target->status == MemberStatus::dead;
-  // With both of them dead the target may be the one that comes back, with all of it.
+  // If both ends are dead, the destination may be the one that comes back, with a complete copy.
   const bool long_dead = dead && heartbeat_age(target->id) > rules.dead_target_abort_after;
   if (long_dead && !lost(state, a.owner_node)) return "target_dead";
   if (!dead && !target->draining) return {};
@@ -106,7 +106,7 @@ PlannerLimits with_orders(PlannerLimits limits, const State& state, UnixMillis n
   return limits;
 }
 
-bool takes_a_place(const State& state, const Assignment& move) {
+bool occupies_move_slot(const State& state, const Assignment& move) {
   return !lost(state, move.owner_node) || !lost(state, move.target_node);
 }
 

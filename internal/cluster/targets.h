@@ -1,6 +1,6 @@
 #pragma once
-// Moves that are under way, as the leader looks at them: what holds them up, and whose targets are
-// to be taken back (TGT, DEC-10, DEC-12, OBS-1, OBS-2). Pure.
+// The leader's checks on moves in flight: which are blocked, and which must be cancelled by
+// clearing their target. Also derives the planner's constraints from the move history. Pure.
 #include <functional>
 #include <set>
 #include <string>
@@ -15,51 +15,51 @@
 
 namespace narad::cluster {
 
-// How long the leader has not heard of a member, on its own clock, since its own election at the
-// earliest.
+// Returns the time since a member's last heartbeat, on the leader's clock and counted from its
+// election at the earliest.
 using HeartbeatAge = std::function<Nanos(const std::string& node)>;
 
 struct TargetRules {
   Nanos dead_target_abort_after = std::chrono::minutes(2);
 };
 
-// A target is taken back if its member
-// - does not exist any more,
-// - does not have the disk that the copy was to go to, and the source lives: the next plan names
-//   one that it has. If the source is dead, that disk may hold the last copy,
-// - is dead and has been silent for longer than the rule says: until then it may come back and
-//   finish its copy,
-// - is dead or drains, and is no replica of the Raft configuration: it cannot hear of its moves,
-// - drains, and the source lives: it is to receive nothing. If the source is dead or gone, the
-//   target may hold the last copy, and keeps its move.
-// It never endangers data: the owner stays what it was.
+// Returns the entries that cancel moves. A move is cancelled if its destination:
+// - is no longer a member;
+// - is missing the target disk, and the source is alive. The next plan picks another disk. If the
+//   source is dead, the missing disk may hold the last copy;
+// - is dead with a heartbeat age above dead_target_abort_after, and the source is alive. Until
+//   then it may come back and finish its copy;
+// - is dead or draining, and is not in the Raft configuration, so it cannot learn of its moves; or
+// - is draining, and the source is alive. If the source is dead or removed, the destination may
+//   hold the last copy and keeps its move.
+// Cancelling never endangers data, because the owner does not change.
 std::vector<metastore::ClearTarget> targets_to_clear(const metastore::State& state,
                                                      const raft::Configuration& configuration,
                                                      const HeartbeatAge& heartbeat_age,
                                                      const TargetRules& rules);
 
 inline constexpr Nanos kHoldAborted = std::chrono::minutes(5);
-// Partitions whose move an operator aborted less than `hold` ago, by wall clocks: planning them
-// again at once would make the abort a joke.
+// Returns the partitions whose move an operator aborted less than `hold` ago, by wall clocks. The
+// planner skips them, or it would restart the aborted move immediately.
 std::set<TopicPartition> held_partitions(const metastore::State& state, UnixMillis now,
                                          Nanos hold = kHoldAborted);
 
-// Partitions whose present owner got them by a move that an operator ordered, as far as the history
-// goes back (metastore::kMovesKept).
+// Returns the partitions that reached their current owner by an operator's move, as far back as the
+// history goes (metastore::kMovesKept).
 std::set<TopicPartition> pinned_partitions(const metastore::State& state);
-// Node and disk from which a move was given back for lack of room less than `hold` ago.
+// Returns each (node, disk) that abandoned a move for lack of free space less than `hold` ago.
 std::set<std::pair<std::string, std::string>> full_disks(const metastore::State& state,
                                                          UnixMillis now, Nanos hold);
 
-// Those limits, with what operators have ordered so far.
+// Returns `limits` with `held`, `pinned` and `full` filled in from the move history.
 PlannerLimits with_orders(PlannerLimits limits, const metastore::State& state, UnixMillis now,
                           Nanos hold_aborted);
 
-// Whether a move counts against PlannerLimits::in_flight_max. One with both ends dead does not: it
-// keeps its target, perhaps for ever, and costs nobody anything.
-bool takes_a_place(const metastore::State& state, const Assignment& move);
+// Returns whether a move counts against PlannerLimits::in_flight_max. A move whose source and
+// destination are both dead does not: it uses no resources, and may keep its target indefinitely.
+bool occupies_move_slot(const metastore::State& state, const Assignment& move);
 
-// A move that is under way, by its id.
+// A move in flight, with the codes of the conditions that block it.
 struct MoveUnderWay {
   TopicPartition partition;
   RaftIndex move_id{0};

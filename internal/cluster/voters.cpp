@@ -15,20 +15,21 @@ bool may_vote(const metastore::State& state, const std::string& node) {
   return m != nullptr && m->status == metastore::MemberStatus::alive && !m->draining && !m->leaving;
 }
 
-// A majority of the voters, `more` of them being promoted learners that are reachable, answers.
-bool majority_answers(const VoterInputs& p, std::size_t more) {
-  std::size_t voters = more, there = more;
+// Returns true if a majority of the voters is reachable after `more` reachable non-voters have been
+// promoted.
+bool majority_reachable(const VoterInputs& p, std::size_t more) {
+  std::size_t voters = more, reachable = more;
   for (const raft::Member& m : p.configuration.members()) {
     if (m.role != MemberRole::voter) continue;
     ++voters;
-    if (p.reachable.contains(m.replica)) ++there;
+    if (p.reachable.contains(m.replica)) ++reachable;
   }
-  return there >= voters / 2 + 1;
+  return reachable >= voters / 2 + 1;
 }
 
-// A voter that will be one no longer before long: its member is leaving, or drains and has nothing
-// left. Its vote does not count when the others are made an odd number, so that whoever takes it
-// over is there before it goes.
+// Returns true for a voter that will soon be removed: its member is leaving, or is draining and has
+// no partitions left. It is left out when the number of voters is made odd, so that its replacement
+// is promoted before it goes.
 bool gives_up_its_vote(const metastore::State& state, const std::string& node) {
   const metastore::Member* m = state.members.find(node);
   if (m == nullptr) return state.tombstones.contains(node);
@@ -52,9 +53,9 @@ std::optional<raft::ConfigurationChange> next_promotion(const VoterInputs& p,
     if (!votes || !gives_up_its_vote(state, m.node)) staying.push_back(m);
   }
   const auto counted = raft::Configuration::make(std::move(staying));
-  NARAD_ASSERT(counted.has_value());  // a part of one that is sound
+  NARAD_ASSERT(counted.has_value());  // a subset of a valid configuration
   const ReplicaId next = raft::next_promotion(counted.value(), ready, p.voters_max);
-  if (next == ReplicaId() || !majority_answers(p, 1)) return std::nullopt;
+  if (next == ReplicaId() || !majority_reachable(p, 1)) return std::nullopt;
   return raft::ConfigurationChange{raft::ConfigurationChange::Kind::promote, next, ""};
 }
 
@@ -84,14 +85,14 @@ Departure next_departure(const VoterInputs& p, const metastore::State& state, Un
     const bool goes = state.tombstones.contains(m.node) || (member != nullptr && member->leaving);
     if (!goes) continue;
     if (m.replica == p.self) return HandOver{};
-    // Never the last voter, and never so that no majority of the rest answers.
+    // Never remove the last voter, or a voter without which no majority would be reachable.
     if (m.role == MemberRole::voter) {
       VoterInputs rest = p;
       auto without =
           raft::apply(p.configuration, {raft::ConfigurationChange::Kind::remove, m.replica, ""});
       if (!without) continue;
       rest.configuration = std::move(without.value());
-      if (!majority_answers(rest, 0)) continue;
+      if (!majority_reachable(rest, 0)) continue;
     }
     return RemoveReplica{m.replica, m.node};
   }

@@ -1,6 +1,7 @@
 #pragma once
-// Who votes: what the leader changes in the Raft configuration by itself, one step at a time. Pure.
-// The policy in words: docs/internals/membership.md.
+// The policy for voter changes: which non-voter the leader promotes, which replica it removes, and
+// which voter it transfers leadership to. The Raft configuration changes one step at a time. Pure;
+// controller.h applies the decisions. See docs/internals/membership.md.
 #include <optional>
 #include <set>
 #include <string>
@@ -16,33 +17,36 @@ namespace narad::cluster {
 struct VoterInputs {
   raft::Configuration configuration;
   raft::ReplicaId self;                    // the leader
-  std::set<raft::ReplicaId> reachable;     // heard within an election time; the leader included
-  std::vector<raft::ReplicaId> caught_up;  // learners that hold nearly all that is committed
+  std::set<raft::ReplicaId> reachable;     // responded within an election timeout, plus the leader
+  std::vector<raft::ReplicaId> caught_up;  // non-voters that have nearly all committed entries
   std::size_t voters_max = 5;
 };
 
-// The learner to promote now, or nothing. A learner is promoted if it has caught up, is reachable,
-// a living member that is neither draining nor leaving; if the number of voters then is odd, or
-// another such learner can follow at once; if there are not voters_max already; and if, after it, a
-// majority of the voters is reachable, so that no commit waits for a node that is away. Voters that
-// are leaving, or drain and have nothing left, do not count: whoever is to vote in their place does
-// so before they go.
+// Returns the promotion to propose, if any. A non-voter (a Raft learner) is promoted if:
+// - it has caught up, is reachable, and is a live member that is neither draining nor leaving;
+// - the number of voters becomes odd, or a second such non-voter can follow immediately;
+// - there are fewer than voters_max voters; and
+// - a majority of the voters is reachable afterwards, so that no commit waits for a node that is
+//   down.
+// Voters that are leaving, or are draining and have no partitions left, do not count towards the
+// number of voters. Their replacement is therefore promoted before they are removed.
 std::optional<raft::ConfigurationChange> next_promotion(const VoterInputs& inputs,
                                                         const metastore::State& state);
 
-// What is next in taking out members that are leaving, in this order per member: its replica leaves
-// the configuration, then it leaves the metastore. Replicas whose node was removed already go too.
+// next_departure() returns the next step in removing the members that are leaving. A member's
+// replica is removed from the Raft configuration first, then its row from the metastore. Replicas
+// of nodes that already have a tombstone are removed too.
 struct RemoveReplica {
   raft::ReplicaId replica;
   std::string node;
 };
-// The leader itself is leaving: hand leadership over first.
+// The leader itself is leaving and must transfer leadership first.
 struct HandOver {};
 using Departure = std::variant<std::monostate, RemoveReplica, HandOver, metastore::RemoveMember>;
 Departure next_departure(const VoterInputs& inputs, const metastore::State& state, UnixMillis wall);
 
-// The best voter to hand leadership to: reachable, alive, not leaving, preferably not draining;
-// 0: nobody. Ties go to the lowest node id.
+// Returns the best voter for a leadership transfer, or 0 if there is none. It must be reachable,
+// alive and not leaving, and preferably is not draining. Ties go to the lowest node id.
 raft::ReplicaId transferee(const VoterInputs& inputs, const metastore::State& state);
 
 }  // namespace narad::cluster

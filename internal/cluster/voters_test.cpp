@@ -197,7 +197,7 @@ TEST(Placement, UnassignedPartitions_GoRoundTheReceivers) {
   for (int i = 1; i <= 3; ++i) {
     w.apply(metastore::RegisterMember{World::node(i), "h", "c", "b", {"d"}, UnixMillis(1)});
   }
-  w.apply(metastore::SetDraining{"n2", true});  // traps.md 26
+  w.apply(metastore::SetDraining{"n2", true});
   EXPECT_EQ(assign_unassigned(w.state, 2).size(), 2u);
   std::string owners;
   for (const auto& a : assign_unassigned(w.state, 100)) {
@@ -210,7 +210,7 @@ TEST(Placement, UnassignedPartitions_GoRoundTheReceivers) {
 
 TEST(Reasons, EachPhase_SaysWhatIsMissing) {
   Standing s;
-  EXPECT_EQ(why_not_ready(s).at(0), "membership: asking the configured peers");
+  EXPECT_EQ(why_not_ready(s).at(0), "membership: contacting the configured peers");
   s.phase = Standing::Phase::waiting;
   s.detail = "waiting to hear from n2 (connection refused)";
   EXPECT_EQ(why_not_ready(s).at(0), "membership: waiting to hear from n2 (connection refused)");
@@ -218,7 +218,7 @@ TEST(Reasons, EachPhase_SaysWhatIsMissing) {
   s.cluster_id = 0xc1;
   s.detail = "n1 knows no leader";
   EXPECT_EQ(why_not_ready(s).at(0),
-            "membership: joining cluster 00000000000000c1; last answer: n1 knows no leader");
+            "membership: joining cluster 00000000000000c1; last response: n1 knows no leader");
   s.phase = Standing::Phase::member;
   s.without_leader = std::chrono::milliseconds(12'345);
   EXPECT_EQ(why_not_ready(s).at(0),
@@ -227,7 +227,8 @@ TEST(Reasons, EachPhase_SaysWhatIsMissing) {
   s.leader = "n2";
   EXPECT_EQ(why_not_ready(s).at(0), "catching up with the metadata of leader n2");
   s.caught_up = true;
-  EXPECT_EQ(why_not_ready(s).at(0), "the first entry of the cluster is not applied yet");
+  EXPECT_EQ(why_not_ready(s).at(0),
+            "the cluster's bootstrap entry has not been applied on this node yet");
   s.bootstrap_entry = true;
   s.dead = true;
   EXPECT_EQ(why_not_ready(s).size(), 1u);
@@ -237,10 +238,11 @@ TEST(Reasons, EachPhase_SaysWhatIsMissing) {
   EXPECT_EQ(why_not_ready(s).at(0), "heartbeat: n2 did not answer");
   s.phase = Standing::Phase::removed;
   s.detail = removed_text("n3", RaftIndex(12), UnixMillis(1'783'615'000'000), "/var/lib/narad");
-  EXPECT_EQ(why_not_ready(s).at(0),
-            "membership: node n3 was removed from its cluster at 2026-07-09T16:36:40.000Z (entry "
-            "12). Its id does not come back. To use this machine again, move /var/lib/narad away "
-            "and start with an empty one under a new node id");
+  EXPECT_EQ(
+      why_not_ready(s).at(0),
+      "membership: node n3 was removed from its cluster at 2026-07-09T16:36:40.000Z (entry "
+      "12). Its node id cannot be reused. To use this machine again, move /var/lib/narad away "
+      "and start with an empty one under a new node id");
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 #pragma once
-// For tests: nodes with real peer connections and real membership on simulated machines, over a
-// consensus that is one object in the sky (the same tests over the real one: cluster_sim_test.cpp).
+// Test fixture: nodes with real peer connections and real membership on simulated machines. They
+// share one fake Raft group; cluster_sim_test.cpp tests the same over real Raft.
 #include <map>
 #include <memory>
 #include <set>
@@ -45,7 +45,7 @@ class FakeRaftGroup {
   std::uint64_t term = 0;
   std::string leader;
   raft::Configuration configuration;
-  std::set<ReplicaId> begun;  // replicas whose store holds the founding
+  std::set<ReplicaId> begun;  // replicas whose store has the initial configuration
   std::set<std::string> cut;  // nodes that neither hear nor are heard by Raft
   bool quorum = true;
   Nanos entry_takes = 2ms;
