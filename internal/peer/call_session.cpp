@@ -18,8 +18,8 @@ struct CallSession::Call {
   std::uint64_t id = 0;
   Nanos left{0};
   http::Request request;
-  bool timed = true;  // it may be cancelled at its deadline, as far as is known yet
-  bool late = false;  // it was
+  bool timed = true;  // cancel it at its deadline; assumed until the route is known
+  bool late = false;  // it was cancelled at its deadline
   bool ended = false;
   Event changed;  // it has ended
 };
@@ -51,7 +51,7 @@ Task<void> CallSession::run(std::shared_ptr<CallSession> self, TaskGroup* tasks)
       call->request.method = http::Method::post;
       call->request.target = frame.value().target;
       call->request.body = frame.value().body;
-      if (call->id == wire::kNoteId) {  // it has no time, and is handled before what follows
+      if (call->id == wire::kNoteId) {  // no deadline; handled before the next frame
         s.writer_.send_now();
         co_await answer(self, std::move(call));
         continue;
@@ -59,7 +59,7 @@ Task<void> CallSession::run(std::shared_ptr<CallSession> self, TaskGroup* tasks)
       call->left = std::min<Nanos>(std::chrono::milliseconds(frame.value().deadline_ms),
                                    s.options_.deadline_max);
       begin(self, *tasks, std::move(call));
-      if (!s.has_room()) co_await s.wait_for_room();
+      if (!s.has_capacity()) co_await s.wait_for_capacity();
     }
     s.writer_.send_now();
   } while (well_formed && !s.draining_ && co_await s.reader_.fill());
@@ -67,7 +67,7 @@ Task<void> CallSession::run(std::shared_ptr<CallSession> self, TaskGroup* tasks)
   s.writer_.close();
 }
 
-// Most calls are answered inside spawn_one(), and cost no timer.
+// Most calls finish inside spawn_one() and need no timer.
 void CallSession::begin(const std::shared_ptr<CallSession>& self, TaskGroup& tasks,
                         std::shared_ptr<Call> call) {
   self->beginning_ = true;
@@ -91,26 +91,26 @@ void CallSession::drain() {
   if (calls_ == 0) writer_.close();
 }
 
-bool CallSession::has_room() const {
+bool CallSession::has_capacity() const {
   return calls_ < options_.calls_max && call_bytes_ < options_.bytes_max &&
          writer_.waiting_bytes() < options_.bytes_max;
 }
 
-Task<void> CallSession::wait_for_room() {
+Task<void> CallSession::wait_for_capacity() {
   writer_.send();
   while (calls_ >= options_.calls_max || call_bytes_ >= options_.bytes_max) {
     co_await answered_.wait();
   }
-  co_await writer_.wait_for_room(options_.bytes_max);
+  co_await writer_.wait_for_capacity(options_.bytes_max);
 }
 
-// The last answer on its way ends the connection, and with it a read that still waits.
+// Closes the connection after the last response, which also ends a pending read.
 Task<void> CallSession::write(std::shared_ptr<CallSession> self) {
   co_await self->writer_.run();
   self->close();
 }
 
-// As the HTTP server does for the other lanes: what a handler throws is its answer's trouble alone.
+// An exception from a handler fails only that call, as in the HTTP server of the other lanes.
 Task<void> CallSession::answer(std::shared_ptr<CallSession> self, std::shared_ptr<Call> call) {
   struct Counted {  // also if it is cancelled
     Counted(CallSession& s, Call& c) : session(s), call(c), bytes(c.request.body.size()) {

@@ -1,7 +1,7 @@
 #pragma once
-// Internal: the called end of a connection that carries many calls at once. Each call is answered
-// as soon as its handler is done, whatever became of those before it. Lives on one loop; its tasks
-// own it until its stream is closed.
+// The server end of a multiplexed connection (the quick and pulse lanes); channel.h is the client
+// end. Each response is sent as soon as its handler finishes, regardless of earlier calls. Internal
+// to this directory. Runs on one loop; its tasks own it until its stream is closed.
 #include <functional>
 #include <memory>
 #include <string>
@@ -15,20 +15,20 @@ namespace narad::peer {
 
 struct CallSessionOptions {
   std::size_t call_bytes_max = 1u << 20;
-  // Beyond one of them no further call is read until others have been answered, and their answers
-  // taken.
+  // While either limit is reached, no further call is read until earlier calls have finished and
+  // their responses have been written.
   std::size_t calls_max = 1'024;
   std::size_t bytes_max = 16u << 20;
   Nanos deadline_max = std::chrono::minutes(10);
 };
 
-// The answer to a call, not begun.
+// The task that will produce a call's response; it has not been started.
 struct Answering {
   enum class By { server, handler, handler_in_time };  // the last is cancelled at the deadline
   Task<http::Response> task;
   By by;
 };
-// What a call is answered whose handler was cancelled at its deadline.
+// Counts a call whose deadline has passed, and returns its 503 response.
 http::Response too_late(ServerStats& stats);
 
 class CallSession {
@@ -38,13 +38,13 @@ class CallSession {
   // `stats` outlives the tasks of run().
   CallSession(Env& env, std::shared_ptr<Stream> stream, CallSessionOptions options, Handler handler,
               ServerStats& stats);
-  // Returns when the stream has ended and all calls are answered. `tasks` outlives it.
+  // Returns when the stream has ended and all calls have finished. `tasks` outlives it.
   static Task<void> run(std::shared_ptr<CallSession> self, TaskGroup* tasks);
 
-  std::size_t calls() const { return calls_; }  // in a handler
-  Nanos heard_at() const { return heard_at_; }  // when something came last
+  std::size_t calls() const { return calls_; }  // calls in a handler
+  Nanos heard_at() const { return heard_at_; }  // when data last arrived
   void close() { stream_->close(); }
-  // Reads no further calls, and closes once those in a handler are answered.
+  // Stops reading calls, and closes the stream once the running ones have responded.
   void drain();
 
  private:
@@ -55,8 +55,8 @@ class CallSession {
   static Task<void> answer(std::shared_ptr<CallSession> self, std::shared_ptr<Call> call);
   static Task<void> cut_off(std::shared_ptr<Call> call,
                             std::weak_ptr<asio::cancellation_signal> task);
-  bool has_room() const;
-  Task<void> wait_for_room();
+  bool has_capacity() const;
+  Task<void> wait_for_capacity();
 
   Env& env_;
   const std::shared_ptr<Stream> stream_;
@@ -66,7 +66,7 @@ class CallSession {
   FrameReader reader_;
   FrameWriter writer_;
   bool draining_ = false;
-  bool beginning_ = false;  // a call: run() sends what is answered at once, all of a read together
+  bool beginning_ = false;  // inside begin(): run() sends a read's immediate responses together
   std::size_t calls_ = 0;
   std::size_t call_bytes_ = 0;
   Nanos heard_at_;

@@ -35,12 +35,12 @@ Channel::Waiting::Waiting(std::shared_ptr<Channel> channel, std::string_view tar
       std::chrono::duration_cast<std::chrono::milliseconds>(until_ - c.used_at_).count();
   const auto deadline_ms = static_cast<std::uint32_t>(std::clamp<std::int64_t>(ms, 1, 3'600'000));
   append(c.writer_.frames(), wire::CallFrame{id_, deadline_ms, target, body});
-  // Where calls come one by one, none would join this one by the end of the turn.
+  // Write immediately if calls are sequential, since no other call would share the write.
   const bool was_crowded = std::exchange(c.crowded_, !c.waiting_.empty());
   c.waiting_.emplace(id_, this);
   was_crowded || c.crowded_ ? c.writer_.send() : c.writer_.send_now();
-  if (until_ < c.rings_at_) {
-    c.rings_at_ = until_;
+  if (until_ < c.next_deadline_) {
+    c.next_deadline_ = until_;
     c.earlier_.notify_all();
   }
 }
@@ -52,7 +52,7 @@ Channel::Waiting::~Waiting() {
 
 bool Channel::tell(std::string_view target, std::string_view body) {
   const Nanos now = env_.clock.mono();
-  if (!good_ || now - heard_at_ >= kLately || writer_.waiting_bytes() >= kRoomForNotes)
+  if (!good_ || now - heard_at_ >= kLately || writer_.waiting_bytes() >= kNoteBufferBytesMax)
     return false;
   used_at_ = now;
   append(writer_.frames(), wire::CallFrame{wire::kNoteId, 0, target, body});
@@ -63,38 +63,38 @@ bool Channel::tell(std::string_view target, std::string_view body) {
 void Channel::end_late_calls() {
   const Nanos now = env_.clock.mono();
   bool silent = false;
-  rings_at_ = Nanos::max();
+  next_deadline_ = Nanos::max();
   for (const auto& [id, call] : waiting_) {
     if (call->until_ > now) {
-      rings_at_ = std::min(rings_at_, call->until_);
+      next_deadline_ = std::min(next_deadline_, call->until_);
       continue;
     }
     silent = silent || call->heard_ == heard_;
     call->late = true;
     call->ended.notify_all();
   }
-  // If nothing at all has come since, the connection itself may be dead: others try a new one.
+  // If no data has arrived since a late call was made, the connection may be dead. Stop using it.
   if (silent) retire();
 }
 
 Task<void> Channel::watch_time(std::shared_ptr<Channel> self) {
   while (!self->ended_) {
     self->end_late_calls();
-    if (self->rings_at_ == Nanos::max()) {
+    if (self->next_deadline_ == Nanos::max()) {
       co_await self->earlier_.wait();
     } else {
-      (void)co_await self->earlier_.wait_for(self->rings_at_ - self->env_.clock.mono());
+      (void)co_await self->earlier_.wait_for(self->next_deadline_ - self->env_.clock.mono());
     }
   }
 }
 
-// False if what came is no answer.
+// Delivers the buffered responses. Returns false if a frame is malformed.
 bool Channel::take_answers() {
   while (const auto bytes = reader_.next()) {
     const auto frame = wire::decode_answer_frame(*bytes);
     if (!frame) return false;
     const auto at = waiting_.find(frame.value().id);
-    if (at == waiting_.end()) continue;  // nobody waits for it any more
+    if (at == waiting_.end()) continue;  // the caller has given up
     Waiting& call = *at->second;
     call.answer.emplace();
     call.answer->status = frame.value().status;
@@ -110,7 +110,7 @@ Task<void> Channel::read(std::shared_ptr<Channel> self) {
     ++self->heard_;
     self->heard_at_ = self->env_.clock.mono();
     if (!self->take_answers()) break;
-    co_await yield(self->env_);  // those who were answered go first: a read now would find nothing
+    co_await yield(self->env_);  // let the callers run first: a read now would find nothing
   }
   self->good_ = false;
   self->ended_ = true;
@@ -123,8 +123,8 @@ Task<void> Channel::read(std::shared_ptr<Channel> self) {
   }
 }
 
-Task<void> Channel::wait_for_room(std::shared_ptr<Channel> self) {
-  co_await self->writer_.wait_for_room(kRoom);
+Task<void> Channel::wait_for_capacity(std::shared_ptr<Channel> self) {
+  co_await self->writer_.wait_for_capacity(kBufferBytesMax);
 }
 
 Task<void> Channel::write(std::shared_ptr<Channel> self) { co_await self->writer_.run(); }

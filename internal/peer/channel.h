@@ -1,6 +1,7 @@
 #pragma once
-// Internal: the caller's end of a connection that carries many calls at once. A call that takes
-// long holds up nobody. Lives on one loop; its tasks own it until its stream is closed.
+// The client end of a multiplexed connection (the quick and pulse lanes); call_session.h is the
+// server end. A slow call does not block other calls. Internal to this directory. Runs on one loop;
+// its tasks own it until its stream is closed.
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -15,7 +16,8 @@ namespace narad::peer {
 
 class Channel {
  public:
-  // A call on its way, sent when it is made. An answer that comes after it is gone is dropped.
+  // A call in flight. The constructor sends it. A response that arrives after destruction is
+  // dropped.
   class Waiting {
    public:
     // REQUIRES: good(), and time left until `until`.
@@ -25,7 +27,7 @@ class Channel {
     ~Waiting();
     bool was_sent() const { return channel_->writer_.writes() > write_; }
 
-    // Once one of the three is so, `ended` is notified.
+    // `ended` is notified when one of these three is set.
     std::optional<http::Response> answer;
     bool late = false;
     bool lost = false;  // the connection has ended
@@ -36,39 +38,39 @@ class Channel {
     const std::shared_ptr<Channel> channel_;
     const std::uint64_t id_;
     const Nanos until_;
-    const std::uint64_t write_;  // it is sent once the writer has begun more than so many writes
-    const std::uint64_t heard_;  // what had come when it was made
+    const std::uint64_t write_;  // the call was sent once the writer's writes() exceeds this
+    const std::uint64_t heard_;  // the channel's heard_ when the call was made
   };
 
   Channel(Env& env, std::shared_ptr<Stream> stream, std::size_t answer_bytes_max);
   static void start(const std::shared_ptr<Channel>& self, TaskGroup& tasks);
 
-  // Whether new calls should use it: its stream lives, and answers come.
+  // Returns whether new calls should use this channel: its stream is open and responses arrive.
   bool good() const { return good_; }
   std::size_t calls() const { return waiting_.size(); }
-  // When a call was made last.
+  // Returns when the last call or note was sent.
   Nanos used_at() const { return used_at_; }
   void close() { stream_->close(); }
-  // No call is made any more: it closes once those on their way have ended.
+  // Takes no new calls, and closes once those in flight have ended.
   void retire() {
     good_ = false;
     if (waiting_.empty()) close();
   }
 
-  // Sends a note: nobody is told what came of it. False, and nothing is sent, unless the other end
-  // has been heard lately and reads: a call would find out more.
+  // Sends a note, which is a call without a response. Returns false and sends nothing unless data
+  // arrived from the peer recently and the peer keeps up with reading; use a call in that case.
   bool tell(std::string_view target, std::string_view body);
-  // Calls that wait to be written are bounded: whoever finds no room waits for it before calling.
-  bool has_room() const { return writer_.ended() || writer_.waiting_bytes() < kRoom; }
-  static Task<void> wait_for_room(std::shared_ptr<Channel> self);
+  // The write buffer is bounded. If this returns false, wait for buffer space before making a call.
+  bool has_capacity() const { return writer_.ended() || writer_.waiting_bytes() < kBufferBytesMax; }
+  static Task<void> wait_for_capacity(std::shared_ptr<Channel> self);
 
  private:
-  static constexpr std::size_t kRoom = 4u << 20;  // bytes
-  static constexpr std::size_t kRoomForNotes = 256u << 10;
+  static constexpr std::size_t kBufferBytesMax = 4u << 20;  // bytes
+  static constexpr std::size_t kNoteBufferBytesMax = 256u << 10;
   static constexpr Nanos kLately = std::chrono::seconds(1);
   static Task<void> read(std::shared_ptr<Channel> self);
   static Task<void> write(std::shared_ptr<Channel> self);
-  // One timer for all calls: each of them sets one otherwise that hardly ever rings.
+  // One timer serves all calls, instead of one per call that would almost never fire.
   static Task<void> watch_time(std::shared_ptr<Channel> self);
   void end_late_calls();
   bool take_answers();
@@ -79,12 +81,12 @@ class Channel {
   FrameWriter writer_;
   bool good_ = true;
   bool ended_ = false;
-  bool crowded_ = false;     // the last call was made while others were on their way
-  std::uint64_t heard_ = 0;  // reads that brought something
+  bool crowded_ = false;     // the last call was made while others were in flight
+  std::uint64_t heard_ = 0;  // number of reads that returned data
   std::uint64_t last_id_ = 0;
   Nanos used_at_, heard_at_;
-  Nanos rings_at_ = Nanos::max();  // when watch_time() looks again: the earliest deadline
-  Event earlier_;                  // there is an earlier one, or the connection has ended
+  Nanos next_deadline_ = Nanos::max();  // the earliest deadline, at which watch_time() wakes
+  Event earlier_;                       // there is an earlier deadline, or the connection has ended
   std::unordered_map<std::uint64_t, Waiting*> waiting_;  // by id
 };
 

@@ -9,7 +9,7 @@ namespace narad::peer {
 namespace {
 
 constexpr std::size_t kBuffer = 16 * 1024;
-constexpr std::size_t kKept = 256 * 1024;  // of what a burst took
+constexpr std::size_t kKept = 256 * 1024;  // a larger buffer is freed after a burst
 
 }  // namespace
 
@@ -28,7 +28,7 @@ std::optional<std::string_view> FrameReader::next() {
                                           bytes - wire::kFrameLengthBytes);
 }
 
-// Memory follows what has come, not what was announced.
+// The buffer grows with the bytes received, not with the length that a frame announces.
 Task<bool> FrameReader::fill() {
   const std::size_t bytes = wanted();
   if (bytes > frame_bytes_max_) co_return false;
@@ -63,7 +63,7 @@ void FrameWriter::close() {
   changed_.notify_all();
 }
 
-Task<void> FrameWriter::wait_for_room(std::size_t bytes) {
+Task<void> FrameWriter::wait_for_capacity(std::size_t bytes) {
   while (!ended_ && waiting_bytes() >= bytes) co_await written_.wait();
 }
 

@@ -1,7 +1,7 @@
 #pragma once
-// Internal: frames (wire/call_frame.h) on a stream, both ways. Frames that are sent in the same
-// turn of the loop, or while others are being written, go in one write. Both live on one loop, and
-// in an object that the tasks which use them own.
+// A buffered reader and writer for the frames of internal/wire/call_frame.h. Frames that are sent
+// in the same turn of the loop, or during a write, are combined into one write. Internal to this
+// directory. Both run on one loop, and must be members of an object that the tasks using them own.
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,18 +16,18 @@ class FrameReader {
   FrameReader(std::shared_ptr<Stream> stream, std::size_t frame_bytes_max)
       : stream_(std::move(stream)), frame_bytes_max_(frame_bytes_max) {}
 
-  // The next frame that has come whole, without its length; valid until fill().
+  // Returns the next complete frame, without its length prefix. The view is valid until fill().
   std::optional<std::string_view> next();
-  // Waits for more. False if the stream has ended or failed, or a frame is longer than allowed.
+  // Reads more data. Returns false if the stream has ended or failed, or a frame is too long.
   Task<bool> fill();
 
  private:
-  std::size_t wanted() const;  // bytes of the first frame, as far as that is known
+  std::size_t wanted() const;  // size of the first frame, or of its prefix if that is incomplete
 
   const std::shared_ptr<Stream> stream_;
   const std::size_t frame_bytes_max_;
   std::string buffer_;
-  std::size_t begin_ = 0, end_ = 0;  // what has come and was not taken
+  std::size_t begin_ = 0, end_ = 0;  // the bytes received but not yet returned
 };
 
 class FrameWriter {
@@ -38,19 +38,20 @@ class FrameWriter {
   // Append whole frames, then call send().
   std::string& frames() { return next_; }
   void send() { changed_.notify_all(); }
-  // The same for who knows that no more frames come in this turn: the stream takes them at once if
-  // it can, and run() is not woken for nothing.
+  // Like send(), for callers that will append no more frames in this turn. Writes directly if the
+  // stream can take the bytes, which avoids waking run().
   void send_now();
-  // Frames appended now are on their way once writes() is above what it is now.
+  // Frames appended now may have been sent once writes() exceeds its current value.
   std::uint64_t writes() const { return writes_; }
   bool ended() const { return ended_; }
   std::size_t waiting_bytes() const { return next_.size() + writing_.size(); }
   // Returns once less than `bytes` wait to be written, or run() has ended.
-  Task<void> wait_for_room(std::size_t bytes);
+  Task<void> wait_for_capacity(std::size_t bytes);
 
   // Ends run() once all is written.
   void close();
-  // Writes until the stream fails, which it closes then, or close(). The caller owns the writer.
+  // Writes until close(), or until the stream fails, in which case it closes the stream. The caller
+  // keeps the writer alive.
   Task<void> run();
 
  private:

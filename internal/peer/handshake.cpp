@@ -18,7 +18,7 @@ using End = Handshake::End;
 
 constexpr std::size_t kLingerBytes = 64 * 1024;
 
-// One message as it came: header and body together.
+// One received message, header and body together.
 struct Frame {
   wire::PreambleHeader header;
   Bytes bytes;
@@ -28,7 +28,8 @@ struct Frame {
 
 using Out = std::shared_ptr<Handshake>;
 
-// A lost stream is a result, and so may pass for an end in time: a step that was cut off says so.
+// Records a stream error. A cancellation is rethrown, because a normal return would look like a
+// handshake that ended before its timeout.
 Task<void> note_lost(error_code ec, Out out) {
   const auto state = co_await asio::this_coro::cancellation_state;
   if (state.cancelled() != asio::cancellation_type::none)
@@ -67,7 +68,7 @@ Task<void> refuse(StreamHolder stream, Refusal refusal, Out out) {
   if (co_await send(stream, wire::encode(refusal), out)) co_await linger(stream);
 }
 
-// What is no preamble at all: an HTTP client is told in its own language.
+// Refuses a peer that speaks another protocol. An HTTP client gets an HTTP response.
 Task<void> refuse_foreign(StreamHolder stream, Bytes first, std::string why, Out out) {
   out->end = End::foreign;
   out->why = why + guess_protocol(first);
@@ -84,8 +85,8 @@ Task<void> refuse_foreign(StreamHolder stream, Bytes first, std::string why, Out
   if (co_await send(stream, to_bytes(answer), out)) co_await linger(stream);
 }
 
-// The next message, of the kind that is due. Nothing if there is none: then `out` says why, and the
-// other end has been told what it may be told.
+// Returns the next message, which must be of kind `due`. On failure it returns nullopt, records the
+// reason in `out`, and sends a refusal where one applies.
 Task<std::optional<Frame>> receive(StreamHolder stream, PreambleKind due, Out out) {
   Frame frame;
   frame.bytes.resize(wire::kPreambleHeaderBytes);
@@ -113,8 +114,8 @@ Task<std::optional<Frame>> receive(StreamHolder stream, PreambleKind due, Out ou
     co_return std::nullopt;
   }
   if (!frame.is(due)) {
-    co_await refuse(stream,
-                    Refusal{RefusalCode::malformed, "a message of the preamble out of turn"}, out);
+    co_await refuse(
+        stream, Refusal{RefusalCode::malformed, "a handshake message arrived out of turn"}, out);
     co_return std::nullopt;
   }
   co_return frame;
@@ -126,7 +127,7 @@ wire::Nonce fresh_nonce(Env& env) {
   return nonce;
 }
 
-// A hello that has passed judgement, into out->who and out->lane.
+// Decodes and checks the peer's hello, and stores it in out->who and out->lane.
 Task<bool> take_hello(StreamHolder stream, Frame frame, const Self* self, std::string meant,
                       Out out) {
   auto hello = wire::decode_hello(frame.body());
@@ -156,8 +157,8 @@ Task<bool> take_proof(StreamHolder stream, Frame frame, wire::Proof expected, Ou
 
 }  // namespace
 
-Task<void> introduce(Env& env, StreamHolder stream, HandshakeSide side, Lane lane,
-                     std::string meant, Out out) {
+Task<void> client_handshake(Env& env, StreamHolder stream, HandshakeSide side, Lane lane,
+                            std::string meant, Out out) {
   out->self = side.self->identity();
   const Bytes hello = wire::encode(hello_of(out->self, lane, fresh_nonce(env)));
   if (!co_await send(stream, hello, out)) co_return;
@@ -165,8 +166,9 @@ Task<void> introduce(Env& env, StreamHolder stream, HandshakeSide side, Lane lan
   if (!theirs) co_return;
   if (!co_await take_hello(stream, *theirs, side.self, meant, out)) co_return;
   if (out->lane != lane) {
-    co_await refuse(stream,
-                    Refusal{RefusalCode::malformed, "the lane in the answer is another one"}, out);
+    co_await refuse(
+        stream, Refusal{RefusalCode::malformed, "the handshake response names a different lane"},
+        out);
     co_return;
   }
   out->step = "before its proof";
@@ -179,8 +181,8 @@ Task<void> introduce(Env& env, StreamHolder stream, HandshakeSide side, Lane lan
   out->end = End::proven;
 }
 
-Task<void> welcome(Env& env, StreamHolder stream, HandshakeSide side, std::function<bool()> crowded,
-                   Out out) {
+Task<void> server_handshake(Env& env, StreamHolder stream, HandshakeSide side,
+                            std::function<bool()> crowded, Out out) {
   out->self = side.self->identity();
   auto theirs = co_await receive(stream, PreambleKind::hello, out);
   if (!theirs) co_return;
@@ -195,7 +197,7 @@ Task<void> welcome(Env& env, StreamHolder stream, HandshakeSide side, std::funct
   if (crowded()) {
     co_await refuse(stream,
                     Refusal{RefusalCode::crowded,
-                            cat(out->self.node_id, " has too many connections of other nodes")},
+                            cat(out->self.node_id, " has too many connections from other nodes")},
                     out);
     co_return;
   }

@@ -1,7 +1,7 @@
 #pragma once
-// Internal: the preamble as it is spoken on a stream, from both ends. Neither closes the stream nor
-// watches the time: the caller cancels it, or closes the stream, when it has taken too long. What
-// it says at the end is in the shared Handshake, also if it was cut off.
+// Both sides of the authentication handshake (internal/wire/preamble.h) on a stream. Neither side
+// closes the stream or has a timeout: the caller cancels the task or closes the stream. The result
+// is in the shared Handshake, even after a cancellation. Internal to this directory.
 #include <functional>
 #include <memory>
 #include <optional>
@@ -14,44 +14,43 @@ namespace narad::peer {
 
 struct Handshake {
   enum class End : std::uint8_t {
-    lost,             // the stream ended, or time did
-    refused_by_us,    // they were told why
-    refused_by_them,  // they said why
-    foreign,          // what came is no preamble
+    lost,             // the stream ended or the handshake timed out
+    refused_by_us,    // this node sent a refusal
+    refused_by_them,  // the peer sent a refusal
+    foreign,          // the peer speaks another protocol
     proven
   };
   End end = End::lost;
-  std::string step = "before its greeting";  // where it was lost
-  std::string lost_by;                       // the error of the stream, if it was one
-  Sender self;                               // as this node presented itself
-  std::optional<Sender> who;                 // as the other end did; proven only if `end` says so
+  std::string step = "before its greeting";  // where it was lost, for the error message
+  std::string lost_by;                       // the stream's error, if any
+  Sender self;                               // the identity that this node presented
+  std::optional<Sender> who;                 // the peer's; authenticated only if `end` is proven
   Lane lane = Lane::control;
-  // Why not: the text of the refusal (theirs is not to be trusted to be true, only to be
-  // printable), or what was wrong.
+  // Why the handshake failed: the refusal, or what was malformed. A peer's refusal text is
+  // untrusted; it is only guaranteed to be printable.
   wire::RefusalCode code = wire::RefusalCode::malformed;
   std::string why;
 };
 
-// Whoever speaks holds it; taken out once the handshake has ended.
+// Shared with the handshake task. The caller moves the stream out once the handshake has ended.
 using StreamHolder = std::shared_ptr<std::unique_ptr<Stream>>;
 
 inline constexpr const char* kNoSecret =
     "the nodes of a cluster need a common secret: set NARAD_CLUSTER_SECRET to the same value on "
-    "all "
-    "of them, or security.enabled to false";
+    "all of them, or security.enabled to false";
 
 struct HandshakeSide {
   std::string secret;
   const Self* self = nullptr;
 };
 
-// From the side that connected. `meant`: the node it means to reach; empty if any.
-Task<void> introduce(Env& env, StreamHolder stream, HandshakeSide side, Lane lane,
-                     std::string meant, std::shared_ptr<Handshake> out);
+// Runs the client side. `meant` is the expected node id of the peer; empty accepts any node.
+Task<void> client_handshake(Env& env, StreamHolder stream, HandshakeSide side, Lane lane,
+                            std::string meant, std::shared_ptr<Handshake> out);
 
-// From the side that listens. `crowded` is asked once the other end is proven: if it answers true,
-// there is no room for more.
-Task<void> welcome(Env& env, StreamHolder stream, HandshakeSide side, std::function<bool()> crowded,
-                   std::shared_ptr<Handshake> out);
+// Runs the server side. `crowded` is called once the peer is authenticated; if it returns true, the
+// peer is refused because there are too many connections.
+Task<void> server_handshake(Env& env, StreamHolder stream, HandshakeSide side,
+                            std::function<bool()> crowded, std::shared_ptr<Handshake> out);
 
 }  // namespace narad::peer

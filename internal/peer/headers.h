@@ -1,5 +1,5 @@
 #pragma once
-// Internal: the header fields of peer calls.
+// The HTTP header fields of peer calls. Internal to this directory.
 #include <string_view>
 
 #include "pkg/http/ascii.h"
@@ -9,7 +9,8 @@ namespace narad::peer {
 inline constexpr std::string_view kDeadlineHeader = "Narad-Deadline-Ms";  // from now, decimal
 inline constexpr std::string_view kRequestIdHeader = "Narad-Request-Id";  // 16 hex digits
 
-// Fields that belong to a connection and not to what it carries: not passed on.
+// Returns true for fields that describe the connection rather than the message. They are not passed
+// on to the caller.
 inline bool is_of_the_connection(std::string_view name) {
   return http::equal_ignoring_case(name, "Content-Length") ||
          http::equal_ignoring_case(name, "Connection") ||

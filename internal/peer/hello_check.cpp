@@ -12,7 +12,7 @@ std::string other_replica(const Sender& other, ReplicaId configured) {
   return cat(other.node_id, " is configured as replica ", to_hex16(configured.value()),
              other.replica == ReplicaId() ? ", but has none yet" : ", but is replica ",
              other.replica == ReplicaId() ? "" : to_hex16(other.replica.value()),
-             ": its disk was emptied or is of an earlier life, so it has to join again");
+             ": its disk was emptied or is from an earlier installation, so it has to join again");
 }
 
 std::string other_cluster(const Sender& self, const Sender& other) {
@@ -62,10 +62,10 @@ std::optional<Refusal> check_hello(const Sender& self, const wire::Hello& hello,
   if (self.cluster_id != 0 && other.cluster_id != 0 && self.cluster_id != other.cluster_id)
     return Refusal{RefusalCode::cluster, other_cluster(self, other)};
   if (other.node_id == self.node_id)
-    return Refusal{RefusalCode::node_id,
-                   cat("both ends say they are ", self.node_id,
-                       ": either this node has been called by itself, or two nodes share a "
-                       "cluster.node_id")};
+    return Refusal{
+        RefusalCode::node_id,
+        cat("both ends have node id ", self.node_id,
+            ": either this node connected to itself, or two nodes share a cluster.node_id")};
   if (!meant.empty() && other.node_id != meant)
     return Refusal{RefusalCode::node_id, cat(self.node_id, " called ", meant, ", but ",
                                              other.node_id, " listens at that address")};

@@ -1,5 +1,6 @@
 #pragma once
-// What to make of the other end's hello. Pure.
+// Checks of the peer's hello message: whether to refuse the connection, and which routes the peer
+// may use. Also builds the refusal texts. Pure.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,20 +13,23 @@ namespace narad::peer {
 wire::Hello hello_of(const Sender& self, Lane lane, const wire::Nonce& nonce);
 Sender sender_of(const wire::Hello& hello);
 
-// Whether `other` may only use what is open to strangers: one of the two has no cluster yet, it is
-// of another cluster (this node learned of its own after they met), or `other` is not the replica
-// that is configured for its node. The last does not hold on the lanes of Raft: each message there
-// names its replicas, and the core believes none that is not meant for it. What is configured here
-// may be old, and a leader that has taken the place of an earlier replica of its node is the only
-// one who can tell.
+// Returns true if `other` is a stranger, which may use only the routes that are open to strangers.
+// That is the case if either node has no cluster yet, if `other` is in another cluster (this node
+// got its cluster id after they connected), or if `other` is not the replica configured for its
+// node id.
+//
+// The replica check is skipped on the Raft lanes. Each Raft message names its replicas, and the
+// Raft core ignores messages that are not meant for it. The local configuration may also be stale,
+// and only the leader can update it, even a leader that has replaced an earlier replica of its
+// node.
 bool is_stranger(const Sender& self, const Sender& other, std::optional<ReplicaId> configured,
                  Lane lane);
-// Why, for people. REQUIRES: is_stranger().
+// Returns the reason as text for operators. REQUIRES: is_stranger().
 std::string why_stranger(const Sender& self, const Sender& other,
                          std::optional<ReplicaId> configured);
 
-// Why `self` refuses the end that said `hello`, if it does. `meant` is the node that was to be
-// reached; empty if that is not known (or the other end is the caller).
+// Returns the refusal for the peer that sent `hello`, or nullopt to accept it. `meant` is the
+// expected node id; it is empty if that is unknown or the peer is the client.
 std::optional<wire::Refusal> check_hello(const Sender& self, const wire::Hello& hello,
                                          std::optional<ReplicaId> configured,
                                          std::string_view meant);
@@ -33,7 +37,8 @@ std::optional<wire::Refusal> check_hello(const Sender& self, const wire::Hello& 
 wire::Refusal other_version(std::uint16_t version);
 wire::Refusal wrong_proof(const Sender& self, const Sender& other);
 
-// What the first bytes look like that were no preamble: " (it looks like TLS)".
+// Guesses the protocol of bytes that are not a preamble. Returns a suffix such as " (it looks like
+// TLS)", or "".
 std::string guess_protocol(ByteView first_bytes);
 bool looks_like_http_request(ByteView first_bytes);
 

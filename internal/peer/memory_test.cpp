@@ -1,4 +1,4 @@
-// What a connection costs the node that is connected to, by counting every byte that its handlers
+// The server's memory use per connection, measured by counting every byte that its handlers
 // allocate.
 #include <cstdlib>
 #include <new>

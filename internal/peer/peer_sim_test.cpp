@@ -89,7 +89,7 @@ struct WorkingNode {
   Workers workers;
 };
 
-void strike(TestCluster& c, sim::Rng& rng) {
+void inject_fault(TestCluster& c, sim::Rng& rng) {
   const int a = static_cast<int>(rng.below(3));
   const int b = (a + 1 + static_cast<int>(rng.below(2))) % 3;
   switch (rng.below(7)) {
@@ -158,7 +158,7 @@ std::uint64_t run_seed(std::uint64_t seed, Counts& counts) {
   }
   for (int i = 0; i < 8; ++i) {
     c.sim.run_for(milliseconds(100 + rng.below(800)));
-    strike(c, rng);
+    inject_fault(c, rng);
   }
   // Calm: what is in flight may still fail, what starts now may not.
   c.net.heal();

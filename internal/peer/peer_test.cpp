@@ -1,4 +1,4 @@
-// Calls between nodes over the simulated network, nothing going wrong but what the test says.
+// Calls between nodes over the simulated network, with only the faults that each test injects.
 #include "internal/peer/test_cluster.h"
 
 namespace narad::peer {
@@ -123,7 +123,7 @@ TEST(Peers, SilentHost_EndsAtTheConnectTimeoutEvenIfTheDeadlineIsLater) {
   c.net.block(1, 0);
   const Nanos before = c.sim.now();
   EXPECT_EQ(c.error_of(c.call(0, 1, "/peer/v1/control/echo", Lane::control, "x", seconds(60))),
-            "unavailable: cannot reach n1 at host1:7943: no answer in time");
+            "unavailable: cannot reach n1 at host1:7943: the connection attempt timed out");
   EXPECT_LT(c.sim.now() - before, seconds(4));
   c.net.heal();
   c.sim.run_for(seconds(1));
@@ -311,7 +311,7 @@ TEST(Peers, Stop_EndsCallsOfEveryKindAndLaterOnesAreUnavailable) {
   EXPECT_EQ(c.finish(connecting).error().code(), Errc::unavailable);
   const auto later = c.echo(0, 1);
   EXPECT_EQ(later.error().code(), Errc::unavailable);
-  EXPECT_EQ(later.error().text(), "this node stops");
+  EXPECT_EQ(later.error().text(), "this node is shutting down");
   c.stop_all();
 }
 

@@ -25,7 +25,7 @@ struct Registry {
   std::uint64_t last_id = 0;
 };
 
-// A proven connection. Closes at destruction.
+// An authenticated connection. Closes on destruction.
 class Connection {
  public:
   Connection(Env& env, std::shared_ptr<Registry> registry, std::unique_ptr<Stream> stream,
@@ -69,20 +69,20 @@ struct Pool {
   const Lane lane;
   Slots slots;
   std::deque<ConnectionPtr> idle;    // the one used last at the back
-  std::shared_ptr<Channel> channel;  // of a lane with frames
+  std::shared_ptr<Channel> channel;  // multiplexed lanes only
   Sender channel_self;               // as this node presented itself there
   std::optional<Endpoint> at;
   Nanos retry_at{0};  // no attempt to connect before
   Nanos backoff{0};
   std::string last_error;
-  bool refused = false;  // the last attempt, by the node, because of the lane
+  bool refused = false;  // the peer refused the last attempt because of the lane
 };
 
-Error stopping_error() { return Error(Errc::unavailable, "this node stops"); }
+Error stopping_error() { return Error(Errc::unavailable, "this node is shutting down"); }
 
 constexpr const char* kQueued = "in the queue for a connection";
 
-// What is known of a call when its deadline cuts it off.
+// How far a call has got; used to classify it if its deadline passes.
 struct Progress {
   std::shared_ptr<http::Exchange> exchange = std::make_shared<http::Exchange>();
   const char* stage = kQueued;
@@ -115,7 +115,7 @@ std::string why_not(const Dialled& d, bool in_time) {
     case Handshake::End::foreign:
       return h.why;
     case Handshake::End::lost:
-      if (!in_time) return cat("it said nothing in time ", h.step);
+      if (!in_time) return cat("the handshake timed out ", h.step);
       return cat("the connection ended ", h.step, h.lost_by.empty() ? "" : ": ", h.lost_by);
     case Handshake::End::proven:
       break;
@@ -238,14 +238,14 @@ ConnectionPtr Peers::State::take_idle(Pool& pool) {
 
 void Peers::State::keep(Pool& pool, ConnectionPtr connection) {
   if (stopping || connection->at != pool.at) return;
-  // The read tells when the peer closes; and whatever it brings unasked spoils the connection.
+  // The background read detects a close by the peer. Unsolicited data invalidates the connection.
   connection->wire->read_in_background();
   connection->idle_since = env.clock.mono();
   pool.idle.push_back(std::move(connection));
   changed.notify_all();
 }
 
-// Closes what has been idle for too long or was closed by the peer; answers how many are left.
+// Closes connections that were idle too long or closed by the peer. Returns how many remain.
 std::size_t Peers::State::drop_stale() {
   std::size_t left = 0;
   const Nanos now = env.clock.mono();
@@ -296,7 +296,7 @@ void Peers::State::note_success(Pool& pool, const Endpoint& at) {
   pool.backoff = pool.retry_at = Nanos(0);
 }
 
-// Connects and speaks the preamble. Without a connection `why` says why not.
+// Connects and runs the handshake. On failure, sets `why`.
 Task<void> Peers::State::try_dial(std::shared_ptr<State> s, Endpoint at, Lane lane,
                                   std::string meant, std::shared_ptr<Dialled> out,
                                   std::shared_ptr<std::string> why) {
@@ -304,15 +304,15 @@ Task<void> Peers::State::try_dial(std::shared_ptr<State> s, Endpoint at, Lane la
   const bool in_time =
       co_await finishes_within(s->env, s->options.connect_timeout, std::move(opening));
   if (!*out->stream) {
-    *why = in_time ? out->connect_error : "no answer in time";
+    *why = in_time ? out->connect_error : "the connection attempt timed out";
     co_return;
   }
   HandshakeSide side{s->options.secret, &s->self};
-  auto introducing = introduce(s->env, out->stream, side, lane, meant, out->handshake);
-  const bool said =
-      co_await finishes_within(s->env, s->options.handshake_timeout, std::move(introducing));
+  auto handshaking = client_handshake(s->env, out->stream, side, lane, meant, out->handshake);
+  const bool finished =
+      co_await finishes_within(s->env, s->options.handshake_timeout, std::move(handshaking));
   const auto end = out->handshake->end;
-  *why = why_not(*out, said);
+  *why = why_not(*out, finished);
   if (end == Handshake::End::refused_by_us || end == Handshake::End::refused_by_them)
     ++s->stats_of(lane).refused;
 }
@@ -328,7 +328,7 @@ Task<ConnectionPtr> Peers::State::dial(std::shared_ptr<State> s, Endpoint at, La
   auto dialling = try_dial(s, at, lane, std::move(meant), dialled, reason);
   auto stopping = wait_stopped(s);
   if (!co_await finishes_before(std::move(dialling), std::move(stopping)))
-    *reason = "this node stops";
+    *reason = "this node is shutting down";
   const Handshake& h = *dialled->handshake;
   if (refused)
     *refused = h.end == Handshake::End::refused_by_them && h.code == wire::RefusalCode::lane;
@@ -341,7 +341,7 @@ Task<ConnectionPtr> Peers::State::dial(std::shared_ptr<State> s, Endpoint at, La
                                          *dialled->handshake, std::move(at));
 }
 
-// A kept connection, or a new one; null, and progress->error, if there is none to be had.
+// Returns an idle connection or a new one. On failure, returns null and sets progress->error.
 Task<ConnectionPtr> Peers::State::connection_for(std::shared_ptr<State> s,
                                                  std::shared_ptr<Pool> pool,
                                                  std::shared_ptr<Progress> progress) {
@@ -375,15 +375,15 @@ Task<ConnectionPtr> Peers::State::connection_for(std::shared_ptr<State> s,
   co_return nullptr;
 }
 
-// ---- lanes with frames -------------------------------------------------------------------------
+// ---- multiplexed lanes -------------------------------------------------------------------------
 
-// The connection that new calls use; null if there is none, or none that is right any more.
+// Returns the channel for new calls, or null if there is none or it is no longer valid.
 std::shared_ptr<Channel> Peers::State::channel_of(Pool& pool) {
   if (!pool.channel) return nullptr;
   const bool right = pool.channel->good() && pool.at == book.address_of(pool.node) &&
                      same_identity(pool.channel_self, self.identity());
   if (right) return pool.channel;
-  // Calls on their way are still answered; the last of them closes it.
+  // Calls in flight still get their responses; the last one closes the channel.
   pool.channel->retire();
   pool.channel.reset();
   return nullptr;
@@ -409,7 +409,7 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
   const InFlight<State> counted(s);
   PeersStats& count = s->stats_of(lane);
   const auto pool = s->pool_of(node, lane);
-  std::shared_ptr<Progress> progress;  // once there is more to it than to send and be answered
+  std::shared_ptr<Progress> progress;  // allocated only off the fast path
   for (bool fresh = false;;) {
     std::shared_ptr<Channel> channel = s->stopping ? nullptr : s->channel_of(*pool);
     if (!channel && !progress) progress = std::make_shared<Progress>();
@@ -419,9 +419,9 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
       (void)co_await finishes_within(s->env, until.left(s->env), std::move(opening));
       channel = s->stopping ? nullptr : s->channel_of(*pool);
     }
-    if (channel && !channel->has_room()) {
-      auto room = Channel::wait_for_room(channel);
-      (void)co_await finishes_within(s->env, until.left(s->env), std::move(room));
+    if (channel && !channel->has_capacity()) {
+      auto capacity = Channel::wait_for_capacity(channel);
+      (void)co_await finishes_within(s->env, until.left(s->env), std::move(capacity));
       if (!until.passed(s->env)) continue;
     }
     if (!channel && pool->refused && !s->stopping && !until.passed(s->env)) {
@@ -447,7 +447,7 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
                       sent.lost ? cat(node, " closed the connection without an answer")
                                 : cat("no answer from ", node, " before the deadline"));
     }
-    // The connection had ended before anything was sent: another one may do.
+    // The connection ended before anything was sent, so a retry on another one is safe.
     if (!progress) progress = std::make_shared<Progress>();
     progress->error = Error(Errc::unavailable, cat("the connection to ", node, " has just ended"));
   }
@@ -462,7 +462,7 @@ std::shared_ptr<http::ClientRequest> Peers::State::request_of(Call call) {
   return request;
 }
 
-// When it is about to be sent: the other side is told what is left.
+// Adds the remaining time to the request, just before it is sent.
 void Peers::State::stamp(http::ClientRequest& request, Deadline deadline) const {
   const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline.left(env));
   request.headers.add(kDeadlineHeader, std::to_string(std::max<std::int64_t>(left.count(), 1)));
@@ -503,7 +503,7 @@ Task<void> Peers::State::run_call(std::shared_ptr<State> s, std::shared_ptr<Pool
   }
 }
 
-// On a connection that it shares with no other call meanwhile.
+// Makes an HTTP call, which has a connection to itself while it runs.
 Task<Result<http::Response>> Peers::State::call_alone(std::shared_ptr<State> s, std::string node,
                                                       Lane lane, Call call, Deadline until) {
   const InFlight<State> counted(s);
@@ -539,7 +539,7 @@ Task<void> Peers::State::run_call_address(std::shared_ptr<State> s, Endpoint at,
     progress->error = http::lost_connection(at, *progress->exchange);
 }
 
-// What came of a call, once it has ended or its deadline has cut it off.
+// Returns the result of a call that has ended or passed its deadline.
 Result<http::Response> Peers::State::finish(Lane lane, const std::string& whom,
                                             Progress& progress) {
   PeersStats& count = stats_of(lane);
@@ -565,7 +565,7 @@ namespace {
 Result<void> check_target(const Call& call) {
   if (http::is_sendable(call.target)) return ok();
   return Error(Errc::invalid_argument,
-               cat("\"", call.target, "\" is no request target: encode it"));
+               cat("\"", call.target, "\" is not a valid request target: percent-encode it"));
 }
 
 Task<Result<http::Response>> not_sent(Error why) { co_return why; }
@@ -579,7 +579,7 @@ Peers::Peers(Env& env, PeersOptions options, const Self& self, const AddressBook
 
 Peers::~Peers() = default;
 
-// No coroutine of its own: a relayed request pays for each on its way.
+// Not a coroutine, because every extra coroutine frame adds to the cost of a forwarded request.
 Task<Result<http::Response>> Peers::call(std::string node, Lane lane, Call call, Nanos deadline) {
   if (auto sendable = check_target(call); !sendable) return not_sent(sendable.error());
   ++state_->stats_of(lane).calls;

@@ -1,13 +1,13 @@
 #pragma once
-// Calls from this node to others: authenticated connections, one pool per (node, lane), and the
-// rule that tells "certainly not executed" from "perhaps". The protocol: docs/internals/
-// peer-protocol.md. Lives on one loop.
+// The client for calls to other nodes. It keeps one pool of authenticated connections per (node,
+// lane), and its errors distinguish a call that was certainly not executed from one that may have
+// been. Runs on one loop. The protocol is in docs/internals/peer-protocol.md.
 //
-// On the quick lane, and on that of small Raft messages, one connection carries all calls at once,
-// without HTTP: for small calls that are many. Elsewhere a connection carries one call at a time; a
-// lane has as many connections as it has calls in flight, up to LaneOptions::connections_max,
-// beyond which calls wait in order of arrival until their deadline. So within a lane a slow call
-// holds up nobody until the lane is full, and lanes never share a connection.
+// The quick lane (frequent small calls) and the pulse lane (small Raft messages) multiplex all
+// calls over one connection, without HTTP. On the other lanes a connection carries one call at a
+// time, so a lane opens one connection per call in flight, up to LaneOptions::connections_max.
+// Further calls wait in order of arrival until their deadline. A slow call therefore delays no
+// other until its lane is full, and lanes never share a connection.
 #include <array>
 #include <functional>
 #include <memory>
@@ -28,40 +28,41 @@ struct Call {
   http::Method method = http::Method::post;
   std::string target;  // "/peer/v1/…", encoded
   std::string body;
-  // Where it goes if the node refuses the quick lane, as releases before that lane do.
+  // The lane to use if the peer refuses the multiplexed lane, as releases without that lane do.
   Lane otherwise = Lane::data;
 };
 
 struct Answer {
   http::Response response;
-  Sender who;  // who gave it, proven
+  Sender who;  // the authenticated node that responded
 };
 
-// The client side as others see it.
-//
-// Any status is a success here. Errors: unavailable, certainly not executed (no address, no
-// connection, no secret, a refused proof, the deadline passed in the queue; the text says which);
-// unknown_outcome, sent but not answered whole, within the limit and well formed before the
-// deadline; invalid_argument for a bad target. Cancellation is passed on and ends the connection of
-// a call that was sent.
+// The interface for calling other nodes. A response with any HTTP status is a success. Errors:
+// - unavailable: the call was certainly not executed (no address, no connection, no secret, failed
+//   authentication, or the deadline passed in the queue; the text says which).
+// - unknown_outcome: the call was sent, but no complete, well-formed response within the size
+//   limit arrived before the deadline.
+// - invalid_argument: the request target is invalid.
+// Cancellation propagates to the caller. On an HTTP lane it closes the connection of a call that
+// was already sent.
 class Caller {
  public:
   virtual ~Caller() = default;
-  // One request to another node, answered within `deadline` from now, which is also sent along. The
-  // address is looked up anew per call.
+  // Sends one request and returns the response within `deadline` from now. The deadline is sent to
+  // the peer too. The address is looked up for each call.
   virtual Task<Result<http::Response>> call(std::string node, Lane lane, Call call,
                                             Nanos deadline) = 0;
-  // A note, on a lane with frames: nobody learns what came of it, and the other side handles it
-  // before it reads on. False: nothing was sent, for there is no connection on which that node was
-  // heard lately, or it does not keep up; a call makes one.
+  // Sends a note, which is a call without a response, on a multiplexed lane. The peer handles it
+  // before it reads the next frame. Returns false, and sends nothing, if there is no recently
+  // active connection to the node or the node is not keeping up. Only call() opens a connection.
   virtual bool tell(const std::string& node, Lane lane, std::string_view target,
                     std::string_view body) = 0;
-  // The same to an address whose node is not known yet (joining, bootstrap), over a connection of
-  // its own.
+  // Like call(), but to an address whose node id is not known yet (joining, bootstrap). Uses a
+  // connection of its own.
   virtual Task<Result<Answer>> call_address(Endpoint at, Lane lane, Call call, Nanos deadline) = 0;
 };
 
-// Where members listen for each other (cluster_addr).
+// Resolves a node id to its cluster endpoint (cluster_addr).
 class AddressBook {
  public:
   virtual ~AddressBook() = default;
@@ -69,7 +70,7 @@ class AddressBook {
 };
 
 struct LaneOptions {
-  std::size_t connections_max = 8;  // per node; lanes with frames have one
+  std::size_t connections_max = 8;  // per node; multiplexed lanes have one
   std::uint64_t answer_bytes_max = 16u << 20;
 };
 
@@ -86,30 +87,30 @@ struct PeersOptions {
   Nanos connect_timeout = std::chrono::seconds(3);
   Nanos handshake_timeout = std::chrono::seconds(5);
   Nanos idle_timeout = std::chrono::seconds(30);  // shorter than the server's
-  // After a failed attempt to connect, the next calls fail at once for that long (doubling, and
-  // between a half and the whole of it, at random).
+  // After a failed connection attempt, calls fail immediately for a backoff period. The period
+  // doubles from min to max, and jitter shortens it by up to half.
   Nanos backoff_min = std::chrono::milliseconds(50);
   Nanos backoff_max = std::chrono::milliseconds(500);
 };
 
-// What is known of one lane to one node.
+// The status of one lane to one node.
 struct LaneStatus {
   std::string node;
   Lane lane = Lane::control;
   std::size_t connections = 0;  // open
   std::size_t calls = 0;        // in flight
   std::size_t waiting = 0;      // for a connection to be free
-  std::string last_error;       // why the last attempt to connect failed; empty: it did not
+  std::string last_error;       // why the last connection attempt failed; empty if it succeeded
 };
 
 struct PeersStats {
   std::uint64_t calls = 0;
   std::uint64_t answered = 0;
   std::uint64_t unavailable = 0;
-  std::uint64_t unknown = 0;   // answered unknown_outcome
-  std::uint64_t connects = 0;  // connections made and proven
+  std::uint64_t unknown = 0;   // calls that returned unknown_outcome
+  std::uint64_t connects = 0;  // connections opened and authenticated
   std::uint64_t connect_failures = 0;
-  std::uint64_t refused = 0;  // of those: refused by either side in the preamble
+  std::uint64_t refused = 0;  // failures in which either side refused the handshake
 };
 
 class Peers final : public Caller {
@@ -125,14 +126,14 @@ class Peers final : public Caller {
             std::string_view body) override;
   Task<Result<Answer>> call_address(Endpoint at, Lane lane, Call call, Nanos deadline) override;
 
-  // Cuts calls in flight off and closes all connections; later calls are unavailable. Idempotent.
+  // Aborts calls in flight and closes all connections. Later calls return unavailable. Idempotent.
   Task<void> stop();
 
   PeersStats stats(Lane lane) const;
-  // By node, then lane; nodes that were called since the start.
+  // Returns every lane used since the start, sorted by node and then lane.
   std::vector<LaneStatus> status() const;
-  // Why `node` cannot be reached on the control lane, in words; empty if the last attempt succeeded
-  // or there was none.
+  // Returns why `node` cannot be reached on the control lane; empty if the last connection attempt
+  // succeeded or none was made.
   std::string trouble_with(const std::string& node) const;
 
  private:

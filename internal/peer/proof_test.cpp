@@ -1,4 +1,4 @@
-// Who is let in, who is refused, and that both sides' people learn why.
+// Authentication: which peers are accepted or refused, and that both sides report the reason.
 #include "internal/peer/test_cluster.h"
 #include "internal/wire/preamble.h"
 
@@ -128,7 +128,7 @@ TEST(PeerProof, OwnNodeId_IsRefused) {
   auto r = c.echo(0, 1);
   ASSERT_FALSE(r);
   EXPECT_TRUE(contains(r.error().text(),
-                       "both ends say they are n0: either this node has been called by itself, or "
+                       "both ends have node id n0: either this node connected to itself, or "
                        "two nodes share a cluster.node_id"));
   c.stop_all();
 }
@@ -159,10 +159,10 @@ TEST(PeerProof, ReplicaThatIsNotTheConfiguredOne_MayOnlyAskToJoin) {
     auto r = c.echo(0, 1, lane);
     ASSERT_FALSE(r);
     EXPECT_EQ(r.error().code(), Errc::unavailable);
-    EXPECT_TRUE(
-        contains(r.error().text(),
-                 "n0 is configured as replica 0000000000000064, but is replica 000000000000022b: "
-                 "its disk was emptied or is of an earlier life, so it has to join again"));
+    EXPECT_TRUE(contains(
+        r.error().text(),
+        "n0 is configured as replica 0000000000000064, but is replica 000000000000022b: "
+        "its disk was emptied or is from an earlier installation, so it has to join again"));
   }
   auto closed = c.echo(0, 1);
   ASSERT_TRUE(closed) << closed.error().text();
@@ -171,7 +171,7 @@ TEST(PeerProof, ReplicaThatIsNotTheConfiguredOne_MayOnlyAskToJoin) {
   EXPECT_EQ(c.call(0, 1, "/peer/v1/join").value().status, 200);
   EXPECT_EQ(c.setup(1).handled.size(), 2u);
   EXPECT_EQ(c.setup(1).last_sender->replica, ReplicaId(555));
-  // Once it is admitted, what is open to it is judged anew, on the connections that are there.
+  // Once it is admitted, its access is checked again, also on existing connections.
   c.setup(1).replicas["n0"] = ReplicaId(555);
   EXPECT_EQ(c.echo(0, 1).value().status, 200);
   c.stop_all();
@@ -218,7 +218,7 @@ TEST(PeerProof, TwoNodesWithoutAClusterYet_MayAskEachOther) {
   auto self = c.call_address(0, Endpoint{"host0", kPort}, "/peer/v1/join");
   ASSERT_FALSE(self);
   EXPECT_EQ(self.error().code(), Errc::unavailable);
-  EXPECT_TRUE(contains(self.error().text(), "this node has been called by itself"));
+  EXPECT_TRUE(contains(self.error().text(), "this node connected to itself"));
   c.stop_all();
 }
 
@@ -306,7 +306,7 @@ TEST(PeerProof, OddBytes_AreRefusedOneByOneKind) {
        "version: one node speaks version 1 of the cluster protocol, the other version 2: "
        "upgrade the one with the older release"},
       {oversized, "malformed: a cluster connection announces"},
-      {out_of_turn, "malformed: a message of the preamble out of turn"},
+      {out_of_turn, "malformed: a handshake message arrived out of turn"},
       {malformed, "malformed: malformed hello on a cluster connection"},
       {bad_lane, "lane: lane 9 is not known to this release of n1"},
       {to_bytes("\x16\x03\x01\x02\x03 some TLS hello"), "malformed: this is not the protocol"},
@@ -380,7 +380,7 @@ TEST(PeerProof, SilentServer_EndsTheCallAsUnavailable) {
   const Nanos before = c.sim.now();
   EXPECT_EQ(
       c.error_of(c.call(0, 1, "/peer/v1/control/echo", Lane::control, "x", seconds(60))),
-      "unavailable: cannot reach n1 at host1:7943: it said nothing in time before its greeting");
+      "unavailable: cannot reach n1 at host1:7943: the handshake timed out before its greeting");
   EXPECT_LT(c.sim.now() - before, seconds(6));
   c.machine(1).kill(sim::Machine::Kill::process_exit);
   c.stop_all();
@@ -409,7 +409,7 @@ TEST(PeerProof, TooManyConnections_AreRefusedWithAReason) {
   auto r = c.echo(0, 1, Lane::raft);
   ASSERT_FALSE(r);
   EXPECT_EQ(r.error().code(), Errc::unavailable);
-  EXPECT_TRUE(contains(r.error().text(), "n1 has too many connections of other nodes"));
+  EXPECT_TRUE(contains(r.error().text(), "n1 has too many connections from other nodes"));
   ASSERT_TRUE(c.echo(0, 1, Lane::control));
   c.stop_all();
 }

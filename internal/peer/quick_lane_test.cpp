@@ -263,7 +263,7 @@ TEST(QuickLane, StopOfTheCaller_EndsItsCalls) {
   const auto stopped = c.stop_peers(0);
   EXPECT_TRUE(c.sim.run_until([&] { return *stopped; }, seconds(1)));
   EXPECT_EQ(c.finish(sent).error().code(), Errc::unknown_outcome);
-  EXPECT_EQ(c.echo(0, 1, Lane::quick).error().text(), "this node stops");
+  EXPECT_EQ(c.echo(0, 1, Lane::quick).error().text(), "this node is shutting down");
   c.stop_all();
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view kTarget = "/peer/v1/raft";
 constexpr std::size_t kBytesPerSecond = 512 * 1024;
-// What is larger goes over HTTP, on connections of its own.
+// Larger bodies go over HTTP on the raft lane, which has its own connections.
 constexpr std::size_t kSmall = 64 * 1024;
 
 struct Queued {
@@ -107,7 +107,7 @@ void RaftLane::send(const std::string& node, raft::Message message) {
   const std::pair key(node, message.kind == raft::MessageKind::snapshot_chunk);
   Queue& queue = s.queues[key];
   const std::size_t bytes = wire::encoded_size(message);
-  // Nearly always: what is lost without a word is sent again by the consensus.
+  // The common case. A note can be lost without notice, in which case Raft retransmits.
   if (!queue.running && bytes <= kSmall / 2) {
     const auto bodies = wire::encode_raft_bodies({message});
     if (s.caller.tell(node, Lane::pulse, kTarget, bodies.front())) {
@@ -142,7 +142,7 @@ RaftLaneStats RaftLane::stats() const {
 
 namespace {
 
-// The core believes what a message says of its sender, so this is where it is made sure.
+// The Raft core trusts a message's `from`, so it is checked here against the authenticated sender.
 Task<http::Response> receive(std::shared_ptr<const RaftLane::Deliver> deliver, Sender who,
                              http::Request request) {
   auto messages = wire::decode_raft_body(as_bytes(request.body));

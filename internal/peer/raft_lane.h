@@ -1,10 +1,12 @@
 #pragma once
-// Raft messages between nodes, and the route that takes them. A small one goes at once, as a note,
-// to a node that was heard lately; the others through a bounded queue per peer, in batches.
-// Messages may be lost (queue full, connection lost, time-out), never changed; the consensus sends
-// again what matters. One batch per peer is under way at a time, and beside it one with snapshot
-// chunks, so that a large chunk on a slow link does not hold up heartbeats; a slow or dead peer
-// never slows another. Lives on one loop.
+// The Raft transport: sends Raft messages to other nodes and provides the route that receives them.
+// Runs on one loop.
+//
+// A small message to a recently active peer is sent immediately as a note (a call without a
+// response). Other messages go through a bounded queue per peer, in batches. Messages can be lost
+// (full queue, lost connection, timeout) but never altered; Raft retransmits as needed. Each peer
+// has at most one batch in flight, plus one of snapshot chunks, so that a large chunk on a slow
+// link does not delay heartbeats. A slow or dead peer never delays another.
 #include <functional>
 #include <memory>
 #include <string>
@@ -17,17 +19,18 @@ namespace narad::peer {
 class Server;
 
 struct RaftLaneOptions {
-  // Waiting for one peer, each for chunks and for the rest; the oldest are dropped beyond.
+  // Limits per peer, applied separately to snapshot chunks and other messages. Beyond them the
+  // oldest messages are dropped.
   std::size_t queue_messages_max = 4'096;
   std::size_t queue_bytes_max = 32u << 20;
-  // For one batch: this, and a second more per 512 KiB. A connection that has died silently is
-  // noticed after that long.
+  // The deadline for one batch, extended by one second per 512 KiB. It bounds the time to detect a
+  // connection that died silently.
   Nanos deadline = std::chrono::seconds(2);
 };
 
 struct RaftLaneStats {
-  std::uint64_t sent = 0;     // messages: notes, and those whose batch was taken
-  std::uint64_t batches = 0;  // that were taken
+  std::uint64_t sent = 0;     // messages sent as notes or in accepted batches
+  std::uint64_t batches = 0;  // batches that the peer accepted
   std::uint64_t dropped = 0;  // messages: the queue was full
   std::uint64_t lost = 0;     // messages: the call failed
   std::size_t waiting = 0;    // messages in queues now
@@ -40,14 +43,14 @@ class RaftLane {
   RaftLane(const RaftLane&) = delete;
   ~RaftLane();  // REQUIRES: stop() has ended, or the node was killed
 
-  // Queues `message` for `node`; never suspends. Snapshot chunks are filled.
+  // Queues `message` for `node`; never suspends. A snapshot chunk must already contain its data.
   void send(const std::string& node, raft::Message message);
-  // Drops what is queued and ends what is under way. Idempotent.
+  // Drops queued messages and cancels the batches in flight. Idempotent.
   Task<void> stop();
   RaftLaneStats stats() const;
 
-  // What to do with a message that came: must not suspend, may drop it. Its `from` is the proven
-  // replica of the sender.
+  // Receives one incoming message. It must not suspend, and may drop the message. The message's
+  // `from` has been checked against the sender's authenticated replica id.
   using Deliver = std::function<void(raft::Message message, const std::string& from_node)>;
   // Adds POST /peer/v1/raft.
   static void add_route(Server& server, Deliver deliver);

@@ -1,5 +1,5 @@
-// The plane over real sockets: one small test, that the doors of Linux do what the simulated ones
-// promise.
+// Peer calls over real sockets: one small test that the Linux Env implementation behaves like the
+// simulated one.
 #include <gtest/gtest.h>
 
 #include <map>

@@ -22,7 +22,7 @@ constexpr Nanos kAcceptPause = std::chrono::milliseconds(50);
 constexpr Nanos kLogPause = std::chrono::seconds(10);
 constexpr Nanos kDefaultDeadline = std::chrono::seconds(30);
 
-// What a connection has proven; the context of its requests.
+// The authenticated identity and lane of a connection; the context of its requests.
 struct Proven {
   Sender who;
   Lane lane;
@@ -34,7 +34,7 @@ struct Entry {
   RouteOptions options;
 };
 
-// An unproven connection.
+// A connection that is not authenticated yet.
 struct Greeting {
   StreamHolder stream = std::make_shared<std::unique_ptr<Stream>>();
   Endpoint peer;
@@ -46,7 +46,7 @@ http::ServerOptions http_options(const ServerOptions& o) {
   h.read_timeout = o.read_timeout;
   h.write_timeout = o.write_timeout;
   h.idle_timeout = o.idle_timeout;
-  // Over the cap is refused before; a few more may be on their way through the preamble.
+  // The handshake enforces connections_max; the margin covers handshakes still in progress.
   h.connections_max = o.connections_max + o.handshakes_max;
   h.header_bytes_max = 16 * 1024;
   h.buffered_bytes_max = o.buffered_bytes_max;
@@ -69,13 +69,14 @@ struct Server::State : std::enable_shared_from_this<Server::State> {
   std::list<Greeting*> greetings;  // the oldest first
   ServerStats stats;
   bool stopping = false;
-  // Refusals that are not logged: whoever can reach the port could fill the log.
+  // Rate limit for logging refusals. Without it, any host that can reach the port could fill the
+  // log.
   struct Quiet {
     Nanos until{0};
     std::uint64_t suppressed = 0;
   };
   std::map<std::string, Quiet, std::less<>> quiet;
-  std::list<std::shared_ptr<CallSession>> sessions;  // of lanes with frames
+  std::list<std::shared_ptr<CallSession>> sessions;  // of the multiplexed lanes
   Event session_ended;
   TaskGroup tasks;
   TaskGroup calls;  // on those lanes
@@ -97,7 +98,7 @@ struct Server::State : std::enable_shared_from_this<Server::State> {
   static Task<http::Response> handle(std::shared_ptr<State> s, http::Request request);
 };
 
-// ---- unproven connections ----------------------------------------------------------------------
+// ---- unauthenticated connections ---------------------------------------------------------------
 
 Task<void> Server::State::accept_all(std::shared_ptr<State> s, Listener* listener) {
   for (;;) {
@@ -110,7 +111,7 @@ Task<void> Server::State::accept_all(std::shared_ptr<State> s, Listener* listene
     }
     if (s->stopping || ec == asio::error::operation_aborted) co_return;
     if (ec) {
-      // Out of descriptors, or the peer was gone before we looked: others may still come.
+      // Out of descriptors, or the peer disconnected before accept(). Later accepts may succeed.
       if (s->stats.accept_errors++ % 1000 == 0)
         NARAD_LOG_WARN(s->env.log, "cannot accept a cluster connection", {"error", ec.message()});
       co_await sleep_for(s->env, kAcceptPause);
@@ -122,8 +123,8 @@ Task<void> Server::State::accept_all(std::shared_ptr<State> s, Listener* listene
 
 void Server::State::begin_greeting(std::unique_ptr<Stream> stream) {
   ++stats.accepted;
-  // A node proves itself within moments; whoever has been silent the longest makes room, so that a
-  // flood of silent connections does not keep nodes out.
+  // A real node authenticates quickly. Close the oldest handshake, so that a flood of idle
+  // connections cannot lock nodes out.
   if (greetings.size() >= options.handshakes_max) {
     Greeting& oldest = *greetings.front();
     if (!oldest.crowded_out) ++stats.crowded_out;
@@ -151,9 +152,10 @@ Task<void> Server::State::greet(std::shared_ptr<State> s, std::shared_ptr<Greeti
   auto handshake = std::make_shared<Handshake>();
   HandshakeSide side{s->options.secret, &s->self};
   auto crowded = [s] { return s->connections() >= s->options.connections_max; };
-  auto welcoming = welcome(s->env, greeting->stream, side, std::move(crowded), handshake);
+  auto handshaking =
+      server_handshake(s->env, greeting->stream, side, std::move(crowded), handshake);
   const bool in_time =
-      co_await finishes_within(s->env, s->options.handshake_timeout, std::move(welcoming));
+      co_await finishes_within(s->env, s->options.handshake_timeout, std::move(handshaking));
   switch (handshake->end) {
     case Handshake::End::proven: {
       if (s->stopping || greeting->crowded_out) co_return;
@@ -180,7 +182,7 @@ Task<void> Server::State::greet(std::shared_ptr<State> s, std::shared_ptr<Greeti
   }
 }
 
-// Once in a while per kind and host, with the number of those that were not logged.
+// Logs at most once per kLogPause for each kind and host, with the number of suppressed refusals.
 void Server::State::log_refusal(const Handshake& h, const Endpoint& from) {
   const bool foreign = h.end == Handshake::End::foreign;
   const std::string_view kind = foreign ? "foreign" : to_string(h.code);
@@ -236,7 +238,7 @@ Task<http::Response> refusal(int status, std::string why) {
   co_return http::error_response(status, why);
 }
 
-// Nothing if the field is there and wrong.
+// Returns nullopt if the deadline header is present but not a number.
 std::optional<Nanos> deadline_of(const http::Request& request, Nanos deadline_max) {
   const auto text = request.headers.get(kDeadlineHeader);
   if (!text) return std::min(kDefaultDeadline, deadline_max);
@@ -252,7 +254,7 @@ Answering Server::State::decline(int status, std::string why) {
   return {refusal(status, std::move(why)), Answering::By::server};
 }
 
-// By its handler, if the caller may use that route there.
+// Returns the handler's task, or a refusal if the caller may not use the route on this lane.
 Answering Server::State::answer(http::Request&& request) {
   if (!request.match)
     return decline(400, cat("unknown call ", to_string(request.method), ' ', request.path(),
@@ -287,7 +289,7 @@ Task<http::Response> Server::State::handle(std::shared_ptr<State> s, http::Reque
   co_return std::move(*response);
 }
 
-// ---- lanes with frames -------------------------------------------------------------------------
+// ---- multiplexed lanes -------------------------------------------------------------------------
 
 Task<void> Server::State::serve_calls(std::shared_ptr<State> s, std::unique_ptr<Stream> stream,
                                       std::shared_ptr<const Proven> proven) {
@@ -318,7 +320,7 @@ Task<void> Server::State::serve_calls(std::shared_ptr<State> s, std::unique_ptr<
   co_await CallSession::run(session, &s->calls);
 }
 
-// Callers close what they do not use; this is for those that have vanished.
+// Closes idle sessions. Clients close their own, so this only catches clients that have vanished.
 Task<void> Server::State::close_silent(std::shared_ptr<State> s) {
   for (;;) {
     while (s->sessions.empty()) co_await s->session_ended.wait();
@@ -332,7 +334,7 @@ Task<void> Server::State::close_silent(std::shared_ptr<State> s) {
   }
 }
 
-// What the HTTP server does for the other lanes before it calls handle().
+// Routes a frame and checks its body size, as the HTTP server does before it calls handle().
 Answering Server::State::answer_frame(http::Request&& request) {
   const http::Admission admission = admit(request);
   if (request.body.size() > admission.body_bytes_max) return decline(413, "request body too large");

@@ -1,16 +1,19 @@
 #pragma once
-// The listener of the cluster plane: proves who connects, then serves HTTP/1.1 to routes, each on
-// its lane. The protocol: docs/internals/peer-protocol.md. Lives on one loop.
+// The server on the cluster port. It authenticates each connection and then routes its calls
+// (HTTP/1.1, or frames on the multiplexed lanes) to handlers. Each route belongs to specific lanes.
+// Runs on one loop. The protocol is in docs/internals/peer-protocol.md.
 //
 //   Server server(env, options, self);
 //   server.route("POST /peer/v1/commit/{topic}", Lane::data, handler, {.body_bytes_max = …});
 //   server.listen(endpoint);
 //
-// What it answers by itself: 400 for a route it does not know (an older node declines politely) and
-// for a route asked for on another lane; 403 if the caller is a stranger (it has no cluster yet, or
-// this node has none, or its replica id is not the configured one) and the route is not open to
-// strangers; 503 once the caller's deadline has passed: the handler is cancelled
-// (operation_aborted from its co_await) unless the route runs to its end.
+// The server itself responds with:
+// - 400 for an unknown route (this is how an older release declines a newer call), or a route
+//   called on the wrong lane;
+// - 403 if the caller is a stranger (either node has no cluster yet, or the caller's replica id is
+//   not the configured one) and the route is not open to strangers;
+// - 503 once the caller's deadline has passed. The handler is cancelled (its co_await throws
+//   operation_aborted), unless the route sets runs_to_its_end.
 #include <functional>
 #include <initializer_list>
 #include <memory>
@@ -39,8 +42,8 @@ struct ServerOptions {
   std::string secret;
   bool insecure = false;  // security.enabled = false: an empty secret is accepted
   Nanos handshake_timeout = std::chrono::seconds(5);
-  std::size_t handshakes_max = 256;     // unproven connections; beyond it the oldest is cut off
-  std::size_t connections_max = 4'096;  // proven; beyond it refused
+  std::size_t handshakes_max = 256;     // unauthenticated; beyond this the oldest is closed
+  std::size_t connections_max = 4'096;  // authenticated; beyond this new ones are refused
   Nanos read_timeout = std::chrono::seconds(30);
   Nanos write_timeout = std::chrono::seconds(30);
   Nanos idle_timeout = std::chrono::seconds(60);
@@ -49,13 +52,13 @@ struct ServerOptions {
 };
 
 struct ServerStats {
-  std::size_t connections = 0;      // proven, open now
-  std::size_t handshakes = 0;       // unproven, open now
+  std::size_t connections = 0;      // authenticated, open now
+  std::size_t handshakes = 0;       // unauthenticated, open now
   std::uint64_t accepted = 0;       // connections since start
-  std::uint64_t refused = 0;        // in the preamble
-  std::uint64_t timed_out = 0;      // in the preamble, or slow or idle after it
-  std::uint64_t crowded_out = 0;    // unproven ones cut off for newer ones
-  std::uint64_t served = 0;         // answers of handlers
+  std::uint64_t refused = 0;        // during the handshake
+  std::uint64_t timed_out = 0;      // during the handshake, or slow or idle after it
+  std::uint64_t crowded_out = 0;    // unauthenticated connections closed to admit newer ones
+  std::uint64_t served = 0;         // responses from handlers
   std::uint64_t declined = 0;       // unknown route, wrong lane, stranger
   std::uint64_t late = 0;           // deadline passed
   std::uint64_t accept_errors = 0;  // for example, out of file descriptors
@@ -75,7 +78,8 @@ class Server {
   void route(std::string_view pattern, std::initializer_list<Lane> lanes, Handler handler,
              RouteOptions options = {});
 
-  // May be called for several addresses. invalid_argument without a secret, unless insecure.
+  // May be called for several addresses. Returns invalid_argument if there is no secret, unless
+  // `insecure` is set.
   Result<void> listen(const Endpoint& at);
   std::vector<Endpoint> local() const;
 

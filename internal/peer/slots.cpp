@@ -12,7 +12,7 @@ Slots::~Slots() {
 }
 
 Task<Slots::Guard> Slots::take() {
-  if (taken_ < places_) {
+  if (taken_ < limit_) {
     ++taken_;
     co_return Guard(this);
   }
@@ -20,7 +20,7 @@ Task<Slots::Guard> Slots::take() {
     std::erase_if(tickets_, [&](auto ticket) { return !env_.parking.parked(ticket); });
     sweep_at_ = std::max<std::size_t>(64, 2 * tickets_.size());
   }
-  // give_back() hands its place to the first who still waits: taken_ does not change in between.
+  // A released slot passes directly to the first waiter, so taken_ does not change.
   co_await asio::async_initiate<const UseTask&, void(error_code)>(
       [this](auto handler) {
         tickets_.push_back(env_.parking.park(VoidHandler(std::move(handler))));
@@ -29,9 +29,9 @@ Task<Slots::Guard> Slots::take() {
   co_return Guard(this);
 }
 
-void Slots::give_back() {
+void Slots::release() {
   NARAD_ASSERT(taken_ > 0);
-  while (taken_ <= places_ && !tickets_.empty()) {
+  while (taken_ <= limit_ && !tickets_.empty()) {
     const auto ticket = tickets_.front();
     tickets_.pop_front();
     if (env_.parking.unpark(ticket)) return;

@@ -1,5 +1,6 @@
 #pragma once
-// Internal: a number of places, given out in order of arrival. Lives on one loop.
+// A counting semaphore that serves waiters in order of arrival. It limits the connections of a
+// pool. Internal to this directory. Used on one loop.
 #include <deque>
 #include <utility>
 
@@ -9,18 +10,18 @@ namespace narad::peer {
 
 class Slots {
  public:
-  Slots(Env& env, std::size_t places) : env_(env), places_(places) {}
+  Slots(Env& env, std::size_t limit) : env_(env), limit_(limit) {}
   Slots(const Slots&) = delete;
   ~Slots();
 
-  // Gives its place back at destruction. Movable.
+  // Releases its slot on destruction. Movable.
   class [[nodiscard]] Guard {
    public:
     Guard() = default;
     Guard(Guard&& other) noexcept : slots_(std::exchange(other.slots_, nullptr)) {}
     Guard& operator=(Guard&&) = delete;
     ~Guard() {
-      if (slots_ != nullptr) slots_->give_back();
+      if (slots_ != nullptr) slots_->release();
     }
 
    private:
@@ -32,14 +33,15 @@ class Slots {
   Task<Guard> take();
   std::size_t taken() const { return taken_; }
   std::size_t waiting() const;
-  // Wakes all who wait, with a place over the number: for those who look first whether to go on.
+  // Wakes all waiters and gives each a slot, even above the limit. For shutdown: waiters must check
+  // whether to continue.
   void open();
 
  private:
-  void give_back();
+  void release();
 
   Env& env_;
-  std::size_t places_;
+  std::size_t limit_;
   std::size_t taken_ = 0;
   std::deque<Parking::Ticket> tickets_;  // cancelled waits leave stale ones
   std::size_t sweep_at_ = 64;

@@ -1,5 +1,5 @@
 #pragma once
-// For the fuzzers of this directory: one node without a secret, in a world of memory.
+// Fixture for this directory's fuzzers: one node without a secret, in an in-memory environment.
 #include <cstdint>
 #include <cstdlib>
 #include <string>

@@ -66,7 +66,8 @@ class In {
     if (v > 1) in_.fail();
     return v == 1;
   }
-  // How many items follow, each of at least `bytes_min` bytes: 0 if that cannot be.
+  // Reads the number of items that follow, each of at least `bytes_min` bytes. Returns 0 if the
+  // number is impossible.
   std::size_t count(std::size_t bytes_min) {
     const std::uint64_t n = in_.varint();
     if (n > kItemsMax || n > in_.remaining() / bytes_min) in_.fail();
@@ -87,7 +88,7 @@ class In {
   static Result<void> ok_result() { return narad::ok(); }
   std::string_view what_;
   ByteReader in_;
-  std::uint32_t version_ = 0;  // another one than ours
+  std::uint32_t version_ = 0;  // set if the version is unsupported
 };
 
 void put(Out& out, const ReceiptHandle& h) {

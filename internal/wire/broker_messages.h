@@ -1,11 +1,11 @@
 #pragma once
-// What nodes ask each other about messages: commits from dispatchers, reads and settlements for
-// clients that reached another node than the owner, and wake-ups. Pure; bodies of the calls listed
-// in docs/internals/peer-protocol.md.
+// Binary bodies of the calls between brokers: commits from dispatchers, long-poll notifications,
+// and the consume, settle, replay and stats requests that a node forwards to a partition's owner.
+// Pure. The calls are listed in docs/internals/peer-protocol.md.
 //
-// Every body begins with a version byte; numbers are LEB128 or little-endian, strings are counted.
-// Bytes behind the known fields are ignored, so that a later release may add some. Golden files:
-// testdata/wire/broker.v1.txt.
+// Every body begins with a version byte. Numbers are LEB128 or little-endian, and strings have a
+// length prefix. Bytes after the known fields are ignored, so that a later release can add fields.
+// Golden file: testdata/wire/broker.v1.txt.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,7 +16,7 @@
 
 namespace narad::wire {
 
-// At most so many records, handles or names in one body; longer counts are refused unread.
+// The most records, handles or names in one body. A larger count is rejected before items are read.
 inline constexpr std::uint64_t kItemsMax = 65'536;
 
 struct CommitCall {
@@ -32,7 +32,7 @@ Result<CommitOutcome> decode_commit_outcome(std::string_view body);
 struct ConsumeCall {
   std::string topic;
   Incarnation incarnation{0};
-  std::optional<PartitionId> partition;  // nothing: any of them
+  std::optional<PartitionId> partition;  // nullopt: any partition
   std::uint32_t max = 1;
 };
 struct LeasedRecord {
@@ -86,7 +86,7 @@ Result<StatsCall> decode_stats(std::string_view body);
 std::string encode(const std::vector<PartitionStat>& stats);
 Result<std::vector<PartitionStat>> decode_stats_answer(std::string_view body);
 
-// "For the next `ttl` milliseconds tell me when there may be messages in these topics."
+// Subscribes the caller, for `ttl_ms`, to notifications that these topics may have messages.
 struct InterestCall {
   std::uint64_t ttl_ms = 0;
   std::vector<std::string> topics;
@@ -94,7 +94,7 @@ struct InterestCall {
 std::string encode(const InterestCall& call);
 Result<InterestCall> decode_interest(std::string_view body);
 
-// "There may be that many messages more for you in these topics."
+// Notifies a subscriber that each topic may have `records` more messages.
 struct WakeCall {
   struct Topic {
     std::string name;
@@ -105,11 +105,11 @@ struct WakeCall {
 std::string encode(const WakeCall& call);
 Result<WakeCall> decode_wake(std::string_view body);
 
-// An error as the body of a refusal: {"code":"not_owner","error":"…"}. A body of another shape
-// reads as `internal` with the bytes as text (shortened).
+// Encodes an error as a response body: {"code":"not_owner","error":"…"}. decode_error() turns a
+// body of any other shape into `internal`, with the truncated bytes as its text.
 std::string encode_error(const Error& error);
-// The refusal of an unpinned consume that found no message and could not read that many of the
-// owner's partitions. Release 0.1.0 names no number.
+// Encodes the error for a consume of any partition that found no message and could not read
+// `unavailable_partitions` of the owner's partitions. Release 0.1.0 does not send the number.
 std::string encode_error(const Error& error, std::uint32_t unavailable_partitions);
 std::optional<std::uint32_t> decode_unavailable_partitions(std::string_view body);
 Error decode_error(std::string_view body);

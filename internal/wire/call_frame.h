@@ -1,11 +1,11 @@
 #pragma once
-// What nodes send each other on the quick lane, where one connection carries many calls at once
-// (docs/internals/peer-protocol.md). Pure.
+// The frame format of the multiplexed lanes (quick and pulse), where one connection carries many
+// calls at once. Pure. See docs/internals/peer-protocol.md.
 //
-// Each frame is u32 length of what follows, and then
-//   a call     u64 id, u32 milliseconds that are left for it, u8 length and target, body
-//   an answer  u64 id of the call, u16 status, body
-// Answers come in any order. A call with id 0 is a note: it has none.
+// Each frame is a u32 length of the rest, followed by one of:
+//   call      u64 id, u32 milliseconds until the deadline, u8 length and target, body
+//   response  u64 id of the call, u16 status, body
+// Responses can arrive in any order. A call with id 0 is a note, which gets no response.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -17,7 +17,7 @@ namespace narad::wire {
 inline constexpr std::size_t kFrameLengthBytes = 4;
 inline constexpr std::size_t kFrameTargetMax = 255;
 inline constexpr std::uint64_t kNoteId = 0;
-// Of a frame, besides its body.
+// The bytes of a frame other than its body.
 inline constexpr std::size_t kCallOverheadMax = kFrameLengthBytes + 8 + 4 + 1 + kFrameTargetMax;
 inline constexpr std::size_t kAnswerOverhead = kFrameLengthBytes + 8 + 2;
 
@@ -35,14 +35,15 @@ struct AnswerFrame {
   friend bool operator==(const AnswerFrame&, const AnswerFrame&) = default;
 };
 
-// Whole frames. REQUIRES: a target of at most kFrameTargetMax bytes, a body of less than 4 GiB less
-// kCallOverheadMax.
+// Appends a complete frame. REQUIRES: the target has at most kFrameTargetMax bytes, and the body
+// fewer than 4 GiB minus kCallOverheadMax.
 void append(std::string& out, const CallFrame& frame);
 void append(std::string& out, const AnswerFrame& frame);
 
-// REQUIRES: kFrameLengthBytes. How long the rest of the frame is.
+// Returns the length of the frame after its prefix. REQUIRES: at least kFrameLengthBytes bytes.
 std::size_t frame_length(std::string_view bytes);
-// The rest of a frame; the views are into it. invalid_argument if it is too short.
+// Decodes a frame without its length prefix; the views point into `rest`. Returns invalid_argument
+// if it is too short.
 Result<CallFrame> decode_call_frame(std::string_view rest);
 Result<AnswerFrame> decode_answer_frame(std::string_view rest);
 

@@ -1,6 +1,7 @@
 #pragma once
-// An owner's answer that its files of a partition are gone (an emptied or unmounted disk). To most
-// who meet it that is `unavailable` like any other; a move has to tell. encode_error() keeps it.
+// The error that an owner returns when a partition's files are missing (an emptied or unmounted
+// disk). Most callers treat it like any other `unavailable`, but a move must distinguish it. The
+// distinction survives encode_error().
 #include <cerrno>
 
 #include "pkg/base/text.h"

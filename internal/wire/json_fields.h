@@ -1,7 +1,7 @@
 #pragma once
-// Reads JSON bodies of other nodes, field by field. Bounded before anything is kept; fields that
-// nobody asks for are overlooked (a newer release may say more); the first problem is kept, and
-// after one nothing counts. Pure.
+// A field-by-field reader for JSON bodies from other nodes. Sizes are checked before values are
+// stored. Unknown fields are ignored, because a newer release may send more. The first error is
+// kept, and later reads do nothing. Pure.
 //
 //   return decode_object<Answer>({"the answer", kBytesMax}, body, [](Fields& f, Answer& m) {
 //     f.text("leader", m.leader, 255).number("index", m.index);
@@ -18,7 +18,7 @@
 
 namespace narad::wire {
 
-// Fields of one object. `maybe_…` leave `out` as it is if there is no such field.
+// Reads the fields of one object. `maybe_…` does nothing if the field is absent.
 class Fields {
  public:
   explicit Fields(std::optional<json::Value> object) : object_(object) {
@@ -86,7 +86,7 @@ class Fields {
     if (v) out = v->as_bool();
     return *this;
   }
-  // Each element, at most `max` of them.
+  // Calls `item` for each element of an array. Fails if there are more than `max`.
   template <class F>
   Fields& each(std::string_view name, std::size_t max, F item) {
     const auto v = need(name, json::Kind::array);
@@ -99,11 +99,11 @@ class Fields {
   Fields& maybe_each(std::string_view name, std::size_t max, F item) {
     return has(name) ? each(name, max, item) : *this;
   }
-  // The object of that name.
+  // Returns the nested object of that name.
   std::optional<json::Value> object(std::string_view name) {
     return need(name, json::Kind::object);
   }
-  // Whether a field of that name is there; no after a problem.
+  // Returns whether the field is present; always false after an error.
   bool has(std::string_view name) const {
     return problem_.empty() && object_->find(name).has_value();
   }
@@ -140,7 +140,8 @@ struct BodyKind {
   std::size_t bytes_max;
 };
 
-// Parses `body` and lets `read` take the fields of its root. invalid_argument, naming the field.
+// Parses `body` and calls `read` with the fields of its root object. On failure, returns
+// invalid_argument naming the field.
 template <class T, class FieldsOf = Fields, class F>
 Result<T> decode_object(BodyKind kind, std::string_view body, F read) {
   const auto bad = [&](std::string_view why) {

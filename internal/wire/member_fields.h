@@ -1,6 +1,6 @@
 #pragma once
-// NodeRelease, MemberCapacity and DrainStatus as fields of the messages that carry them. Private to
-// this directory.
+// JSON encoding and decoding of NodeRelease, MemberCapacity and DrainStatus, which several messages
+// carry. Internal to this directory.
 #include "internal/wire/json_fields.h"
 #include "internal/wire/member_messages.h"
 #include "pkg/json/writer.h"
@@ -22,7 +22,7 @@ inline void read_release(Fields& f, NodeRelease& r) {
       .number("feature_level", r.feature_level, UINT32_MAX);
 }
 
-// Left out if nothing is said.
+// Omitted if no disk is reported.
 inline void write_capacity(json::Writer& w, const MemberCapacity& m) {
   if (m.disks.empty()) return;
   w.key("room").begin_object().key("disks").begin_array();
@@ -36,7 +36,7 @@ inline void write_capacity(json::Writer& w, const MemberCapacity& m) {
 }
 
 inline void read_capacity(Fields& outer, MemberCapacity& m) {
-  if (!outer.has("room")) return;  // an older release, or it does not know yet
+  if (!outer.has("room")) return;  // an older release, or not measured yet
   Fields f(outer.object("room"));
   f.each("disks", kCapacityDisksMax, [&](json::Value v) {
     DiskCapacity& d = m.disks.emplace_back();
@@ -46,7 +46,7 @@ inline void read_capacity(Fields& outer, MemberCapacity& m) {
   });
   f.each("moves", kCapacityMovesMax, [&](json::Value v) {
     const auto id = v.is(json::Kind::number) ? v.as_uint64() : std::nullopt;
-    if (!id) f.fail("moves", "holds something that is no id");
+    if (!id) f.fail("moves", "contains an invalid id");
     m.moves.emplace_back(id.value_or(0));
   });
   if (!f.ok()) outer.fail(cat("room: ", f.problem()));

@@ -56,7 +56,7 @@ void read_member(Fields& outer, MemberInfo& m) {
       .each("disks", kDisksMax, [&](json::Value v) {
         if (!v.is(json::Kind::string) || v.as_string().empty() ||
             v.as_string().size() > kIdBytesMax) {
-          f.fail("disks", "holds something that is no disk id");
+          f.fail("disks", "contains an invalid disk id");
           return;
         }
         m.disks.emplace_back(v.as_string());
@@ -206,7 +206,7 @@ std::string encode(const MemberRefusal& m) {
 }
 
 Result<WhoAnswer> decode_who_answer(std::string_view body) {
-  return decode<WhoAnswer>("the answer to who are you", body, [](Fields& f, WhoAnswer& m) {
+  return decode<WhoAnswer>("the response to an identity probe", body, [](Fields& f, WhoAnswer& m) {
     f.text("node", m.node, kIdBytesMax)
         .id("replica", m.replica)
         .id("cluster", m.cluster_id)
@@ -225,7 +225,7 @@ Result<WhoAnswer> decode_who_answer(std::string_view body) {
 }
 
 Result<JoinRequest> decode_join_request(std::string_view body) {
-  return decode<JoinRequest>("the request to join", body, [](Fields& f, JoinRequest& m) {
+  return decode<JoinRequest>("the join request", body, [](Fields& f, JoinRequest& m) {
     f.id("cluster", m.cluster_id);
     read_member(f, m.member);
     if (f.problem().empty() && m.member.disks.empty()) f.fail("member: disks", "is empty");
@@ -233,7 +233,7 @@ Result<JoinRequest> decode_join_request(std::string_view body) {
 }
 
 Result<JoinAnswer> decode_join_answer(std::string_view body) {
-  return decode<JoinAnswer>("the answer to a request to join", body, [](Fields& f, JoinAnswer& m) {
+  return decode<JoinAnswer>("the join response", body, [](Fields& f, JoinAnswer& m) {
     f.id("cluster", m.cluster_id).text("leader", m.leader, kIdBytesMax).number("index", m.index);
   });
 }
@@ -249,13 +249,12 @@ Result<HeartbeatRequest> decode_heartbeat_request(std::string_view body) {
 }
 
 Result<HeartbeatAnswer> decode_heartbeat_answer(std::string_view body) {
-  return decode<HeartbeatAnswer>("the answer to a heartbeat", body,
-                                 [](Fields& f, HeartbeatAnswer& m) {
-                                   f.number("index", m.index)
-                                       .number("term", m.term)
-                                       .text("leader", m.leader, kIdBytesMax)
-                                       .number("leader_wall_ms", m.wall);
-                                 });
+  return decode<HeartbeatAnswer>("the heartbeat response", body, [](Fields& f, HeartbeatAnswer& m) {
+    f.number("index", m.index)
+        .number("term", m.term)
+        .text("leader", m.leader, kIdBytesMax)
+        .number("leader_wall_ms", m.wall);
+  });
 }
 
 MemberRefusal decode_refusal(int status, std::string_view body) {
@@ -279,7 +278,7 @@ MemberRefusal decode_refusal(int status, std::string_view body) {
   MemberRefusal other;
   std::string text(body.substr(0, 200));
   while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) text.pop_back();
-  other.error = cat("it answered status ", status, text.empty() ? "" : ": ", text);
+  other.error = cat("the peer responded with status ", status, text.empty() ? "" : ": ", text);
   return other;
 }
 

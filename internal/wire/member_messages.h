@@ -1,9 +1,9 @@
 #pragma once
-// What nodes say to each other about membership: who are you, let me in, I am here, you were
-// removed. JSON bodies of the peer routes listed in docs/internals/peer-protocol.md. Pure.
+// JSON bodies of the membership calls: identity probe (who), join, heartbeat and their refusals.
+// Pure. The routes are listed in docs/internals/peer-protocol.md.
 //
-// Decoding is bounded before anything is kept, overlooks fields it does not know (a newer release
-// may say more) and answers invalid_argument, naming the field, for everything else. Golden file:
+// Decoders check sizes before storing values and ignore unknown fields, because a newer release may
+// send more. Any other problem returns invalid_argument naming the field. Golden file:
 // testdata/wire/member_messages.ndjson.
 #include <cstdint>
 #include <string>
@@ -19,28 +19,28 @@ namespace narad::wire {
 inline constexpr std::size_t kMemberMessageBytesMax = 1 << 20;
 inline constexpr std::size_t kBootstrapNodesMax = 64;
 
-// Where a node listens for others.
+// A member's cluster address.
 struct MemberAddress {
   std::string id;
   std::string cluster_addr;
   friend bool operator==(const MemberAddress&, const MemberAddress&) = default;
 };
 
-// The answer to "who are you": what a node with or without a cluster says to anybody who knows the
-// secret. A node that has none yet learns from it whether there is a cluster, and how it began.
+// The response to GET /peer/v1/who, which any node gives to any caller that has the cluster secret.
+// A starting node learns from it whether a cluster exists and how it was bootstrapped.
 struct WhoAnswer {
   std::string node;
   raft::ReplicaId replica;
   std::uint64_t cluster_id = 0;  // 0: its disk belongs to no cluster
-  // The configuration this node founded its cluster with; empty if it joined, or has none.
+  // The configuration that this node bootstrapped with; empty if it joined or has no cluster.
   std::vector<raft::Member> bootstrap_members;
   std::string leader;  // the leader it knows, or empty
-  // The members it knows: whom a newcomer cannot know from its configuration.
+  // The members that this node knows, which may be missing from a new node's cluster.peers.
   std::vector<MemberAddress> members;
   friend bool operator==(const WhoAnswer&, const WhoAnswer&) = default;
 };
 
-// What a node says of itself.
+// A node's description of itself, sent in join requests and heartbeats.
 struct MemberInfo {
   std::string id;
   raft::ReplicaId replica;
@@ -58,7 +58,8 @@ struct JoinRequest {
   friend bool operator==(const JoinRequest&, const JoinRequest&) = default;
 };
 
-// Admitted: a non-voter of the configuration, and a member of the metastore at `index`.
+// The node was admitted: it is in the Raft configuration (a new replica as a non-voter), and is a
+// member in the metastore as of `index`.
 struct JoinAnswer {
   std::uint64_t cluster_id = 0;
   std::string leader;
@@ -66,45 +67,45 @@ struct JoinAnswer {
   friend bool operator==(const JoinAnswer&, const JoinAnswer&) = default;
 };
 
-// What a draining node says of the messages it took (G46). An older release says neither that it
-// refuses nor what is unanswered: such a node never counts as empty.
+// A node's report on the messages that it accepted, for drains and holds. An older release sends
+// neither `refuses_produce` nor `unanswered`, so such a node never counts as empty.
 struct DrainStatus {
-  RaftIndex drain_id{0};  // 0: it does not drain, as far as it knows
-  // It answers client produce 503 because of that drain, and will after a restart, before it has
-  // heard of anybody.
+  RaftIndex drain_id{0};  // 0: not draining, as far as the node knows
+  // The node responds 503 to produce requests because of that drain. It will also do so after a
+  // restart, before it has contacted any other node.
   bool refuses_produce = false;
-  std::uint64_t unanswered = 0;   // produces that it let in before, and has not answered yet
-  bool wal_open = false;          // false: it cannot tell what its WAL holds
-  std::uint64_t wal_records = 0;  // in its ingress WAL, not handed over yet
-  // The hold for a stop because of which it answers client produce 503, too; 0: none. That ends
-  // with the process.
+  std::uint64_t unanswered = 0;   // produce requests admitted earlier and still in progress
+  bool wal_open = false;          // false: the contents of its ingress WAL are unknown
+  std::uint64_t wal_records = 0;  // records in its ingress WAL that are not yet dispatched
+  // The hold for a stop that also makes the node respond 503 to produce requests; 0: none. This
+  // does not survive a restart.
   RaftIndex hold_id{0};
-  // It drains, and may have copies of partitions that moved away which were not compared with their
-  // owners since it lost the last one.
+  // The node is draining and may have stale copies that it has not compared with their owners since
+  // its last partition moved away.
   bool unchecked_copies = false;
-  bool disk_missing = false;  // one of its own, so that it cannot look at the copies there
+  bool disk_missing = false;  // one of its disks is missing, so the copies there cannot be checked
 
-  // Nothing that was accepted there is anywhere but in partitions, and nothing more can come.
+  // Returns true if every accepted message is in a partition and the node accepts no more.
   bool empty_under(RaftIndex drain) const {
     return drain_id == drain && refuses_produce && nothing_left();
   }
-  // The same of a process that is about to stop.
+  // The same for a node that is held for a stop.
   bool empty_for_stop(RaftIndex hold) const { return hold_id == hold && nothing_left(); }
   bool nothing_left() const { return unanswered == 0 && wal_open && wal_records == 0; }
   friend bool operator==(const DrainStatus&, const DrainStatus&) = default;
 };
 
-// What partitions may still take of a disk: what is free, less what stays free and what moves that
-// the node works on have yet to write there.
+// The free space that partitions may still use on a disk: the available bytes, minus the reserve,
+// minus the bytes that the node's incoming moves have yet to write.
 struct DiskCapacity {
   std::string disk;
-  std::uint64_t total = 0;  // of the disk
+  std::uint64_t total = 0;  // size of the disk
   std::uint64_t capacity = 0;
   friend bool operator==(const DiskCapacity&, const DiskCapacity&) = default;
 };
 struct MemberCapacity {
-  std::vector<DiskCapacity> disks;  // empty: it does not say (an older release)
-  std::vector<RaftIndex> moves;     // whose bytes are taken off already
+  std::vector<DiskCapacity> disks;  // empty: not reported (an older release)
+  std::vector<RaftIndex> moves;     // the moves whose bytes are already subtracted
   friend bool operator==(const MemberCapacity&, const MemberCapacity&) = default;
 };
 
@@ -112,24 +113,25 @@ struct HeartbeatRequest {
   MemberInfo member;
   DrainStatus drain;
   MemberCapacity capacity = {};
-  UnixMillis wall{0};  // the member's wall clock; 0: it does not say (an older release)
+  UnixMillis wall{0};  // the member's wall clock; 0: not reported (as by an older release)
   friend bool operator==(const HeartbeatRequest&, const HeartbeatRequest&) = default;
 };
 
-// The leader was the leader after the heartbeat arrived, and this member was alive at `index`.
+// Proves that the responder was still the leader after the heartbeat arrived, and that the member
+// was alive at `index`.
 struct HeartbeatAnswer {
   RaftIndex index{0};
   std::uint64_t term = 0;
   std::string leader;
-  // What time it is by most members' wall clocks (an older release: by the leader's); 0: not known.
-  // A member whose clock is five minutes off lets nothing expire.
+  // The time according to a majority of the members' wall clocks (from an older release, the
+  // leader's clock); 0: unknown. A member whose clock differs by five minutes expires no data.
   UnixMillis wall{0};
   friend bool operator==(const HeartbeatAnswer&, const HeartbeatAnswer&) = default;
 };
 
-// Why a request about membership was not granted. The HTTP status follows from the reason.
+// Why a membership request was refused. Each reason has a fixed HTTP status.
 enum class Refused : std::uint8_t {
-  not_leader,     // 421: ask `leader` (empty: nobody known)
+  not_leader,     // 421: ask `leader` (empty if unknown)
   unavailable,    // 503: try again
   unknown,        // 404: not a member: ask to join
   replaced,       // 409: the node is configured under another replica id: ask to join
@@ -143,8 +145,8 @@ int status_of(Refused reason);
 
 struct MemberRefusal {
   Refused reason = Refused::unavailable;
-  std::string error;   // for people
-  std::string leader;  // of not_leader
+  std::string error;   // text for operators
+  std::string leader;  // for not_leader
   RaftIndex removed_at{0};
   UnixMillis removed_ms{0};
   friend bool operator==(const MemberRefusal&, const MemberRefusal&) = default;
@@ -162,7 +164,8 @@ Result<JoinRequest> decode_join_request(std::string_view body);
 Result<JoinAnswer> decode_join_answer(std::string_view body);
 Result<HeartbeatRequest> decode_heartbeat_request(std::string_view body);
 Result<HeartbeatAnswer> decode_heartbeat_answer(std::string_view body);
-// Total: a body that is no refusal (an older node, a proxy) becomes `unavailable` with its text.
+// Never fails. A body that is not a refusal (from an older node or a proxy) becomes `unavailable`
+// with the body as its text.
 MemberRefusal decode_refusal(int status, std::string_view body);
 
 }  // namespace narad::wire

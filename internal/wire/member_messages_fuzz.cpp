@@ -1,5 +1,5 @@
-// Any bytes as any message of membership: read or refused, and what was understood is written so
-// that it reads the same again.
+// Feeds arbitrary bytes to the decoders of member_messages.h. Whatever decodes must survive an
+// encode and decode round trip.
 #include "internal/wire/member_messages.h"
 #include "pkg/base/assert.h"
 

@@ -11,7 +11,7 @@ MemberInfo member() {
   return {"narad-1",       raft::ReplicaId(0xabc), "00000000000000b0",
           "10.0.0.1:7942", "10.0.0.1:7943",        {"00000000000000d1", "00000000000000d2"}};
 }
-WhoAnswer founder() {
+WhoAnswer bootstrapped_node() {
   return {"narad-1",
           raft::ReplicaId(0xabc),
           0xc1,
@@ -44,7 +44,7 @@ std::vector<std::string> one_of_each() {
   nobody.node = "narad-3";
   nobody.replica = raft::ReplicaId(1);
   MemberRefusal elsewhere{Refused::not_leader, "ask narad-2", "narad-2", {}, {}};
-  return {encode(founder()),           encode(nobody),    encode(join()),
+  return {encode(bootstrapped_node()), encode(nobody),    encode(join()),
           encode(admitted()),          encode(beat()),    encode(alive()),
           encode(elsewhere),           encode(removed()), encode(beat_of_one_that_is_held()),
           encode(beat_with_the_time())};
@@ -59,7 +59,7 @@ TEST(MemberMessages, GoldenFile_IsWhatWeWrite) {
 }
 
 TEST(MemberMessages, Each_RoundTrips) {
-  EXPECT_EQ(decode_who_answer(encode(founder())).value(), founder());
+  EXPECT_EQ(decode_who_answer(encode(bootstrapped_node())).value(), bootstrapped_node());
   EXPECT_EQ(decode_join_request(encode(join())).value(), join());
   EXPECT_EQ(decode_join_answer(encode(admitted())).value(), admitted());
   EXPECT_EQ(decode_heartbeat_request(encode(beat())).value(), beat());
@@ -112,28 +112,27 @@ TEST(MemberMessages, UnknownFields_AreOverlooked) {
 TEST(MemberMessages, MissingAndWrongFields_AreNamed) {
   const auto why = [](auto result) { return result ? std::string() : result.error().text(); };
   EXPECT_EQ(why(decode_who_answer("[]")),
-            "the answer to who are you cannot be read: a JSON object was expected");
-  EXPECT_EQ(
-      why(decode_join_answer(R"({"cluster":"1"})")),
-      "the answer to a request to join cannot be read: field \"cluster\" is not 16 hex digits");
-  EXPECT_EQ(
-      why(decode_join_answer(R"({"cluster":"00000000000000c1","leader":"a","index":1.5})")),
-      "the answer to a request to join cannot be read: field \"index\" is not a whole number");
+            "the response to an identity probe cannot be read: a JSON object was expected");
+  EXPECT_EQ(why(decode_join_answer(R"({"cluster":"1"})")),
+            "the join response cannot be read: field \"cluster\" is not 16 hex digits");
+  EXPECT_EQ(why(decode_join_answer(R"({"cluster":"00000000000000c1","leader":"a","index":1.5})")),
+            "the join response cannot be read: field \"index\" is not a whole number");
   JoinRequest no_disk = join();
   no_disk.member.disks.clear();
   EXPECT_EQ(why(decode_join_request(encode(no_disk))),
-            "the request to join cannot be read: field \"member: disks\" is empty");
+            "the join request cannot be read: field \"member: disks\" is empty");
   JoinRequest no_id = join();
   no_id.member.id.clear();
   EXPECT_EQ(why(decode_join_request(encode(no_id))),
-            "the request to join cannot be read: member: field \"id\" is empty");
-  WhoAnswer twice = founder();
+            "the join request cannot be read: member: field \"id\" is empty");
+  WhoAnswer twice = bootstrapped_node();
   twice.bootstrap_members[1].replica = twice.bootstrap_members[0].replica;
   EXPECT_NE(why(decode_who_answer(encode(twice))), "");
-  WhoAnswer lost = founder();
+  WhoAnswer lost = bootstrapped_node();
   lost.cluster_id = 0;
-  EXPECT_EQ(why(decode_who_answer(encode(lost))),
-            "the answer to who are you cannot be read: field \"founding\" without a cluster");
+  EXPECT_EQ(
+      why(decode_who_answer(encode(lost))),
+      "the response to an identity probe cannot be read: field \"founding\" without a cluster");
 }
 
 TEST(MemberMessages, Lengths_AreBounded) {
@@ -150,7 +149,7 @@ TEST(MemberMessages, Lengths_AreBounded) {
 TEST(MemberRefusal, WhateverWasAnswered_BecomesOne) {
   const MemberRefusal other = decode_refusal(400, "no such route\n");
   EXPECT_EQ(other.reason, Refused::unavailable);
-  EXPECT_EQ(other.error, "it answered status 400: no such route");
+  EXPECT_EQ(other.error, "the peer responded with status 400: no such route");
   // A refusal whose status says otherwise is not believed.
   EXPECT_EQ(decode_refusal(503, encode(removed())).reason, Refused::unavailable);
   for (Refused r : {Refused::not_leader, Refused::unavailable, Refused::unknown, Refused::replaced,

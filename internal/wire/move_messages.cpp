@@ -22,7 +22,7 @@ constexpr std::uint64_t kMarkerSeed = 0x316b'726d'766d'616e;  // "namvmrk1"
 
 // ---- writing -----------------------------------------------------------------------------------
 
-// Text for people, as long as a reader takes it. Bytes that are no UTF-8 grow threefold.
+// Truncates free text to a length that the decoder accepts. Invalid UTF-8 bytes triple in size.
 std::string fitted(std::string_view text) {
   return shortened(text, is_utf8(text) ? kTextBytesMax : kTextBytesMax / 3);
 }
@@ -148,7 +148,7 @@ void write(json::Writer& w, const MoveReport& m) {
 
 // ---- reading -----------------------------------------------------------------------------------
 
-// Fields with the bounds of this family.
+// Fields, with the bounds that apply to move messages.
 struct MoveFields : Fields {
   using Fields::Fields;
   MoveFields& span(std::string_view name, std::uint64_t& out) {
@@ -175,7 +175,7 @@ struct MoveFields : Fields {
   MoveFields& wall(std::string_view name, UnixMillis& out) {
     UnixMillis t = out;
     number(name, t);
-    if (t.value() > kWallMsMax || t.value() < -kWallMsMax) fail(name, "is no time");
+    if (t.value() > kWallMsMax || t.value() < -kWallMsMax) fail(name, "is not a valid time");
     if (ok()) out = t;
     return *this;
   }
@@ -192,7 +192,7 @@ struct MoveFields : Fields {
   }
   MoveFields& topic(std::string_view name, std::string& out) {
     text(name, out, kIdBytesMax);
-    if (ok() && !validate_topic_name(out)) fail(name, "is no topic name");
+    if (ok() && !validate_topic_name(out)) fail(name, "is not a valid topic name");
     return *this;
   }
   MoveFields& node(std::string_view name, std::string& out) {
@@ -200,7 +200,7 @@ struct MoveFields : Fields {
     if (ok() && out.empty()) fail(name, "is empty");
     return *this;
   }
-  // An element or a member that is an object: its problem becomes the outer one's.
+  // Reads a nested object. Its error becomes the error of the outer object.
   template <class F>
   void nested(std::string_view name, std::optional<json::Value> object, F read) {
     if (!ok()) return;
@@ -284,7 +284,7 @@ void read_cursors(MoveFields& f, Listing& m) {
       if (!c.ok()) return;
       const auto bytes = parse_base64(text);
       if (!bytes || bytes->size() > kSidecarBytesMax) {
-        c.fail("base64", "is no base64 of a cursor file");
+        c.fail("base64", "is not a base64-encoded cursor file");
         return;
       }
       cursor.bytes = to_text(*bytes);
@@ -300,7 +300,7 @@ void read_segments(MoveFields& f, Listing& m) {
       s.flag("sealed", segment.sealed);
       s.maybe_wall("mtime_ms", segment.mtime);
       if (s.ok() && !m.segments.empty() && segment.base <= m.segments.back().base) {
-        s.fail("base", "does not ascend");
+        s.fail("base", "is not in ascending order");
       }
       m.segments.push_back(segment);
     });
@@ -398,7 +398,8 @@ Listing page_of(Listing whole, std::optional<Offset> before, std::size_t most) {
 
 Result<void> put_before(Listing& listing, Listing page) {
   if (page.opening != listing.opening || page.log != listing.log) {
-    return Error(Errc::unavailable, "the owner has opened its log anew while it was listing it");
+    return Error(Errc::unavailable,
+                 "the source reopened the partition's log while it was being listed");
   }
   listing.older_left_out = page.older_left_out;
   listing.segments.insert(listing.segments.begin(), page.segments.begin(), page.segments.end());
@@ -471,7 +472,7 @@ Result<Listing> decode_listing(std::string_view body) {
 }
 
 Result<FreezeRequest> decode_freeze_request(std::string_view body) {
-  return decode_move<FreezeRequest>("the request to freeze", body,
+  return decode_move<FreezeRequest>("the freeze request", body,
                                     [](MoveFields& f, FreezeRequest& m) {
                                       read(f, m.move);
                                       read_token(f, m.token);
@@ -483,14 +484,12 @@ Result<FreezeRequest> decode_freeze_request(std::string_view body) {
 }
 
 Result<FreezeAnswer> decode_freeze_answer(std::string_view body) {
-  return decode_move<FreezeAnswer>("the answer to a request to freeze", body,
-                                   [](MoveFields& f, FreezeAnswer& m) {
-                                     read_token(f, m.token);
-                                     f.span("ttl_ms", m.ttl_ms);
-                                     if (!f.has("listing")) return;
-                                     f.nested("listing", f.object("listing"),
-                                              [&](MoveFields& l) { read(l, m.listing.emplace()); });
-                                   });
+  return decode_move<FreezeAnswer>("the freeze response", body, [](MoveFields& f, FreezeAnswer& m) {
+    read_token(f, m.token);
+    f.span("ttl_ms", m.ttl_ms);
+    if (!f.has("listing")) return;
+    f.nested("listing", f.object("listing"), [&](MoveFields& l) { read(l, m.listing.emplace()); });
+  });
 }
 
 Result<SegmentDigests> decode_segment_digests(std::string_view body) {
@@ -500,7 +499,7 @@ Result<SegmentDigests> decode_segment_digests(std::string_view body) {
       auto& block = m.blocks.emplace_back();
       if (v.is(json::Kind::null)) return;
       if (v.is(json::Kind::string)) block = parse_hex16(v.as_string());
-      if (!block) f.fail("blocks", "holds something that is no digest");
+      if (!block) f.fail("blocks", "contains an invalid digest");
     });
   });
 }
@@ -519,7 +518,7 @@ Result<MoveReports> decode_move_reports(std::string_view body) {
 }
 
 Result<HeartbeatAgeAnswer> decode_heartbeat_age_answer(std::string_view body) {
-  return decode_move<HeartbeatAgeAnswer>("the answer about a silent member", body,
+  return decode_move<HeartbeatAgeAnswer>("the heartbeat age response", body,
                                          [](MoveFields& f, HeartbeatAgeAnswer& m) {
                                            f.span("silent_ms", m.silent_ms).count("term", m.term);
                                          });

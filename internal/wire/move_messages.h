@@ -1,11 +1,12 @@
 #pragma once
-// What the destination of a move asks of the owner, and what both say of it (moves.md, "Transfer
-// protocol"; calls: docs/internals/peer-protocol.md). JSON bodies; segment bytes travel raw. Pure.
+// JSON bodies of the partition transfer between the destination and the source (the owner) of a
+// move, and the marker file of an installed copy. Segment bytes are sent raw. Pure. See
+// docs/internals/moves.md, and docs/internals/peer-protocol.md for the routes.
 //
-// Decoding is bounded before anything is kept, overlooks fields it does not know (a newer release
-// may say more) and answers invalid_argument, naming the field, for everything else. Fields that an
-// older release does not send are optional here, and the comment says what their absence means.
-// Golden file: testdata/wire/move_messages.ndjson.
+// Decoders check sizes before storing values and ignore unknown fields, because a newer release may
+// send more. Any other problem returns invalid_argument naming the field. Fields that an older
+// release does not send are optional, and their comments say what absence means. Golden file:
+// testdata/wire/move_messages.ndjson.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -28,14 +29,14 @@ inline constexpr std::uint64_t kAckedRunsMax = 1 << 16;
 inline constexpr std::uint64_t kDigestsMax = 1 << 20;
 inline constexpr std::uint64_t kMoveReportsMax = 1 << 14;
 inline constexpr std::uint64_t kChunkBytesMax = 8u << 20;
-// Offsets, indexes and counts; so that the next one of anything read is a number, too.
+// The bound on offsets, indexes and counts. Adding one to a decoded value cannot overflow.
 inline constexpr std::uint64_t kNumberMax = (std::uint64_t{1} << 63) - 2;
-// Spans in milliseconds, which are nanoseconds without overflow; 270 years.
+// The bound on durations in milliseconds (about 270 years), so that they fit in nanoseconds.
 inline constexpr std::uint64_t kSpanMsMax = std::uint64_t{1} << 43;
-// Of a wall clock, before or after 1970, in milliseconds.
+// The bound on wall times, in milliseconds before or after 1970.
 inline constexpr std::int64_t kWallMsMax = std::int64_t{1} << 53;
 
-// Which move of which partition. Every call of the transfer names it.
+// Identifies one move of one partition. Every transfer call carries it.
 struct MoveRef {
   TopicPartition partition;
   Incarnation incarnation{0};
@@ -50,33 +51,33 @@ struct ChildLink {
   friend bool operator==(const ChildLink&, const ChildLink&) = default;
 };
 
-// What a move brought, stored with the copy and in the history.
+// A summary of what a move transferred, stored with the copy and in the move history.
 struct Receipt {
   std::uint64_t records = 0;
   Offset first{0};  // the oldest record
   Offset end{0};    // one past the last
   std::uint64_t bytes = 0;
   std::uint64_t digest = 0;     // over the digests of all blocks, in order
-  std::uint64_t frozen_ms = 0;  // from the owner's answer to the flip
+  std::uint64_t frozen_ms = 0;  // from the source's freeze response to the flip
   std::uint32_t passes = 0;
   std::uint32_t retries = 0;
-  std::uint64_t damaged_blocks = 0;  // that read otherwise at the source than they were written
+  std::uint64_t damaged_blocks = 0;  // blocks that differ at the source from what was written
   std::uint64_t copy_ms = 0, drain_ms = 0, verify_ms = 0, install_ms = 0, flip_ms = 0;
   friend bool operator==(const Receipt&, const Receipt&) = default;
 };
 
-// `move.marker` of an installed copy (MRK, G22). As a file it is followed by a checksum line:
-// encode_marker_file().
+// The contents of `move.marker`, which records the move that installed a copy. In the file, a
+// checksum line follows the JSON; see encode_marker_file().
 struct MoveMarker {
   RaftIndex move_id{0};
-  std::uint64_t epoch = 0;  // freeze epoch of the flip; 0 of a force-promote
+  std::uint64_t epoch = 0;  // freeze epoch of the flip; 0 for a force-promote
   std::string source;       // node id
   std::string self;         // node id of the destination
   Incarnation incarnation{0};
   Offset promoted_hwm{0};
   bool force_promoted = false;
   UnixMillis installed_at{0};
-  std::optional<UnixMillis> durable_at;  // absent: an older destination (DUR-5)
+  std::optional<UnixMillis> durable_at;  // absent: written by an older release
   std::vector<ChildLink> links;
   Receipt receipt;
   friend bool operator==(const MoveMarker&, const MoveMarker&) = default;
@@ -84,18 +85,18 @@ struct MoveMarker {
 inline constexpr const char* kMoveMarkerFileName = "move.marker";
 inline constexpr std::size_t kMarkerFileBytesMax = 1u << 20;
 std::string encode_marker_file(const MoveMarker& marker);
-// Nothing if it is unreadable in any way: then the copy counts as having none (G22).
+// Returns nullopt if the file is invalid in any way. The copy is then treated as having no marker.
 std::optional<MoveMarker> decode_marker_file(std::string_view file);
 
 struct ListedSegment {
   Offset base{0};
-  std::uint64_t bytes = 0;  // committed: whole frames below the HWM
+  std::uint64_t bytes = 0;  // committed: whole frames below the high watermark
   bool sealed = false;
-  std::optional<UnixMillis> mtime;  // absent: the copy keeps its write time (AGE-6)
+  std::optional<UnixMillis> mtime;  // absent: the copied file keeps the time it was written
   friend bool operator==(const ListedSegment&, const ListedSegment&) = default;
 };
 
-// A fan-out cursor file of a parent, verified by the owner before it is sent (CUR-4).
+// A cursor file of a fan-out parent. The source verifies it before sending it.
 struct Sidecar {
   std::string child;
   std::string bytes;  // the file
@@ -108,50 +109,53 @@ struct AckedRun {
   friend bool operator==(const AckedRun&, const AckedRun&) = default;
 };
 
-// What the owner has, read in the order of the fields, so that nothing is ahead of what is listed
-// after it (CON-3).
+// The source's description of a partition. The source reads the fields in this order, so that no
+// consumer position or cursor is ahead of the high watermark and segments listed after it.
 struct Listing {
   RaftIndex move_id{0};
   Incarnation incarnation{0};
-  LogId log{0};                         // of the log; 0: an older owner, or nothing was ever there
+  LogId log{0};                         // 0: an older source, or the partition was never used
   std::optional<UnixMillis> listed_at;  // by the owner's clock
   Offset frontier{0};                   // the lowest offset that is not settled
-  // Ascending, apart, above the frontier. Of more than kAckedRunsMax the first are sent; what the
-  // others settled is delivered again.
+  // Ascending, disjoint runs above the frontier. Only the first kAckedRunsMax are sent; messages in
+  // the remaining runs are delivered again.
   std::vector<AckedRun> acked_ahead;
   std::vector<ChildLink> links;
   std::vector<Sidecar> cursors;
   Offset hwm{0};
   std::vector<ListedSegment> segments;         // ascending base; the last one is the active one
   std::optional<MoveMarker> marker;            // of the owner's own copy
-  std::optional<std::uint64_t> marker_age_ms;  // by the owner's clock (G23)
-  std::uint64_t bytes_per_second = 0;          // written lately
-  // Names the opening of the log that has answered: another one may have found another disk. 0: an
-  // older owner, which does not say, or a partition that was never used.
+  std::optional<std::uint64_t> marker_age_ms;  // measured on the source, so skew does not matter
+  std::uint64_t bytes_per_second = 0;          // recent write rate
+  // Identifies the opening of the log that produced this listing; a later opening may have found a
+  // different disk. 0: an older source, or a partition that was never used.
   std::uint64_t opening = 0;
-  // There are older segments, which did not fit into one answer: they are asked for apart.
+  // Older segments did not fit in this response and must be requested separately.
   bool older_left_out = false;
   friend bool operator==(const Listing&, const Listing&) = default;
 };
 
-// A listing goes over the plane in pages, the newest segments first: a partition can have more of
-// them than an answer may be long. Those below the active one do not change any more, so what is
-// put together is as good as if it had come in one piece.
+// Listings are sent in pages, newest segments first, because a partition can have more segments
+// than fit in one response. Segments below the active one no longer change, so the assembled pages
+// are equivalent to a single listing.
 inline constexpr std::size_t kSegmentsPerPage = 1 << 16;
-// The last `most` segments, or (then nothing else is of interest) those before `before`.
+// Returns the page with the last `most` segments or, if `before` is set, the last `most` before
+// that offset. In the second case only the segments are meaningful.
 Listing page_of(Listing whole, std::optional<Offset> before, std::size_t most = kSegmentsPerPage);
-// Puts the segments of the page before `listing` in front. unavailable if it is of another opening
-// of the log: all of it has to be listed again.
+// Prepends the segments of the preceding page to `listing`. Returns unavailable if the page is from
+// another opening of the log; the caller must then list again from the start.
 Result<void> put_before(Listing& listing, Listing page);
 
-// Names one freeze: an epoch of the row, and a number that only the process that armed it knows.
+// Identifies one freeze: the assignment's freeze epoch, and a nonce that only the process that
+// armed the freeze knows.
 struct FreezeToken {
   std::uint64_t epoch = 0;
   std::string nonce;  // 32 hex digits
   friend bool operator==(const FreezeToken&, const FreezeToken&) = default;
 };
 
-// Without a token: arm a freeze. With one: extend that freeze. With expect_hwm too: the fence.
+// Without a token, arms a freeze. With a token, extends that freeze. With expect_hwm as well, it is
+// the fence, which also checks the high watermark.
 struct FreezeRequest {
   MoveRef move;
   std::optional<FreezeToken> token;
@@ -159,21 +163,21 @@ struct FreezeRequest {
   friend bool operator==(const FreezeRequest&, const FreezeRequest&) = default;
 };
 struct FreezeAnswer {
-  std::optional<FreezeToken> token;  // absent: an older owner, which has no fence (FEN-7)
+  std::optional<FreezeToken> token;  // absent: an older source, which has no fence
   std::uint64_t ttl_ms = 0;
-  std::optional<Listing> listing;  // when it was armed: under the produce lock
+  std::optional<Listing> listing;  // set when arming; taken under the produce lock
   friend bool operator==(const FreezeAnswer&, const FreezeAnswer&) = default;
 };
 
-// One digest per block of the committed bytes, as they were written; nothing where that is not
-// known. The last block may be unfinished.
+// One digest per block of a segment's committed bytes, as they were written; nullopt where the
+// digest is unknown. The last block may be partial.
 struct SegmentDigests {
   std::uint64_t segment_bytes = 0;
   std::vector<std::optional<std::uint64_t>> blocks;
   friend bool operator==(const SegmentDigests&, const SegmentDigests&) = default;
 };
 
-// What a destination says of a move it works on (`narad cluster moves --detail`).
+// A destination's progress report for one move (`narad cluster moves --detail`).
 struct MoveReport {
   MoveRef move;
   std::string source;
@@ -181,7 +185,7 @@ struct MoveReport {
   std::uint64_t bytes_done = 0;   // staged, of the newest listing
   std::uint64_t bytes_total = 0;  // of the newest listing
   std::uint64_t bytes_per_second = 0;
-  std::uint64_t write_bytes_per_second = 0;  // into the partition, as the owner says
+  std::uint64_t write_bytes_per_second = 0;  // into the partition, as the source reports
   std::uint64_t moved_ms_ago = 0;            // since a byte last arrived
   std::uint32_t passes = 0;
   std::uint32_t attempts = 0;
@@ -190,11 +194,11 @@ struct MoveReport {
   std::string last_error;
   friend bool operator==(const MoveReport&, const MoveReport&) = default;
 };
-// How full the data directory of a node is, in bytes, as of its last look.
+// The disk usage of a node's data directory in bytes, as last measured.
 struct DiskUse {
   std::uint64_t data = 0;       // of its files
   std::uint64_t available = 0;  // of its file system
-  std::uint64_t total = 0;      // the same; 0: nothing is known
+  std::uint64_t total = 0;      // size of its file system; 0: unknown
   friend bool operator==(const DiskUse&, const DiskUse&) = default;
 };
 struct MoveReports {
@@ -205,7 +209,8 @@ struct MoveReports {
   friend bool operator==(const MoveReports&, const MoveReports&) = default;
 };
 
-// How long the leader has not heard of a member, on its own clock since its election (SRC-3).
+// The time since a member's last heartbeat, on the leader's clock and counted from its election at
+// the earliest.
 struct HeartbeatAgeAnswer {
   std::uint64_t silent_ms = 0;
   std::uint64_t term = 0;

@@ -1,5 +1,5 @@
-// Any bytes as any message of moves, or as a marker file: read or refused, and what was understood
-// is written so that it reads the same again.
+// Feeds arbitrary bytes to the decoders of move_messages.h, including that of the marker file.
+// Whatever decodes must survive an encode and decode round trip.
 #include "internal/wire/move_messages.h"
 #include "pkg/base/assert.h"
 

@@ -162,7 +162,7 @@ TEST(ListingPages, OfALogThatChangesMeanwhile_StayTrue) {
             Errc::unavailable);
 }
 
-// What an older node does not say reads as not said, never as zero (AGE-6, FEN-7).
+// A field that an older node omits decodes as absent, never as zero.
 TEST(MoveMessages, FieldsOfLaterReleases_MayBeAbsent) {
   const Listing bare =
       decode_listing(
@@ -209,17 +209,17 @@ TEST(MoveMessages, WrongFields_AreNamed) {
   EXPECT_EQ(listed("\"begin\":901", "\"begin\":899"), is + "acked_ahead: is out of order");
   EXPECT_EQ(listed("\"end\":911", "\"end\":910"), is + "acked_ahead: is out of order");
   EXPECT_EQ(listed("\"base\":700", "\"base\":100"),
-            is + "segments: field \"base\" does not ascend");
+            is + "segments: field \"base\" is not in ascending order");
   EXPECT_EQ(listed("\"bytes\":4096", "\"bytes\":1099511627777"),
             is + "segments: field \"bytes\" is too large");
   EXPECT_EQ(listed("\"mtime_ms\":-1", "\"mtime_ms\":-9007199254740993"),
-            is + "segments: field \"mtime_ms\" is no time");
+            is + "segments: field \"mtime_ms\" is not a valid time");
   EXPECT_EQ(listed("\"epoch\":\"00000000000000e1\"", "\"epoch\":\"00000000000000E1\""),
             is + "links: field \"epoch\" is not 16 hex digits");
   EXPECT_EQ(listed("\"child\":\"orders-late\"", "\"child\":\"../orders\""),
-            is + "links: field \"child\" is no topic name");
+            is + "links: field \"child\" is not a valid topic name");
   EXPECT_EQ(listed("\"base64\":\"AP8gY3Vyc29y\"", "\"base64\":\"AP8gY3Vyc29\""),
-            is + "cursors: field \"base64\" is no base64 of a cursor file");
+            is + "cursors: field \"base64\" is not a base64-encoded cursor file");
   EXPECT_EQ(listed("\"marker_age_ms\":77", "\"marker_age_ms\":8796093022209"),
             is + "field \"marker_age_ms\" is too large");
   EXPECT_EQ(listed("\"self\":\"narad-2\"", "\"self\":\"\""),
@@ -233,15 +233,15 @@ TEST(MoveMessages, RequestsThatMakeNoSense_AreRefused) {
   };
   FreezeRequest r = fence();
   r.token.reset();
-  EXPECT_EQ(refused(r),
-            "the request to freeze cannot be read: field \"expect_hwm\" without a token");
+  EXPECT_EQ(refused(r), "the freeze request cannot be read: field \"expect_hwm\" without a token");
   r = extend();
   r.token->nonce.pop_back();
   EXPECT_EQ(refused(r),
-            "the request to freeze cannot be read: token: field \"nonce\" is not 32 hex digits");
+            "the freeze request cannot be read: token: field \"nonce\" is not 32 hex digits");
   r = arm();
   r.move.partition.topic = "..";
-  EXPECT_EQ(refused(r), "the request to freeze cannot be read: field \"topic\" is no topic name");
+  EXPECT_EQ(refused(r),
+            "the freeze request cannot be read: field \"topic\" is not a valid topic name");
 }
 
 TEST(MoveMessages, Lengths_AreBounded) {

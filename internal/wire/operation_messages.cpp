@@ -64,7 +64,7 @@ void read_kind(Fields& f, QuarantineKind& kind) {
       return;
     }
   }
-  f.fail("kind", "is none that is known");
+  f.fail("kind", "is unknown");
 }
 
 void read_copy(Fields& f, QuarantinedCopy& c) {
@@ -149,29 +149,30 @@ std::string encode(const QuarantinedCopies& m) {
 
 Result<LeaderFacts> decode_leader_facts(std::string_view body) {
   return decode_object<LeaderFacts>(
-      {"what the leader knows", kOperationMessageBytesMax}, body, [](Fields& f, LeaderFacts& m) {
+      {"the leader's member status", kOperationMessageBytesMax}, body,
+      [](Fields& f, LeaderFacts& m) {
         f.text("leader", m.leader, kNameBytesMax).number("term", m.term);
         read_list(f, "members", kMembersMax, m.members, read_facts);
       });
 }
 
 Result<RebalanceOutcome> decode_rebalance_outcome(std::string_view body) {
-  return decode_object<RebalanceOutcome>(
-      {"what came of a pass over the moves", kOperationMessageBytesMax}, body,
-      [](Fields& f, RebalanceOutcome& m) {
-        read_list(f, "cleared", kStepsMax, m.cleared, read_cleared);
-        read_list(f, "moves", kStepsMax, m.moves, read_move);
-        f.number("wanted", m.wanted);
-      });
+  return decode_object<RebalanceOutcome>({"the rebalance result", kOperationMessageBytesMax}, body,
+                                         [](Fields& f, RebalanceOutcome& m) {
+                                           read_list(f, "cleared", kStepsMax, m.cleared,
+                                                     read_cleared);
+                                           read_list(f, "moves", kStepsMax, m.moves, read_move);
+                                           f.number("wanted", m.wanted);
+                                         });
 }
 
 Result<QuarantinedCopies> decode_quarantined_copies(std::string_view body) {
-  return decode_object<QuarantinedCopies>({"what is in quarantine", kOperationMessageBytesMax},
-                                          body, [](Fields& f, QuarantinedCopies& m) {
-                                            read_list(f, "copies", kQuarantinedMax, m.copies,
-                                                      read_copy);
-                                            f.number("left_out", m.left_out);
-                                          });
+  return decode_object<QuarantinedCopies>(
+      {"the list of quarantined copies", kOperationMessageBytesMax}, body,
+      [](Fields& f, QuarantinedCopies& m) {
+        read_list(f, "copies", kQuarantinedMax, m.copies, read_copy);
+        f.number("left_out", m.left_out);
+      });
 }
 
 }  // namespace narad::wire

@@ -1,11 +1,10 @@
 #pragma once
-// What nodes ask the leader's node about moves and departures, because only it knows: how long it
-// has not heard of whom, and what each member said of its drain; what a pass over the moves did;
-// and what each node keeps in quarantine. JSON bodies of the peer routes listed in
-// docs/internals/peer-protocol.md. Pure.
+// JSON bodies of the calls behind operator commands: the facts that only the leader has (each
+// member's heartbeat age, drain status and capacity), the outcome of a rebalance pass, and a node's
+// quarantined copies. Pure. The routes are listed in docs/internals/peer-protocol.md.
 //
-// Decoding is bounded before anything is kept, overlooks fields it does not know (a newer release
-// may say more) and answers invalid_argument, naming the field, for everything else. Golden file:
+// Decoders check sizes before storing values and ignore unknown fields, because a newer release may
+// send more. Any other problem returns invalid_argument naming the field. Golden file:
 // testdata/wire/operation_messages.ndjson.
 #include <optional>
 #include <string>
@@ -22,8 +21,8 @@ inline constexpr std::size_t kOperationMessageBytesMax = 4 << 20;
 
 struct MemberFacts {
   std::string id;
-  std::uint64_t silent_ms = 0;       // on the leader's clock, since its election at the earliest
-  std::optional<DrainStatus> drain;  // nothing: it said nothing in this term
+  std::uint64_t silent_ms = 0;       // heartbeat age, from the leader's election at the earliest
+  std::optional<DrainStatus> drain;  // nullopt: no heartbeat in this term
   MemberCapacity capacity = {};
   friend bool operator==(const MemberFacts&, const MemberFacts&) = default;
 };
@@ -37,7 +36,7 @@ struct LeaderFacts {
   friend bool operator==(const LeaderFacts&, const LeaderFacts&) = default;
 };
 
-// What one node keeps aside, by path, at most kQuarantinedMax of it.
+// One node's quarantined copies, sorted by path. At most kQuarantinedMax are listed.
 inline constexpr std::size_t kQuarantinedMax = 2000;
 struct QuarantinedCopies {
   std::vector<QuarantinedCopy> copies;

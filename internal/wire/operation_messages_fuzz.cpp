@@ -1,5 +1,5 @@
-// Any bytes as what the leader knows or did, or what a node keeps aside: read or refused, and what
-// was understood is written so that it reads the same again.
+// Feeds arbitrary bytes to the decoders of operation_messages.h. Whatever decodes must survive an
+// encode and decode round trip.
 #include "internal/wire/operation_messages.h"
 #include "pkg/base/assert.h"
 

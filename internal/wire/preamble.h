@@ -1,17 +1,17 @@
 #pragma once
-// What two nodes say to each other before HTTP on a connection of the cluster plane
-// (docs/internals/ peer-protocol.md). Pure: bytes to values and back, and the proofs.
+// The preamble: the handshake messages with which two nodes authenticate a new connection on the
+// cluster port. Pure: encoding, decoding and the HMAC proofs. See docs/internals/peer-protocol.md.
 //
 //   caller                          called
 //   hello  ------------------------>
 //          <------------------------  hello       fresh nonces on both sides
 //   proof  ------------------------>
-//          <------------------------  proof       from here on HTTP/1.1
+//          <------------------------  proof       then HTTP/1.1 or call frames
 //
-// In the place of any message there may be a refusal: a code, and a text for the other side's
-// people. Every message: magic "NRDP", u16 version, u8 kind, u8 0, u16 length of the body. That
-// header and the refusal never change, so that releases which understand nothing else of each
-// other can still say so.
+// Either side may send a refusal instead of any message: a code, and a text for the other side's
+// operator. Every message starts with the magic "NRDP", u16 version, u8 kind, u8 0 and u16 body
+// length. That header and the refusal format never change, so that even incompatible releases can
+// report why they refuse each other.
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -40,8 +40,8 @@ struct PreambleHeader {
   std::uint16_t body_bytes = 0;
 };
 
-// u8 lane, u64 cluster id, u64 replica id, 32 bytes nonce, u8 length and node id. What follows in
-// the body is of a later release, and passed over.
+// Body: u8 lane, u64 cluster id, u64 replica id, 32-byte nonce, u8 length and node id. Any further
+// bytes are from a later release and are ignored.
 struct Hello {
   std::uint8_t lane = 0;
   std::uint64_t cluster_id = 0;  // 0: none yet
@@ -53,13 +53,13 @@ struct Hello {
 
 // u8 code, u16 length and text.
 enum class RefusalCode : std::uint8_t {
-  version = 1,    // the releases do not understand each other
-  malformed = 2,  // what came is no message of this protocol
-  cluster = 3,    // of another cluster
-  node_id = 4,    // the caller has the called node's own id, or the called is not who was meant
-  replica = 5,    // not the replica under which that node is configured
-  proof = 6,      // another secret
-  lane = 7,       // not on this lane (yet)
+  version = 1,    // incompatible protocol versions
+  malformed = 2,  // not a message of this protocol
+  cluster = 3,    // different cluster ids
+  node_id = 4,    // both ends have the same node id, or the called node is not the expected one
+  replica = 5,    // not the replica id configured for that node
+  proof = 6,      // different cluster secrets
+  lane = 7,       // the lane is unknown, or not open to this node yet
   crowded = 8,    // too many connections
 };
 struct Refusal {
@@ -69,27 +69,29 @@ struct Refusal {
 };
 std::string_view to_string(RefusalCode code);
 
-// Each a whole message. REQUIRES: node_id of 1 to kNodeIdBytesMax bytes. A longer text is cut.
+// Each returns a complete message. A refusal text above kRefusalTextMax is truncated.
+// REQUIRES: node_id has 1 to kNodeIdBytesMax bytes.
 Bytes encode(const Hello& hello);
 Bytes encode(const Proof& proof);
 Bytes encode(const Refusal& refusal);
 
-// REQUIRES: kPreambleHeaderBytes. invalid_argument if it is no preamble, or announces a body over
-// kPreambleBodyMax. Any version and kind are let through: judge them.
+// Returns invalid_argument if the bytes are not a preamble, or announce a body above
+// kPreambleBodyMax. Accepts any version and kind; the caller must check them. REQUIRES:
+// kPreambleHeaderBytes bytes.
 Result<PreambleHeader> decode_preamble_header(ByteView bytes);
-// Bodies. invalid_argument if malformed. The node id is UTF-8 without control characters.
+// Decode a body, or return invalid_argument. The node id must be UTF-8 without control characters.
 Result<Hello> decode_hello(ByteView body);
 Result<Proof> decode_proof(ByteView body);
-// Always something printable: what is not is replaced, what is missing is left empty.
+// Never fails. Unprintable bytes are replaced, and missing parts are left empty.
 Refusal decode_refusal(ByteView body);
 
 enum class ProofRole : std::uint8_t { caller = 'C', called = 'S' };
 
-// HMAC-SHA256(secret, "narad-1" ‖ role ‖ caller's hello ‖ called node's hello), both as whole
-// messages: so over both nonces, both ids (of node, replica and cluster), the versions and the
-// lane.
+// Returns HMAC-SHA256(secret, "narad-1" ‖ role ‖ caller's hello ‖ called node's hello). Both hellos
+// are complete messages, so the proof covers both nonces, both sets of node, replica and cluster
+// ids, the versions and the lane.
 Proof prove(std::string_view secret, ProofRole role, ByteView caller_hello, ByteView called_hello);
-// In a time that does not depend on where they differ.
+// Compares in constant time.
 bool same_proof(const Proof& a, const Proof& b);
 
 }  // namespace narad::wire

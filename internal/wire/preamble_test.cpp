@@ -105,7 +105,7 @@ TEST(Preamble, Header_ThatIsNoneOrAnnouncesTooMuch_IsRefused) {
   EXPECT_FALSE(decode_preamble_header(header));
   header[8] = std::byte{0};  // 1024
   EXPECT_TRUE(decode_preamble_header(header));
-  header[4] = std::byte{9};  // the version is judged by others
+  header[4] = std::byte{9};  // the caller checks the version
   header[6] = std::byte{77};
   EXPECT_EQ(decode_preamble_header(header).value().version, 9);
   header[0] = std::byte{'G'};

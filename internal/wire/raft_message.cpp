@@ -23,8 +23,8 @@ Error malformed(std::string_view what) {
 
 // ---- writing ------------------------------------------------------------------------------------
 
-// The kind of a command that raises the feature level. Release 0.1.0 rejects a message with it, so
-// that release's log never gets past the raise.
+// The entry kind of a command that raises the feature level. Release 0.1.0 rejects a message that
+// contains it, so that release's log never advances past the raise.
 constexpr std::uint8_t kRaiseKind = 0x80;
 
 std::uint8_t kind_byte(const raft::Entry& e) {
@@ -157,8 +157,8 @@ raft::Payload payload(ByteView bytes) {
 Result<void> read_entries(raft::Message& m, ByteReader& in) {
   const std::uint32_t count = in.u32();
   if (count > in.remaining() / kEntryHeaderBytes) return malformed("more entries than bytes");
-  // A position past the end of the numbers would wrap.
-  if (m.index.value() > ~std::uint64_t{0} - count) return malformed("its entries have no position");
+  // The index of the last entry must not overflow.
+  if (m.index.value() > ~std::uint64_t{0} - count) return malformed("its entry indexes overflow");
   m.entries.reserve(count);
   for (std::uint32_t i = 0; i < count; ++i) {
     raft::Entry e;
@@ -172,7 +172,7 @@ Result<void> read_entries(raft::Message& m, ByteReader& in) {
     const ByteView bytes = in.bytes(in.u32());
     if (!in.ok()) return malformed("an entry is cut short");
     e.payload = payload(bytes);
-    if (kind != kind_byte(e)) return malformed("an entry is not of its kind");
+    if (kind != kind_byte(e)) return malformed("an entry does not match its kind");
     m.entries.push_back(std::move(e));
   }
   return ok();
@@ -189,7 +189,7 @@ Result<void> read_chunk(raft::Message& m, ByteReader& in) {
   auto decoded = raft::Configuration::decode(configuration);
   if (!decoded) return malformed(decoded.error().text());
   meta.configuration = std::move(decoded.value());
-  // A second spelling of the same would let two nodes see different bytes for one snapshot.
+  // Only the canonical order is accepted, so that all nodes see the same bytes for one snapshot.
   if (meta.configuration.encode() != Bytes(configuration.begin(), configuration.end())) {
     return malformed("a configuration out of order");
   }
@@ -264,7 +264,7 @@ Result<raft::Message> read_message(ByteView bytes) {
   m.force = (flags & kForce) != 0;
   NARAD_TRY(read_body(m, in));
   if (!in.ok()) return malformed("a message is cut short");
-  if (in.remaining() != 0) return malformed("a message is longer than its kind");
+  if (in.remaining() != 0) return malformed("a message has trailing bytes");
   return m;
 }
 

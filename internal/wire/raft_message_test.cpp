@@ -239,7 +239,7 @@ TEST(RaftMessage, LengthsThatLie_AreRefusedBeforeAnythingIsAllocated) {
   refused(with(9 + 26 + 24, huge), "more entries than bytes");
   refused(with(9 + 26 + 28 + 9, huge), "an entry is cut short");
   refused(with(9 + 26 + 28 + 8, "\x09"), "an entry of unknown kind");
-  refused(with(9 + 26, std::string(8, '\xff')), "have no position");
+  refused(with(9 + 26, std::string(8, '\xff')), "entry indexes overflow");
   refused(std::string(kRaftBodyMax + 1, '\0'), "too large");
 }
 
