@@ -81,7 +81,7 @@ class FakeBroker final : public Broker, public Admin {
   metastore::ViewPtr view() const override { return view_; }
   Task<Result<void>> catch_up() override {
     ++catch_ups;
-    if (cut_off) co_return Error(Errc::unavailable, "nobody leads the metadata now");
+    if (cut_off) co_return Error(Errc::unavailable, "the metastore has no leader");
     if (on_catch_up) std::exchange(on_catch_up, {})();
     co_return ok();
   }
