@@ -1,6 +1,6 @@
 #pragma once
-// CacheBudget: one limit for the record caches of all partitions of a node. When it is passed, the
-// cache used least recently gives up first. Lives on the loop.
+// CacheBudget is one memory limit shared by the record caches of all partitions of a node. When the
+// limit is exceeded, the least recently used cache evicts first. Used only on the loop.
 #include <cstddef>
 #include <list>
 
@@ -8,11 +8,11 @@ namespace narad {
 
 class CacheBudget {
  public:
-  // A cache that can give memory back.
+  // A cache that can evict entries.
   class Client {
    public:
     virtual ~Client() = default;
-    // Frees something and reports it with `release`; false if it has nothing left.
+    // Frees some memory and reports it with release(). Returns false if there is nothing to free.
     virtual bool evict() = 0;
 
    private:
@@ -25,10 +25,11 @@ class CacheBudget {
   explicit CacheBudget(std::size_t bytes_max) : bytes_max_(bytes_max) {}
   CacheBudget(const CacheBudget&) = delete;
 
-  // `client` holds `bytes` more, and was used last of all. May call evict() of any client.
+  // Adds `bytes` to the client's usage and marks it most recently used. May call evict() on any
+  // client.
   void charge(Client& client, std::size_t bytes);
   void release(Client& client, std::size_t bytes);
-  // The client goes away; what it held is given back.
+  // Removes the client and releases all its bytes.
   void leave(Client& client);
 
   std::size_t used() const { return used_; }

@@ -34,7 +34,7 @@ struct World {
   std::uint64_t sent_again = 0, refused = 0, latched = 0;
 };
 
-// The node of one life: one partition, three dispatchers, one reader.
+// The node of one boot: one partition, three dispatchers, one reader.
 struct Node {
   Node(Env& env, World& world) : env(env), world(world), tasks(env) { tasks.spawn("main", main()); }
 
@@ -62,10 +62,10 @@ struct Node {
     while (true) {
       const std::uint64_t last = done + 1 + world.rng.below(8);
       const std::uint64_t first = done + 1 - world.rng.below(std::min<std::uint64_t>(done, 3) + 1);
-      const Nanos patience = std::chrono::microseconds(world.rng.range(200, 20'000));
+      const Nanos timeout = std::chrono::microseconds(world.rng.range(200, 20'000));
       const std::size_t bytes = world.rng.below(80);
-      auto answer = co_await with_timeout(env, patience,
-                                          partition->commit(batch(origin, first, last, bytes)));
+      auto answer =
+          co_await with_timeout(env, timeout, partition->commit(batch(origin, first, last, bytes)));
       if (answer && *answer) {
         EXPECT_EQ(answer->value().appended + answer->value().known, last - first + 1);
         done = last;
@@ -124,7 +124,7 @@ Task<std::vector<StoredRecord>> read_everything(Env& env, PartitionOptions optio
 void run_history(std::uint64_t seed, World& world) {
   sim::Machine& machine = world.solo.machine;
   sim::SimFs& disk = machine.disk();
-  for (int life = 0; life < 6; ++life) {
+  for (int boots = 0; boots < 6; ++boots) {
     machine.boot([&](Env& env) { return std::make_shared<Node>(env, world); });
     for (int step = 0; step < 6 && machine.up(); ++step) {
       world.solo.sim.run_for(std::chrono::milliseconds(world.rng.range(1, 60)));
@@ -134,7 +134,7 @@ void run_history(std::uint64_t seed, World& world) {
       if (fault == 2) disk.faults.short_write = sim::kAlways / 3;
       if (fault == 3) disk.fail_call(FsCall::sync_dir, world.rng.range(1, 2));
       if (fault == 4) disk.fail_call(FsCall::pread, world.rng.range(1, 10));
-      // Longer than any patience: a batch is sent again while it still waits for the disk.
+      // Longer than any timeout: a batch is sent again while it still waits for the disk.
       disk.faults.sync_latency = fault == 5 ? 40ms : 0ms;
     }
     // Between two handlers, or in the middle of a job.

@@ -14,7 +14,8 @@ constexpr std::size_t kRecordOverhead = 64;  // counted per queued record
 
 Error closed_error() { return Error(Errc::unavailable, "the partition is closed on this node"); }
 
-// What a disk answers is never the caller's fault, nor proof that something is gone: 503.
+// Maps a disk error to unavailable (503). It is never the caller's fault, nor proof that the data
+// is gone.
 Error as_unavailable(const Error& e) {
   if (e.code() == Errc::invalid_argument || e.code() == Errc::too_large) return e;
   return Error(Errc::unavailable, e.text(), e.os_errno());
@@ -56,27 +57,30 @@ void log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
       handed_over |= options.handed_over && options.handed_over(mark.origin, mark.last);
     }
     if (handed_over) {
-      NARAD_LOG_ERROR(env.log,
-                      "cut off damaged records that the ingress WAL had handed over: unless they "
-                      "went to another partition they are lost (kept as .cut)",
-                      {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
-                      {"offset", report.cut_from}, {"directory", options.directory});
+      NARAD_LOG_ERROR(
+          env.log,
+          "recovery truncated damaged records that the ingress WAL had already dispatched; they "
+          "are lost unless they went to another partition (bytes kept in the .cut file)",
+          {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
+          {"offset", report.cut_from}, {"directory", options.directory});
     } else {
-      NARAD_LOG_WARN(env.log, "cut off a commit whose sync never completed (kept as .cut)",
-                     {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
-                     {"offset", report.cut_from});
+      NARAD_LOG_WARN(
+          env.log,
+          "recovery truncated a commit whose sync never completed (bytes kept in the .cut file)",
+          {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
+          {"offset", report.cut_from});
     }
   }
   for (const std::string& stray : report.strays) {
     NARAD_LOG_ERROR(env.log,
-                    "set aside a file that was named like a segment but is none; it would have "
-                    "hidden the records behind its name",
+                    "quarantined a file that is named like a segment but is not one; it would have "
+                    "hidden the records from the offset in its name onwards",
                     {"partition", name}, {"file", stray});
   }
   if (report.ended_below) {
     NARAD_LOG_ERROR(env.log,
                     "the log ends before records that consumers have acked: they were committed, "
-                    "and the disk has lost them; their offsets are not given again",
+                    "and the disk has lost them; their offsets will not be reused",
                     {"partition", name}, {"acked_below", *report.ended_below},
                     {"directory", options.directory});
   }
@@ -99,14 +103,14 @@ struct Partition::Request {
   Event done;
 };
 
-// Work on the log that is not a commit, in order: each runs when no job is under way.
+// An operation on the log other than a commit. Commands run in order, each while no job is running.
 struct Partition::Command {
-  enum class Kind : std::uint8_t { close, retain, look, adopt };
+  enum class Kind : std::uint8_t { close, retain, inspect, adopt };
   Command(Env& env, Kind k) : kind(k), done(env) {}
   const Kind kind;
   seglog::RetentionRule rule;        // of retain
   seglog::RetentionOutcome outcome;  // of retain
-  ActiveDigests look;                // of look
+  ActiveDigests inspected;           // of inspect
   bool with_digests = false;
   Offset base{0};                                 // of adopt
   std::optional<seglog::BlockDigester> digester;  // of adopt
@@ -114,8 +118,7 @@ struct Partition::Command {
   Event done;
 };
 
-// ---- opening and closing
-// -------------------------------------------------------------------------
+// ---- opening and closing -----------------------------------------------------------------------
 
 Task<Result<std::shared_ptr<Partition>>> Partition::open(Env& env, PartitionOptions options) {
   seglog::SegmentedLog::OpenOptions log_options;
@@ -185,17 +188,17 @@ Task<void> Partition::close() {
   co_await tasks_.stop();
 }
 
-// ---- commits
-// -----------------------------------------------------------------------------------------
+// ---- commits -----------------------------------------------------------------------------------
 
 Task<Result<CommitOutcome>> Partition::commit(CommitBatch batch) {
   last_used_ = env_.clock.mono();
   if (closing_) co_return closed_error();
   if (batch.incarnation != options_.incarnation) {
-    co_return Error(Errc::conflict,
-                    cat("partition ", to_string(name()), " here belongs to life ",
-                        to_hex16(options_.incarnation.value()), " of the topic, the batch to life ",
-                        to_hex16(batch.incarnation.value())));
+    co_return Error(
+        Errc::conflict,
+        cat("partition ", to_string(name()), " on this node belongs to topic incarnation ",
+            to_hex16(options_.incarnation.value()), ", but the batch is for incarnation ",
+            to_hex16(batch.incarnation.value())));
   }
   if (latched()) co_return Error(Errc::unavailable, latched_text_);
   auto request = std::make_shared<Request>(env_, std::move(batch));
@@ -226,7 +229,7 @@ Task<void> Partition::work() {
   while (!log_closed_) {
     const auto when = due();
     if (when && *when <= env_.clock.mono()) {
-      co_await look_after();
+      co_await maintain();
     } else if (has_runnable_command()) {
       co_await run_command();
     } else if (!queue_.empty()) {
@@ -254,7 +257,7 @@ std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
     std::shared_ptr<Request> request = queue_.front();
     if (!group.empty() && bytes + request->bytes > options_.group_bytes_max) break;
     queue_.pop_front();
-    // Asked here, when no write is under way: what passes is appended by the very next job.
+    // The gate is checked while no write is running, so an admitted batch is in the very next job.
     Result<void> may = ok();
     if (options_.gate) may = options_.gate->before_append(*request->batch);
     if (may && latched()) may = Error(Errc::unavailable, latched_text_);
@@ -268,8 +271,9 @@ std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
   return group;
 }
 
-// One write and one sync for all that waits. Acknowledged after: frames written, synced and read
-// back, the gate asked again, the watermark and the origin table advanced.
+// Commits the queued batches with one write and one sync. They are acknowledged only after the
+// frames are written, synced and read back, the gate is checked again, and the high watermark and
+// origin table have advanced.
 Task<void> Partition::commit_group() {
   const std::vector<std::shared_ptr<Request>> group = next_group();
   if (group.empty()) co_return;
@@ -337,7 +341,7 @@ void Partition::publish_group(const std::vector<std::shared_ptr<Request>>& group
     stats_.known += outcome.known;
     finish(*group[i], CommitOutcome{outcome.first, outcome.appended, outcome.known});
   }
-  cache_.settle();
+  cache_.charge_appended();
   if (view_->hwm != before) committed_.notify_all();
 }
 
@@ -348,15 +352,14 @@ void Partition::finish(Request& request, Result<CommitOutcome> result) {
   request.done.notify_all();
 }
 
-// ---- looking after the log
-// ----------------------------------------------------------------------------
+// ---- maintenance -------------------------------------------------------------------------------
 
 std::optional<Nanos> Partition::due() const {
   if (latched()) return hwm_due_ ? std::min(repair_due_, *hwm_due_) : repair_due_;
   return hwm_due_;
 }
 
-Task<void> Partition::look_after() {
+Task<void> Partition::maintain() {
   const Nanos now = env_.clock.mono();
   if (hwm_due_ && *hwm_due_ <= now) {
     auto persist = [log = log_] { return log->persist_hwm(); };
@@ -378,11 +381,12 @@ Task<void> Partition::look_after() {
     repair_due_ = env_.clock.mono() + options_.repair_interval;
     take_log_state();
     if (repaired) {
-      NARAD_LOG_INFO(env_.log, "partition takes commits again: its active segment was copied fresh",
+      NARAD_LOG_INFO(env_.log,
+                     "partition takes commits again: its active segment was copied to a new file",
                      {"partition", to_string(name())});
     } else {
       ++stats_.repairs_failed;
-      NARAD_LOG_WARN(env_.log, "the fresh copy of the active segment failed; trying again",
+      NARAD_LOG_WARN(env_.log, "copying the active segment to a new file failed; trying again",
                      {"partition", to_string(name())}, {"error", repaired.error()});
     }
   }
@@ -410,9 +414,9 @@ Task<void> Partition::run_command() {
   const CommandPtr command = commands_.front();
   commands_.pop_front();
   if (command->kind == Command::Kind::close) co_return co_await close_log();
-  if (command->kind == Command::Kind::look) {
-    command->look.view = view_;
-    if (command->with_digests) command->look.blocks = log_->active_digests();
+  if (command->kind == Command::Kind::inspect) {
+    command->inspected.view = view_;
+    if (command->with_digests) command->inspected.blocks = log_->active_digests();
     command->result.emplace(ok());
   } else if (command->kind == Command::Kind::adopt) {
     auto adopt = [log = log_, base = command->base, digester = std::move(*command->digester)] {
@@ -443,16 +447,16 @@ Task<Result<void>> Partition::run_in_turn(CommandPtr command) {
 }
 
 Task<Result<seglog::LogViewPtr>> Partition::quiesced_view() {
-  auto command = std::make_shared<Command>(env_, Command::Kind::look);
+  auto command = std::make_shared<Command>(env_, Command::Kind::inspect);
   NARAD_CO_TRY(co_await run_in_turn(command));
-  co_return std::move(command->look.view);
+  co_return std::move(command->inspected.view);
 }
 
 Task<Result<Partition::ActiveDigests>> Partition::active_digests() {
-  auto command = std::make_shared<Command>(env_, Command::Kind::look);
+  auto command = std::make_shared<Command>(env_, Command::Kind::inspect);
   command->with_digests = true;
   NARAD_CO_TRY(co_await run_in_turn(command));
-  co_return std::move(command->look);
+  co_return std::move(command->inspected);
 }
 
 Task<Result<void>> Partition::adopt_digests(Offset base, seglog::BlockDigester digester) {
@@ -477,8 +481,7 @@ Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(UnixMillis now
   co_return outcome;
 }
 
-// ---- reads
-// ---------------------------------------------------------------------------------------------
+// ---- reads -------------------------------------------------------------------------------------
 
 std::optional<ReadBatch> Partition::find(Offset from, ReadLimits limits) {
   if (from >= hwm()) {
@@ -518,7 +521,7 @@ struct DiskRead {
   seglog::SegmentIndexPtr index;
 };
 
-// The job: owns all it touches.
+// Runs in a blocking job, and uses only data that the job owns.
 Result<DiskRead> read_run(FileSystem& fs, const std::string& directory, const seglog::LogView& view,
                           const seglog::ReadRequest& request) {
   DiskRead out;
@@ -571,11 +574,11 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
       co_return take_from(*disk.run, from, limits);
     }
     if (closing_) co_return closed_error();
-    if (from < oldest()) {  // retention came first
+    if (from < oldest()) {  // retention removed it during the read
       co_return Error(Errc::gone, cat("offset ", from, " of partition ", to_string(name()),
                                       " has expired; the oldest is ", oldest()));
     }
-    // A file that retention took from under the read is not in the newer view.
+    // Retention removed a file during the read. Retry with the newer view, which does not list it.
     if (read.error().code() == Errc::not_found && view->oldest() != oldest()) continue;
     ++stats_.read_errors;
     NARAD_LOG_WARN(env_.log, "read failed", {"partition", to_string(name())}, {"from", from},

@@ -1,14 +1,15 @@
 #pragma once
-// Partition: one owned partition, as an actor on the node's loop over one SegmentedLog
-// (pkg/seglog/log.h). Group commit: batches that arrive while a sync is in flight share the next
-// write and sync. Readers at the tail are served from memory.
+// Partition is the asynchronous interface to one partition that this node owns. It is an actor on
+// the node's loop that runs the blocking SegmentedLog (pkg/seglog/log.h) in jobs. It uses group
+// commit: batches that arrive during a sync share the next write and sync. Reads of recent records
+// are served from memory.
 //
-// Promise: a batch is answered ok only after its records are durable and read back; hwm() advances
-// with them, in memory, at that moment. After a crash every such record is there, at its offset.
+// commit() succeeds only after the batch's records are durable and have been read back. hwm()
+// advances at the same moment. After a crash every such record is still at its offset.
 //
-// Owner: whoever open()s it holds the shared_ptr, and calls close() and waits for it before letting
-// go. Callers of coroutine members hold a shared_ptr until they have returned. All members must be
-// called on the loop.
+// The caller of open() owns the shared_ptr, and must call close() and wait for it before releasing
+// the pointer. Callers of coroutine members hold a shared_ptr until the call returns. All members
+// must be called on the loop.
 #include <deque>
 #include <functional>
 #include <memory>
@@ -28,40 +29,42 @@
 
 namespace narad {
 
-// Whether this node may commit to the partition at this moment (frozen, lease, raft index): moves
-// provide one; without it every commit may go ahead. Lives on the loop, outlives the partition's
-// close().
+// Decides whether this node may commit to the partition at this moment, based on a move's freeze,
+// the lease and the Raft index. The move code provides the gate; without one, every commit may
+// proceed. It is called on the loop and must outlive the partition's close().
 class CommitGate {
  public:
   virtual ~CommitGate() = default;
-  // Before records are compared with the origin table or appended. An error is the batch's answer
-  // (unavailable for "not now").
+  // Called before records are checked against the origin table or appended. An error becomes the
+  // batch's result; unavailable means "retry later".
   virtual Result<void> before_append(const CommitBatch& batch) = 0;
-  // After the sync, before the HWM advances. An error makes the whole group a failed commit.
+  // Called after the sync, before the high watermark advances. An error fails the whole group,
+  // which is rolled back.
   virtual Result<void> after_sync() = 0;
 };
 
 enum class DiskWork : std::uint8_t { write, sync, hwm, hwm_failed };
-// Is told, on the loop, how long the disk took: per group of commits, and per stored watermark.
+// Receives, on the loop, the disk latency of each group commit and each write of the `hwm` file.
 using DiskTimer = std::function<void(const TopicPartition&, DiskWork, Nanos)>;
 
 struct PartitionOptions {
-  std::string directory;  // exists, unless create_if_missing (then it is made)
+  std::string directory;  // must exist, unless create_if_missing is set
   TopicPartition name;
-  Incarnation incarnation{0};  // the life of the topic that the directory belongs to
+  Incarnation incarnation{0};  // of the topic that the directory belongs to
   seglog::Knobs knobs;
   bool create_if_missing = false;
-  // Records below it were committed once (seglog/log.h).
+  // Records below this offset are known to have been committed (see pkg/seglog/log.h).
   Offset durable_below{0};
-  // Whether the sender of these records was told that they are committed (or that another partition
-  // has them): a cut of such records is no ordinary picture after a crash. Empty: nothing is known.
+  // Returns whether the ingress WAL counts a record as dispatched, to this partition or another. If
+  // recovery truncates such a record, it logs possible data loss instead of an ordinary torn write.
+  // May be empty.
   std::function<bool(OriginId, Sequence)> handed_over;
   std::shared_ptr<CommitGate> gate;       // null: always open
-  std::shared_ptr<CacheBudget> cache;     // null: a budget of its own, of tail_bytes_max
+  std::shared_ptr<CacheBudget> cache;     // null: a private budget of tail_bytes_max
   std::size_t tail_bytes_max = 4u << 20;  // recent records kept in memory
   std::size_t tail_records_max = 65'536;
-  std::size_t group_bytes_max = 16u << 20;  // records written with one sync
-  std::size_t queue_bytes_max = 64u << 20;  // records waiting; more are answered busy
+  std::size_t group_bytes_max = 16u << 20;  // of records written with one sync
+  std::size_t queue_bytes_max = 64u << 20;  // of queued records; beyond it commit() returns busy
   Nanos hwm_interval = std::chrono::seconds(5);
   Nanos repair_interval = std::chrono::seconds(10);
   DiskTimer timed;  // may be empty
@@ -70,17 +73,17 @@ struct PartitionOptions {
 struct PartitionStats {
   seglog::LogStats log;
   seglog::OpenReport open;
-  std::uint64_t batches = 0;   // answered ok
-  std::uint64_t groups = 0;    // writes that carried them
+  std::uint64_t batches = 0;   // committed successfully
+  std::uint64_t groups = 0;    // group commits that carried them
   std::uint64_t appended = 0;  // records
-  std::uint64_t known = 0;     // records recognised as committed before
-  std::uint64_t failed = 0;    // batches answered with an error after they were queued
+  std::uint64_t known = 0;     // duplicate records, already committed
+  std::uint64_t failed = 0;    // batches that failed after they were queued
   std::uint64_t queued_bytes = 0;
   std::uint64_t reads_cached = 0, reads_disk = 0, read_errors = 0;
-  std::uint64_t lost_records_read = 0;  // sum of lost ranges met by reads from disk
+  std::uint64_t lost_records_read = 0;  // total size of the lost ranges that disk reads found
   std::uint64_t repairs_failed = 0;
   std::size_t cache_bytes = 0;
-  std::uint64_t bytes_per_second = 0;  // committed lately
+  std::uint64_t bytes_per_second = 0;  // recent commit rate
 };
 
 class Partition {
@@ -90,53 +93,57 @@ class Partition {
   ~Partition();  // REQUIRES: close() has returned, or the loop is dead
   Partition(const Partition&) = delete;
 
-  // Appends what is not committed yet and answers when all of it is durable. Once it has been
-  // queued the batch goes on even if the caller is cancelled. Errors: conflict (another
-  // incarnation), what the gate says, busy (queue full), too_large, invalid_argument, unavailable
-  // (latched, disk full or failing, closed): nothing of the batch is committed then.
+  // Appends the records that are not yet committed, and returns when the whole batch is durable. A
+  // queued batch proceeds even if the caller is cancelled. On an error nothing of the batch is
+  // committed. Errors: conflict (different incarnation), the gate's error, busy (queue full),
+  // too_large, invalid_argument, unavailable (latched, disk full or failing, closed).
   Task<Result<CommitOutcome>> commit(CommitBatch batch);
 
-  // Records at `from` and above, below the HWM: at most max_records, about max_bytes of key and
-  // payload, at least one record or lost range if there is any. An empty answer with next == from
-  // means that `from` is at or above the HWM. Errors: gone (`from` is below oldest()), unavailable
-  // (the disk fails, or closed).
+  // Returns records from `from` up to the high watermark: at most max_records and about max_bytes
+  // of keys and payloads, but at least one record or lost range if any exists. An empty result with
+  // next == from means that `from` is at or above the high watermark. Errors: gone (`from` is below
+  // oldest()), unavailable (disk failing, or closed).
   Task<Result<ReadBatch>> read(Offset from, std::size_t max_records, std::size_t max_bytes);
-  // The same from memory alone, without suspending; nothing if the disk is needed.
+  // Like read(), but from memory and without suspending. Returns nullopt if the disk is needed or
+  // the partition is closing.
   std::optional<ReadBatch> read_cached(Offset from, std::size_t max_records, std::size_t max_bytes);
 
   Offset hwm() const { return view_->hwm; }
   Offset oldest() const { return view_->oldest(); }
-  // End of what is written, visible or not: hwm() plus what is being committed right now.
+  // Returns hwm() plus the number of records being committed, which are not visible yet.
   Offset log_end() const { return view_->hwm.plus(in_flight_records_); }
-  // What segment reads and listings may show: whole frames below the HWM.
+  // Returns the snapshot for segment reads and listings: whole frames below the high watermark.
   seglog::LogViewPtr view() const { return view_; }
 
-  // Notified at every advance of the HWM, and when the partition closes. Re-check your condition.
+  // Notified when the high watermark advances or the partition closes. Re-check your condition.
   Event& committed() { return committed_; }
 
-  // What the log holds behind every commit that is under way now: with the gate shut nothing lands
-  // behind it. Errors: unavailable (closed).
+  // Waits for the running commit, if any, and returns the view after it. If the gate is closed, no
+  // later commit can extend that view. Errors: unavailable (closed).
   Task<Result<seglog::LogViewPtr>> quiesced_view();
-  // Digests of the active segment's committed bytes as they were written, and the view they belong
-  // to; none if they are not known (opened after a clean close). Waits behind a running commit.
+  // The digests of the active segment's committed bytes as written, and the view that they belong
+  // to. `blocks` is empty if they are unknown, as after opening a cleanly closed log.
+  // active_digests() waits for a running commit.
   struct ActiveDigests {
     seglog::LogViewPtr view;
     std::optional<std::vector<std::uint64_t>> blocks;
   };
   Task<Result<ActiveDigests>> active_digests();
-  // Makes them known from here on, from what has read the beginning of the active segment
-  // (seglog/sums.h). Waits behind a running commit. Errors: unavailable (closed).
+  // Supplies the unknown digests from a digester that has read a prefix of the active segment
+  // (pkg/seglog/sums.h). Waits for a running commit. Errors: unavailable (closed, disk failing).
   Task<Result<void>> adopt_digests(Offset base, seglog::BlockDigester digester);
 
-  // Waits behind a running commit. See seglog/retention.h.
+  // Removes expired segments (see pkg/seglog/retention.h). Waits for a running commit.
   Task<Result<seglog::RetentionOutcome>> apply_retention(UnixMillis now, std::int64_t retention_ms,
                                                          bool trusted);
-  // Lets what is queued finish, then closes the log cleanly. Idempotent; later calls are refused.
+  // Finishes the queued commits, then closes the log cleanly. Idempotent. Other calls fail
+  // afterwards.
   Task<void> close();
   bool closed() const { return closing_; }
 
-  // Whether commits are refused until a fresh copy of the active segment is made (tried every
-  // repair_interval), and why in words for /readyz; empty while serving.
+  // A latched partition refuses commits until its active segment has been copied to a new file,
+  // which is tried every repair_interval. latched_text() is the reason shown by /readyz, and is
+  // empty otherwise.
   bool latched() const { return !latched_text_.empty(); }
   const std::string& latched_text() const { return latched_text_; }
 
@@ -145,8 +152,8 @@ class Partition {
   Incarnation incarnation() const { return options_.incarnation; }
   const std::string& directory() const { return options_.directory; }
   LogId id() const;
-  // When it was last read from or committed to (mono clock), and whether it is at it now: for
-  // closing idle logs.
+  // The monotonic time of the last read or commit, and whether any work is in progress. Used to
+  // close idle partitions.
   Nanos last_used() const { return last_used_; }
   bool busy() const;
 
@@ -156,8 +163,8 @@ class Partition {
   using CommandPtr = std::shared_ptr<Command>;
 
   Partition(Env& env, PartitionOptions options, std::unique_ptr<seglog::SegmentedLog> log);
-  // The worker: one task at most, which alone starts jobs on log_. It lives while there is
-  // something to do or to come back for.
+  // Starts or wakes the worker, the single task that runs jobs on log_. It exits when no work is
+  // queued or scheduled.
   void wake_worker();
   Task<void> work();
   bool has_runnable_command() const;
@@ -169,16 +176,17 @@ class Partition {
   void publish_group(const std::vector<std::shared_ptr<Request>>& group,
                      const std::vector<seglog::AppendOutcome>& outcomes);
   void finish(Request& request, Result<CommitOutcome> result);
-  // When it has to look after the log by itself (mono clock); nothing: never.
+  // Returns the monotonic time of the next `hwm` write or repair attempt, or nullopt if none is
+  // needed.
   std::optional<Nanos> due() const;
-  Task<void> look_after();
+  Task<void> maintain();
   void take_log_state();
   Task<Result<ReadBatch>> read_disk(Offset from, ReadLimits limits);
   std::optional<ReadBatch> find(Offset from, ReadLimits limits);
 
   Env& env_;
   PartitionOptions options_;
-  // Touched by one job at a time, started by the worker alone; by the loop between jobs.
+  // Used by one job at a time, which only the worker starts, and by the loop between jobs.
   std::shared_ptr<seglog::SegmentedLog> log_;
   seglog::LogViewPtr view_;
   seglog::LogStats log_stats_;
@@ -195,7 +203,7 @@ class Partition {
   bool log_closed_ = false;
   std::string latched_text_;
   Nanos repair_due_{0};           // while latched
-  std::optional<Nanos> hwm_due_;  // while the watermark has moved past its file
+  std::optional<Nanos> hwm_due_;  // set while the `hwm` file lags the high watermark
   Nanos last_used_{0};
   PartitionStats stats_;
   WriteRate rate_;

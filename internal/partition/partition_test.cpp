@@ -135,8 +135,8 @@ TEST_F(PartitionTest, LastCommitDamagedThoughHandedOver_IsAnErrorInTheLog) {
     open();
     EXPECT_EQ(partition->hwm(), Offset(2));
     const std::size_t errors = solo.machine.log().count(
-        "cut off damaged records that the ingress WAL had handed over: unless they went to another "
-        "partition they are lost (kept as .cut)");
+        "recovery truncated damaged records that the ingress WAL had already dispatched; they are "
+        "lost unless they went to another partition (bytes kept in the .cut file)");
     EXPECT_EQ(errors, handed_over ? 1u : 0u);
   }
 }

@@ -73,7 +73,7 @@ void RecordCache::append(Offset offset, UnixMillis commit_time, MessagePtr messa
   uncharged_ += bytes;
 }
 
-void RecordCache::settle() {
+void RecordCache::charge_appended() {
   const std::size_t bytes = std::exchange(uncharged_, 0);
   bytes_ += bytes;
   budget_->charge(*this, bytes);
@@ -83,7 +83,7 @@ void RecordCache::settle() {
   }
 }
 
-void RecordCache::give_back(std::size_t bytes) {
+void RecordCache::release(std::size_t bytes) {
   bytes_ -= bytes;
   budget_->release(*this, bytes);
 }
@@ -92,7 +92,7 @@ void RecordCache::drop_tail_front() {
   const std::size_t bytes = cost(tail_.front());
   tail_.pop_front();
   tail_bytes_ -= bytes;
-  give_back(bytes);
+  release(bytes);
 }
 
 bool RecordCache::evict() {
@@ -100,7 +100,7 @@ bool RecordCache::evict() {
   if (!runs_.empty()) {
     const std::size_t bytes = runs_.back()->bytes;
     runs_.pop_back();
-    give_back(bytes);
+    release(bytes);
     return true;
   }
   if (tail_.empty()) return false;
@@ -109,7 +109,7 @@ bool RecordCache::evict() {
 }
 
 void RecordCache::clear() {
-  settle();
+  charge_appended();
   while (evict()) {
   }
   positions_.clear();
@@ -120,14 +120,14 @@ void RecordCache::add_run(std::shared_ptr<const ReadRun> run) {
   // A longer run replaces what it covers.
   for (auto it = runs_.begin(); it != runs_.end();) {
     if ((*it)->from >= run->from && (*it)->next <= run->next) {
-      give_back((*it)->bytes);
+      release((*it)->bytes);
       it = runs_.erase(it);
     } else {
       ++it;
     }
   }
   if (runs_.size() >= kRunsMax) {
-    give_back(runs_.back()->bytes);
+    release(runs_.back()->bytes);
     runs_.pop_back();
   }
   const std::size_t bytes = run->bytes;

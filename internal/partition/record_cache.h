@@ -1,7 +1,8 @@
 #pragma once
-// What one partition keeps in memory for its readers: the records committed last (the tail), a few
-// runs read ahead from disk, where to go on reading, and sparse indexes. Decides nothing about
-// visibility: it is only given what is committed. Lives on the loop; pure but for the budget.
+// RecordCache is one partition's in-memory read cache. It holds the most recently committed records
+// (the tail), a few runs of records read ahead from disk, positions to resume disk reads from, and
+// sparse segment indexes. It is given only committed records, so it makes no visibility decisions.
+// The Partition owns it and uses it on the loop. It does no I/O.
 #include <deque>
 #include <list>
 #include <memory>
@@ -21,26 +22,27 @@ struct LostRecords {
 };
 struct ReadBatch {
   std::vector<StoredRecord> records;  // ascending offsets
-  // Offsets whose bytes are damaged or missing: reported by every read that meets them, to be
-  // skipped as lost.
+  // Offsets whose bytes are damaged or missing. Every read that covers them reports them, and the
+  // caller skips them.
   std::vector<LostRecords> lost;
-  Offset next{0};  // read on from here: everything in [from, next) is above
+  Offset next{0};  // where to continue; each offset in [from, next) is in `records` or `lost`
 };
 
 struct ReadLimits {
   std::size_t records_max = 1;
-  std::size_t bytes_max = 0;  // key and payload; the first record is answered whatever its size
+  std::size_t bytes_max = 0;  // key and payload; the first record is returned whatever its size
 };
 
-// A stretch of a log as it was read: every offset in [from, next) is a record or lost.
+// A range of the log read from disk. Every offset in [from, next) is in `records` or `lost`.
 struct ReadRun {
   Offset from{0};
   Offset next{0};
   std::vector<StoredRecord> records;
   std::vector<LostRecords> lost;
-  std::size_t bytes = 0;  // of memory, about
+  std::size_t bytes = 0;  // approximate memory use
 };
-// What of the run lies at `from` and above, within limits. REQUIRES: run.from <= from < run.next.
+// Returns the part of `run` that starts at `from`, within `limits`.
+// REQUIRES: run.from <= from < run.next.
 ReadBatch take_from(const ReadRun& run, Offset from, const ReadLimits& limits);
 
 class RecordCache final : public CacheBudget::Client {
@@ -53,12 +55,13 @@ class RecordCache final : public CacheBudget::Client {
   RecordCache(std::shared_ptr<CacheBudget> budget, Limits limits);
   ~RecordCache() override;
 
-  // The record at the end of the log. Offsets are dense from the first one on.
+  // Adds a record to the tail. Offsets must be consecutive.
   void append(Offset offset, UnixMillis commit_time, MessagePtr message);
-  // Settles the memory of what was appended. Call once per group: it may evict.
-  void settle();
+  // Charges the appended records to the budget and trims the tail. Call it once per group commit,
+  // because it may evict.
+  void charge_appended();
   void add_run(std::shared_ptr<const ReadRun> run);
-  // From memory, or nothing.
+  // Returns the records from `from` onwards, or nullopt if that offset is not cached.
   std::optional<ReadBatch> find(Offset from, const ReadLimits& limits);
 
   void remember(const seglog::ReadPosition& position);
@@ -77,7 +80,7 @@ class RecordCache final : public CacheBudget::Client {
     MessagePtr message;
   };
   static std::size_t cost(const TailEntry& entry);
-  void give_back(std::size_t bytes);
+  void release(std::size_t bytes);
   void drop_tail_front();
   ReadBatch from_tail(Offset from, const ReadLimits& limits) const;
 
@@ -85,10 +88,10 @@ class RecordCache final : public CacheBudget::Client {
   Limits limits_;
   std::deque<TailEntry> tail_;
   std::size_t tail_bytes_ = 0;
-  std::size_t uncharged_ = 0;                       // appended since settle()
-  std::list<std::shared_ptr<const ReadRun>> runs_;  // used last first
+  std::size_t uncharged_ = 0;                       // bytes appended since charge_appended()
+  std::list<std::shared_ptr<const ReadRun>> runs_;  // most recently used first
   std::deque<seglog::ReadPosition> positions_;      // newest first
-  std::list<seglog::SegmentIndexPtr> indexes_;      // used last first
+  std::list<seglog::SegmentIndexPtr> indexes_;      // most recently used first
   std::size_t bytes_ = 0;                           // charged to the budget
 };
 

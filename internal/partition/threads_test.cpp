@@ -1,5 +1,5 @@
-// The actor over the doors of this machine: jobs run on real threads. Meant for the thread
-// sanitizer; the answers are checked all the same.
+// Partition on the real Env, where jobs run on real threads. Meant for the thread sanitizer, but
+// the results are checked too.
 #include <gtest/gtest.h>
 
 #include <filesystem>

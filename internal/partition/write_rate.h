@@ -1,5 +1,6 @@
 #pragma once
-// How fast something is written lately: an average whose weight halves every few seconds. Pure.
+// WriteRate estimates recent bytes per second as an exponentially weighted moving average with a
+// half-life of kHalf. The caller supplies the time.
 #include <chrono>
 #include <cmath>
 #include <cstdint>
@@ -15,7 +16,7 @@ class WriteRate {
     fade(now);
     recent_ += static_cast<double>(bytes);
   }
-  // A steady rate r leaves r * kHalf / ln 2 behind.
+  // At a steady rate r, recent_ converges to r * kHalf / ln 2.
   std::uint64_t per_second(Nanos now) const {
     const double half_seconds = std::chrono::duration<double>(kHalf).count();
     const double rate = recent_ * factor(now) * std::log(2.0) / half_seconds;
