@@ -9,23 +9,23 @@
 namespace narad::delivery {
 namespace {
 
-// The whole file; nothing if there is none. An error is for this time only.
+// Returns the whole file, or nullopt if it does not exist. Errors may be transient.
 Result<std::optional<Bytes>> read_state(FileSystem& fs, const std::string& path) {
   auto bytes = read_file(fs, path, kConsumerFileBytesMax);
   if (bytes) return std::optional(std::move(bytes).value());
   if (bytes.error().code() == Errc::not_found) return std::optional<Bytes>();
   if (bytes.error().code() == Errc::too_large) return std::optional(Bytes());  // does not verify
   return bytes.error().with_context(
-      "cannot read what consumers have acked (tried again at the next request; if the disk never "
-      "gives the file back, move it away, and its records are delivered again)");
+      "cannot read the stored acks (the next request tries again; if the file stays unreadable, "
+      "move it away and its records are delivered again)");
 }
 
-constexpr const char* kAllAgain = "; all records that are still there are delivered again";
+constexpr const char* kAllAgain = "; all retained records are delivered again";
 constexpr const char* kSinceSnapshot =
-    "; acks that are not in consumer.offset (it is 30 s old at most) may be forgotten, and their "
-    "records delivered again";
+    "; acks that are not in consumer.offset (which is at most 30 s old) may be forgotten, and "
+    "their records delivered again";
 
-// What a journal that is not whole means: nothing is lost that consumer.offset has.
+// Reports a damaged or torn journal. Acks that are in consumer.offset are not affected.
 void report_journal(const std::string& path, ByteView bytes, const DecodedJournal& journal,
                     ConsumerStateReport& report) {
   if (journal.problem.empty()) return;
@@ -42,11 +42,9 @@ void report_journal(const std::string& path, ByteView bytes, const DecodedJourna
 }
 
 Error unknown_version(const std::string& path, const std::string& problem) {
-  return Error(
-      Errc::unavailable,
-      cat(path, " ", problem,
-          "; it was left as it is: run the release that wrote it, or move the file away to "
-          "deliver its records again"));
+  return Error(Errc::unavailable, cat(path, " ", problem,
+                                      "; the file was not changed: run the release that wrote it, "
+                                      "or move the file away to deliver its records again"));
 }
 
 bool clamp_positions(ConsumerPositions& positions, Offset hwm) {
@@ -80,7 +78,7 @@ Result<ConsumerFiles::Opened> ConsumerFiles::open(FileSystem& fs, std::string di
   if (out.report.clamped) {
     if (auto stored = out.files->snapshot(out.positions); !stored) {
       return stored.error().with_context(
-          "cannot store that consumers' positions above the high watermark are void");
+          "cannot store the consumer state after discarding positions above the high watermark");
     }
   }
   return out;
@@ -88,8 +86,9 @@ Result<ConsumerFiles::Opened> ConsumerFiles::open(FileSystem& fs, std::string di
 
 void ConsumerFiles::remove_leftovers() {
   for (const char* name : {kSnapshotFileName, kJournalFileName}) {
-    // A temporary file was never renamed: nothing in it was acknowledged, and the file it was to
-    // replace is there. One that cannot be removed does no harm: the next write replaces it.
+    // Proof: a temporary file was never renamed, so nothing in it was acknowledged and the file
+    // that it was to replace still exists. A failed removal is harmless: the next write replaces
+    // it.
     (void)fs_.remove(path(name) + ".tmp");
   }
 }
@@ -109,14 +108,14 @@ Result<ConsumerPositions> ConsumerFiles::load(ConsumerStateReport& report) {
     }
     if (snapshot.readability == Readability::intact && snapshot.id.identity != identity_) {
       snapshot.readability = Readability::damaged;
-      snapshot.problem = "belongs to another life of this topic";
+      snapshot.problem = "belongs to a different incarnation of this topic";
     }
     if (snapshot.readability == Readability::intact) {
       positions = std::move(snapshot.positions);
       follows = snapshot.id.sequence;
       sequence_last_ = snapshot.id.sequence;
     } else {
-      set_aside_ = true;
+      quarantine_snapshot_ = true;
       report.unreadable.push_back(cat(snapshot_path, " ", snapshot.problem, kAllAgain));
     }
   }
@@ -127,7 +126,7 @@ Result<ConsumerPositions> ConsumerFiles::load(ConsumerStateReport& report) {
     }
     if (journal.readability == Readability::intact && journal.identity != identity_) {
       journal.readability = Readability::damaged;
-      journal.problem = "belongs to another life of this topic";
+      journal.problem = "belongs to a different incarnation of this topic";
       journal.entries.clear();
     }
     report_journal(journal_path, *journal_bytes, journal, report);
@@ -153,12 +152,12 @@ Result<ConsumerPositions> ConsumerFiles::load(ConsumerStateReport& report) {
 Result<void> ConsumerFiles::snapshot(const ConsumerPositions& positions) {
   must_snapshot_ = true;
   journal_.reset();  // after a failure its content is in doubt; after success it starts anew
-  if (set_aside_) {
+  if (quarantine_snapshot_) {
     auto kept = fs_.rename(path(kSnapshotFileName), path(kUnreadableSnapshotFileName));
     if (!kept && kept.error().code() != Errc::not_found) return kept.error();
-    set_aside_ = false;
+    quarantine_snapshot_ = false;
   }
-  // A number is used once even if its write failed: it may be on the disk all the same.
+  // Never reuse a sequence number: a failed write may still have reached the disk.
   const std::uint64_t sequence = ++sequence_last_;
   const Bytes content = encode_snapshot(SnapshotId{identity_, sequence}, positions);
   NARAD_TRY(replace_file(fs_, path(kSnapshotFileName), content));
@@ -182,14 +181,14 @@ Result<void> ConsumerFiles::append(const std::vector<OffsetRun>& runs) {
   return ok();
 }
 
-// The entries it replaces follow earlier snapshots, of which the one in force, durable by now,
-// holds everything.
+// Replaces the journal. Proof: the old entries follow earlier snapshots, and the current snapshot,
+// which is durable, includes all of them.
 Result<void> ConsumerFiles::begin_journal(const Bytes& entry) {
   Bytes content = encode_journal_header(identity_);
   content.insert(content.end(), entry.begin(), entry.end());
   NARAD_TRY(replace_file(fs_, path(kJournalFileName), content));
   auto file = fs_.open(path(kJournalFileName), OpenMode::read_write);
-  // Stored it is; without a file to add to, the next write is a snapshot.
+  // The entry is stored even if this open failed; the next write is then a snapshot.
   if (file) journal_ = std::move(file).value();
   return ok();
 }

@@ -1,6 +1,7 @@
 #pragma once
-// The files of a partition's consumer state (formats: consumer_state.h): read at opening, an entry
-// of acks appended every tick, a snapshot now and then. Blocking; Delivery calls it inside jobs.
+// ConsumerFiles reads and writes a partition's consumer state (formats in consumer_state.h). It
+// loads the state on open, appends a journal entry of acks every tick, and occasionally writes a
+// snapshot. Its calls block, so Delivery makes them from blocking jobs.
 #include <memory>
 #include <string>
 #include <vector>
@@ -11,44 +12,45 @@
 
 namespace narad::delivery {
 
-// A snapshot is due once the journal is this large, and at the latest at the second size.
+// Journal sizes that trigger a snapshot: the first at most once per kSnapshotInterval, the second
+// immediately.
 inline constexpr std::uint64_t kJournalBytesSnapshot = 64 * 1024;
 inline constexpr std::uint64_t kJournalBytesMax = 1024 * 1024;
-// Where a snapshot that does not verify is kept, for whoever wants to look (the last one only).
+// The most recent snapshot that failed to verify is kept under this name for inspection.
 inline constexpr const char* kUnreadableSnapshotFileName = "consumer.offset.unreadable";
 
-// What open() found, for the log and the counters.
+// The findings of open(), for logs and counters.
 struct ConsumerStateReport {
-  // One sentence per file that could not be used whole: what is wrong with it, and which acks are
-  // forgotten for it.
+  // One sentence per file that could not be fully used, saying what is wrong with it and which acks
+  // are forgotten as a result.
   std::vector<std::string> unreadable;
-  // The ordinary picture after a crash: a sentence about an entry whose write never completed.
+  // A sentence about a last entry whose write never completed, which is normal after a crash.
   std::string torn;
-  // Positions at or above the HWM were forgotten (and what is left stored before open() answered).
+  // Positions at or above the HWM were discarded, and the rest was stored before open() returned.
   bool clamped = false;
   Offset frontier_before{0};  // as stored, before the clamp
 };
 
 // The two files of one partition. Every call blocks: use it inside jobs, one at a time.
 //
-// What another process left is read, and never added to: what a page cache shows after a crash of
-// the process may not be on the disk, and an entry behind such bytes would be lost with them. So
-// the first write of an opening is a snapshot, and so is the first after any that failed; until it
-// has succeeded, nothing new counts as stored and nothing old is touched.
+// A journal left by another process is read but never appended to. After a process crash the page
+// cache may hold bytes that are not on the disk, and an entry after such bytes would be lost with
+// them. So the first write after open(), and the first after any failed write, is a snapshot. Until
+// that succeeds, no new ack counts as stored and the old state is not modified.
 class ConsumerFiles {
  public:
   struct Opened;
-  // Reads what is stored for `identity` in the partition's `directory`, which exists, and clamps it
-  // to `hwm`: if anything was at or above, the clamped state is on disk when it returns, so that
-  // offsets which are given to other records later are delivered. Errors: what the disk said
-  // (retry later), or unavailable for a file of an unknown version.
+  // Loads the state stored for `identity` in `directory`, which must exist, and clamps it to `hwm`.
+  // If anything was at or above `hwm`, the clamped state is durable on return, so that records that
+  // later reuse those offsets are delivered. Fails with the file system's error (retry later), or
+  // with unavailable for a file with an unknown version.
   static Result<Opened> open(FileSystem& fs, std::string directory, std::uint64_t identity,
                              Offset hwm);
 
-  // Adds one entry: one write and one datasync. Durable when it returns ok. REQUIRES: runs
-  // ascending and apart, not empty; !must_snapshot().
+  // Durably appends one entry, with one write and one datasync.
+  // REQUIRES: `runs` is not empty, ascending and not adjacent; !must_snapshot().
   Result<void> append(const std::vector<OffsetRun>& runs);
-  // Replaces the snapshot; durable when it returns ok. What is in the journal no longer counts.
+  // Durably replaces the snapshot, which makes all existing journal entries obsolete.
   Result<void> snapshot(const ConsumerPositions& positions);
 
   bool must_snapshot() const { return must_snapshot_; }
@@ -68,11 +70,11 @@ class ConsumerFiles {
   const std::string directory_;
   const std::uint64_t identity_;
   std::uint64_t sequence_ = 0;       // of the snapshot that appended entries follow
-  std::uint64_t sequence_last_ = 0;  // the highest ever seen or tried: never given again
-  std::unique_ptr<File> journal_;    // written by this opening only
+  std::uint64_t sequence_last_ = 0;  // the highest ever seen or tried; never reused
+  std::unique_ptr<File> journal_;    // always a file that this object created
   std::uint64_t journal_end_ = kConsumerHeaderBytes;
   bool must_snapshot_ = true;
-  bool set_aside_ = false;  // the stored snapshot does not verify: keep it under another name
+  bool quarantine_snapshot_ = false;  // it does not verify: keep it under another name
 };
 
 struct ConsumerFiles::Opened {
@@ -81,12 +83,12 @@ struct ConsumerFiles::Opened {
   ConsumerStateReport report;
 };
 
-// One past the highest offset that what is stored says was acked: records below it were committed
-// once. Reads only; errors as ConsumerFiles::open().
+// Returns one past the highest acked offset in the stored state. All records below it were once
+// committed. Changes nothing; errors are as for ConsumerFiles::open().
 Result<Offset> acked_end(FileSystem& fs, std::string directory, std::uint64_t identity);
 
-// Clamps what is stored, without keeping it open. To be run at every opening of a partition, before
-// its HWM can rise (storage.md: "clamped on every open"): the first consume may come much later.
+// Clamps the stored state to `hwm` without keeping it open. Call it whenever a partition is opened,
+// before its HWM can rise: the first consume, which also clamps, may come too late.
 Result<ConsumerStateReport> clamp_consumer_state(FileSystem& fs, std::string directory,
                                                  std::uint64_t identity, Offset hwm);
 

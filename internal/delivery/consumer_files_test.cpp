@@ -181,8 +181,8 @@ TEST(ConsumerFiles, SnapshotGoneBesideItsJournal_IsSaid) {
   ASSERT_EQ(opened.report.unreadable.size(), 1u);
   EXPECT_EQ(opened.report.unreadable[0],
             cat(kSnapshot,
-                " is missing, though consumer.acks continues it; all records that are "
-                "still there are delivered again"));
+                " is missing, though consumer.acks continues it; all retained records "
+                "are delivered again"));
 }
 
 // What is wrong with the journal costs nothing that the snapshot has: the words must not say so.
@@ -233,7 +233,7 @@ TEST(AckedEnd, IsAboveEveryAckAndChangesNothing) {
   }
   const auto before = fs->digest();
   EXPECT_EQ(acked_end(*fs, kDirectory, kIdentity).value(), Offset(31));
-  EXPECT_EQ(acked_end(*fs, kDirectory, kIdentity + 1).value(), Offset(0)) << "another life";
+  EXPECT_EQ(acked_end(*fs, kDirectory, kIdentity + 1).value(), Offset(0)) << "another incarnation";
   EXPECT_EQ(fs->digest(), before);
 }
 

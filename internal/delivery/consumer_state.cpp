@@ -39,7 +39,7 @@ Header take_header(ByteView file, std::uint32_t magic) {
   }
   ByteReader in(file);
   if (in.u32() != magic) {
-    out.problem = "does not begin with its magic";
+    out.problem = "does not begin with its magic number";
     return out;
   }
   const std::uint32_t version = in.u32();
@@ -72,8 +72,8 @@ void put_runs(Bytes& out, const std::vector<OffsetRun>& runs, Offset base) {
   }
 }
 
-// The runs that are the whole rest of `in`; nothing if they are anything else than put_runs makes.
-// `touching` says whether the first one may begin at `base`.
+// Decodes the rest of `in` as runs. Returns nullopt unless it is valid output of put_runs().
+// `touching` allows the first run to begin at `base`.
 std::optional<std::vector<OffsetRun>> take_runs(ByteReader& in, Offset base, bool touching) {
   const std::uint64_t count = in.varint();
   if (!in.ok() || count > in.remaining() / 2) return std::nullopt;
@@ -142,7 +142,7 @@ DecodedSnapshot decode_snapshot(ByteView file) {
     out.readability = header.readability;
     return out;
   }
-  out.problem = "has a content that does not match its checksum";
+  out.problem = "has content that does not match its checksum";
   constexpr std::size_t kTail = 8;
   if (file.size() < kConsumerHeaderBytes + 8 + 1 + kTail) return out;
   const ByteView content = file.first(file.size() - kTail);

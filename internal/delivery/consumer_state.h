@@ -1,12 +1,12 @@
 #pragma once
-// What is settled of a partition, on disk (storage.md, "Consumer state"): the formats of
-// `consumer.offset` (a snapshot of frontier and acked-ahead set) and `consumer.acks` (the acks
-// since, one entry a tick). Pure; consumer_files.h reads and writes them.
+// The on-disk formats of a partition's consumer state. `consumer.offset` is a snapshot of the
+// frontier and the acked-ahead set. `consumer.acks` is a journal of the acks since that snapshot,
+// with one entry per tick. This file does no I/O; consumer_files.h reads and writes them.
 //
 // Both files begin with the same 32 bytes, in this and every later version:
 //    0 u32 magic   4 u32 version   8 u64 identity   16 u64 sequence   24 u64 checksum of 0..24
-// `identity` says what the state belongs to (the topic's incarnation) and seeds all checksums but
-// that one: state of another life of a topic is never taken over.
+// `identity` is the topic's incarnation. It seeds every checksum except the header's, so state from
+// a different incarnation of the topic is never used.
 //   consumer.offset: header (sequence of the snapshot), u64 frontier, runs, u64 checksum of all
 //                    before it.
 //   consumer.acks:   header (sequence 0), then entries {u32 length of the runs, u32 zero,
@@ -14,10 +14,10 @@
 //                    it follows (0: none), runs}.
 //   runs:            varint count, then per run varint distance from the end of the one before (the
 //                    first from the frontier, in entries from 0), varint offsets in it; ascending,
-//                    apart.
+//                    not adjacent.
 //
-// A file whose bytes do not verify is no reason to skip anything: what it held is delivered again.
-// A file of another version is refused, and nothing is changed.
+// A file that does not verify never causes records to be skipped: the records whose acks it held
+// are delivered again. A file with an unknown version is refused and left unchanged.
 #include <optional>
 #include <string>
 #include <vector>
@@ -37,7 +37,7 @@ inline constexpr const char* kJournalFileName = "consumer.acks";
 // Neither file grows beyond it; a larger one is not read, and counts as damaged.
 inline constexpr std::uint64_t kConsumerFileBytesMax = 256 * 1024 * 1024;
 
-// Which life of which partition, and which snapshot.
+// Identifies a snapshot by the topic's incarnation and a sequence number.
 struct SnapshotId {
   std::uint64_t identity = 0;
   std::uint64_t sequence = 0;
@@ -45,18 +45,19 @@ struct SnapshotId {
 
 Bytes encode_snapshot(SnapshotId id, const ConsumerPositions& positions);
 Bytes encode_journal_header(std::uint64_t identity);
-// One entry of acks after snapshot `id.sequence`. REQUIRES: runs ascending and apart, not empty.
+// Encodes one entry of acks that follow snapshot `id.sequence`.
+// REQUIRES: `runs` is not empty, and its runs are ascending and not adjacent.
 Bytes encode_journal_entry(SnapshotId id, const std::vector<OffsetRun>& runs);
 
 enum class Readability : std::uint8_t {
   intact,
-  damaged,          // does not verify, or is no such file
+  damaged,          // does not verify, or is a different kind of file
   unknown_version,  // a header that verifies, of a version this release does not know
 };
 
 struct DecodedSnapshot {
   Readability readability = Readability::damaged;
-  std::string problem;        // empty if intact: what does not verify, where
+  std::string problem;        // describes the damage; empty if intact
   std::uint32_t version = 0;  // if the header verifies
   SnapshotId id;              // if the header verifies
   ConsumerPositions positions;
@@ -77,8 +78,8 @@ struct DecodedJournal {
   std::uint64_t end = 0;              // where the last good entry ends
 };
 DecodedJournal decode_journal(ByteView file);
-// Where the next entry lies that verifies, at or behind byte `from`: tells damage in the middle
-// from a torn end.
+// Returns the position of the first valid entry at or after byte `from`. Used to distinguish damage
+// in the middle of the journal from a torn last entry.
 std::optional<std::uint64_t> find_journal_entry(ByteView file, std::uint64_t from,
                                                 std::uint64_t identity);
 

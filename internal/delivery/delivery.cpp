@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::uint32_t kReadAheadRecords = 256;
 constexpr std::uint64_t kReadAheadBytes = 256 * 1024;
-// Of one consume() that finds nothing it may answer.
+// Limit on the attempts of one consume() whose leased records all turn out to be undeliverable.
 constexpr int kRoundsMax = 64;
 constexpr Nanos kNever = Nanos::max();
 
@@ -21,7 +21,7 @@ Error closing_error(const TopicPartition& partition) {
   return Error(Errc::unavailable, cat(to_string(partition), " is closing on this node; try again"));
 }
 
-// Ascending and apart, as the journal wants them.
+// Sorts and merges runs, as the journal requires.
 std::vector<OffsetRun> sorted(std::vector<OffsetRun> runs) {
   std::sort(runs.begin(), runs.end(),
             [](const OffsetRun& a, const OffsetRun& b) { return a.begin < b.begin; });
@@ -69,16 +69,16 @@ struct Delivery::Impl {
   std::uint64_t dropped_logged = 0;  // of table.dropped_total()
   Mutex read_lock;
 
-  // Expiry: when the timer task is going to look next.
+  // When the expiry task will next wake up.
   Nanos armed = kNever;
   Event lease_added;
-  Event leases_ended;  // none is out
+  Event leases_ended;  // no lease is live
 
   // Saving. The writer task alone starts jobs on the files.
-  std::vector<OffsetRun> pending;  // acks not handed to a job yet
-  bool unsaved = false;            // something is to be saved
-  bool must_snapshot = true;       // as the files said after the last job
-  bool went_back = false;          // the table forgot positions: the journal is void
+  std::vector<OffsetRun> pending;  // acks not yet passed to a job
+  bool unsaved = false;            // there is state to save
+  bool must_snapshot = true;       // ConsumerFiles::must_snapshot() after the last job
+  bool went_back = false;          // the table was clamped, so the journal is invalid
   bool failing = false;
   std::uint64_t journal_bytes = 0;
   std::optional<Nanos> last_snapshot;
@@ -90,7 +90,7 @@ struct Delivery::Impl {
   Event saved;    // flush_done moved on, or the writer ended
   bool writer_ended = false;
 
-  std::uint64_t offered = 0;  // of the records that are ready: somebody was woken for them
+  std::uint64_t offered = 0;  // ready records for which a waiter has already been woken
 
   bool closing = false;
   std::size_t calls = 0;  // consume() in progress
@@ -99,14 +99,14 @@ struct Delivery::Impl {
 
   Nanos now() const { return env.clock.mono(); }
 
-  // After every change of the table or the log: wakes as many as there are records for that nobody
-  // was woken for yet. Waking for all that are ready each time would have a few records make
-  // everybody look again and again.
+  // Call after every change to the table or the log. Wakes one waiter per record that has become
+  // ready since the last call. Waking one per ready record each time would let a few records make
+  // all waiters poll repeatedly.
   void offer() {
     if (table.in_flight() == 0) leases_ended.notify_all();
     const bool topic_waits = config.topic_waiters && config.topic_waiters->wanted();
     if (!topic_waits && waiters->size() == 0) {
-      offered = 0;  // whoever comes looks first
+      offered = 0;  // a new waiter polls before it waits
       return;
     }
     const std::uint64_t count = table.ready(now(), source->bounds(), caps);
@@ -115,7 +115,7 @@ struct Delivery::Impl {
     waiters->wake(more);
     if (topic_waits) config.topic_waiters->wake(more);
   }
-  // As offer(), when a lease may run out before the timer task looks again.
+  // Like offer(), but also wakes the expiry task if a lease expires before its timer.
   void offer_and_arm() {
     offer();
     if (auto next = table.next_expiry(); next && *next < armed) lease_added.notify_all();
@@ -149,15 +149,15 @@ struct Delivery::Impl {
 
   // Tasks. The delivery outlives them (close() waits).
   static Task<void> write_states(Impl& me);
-  static Task<void> take_back_expired(Impl& me);
+  static Task<void> expire_leases(Impl& me);
   static Task<void> watch_commits(Impl& me);
   static Task<Result<void>> save(Impl& me, bool last);
 
-  // Leases of one consume() that are not answered yet: given back unless they are.
+  // The leases of one consume() call. Those that are not returned to the caller are released.
   struct Taken;
   Task<Result<void>> read_taken(Taken& taken, ConsumeOptions options, ConsumeResult& out);
   Result<void> accept(Taken& taken, ReadBatch batch, ConsumeOptions options, ConsumeResult& out);
-  void pass_lost(Taken& taken, const std::vector<OffsetRun>& runs);
+  void skip_lost(Taken& taken, const std::vector<OffsetRun>& runs);
 };
 
 // ---- opening and closing ------------------------------------------------------------------
@@ -175,8 +175,9 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
 
   const ConsumerStateReport report = std::move(opened.report);
   for (const std::string& problem : report.unreadable) {
-    NARAD_LOG_WARN(env.log, "consumer state is not whole", {"topic", config.partition.topic},
-                   {"partition", config.partition.partition}, {"problem", problem});
+    NARAD_LOG_WARN(env.log, "consumer state is damaged or incomplete",
+                   {"topic", config.partition.topic}, {"partition", config.partition.partition},
+                   {"problem", problem});
   }
   if (!report.torn.empty()) {
     NARAD_LOG_INFO(env.log, "consumer state ends in an unfinished write",
@@ -184,7 +185,7 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
                    {"what", report.torn});
   }
   if (report.clamped) {
-    NARAD_LOG_WARN(env.log, "consumer positions lay above the high watermark and were taken back",
+    NARAD_LOG_WARN(env.log, "consumer positions above the high watermark were discarded",
                    {"topic", config.partition.topic}, {"partition", config.partition.partition},
                    {"frontier", report.frontier_before}, {"hwm", hwm});
   }
@@ -193,7 +194,7 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
   Impl& me = *impl;
   std::shared_ptr<Delivery> out(new Delivery(std::move(impl)));
   me.tasks.spawn("delivery: save", Impl::write_states(me));
-  me.tasks.spawn("delivery: expire", Impl::take_back_expired(me));
+  me.tasks.spawn("delivery: expire", Impl::expire_leases(me));
   me.tasks.spawn("delivery: watch commits", Impl::watch_commits(me));
   co_return out;
 }
@@ -223,19 +224,19 @@ struct Delivery::Impl::Taken {
   explicit Taken(Impl& i) : impl(i) { ++impl.calls; }
   Taken(const Taken&) = delete;
   ~Taken() {
-    give_back_rest();
+    release_rest();
     if (--impl.calls == 0) impl.call_ended.notify_all();
   }
   bool done() const { return next == leases.size(); }
-  void give_back_rest() {
+  void release_rest() {
     for (; next < leases.size(); ++next) (void)impl.table.nack(impl.now(), leases[next]);
     impl.offer();
   }
 
   Impl& impl;
   std::vector<Lease> leases;  // ascending
-  std::size_t next = 0;       // those before it are answered or lost
-  std::uint64_t bytes = 0;    // of the records answered
+  std::size_t next = 0;       // earlier leases are in the result, or lost
+  std::uint64_t bytes = 0;    // of the records in the result
 };
 
 Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
@@ -246,7 +247,7 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   if (me.closing) co_return closing_error(me.config.partition);
   me.caps = options.caps;
   Impl::Taken taken(me);
-  // Once more whenever all that was leased proved unreadable, or ran out while it was read.
+  // Retry if every leased record proved unreadable or its lease expired during the read.
   for (int round = 0; out.records.empty() && round < kRoundsMax; ++round) {
     if (options.may_lease && !options.may_lease()) break;
     if (me.source->bounds().hwm < me.table.position_end()) {
@@ -256,7 +257,7 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
     const LogBounds bounds = me.source->bounds();
     taken.leases.clear();
     taken.next = 0;
-    me.offer();  // what has come since: taking hides it
+    me.offer();  // count new records first, because reserve() would hide them
     out.outcome = me.table.reserve(me.now(), bounds, options.caps, options.visibility,
                                    options.records_max, taken.leases);
     me.log_dropped();
@@ -265,12 +266,12 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
     auto read = co_await me.read_taken(taken, options, out);
     if (!read && out.records.empty()) co_return read.error();
     if (me.closing) {
-      // The leases end with the delivery, so nobody could settle them.
+      // The leases end with the delivery, so no consumer could settle them.
       co_return closing_error(me.config.partition);
     }
-    taken.give_back_rest();
+    taken.release_rest();
     if (out.records.empty()) out.outcome = ReserveOutcome::all_reserved;
-    // Not because there is nothing: somebody looks again.
+    // Records may remain when the attempts run out, so make offer() wake waiters again.
     if (round + 1 == kRoundsMax) me.offered = 0;
   }
   for (const LeasedRecord& leased : out.records) {
@@ -280,9 +281,9 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   co_return out;
 }
 
-// Fills `out` with the records of the leases, from what was read ahead or from the log. Stops at
-// bytes_max with the rest still taken. One read at a time for the partition: who comes while one is
-// on its way mostly finds what they need in its answer.
+// Fills `out` with the leased records, from the read-ahead buffer or the log. Stops at bytes_max,
+// leaving the remaining leases in `taken`. Only one read runs per partition at a time, because a
+// concurrent caller usually finds its records in that read's result.
 Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions options,
                                               ConsumeResult& out) {
   const auto take_from_memory = [](Taken& from, ReadAhead& ahead, std::uint64_t bytes_max,
@@ -303,7 +304,7 @@ Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions optio
 
   auto lock = co_await read_lock.lock();
   while (!taken.done()) {
-    // Leases that ran out while we waited belong to somebody else.
+    // Skip leases that expired while waiting: another consumer may hold those records.
     while (!taken.done() && !table.is_live(now(), taken.leases[taken.next])) ++taken.next;
     take_from_memory(taken, ahead, options.bytes_max, out.records);
     if (taken.done() || (!out.records.empty() && taken.bytes >= options.bytes_max)) break;
@@ -316,14 +317,14 @@ Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions optio
     }
     std::uint32_t records_max = run;
     std::uint64_t bytes_max = options.bytes_max - taken.bytes;
-    if (from.plus(run) == table.fresh() && ahead.has_room(kReadAheadBytes)) {
+    if (from.plus(run) == table.fresh() && ahead.has_capacity(kReadAheadBytes)) {
       records_max = std::max(records_max, kReadAheadRecords);
       bytes_max = std::max(bytes_max, kReadAheadBytes);
     }
     auto batch = co_await source->read(from, records_max, bytes_max);
     if (!batch) {
       if (batch.error().code() == Errc::gone && source->bounds().oldest > from) {
-        // Retention was faster. The frontier follows with the next reserve.
+        // Retention deleted the records. The next reserve() advances the frontier.
         while (!taken.done() && taken.leases[taken.next].offset < source->bounds().oldest) {
           (void)table.nack(now(), taken.leases[taken.next++]);
         }
@@ -340,17 +341,17 @@ Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions optio
   co_return ok();
 }
 
-// Sorts a stretch of the log: records of our leases into the answer, lost ones out of the table,
-// and what was read beyond them into memory.
+// Distributes the result of a read: leased records go to `out`, lost offsets are marked in the
+// table, and the remaining records go to the read-ahead buffer.
 Result<void> Delivery::Impl::accept(Taken& taken, ReadBatch batch, ConsumeOptions options,
                                     ConsumeResult& out) {
-  if (!batch.lost.empty()) pass_lost(taken, batch.lost);
+  if (!batch.lost.empty()) skip_lost(taken, batch.lost);
   const Nanos at = now();
   std::size_t n = 0;  // of the batch
   while (!taken.done() && taken.leases[taken.next].offset < batch.next) {
     if (!out.records.empty() && taken.bytes >= options.bytes_max) break;
     const Lease lease = taken.leases[taken.next];
-    if (!table.is_live(at, lease)) {  // lost, or it ran out while we read
+    if (!table.is_live(at, lease)) {  // lost, or expired during the read
       ++taken.next;
       continue;
     }
@@ -368,11 +369,11 @@ Result<void> Delivery::Impl::accept(Taken& taken, ReadBatch batch, ConsumeOption
   return ok();
 }
 
-void Delivery::Impl::pass_lost(Taken& taken, const std::vector<OffsetRun>& runs) {
+void Delivery::Impl::skip_lost(Taken& taken, const std::vector<OffsetRun>& runs) {
   const Nanos at = now();
   const Offset hwm = source->bounds().hwm;
   std::uint64_t lost = 0;
-  offer();  // before there is less
+  offer();  // count new records before the ready count drops
   for (const OffsetRun& run : runs) {
     for (std::size_t n = taken.next; n < taken.leases.size(); ++n) {
       const Lease lease = taken.leases[n];
@@ -383,7 +384,7 @@ void Delivery::Impl::pass_lost(Taken& taken, const std::vector<OffsetRun>& runs)
   if (lost == 0) return;
   counters.corrupt_skipped_total += lost;
   note_unsaved();  // the frontier may have moved
-  NARAD_LOG_ERROR(env.log, "records cannot be read and are passed over",
+  NARAD_LOG_ERROR(env.log, "records cannot be read and are skipped",
                   {"topic", config.partition.topic}, {"partition", config.partition.partition},
                   {"records", lost}, {"first", runs.front().begin}, {"end", runs.back().end});
 }
@@ -397,11 +398,12 @@ void Delivery::Impl::log_dropped() {
                  {"records", dropped}, {"frontier", table.frontier()});
 }
 
-// The log ends below what is settled. That is a fault of the log's owner (an HWM never goes back
-// while it is open), and doubt delivers again: forget what lies above, on disk first.
+// Handles a log that ends below the settled positions. That is a bug in the log's owner, because
+// the HWM must not decrease while the log is open. Redelivery is the safe choice, so this discards
+// the state above the HWM and stores the result before leasing continues.
 Task<Result<void>> Delivery::Impl::go_back_to_hwm() {
   const Offset hwm = source->bounds().hwm;
-  NARAD_LOG_ERROR(env.log, "the high watermark went back; what was acked above it is void",
+  NARAD_LOG_ERROR(env.log, "the high watermark decreased; acks above it were discarded",
                   {"topic", config.partition.topic}, {"partition", config.partition.partition},
                   {"frontier", table.frontier()}, {"hwm", hwm});
   table.clamp(hwm);
@@ -527,7 +529,7 @@ Task<void> Delivery::Impl::watch_commits(Impl& me) {
   }
 }
 
-Task<void> Delivery::Impl::take_back_expired(Impl& me) {
+Task<void> Delivery::Impl::expire_leases(Impl& me) {
   for (;;) {
     const std::optional<Nanos> next = me.table.next_expiry();
     me.armed = next.value_or(kNever);
@@ -565,7 +567,7 @@ Task<void> Delivery::Impl::write_states(Impl& me) {
     }
     const auto pressed = [&me] { return me.flush_wanted != me.flush_done || me.closing; };
     if (!pressed()) co_await me.hurry.wait_for(me.failing ? kJournalRetry : kJournalTick);
-    // The last one is when no call runs any more that could settle something.
+    // The final write waits until no running call could still settle a record.
     while (me.closing && me.calls > 0 && me.flush_wanted == me.flush_done) {
       co_await me.changed.wait();
     }
@@ -585,7 +587,7 @@ Task<Result<void>> Delivery::Impl::save(Impl& me, bool last) {
   std::vector<OffsetRun> runs = sorted(std::exchange(me.pending, {}));
   me.unsaved = false;
   me.went_back = false;
-  if (!snapshot && runs.empty()) co_return ok();  // lost records alone are found again
+  if (!snapshot && runs.empty()) co_return ok();  // only lost records, which a read finds again
 
   struct Saved {
     Result<void> result;

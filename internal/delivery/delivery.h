@@ -1,14 +1,17 @@
 #pragma once
-// Delivery: hands the records of one owned partition to consumers and remembers what they settled.
-// An actor on the node's loop: every member function is called there. Opened by internal/node on
-// the first consume or settle of a partition; closed before the partition's log is.
+// Delivery leases the records of one owned partition to consumers and durably records their acks.
+// It is an actor on the node's loop, and every member function must be called there. The node opens
+// it on the first consume or settle (ack, nack or extend) of a partition, and closes it before the
+// partition's log.
 //
-// Durability. An ack is answered once it is settled in memory; it is on disk within kJournalTick
-// (a tick's acks share one write and one sync), or at the latest when close() or flush() returns. A
-// crash forgets all leases, and delivers again what was leased, what was acked within the last
-// tick, and nothing else; an ack whose journal sync had completed is never delivered again. While
-// the disk refuses the journal, consume and ack go on, in memory, and what is acked meanwhile would
-// be delivered again after a crash: counted, logged, and written anew as soon as the disk takes it.
+// An ack returns as soon as it is applied in memory. It is written within kJournalTick, with one
+// write and one sync for all acks of that tick, and is durable at the latest when close() or
+// flush() succeeds. A crash forgets all leases. It redelivers only the records that were leased or
+// were acked within the last tick: an ack whose journal sync completed is never redelivered.
+//
+// While journal writes fail, consume and ack continue in memory, and a crash would redeliver the
+// records acked in that time. The failure is counted and logged, and the state is rewritten as soon
+// as the disk accepts writes.
 #include <functional>
 #include <memory>
 #include <string>
@@ -26,19 +29,19 @@
 namespace narad::delivery {
 
 inline constexpr Nanos kJournalTick = std::chrono::milliseconds(100);
-// After a failed write, until the next attempt.
+// Delay before a failed write is retried.
 inline constexpr Nanos kJournalRetry = std::chrono::seconds(1);
-// Between two snapshots, unless the journal has grown to kJournalBytesMax.
+// Minimum time between snapshots, unless the journal has grown to kJournalBytesMax.
 inline constexpr Nanos kSnapshotInterval = std::chrono::seconds(30);
 
 struct DeliveryConfig {
   TopicPartition partition;
-  std::string directory;       // of the partition; exists
-  std::uint64_t identity = 0;  // what stored state belongs to: the topic's incarnation
-  // Woken like this partition's own waiters: those who wait for any partition of the topic. May be
-  // empty.
+  std::string directory;       // the partition's directory; must exist
+  std::uint64_t identity = 0;  // the topic's incarnation, which stored state must match
+  // Long-polls that wait for any partition of the topic. They are woken like this partition's own
+  // waiters. May be null.
   std::shared_ptr<Waiters> topic_waiters;
-  std::shared_ptr<ReadAheadBudget> read_ahead;  // empty: nothing is read ahead
+  std::shared_ptr<ReadAheadBudget> read_ahead;  // null disables read-ahead
 };
 
 struct ConsumeOptions {
@@ -46,8 +49,8 @@ struct ConsumeOptions {
   std::uint64_t bytes_max = 16 * 1024 * 1024;  // of keys and payloads; one record may exceed it
   Nanos visibility = std::chrono::seconds(30);
   LeaseCaps caps;
-  // Asked before each time that leases are taken; false: none are, and nothing is found. Empty:
-  // yes.
+  // If set, called before each attempt to take leases. When it returns false, consume() takes none
+  // and returns no records.
   std::function<bool()> may_lease;
 };
 
@@ -63,19 +66,19 @@ struct ConsumeResult {
 
 struct DeliveryStats {
   std::uint64_t in_flight = 0;    // live leases
-  std::uint64_t acked_ahead = 0;  // parked acks
+  std::uint64_t acked_ahead = 0;  // acked records above the frontier
   Offset frontier{0};             // everything below it is settled
   std::uint64_t lag = 0;          // HWM - frontier
-  std::uint64_t dropped = 0;      // deleted by retention, unsettled, and not passed yet
+  std::uint64_t dropped = 0;      // deleted by retention before an ack; not skipped yet
   // Since opening:
-  std::uint64_t dropped_total = 0;  // deleted by retention before they were settled, and passed
+  std::uint64_t dropped_total = 0;  // deleted by retention before an ack, and skipped
   std::uint64_t delivered_total = 0;
   std::uint64_t delivered_bytes_total = 0;  // payloads
   std::uint64_t acked_total = 0;
   std::uint64_t extended_total = 0;
   std::uint64_t nacked_total = 0;
-  std::uint64_t ack_rejected_total = 0;      // acked-ahead full
-  std::uint64_t corrupt_skipped_total = 0;   // unreadable records passed (loss)
+  std::uint64_t ack_rejected_total = 0;      // because the acked-ahead set was full
+  std::uint64_t corrupt_skipped_total = 0;   // unreadable records skipped (data loss)
   std::uint64_t state_unreadable_total = 0;  // stored files that did not verify
   std::uint64_t write_failures_total = 0;    // journal or snapshot
   std::uint64_t unsaved_acks = 0;            // settled in memory, not on disk yet
@@ -83,47 +86,49 @@ struct DeliveryStats {
 
 class Delivery : public std::enable_shared_from_this<Delivery> {
  public:
-  // Reads what is stored and clamps it to the HWM (see ConsumerFiles::open). Errors: unavailable
-  // and what the disk said; nothing is left open then.
+  // Loads the stored state and clamps it to the high watermark (see ConsumerFiles::open). Fails
+  // with unavailable or the file system's error, leaving nothing open.
   static Task<Result<std::shared_ptr<Delivery>>> open(Env& env, DeliveryConfig config,
                                                       std::shared_ptr<RecordSource> source);
   // REQUIRES: close() has returned.
   ~Delivery();
   Delivery(const Delivery&) = delete;
 
-  // Leases and reads up to `records_max` records, lowest offset first; does not wait for messages.
-  // Unreadable records are passed and counted on the way. Errors: what the source said, after the
-  // leases were given back (records that were read before it are answered instead); unavailable
-  // when closing. The caller holds a reference until it answers. Cancelled, it gives back all
-  // leases it took.
+  // Leases and reads up to `records_max` records, lowest offset first, without waiting for new
+  // messages. Unreadable records are skipped and counted. If the source fails, the unread records'
+  // leases are released, and the call returns the records already read or, if there are none, the
+  // error. Fails with unavailable when closing. Cancellation releases all leases that the call
+  // took. The caller must hold a reference until it returns.
   Task<Result<ConsumeResult>> consume(ConsumeOptions options);
-  // True as soon as consume() would find something, false when the deadline passes first or the
-  // delivery closes.
+  // Returns true as soon as consume() would find a record, or false if the deadline passes or the
+  // delivery closes first.
   Task<bool> wait_for_messages(LeaseCaps caps, Deadline deadline);
-  // True once no lease is out, false when the deadline passes first.
+  // Returns true once no lease is live, or false if the deadline passes or the delivery closes
+  // first.
   Task<bool> wait_for_leases(Deadline deadline);
-  // Those who wait for this partition; for callers that wait for several things.
+  // Returns this partition's long-poll queue, for callers that wait for several things at once.
   const std::shared_ptr<Waiters>& waiters() const { return waiters_; }
-  // Lets all who wait look again (caps or routing changed).
+  // Wakes all waiters so that they poll again, for example after caps or routing changed.
   void wake_all();
 
-  // ---- settling: answered at once (durability: above). After close() every handle is stale.
+  // These calls settle a lease in memory and return immediately; the top of this file covers
+  // durability. After close() every handle is stale.
   SettleStatus ack(Lease lease, LeaseCaps caps);
   SettleStatus extend(Lease lease, Nanos visibility);
   SettleStatus nack(Lease lease);
-  // One status per lease, in their order.
+  // Returns one status per lease, in the same order.
   std::vector<SettleStatus> settle_many(SettleMode mode, const std::vector<Lease>& leases,
                                         LeaseCaps caps, Nanos visibility);
 
-  // Everything settled so far is on disk when it answers ok.
+  // On success, every ack so far is on disk.
   Task<Result<void>> flush();
-  // What is settled now (moves, statistics).
+  // Returns the current frontier and acked-ahead set, for moves and statistics.
   ConsumerPositions positions() const;
   DeliveryStats stats();
 
-  // Refuses new calls, lets those that run end, writes a last snapshot and stops. Idempotent. The
-  // error is that of the last write; the delivery is closed all the same, and what was not stored
-  // is delivered again.
+  // Refuses new calls, waits for running ones, and writes a final snapshot. Idempotent. Returns the
+  // result of the last write. The delivery is closed even if that failed, and records whose acks
+  // were not stored are redelivered.
   Task<Result<void>> close();
 
  private:

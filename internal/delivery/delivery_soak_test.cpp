@@ -1,4 +1,4 @@
-// Delivery under everything at once, on a simulated machine.
+// Runs Delivery on a simulated machine with all workloads and faults combined.
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 #pragma once
-// For the tests of this directory: a log in memory that can be told how to behave.
+// For the tests of this directory: an in-memory log with configurable behaviour.
 #include <set>
 #include <string>
 #include <vector>

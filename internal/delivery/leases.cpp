@@ -47,12 +47,12 @@ ReserveOutcome LeaseTable::reserve(Nanos now, LogBounds bounds, LeaseCaps caps, 
                                    std::size_t count, std::vector<Lease>& out) {
   NARAD_ASSERT(count > 0);
   follow(now, bounds);
-  std::uint64_t room = 0;
-  const ReserveOutcome outcome = look(bounds, caps, room);
+  std::uint64_t limit = 0;
+  const ReserveOutcome outcome = check_caps(bounds, caps, limit);
   if (outcome != ReserveOutcome::leased) return outcome;
-  room = std::min<std::uint64_t>(room, count);
+  limit = std::min<std::uint64_t>(limit, count);
   const Nanos expiry = now + visibility;
-  for (std::uint64_t n = 0; n < room; ++n) {
+  for (std::uint64_t n = 0; n < limit; ++n) {
     const std::optional<Offset> offset = lowest_free(bounds.hwm);
     if (!offset) break;
     lease(*offset, expiry, out);
@@ -62,10 +62,10 @@ ReserveOutcome LeaseTable::reserve(Nanos now, LogBounds bounds, LeaseCaps caps, 
 
 std::uint64_t LeaseTable::ready(Nanos now, LogBounds bounds, LeaseCaps caps) {
   follow(now, bounds);
-  std::uint64_t room = 0;
-  if (look(bounds, caps, room) != ReserveOutcome::leased) return 0;
+  std::uint64_t limit = 0;
+  if (check_caps(bounds, caps, limit) != ReserveOutcome::leased) return 0;
   const std::uint64_t fresh = bounds.hwm > fresh_ ? bounds.hwm.minus(fresh_) : 0;
-  return std::min(room, returned_.size() + fresh);
+  return std::min(limit, returned_.size() + fresh);
 }
 
 void LeaseTable::follow(Nanos now, LogBounds bounds) {
@@ -73,22 +73,22 @@ void LeaseTable::follow(Nanos now, LogBounds bounds) {
   advance_to(std::min(bounds.oldest, bounds.hwm));
 }
 
-ReserveOutcome LeaseTable::look(LogBounds bounds, LeaseCaps caps, std::uint64_t& room) {
+ReserveOutcome LeaseTable::check_caps(LogBounds bounds, LeaseCaps caps, std::uint64_t& limit) {
   if (leases_.size() >= caps.in_flight_max) return ReserveOutcome::cap;
   if (frontier_ >= bounds.hwm) return ReserveOutcome::empty;
-  room = caps.in_flight_max - leases_.size();
+  limit = caps.in_flight_max - leases_.size();
   const std::optional<Offset> lowest = lowest_free(bounds.hwm);
   if (ahead_full(caps)) {
-    // Only the record that holds the frontier back may go out; it is free or leased, for the
-    // frontier itself is never settled.
+    // Only the record at the frontier may be delivered. It is either free or leased, because the
+    // frontier is never settled.
     if (lowest != frontier_) return ReserveOutcome::ahead_full;
-    room = 1;
+    limit = 1;
   }
   return lowest ? ReserveOutcome::leased : ReserveOutcome::all_reserved;
 }
 
 std::optional<Offset> LeaseTable::lowest_free(Offset hwm) {
-  // Everything given back lies below fresh_.
+  // All returned offsets are below fresh_.
   if (!returned_.empty()) {
     const Offset lowest = returned_.first();
     return lowest < hwm ? std::optional(lowest) : std::nullopt;

@@ -1,12 +1,13 @@
 #pragma once
-// LeaseTable: which records of one partition are settled, which are out with a consumer, and which
-// to hand out next. A pure core: time (mono) and the log's bounds are passed in, nothing is read or
-// written. Owned by Delivery (delivery.h), which makes acks durable; the table itself forgets all
-// leases with the process, so after a restart what was not acked is handed out again.
+// LeaseTable tracks which records of one partition are acked, which are leased to a consumer, and
+// which to deliver next. It does no I/O: the caller passes in the monotonic time and the log's
+// bounds. Delivery (delivery.h) owns it and makes acks durable. Leases are never stored, so after a
+// restart every unacked record is delivered again.
 //
-// Of every offset at or above the frontier exactly one holds: acked ahead, lost (unreadable),
-// leased, given back (expired or nacked), or fresh (never handed out). The lowest offset that is
-// given back or fresh goes out first.
+// A record is "settled" once it is acked, unreadable or deleted by retention. The "frontier" is the
+// lowest offset that is not settled. Every offset at or above it is in exactly one state: acked
+// ahead, lost (unreadable), leased, returned (expired or nacked), or fresh (never delivered). The
+// lowest returned or fresh offset is delivered first.
 #include <algorithm>
 #include <optional>
 #include <string_view>
@@ -18,18 +19,18 @@
 
 namespace narad::delivery {
 
-// Names one lease of a partition for the life of that partition's opening; at least 1.
+// Identifies one lease while the partition stays open. At least 1.
 using LeaseNonce = StrongNumber<struct LeaseNonceTag>;
 
-// What is settled, as it is stored and moved: every offset below `frontier`, and the runs of
-// `acked_ahead`, which lie above it, ascending and apart.
+// The settled offsets, in the form that is stored and moved: every offset below `frontier`, plus
+// the runs of `acked_ahead`, which are above it, ascending and not adjacent.
 struct ConsumerPositions {
   Offset frontier{0};  // the lowest offset that is not settled
   std::vector<OffsetRun> acked_ahead;
   friend bool operator==(const ConsumerPositions&, const ConsumerPositions&) = default;
 };
 
-// The topic's limits, as they stand at the call: a change takes effect with the next one.
+// The topic's limits. They are passed with each call, so a change takes effect at the next one.
 struct LeaseCaps {
   std::uint64_t in_flight_max = 1024;
   std::uint64_t acked_ahead_max = 1024;
@@ -51,8 +52,8 @@ enum class ReserveOutcome : std::uint8_t {
   leased,        // at least one
   empty,         // everything below the HWM is settled
   cap,           // as many leases are live as the topic allows
-  ahead_full,    // the acked-ahead set is full and the record at the frontier is out
-  all_reserved,  // all that is left is out with consumers
+  ahead_full,    // the acked-ahead set is full and the record at the frontier is leased
+  all_reserved,  // every remaining record is leased
 };
 std::string_view to_string(ReserveOutcome outcome);
 
@@ -64,49 +65,49 @@ enum class SettleStatus : std::uint8_t {
 
 class LeaseTable {
  public:
-  // Nonces count up from `first_nonce` (see first_nonce()). `start` is sorted out, not trusted:
-  // runs below the frontier or touching it are taken in.
+  // Nonces count up from `first_nonce` (see first_nonce()). `start` is normalised: runs below or
+  // adjacent to the frontier are merged into it.
   LeaseTable(const ConsumerPositions& start, LeaseNonce first_nonce);
 
   // Leases up to `count` records, lowest first, until `now + visibility`, and appends them to
-  // `out`. Takes expired leases back first, and passes records that retention deleted
-  // (dropped_total). Hands out nothing at or above the HWM. REQUIRES: count > 0.
+  // `out`. First expires overdue leases and skips records that retention deleted (dropped_total).
+  // Never leases an offset at or above the HWM. REQUIRES: count > 0.
   ReserveOutcome reserve(Nanos now, LogBounds bounds, LeaseCaps caps, Nanos visibility,
                          std::size_t count, std::vector<Lease>& out);
-  // How many records reserve() could hand out now, at most (some of them may be settled); 0 if
-  // none.
+  // Returns an upper bound on the records that reserve() could lease at this time (the count may
+  // include settled ones), or 0 if there are none.
   std::uint64_t ready(Nanos now, LogBounds bounds, LeaseCaps caps);
 
-  // Settles the record; the frontier passes every settled record behind it.
+  // Settles the record, and advances the frontier over consecutive settled records.
   SettleStatus ack(Nanos now, Lease lease, LeaseCaps caps);
-  // The lease ends at `now + visibility`, under the same nonce.
+  // Moves the lease's expiry to `now + visibility`. The nonce stays the same.
   SettleStatus extend(Nanos now, Lease lease, Nanos visibility);
-  // Gives the record back at once.
+  // Ends the lease, so that the record can be delivered again immediately.
   SettleStatus nack(Nanos now, Lease lease);
 
-  // The record of a live lease turned out to be unreadable: as mark_lost() for it alone, lease and
-  // all. False if there is no such lease any more.
+  // Ends a live lease whose record proved unreadable, and marks the record lost. Returns false if
+  // the lease no longer exists.
   bool lose(Nanos now, Lease lease);
-  // The records of `range` below `hwm` cannot be read: none of them is handed out again. Those that
-  // are settled stay so, those out under a live lease stay leased (they were delivered). Answers
-  // how many are lost newly.
+  // Marks the records of `range` below `hwm` as unreadable, so that they are not delivered again.
+  // Settled records stay settled, and records with a live lease stay leased because they were
+  // delivered. Returns the number of newly lost records.
   std::uint64_t mark_lost(OffsetRun range, Offset hwm);
 
-  // Takes back what expired; answers how many.
+  // Ends the expired leases and returns their number.
   std::uint64_t expire(Nanos now);
-  // When the next live lease ends; nothing if there is none.
+  // Returns the earliest expiry of a live lease, or nullopt if there is none.
   std::optional<Nanos> next_expiry();
 
-  // Retention deleted everything below `oldest`: the frontier goes there at once, leases below it
-  // end. Answers how many of the deleted records were not settled.
+  // Call when retention has deleted everything below `oldest`. Advances the frontier there and ends
+  // the leases below it. Returns how many of the deleted records were not settled.
   std::uint64_t advance_to(Offset oldest);
-  // Nothing at or above `hwm` exists: forgets every position there, so that offsets which are given
-  // to other records later are delivered. True if a settled position was forgotten (then what is
-  // stored must be written anew before the HWM rises).
+  // Forgets all state at or above `hwm`, so that records that later reuse those offsets are
+  // delivered. Returns true if a settled position was forgotten; the stored state must then be
+  // rewritten before the HWM rises.
   bool clamp(Offset hwm);
 
   Offset frontier() const { return frontier_; }
-  // Every position lies below it. An HWM below it asks for clamp().
+  // Returns the exclusive end of all tracked offsets. If the HWM is below it, call clamp().
   Offset position_end() const {
     return acked_.empty() ? fresh_ : std::max(fresh_, acked_.last().next());
   }
@@ -114,14 +115,15 @@ class LeaseTable {
   std::uint64_t in_flight() const { return leases_.size(); }
   std::uint64_t acked_ahead() const { return acked_.size(); }
   std::uint64_t lost_ahead() const { return lost_.size(); }
-  // Undispatched records in [frontier, oldest): deleted by retention before they were acked.
+  // Returns the number of unsettled records in [frontier, oldest), which retention deleted before
+  // they were acked.
   std::uint64_t dropped_below(Offset oldest) const;
   std::uint64_t dropped_total() const { return dropped_total_; }
   bool is_live(Nanos now, Lease lease) { return find_live(now, lease) != leases_.end(); }
-  // Where the records begin that were never handed out.
+  // Returns the offset from which no record has been delivered yet.
   Offset fresh() const { return fresh_; }
 
-  // Full check; aborts with the rule that is broken. Cost: everything in the table.
+  // Checks the whole table and aborts, naming the violated invariant. Visits every entry.
   void check_invariants() const;
 
  private:
@@ -129,8 +131,8 @@ class LeaseTable {
     LeaseNonce nonce;
     Nanos expiry;
   };
-  // A lease that was extended or settled leaves its slot behind: a slot counts only if nonce and
-  // expiry match the lease.
+  // An entry of the expiry heap. Extending or settling a lease leaves its old slot in the heap, so
+  // a slot is valid only if its nonce and expiry match the lease.
   struct Slot {
     Nanos expiry;
     Offset offset;
@@ -143,15 +145,16 @@ class LeaseTable {
   };
   using Leases = std::unordered_map<Offset, Held>;
 
-  // Why reserve() would hand out nothing, or `leased`. Also how many it may hand out at most.
-  ReserveOutcome look(LogBounds bounds, LeaseCaps caps, std::uint64_t& room);
+  // Returns why reserve() would lease nothing, or `leased` with `limit` set to the most that the
+  // caps allow.
+  ReserveOutcome check_caps(LogBounds bounds, LeaseCaps caps, std::uint64_t& limit);
   void follow(Nanos now, LogBounds bounds);
-  // The lowest offset that is free and below `hwm`; moves fresh_ past what is settled.
+  // Returns the lowest deliverable offset below `hwm`. Advances fresh_ over settled records.
   std::optional<Offset> lowest_free(Offset hwm);
   void lease(Offset offset, Nanos expiry, std::vector<Lease>& out);
   Leases::iterator find_live(Nanos now, Lease lease);
   void give_back(Leases::iterator it);
-  // Takes in settled runs that begin at the frontier.
+  // Advances the frontier over settled runs that begin at it.
   void absorb();
   bool ahead_full(LeaseCaps caps) const;
   bool slot_is_live(const Slot& slot) const;
@@ -160,7 +163,7 @@ class LeaseTable {
   std::vector<Offset> leased_in(OffsetRun range) const;
 
   Offset frontier_{0};
-  Offset fresh_{0};  // nothing at or above it was ever handed out
+  Offset fresh_{0};  // no offset at or above it was ever delivered
   OffsetSet acked_;
   OffsetSet lost_;
   OffsetSet returned_;
@@ -170,8 +173,9 @@ class LeaseTable {
   std::uint64_t dropped_total_ = 0;
 };
 
-// A start for the nonces of one opening, of 64 random bits: at least 1, within 62 bits, so that a
-// handle of an earlier opening settles nothing and the counter never leaves a handle's range.
+// Derives a table's first nonce from 64 random bits. A random start keeps receipt handles from
+// before a reopening from matching new leases. The result is at least 1 and fits 62 bits, so the
+// counter never leaves the range of a handle.
 LeaseNonce first_nonce(std::uint64_t random);
 
 }  // namespace narad::delivery

@@ -1,6 +1,7 @@
 #pragma once
-// A set of offsets kept as disjoint, non-touching runs: what is acked ahead, lost, or given back.
-// Neighbours merge, so a long run costs one node however many offsets it holds. Pure.
+// OffsetSet is a set of offsets stored as disjoint, non-adjacent runs. It holds the offsets that
+// are acked ahead, lost or returned. Adjacent runs merge, so a run costs one map node whatever its
+// length.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -12,7 +13,7 @@
 
 namespace narad::delivery {
 
-// [begin, end). REQUIRES: begin < end wherever a run is handed over.
+// The offsets [begin, end). REQUIRES: begin < end wherever a run is passed as an argument.
 struct OffsetRun {
   Offset begin{0};
   Offset end{0};
@@ -32,23 +33,23 @@ class OffsetSet {
   Offset last() const { return Offset(runs_.rbegin()->second.value() - 1); }
 
   bool contains(Offset at) const { return run_end(at) != at; }
-  // The end of the run that holds `at`, or `at` itself if none does.
+  // Returns the end of the run that holds `at`, or `at` itself if none does.
   Offset run_end(Offset at) const;
-  // Where the first run at or past `at` begins; nothing if there is none.
+  // Returns the start of the first run that begins at or after `at`, or nullopt.
   std::optional<Offset> next_begin(Offset at) const {
     auto it = runs_.lower_bound(at);
     return it == runs_.end() ? std::nullopt : std::optional(it->first);
   }
-  // How many offsets of `range` are in the set.
+  // Returns how many offsets of `range` are in the set.
   std::uint64_t count_in(OffsetRun range) const;
 
-  // How many offsets were new / were removed. Cost: the logarithm of the runs, plus the runs that
-  // `range` touches.
+  // These return how many offsets were added or removed. Cost: logarithmic in the number of runs,
+  // plus linear in the runs that `range` touches.
   std::uint64_t insert(OffsetRun range);
   std::uint64_t insert(Offset at) { return insert({at, at.next()}); }
   std::uint64_t erase(OffsetRun range);
   std::uint64_t erase(Offset at) { return erase({at, at.next()}); }
-  // Removes and answers the lowest offset. REQUIRES: not empty.
+  // Removes and returns the lowest offset. REQUIRES: not empty.
   Offset pop_first();
 
   std::vector<OffsetRun> runs() const;

@@ -8,7 +8,7 @@ namespace narad::delivery {
 std::optional<StoredRecord> ReadAhead::take(Offset offset) {
   if (first_ == records_.size()) return std::nullopt;
   std::size_t at = first_;
-  if (records_[at].offset != offset) {  // rarely: somebody who came first has not taken theirs yet
+  if (records_[at].offset != offset) {  // rare: an earlier consumer has not taken its record yet
     auto it = std::lower_bound(
         records_.begin() + static_cast<std::ptrdiff_t>(first_), records_.end(), offset,
         [](const StoredRecord& record, Offset wanted) { return record.offset < wanted; });
@@ -33,7 +33,7 @@ void ReadAhead::put(std::vector<StoredRecord> records, std::size_t first) {
   for (std::size_t n = first; n < records.size(); ++n) {
     bytes += sizeof(StoredRecord) + records[n].key.size() + records[n].payload.size();
   }
-  if (!has_room(bytes)) return;
+  if (!has_capacity(bytes)) return;
   clear();
   records_ = std::move(records);
   taken_.assign(records_.size(), false);

@@ -1,8 +1,9 @@
 #pragma once
-// ReadAhead: records of one partition that were read along with those somebody asked for, so that
-// consumers of single records do not cost a read each. What it holds is charged to a budget shared
-// by the node's deliveries. Records below the HWM never change, so it cannot be out of date; one
-// that retention deleted meanwhile is not asked for any more. Lives on the loop.
+// ReadAhead buffers records of one partition that were read beyond those requested, so that
+// consuming single records does not cost one read each. Its memory is charged to a budget shared by
+// the node's deliveries. It cannot be stale: records below the high watermark never change, and
+// records that retention deleted are no longer requested. A Delivery owns it and uses it on the
+// loop.
 #include <memory>
 #include <optional>
 #include <vector>
@@ -11,7 +12,7 @@
 
 namespace narad::delivery {
 
-// How much all deliveries of a node may hold that was read before anybody asked for it.
+// The remaining bytes that all deliveries of a node may use for read-ahead.
 struct ReadAheadBudget {
   explicit ReadAheadBudget(std::uint64_t bytes) : bytes_left(bytes) {}
   std::uint64_t bytes_left;
@@ -24,13 +25,13 @@ class ReadAhead {
   ~ReadAhead() { clear(); }
   ReadAhead(const ReadAhead&) = delete;
 
-  bool has_room(std::uint64_t bytes) const {
+  bool has_capacity(std::uint64_t bytes) const {
     return budget_ && budget_->bytes_left + charged_ >= bytes;
   }
-  // Takes the record out, if it is there.
+  // Removes and returns the record at `offset`, if it is buffered.
   std::optional<StoredRecord> take(Offset offset);
-  // Keeps `records` (ascending) from the `first`-th on instead of what it holds, unless that lies
-  // further on or the budget does not allow it.
+  // Replaces the buffer with `records` (ascending) from index `first` onwards. Does nothing if the
+  // buffer already reaches at least as far, or if the budget is too small.
   void put(std::vector<StoredRecord> records, std::size_t first);
   void clear();
 

@@ -1,5 +1,5 @@
-// A receipt handle of any bytes: never a crash, and what parses is what the contract calls a handle
-// (http-api 2.5) and comes back from its own text.
+// Parses arbitrary bytes as a receipt handle. The parser must never crash, must accept only the
+// documented syntax, and a parsed handle must survive formatting and parsing again.
 #include <cstdint>
 #include <cstdlib>
 #include <string_view>
@@ -10,7 +10,7 @@ using namespace narad;
 
 namespace {
 
-// The contract, spelt out on its own: three fields of digits between two colons, each within 63
+// An independent check of the syntax: three fields of digits separated by colons, each within 63
 // bits, the last not zero.
 bool is_handle(std::string_view text) {
   int colons = 0;

@@ -1,6 +1,6 @@
 #pragma once
-// What delivery needs of a partition's log. Declared here, by its user; internal/node fits
-// internal/partition to it. Lives on the loop that the Delivery lives on.
+// RecordSource is the interface through which a Delivery reads a partition's log. internal/storage
+// implements it over internal/partition. It is used on the Delivery's loop.
 #include <cstdint>
 #include <vector>
 
@@ -14,24 +14,24 @@ class Event;
 
 namespace narad::delivery {
 
-// A stretch of the log as it was read: every offset of [from, next) is either in `records` or in
-// `lost`, both ascending.
+// The result of a read. Every offset of [from, next) is in either `records` or `lost`. Both are
+// ascending.
 struct ReadBatch {
   std::vector<StoredRecord> records;
-  std::vector<OffsetRun> lost;  // unreadable for good: damaged, missing
+  std::vector<OffsetRun> lost;  // permanently unreadable: damaged or missing
   Offset next{0};
 };
 
 class RecordSource {
  public:
   virtual ~RecordSource() = default;
-  // [oldest, hwm) is what exists now; equal if there is nothing. The HWM never goes back while a
-  // Delivery is open on it.
+  // Returns the offsets that exist, [oldest, hwm), which may be an empty range. The HWM never
+  // decreases while a Delivery is open on the source.
   virtual LogBounds bounds() const = 0;
-  // Reads on from `from`, which is below the HWM: at least one offset, about `records_max` records
-  // or `bytes_max` bytes of keys and payloads at most (one record may exceed it). What is
-  // unreadable for good is part of the answer; an error is for this time only (`gone` if `from` is
-  // below the oldest record now), and the same read may succeed later.
+  // Reads from `from`, which must be below the HWM. Returns at least one offset, and at most about
+  // `records_max` records or `bytes_max` bytes of keys and payloads (one record may exceed that).
+  // Permanently unreadable offsets are part of the result. An error is transient, and the same read
+  // may succeed later, except for `gone`: `from` is below the oldest record.
   virtual Task<Result<ReadBatch>> read(Offset from, std::uint32_t records_max,
                                        std::uint64_t bytes_max) = 0;
   // Notified whenever the HWM rises. Lives as long as the source.

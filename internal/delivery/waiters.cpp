@@ -8,7 +8,7 @@
 namespace narad::delivery {
 namespace {
 
-// More than wait on any node.
+// More than the number of waiters on any node.
 constexpr std::uint64_t kEverybody = 1u << 30;
 
 }  // namespace
@@ -17,7 +17,8 @@ void Waiters::wake(std::uint64_t count) {
   const WakeUp wake_up{last_rank_, true, {}};
   while (count > 0 && wake_first(sleeping_, wake_up)) --count;
   if (count == 0) return;
-  // Who is busy looking, at another node perhaps, may come to it late, or leave with another one.
+  // A waiter that is busy polling, perhaps another node, may get to this message late or leave with
+  // a different one, so other nodes are notified too.
   if (watched_) listener_(count);
   while (count > 0 && wake_first(busy_, wake_up)) --count;
 }
@@ -70,7 +71,7 @@ void Waiters::Ticket::pass_on() {
   if (rank == 0) return;
   const WakeUp wake_up{rank, from_here_, told_by_};
   if (waiters_->wake_first(waiters_->sleeping_, wake_up)) return;
-  // A node that is torn down tells nobody: its parts may be gone.
+  // Notify no one while the node is being destroyed: its components may be gone.
   if (from_here_ && waiters_->watched_ && !env_.parking.dead()) waiters_->listener_(1);
   (void)waiters_->wake_first(waiters_->busy_, wake_up);
 }
@@ -79,7 +80,7 @@ void Waiters::Ticket::used() {
   if (!woken_) passing_ = 0;
 }
 
-// By rank: mostly the end.
+// Inserts in rank order, which is usually at the end.
 void Waiters::Ticket::move(Row& from, Row& to) {
   auto before = to.end();
   while (before != to.begin() && (*std::prev(before))->enrolled_ > enrolled_) --before;
@@ -88,7 +89,7 @@ void Waiters::Ticket::move(Row& from, Row& to) {
 
 Task<bool> Waiters::Ticket::wait(Deadline deadline) {
   if (!woken_) {
-    pass_on();  // it was not for this one
+    pass_on();  // this waiter could not use the wake-up
     told_by_.clear();
     move(waiters_->busy_, waiters_->sleeping_);
     sleeping_ = true;

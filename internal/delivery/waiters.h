@@ -1,15 +1,15 @@
 #pragma once
-// Waiters: the long-polls that wait for messages of one partition, or of a whole topic, in the
-// order they came. A wake-up goes to as many of them as there are messages, and is never lost: one
-// that arrives while its poller is busy looking elsewhere is kept for it; one whose poller cannot
-// use it (the message was not for it) or leaves is passed on, to each of those who waited before
-// the wake-up once. Messages that nobody here waits for are told to those who watch for other
-// nodes. Lives on one loop.
+// Waiters is the first-in, first-out queue of long-polls that wait for messages of one partition or
+// of a whole topic. It wakes as many waiters as there are new messages, and never loses a wake-up.
+// A wake-up for a waiter that is busy polling elsewhere is kept until its next wait(). If a waiter
+// cannot use a wake-up, or leaves, the wake-up is passed on, at most once to each waiter that was
+// queued before it. Messages that no local waiter takes are reported to a listener, which notifies
+// other nodes. Used on one loop.
 //
-//   Waiters::Ticket ticket(env, waiters);          // before the first look
+//   Waiters::Ticket ticket(env, waiters);          // before the first poll
 //   for (;;) {
-//     ... look everywhere; if something was found: ticket.used(), return it ...
-//     ... if whatever anybody could find here was looked at: ticket.used() ...
+//     ... poll every source; if a message was found: ticket.used(), return it ...
+//     ... if the poll covered all that any waiter here could find: ticket.used() ...
 //     if (!co_await ticket.wait(deadline)) return nothing;
 //   }
 #include <functional>
@@ -27,25 +27,25 @@ namespace narad::delivery {
 
 class Waiters {
  public:
-  // Told, while watched, of messages on this node that are left when those who wait here have been
-  // woken: there are waiters on other nodes.
+  // Receives the number of local messages left over after the sleeping waiters were woken. Called
+  // only after set_watched(true), which means that other nodes have waiters.
   using Listener = std::function<void(std::uint64_t count)>;
 
   Waiters() = default;
   explicit Waiters(Listener listener) : listener_(std::move(listener)) {}
   Waiters(const Waiters&) = delete;
 
-  // There are `count` more messages here than were told before: wakes the `count` that have waited
-  // longest, those who sleep before those who are busy looking. Others hear of what no sleeper
-  // takes: they would have to ask here, and come later than who is here.
+  // Reports `count` new local messages. Wakes that many waiters, oldest first, and sleeping ones
+  // before those that are busy polling. The listener gets only the count that no sleeping waiter
+  // takes, because a remote waiter would have to call this node and would arrive after a local one.
   void wake(std::uint64_t count);
-  // Node `node` said that it has `count` messages. An empty name: there is another reason to look.
+  // Reports that `node` has `count` messages. An empty name wakes waiters for any other reason.
   void wake_for(const std::string& node, std::uint64_t count);
-  // There is a reason for everybody to look again, here and, with `elsewhere`, on other nodes.
+  // Wakes all local waiters and, if `elsewhere` is set, those on other nodes.
   void wake_all(bool elsewhere);
-  // How many wait and are not woken yet.
+  // Returns the number of waiters that have not been woken.
   std::size_t size() const { return sleeping_.size() + busy_.size(); }
-  // Whether a wake-up is of use to anybody, here or elsewhere.
+  // Returns whether there is a waiter to wake, on this node or another.
   bool wanted() const { return size() > 0 || watched_; }
   void set_watched(bool watched) { watched_ = watched && listener_; }
 
@@ -54,20 +54,21 @@ class Waiters {
 
   class Ticket {
    public:
-    // Waits from now on: a wake-up between here and wait() is not missed.
+    // Joins the queue, so a wake-up between construction and wait() is not missed.
     Ticket(Env& env, std::shared_ptr<Waiters> waiters);
     Ticket(const Ticket&) = delete;
     ~Ticket();
 
-    // True once woken, and enrolled anew, at the end of the row; false when the deadline passes
-    // first. Called again without used(), it says that the last wake-up was not for this poller.
+    // Returns true once woken, after rejoining at the end of the queue, or false if the deadline
+    // passes first. Calling it again without used() passes the last wake-up on.
     Task<bool> wait(Deadline deadline);
-    // The last wake-up need not be passed on: something was found, or a look that began after it
-    // and went everywhere has shown that there is nothing for anybody.
+    // Consumes the last wake-up, so that it is not passed on. Call it when a message was found, or
+    // when a complete poll that began after the wake-up showed that no waiter could find one.
     void used();
-    // A wake-up came that wait() has not answered yet.
+    // Returns whether a wake-up is pending that wait() has not yet returned.
     bool woken() const { return woken_; }
-    // The node whose word was the last wake-up; empty if that was another one, or none is open.
+    // Returns the node whose notification caused the last wake-up. Empty if the wake-up had another
+    // cause, or none is outstanding.
     const std::string& told_by() const { return told_by_; }
 
    private:
@@ -81,8 +82,8 @@ class Waiters {
     Env& env_;
     Event event_;
     std::uint64_t enrolled_ = 0;  // rank in the order of enrolment
-    bool woken_ = false;          // and wait() has not answered it yet
-    bool sleeping_ = false;       // in wait(), so in that row if it is not woken
+    bool woken_ = false;          // and wait() has not returned it yet
+    bool sleeping_ = false;       // inside wait(); in Waiters::sleeping_ unless woken
     std::uint64_t passing_ = 0;   // a wake-up to pass on reaches ranks up to it; 0: none
     bool from_here_ = false;      // the last wake-up was for a message of this node
     std::string told_by_;         // of the last wake-up
@@ -91,11 +92,11 @@ class Waiters {
 
  private:
   struct WakeUp {
-    std::uint64_t rank = 0;  // for those enrolled up to it
+    std::uint64_t rank = 0;  // only tickets up to this rank may receive it
     bool from_here = false;
     std::string told_by;
   };
-  // Wakes the first of them; false if there is none.
+  // Wakes the first ticket of `row` if its rank qualifies. Returns whether it did.
   bool wake_first(Row& row, const WakeUp& wake_up);
 
   Listener listener_;
