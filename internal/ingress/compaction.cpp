@@ -19,7 +19,7 @@ BacklogBytes bytes_in_wal(const Backlog& backlog) {
 
 bool worth_compacting(const std::deque<SegmentInfo>& sealed, const Backlog& backlog,
                       std::uint64_t gain_bytes_min) {
-  if (backlog.homes.empty()) return false;  // the checkpoint frees all that is settled
+  if (backlog.homes.empty()) return false;  // the checkpoint frees all dispatched records
   std::uint64_t known = 0;
   for (const SegmentInfo& segment : sealed) {
     if (segment.end <= backlog.end) known += segment.bytes - kSegmentHeaderBytes;

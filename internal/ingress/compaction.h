@@ -1,9 +1,11 @@
 #pragma once
-// When the ingress WAL is compacted, which segments together, and what a compacted one holds. Pure.
+// The rules for compacting the ingress WAL: when to do it, which segments to merge, and what the
+// result holds. No I/O.
 //
-// The checkpoint never passes an unsettled record, so one record whose partition is out of reach
-// would keep every later segment on the disk. Compaction rewrites sealed segments to the records
-// that are not settled. These keep origin, sequence and bytes: owners recognise them as before.
+// The checkpoint never passes an undispatched record, so one record for an unreachable partition
+// would keep every later segment on disk. Compaction rewrites sealed segments with only their
+// undispatched records. Those keep their origin, sequence and bytes, so partitions still recognise
+// duplicates.
 #include <cstdint>
 #include <deque>
 #include <vector>
@@ -13,36 +15,36 @@
 
 namespace narad::ingress {
 
-// What a backlog takes in segments, at most.
+// Upper bounds on the WAL bytes that a backlog occupies: in total, and for stalled partitions.
 struct BacklogBytes {
   std::uint64_t all = 0;
   std::uint64_t stalled = 0;
 };
 BacklogBytes bytes_in_wal(const Backlog& backlog);
 
-// Whether a pass over `sealed` pays: it frees at least `gain_bytes_min`, and a fifth of what it
-// reads. False after a pass, until more is settled.
+// Returns whether a pass over `sealed` would free at least `gain_bytes_min` and a fifth of the
+// bytes that it reads. After a pass it returns false until more records are dispatched.
 bool worth_compacting(const std::deque<SegmentInfo>& sealed, const Backlog& backlog,
                       std::uint64_t gain_bytes_min);
 
-// The next segments of a pass that has come to `from`: neighbours of one origin, all known to
-// `backlog`, of about `bytes_max` together. None: the pass is over.
+// Returns the next segments to merge in a pass that has reached `from`. They are adjacent, have one
+// origin, are covered by `backlog`, and total about `bytes_max`. Empty when the pass is complete.
 std::vector<SegmentInfo> next_run(const std::deque<SegmentInfo>& sealed, const Backlog& backlog,
                                   Sequence from, std::uint64_t bytes_max);
 
-// Makes one compacted segment of the segments of a run.
+// Builds one compacted segment from the segments of a run.
 class Compactor {
  public:
-  // `backlog` outlives this.
+  // `backlog` must outlive the compactor.
   explicit Compactor(const Backlog& backlog) : backlog_(backlog) {}
-  // Takes the unsettled records of the next segment. False, and nothing is taken, unless `file` is
-  // whole and what `segment` says.
+  // Adds the undispatched records of the next segment. Returns false, adding nothing, if `file` is
+  // damaged or does not match `segment`.
   bool add(const SegmentInfo& segment, ByteView file);
 
   std::size_t added() const { return added_; }
-  // Whether file() is worth writing: fewer files, or an eighth less.
+  // Returns whether file() is worth writing: it replaces several files, or is an eighth smaller.
   bool gains() const;
-  // What takes the place of the segments added so far. REQUIRES: added() > 0.
+  // Describes the replacement for the segments added so far. REQUIRES: added() > 0.
   const SegmentInfo& segment() const { return segment_; }
   ByteView file() const { return file_; }
 

@@ -54,7 +54,7 @@ Result<std::vector<std::uint64_t>> read(FileSystem& fs, const std::vector<Segmen
 std::vector<SegmentInfo> segments(FileSystem& fs) { return inspect_wal(fs, kDir).value().segments; }
 std::vector<std::uint64_t> kept(FileSystem& fs) { return read(fs, segments(fs)).value(); }
 
-// Records 1 to 24 in four sealed segments; 10, 15 and 20 are not settled.
+// Records 1 to 24 in four sealed segments; 10, 15 and 20 are not dispatched.
 class WalCompaction : public testing::Test {
  protected:
   WalCompaction() {

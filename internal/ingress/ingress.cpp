@@ -19,15 +19,15 @@ namespace {
 constexpr std::uint64_t kIdleBytesMax = (1u << 20) - (4u << 10);
 // A buffer larger than this is not kept for the next group.
 constexpr std::size_t kSpareBytesMax = 16u << 20;
-constexpr Nanos kGatherMax = std::chrono::milliseconds(10);  // after a sync that hung
+constexpr Nanos kGatherMax = std::chrono::milliseconds(10);  // caps gather() after a slow sync
 constexpr Nanos kCompactionRetry = std::chrono::seconds(10);
-// So many segments' worth is compacted in one job, for which the dispatcher's reads wait.
+// One job compacts about this many full segments. The dispatcher's disk reads wait for the job.
 constexpr std::uint64_t kRunSegments = 4;
 
 // Frames back to back. Grows without zeroing what is about to be overwritten.
 class FrameBuffer {
  public:
-  // Room for `n` more bytes.
+  // Adds `n` bytes and returns a pointer to them.
   std::byte* extend(std::size_t n) {
     if (size_ + n > capacity_) grow(size_ + n);
     std::byte* at = data_.get() + size_;
@@ -66,15 +66,15 @@ std::uint64_t memory_of(const Message& m) {
          m.payload.size();
 }
 
-// What the loop must know of the writer after each job that used it.
+// The writer's state, copied to the loop after each job that used it.
 struct WriterState {
   std::vector<SegmentInfo> sealed;
   SegmentInfo active;
   WalWriter::Health health;
-  std::optional<std::uint64_t> room_bytes;
+  std::optional<std::uint64_t> free_bytes;
 };
 WriterState state_of(WalWriter& writer) {
-  return {writer.take_sealed(), writer.segment(), writer.health(), writer.room_bytes()};
+  return {writer.take_sealed(), writer.segment(), writer.health(), writer.free_bytes()};
 }
 
 struct Opened {
@@ -92,7 +92,7 @@ Result<Opened> open_files(FileSystem& fs, const WalOptions& options, OriginId or
   return Opened{std::move(inspection), std::move(writer), std::move(file)};
 }
 
-// Errors that trying again cannot heal; what the disk itself says always has an errno.
+// Returns whether retrying cannot fix `error`. An error from the disk itself always has an errno.
 bool is_refusal(const Error& error) {
   return error.os_errno() == 0 &&
          (error.code() == Errc::data_loss || error.code() == Errc::invalid_argument);
@@ -118,7 +118,7 @@ struct Ingress::Impl {
   Impl(Env& e, Options options)
       : env(e),
         o(std::move(options)),
-        // Only sealed segments can be freed: the newest is a small part of all.
+        // Only sealed segments can be freed, so keep the active one a small part of the limit.
         wal{o.directory, std::min(o.segment_bytes_max, o.max_backlog_bytes / 16),
             o.preallocate_bytes, o.disk_reserve_percent},
         open_group(std::make_shared<Group>()),
@@ -127,7 +127,7 @@ struct Ingress::Impl {
         maintenance(e),
         stopping(e),
         loop_ended(e),
-        room(e),
+        group_space(e),
         changed(e),
         tasks(e) {
     stats.reason = "not started";
@@ -163,7 +163,8 @@ struct Ingress::Impl {
   bool deletable() const {
     return !superseded.empty() || (!sealed.empty() && sealed.front().end <= checkpoint);
   }
-  // Records that wait for long are worth a note of how far they reach, though nothing has settled.
+  // While a partition is stalled, the checkpoint is also stored just to record the durable end, so
+  // that a later loss of those records is detected.
   bool wants_checkpoint() const {
     return stored != checkpoint || deletable() || (stalled_bytes != 0 && stored_end != durable_end);
   }
@@ -204,7 +205,7 @@ struct Ingress::Impl {
   std::deque<SegmentInfo> sealed;
   std::uint64_t sealed_bytes = 0;
   SegmentInfo active;
-  std::uint64_t room_bytes = o.max_backlog_bytes;  // left on the disk, when it was last asked
+  std::uint64_t free_bytes = o.max_backlog_bytes;  // left on the disk at the last check
   std::vector<OriginId> origins;                   // of the segments that opening found
   Sequence checkpoint{1};
   Sequence stored{1};      // durable checkpoint
@@ -222,13 +223,13 @@ struct Ingress::Impl {
   std::vector<Sequence> superseded;  // names of segments that are yet to be removed
   Nanos compact_again{0};            // after an error
   bool compaction_failing = false;   // since the last pass without an error
-  Mutex sealed_files;                // none is read while it is replaced
+  Mutex sealed_files;                // keeps reads from overlapping a compaction
 
   Event work;         // for the write loop
   Event maintenance;  // for the maintain loop
   Event stopping;
   Event loop_ended;
-  Event room;
+  Event group_space;
   Event changed;
   int loops = 0;
   Stats stats;
@@ -242,7 +243,7 @@ std::optional<Error> Ingress::Impl::refusal(std::uint64_t bytes) const {
     case State::opening:
       return Error(Errc::unavailable, cat("the ingress WAL is not open: ", stats.reason));
     case State::closed:
-      return Error(Errc::unavailable, ended ? "the ingress WAL failed and the node is ending"
+      return Error(Errc::unavailable, ended ? "the ingress WAL failed and the node is exiting"
                                             : "this node is stopping; send to another one");
     case State::refusing:
       return Error(Errc::unavailable, stats.reason);
@@ -253,23 +254,23 @@ std::optional<Error> Ingress::Impl::refusal(std::uint64_t bytes) const {
   if (used + bytes > o.max_backlog_bytes) {
     return Error(Errc::unavailable, cat("the ingress WAL holds ", format_bytes(used),
                                         " of at most ", format_bytes(o.max_backlog_bytes),
-                                        " that partitions have not taken yet; retry later"));
+                                        " in records that are not dispatched yet; retry later"));
   }
   return std::nullopt;
 }
 
-// Partitions that take nothing get half of what the WAL may hold. The rest is for the others, and
-// for what is settled and not compacted yet.
+// Stalled partitions may use half of the WAL's capacity. The rest is for the other partitions, and
+// for dispatched records that are not compacted yet.
 std::optional<Error> Ingress::Impl::refusal_for_home(const Message& message) const {
-  if (stalled_bytes < std::min(o.max_backlog_bytes, disk_bytes() + room_bytes) / 2)
+  if (stalled_bytes < std::min(o.max_backlog_bytes, disk_bytes() + free_bytes) / 2)
     return std::nullopt;
   const Backlog::Waiting* waiting = backlog->find(message);
   if (waiting == nullptr || !waiting->stalled) return std::nullopt;
   return Error(Errc::unavailable,
                cat("partition ", to_string(TopicPartition{message.topic, message.partition}),
                    " takes no records and ", waiting->records,
-                   " wait for it on this node, where such partitions fill half of "
-                   "the room of the ingress WAL; retry later or on another node"));
+                   " are waiting for it on this node, where stalled partitions fill half of the "
+                   "ingress WAL's capacity; retry later or on another node"));
 }
 
 bool Ingress::Impl::group_full(std::uint64_t bytes) const {
@@ -277,7 +278,7 @@ bool Ingress::Impl::group_full(std::uint64_t bytes) const {
   return staged != 0 && staged + bytes > o.group_bytes_max;
 }
 
-// Waits for room in the open group; nothing, or why nothing is accepted.
+// Waits for space in the open group. Returns the reason if the records are refused.
 Task<std::optional<Error>> Ingress::Impl::admit(std::uint64_t bytes, std::size_t count) {
   while (true) {
     if (auto error = refusal(bytes)) {
@@ -285,7 +286,7 @@ Task<std::optional<Error>> Ingress::Impl::admit(std::uint64_t bytes, std::size_t
       co_return error;
     }
     if (!group_full(bytes)) co_return std::nullopt;
-    co_await room.wait();
+    co_await group_space.wait();
   }
 }
 
@@ -294,8 +295,8 @@ void Ingress::Impl::stage(const MessagePtr& message, std::size_t bytes) {
   open_group->messages.push_back(message);
 }
 
-// Until it is written; call again while it has no outcome. Not cancellable: what is staged will be
-// written, and the caller is told what became of it.
+// Waits until the group is written; call it again while there is no outcome. It cannot be
+// cancelled, because staged records will be written and the caller must learn the result.
 Task<void> Ingress::Impl::wait_for(Group& group) {
   return asio::async_initiate<const UseTask&, void(error_code)>(
       [this, &group](auto handler) {
@@ -329,7 +330,7 @@ Task<Result<Sequence>> Ingress::accept(MessagePtr message) {
       co_return *error;
     }
     if (!self->group_full(bytes)) break;
-    co_await self->room.wait();
+    co_await self->group_space.wait();
   }
   GroupPtr group = self->open_group;
   const std::size_t index = group->messages.size();
@@ -378,7 +379,7 @@ Task<void> Ingress::Impl::write_loop() {
     } else if (state == State::refusing) {
       const bool woken = co_await work.wait_for(o.refusal_retry);
       if (!woken && state == State::refusing) co_await probe();
-      // The room that is lacking may be what the active segment holds for nothing.
+      // The dispatched records in the active segment may be what fills the disk.
       if (!woken && state == State::refusing && can_shrink()) co_await shrink();
     } else if (std::exchange(shrink_due, false) && wants_shrink()) {
       co_await shrink();
@@ -389,9 +390,9 @@ Task<void> Ingress::Impl::write_loop() {
   loop_done();
 }
 
-// A sync costs as much as handling several requests. So while each turn of the loop brings more,
-// the write waits for it, for as long as the last one took at most: a lone request waits for one
-// turn.
+// Delays the write while each turn of the event loop adds records, because a sync costs as much as
+// handling several requests. The delay is at most the duration of the last write. A lone request
+// waits for one turn.
 Task<void> Ingress::Impl::gather() {
   const Nanos until = env.clock.mono() + std::min(last_write, kGatherMax);
   std::size_t staged = 0;
@@ -430,10 +431,11 @@ Task<void> Ingress::Impl::write_group() {
     group_failed(*group, done.first.error());
   }
   for (Parking::Ticket ticket : group->waiters) env.parking.unpark(ticket);
-  room.notify_all();
+  group_space.notify_all();
 }
 
-// False if a sync failed: the process is ending, and nobody is told anything.
+// Takes over the writer's state. Returns false if a sync failed: the process is exiting, and no
+// waiting caller gets a response.
 bool Ingress::Impl::absorb(WriterState now) {
   for (SegmentInfo& segment : now.sealed) {
     sealed_bytes += segment.bytes;
@@ -441,7 +443,7 @@ bool Ingress::Impl::absorb(WriterState now) {
   }
   if (!now.sealed.empty()) maintenance.notify_all();
   active = now.active;
-  room_bytes = now.room_bytes.value_or(room_bytes);
+  free_bytes = now.free_bytes.value_or(free_bytes);
   if (now.health == WalWriter::Health::sync_failed) end_after_failed_sync();
   return !ended;
 }
@@ -495,7 +497,7 @@ void Ingress::Impl::forget_front() {
   recent.pop_front();
 }
 
-// Tries whether the disk takes writes again.
+// Checks whether the disk accepts writes again.
 Task<void> Ingress::Impl::probe() {
   struct Done {
     Result<void> repaired;
@@ -517,7 +519,7 @@ Task<void> Ingress::Impl::probe() {
   NARAD_LOG_INFO(env.log, "ingress accepts messages again", {"directory", o.directory});
 }
 
-// Begins a new segment, so that the old one, handed over whole, can be deleted.
+// Begins a new segment, so that the old, fully dispatched one can be deleted.
 Task<void> Ingress::Impl::shrink() {
   struct Done {
     Result<void> rolled;
@@ -531,7 +533,7 @@ Task<void> Ingress::Impl::shrink() {
   if (!absorb(std::move(done.writer))) co_return;
   if (done.rolled) {
     ++stats.shrinks;
-  } else if (state == State::open) {  // else the trouble of the disk has been told
+  } else if (state == State::open) {  // otherwise the disk problem is already logged
     NARAD_LOG_WARN(env.log, "an idle ingress WAL could not be made smaller",
                    {"error", done.rolled.error()});
   }
@@ -552,11 +554,12 @@ Task<Result<void>> Ingress::Impl::open_wal() {
 void Ingress::Impl::opened(Opened files) {
   const Inspection& found = files.inspection;
   for (const std::string& remark : found.remarks) {
-    NARAD_LOG_WARN(env.log, "ingress WAL: odd, but no acknowledged record is touched",
+    NARAD_LOG_WARN(env.log,
+                   "ingress WAL: recovery found an anomaly that affects no acknowledged record",
                    {"what", remark});
   }
   if (found.cut) {
-    NARAD_LOG_WARN(env.log, "ingress WAL: cut off writes whose sync never completed",
+    NARAD_LOG_WARN(env.log, "ingress WAL: truncated writes whose sync never completed",
                    {"file", found.cut->path}, {"from_byte", found.cut->at},
                    {"bytes", found.cut->bytes}, {"first_sequence", found.cut->first_lost});
   }
@@ -633,8 +636,9 @@ Task<void> Ingress::Impl::store_checkpoint() {
               names]() -> Done {
     Result<void> stored = file->store(Checkpoint{lowest, Sequence(0), end});
     if (!stored) return Done{std::move(stored), ok()};
-    // Proof: the checkpoint that was just made durable says that all their records were handed
-    // over; for a superseded one, a compacted segment that is durable under its name.
+    // Proof: the checkpoint that was just made durable shows that all their records were
+    // dispatched. A superseded segment is replaced by a compacted one that is durable under its
+    // final name.
     Result<void> removed = remove_segments(*fs, directory, names);
     return Done{std::move(stored), std::move(removed)};
   };
@@ -675,7 +679,7 @@ Task<void> Ingress::Impl::compact() {
   const Sequence end = active.first;
   const std::uint64_t compactions = stats.compactions;
   Sequence from{0};
-  // What is superseded is not counted any more, so it must not pile up.
+  // Superseded files no longer count towards the backlog limit, so they must not accumulate.
   while (from < end && superseded.empty() && !closing && !ended) {
     auto run = next_run(sealed, *backlog, std::max(from, checkpoint),
                         kRunSegments * wal.segment_bytes_max);
@@ -689,7 +693,7 @@ Task<void> Ingress::Impl::compact() {
                  {"partitions_waiting", backlog->homes.size()}, {"bytes", disk_bytes()});
 }
 
-// Answers where the pass goes on.
+// Returns the sequence at which the pass continues.
 Task<Sequence> Ingress::Impl::compact_run(std::vector<SegmentInfo> run) {
   const Mutex::Guard guard = co_await sealed_files.lock();
   auto job = [fs = &env.fs, options = wal, run, known = backlog] {
@@ -773,7 +777,7 @@ Task<Result<void>> Ingress::close() {
     self->work.notify_all();
     self->maintenance.notify_all();
     self->stopping.notify_all();
-    self->room.notify_all();
+    self->group_space.notify_all();
   }
   while (self->loops > 0) co_await self->loop_ended.wait();
   co_await self->tasks.stop();
@@ -787,15 +791,16 @@ Task<Result<void>> Ingress::close() {
   };
   Result<void> result = co_await blocking(self->env, "wal close", std::move(job));
   if (!result) {
-    NARAD_LOG_WARN(self->env.log, "ingress WAL not marked clean; the next start copies its end",
+    NARAD_LOG_WARN(self->env.log,
+                   "ingress WAL not marked clean; the next start copies its last segment",
                    {"error", result.error()});
   }
   co_return result;
 }
 
 bool Ingress::is_open() const { return impl_->was_opened; }
-HandedOver Ingress::handed_over() const {
-  HandedOver out;
+DispatchedRecords Ingress::handed_over() const {
+  DispatchedRecords out;
   out.origins = impl_->origins;
   if (impl_->was_opened) out.origins.push_back(impl_->active.origin);
   out.below = impl_->checkpoint;

@@ -1,16 +1,18 @@
 #pragma once
-// The ingress WAL as an actor on the node's loop: takes any message, makes it durable, answers
-// (202), and gives the durable ones to the dispatcher until they are settled.
+// Ingress is the node's write-ahead log (WAL) for produced messages. It makes a message durable on
+// the node that received it, so that the producer can get its 202 before the message reaches its
+// partition. It then supplies the record to the dispatcher until it is dispatched. It is an actor
+// that the node owns and calls on its loop.
 //
-// Acknowledged after: one write and one datasync of the WAL segment that holds the record. Requests
-// that arrive while a sync is in flight share the next one. A crash at any point keeps every record
-// whose accept() had answered success, and may keep ones that had not answered yet.
+// A record is acknowledged after one write and one datasync of its WAL segment. Requests that
+// arrive during a sync share the next one. A crash at any point keeps every record whose accept()
+// succeeded, and may keep records whose accept() had not returned.
 //
-// A partition that takes nothing costs the others nothing: settled records behind its own are
-// compacted away (compaction.h), and it is refused before the WAL is full.
+// A stalled partition does not harm the others. Dispatched records that follow its records are
+// compacted away (compaction.h), and its new messages are refused before the WAL is full.
 //
-// Errors of the disk (README.md has the table): a failed write or a full disk refuses with
-// `unavailable` until it passes; a failed sync ends the process with kExitSyncFailed.
+// After a failed write or on a full disk, accept() fails with `unavailable` until the problem
+// clears. A failed sync ends the process with kExitSyncFailed. README.md lists every disk error.
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -31,18 +33,18 @@ struct Options {
   std::uint64_t preallocate_bytes = 512u << 10;   // step in which space is reserved ahead
   std::uint64_t group_bytes_max = 8u << 20;       // accept() waits while a group is this full
   std::uint64_t memory_bytes_max = 64u << 20;     // durable records kept for the dispatcher
-  std::uint32_t disk_reserve_percent = 5;         // of the disk; nothing is accepted into it
-  Nanos open_retry = std::chrono::seconds(10);    // when opening failed for a passing reason
-  Nanos refusal_retry = std::chrono::seconds(1);  // when a write failed
-  // Between stores of the checkpoint; an idle, handed-over WAL is cut below 1 MiB after two of
-  // them.
+  std::uint32_t disk_reserve_percent = 5;         // share of the disk that is kept free
+  Nanos open_retry = std::chrono::seconds(10);    // after opening failed with a transient error
+  Nanos refusal_retry = std::chrono::seconds(1);  // after a write failed
+  // Minimum time between checkpoint writes. An idle, fully dispatched WAL shrinks below 1 MiB after
+  // two intervals.
   Nanos checkpoint_interval = std::chrono::seconds(1);
 };
 
 enum class State : std::uint8_t {
-  opening,   // not open yet: start() has not finished, or the disk keeps it from opening
-  open,      // accepts
-  refusing,  // a write failed or space ran out; probing
+  opening,   // start() has not finished, or a disk error prevents opening
+  open,      // accepting messages
+  refusing,  // a write failed or space ran out; the disk is probed periodically
   closed,    // close() began, or a sync failed and the process is ending
 };
 std::string_view to_string(State state);
@@ -56,17 +58,17 @@ struct Stats {
   std::uint64_t segments = 0;
   std::uint64_t memory_bytes = 0;  // of durable records kept for the dispatcher
   std::uint64_t accepted = 0;      // records made durable by this process
-  std::uint64_t refused = 0;       // records answered with an error
+  std::uint64_t refused = 0;       // records refused with an error
   std::uint64_t groups = 0;        // syncs that made records durable
   std::uint64_t disk_reads = 0;    // jobs that read records back from disk
-  std::uint64_t shrinks = 0;       // times an idle WAL was cut below 1 MiB
+  std::uint64_t shrinks = 0;       // times an idle WAL was shrunk below 1 MiB
   std::uint64_t compactions = 0;   // compacted segments written
   std::uint64_t checkpoint_failures = 0;
 };
 
-// Records of these origins, below that sequence, were settled: committed by their partition or by
-// another of the topic, or discarded with it.
-struct HandedOver {
+// The records known to be dispatched: those of `origins` with a sequence below `below`. Each was
+// committed in its own or another partition of its topic, or discarded with the topic.
+struct DispatchedRecords {
   std::vector<OriginId> origins;
   Sequence below{0};
   bool covers(OriginId origin, Sequence sequence) const {
@@ -74,8 +76,7 @@ struct HandedOver {
   }
 };
 
-// Whether a WAL lies in `directory`: a segment or a checkpoint. An absent directory holds none.
-// Blocking.
+// Returns whether `directory` exists and holds a WAL segment or a checkpoint. Blocks.
 Result<bool> has_wal(FileSystem& fs, const std::string& directory);
 
 class Ingress {
@@ -85,32 +86,33 @@ class Ingress {
   ~Ingress();
   Ingress(const Ingress&) = delete;
 
-  // Recovers the WAL and opens it. data_loss or invalid_argument: refused, nothing was changed, the
-  // node must not start (the text names the place and the command to run). Any other trouble of the
-  // disk is not an error here: the ingress stays in State::opening, accept() refuses, and opening
-  // is tried again every Options::open_retry.
+  // Recovers and opens the WAL. After data_loss or invalid_argument nothing was changed and the
+  // node must not start; the message names the location and the command to run. Other disk errors
+  // do not fail the call: the ingress stays in State::opening, accept() refuses messages, and
+  // opening is retried every Options::open_retry.
   Task<Result<void>> start();
 
-  // Makes the message durable. Success (its sequence) only after the sync. unavailable: certainly
-  // not accepted; unknown_outcome: a failed write could not be taken back, so it may yet be
-  // delivered; too_large, invalid_argument: never acceptable. Once the record is staged, cancelling
-  // the caller does not end the wait: the true outcome is reported.
+  // Makes the message durable and returns its sequence after the sync. Once the record is staged,
+  // cancelling the caller does not end the wait, so the true outcome is always returned. Errors:
+  //   unavailable                  certainly not accepted
+  //   unknown_outcome              a failed write could not be rolled back; may still be delivered
+  //   too_large, invalid_argument  the message can never be accepted
   Task<Result<Sequence>> accept(MessagePtr message);
-  // All or none of them, in one sync; success is the sequence of the first, the others follow it
-  // without a gap. REQUIRES: not empty.
+  // Accepts all of the messages or none, with one sync. Returns the first one's sequence; the
+  // others follow consecutively. REQUIRES: not empty.
   Task<Result<Sequence>> accept_batch(std::vector<MessagePtr> messages);
 
-  // Accepts nothing more, finishes what is staged, stores the checkpoint and marks the WAL clean.
-  // The dispatcher has stopped before. Idempotent.
+  // Stops accepting, finishes the staged records, stores the checkpoint and marks the WAL clean.
+  // Stop the dispatcher first. Idempotent.
   Task<Result<void>> close();
 
   Stats stats() const;
   bool is_open() const;  // the WAL was opened (it may be refusing right now)
 
-  // Of what records this node knows that they were handed over.
-  HandedOver handed_over() const;
+  // Returns the records that this node knows to be dispatched.
+  DispatchedRecords handed_over() const;
 
-  // ---- for the dispatcher: dispatch::RecordSource has the contract ---------------------------
+  // ---- for the dispatcher; documented in internal/dispatch/source.h ---------------------------
   Sequence checkpoint() const;
   Sequence durable_end() const;
   Event& changed();

@@ -1,5 +1,4 @@
-// The ingress on the real doors: its jobs run on other threads here, so this is what the thread
-// sanitizer has to see.
+// Ingress on the real Env, where its jobs run on other threads. Meant for the thread sanitizer.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -49,7 +48,7 @@ Task<void> consume(Ingress& ingress, std::uint64_t& seen) {
 Task<int> run(Env& env, Options options) {
   std::uint64_t accepted = 0;
   std::uint64_t seen = 0;
-  for (int life = 0; life < 2; ++life) {
+  for (int boot_number = 0; boot_number < 2; ++boot_number) {
     Ingress ingress(env, options);
     auto started = co_await ingress.start();
     EXPECT_TRUE(started) << started.error().text();

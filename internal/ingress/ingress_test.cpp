@@ -159,7 +159,7 @@ Task<void> check_idle_start(Env& env, Ingress& ingress, sim::SimFs& disk) {
   const auto syncs = disk.calls(sim::FsCall::sync);
   const Nanos before = env.clock.mono();
   EXPECT_TRUE(co_await ingress.accept(message("b")));
-  // One job, no waiting for company. (The door's own latency is at most 2.02 ms.)
+  // One job, no waiting for company. (The simulated job's own latency is at most 2.02 ms.)
   EXPECT_LE(env.clock.mono() - before, 2100us);
   EXPECT_EQ(disk.calls(sim::FsCall::sync), syncs + 1);
 }
@@ -632,7 +632,7 @@ TEST_F(IngressTest, KilledAtAnyMoment_KeepsWhatWasAnswered) {
     sim::Solo world(seed);
     sim::Rng rng(sim::derive(seed, "kills"));
     Produced produced;
-    for (int life = 0; life < 5; ++life) {
+    for (int boot_number = 0; boot_number < 5; ++boot_number) {
       world.machine.boot([&](Env& env) { return std::make_shared<Node>(env, options, produced); });
       if (rng.below(3) == 0) world.machine.disk().faults.eio_sync = 5000;
       if (rng.below(2) == 0) world.machine.kill_at_disk_call(rng.range(1, 150));

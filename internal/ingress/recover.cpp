@@ -1,4 +1,4 @@
-// Recovery: what a WAL directory holds (reading only), and making what is kept durable.
+// WAL recovery: inspects the directory without modifying it, then makes the kept records durable.
 #include <algorithm>
 
 #include "internal/ingress/ingress.h"
@@ -42,7 +42,7 @@ class Inspector {
     NARAD_TRY(list());
     NARAD_TRY(drop_superseded());
     NARAD_TRY(read_checkpoint());
-    NARAD_TRY(drop_handed_over());
+    NARAD_TRY(drop_dispatched());
     for (std::size_t i = 0; i < named_.size(); ++i) {
       NARAD_TRY(read_segment(i));
     }
@@ -72,8 +72,8 @@ class Inspector {
     return ok();  // 20 digits: the order of names is the order of sequences
   }
 
-  // Before names are held against the checkpoint: a superseded one does not say where the segment
-  // before it ends.
+  // Must run before names are compared with the checkpoint, because a superseded segment's name
+  // does not mark the end of the previous segment.
   Result<void> drop_superseded() {
     std::vector<Sequence> names;
     names.reserve(named_.size());
@@ -102,20 +102,20 @@ class Inspector {
       have_checkpoint_ = true;
       return ok();
     }
-    // Without a checkpoint everything is handed over once more; the owners recognise it.
+    // Without a checkpoint every record is dispatched again; partitions recognise the duplicates.
     out_.checkpoint.lowest = named_.empty() ? Sequence(1) : named_.front().first;
     if (file || out_.checkpoint.lowest > Sequence(1)) {
       out_.remarks.push_back(cat(path, file ? " is damaged" : " is missing", "; all records from ",
-                                 out_.checkpoint.lowest, " on are handed over again"));
+                                 out_.checkpoint.lowest, " on are dispatched again"));
     }
     return ok();
   }
 
-  // Segments behind which another begins at or below the checkpoint hold nothing of interest.
-  Result<void> drop_handed_over() {
+  // A segment is fully dispatched if the next one begins at or below the checkpoint.
+  Result<void> drop_dispatched() {
     std::size_t n = 0;
     while (n + 1 < named_.size() && named_[n + 1].first <= out_.checkpoint.lowest) {
-      out_.handed_over.push_back(named_[n++].first);
+      out_.dispatched.push_back(named_[n++].first);
     }
     named_.erase(named_.begin(), named_.begin() + static_cast<std::ptrdiff_t>(n));
     if (!named_.empty() && have_checkpoint_ && named_.front().first > out_.checkpoint.lowest) {
@@ -137,7 +137,7 @@ class Inspector {
       return later_release(path);
     }
     if (scan.header.state == HeaderState::damaged) {
-      if (last && scan.zeros_behind) {  // nothing was ever written behind the header
+      if (last && scan.zeros_behind) {  // nothing was ever written after the header
         out_.empty = named.first;
         return ok();
       }
@@ -153,7 +153,7 @@ class Inspector {
     }
     if (header.first != next_) {
       return damaged(directory_, cat(named.name, " begins with record ", header.first,
-                                     " where record ", next_, " is due"));
+                                     " where record ", next_, " was expected"));
     }
     if (header.compacted && scan.end != header.compacted->end) {
       return damaged(directory_, cat("a record at byte ", scan.end_at, " of ", named.name,
@@ -171,7 +171,7 @@ class Inspector {
       return ok();
     }
     if (scan.end <= out_.checkpoint.lowest) {
-      out_.handed_over.push_back(named.first);
+      out_.dispatched.push_back(named.first);
       return ok();
     }
     out_.segments.push_back({header.origin, header.first, scan.end, bytes.size()});
@@ -182,15 +182,15 @@ class Inspector {
     return ok();
   }
 
-  // Behind the last segment there is nothing, so what does not verify may be a sync that never
-  // completed: the ordinary picture after a power cut.
+  // Damage at the end of the last segment may be a sync that never completed, which is normal after
+  // a power cut.
   Result<void> classify_tail(const std::string& path, const Bytes& bytes, const SegmentScan& scan) {
     if (scan.zeros_behind) return ok();
     auto witness = find_witness(bytes, scan.end_at, scan.header.header.origin, scan.end);
     if (witness && !witness->certain) {
       return damaged(directory_, cat("record ", scan.end, " at byte ", scan.end_at, " of ", path,
-                                     " is damaged, and what follows looks too much like records to "
-                                     "be told apart"));
+                                     " is damaged, and the bytes after it resemble records too "
+                                     "closely to rule out that it had been stored durably"));
     }
     if (witness) {
       return damaged(directory_, cat("record ", scan.end, " at byte ", scan.end_at, " of ", path,
@@ -208,9 +208,10 @@ class Inspector {
   // A segment is begun only once everything before it is durable, so nothing may be missing here.
   Result<void> classify_middle(const Named& next, const Named& named, const SegmentScan& scan) {
     if (next.first != scan.end) {
-      return damaged(directory_, cat("record ", scan.end, " at byte ", scan.end_at, " of ",
-                                     named.name, " is damaged or missing, and ", next.name,
-                                     " was begun once all before it had been stored durably"));
+      return damaged(directory_,
+                     cat("record ", scan.end, " at byte ", scan.end_at, " of ", named.name,
+                         " is damaged or missing, and ", next.name,
+                         " was created only after all earlier records had been stored durably"));
     }
     if (!scan.zeros_behind) {
       out_.remarks.push_back(cat(named.name, " has stray bytes from byte ", scan.end_at,
@@ -238,9 +239,9 @@ class Inspector {
     out_.clean =
         checkpoint.clean_end.value() != 0 && !out_.cut && (unread || next_ == checkpoint.clean_end);
     if (!unread && next_ < checkpoint.lowest) {
-      out_.remarks.push_back(cat("the records end before ", next_, ", but all below ",
-                                 checkpoint.lowest,
-                                 " were handed over: the disk lost bytes that it had confirmed"));
+      out_.remarks.push_back(
+          cat("the records end before ", next_, ", but all below ", checkpoint.lowest,
+              " were dispatched: the disk lost bytes that it had reported as synced"));
     }
     out_.next = std::max({next_, checkpoint.lowest, checkpoint.clean_end});
     return ok();
@@ -292,20 +293,20 @@ Result<Inspection> inspect_wal(FileSystem& fs, const std::string& directory) {
 Result<void> recover_wal(FileSystem& fs, const WalOptions& options, const Inspection& inspection) {
   const std::string& directory = options.directory;
   NARAD_TRY(make_directories(fs, directory));
-  // Proof: a temporary was never renamed, so no record was ever acknowledged on it, and what it was
-  // to replace is still there.
+  // Proof: a temporary file was never renamed, so no record in it was acknowledged, and the file
+  // that it was to replace still exists.
   for (const std::string& name : inspection.leftovers) {
     if (auto r = fs.remove(join_path(directory, name)); !r && r.error().code() != Errc::not_found) {
       return r.error();
     }
   }
   if (!inspection.clean && !inspection.segments.empty() && !inspection.last.empty()) {
-    // A whole new file in place of the old one: what the page cache showed of that may not be on
-    // the disk. Proof that the old one may go: every record of it that is kept is in the new one.
+    // Replace the file, because its bytes in the page cache may not be on the disk. Proof that the
+    // old one may go: every record that is kept is in the new one.
     NARAD_TRY(replace_file(fs, segment_path(directory, inspection.segments.back().first),
                            inspection.last));
   }
-  // The checkpoint, too, is written anew before anything is deleted on its word.
+  // Rewrite the checkpoint too, before deleting anything on the basis of it.
   const std::uint64_t slot = inspection.checkpoint_slot + 1;
   const Bytes value = encode_checkpoint(
       Checkpoint{inspection.checkpoint.lowest, Sequence(0), inspection.checkpoint.durable_end});
@@ -314,12 +315,12 @@ Result<void> recover_wal(FileSystem& fs, const WalOptions& options, const Inspec
   std::copy(encoded.begin(), encoded.end(),
             file.begin() + static_cast<std::ptrdiff_t>(two_slot::slot_offset(slot)));
   NARAD_TRY(replace_file(fs, join_path(directory, kCheckpointName), file));
-  // Proof: the durable checkpoint says that all their records were handed over; an empty segment
-  // has none (inspection found no intact frame, and no sign that there ever was a durable one).
-  // What stands for a superseded one has verified or was handed over, and its name was synced just
-  // now.
+  // Proof: the durable checkpoint shows that all records of the dispatched segments were
+  // dispatched. An empty segment has no records (inspection found no intact frame and no sign of a
+  // durable one). The replacement of a superseded segment either verified or is fully dispatched,
+  // and the directory was synced just above.
   std::vector<Sequence> gone = inspection.superseded;
-  gone.insert(gone.end(), inspection.handed_over.begin(), inspection.handed_over.end());
+  gone.insert(gone.end(), inspection.dispatched.begin(), inspection.dispatched.end());
   if (inspection.empty) gone.push_back(*inspection.empty);
   return remove_segments(fs, directory, gone);
 }

@@ -14,9 +14,9 @@ namespace {
 
 constexpr std::uint64_t kSmallWrite = 64u << 10;
 
-// The first write into space that was only allocated changes the file's metadata, and its sync
-// waits for the file system's journal, too. Where many small ones follow they find it written
-// already. It says what the space says anyway, so that it may fail.
+// Pre-writes newly allocated space. The first write into such space changes the file's metadata, so
+// its sync also waits for the file system's journal. Writing zeros once spares the many small
+// writes that follow. Errors are ignored, because allocated space already reads as zeros.
 void fill_with_zeros(File& file, std::uint64_t from, std::uint64_t to) {
   static constexpr std::array<std::byte, 64u << 10> kZeros{};
   while (from < to) {
@@ -26,7 +26,8 @@ void fill_with_zeros(File& file, std::uint64_t from, std::uint64_t to) {
   }
 }
 
-// The errors of an open file name it as it was opened: a segment by its temporary name.
+// A segment is opened under its temporary name, so its errors use that name. This substitutes the
+// final one.
 Error with_final_name(const Error& error, const std::string& path) {
   const std::string temporary = path + ".tmp";
   std::string text = error.text();
@@ -84,7 +85,7 @@ Result<void> WalWriter::reserve(std::uint64_t end) {
   const std::uint64_t size = (end + step - 1) / step * step;
   NARAD_TRY(DiskSpace space, fs_.space(options_.directory));
   const std::uint64_t keep_free = space.total / 100 * options_.disk_reserve_percent;
-  room_bytes_ = space.available - std::min(space.available, keep_free);
+  free_bytes_ = space.available - std::min(space.available, keep_free);
   if (space.available < keep_free + (size - reserved_)) {
     return Error(Errc::unavailable, cat("the disk of ", options_.directory,
                                         " is nearly full: ", format_bytes(space.available),
@@ -97,8 +98,8 @@ Result<void> WalWriter::reserve(std::uint64_t end) {
   return ok();
 }
 
-// Takes back what was written behind the durable frames, and makes that durable: otherwise frames
-// of a refused group could lie, whole, behind those of a later one with the same sequences.
+// Durably truncates everything after the durable frames. Otherwise intact frames of a refused group
+// could remain after those of a later group with the same sequences.
 Result<void> WalWriter::cut() {
   if (auto r = file_->truncate(end_); !r) {
     health_ = Health::torn;
@@ -130,7 +131,7 @@ Result<Sequence> WalWriter::append(std::span<std::byte> frames, std::uint64_t co
       if (health_ == Health::sync_failed) return undone.error();
       return Error(Errc::unknown_outcome,
                    cat("write ", path_, " failed (", why.text(),
-                       ") and could not be taken back: ", undone.error().text()),
+                       ") and could not be rolled back: ", undone.error().text()),
                    why.os_errno());
     }
     return Error(Errc::unavailable, cat("write ", path_, " failed: ", why.text()), why.os_errno());
@@ -215,12 +216,13 @@ class Window {
   // The bytes at `at`: at least `n` unless the file ends first.
   Result<ByteView> bytes(std::uint64_t at, std::size_t n) {
     if (at < begin_ || at + n > begin_ + size_) {
-      if (n > room_ || !buffer_) {
-        room_ = std::max(n, kStep);
-        buffer_ = std::make_unique_for_overwrite<std::byte[]>(room_);  // most of it stays unused
+      if (n > capacity_ || !buffer_) {
+        capacity_ = std::max(n, kStep);
+        buffer_ =
+            std::make_unique_for_overwrite<std::byte[]>(capacity_);  // most of it stays unused
       }
       size_ = 0;
-      NARAD_TRY(std::size_t got, read_up_to(file_, {buffer_.get(), room_}, at));
+      NARAD_TRY(std::size_t got, read_up_to(file_, {buffer_.get(), capacity_}, at));
       begin_ = at;
       size_ = got;
     }
@@ -232,7 +234,7 @@ class Window {
   File& file_;
   std::uint64_t begin_ = 0;
   std::unique_ptr<std::byte[]> buffer_;
-  std::size_t room_ = 0, size_ = 0;
+  std::size_t capacity_ = 0, size_ = 0;
 };
 
 Result<void> write_durably(FileSystem& fs, const std::string& path, ByteView content) {
@@ -241,16 +243,16 @@ Result<void> write_durably(FileSystem& fs, const std::string& path, ByteView con
   return file->datasync();
 }
 
-// As replace_file(), but says what is known: true, replaced durably; false, in doubt; an error,
-// certainly not replaced.
+// Like replace_file(), but reports how certain the outcome is: true if durably replaced, false if
+// in doubt, and an error if certainly not replaced.
 Result<bool> put_in_place(FileSystem& fs, const std::string& path, ByteView content) {
   const std::string temporary = path + ".tmp";
   const Result<void> written = write_durably(fs, temporary, content);
   const Result<void> renamed = written ? fs.rename(temporary, path) : written;
   if (renamed) return fs.sync_dir(parent_path(path)).has_value();
-  // Proof: while it has this name, what it was to replace is still there.
+  // Proof: while the file has its temporary name, the file that it was to replace still exists.
   const Result<void> removed = fs.remove(temporary);
-  if (written && !removed) return false;  // a rename that says EIO may have happened
+  if (written && !removed) return false;  // a rename that fails with EIO may still have happened
   return renamed.error();
 }
 
@@ -294,7 +296,7 @@ Result<ReadResult> read_records(FileSystem& fs, const std::string& directory,
     if (!frame || !header.admits(frame->sequence, out.next.sequence)) {
       return Error(Errc::data_loss,
                    cat("record ", out.next.sequence, " at byte ", out.next.at, " of ", path,
-                       " is damaged; it was acknowledged, and nothing behind it is handed over. "
+                       " is damaged; it was acknowledged, and later records cannot be dispatched. "
                        "Stop the node and run `narad fsck wal ",
                        directory, "`"));
     }
@@ -320,7 +322,7 @@ Result<Compaction> compact_segments(FileSystem& fs, const WalOptions& options,
       if (!file) return file.error();
       return Error(
           Errc::data_loss,
-          cat(path, " is damaged and stays as it is. Stop the node and run `narad fsck wal ",
+          cat(path, " is damaged and was not compacted. Stop the node and run `narad fsck wal ",
               options.directory, "`"));
     }
     if (compactor.file().size() >= options.segment_bytes_max / 2) break;
@@ -328,7 +330,8 @@ Result<Compaction> compact_segments(FileSystem& fs, const WalOptions& options,
   Compaction out;
   out.segments = compactor.added();
   if (!compactor.gains()) return out;
-  // Proof that the old file may go: each of its records is in the new one, or settled (`backlog`).
+  // Proof that the old file may go: each of its records is in the new one or, according to
+  // `backlog`, dispatched.
   NARAD_TRY(const bool durable,
             put_in_place(fs, segment_path(options.directory, run.front().first), compactor.file()));
   out.replacement = compactor.segment();
@@ -339,7 +342,7 @@ Result<Compaction> compact_segments(FileSystem& fs, const WalOptions& options,
 Result<void> remove_segments(FileSystem& fs, const std::string& directory,
                              const std::vector<Sequence>& names) {
   if (names.empty()) return ok();
-  // Oldest first: whatever a crash leaves is still without a gap. The caller has the proof.
+  // Oldest first, so that a crash leaves no gap. The caller has the proof.
   for (Sequence first : names) {
     if (auto r = fs.remove(segment_path(directory, first));
         !r && r.error().code() != Errc::not_found) {

@@ -1,7 +1,7 @@
-// Every crash point of the WAL: the power goes before or during each disk call of a workload, each
-// call fails once, syncs fail and the page cache lies afterwards. After every start: what was
-// acknowledged and not handed over is there, whole, in order; nothing that was certainly refused
-// is.
+// Tests every crash point of the WAL: power is lost before or during each disk call of a workload,
+// each call fails once, and syncs fail while the page cache keeps the unwritten bytes. After every
+// start, all acknowledged and undispatched records must be intact and in order, and no record that
+// was definitely refused may be present.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -67,7 +67,7 @@ class Driver {
 
   bool stop_cleanly() {
     if (!writer_->close()) return false;
-    return checkpoint_->store({settled_, next_}).has_value();
+    return checkpoint_->store({dispatched_, next_}).has_value();
   }
 
   void fail(const std::string& text) {
@@ -115,14 +115,14 @@ class Driver {
   }
 
   void hand_over() {
-    settled_ = Sequence(rng_.range(settled_.value(), next_.value()));
-    if (!checkpoint_->store({settled_, Sequence(0)})) return;
+    dispatched_ = Sequence(rng_.range(dispatched_.value(), next_.value()));
+    if (!checkpoint_->store({dispatched_, Sequence(0)})) return;
     std::vector<Sequence> gone;
     for (const SegmentInfo& s : sealed_) {
-      if (s.end <= settled_) gone.push_back(s.first);
+      if (s.end <= dispatched_) gone.push_back(s.first);
     }
     if (!remove_segments(fs_, kDir, gone)) return;
-    std::erase_if(sealed_, [&](const SegmentInfo& s) { return s.end <= settled_; });
+    std::erase_if(sealed_, [&](const SegmentInfo& s) { return s.end <= dispatched_; });
   }
 
   void take_sealed() {
@@ -131,7 +131,7 @@ class Driver {
 
   void check(const Inspection& found) {
     ++starts;
-    if (found.checkpoint.lowest > settled_) fail("the checkpoint passes an unsettled record");
+    if (found.checkpoint.lowest > dispatched_) fail("the checkpoint passes an undispatched record");
     Sequence due = found.checkpoint.lowest;
     for (const SegmentInfo& segment : found.segments) {
       ReadPosition position;
@@ -178,7 +178,7 @@ class Driver {
   std::vector<SegmentInfo> sealed_;
   OriginId origin_{0};
   Sequence next_{1};
-  Sequence settled_{1};
+  Sequence dispatched_{1};
   std::uint64_t last_id_ = 0;
   std::map<Sequence, std::pair<OriginId, std::string>> acked_;
   std::map<Key, std::string> written_;
@@ -288,7 +288,7 @@ std::string failed_syncs(bool trust_page_cache, std::uint64_t seeds, Totals& tot
     sim::SimFs fs(seed);
     Driver driver(fs, seed);
     driver.trust_page_cache = trust_page_cache;
-    for (int life = 0; life < 4; ++life) {
+    for (int boot_number = 0; boot_number < 4; ++boot_number) {
       start_in_the_end(driver, fs);
       fs.faults.eio_sync = 60'000;
       if (driver.violation.empty()) driver.work(kSteps);
@@ -340,7 +340,7 @@ TEST(WalCrash, RandomFaultsOverManyLives_LoseNothingAcknowledged) {
     sim::SimFs fs(seed);
     sim::Rng rng(sim::derive(seed, "lives"));
     Driver driver(fs, seed);
-    for (int life = 0; life < 6; ++life) {
+    for (int boot_number = 0; boot_number < 6; ++boot_number) {
       fs.faults.eio_write = rng.below(3) == 0 ? 30'000 : 0;
       fs.faults.eio_sync = rng.below(3) == 0 ? 20'000 : 0;
       fs.faults.eio_read = rng.below(4) == 0 ? 20'000 : 0;

@@ -87,7 +87,7 @@ HeaderReading decode_header(ByteView segment) {
   const Sequence first(in.u64());
   const bool verifies = load_le<std::uint64_t>(segment.data() + kHeaderChecksumAt) ==
                         xxh3(segment.first(kHeaderChecksumAt), origin.value());
-  // A later version may keep its checksum elsewhere, so it is not asked to verify.
+  // A later version may store its checksum elsewhere, so the version is checked first.
   if (version > kCompactedVersion) {
     out.state = HeaderState::unknown_version;
     return out;
@@ -188,7 +188,7 @@ SegmentScan scan_segment(ByteView segment,
     }
     if (header.compacted) {
       const Sequence end = header.compacted->end;
-      // Only all its bytes say that nothing is missing: its last record does not.
+      // Only the byte count proves that no record is missing; the last record's sequence does not.
       out.end = header.ends_at(at) ? end : std::min(out.end, Sequence(end.value() - 1));
     }
     out.end_at = at;
@@ -201,15 +201,16 @@ SegmentScan scan_segment(ByteView segment,
 
 std::optional<Witness> find_witness(ByteView segment, std::uint64_t from, OriginId origin,
                                     Sequence lost) {
-  // Somebody's payload may hold bytes that look like frame headers; they cannot verify without the
-  // origin, but checking each costs a hash of up to 16 MiB. Beyond this much, doubt decides.
+  // A message body may contain bytes that resemble frame headers. They cannot verify without the
+  // origin, but checking each costs a hash of up to 16 MiB. After hashing this many bytes, assume
+  // that there is a witness.
   std::uint64_t budget = std::uint64_t{4} << 30;
   for (std::uint64_t at = from; at + kFrameHeaderBytes <= segment.size(); ++at) {
     ByteView bytes = segment.subspan(at);
     const Sequence sequence(load_le<std::uint64_t>(bytes.data() + kFrameSequenceAt));
     const Sequence synced(load_le<std::uint64_t>(bytes.data() + kFrameSyncedAt));
     if (synced < lost || synced >= sequence) continue;
-    // Sequences are dense: so many frames cannot lie in between.
+    // Sequences are consecutive, so skip a candidate if the frames before it could not fit.
     if (sequence.minus(lost) > (at - from) / (kFrameHeaderBytes + kFramePayloadBytesMin) + 1) {
       continue;
     }

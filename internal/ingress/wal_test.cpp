@@ -1,5 +1,5 @@
-// The WAL on a simulated disk: what each kind of damage means at the next start, and what each
-// failing call does to the one that met it. Crash points are swept in wal_crash_test.cpp.
+// The WAL on a simulated disk: how the next start treats each kind of damage, and what the caller
+// sees when each disk call fails. wal_crash_test.cpp covers crash points.
 #include "internal/ingress/wal.h"
 
 #include <gmock/gmock.h>
