@@ -1,5 +1,5 @@
 // Whether the dispatcher keeps up with accept: batches go into a real ingress at full speed, and
-// are handed over to partitions that take them at once.
+// are dispatched to partitions that commit them immediately.
 //
 //   internal_dispatch_dispatch_bench [--check] [DIRECTORY]
 //
@@ -69,7 +69,7 @@ Task<double> produce_all(Env& env, ingress::Ingress& in) {
       static_cast<double>((env.clock.mono() - begin).count());
 }
 
-Task<void> settle_at_once(ingress::Ingress& in) {
+Task<void> dispatch_at_once(ingress::Ingress& in) {
   while (true) {
     co_await in.changed().wait();
     in.advance_checkpoint(in.durable_end());
@@ -87,7 +87,7 @@ Task<int> bench(Env& env, std::string directory, bool check) {
   double alone = 0;
   {
     TaskGroup tasks(env);
-    tasks.spawn("settle", settle_at_once(in));
+    tasks.spawn("settle", dispatch_at_once(in));
     alone = co_await produce_all(env, in);
     co_await tasks.stop();
     in.advance_checkpoint(in.durable_end());

@@ -38,10 +38,10 @@ struct Dispatcher::State {
   bool stopping = false;
   std::size_t sending = 0;
   std::string read_error;
-  std::map<std::string, std::string> gone_errors;  // topic -> why nobody can say what became of it
+  std::map<std::string, std::string> gone_errors;  // topic -> why its deletion is unconfirmed
   Nanos read_again{0};                             // after an error
   Nanos report_again{0};
-  bool reported_any = false;  // the source believes that records wait
+  bool reported_any = false;  // the last backlog report was not empty
   Event wake;
   Event idle;
   TaskGroup tasks;  // last: its destructor asserts that no task is left
@@ -121,11 +121,11 @@ Task<void> Dispatcher::State::run() {
       co_await read(*request);
       if (stopping) break;
       act();
-      co_await yield(env);  // reading from memory never suspends; others want the loop too
+      co_await yield(env);  // reading from memory never suspends, so let other tasks run
       continue;
     }
     act();
-    // Acting may ask for messages that were given up for want of memory: look again.
+    // act() may need evicted messages to be read again, so check once more.
     const bool more = readable().has_value();
     if (more && env.clock.mono() >= read_again) continue;
     std::optional<Nanos> at = plan->wake_at();
@@ -151,7 +151,8 @@ Task<void> Dispatcher::State::read(ReadRequest request) {
   read_again = env.clock.mono() + o.plan.retry;
   if (read_error != records.error().text()) {
     read_error = records.error().text();
-    NARAD_LOG_ERROR(env.log, "records cannot be read back for hand-over; trying again",
+    NARAD_LOG_ERROR(env.log,
+                    "records cannot be read from the ingress WAL for dispatch; trying again",
                     {"from", request.from}, {"error", records.error()});
   }
 }
@@ -169,8 +170,8 @@ void Dispatcher::State::act() {
   report_backlog();
 }
 
-// Needs no timer: while records wait, a retry or the end of a call comes. That none is left is told
-// at once, for then nothing comes.
+// Needs no timer: while records wait, a retry or a finished call triggers act(). An empty backlog
+// is reported immediately, because no further event may follow.
 void Dispatcher::State::report_backlog() {
   const Nanos now = env.clock.mono();
   const bool any = plan->stats().undispatched != 0;
@@ -188,20 +189,20 @@ Task<void> Dispatcher::State::send(Send next) {
   Task<Result<CommitOutcome>> call = target.commit(std::move(next.to), std::move(next.batch));
   auto outcome = co_await with_timeout(env, o.deadline, std::move(call));
   const Nanos now = env.clock.mono();
-  // An answer counts only for so long after sending: what came later may be older than a new owner.
+  // A late response is ignored, because the partition may have a new owner by then.
   const bool in_time = outcome && now - sent_at <= o.deadline;
   const bool committed = in_time && outcome->has_value();
   BatchResult result = BatchResult::committed;
   if (!committed) {
     const bool frozen = target.route(to, incarnation).frozen;
-    result = frozen ? BatchResult::held_up : BatchResult::failed;
+    result = frozen ? BatchResult::blocked : BatchResult::failed;
   }
-  const Turn turn = plan->on_result(id, result, now);
-  if (turn == Turn::began_failing) {
+  const HealthChange change = plan->on_result(id, result, now);
+  if (change == HealthChange::began_failing) {
     const std::string why = outcome && !*outcome ? outcome->error().text() : "no answer in time";
     NARAD_LOG_WARN(env.log, "a partition takes no records; trying again",
                    {"partition", to_string(to)}, {"error", why});
-  } else if (turn == Turn::recovered) {
+  } else if (change == HealthChange::recovered) {
     NARAD_LOG_INFO(env.log, "a partition takes records again", {"partition", to_string(to)});
   }
   --sending;
@@ -212,7 +213,7 @@ Task<void> Dispatcher::State::send(Send next) {
   }
 }
 
-// Says once for each reason why records of an unknown topic have to be kept.
+// Logs why records of an unknown topic are kept, each time the reason changes.
 void Dispatcher::State::note_gone_answer(const std::string& topic,
                                          const std::optional<Result<bool>>& answer) {
   if (answer && answer->has_value()) {

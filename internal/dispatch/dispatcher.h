@@ -1,11 +1,12 @@
 #pragma once
-// The dispatcher: hands every record that the ingress WAL holds durably to the partition it belongs
-// to, and advances the WAL's checkpoint. Plan (plan.h) decides, this waits. Lives on the node's
-// loop.
+// Dispatcher copies every durable record of the ingress WAL to its partition and advances the WAL's
+// checkpoint. Plan (plan.h) makes the decisions; this class does the I/O and runs the timers. The
+// node owns it and calls it on its loop.
 //
-// Promise: every durable record is handed over at least once, and exactly once unless it was
-// rerouted (storage.md, "Exactly-once hand-off"). Nothing is lost by a crash at any point: the
-// checkpoint never passes a record that is not settled, and a restart replays from it.
+// Every durable record is committed at least once, and exactly once unless it was rerouted to
+// another partition; records of a deleted topic are discarded. A crash loses nothing, because the
+// checkpoint never passes an undispatched record and a restart replays from the checkpoint.
+// Partitions recognise replayed records by origin and sequence.
 #include <memory>
 
 #include "internal/dispatch/plan.h"
@@ -17,9 +18,9 @@ namespace narad::dispatch {
 
 struct Options {
   PlanOptions plan;
-  Nanos deadline = std::chrono::seconds(10);   // an answer counts only this long after sending
+  Nanos deadline = std::chrono::seconds(10);   // a later response counts as a failure
   Nanos stop_grace = std::chrono::seconds(2);  // stop() lets batches in flight finish this long
-  Nanos backlog_interval = std::chrono::seconds(1);  // between reports to the source, at least
+  Nanos backlog_interval = std::chrono::seconds(1);  // minimum time between backlog reports
   std::size_t read_records_max = 16384;
   std::uint64_t read_bytes_max = 8u << 20;
 };
@@ -32,14 +33,14 @@ class Dispatcher {
   Dispatcher(const Dispatcher&) = delete;
 
   void start();
-  // Sends nothing more, gives batches in flight a moment to finish, stores the checkpoint with the
-  // source, and returns when no task is left. Idempotent.
+  // Stops sending, waits up to Options::stop_grace for batches in flight, passes the checkpoint to
+  // the source, and returns when no task is left. Idempotent.
   Task<void> stop();
 
   PlanStats stats() const;
-  // Durable records that are not known to be settled. REQUIRES: the source is open.
+  // Returns the number of durable records not known to be dispatched. REQUIRES: the source is open.
   std::uint64_t undispatched() const;
-  // For /readyz: empty, or what keeps records from being handed over right now.
+  // Returns, for /readyz, why records cannot be dispatched, or an empty string.
   std::string trouble() const;
 
  private:

@@ -67,7 +67,7 @@ struct Node {
   TestTarget target;
   Dispatcher dispatcher;
 
-  bool settled() const { return source.checkpoint() == source.durable_end(); }
+  bool all_dispatched() const { return source.checkpoint() == source.durable_end(); }
   std::size_t stored(std::size_t partition) const { return world.partitions[partition].log.size(); }
 };
 
@@ -97,7 +97,7 @@ Task<void> check_flow(Env& env, Node& node) {
     node.source.add(0, 3);
     node.source.add(1, 2);
     co_await sleep_for(env, 10ms);
-    EXPECT_TRUE(node.settled());
+    EXPECT_TRUE(node.all_dispatched());
   }
   EXPECT_EQ(node.stored(0), 60u);
   EXPECT_EQ(node.stored(1), 40u);
@@ -114,7 +114,7 @@ TEST_F(DispatcherTest, Records_AreHandedOverAsTheyComeInOrder) { run(check_flow)
 Task<void> check_idle(Env& env, Node& node) {
   node.source.add(0);
   co_await sleep_for(env, 1s);
-  EXPECT_TRUE(node.settled());
+  EXPECT_TRUE(node.all_dispatched());
   const auto reads = node.source.reads;
   co_await sleep_for(env, 30min);
   EXPECT_EQ(node.source.reads, reads);
@@ -142,9 +142,9 @@ Task<void> check_late(Env& env, Node& node) {
   EXPECT_EQ(node.target.calls, 1u);
   node.world.partitions[0].silent = false;
   co_await sleep_for(env, 2s);  // no answer in 10 s: tried again, at home or with a sibling
-  EXPECT_FALSE(node.settled() && node.target.calls == 1);
+  EXPECT_FALSE(node.all_dispatched() && node.target.calls == 1);
   co_await sleep_for(env, 60s);
-  EXPECT_TRUE(node.settled());
+  EXPECT_TRUE(node.all_dispatched());
   EXPECT_GE(node.target.calls, 2u);
 }
 
@@ -157,7 +157,7 @@ Task<void> check_refusal(Env& env, Node& node) {
   EXPECT_EQ(node.target.calls, 3u);  // at 0, 1 and 2 s
   EXPECT_EQ(node.stored(1), 0u);
   co_await sleep_for(env, 2s);
-  EXPECT_TRUE(node.settled());
+  EXPECT_TRUE(node.all_dispatched());
   EXPECT_EQ(node.stored(1), 4u);  // the sibling, after the grace
   EXPECT_EQ(node.dispatcher.stats().rerouted, 4u);
   node.world.partitions[0].refuses = false;
@@ -180,7 +180,7 @@ Task<void> check_no_sibling(Env& env, Node& node) {
   node.world.partitions[0].owner = OwnerState::alive;
   node.target.routing_changed().notify_all();
   co_await sleep_for(env, 10ms);  // at once, not with the next second
-  EXPECT_TRUE(node.settled());
+  EXPECT_TRUE(node.all_dispatched());
   EXPECT_EQ(node.dispatcher.trouble(), "");
 }
 
@@ -196,7 +196,7 @@ Task<void> check_gone(Env& env, Node& node) {
   EXPECT_EQ(node.target.questions, 11u);             // about once a second, one for the topic
   node.target.leader = true;
   co_await sleep_for(env, 2s);
-  EXPECT_TRUE(node.settled());
+  EXPECT_TRUE(node.all_dispatched());
   EXPECT_EQ(node.dispatcher.stats().discarded, 2u);
 }
 
@@ -210,7 +210,7 @@ Task<void> check_read_error(Env& env, Node& node) {
   EXPECT_LE(node.source.reads, 7u);
   node.source.error.clear();
   co_await sleep_for(env, 2s);
-  EXPECT_TRUE(node.settled());
+  EXPECT_TRUE(node.all_dispatched());
   EXPECT_EQ(node.dispatcher.trouble(), "");
 }
 
@@ -224,7 +224,7 @@ Task<void> check_late_source(Env& env, Node& node) {
   node.source.open = true;
   node.source.changed().notify_all();
   co_await sleep_for(env, 10ms);
-  EXPECT_TRUE(node.settled());
+  EXPECT_TRUE(node.all_dispatched());
 }
 
 TEST_F(DispatcherTest, SourceThatOpensLate_IsWaitedFor) {
@@ -241,7 +241,7 @@ Task<void> check_stop(Env& env, Node& node) {
   co_await sleep_for(env, 1ms);
   EXPECT_EQ(node.dispatcher.stats().in_flight, 1u);
   co_await node.dispatcher.stop();
-  EXPECT_TRUE(node.settled());  // what was in flight was waited for, and counted
+  EXPECT_TRUE(node.all_dispatched());  // what was in flight was waited for, and counted
 }
 
 TEST_F(DispatcherTest, Stop_LetsBatchesInFlightFinish) { run(check_stop); }

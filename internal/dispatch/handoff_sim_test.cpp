@@ -1,6 +1,7 @@
-// The hand-off with everything real but the partitions: the ingress on a disk that loses power and
-// fails, the dispatcher on a network that loses and delays, owners that refuse and die, in virtual
-// time. What was answered is in the logs at least once, and exactly once unless it was rerouted.
+// Dispatch in virtual time with everything real but the partitions: the ingress on a disk that
+// fails and loses power, the dispatcher on a network that loses and delays, and owners that refuse
+// and die. Every acknowledged record must reach the logs at least once, and exactly once unless it
+// was rerouted.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -115,9 +116,9 @@ class Scenario {
 
   // Empty, or what went wrong.
   std::string operator()(Totals& totals) {
-    for (int life = 0; life < 4; ++life) live();
+    for (int boot_number = 0; boot_number < 4; ++boot_number) live();
     calm();
-    judge(totals);
+    check_outcome(totals);
     return violation_;
   }
 
@@ -181,14 +182,14 @@ class Scenario {
     settings_.loss = 0;
     machine_.disk().faults.short_write = 0;
     boot();
-    const bool settled = sim_.run_until(
+    const bool dispatched = sim_.run_until(
         [&] {
           Node& node = machine_.component<Node>();
           return node.in.is_open() && node.in.checkpoint() == node.in.durable_end();
         },
         5min);
     if (!produced_.refusal.empty()) fail(produced_.refusal);
-    if (!settled) fail("not everything is handed over");
+    if (!dispatched) fail("not everything is dispatched");
     auto done = std::make_shared<bool>(false);
     Node& node = machine_.component<Node>();
     TaskGroup stopper(node.env);
@@ -201,7 +202,7 @@ class Scenario {
     *done = true;
   }
 
-  void judge(Totals& totals) {
+  void check_outcome(Totals& totals) {
     std::map<std::string, std::uint64_t> copies;
     for (const TestPartition& p : world_.partitions) {
       Sequence last{0};

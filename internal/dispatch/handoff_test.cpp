@@ -1,7 +1,7 @@
-// The exactly-once hand-off as a property: a WAL, a dispatcher and partitions with origin tables,
-// under random loss, delay, reordering, refusals, deaths, crashes and deletes of topics. Every
-// record that was answered 202 ends in the logs at least once, and exactly once unless it was
-// rerouted. Then planted faults, each of which the same test must catch.
+// A property test of exactly-once dispatch: a WAL, a dispatcher and partitions with origin tables,
+// under random loss, delay, reordering, refusals, node deaths, crashes and topic deletions. Every
+// record acknowledged with 202 must reach the logs at least once, and exactly once unless it was
+// rerouted. The same test must then catch each injected defect.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -95,7 +95,7 @@ class World final : public Routing {
   std::string run(std::uint64_t steps) {
     for (std::uint64_t i = 0; i < steps && violation_.empty(); ++i) step();
     if (violation_.empty()) calm();
-    if (violation_.empty()) judge();
+    if (violation_.empty()) check_outcome();
     return violation_;
   }
 
@@ -118,7 +118,7 @@ class World final : public Routing {
  private:
   struct Flying {
     BatchId id;
-    std::uint64_t life;  // of the dispatcher that sent it
+    std::uint64_t boot_number;  // of the dispatcher that sent it
     TopicPartition to;
     CommitBatch batch;
   };
@@ -220,7 +220,7 @@ class World final : public Routing {
     });
   }
 
-  // Some stretch of the WAL forgets what the plan calls settled.
+  // Compacts a range of the WAL, dropping the records that the plan reports as dispatched.
   void compact() {
     Backlog backlog = plan_->backlog(now_);
     if (wal_defects_.compact_too_much) {
@@ -256,7 +256,7 @@ class World final : public Routing {
     for (Send& send : actions.sends) {
       check_send(send);
       outstanding_.push_back(send.id);
-      flying_.push_back({send.id, life_, send.to, std::move(send.batch)});
+      flying_.push_back({send.id, boot_number_, send.to, std::move(send.batch)});
     }
     for (const ConfirmGone& question : actions.confirms) {
       const bool reached = rng_.below(3) != 0;
@@ -273,7 +273,7 @@ class World final : public Routing {
 
   void check() const {
     const PlanDefects& d = options_.defects;
-    const bool planted = d.ignore_home_settling || d.forget_dispatched_ahead ||
+    const bool planted = d.ignore_home_order || d.forget_dispatched_ahead ||
                          d.checkpoint_past_undispatched || d.mix_origins ||
                          wal_defects_.dispatch_before_sync || wal_defects_.compact_too_much;
     if (!planted) plan_->check_invariants();
@@ -305,7 +305,7 @@ class World final : public Routing {
     Flying message = take_flying();
     const bool took = commit(message.to, message.batch);
     const auto it = std::find(outstanding_.begin(), outstanding_.end(), message.id);
-    if (message.life != life_ || it == outstanding_.end()) {
+    if (message.boot_number != boot_number_ || it == outstanding_.end()) {
       ++reach.late;
       return;
     }
@@ -315,7 +315,7 @@ class World final : public Routing {
     check();
   }
 
-  // The owner's side (storage.md).
+  // The owner's side: the origin table filters duplicates, except in rerouted batches.
   bool commit(const TopicPartition& tp, const CommitBatch& batch) {
     Topic& topic = topic_of(tp.topic);
     Partition& p = topic.partitions[tp.partition.value()];
@@ -380,7 +380,7 @@ class World final : public Routing {
     ++reach.crashes;
     while (!wal_.empty() && !wal_.back().durable) wal_.pop_back();
     if (plan_->stats().next > persisted_) ++reach.replays;
-    ++life_;
+    ++boot_number_;
     outstanding_.clear();
     origin_ = OriginId(rng_.next() | 1);
     // What was handed over before the checkpoint is gone, whatever the checkpoint says.
@@ -410,12 +410,12 @@ class World final : public Routing {
       now_ += 500ms;
     }
     if (plan_->stats().next != end() || plan_->stats().undispatched != 0) {
-      fail(cat("stuck: ", plan_->stats().undispatched, " records are unsettled, the next is ",
+      fail(cat("stuck: ", plan_->stats().undispatched, " records are undispatched, the next is ",
                plan_->stats().next, " of ", end()));
     }
   }
 
-  void judge() {
+  void check_outcome() {
     std::map<std::uint64_t, std::uint64_t> copies;
     for (const Topic& topic : topics_) {
       for (const Partition& p : topic.partitions) {
@@ -457,7 +457,7 @@ class World final : public Routing {
   OriginId origin_{1};
   Sequence persisted_{1};
   std::optional<Plan> plan_;
-  std::uint64_t life_ = 1;
+  std::uint64_t boot_number_ = 1;
   std::vector<BatchId> outstanding_;  // as the living plan sees it
   std::vector<Flying> flying_;
   Nanos now_{0};
@@ -520,7 +520,7 @@ TEST(Handoff_NothingLostAndNoCrash, EveryRecord_ExactlyOnceEvenRerouted) {
 
 TEST(Handoff_NoHomeSettlingPlanted, Run_IsCaught) {
   PlanDefects defects;
-  defects.ignore_home_settling = true;
+  defects.ignore_home_order = true;
   EXPECT_THAT(first_violation(3000, Faults{}, defects, {}), testing::HasSubstr("is lost"));
 }
 

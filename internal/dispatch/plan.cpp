@@ -8,7 +8,7 @@
 namespace narad::dispatch {
 namespace {
 
-// Of a home that waits, so many messages stay in memory if they can, so that it starts at once.
+// A waiting home keeps this many messages in memory if possible, so that it can resume immediately.
 constexpr std::size_t kKeptMessages = 256;
 // What a record takes in a batch beside its key and payload.
 constexpr std::uint64_t kRecordOverheadBytes = 32;
@@ -20,7 +20,7 @@ std::uint32_t bytes_of(const Message& m) {
 }  // namespace
 
 std::size_t Plan::KeyHash::operator()(const KeyView& key) const noexcept {
-  // An incarnation is one life of one name: the name itself adds nothing.
+  // An incarnation belongs to one topic name, so hashing the name would add nothing.
   std::uint64_t h = key.incarnation.value() + 0x9e3779b97f4a7c15ull * (key.partition.value() + 1);
   h = (h ^ (h >> 31)) * 0xbf58476d1ce4e5b9ull;
   return static_cast<std::size_t>(h ^ (h >> 29));
@@ -36,17 +36,18 @@ Plan::Plan(PlanOptions options, Sequence checkpoint) : options_(options), next_(
 // ---- records come in ------------------------------------------------------------------------
 
 std::optional<ReadRequest> Plan::read_next(Sequence durable_end) const {
-  const std::uint64_t room =
+  const std::uint64_t free_bytes =
       options_.loaded_bytes_max - std::min(options_.loaded_bytes_max, stats_.loaded_bytes);
   const bool takes_new = next_ < durable_end && !full();
   if (!reload_.empty() && !(takes_new && read_again_last_)) {
     Sequence from = next_;
     for (std::uint64_t id : reload_) from = std::min(from, slots_.at(id).unread_from);
-    // Most of what is read may be of other homes, and take no room.
-    return ReadRequest{from, options_.loaded_records_max, std::max(room, options_.batch_bytes_max)};
+    // Most of the records read may belong to other homes, and then take no memory.
+    return ReadRequest{from, options_.loaded_records_max,
+                       std::max(free_bytes, options_.batch_bytes_max)};
   }
   if (!takes_new) return std::nullopt;
-  return ReadRequest{next_, options_.loaded_records_max - loaded_records_, room};
+  return ReadRequest{next_, options_.loaded_records_max - loaded_records_, free_bytes};
 }
 
 bool Plan::full() const {
@@ -62,7 +63,7 @@ void Plan::offer(const WalRange& range) {
     for (; record != range.records.end() && record->sequence < next_; ++record) {
       load(*record, range.from);
     }
-    // Who would have taken more has nothing more in this range.
+    // A home that could still load records has no more of them in this range.
     for (std::uint64_t id : unread_) {
       Slot& slot = slots_.at(id);
       if (!loads(slot, range.from)) continue;
@@ -71,7 +72,7 @@ void Plan::offer(const WalRange& range) {
     }
   }
   for (; record != range.records.end(); ++record) {
-    if (full()) return;  // read again once there is room
+    if (full()) return;  // the rest is read again once memory is free
     add(*record);
   }
   next_ = std::max(next_, range.end);
@@ -102,14 +103,14 @@ void Plan::hold(Slot& slot, const DurableRecord& record) {
   update_pin(slot);
 }
 
-// Whether a home takes its next unread record from a read that began at `read_from`. Once false, it
-// stays so for the rest of that read: no record is passed over.
+// Returns whether a home loads its next unread record from a read that began at `read_from`. Once
+// false, it stays false for the rest of that read, so no record is skipped.
 bool Plan::loads(const Slot& slot, Sequence read_from) const {
   if (slot.unread == 0 || slot.unread_from < read_from) return false;
   return slot.reloading || (!slot.awaits_retry() && !full());
 }
 
-// A record that is read again.
+// Handles a record that was read again.
 void Plan::load(const DurableRecord& record, Sequence read_from) {
   const Message& m = *record.message;
   auto it = ids_.find(KeyView{m.topic, m.incarnation, m.partition});
@@ -126,8 +127,9 @@ void Plan::load(const DurableRecord& record, Sequence read_from) {
   }
 }
 
-// Homes that do not get on give up messages until half of the memory is free; the WAL has them.
-void Plan::give_up_memory(Nanos now) {
+// Evicts messages of homes that make no progress until half of the memory is free. The WAL still
+// has them.
+void Plan::evict_messages(Nanos now) {
   const auto tight = [&] {
     return loaded_records_ > options_.loaded_records_max / 2 ||
            stats_.loaded_bytes > options_.loaded_bytes_max / 2;
@@ -135,22 +137,22 @@ void Plan::give_up_memory(Nanos now) {
   for (const std::size_t kept : {kKeptMessages, std::size_t{0}}) {
     for (auto& [id, slot] : slots_) {
       if (!slot.awaits_retry() && slot.waited(now) < options_.slow_after) continue;
-      // One that waits for a lane would lose its turn while it reads.
+      // A home that waits for a lane keeps one message, or it would lose its turn while reading.
       const std::size_t least = std::max<std::size_t>(kept, slot.awaits_retry() ? 0 : 1);
-      while (slot.queue.size() > least && tight()) give_up_last(slot);
+      while (slot.queue.size() > least && tight()) evict_last(slot);
     }
   }
   for (const auto& [node, share] : shares_) {
-    if (now - share.silent_since < options_.slow_after) continue;
-    for (const std::uint64_t id : share.waiters) {  // no turn is about to come
+    if (now - share.last_progress < options_.slow_after) continue;
+    for (const std::uint64_t id : share.waiters) {  // the node is slow, so they will not send soon
       Slot& slot = slots_.at(id);
-      while (!slot.queue.empty() && tight()) give_up_last(slot);
+      while (!slot.queue.empty() && tight()) evict_last(slot);
     }
   }
-  if (full()) give_up_again_ = now + options_.slow_after;
+  if (full()) evict_again_ = now + options_.slow_after;
 }
 
-void Plan::give_up_last(Slot& slot) {
+void Plan::evict_last(Slot& slot) {
   if (slot.unread++ == 0) unread_.insert(slot.id);
   slot.unread_from = slot.queue.back().sequence;
   --loaded_records_;
@@ -200,8 +202,8 @@ void Plan::note_gathering(Slot& slot) {
   if (slot.resting && slot.has_records() && !std::exchange(slot.gathers, true)) ++gathering_;
 }
 
-// After a batch that took so long. Only others that have records count, so who sends one record
-// after the other waits for nothing; and not those whose batches hang.
+// Pauses a slot after a batch whose duration was `took`. Only other slots with records lengthen the
+// pause, so a single sequential producer is never delayed. Batches that hang do not count.
 void Plan::rest(Slot& slot, Nanos took, Nanos now) {
   if (has_much(slot)) return;
   const Nanos each = 2 * took;
@@ -223,12 +225,12 @@ void Plan::set_timer(Slot& slot, std::optional<Nanos> at) {
   if (at) timers_.emplace(*at, slot.id);
 }
 
-bool Plan::has_room(const Share& share) const {
+bool Plan::has_capacity(const Share& share) const {
   if (share.batches + in_flight_.size() >= options_.in_flight_max) return false;
   return share.batches == 0 || share.bytes + in_flight_bytes_ < options_.loaded_bytes_max;
 }
 
-void Plan::wait_for_room(Slot& slot, Share& share) {
+void Plan::wait_for_capacity(Slot& slot, Share& share) {
   slot.ready = true;
   share.waiters.push_back(slot.id);
 }
@@ -247,21 +249,21 @@ Actions Plan::next_actions(Nanos now, const Routing& routing) {
     make_ready(slots_.at(timers_.begin()->second));
   }
   for (auto& [node, share] : shares_) {
-    while (!share.waiters.empty() && has_room(share)) {
+    while (!share.waiters.empty() && has_capacity(share)) {
       decide_first(share.waiters, now, routing, actions);
     }
   }
   for (std::size_t n = ready_.size(); n > 0 && in_flight_.size() < options_.in_flight_max; --n) {
     decide_first(ready_, now, routing, actions);
   }
-  if (full() && now >= give_up_again_) give_up_memory(now);
+  if (full() && now >= evict_again_) evict_messages(now);
   return actions;
 }
 
 std::optional<Nanos> Plan::wake_at() const {
   std::optional<Nanos> at;
   if (!timers_.empty()) at = timers_.begin()->first;
-  if (full()) at = std::min(at.value_or(give_up_again_), give_up_again_);
+  if (full()) at = std::min(at.value_or(evict_again_), evict_again_);
   return at;
 }
 
@@ -270,8 +272,8 @@ void Plan::on_routing_changed() {
 }
 
 void Plan::decide(Slot& slot, Nanos now, const Routing& routing, Actions& actions) {
-  if (!slot.has_records() || (slot.out != 0 && !options_.defects.ignore_home_settling)) {
-    settle_down(slot, now);
+  if (!slot.has_records() || (slot.out != 0 && !options_.defects.ignore_home_order)) {
+    remove_if_idle(slot, now);
     return;
   }
   if (!slot.waiting_since) slot.waiting_since = now;
@@ -286,7 +288,7 @@ void Plan::decide(Slot& slot, Nanos now, const Routing& routing, Actions& action
     return;
   }
   if (route.owner == OwnerState::dead && reroute(slot, route, now, routing, actions)) return;
-  // Nobody to send to. From when on is remembered: for the grace, and for people.
+  // There is no owner to send to. Record since when, for the grace period and for trouble().
   if (!slot.failing) start_failing(slot, now, route.assignment_index, now);
   const Nanos graced = slot.failing->since + options_.grace;
   if (route.owner == OwnerState::unassigned && now >= graced &&
@@ -300,16 +302,16 @@ void Plan::decide_alive(Slot& slot, const Route& route, Nanos now, const Routing
                         Actions& actions) {
   const bool failed = slot.failing && slot.failing->tried == route.assignment_index;
   if (!failed || now >= slot.failing->next_try) {
-    // A failing destination gets one record to show itself with; if that hangs, the rest can still
-    // be rerouted, and such calls never take all the room that the others need.
+    // A failing destination is probed with one record, so the rest can still be rerouted if the
+    // call hangs. Probes are limited so that they never use up the capacity that other homes need.
     if (failed && probes_ >= std::max<std::size_t>(options_.in_flight_max / 4, 1)) {
       const bool graced = now >= slot.failing->since + options_.grace;
       if (graced && reroute(slot, route, now, routing, actions)) return;
       set_timer(slot, now + options_.retry);
     } else if (slot.lane != 0) {
       slot.lane_waiters.insert(slot.id);
-    } else if (Share& share = shares_[route.node]; !failed && !has_room(share)) {
-      wait_for_room(slot, share);
+    } else if (Share& share = shares_[route.node]; !failed && !has_capacity(share)) {
+      wait_for_capacity(slot, share);
     } else if (!wait_for_message(slot)) {
       send(slot, slot, route, failed, now, actions);
     }
@@ -321,7 +323,8 @@ void Plan::decide_alive(Slot& slot, const Route& route, Nanos now, const Routing
   set_timer(slot, now < graced ? std::min(next_try, graced) : next_try);
 }
 
-// The local view does not hold the topic. Only the leader's word, behind a barrier, discards.
+// The topic is not in the local view. Records are discarded only when the leader, after a read
+// barrier, confirms that it was deleted.
 void Plan::decide_gone(Slot& slot, Nanos now, Actions& actions) {
   if (confirming_.emplace(slot.key.topic, slot.key.incarnation).second) {
     actions.confirms.push_back({slot.key.topic, slot.key.incarnation});
@@ -329,20 +332,21 @@ void Plan::decide_gone(Slot& slot, Nanos now, Actions& actions) {
   set_timer(slot, now + options_.retry);
 }
 
-// To the next partition, in a circle, whose owner lives and does not fail either; preferably one
-// whose lane is free. False if there is none.
+// Reroutes to the next sibling, in circular order, whose owner is alive and not waiting for a
+// retry, preferring one with a free lane. Returns true if a batch was sent or the home now waits
+// for a lane, capacity or a read; false if there is no such sibling.
 bool Plan::reroute(Slot& home, const Route& route, Nanos now, const Routing& routing,
                    Actions& actions) {
   std::uint64_t busy = 0;
-  Share* crowded = nullptr;  // without room, and about to have some
+  Share* crowded = nullptr;  // a full share that is likely to have capacity soon
   for (std::uint32_t i = 1; i < route.partitions; ++i) {
     const PartitionId partition((home.key.partition.value() + i) % route.partitions);
     if (partition == home.key.partition) continue;
     const Route other =
         routing.route(TopicPartition{home.key.topic, partition}, home.key.incarnation);
     if (!other.topic_known || other.owner != OwnerState::alive) continue;
-    if (Share& share = shares_[other.node]; !has_room(share)) {
-      if (now - share.silent_since < options_.slow_after) crowded = &share;
+    if (Share& share = shares_[other.node]; !has_capacity(share)) {
+      if (now - share.last_progress < options_.slow_after) crowded = &share;
       continue;
     }
     Slot& to = slot_of(KeyView{home.key.topic, home.key.incarnation, partition});
@@ -353,18 +357,18 @@ bool Plan::reroute(Slot& home, const Route& route, Nanos now, const Routing& rou
       continue;
     }
     if (!wait_for_message(home)) send(home, to, other, failed, now, actions);
-    if (to.lane == 0) settle_down(to, now);
+    if (to.lane == 0) remove_if_idle(to, now);
     return true;
   }
   if (busy != 0) {
     slots_.at(busy).lane_waiters.insert(home.id);
   } else if (crowded != nullptr) {
-    wait_for_room(home, *crowded);
+    wait_for_capacity(home, *crowded);
   }
   return busy != 0 || crowded != nullptr;
 }
 
-// True if the first message must be read again before anything can be sent.
+// Returns true, and requests the read, if the first message must be read again before sending.
 bool Plan::wait_for_message(Slot& slot) {
   if (!slot.queue.empty()) return false;
   slot.reloading = true;
@@ -372,7 +376,7 @@ bool Plan::wait_for_message(Slot& slot) {
   return true;
 }
 
-// The records at the front that may go in one batch.
+// Removes and returns the records at the front of the queue that fit in one batch.
 std::vector<Plan::Entry> Plan::take_batch(Slot& home, std::size_t records_max) {
   std::vector<Entry> entries;
   std::uint64_t bytes = 0;
@@ -394,7 +398,7 @@ std::vector<Plan::Entry> Plan::take_batch(Slot& home, std::size_t records_max) {
 
 void Plan::send(Slot& home, Slot& to, const Route& route, bool probe, Nanos now, Actions& actions) {
   NARAD_ASSERT(to.lane == 0);
-  NARAD_ASSERT(home.out == 0 || options_.defects.ignore_home_settling);
+  NARAD_ASSERT(home.out == 0 || options_.defects.ignore_home_order);
   std::vector<Entry> entries = take_batch(home, probe ? 1 : options_.batch_records_max);
   Send out;
   out.id = ++last_batch_;
@@ -410,7 +414,7 @@ void Plan::send(Slot& home, Slot& to, const Route& route, bool probe, Nanos now,
     bytes += entry.bytes;
   }
   Share& share = shares_[route.node];
-  if (share.batches++ == 0) share.silent_since = now;
+  if (share.batches++ == 0) share.last_progress = now;
   share.bytes += bytes;
   in_flight_bytes_ += bytes;
   to.lane = out.id;
@@ -419,14 +423,14 @@ void Plan::send(Slot& home, Slot& to, const Route& route, bool probe, Nanos now,
   in_flight_.emplace(out.id, Batch{home.id, to.id, now, route.assignment_index, probe, &share,
                                    bytes, std::move(entries)});
   actions.sends.push_back(std::move(out));
-  if (options_.defects.ignore_home_settling && &home != &to && !home.queue.empty()) {
+  if (options_.defects.ignore_home_order && &home != &to && !home.queue.empty()) {
     make_ready(home);
   }
 }
 
 // ---- results --------------------------------------------------------------------------------
 
-Turn Plan::on_result(BatchId id, BatchResult result, Nanos now) {
+HealthChange Plan::on_result(BatchId id, BatchResult result, Nanos now) {
   auto node = in_flight_.extract(id);
   NARAD_ASSERT(!node.empty());
   Batch& batch = node.mapped();
@@ -439,14 +443,14 @@ Turn Plan::on_result(BatchId id, BatchResult result, Nanos now) {
   if (batch.probe) --probes_;
   --batch.share->batches;
   batch.share->bytes -= batch.bytes;
-  batch.share->silent_since = now;
+  batch.share->last_progress = now;
   in_flight_bytes_ -= batch.bytes;
   pins_.erase(pins_.find(batch.entries.front().sequence));
-  Turn turn = Turn::none;
+  HealthChange change = HealthChange::none;
   if (result == BatchResult::committed) {
     (&home == &to ? stats_.committed : stats_.rerouted) += batch.entries.size();
-    settle(home, std::move(batch.entries));
-    if (to.failing && to.failing->told) turn = Turn::recovered;
+    mark_dispatched(home, std::move(batch.entries));
+    if (to.failing && to.failing->reported) change = HealthChange::recovered;
     clear_failing(to);
     if (&home == &to) rest(home, now - batch.sent_at, now);
   } else {
@@ -455,17 +459,17 @@ Turn Plan::on_result(BatchId id, BatchResult result, Nanos now) {
     const bool again = to.failing && to.failing->tried == batch.assignment_index;
     const Nanos since = again ? to.failing->since : batch.sent_at;
     Nanos unexplained = again ? to.failing->unexplained : batch.sent_at;
-    if (result == BatchResult::held_up) unexplained = now;
-    // One that hangs until the deadline costs more than one that refuses: ask it less often.
+    if (result == BatchResult::blocked) unexplained = now;
+    // A destination that hangs costs more than one that refuses, so it is retried less often.
     const Nanos pause = std::clamp(2 * (now - batch.sent_at), options_.retry, options_.retry_max);
     start_failing(to, since, batch.assignment_index, now + pause);
-    turn = classify_failure(*to.failing, unexplained, now);
+    change = classify_failure(*to.failing, unexplained, now);
   }
   free_lane(to);
   if (home.has_records() && !home.resting) make_ready(home);
-  settle_down(to, now);
-  if (&home != &to) settle_down(home, now);
-  return turn;
+  remove_if_idle(to, now);
+  if (&home != &to) remove_if_idle(home, now);
+  return change;
 }
 
 void Plan::on_gone(const std::string& topic, Incarnation incarnation, GoneAnswer answer,
@@ -474,20 +478,21 @@ void Plan::on_gone(const std::string& topic, Incarnation incarnation, GoneAnswer
   if (answer != GoneAnswer::gone) return;  // timers ask again
   std::vector<std::uint64_t> ids;
   for (const auto& [id, slot] : slots_) {
-    // Records settle in order: a home with a batch out asks again when that is decided.
+    // Records are dispatched in order, so a home with a batch in flight asks again after its
+    // result.
     if (slot.out != 0) continue;
     if (slot.key.incarnation == incarnation && slot.key.topic == topic) ids.push_back(id);
   }
   for (std::uint64_t id : ids) {
     Slot& slot = slots_.at(id);
-    // Proof: the leader said, behind a barrier, that this life of the topic has ended for good.
+    // Proof: the leader confirmed, after a read barrier, that this incarnation was deleted.
     discard(slot);
-    settle_down(slot, now);
+    remove_if_idle(slot, now);
   }
 }
 
 void Plan::discard(Slot& slot) {
-  while (!slot.queue.empty()) give_up_last(slot);
+  while (!slot.queue.empty()) evict_last(slot);
   stats_.discarded += slot.unread;
   stats_.undispatched -= slot.unread;
   slot.unread = 0;
@@ -499,7 +504,7 @@ void Plan::discard(Slot& slot) {
   update_pin(slot);
 }
 
-void Plan::settle(Slot& home, std::vector<Entry> entries) {
+void Plan::mark_dispatched(Slot& home, std::vector<Entry> entries) {
   if (options_.defects.forget_dispatched_ahead && checkpoint() < entries.front().sequence) {
     put_back(home, std::move(entries));
     return;
@@ -521,16 +526,16 @@ void Plan::put_back(Slot& home, std::vector<Entry> entries) {
 }
 
 void Plan::start_failing(Slot& slot, Nanos since, RaftIndex tried, Nanos next_try) {
-  const bool told = slot.failing && slot.failing->told;
-  slot.failing = Failing{since, next_try, tried, since, told};
+  const bool reported = slot.failing && slot.failing->reported;
+  slot.failing = Failing{since, next_try, tried, since, reported};
   failing_.insert(slot.id);
 }
 
-Turn Plan::classify_failure(Failing& failing, Nanos unexplained, Nanos now) const {
+HealthChange Plan::classify_failure(Failing& failing, Nanos unexplained, Nanos now) const {
   failing.unexplained = unexplained;
-  if (failing.told || now - unexplained < options_.retry) return Turn::none;
-  failing.told = true;
-  return Turn::began_failing;
+  if (failing.reported || now - unexplained < options_.retry) return HealthChange::none;
+  failing.reported = true;
+  return HealthChange::began_failing;
 }
 
 void Plan::clear_failing(Slot& slot) {
@@ -545,8 +550,8 @@ void Plan::free_lane(Slot& slot) {
   if (slot.has_records() && slot.out == 0 && !slot.timer && !slot.reloading) make_ready(slot);
 }
 
-// Forgets a slot that nothing is known about; one that fails is remembered for a while.
-void Plan::settle_down(Slot& slot, Nanos now) {
+// Removes a slot that has no state left. A failing slot is kept for PlanOptions::forget_failing.
+void Plan::remove_if_idle(Slot& slot, Nanos now) {
   if (slot.has_records() || slot.out != 0 || slot.lane != 0 || slot.ready) return;
   if (!slot.lane_waiters.empty() || slot.resting) return;
   if (slot.failing) {
@@ -563,7 +568,7 @@ void Plan::settle_down(Slot& slot, Nanos now) {
   slots_.erase(slot.id);
 }
 
-// ---- looking --------------------------------------------------------------------------------
+// ---- queries --------------------------------------------------------------------------------
 
 Sequence Plan::checkpoint() const {
   const Sequence lowest = pins_.empty() ? next_ : *pins_.begin();
@@ -692,7 +697,7 @@ void Plan::check_batches() const {
       NARAD_ASSERT(i == 0 || batch.entries[i - 1].sequence < entry.sequence);
       NARAD_ASSERT(entry.origin == batch.entries.front().origin);
     }
-    // Home settling: nothing of this home is unsettled below it, and what follows waits.
+    // The batch holds the home's lowest undispatched records, and all later ones wait.
     NARAD_ASSERT(!home.pin || batch.entries.back().sequence < *home.pin);
   }
   NARAD_ASSERT(probes == probes_);

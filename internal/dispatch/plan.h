@@ -1,26 +1,37 @@
 #pragma once
-// The dispatcher's decisions, without I/O: which records go where, in which order, when a failing
-// destination is tried again, when records are rerouted, and how far the checkpoint may advance.
+// Plan is the dispatcher's state machine. It decides which records go where and in which order,
+// when a failing destination is retried, when records are rerouted, and how far the checkpoint may
+// advance. It does no I/O and reads no clock. A Dispatcher owns it. None of its state survives a
+// crash: a restart rebuilds it by reading the WAL from the checkpoint.
 //
-// Every record has a home: one partition of one life of a topic. Records wait in one queue per
-// home, in sequence order, and leave it from the front only, one batch at a time. From that follow
-// the rules of the exactly-once hand-off (storage.md):
-//   - a record goes home only when every lower sequence with the same home and origin is settled
-//     (committed at home, acknowledged by a sibling, or discarded with proof) or goes in the same
-//     batch before it; while a rerouted batch is out or undecided, its home gets nothing;
-//   - records of an older origin, replayed after a restart, have lower sequences and go first;
-//   - a batch has one origin.
-// Each partition has one lane: at most one batch is in flight to it, its own or a rerouted one.
-// Each node has a share of the batches and bytes in flight: no more than all of them leave free, so
-// that nodes which hang leave room for the others (Choudhury and Hahne, "Dynamic queue length
-// thresholds for shared-memory packet switches", 1998).
+// A record's "home" is the partition (of one topic incarnation) that it was produced to. A
+// "sibling" is another partition of the same topic. A record is "dispatched" once it is committed
+// in its home, committed in a sibling ("rerouted"), or discarded because the leader confirmed that
+// its topic was deleted.
 //
-// Memory does not grow with the number of records that wait. When it is full, homes that do not get
-// on give up the end of their queue: of that they keep a count and the place in the WAL from where
-// to read it again.
+// A partition detects duplicates by remembering only the highest sequence of each origin (WAL
+// epoch), so records must reach it in order. They wait in one queue per home, in sequence order,
+// and leave only from the front, one batch at a time. That gives the rules for exactly-once
+// dispatch:
+//   - A record is sent home only if every lower sequence with the same home and origin is
+//     dispatched or precedes it in the same batch. While a rerouted batch is in flight, its home
+//     gets none of its later records.
+//   - Records of an older origin, replayed after a restart, have lower sequences and go first.
+//   - A batch has one origin.
 //
-// Usage: offer() what read_next() asks for, send what next_actions() says, report with on_result(),
-// call next_actions() again after every input and at wake_at().
+// Each partition has one "lane": at most one batch, its own or a rerouted one, is in flight to it.
+// Each node has a "share" of the batches and bytes in flight, which may grow only while it is
+// smaller than the capacity that is still free. So nodes that hang always leave capacity for the
+// others (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches",
+// 1998).
+//
+// Memory use does not grow with the number of waiting records. At the limit, homes that make no
+// progress evict the end of their queue. They keep only a count and the WAL position from which to
+// read those records again.
+//
+// Usage: read what read_next() requests and pass it to offer(). Perform what next_actions()
+// returns, and report the outcomes with on_result() and on_gone(). Call next_actions() again after
+// every input and at wake_at().
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -39,11 +50,11 @@ namespace narad::dispatch {
 using Nanos = std::chrono::nanoseconds;
 using BatchId = std::uint64_t;
 
-// Faults that a test plants to prove that it would see them. Never set outside tests.
+// Bugs that tests inject to prove that they would detect them. Never set outside tests.
 struct PlanDefects {
-  bool ignore_home_settling = false;          // the home is fed while a rerouted batch is out
-  bool forget_dispatched_ahead = false;       // records settled above the checkpoint are sent again
-  bool checkpoint_past_undispatched = false;  // the checkpoint follows the highest settled record
+  bool ignore_home_order = false;             // send home while a rerouted batch is in flight
+  bool forget_dispatched_ahead = false;       // resend records dispatched above the checkpoint
+  bool checkpoint_past_undispatched = false;  // the checkpoint follows the highest dispatched one
   bool mix_origins = false;                   // a batch takes records of any origin
 };
 
@@ -51,19 +62,25 @@ struct PlanOptions {
   std::size_t batch_records_max = 16384;
   std::uint64_t batch_bytes_max = 4u << 20;   // one frame of the partition log, raw
   std::size_t in_flight_max = 1024;           // batches
-  std::size_t loaded_records_max = 1u << 20;  // messages held
+  std::size_t loaded_records_max = 1u << 20;  // messages in memory, queued or in flight
   std::uint64_t loaded_bytes_max = 64u << 20;
-  // A home of which no record has settled for so long ...
-  Nanos slow_after = std::chrono::milliseconds(250);  // ... gives up memory that others need
-  Nanos stalled_after = std::chrono::seconds(3);      // ... is stalled in backlog()
-  Nanos retry = std::chrono::seconds(1);              // per failing destination
-  Nanos retry_max = std::chrono::seconds(30);  // a destination that hangs is tried less often
-  Nanos grace = std::chrono::seconds(3);       // of failing, before a live owner's records reroute
+  // A home that has dispatched no record for this long evicts messages when memory is full.
+  Nanos slow_after = std::chrono::milliseconds(250);
+  // A home that has dispatched no record for this long is reported as stalled by backlog().
+  Nanos stalled_after = std::chrono::seconds(3);
+  // A failing destination is retried after twice the duration of the failed call, within these
+  // bounds, so one that hangs is tried less often than one that refuses.
+  Nanos retry = std::chrono::seconds(1);
+  Nanos retry_max = std::chrono::seconds(30);
+  // How long a partition may fail, or have no owner, before its records are rerouted. Does not
+  // apply if the owner is known to be dead.
+  Nanos grace = std::chrono::seconds(3);
+  // How long after its next retry time an idle destination's failure is forgotten.
   Nanos forget_failing = std::chrono::seconds(60);
-  // A partition that took a batch while others are being fed gets its next one later, by twice as
-  // long as its own took for each of the others, at most so much: each batch costs a call and a
-  // sync, and one with more records costs no more. So batches grow as nodes or disks get busy. Not
-  // if there is much to send.
+  // After a successful batch a partition "rests" before its next one, for twice that batch's
+  // duration per other busy partition, up to rest_max. A batch costs one call and one sync whatever
+  // its size, so this makes batches grow as nodes or disks get busy. A partition with at least
+  // rest_records_max waiting records does not rest.
   Nanos rest_max = std::chrono::milliseconds(50);
   std::size_t rest_records_max = 64;
   PlanDefects defects;
@@ -90,66 +107,71 @@ struct ReadRequest {
 
 enum class BatchResult : std::uint8_t {
   committed,  // every record is durable at the destination
-  failed,     // refused, lost, timed out: nothing is known about any of them
-  held_up,    // the same, which is as it should be for a moment: the partition is frozen
+  failed,     // refused, lost or timed out: the records may or may not be committed
+  blocked,    // like failed, but expected for a moment because the partition is frozen
 };
-// For people: a destination that was held up, or that failed for less than a retry, is no news.
-enum class Turn : std::uint8_t { none, began_failing, recovered };
+// A change in a destination's health that is worth logging. A blocked batch, or a failure that has
+// lasted less than PlanOptions::retry, is not one.
+enum class HealthChange : std::uint8_t { none, began_failing, recovered };
 enum class GoneAnswer : std::uint8_t { gone, alive, unknown };
 
 struct PlanStats {
   Sequence checkpoint{0};
   Sequence next{0};              // one past the newest record known
-  std::size_t undispatched = 0;  // records known and not settled
+  std::size_t undispatched = 0;  // known records that are not dispatched
   std::size_t in_flight = 0;     // batches
   std::size_t failing = 0;       // destinations
   std::uint64_t loaded_bytes = 0;
-  std::uint64_t committed = 0;  // records, by their home
-  std::uint64_t rerouted = 0;   // records, acknowledged by a sibling
-  std::uint64_t discarded = 0;  // records of topics confirmed gone
+  std::uint64_t committed = 0;  // records committed in their home
+  std::uint64_t rerouted = 0;   // records committed in a sibling
+  std::uint64_t discarded = 0;  // records of topics confirmed to be deleted
   std::uint64_t failed_batches = 0;
 };
 
 class Plan {
  public:
-  // Everything below `checkpoint` is settled; the first range offered begins there.
+  // Every record below `checkpoint` is dispatched. The first range offered begins there.
   Plan(PlanOptions options, Sequence checkpoint);
   Plan(const Plan&) = delete;
   Plan& operator=(const Plan&) = delete;
 
-  // What to read next of a WAL that ends at `durable_end`, or nothing for now: the records behind
-  // the newest known, and ones whose messages were given up for want of memory, in turns.
+  // Returns the next read from a WAL that ends at `durable_end`, or nullopt if none is needed or
+  // memory is full. It alternates between new records and evicted records that are needed again.
   std::optional<ReadRequest> read_next(Sequence durable_end) const;
-  // The answer to one read. REQUIRES: it begins where read_next() said.
+  // Supplies the result of a read. REQUIRES: it begins where read_next() requested.
   void offer(const WalRange& range);
 
   Actions next_actions(Nanos now, const Routing& routing);
-  // REQUIRES: `id` was sent by next_actions() and not reported before. Says what it changed for the
-  // destination.
-  Turn on_result(BatchId id, BatchResult result, Nanos now);
-  // The answer to a ConfirmGone. Only `gone` discards.
+  // Reports the outcome of a batch, and returns the change in its destination's health.
+  // REQUIRES: next_actions() returned `id`, and it has not been reported before.
+  HealthChange on_result(BatchId id, BatchResult result, Nanos now);
+  // Reports the result of a ConfirmGone. Only `gone` discards records.
   void on_gone(const std::string& topic, Incarnation incarnation, GoneAnswer answer, Nanos now);
   void on_routing_changed();
-  // When to call next_actions() again without any input.
+  // Returns when to call next_actions() again if there is no input before then.
   std::optional<Nanos> wake_at() const;
 
-  // The lowest sequence that is not settled: what the WAL's checkpoint may be.
+  // Returns the lowest undispatched sequence, to which the WAL's checkpoint may advance.
   Sequence checkpoint() const;
-  // What is not settled, by home. Walks all homes.
+  // Returns the undispatched records, summarised per home. Visits every home.
   Backlog backlog(Nanos now) const;
   PlanStats stats() const;
-  // "orders/3 fails since …": the worst of the failing destinations, or empty.
+  // Describes the destination with waiting records that has been failing longest ("orders/3 has
+  // taken no records for 5 s, ..."). Empty if none has failed for PlanOptions::grace.
   std::string trouble(Nanos now) const;
-  // Walks everything. For tests and simulation.
+  // Checks the invariants of the fields below. Visits every record; for tests and simulation.
   void check_invariants() const;
 
  private:
+  // An undispatched record whose message is in memory. It is in exactly one queue or batch.
   struct Entry {
-    Sequence sequence{0};
-    OriginId origin{0};
-    std::uint32_t bytes = 0;
-    MessagePtr message;
+    Sequence sequence{0};     // position in the WAL; below next_
+    OriginId origin{0};       // the WAL epoch that wrote it
+    std::uint32_t bytes = 0;  // key, payload and a fixed overhead per record
+    MessagePtr message;       // never null
   };
+  // Identifies one partition of one topic incarnation. KeyView allows lookup without copying the
+  // name.
   struct Key {
     std::string topic;
     Incarnation incarnation{0};
@@ -176,54 +198,110 @@ class Plan {
       return x.incarnation == y.incarnation && x.partition == y.partition && x.topic == y.topic;
     }
   };
+  // The state of a destination whose last batch failed or that has no live owner. A successful
+  // batch clears it.
   struct Failing {
-    Nanos since{0};        // when the first of the failing batches was sent
-    Nanos next_try{0};     // of this destination
-    RaftIndex tried{0};    // the assignment that failed; another one is tried at once
-    Nanos unexplained{0};  // since when under that assignment, being held up apart
-    bool told = false;     // by Turn::began_failing
+    // When the first failed batch under assignment `tried` was sent, or when the partition was
+    // found without a live owner. PlanOptions::grace counts from here.
+    Nanos since{0};
+    // No batch is sent to this destination under assignment `tried` before this time.
+    Nanos next_try{0};
+    // The assignment that failed. A different assignment is tried immediately.
+    RaftIndex tried{0};
+    // Like `since`, but reset by every blocked result, so that a freeze is not logged as a failure.
+    // Never before `since`.
+    Nanos unexplained{0};
+    // HealthChange::began_failing was returned, so the next success returns
+    // HealthChange::recovered. Survives a change of assignment.
+    bool reported = false;
   };
-  // One partition of one life of a topic: a home with its queue, and a destination with its lane.
+  // One partition of one topic incarnation, in two roles: a home with its queue, and a destination
+  // with its lane.
+  //
+  // A home's undispatched records are, in ascending order, its batch in flight, `queue`, and the
+  // unread records. A slot that has waiting records and no batch of its own in flight always has
+  // something to wake it: it is `ready`, has a `timer`, is `reloading`, or is in some slot's
+  // `lane_waiters`.
   struct Slot {
+    // This slot's key in slots_. Equals ids_[key].
     std::uint64_t id = 0;
+    // The partition. Never changes, and matches every message in `queue`.
     Key key;
-    std::deque<Entry> queue;  // ascending
-    // Behind the queue, in the WAL alone: all of this home from `unread_from` on, which are so
-    // many.
+    // Waiting records whose messages are in memory, in strictly ascending order.
+    std::deque<Entry> queue;
+    // The number of waiting records that are only in the WAL, because they were evicted or arrived
+    // after an eviction. Not 0 exactly when the slot is in unread_.
     std::uint64_t unread = 0;
+    // The unread records are all of this home's records in [unread_from, next_). Above every
+    // sequence in `queue`. Meaningful only if unread != 0.
     Sequence unread_from{0};
-    std::uint64_t bytes = 0;             // of all its unsettled records
-    std::optional<Sequence> pin;         // in pins_: nothing that waits is lower
-    std::optional<Nanos> waiting_since;  // for the next of its records to settle
-    std::size_t out = 0;     // batches of this home in flight (at most 1, but for a planted defect)
-    BatchId lane = 0;        // batch in flight to this partition
-    bool ready = false;      // in ready_, or among the waiters of a node
-    bool reloading = false;  // in reload_: would send, if it had the message
-    bool resting = false;    // until its timer rings; also without any records
-    bool gathers = false;    // it rests, and has had records meanwhile
-    std::optional<Nanos> timer;  // in timers_
+    // Total size (as Entry::bytes) of this home's undispatched records: in flight, queued and
+    // unread. 0 exactly when there are none.
+    std::uint64_t bytes = 0;
+    // This home's entry in pins_: the first sequence in `queue`, or unread_from if the queue is
+    // empty. Set exactly when has_records().
+    std::optional<Sequence> pin;
+    // When this home first tried to send since it last dispatched a record. Reset by every
+    // dispatch. Decides whether the home is slow or stalled.
+    std::optional<Nanos> waiting_since;
+    // The number of batches of this home's records in flight, to itself or a sibling. At most 1,
+    // unless a test injects a defect.
+    std::size_t out = 0;
+    // The batch in flight to this partition, from any home, or 0. If not 0, it is in in_flight_.
+    BatchId lane = 0;
+    // The slot awaits a decision. True exactly when it is in ready_ or in one Share::waiters.
+    bool ready = false;
+    // The slot could send, but its first message must be read again. True exactly when it is in
+    // reload_. Implies an empty `queue` and unread != 0.
+    bool reloading = false;
+    // The slot is pausing to let its next batch grow (PlanOptions::rest_max). Implies that `timer`
+    // is set. It may have no records.
+    bool resting = false;
+    // The slot has had waiting records during this rest. Implies `resting`; counted in gathering_.
+    bool gathers = false;
+    // When to decide on the slot again: for a retry, the end of a rest, or forgetting a failure.
+    // Set exactly when (*timer, id) is in timers_.
+    std::optional<Nanos> timer;
+    // This partition's failure as a destination. Set exactly when the slot is in failing_.
     std::optional<Failing> failing;
-    std::set<std::uint64_t> lane_waiters;  // slots that wait for this lane
+    // The homes to make ready when `lane` becomes free. May include this slot, and slots that have
+    // since been removed.
+    std::set<std::uint64_t> lane_waiters;
 
     bool has_records() const { return !queue.empty() || unread != 0; }  // not in flight
     bool awaits_retry() const { return timer && !resting; }
     Nanos waited(Nanos now) const { return now - waiting_since.value_or(now); }
   };
-  // What is in flight to one node.
+  // One node's part of the batches in flight.
   struct Share {
+    // The number of batches in flight to the node. The sum over all shares is in_flight_.size().
     std::size_t batches = 0;
+    // The size of those batches. The sum over all shares is in_flight_bytes_.
     std::uint64_t bytes = 0;
-    Nanos silent_since{0};              // its last result, or the first batch after it
-    std::deque<std::uint64_t> waiters;  // slots to decide on once there is room
+    // The time of the node's last result or, if later, of the last batch sent to it while it had
+    // none in flight. The node counts as slow after PlanOptions::slow_after.
+    Nanos last_progress{0};
+    // Slots to decide on, in order, once the share has capacity. Each has `ready` set.
+    std::deque<std::uint64_t> waiters;
   };
+  // A batch that next_actions() returned and on_result() has not yet reported.
   struct Batch {
-    std::uint64_t home = 0;  // slot ids
+    // The slot that the records belong to. Its `out` counts this batch.
+    std::uint64_t home = 0;
+    // The destination slot, whose `lane` is this batch. Differs from `home` if rerouted.
     std::uint64_t to = 0;
+    // When the batch was sent. Its duration determines the next retry delay or rest.
     Nanos sent_at{0};
+    // The destination's assignment when the batch was sent. Becomes Failing::tried on failure.
     RaftIndex assignment_index{0};
+    // The batch tests a failing destination, and has exactly one record. Counted in probes_.
     bool probe = false;
+    // The destination node's entry in shares_. Never null.
     Share* share = nullptr;
+    // The sum of Entry::bytes over `entries`.
     std::uint64_t bytes = 0;
+    // The records: not empty, ascending, of one origin, and all below the home's `pin`. A failure
+    // returns them to the front of the home's queue.
     std::vector<Entry> entries;
   };
 
@@ -233,8 +311,8 @@ class Plan {
   void hold(Slot& slot, const DurableRecord& record);
   void load(const DurableRecord& record, Sequence read_from);
   bool loads(const Slot& slot, Sequence read_from) const;
-  void give_up_memory(Nanos now);
-  void give_up_last(Slot& slot);
+  void evict_messages(Nanos now);
+  void evict_last(Slot& slot);
   void update_pin(Slot& slot);
   void discard(Slot& slot);
   void make_ready(Slot& slot);
@@ -242,8 +320,8 @@ class Plan {
   void note_gathering(Slot& slot);
   void rest(Slot& slot, Nanos took, Nanos now);
   void set_timer(Slot& slot, std::optional<Nanos> at);
-  bool has_room(const Share& share) const;
-  static void wait_for_room(Slot& slot, Share& share);
+  bool has_capacity(const Share& share) const;
+  static void wait_for_capacity(Slot& slot, Share& share);
   void decide_first(std::deque<std::uint64_t>& row, Nanos now, const Routing& routing,
                     Actions& actions);
   void decide(Slot& slot, Nanos now, const Routing& routing, Actions& actions);
@@ -254,40 +332,74 @@ class Plan {
   void send(Slot& home, Slot& to, const Route& route, bool probe, Nanos now, Actions& actions);
   std::vector<Entry> take_batch(Slot& home, std::size_t records_max);
   bool wait_for_message(Slot& slot);
-  void settle(Slot& home, std::vector<Entry> entries);
+  void mark_dispatched(Slot& home, std::vector<Entry> entries);
   void put_back(Slot& home, std::vector<Entry> entries);
   void start_failing(Slot& slot, Nanos since, RaftIndex tried, Nanos next_try);
-  Turn classify_failure(Failing& failing, Nanos unexplained, Nanos now) const;
+  HealthChange classify_failure(Failing& failing, Nanos unexplained, Nanos now) const;
   void clear_failing(Slot& slot);
   void free_lane(Slot& slot);
-  void settle_down(Slot& slot, Nanos now);
+  void remove_if_idle(Slot& slot, Nanos now);
   void check_slot(const Slot& slot) const;
   void check_batches() const;
 
+  // Limits and timing. Never changes.
   PlanOptions options_;
-  Sequence next_;  // one past the newest record known
-  // What holds the checkpoint back: Slot::pin of each home, the first record of each batch.
+  // One past the newest known record. Every record below it is either dispatched or accounted for
+  // in a slot or a batch. Never decreases.
+  Sequence next_;
+  // The sequences that hold the checkpoint back: exactly the Slot::pin of each home and the first
+  // record of each batch in flight. The checkpoint is the smallest, or next_ if there is none.
   std::multiset<Sequence> pins_;
+  // The number of messages in memory: the entries of all queues and batches.
   std::size_t loaded_records_ = 0;
-  bool read_again_last_ = false;  // the last range offered was known already
-  Nanos give_up_again_{0};  // when homes may have become slow since memory was last looked for
+  // The last range offered began below next_. New records are then read first, so that re-reads
+  // cannot starve them.
+  bool read_again_last_ = false;
+  // The earliest time of the next eviction pass. Set when a pass leaves memory full, to the time by
+  // which more homes may have become slow.
+  Nanos evict_again_{0};
+  // All slots, by id. A slot is removed once it has no records, batch, waiter, rest or recent
+  // failure, and is not `ready`.
   std::map<std::uint64_t, Slot> slots_;
-  std::unordered_map<Key, std::uint64_t, KeyHash, KeyEqual> ids_;  // never iterated
-  Slot* last_slot_ = nullptr;                                      // of the last record offered
+  // The id of each slot in slots_, and no others. Never iterated, so hash order affects no
+  // decision.
+  std::unordered_map<Key, std::uint64_t, KeyHash, KeyEqual> ids_;
+  // Caches the last result of slot_of(). Null, or points into slots_.
+  Slot* last_slot_ = nullptr;
+  // The last slot id issued. Ids start at 1 and are never reused.
   std::uint64_t last_id_ = 0;
-  std::deque<std::uint64_t> ready_;                   // slots to decide on, first come first served
-  std::set<std::pair<Nanos, std::uint64_t>> timers_;  // (when, slot)
-  std::set<std::uint64_t> unread_;                    // slots that have such records
-  std::set<std::uint64_t> reload_;                    // those of them that wait for a read
-  std::set<std::uint64_t> failing_;                   // slots
-  std::map<BatchId, Batch> in_flight_;                // the oldest first
-  std::size_t gathering_ = 0;                         // slots
+  // Slots to decide on, first in, first out. Together with all Share::waiters, it holds each slot
+  // that has `ready` set exactly once.
+  std::deque<std::uint64_t> ready_;
+  // (time, slot id) for exactly the slots that have a `timer`.
+  std::set<std::pair<Nanos, std::uint64_t>> timers_;
+  // Exactly the slots with unread != 0.
+  std::set<std::uint64_t> unread_;
+  // Exactly the slots with `reloading` set, for which read_next() requests a re-read. A subset of
+  // unread_.
+  std::set<std::uint64_t> reload_;
+  // Exactly the slots with `failing` set.
+  std::set<std::uint64_t> failing_;
+  // The batches in flight, by id and therefore oldest first. At most one per destination.
+  std::map<BatchId, Batch> in_flight_;
+  // The number of slots with `gathers` set. Each lengthens the rest of other slots.
+  std::size_t gathering_ = 0;
+  // The sum of Batch::bytes over in_flight_.
   std::uint64_t in_flight_bytes_ = 0;
-  std::map<std::string, Share> shares_;  // by node; none is ever removed
+  // The share of each node, by node id. Entries are never removed, so Batch::share stays valid.
+  std::map<std::string, Share> shares_;
+  // The last batch id issued. Ids start at 1, so 0 can mean "no batch".
   BatchId last_batch_ = 0;
-  std::size_t probes_ = 0;  // batches in flight to failing destinations
+  // The number of batches in in_flight_ with `probe` set. A home does not probe its own partition
+  // while this is a quarter of PlanOptions::in_flight_max or more.
+  std::size_t probes_ = 0;
+  // The highest sequence committed so far. Used only by PlanDefects::checkpoint_past_undispatched.
   Sequence highest_dispatched_{0};
+  // The topic incarnations with an outstanding ConfirmGone, so that each has at most one.
   std::set<std::pair<std::string, Incarnation>> confirming_;
+  // The running counters. `undispatched` is loaded_records_ plus every Slot::unread, and
+  // `loaded_bytes` is the size of the messages in memory. `checkpoint`, `next`, `in_flight` and
+  // `failing` are not maintained here; stats() computes them.
   PlanStats stats_;
 };
 

@@ -87,7 +87,7 @@ class PlanTest : public testing::Test {
   PlanOptions options;
   Routes routes;
   std::vector<ConfirmGone> confirms;
-  Turn last_turn = Turn::none;
+  HealthChange last_turn = HealthChange::none;
 
  private:
   std::optional<Plan> plan_;
@@ -277,17 +277,17 @@ TEST_F(PlanTest, FailingDestination_IsNewsFromItsSecondFailureOn) {
   routes.partitions = 1;
   offer("t", {0});
   done(act(0ms).at(0), BatchResult::failed);
-  EXPECT_EQ(last_turn, Turn::none);
+  EXPECT_EQ(last_turn, HealthChange::none);
   done(act(1s).at(0), BatchResult::failed);
-  EXPECT_EQ(last_turn, Turn::began_failing);
+  EXPECT_EQ(last_turn, HealthChange::began_failing);
   done(act(2s).at(0), BatchResult::failed);
-  EXPECT_EQ(last_turn, Turn::none) << "told once";
+  EXPECT_EQ(last_turn, HealthChange::none) << "told once";
   done(act(3s).at(0));
-  EXPECT_EQ(last_turn, Turn::recovered);
+  EXPECT_EQ(last_turn, HealthChange::recovered);
   offer("t", {0});
   done(act(3s).at(0), BatchResult::failed);
   done(act(4s).at(0));
-  EXPECT_EQ(last_turn, Turn::none) << "of that nobody was told";
+  EXPECT_EQ(last_turn, HealthChange::none) << "of that nobody was told";
 }
 
 TEST_F(PlanTest, HangingDestination_IsNewsAtOnce) {
@@ -296,7 +296,7 @@ TEST_F(PlanTest, HangingDestination_IsNewsAtOnce) {
   const auto send = act(0ms);
   act(10s);
   done(send.at(0), BatchResult::failed);
-  EXPECT_EQ(last_turn, Turn::began_failing);
+  EXPECT_EQ(last_turn, HealthChange::began_failing);
 }
 
 // A freeze lasts, another assignment follows, whose owner has not heard of it yet: a clean move.
@@ -304,15 +304,15 @@ TEST_F(PlanTest, FrozenDestination_IsNoNewsUntilItFailsForAnotherReason) {
   routes.partitions = 1;
   offer("t", {0});
   for (Nanos t{0}; t < 25s; t += 1s) {
-    done(act(t).at(0), BatchResult::held_up);
-    EXPECT_EQ(last_turn, Turn::none);
+    done(act(t).at(0), BatchResult::blocked);
+    EXPECT_EQ(last_turn, HealthChange::none);
   }
   routes.index = RaftIndex(2);
   plan().on_routing_changed();
   done(act(25s + 500ms).at(0), BatchResult::failed);
-  EXPECT_EQ(last_turn, Turn::none);
+  EXPECT_EQ(last_turn, HealthChange::none);
   done(act(26s + 500ms).at(0), BatchResult::failed);
-  EXPECT_EQ(last_turn, Turn::began_failing);
+  EXPECT_EQ(last_turn, HealthChange::began_failing);
 }
 
 TEST_F(PlanTest, FailingPartition_SlowsNoNeighbour) {

@@ -1,5 +1,6 @@
 #pragma once
-// What a node's own view says about where partitions live. Values and one interface; no I/O.
+// Routing is the interface through which the dispatcher finds a partition's owner in this node's
+// local metadata. No I/O.
 #include <cstdint>
 #include <string>
 
@@ -8,26 +9,26 @@
 namespace narad::dispatch {
 
 enum class OwnerState : std::uint8_t {
-  alive,       // worth sending to
-  dead,        // known dead: its records are rerouted at once
-  unassigned,  // nobody yet: waited for as for an owner that does not answer
+  alive,       // believed to be running
+  dead,        // known to be dead: its records are rerouted immediately
+  unassigned,  // no owner yet: treated like an owner that does not respond
 };
 
-// What this node's own view says about one partition of one life of a topic. Never proof that the
-// topic is gone: a local view may lag (CommitTarget::confirm_gone is the proof).
+// The local view of one partition of one topic incarnation. It may lag, so it never proves that the
+// topic was deleted; only CommitTarget::confirm_gone() does.
 struct Route {
-  bool topic_known = false;      // the view holds this very incarnation of the topic
+  bool topic_known = false;      // the view holds this incarnation of the topic
   std::uint32_t partitions = 0;  // of the topic; 0 if it is not known
   OwnerState owner = OwnerState::unassigned;
-  std::string node;               // the owner's id: what goes to one node hangs together
-  RaftIndex assignment_index{0};  // the row version that `owner` was read from
-  bool frozen = false;            // the owner takes nothing for a moment: the last step of a move
+  std::string node;               // the owner's id; in-flight limits apply per node
+  RaftIndex assignment_index{0};  // version of the assignment that `owner` was read from
+  bool frozen = false;            // a move's last step has briefly stopped commits
 };
 
 class Routing {
  public:
   virtual ~Routing() = default;
-  // Does not suspend, and is cheap: asked for every batch.
+  // Called for every batch, so it must be cheap. Does not suspend.
   virtual Route route(const TopicPartition& partition, Incarnation incarnation) const = 0;
 };
 

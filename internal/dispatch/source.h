@@ -1,6 +1,7 @@
 #pragma once
-// Where the dispatcher's records come from, declared here; internal/node connects the ingress WAL
-// with SourceOf<ingress::Ingress>. Lives on the dispatcher's loop and outlives it.
+// RecordSource is the interface through which the dispatcher reads the ingress WAL and reports its
+// progress. internal/node connects the two with SourceOf<ingress::Ingress>. It is used on the
+// dispatcher's loop and must outlive the dispatcher.
 #include <cstdint>
 #include <utility>
 
@@ -13,23 +14,26 @@ namespace narad::dispatch {
 class RecordSource {
  public:
   virtual ~RecordSource() = default;
-  // False while the WAL is not open (its disk fails): nothing is known about its records.
+  // Returns false until the WAL has been opened, which disk errors can delay. Its records are
+  // unknown until then.
   virtual bool is_open() const = 0;
-  // The lowest sequence not yet handed over, as last stored or advanced.
+  // Returns the lowest undispatched sequence, as last stored or advanced.
   virtual Sequence checkpoint() const = 0;
-  // One past the highest durable sequence. Only durable records are ever given out.
+  // Returns one past the highest durable sequence. read() returns only durable records.
   virtual Sequence durable_end() const = 0;
   // Notified when it opens and when durable_end() grows.
   virtual Event& changed() = 0;
-  // Durable records from `from` on: at most `records_max` of about `bytes_max` bytes, and a range
-  // that is not empty if `from` is below durable_end(). REQUIRES: checkpoint() <= from.
-  // data_loss: a durable record cannot be read back; nothing behind it may be handed over.
+  // Returns durable records from `from` onwards: at most `records_max` and about `bytes_max` bytes.
+  // The range is not empty if `from` is below durable_end(). Fails with data_loss if a durable
+  // record cannot be read; no later record may be dispatched then. REQUIRES: checkpoint() <= from.
   virtual Task<Result<WalRange>> read(Sequence from, std::size_t records_max,
                                       std::uint64_t bytes_max) = 0;
-  // Every sequence below `checkpoint` is settled: committed, or discarded with proof. Stored some
-  // time later; a crash before that replays from the older one.
+  // Reports that every sequence below `checkpoint` is dispatched: committed, or discarded after its
+  // topic's deletion was confirmed. The value is stored later; a crash before then replays from the
+  // previous checkpoint.
   virtual void advance_checkpoint(Sequence checkpoint) = 0;
-  // What is not settled above the checkpoint. The source may forget all other records.
+  // Reports the undispatched records above the checkpoint. The source may drop all other records
+  // that the backlog covers.
   virtual void set_backlog(Backlog backlog) = 0;
 };
 

@@ -1,7 +1,7 @@
 #pragma once
-// Where the dispatcher hands records over, declared here and implemented by internal/node: the
-// local partition, or later a call to the node that owns it. Lives on the dispatcher's loop and
-// outlives it.
+// CommitTarget is the interface through which the dispatcher commits records to a partition,
+// whether this node or another one owns it. The node supplies the implementation. It is used on the
+// dispatcher's loop and must outlive the dispatcher.
 #include <string>
 
 #include "internal/dispatch/routing.h"
@@ -13,17 +13,17 @@ namespace narad::dispatch {
 
 class CommitTarget : public Routing {
  public:
-  // Hands `batch` to the owner of `partition`. Success: every record of it is durable there,
-  // appended now or recognised as known. An error means nothing about whether it was: the
-  // dispatcher sends the same records again. The dispatcher gives up on an answer (cancels) after
-  // Options::deadline from the moment of the call, so an answer that comes later is never believed.
+  // Sends `batch` to the owner of `partition`. Success means that every record is durable there,
+  // either newly appended or recognised as a duplicate. After an error the outcome is unknown, and
+  // the dispatcher sends the same records again. The dispatcher cancels the call after
+  // Options::deadline and ignores any later result.
   virtual Task<Result<CommitOutcome>> commit(TopicPartition partition, CommitBatch batch) = 0;
-  // Asks the Raft leader, who answers behind a barrier, whether this life of the topic has ended
-  // for good. true: proof that its records may be discarded. false: it lives. An error ("could not
-  // ask") keeps the records.
+  // Asks the Raft leader, which responds after a read barrier, whether this incarnation of the
+  // topic has been deleted. True proves that its records may be discarded. False (the topic exists)
+  // or an error keeps them.
   virtual Task<Result<bool>> confirm_gone(std::string topic, Incarnation incarnation) = 0;
-  // Notified after route() may answer differently: an owner changed, died or came back, a topic
-  // appeared or went.
+  // Notified when the result of route() may have changed: an owner changed, died or came back, or a
+  // topic was created or deleted.
   virtual Event& routing_changed() = 0;
 };
 

@@ -1,6 +1,6 @@
 #pragma once
-// For the tests of the runner: partitions with origin tables that outlive the dispatching node, and
-// a target that reaches them over a network that delays, loses and answers late.
+// For the Dispatcher tests: partitions with origin tables that outlive the dispatching node, and a
+// target that reaches them over a network that delays and loses requests and responses.
 #include <map>
 #include <set>
 #include <string>
@@ -37,7 +37,7 @@ struct TestWorld {
   bool topic_gone = false;
   RaftIndex assignment{1};
 
-  // The owner's side (storage.md, "Exactly-once hand-off").
+  // The owner's side: the origin table filters duplicates, except in rerouted batches.
   Result<CommitOutcome> commit(PartitionId id, const CommitBatch& batch) {
     TestPartition& p = partitions[id.value()];
     if (topic_gone) return Error(Errc::gone, "the topic is gone");
