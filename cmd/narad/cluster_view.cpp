@@ -14,8 +14,8 @@ namespace {
 
 constexpr std::size_t kQuarantinedShown = 5;
 
-Error no_answer(std::string_view what) {
-  return Error(Errc::data_loss, cat("the server's answer is no ", what));
+Error invalid_response(std::string_view what) {
+  return Error(Errc::data_loss, cat("the server's response is not a valid ", what));
 }
 
 // ---- reading
@@ -68,19 +68,19 @@ PlannedMoveView read_planned(const Fields& f) {
   return m;
 }
 
-// ---- words
+// ---- text helpers
 
 std::string counted(std::uint64_t n, std::string_view one, std::string_view many) {
   return cat(n, ' ', n == 1 ? one : many);
 }
 std::string partitions_text(std::uint64_t n) { return counted(n, "partition", "partitions"); }
 
-// "4 partitions left (1 never used), 2 moves on their way there".
+// Returns text such as "4 partitions left (1 never used), 2 incoming moves".
 std::string what_is_left(const DrainView& d) {
   std::string out = cat(partitions_text(d.partitions), " left");
   if (d.unused > 0) out += cat(" (", d.unused, " never used)");
   if (d.inbound > 0) {
-    out += cat(", ", counted(d.inbound, "move on its way", "moves on their way"), " there");
+    out += cat(", ", counted(d.inbound, "incoming move", "incoming moves"));
   }
   return out;
 }
@@ -91,7 +91,7 @@ std::string reason_line(const DrainReasonView& r) {
 
 std::string drain_paragraph(const MemberView& m) {
   if (!m.drain) return cat("\n", m.id, " is being decommissioned\n");
-  if (m.drain->leaving) return cat("\n", m.id, " is empty and leaves the cluster\n");
+  if (m.drain->leaving) return cat("\n", m.id, " is empty and is leaving the cluster\n");
   std::string out = cat("\n", m.id, " is being decommissioned: ", what_is_left(*m.drain), "\n");
   for (const DrainReasonView& r : m.drain->reasons) out += reason_line(r);
   return out;
@@ -105,13 +105,13 @@ std::string reasons_of(const DrainView& d, bool hopeless) {
   return out;
 }
 
-// All of it that a person would want to hear of.
+// Returns the parts of a member's state whose changes --watch reports.
 std::string member_line(const MemberView& m) {
   std::string out = cat(m.id, ": ", m.status, ", ", m.role, ", ", partitions_text(m.owned));
-  if (m.outbound > 0) out += cat(", ", counted(m.outbound, "move", "moves"), " away");
+  if (m.outbound > 0) out += cat(", ", counted(m.outbound, "outgoing move", "outgoing moves"));
   if (m.held_until != 0) out += ", held for a stop";
   if (!m.draining) return out;
-  out += m.drain && m.drain->leaving ? "; leaves the cluster" : "; is being decommissioned";
+  out += m.drain && m.drain->leaving ? "; is leaving the cluster" : "; is being decommissioned";
   if (!m.drain) return out;
   for (const DrainReasonView& r : m.drain->reasons) out += cat("; ", r.rule, ": ", r.detail);
   return out;
@@ -119,7 +119,8 @@ std::string member_line(const MemberView& m) {
 
 std::string held_text(const std::string& node, std::int64_t until) {
   return cat(" is held for a stop until ", time_text(until),
-             ", or until it is back; narad cluster safe-to-stop ", node, " --release ends that\n");
+             " or until it restarts; to end the hold, run narad cluster safe-to-stop ", node,
+             " --release\n");
 }
 
 std::string copy_name(const QuarantinedCopyView& c) {
@@ -138,9 +139,9 @@ std::string place(const std::string& node, const std::string& disk) {
 
 Result<std::vector<MemberView>> read_members(std::string body) {
   NARAD_TRY(const json::Document document,
-            read_object(std::move(body), no_answer("list of members")));
+            read_object(std::move(body), invalid_response("list of members")));
   const auto list = Fields(document.root()).objects("members");
-  if (!list) return no_answer("list of members");
+  if (!list) return invalid_response("list of members");
   std::vector<MemberView> out;
   for (const Fields& f : *list) {
     MemberView m;
@@ -177,11 +178,12 @@ std::string members_table(const std::vector<MemberView>& members) {
   for (const MemberView& m : members) {
     rows.push_back({m.id, or_dash(m.addr), or_dash(m.status), or_dash(m.role),
                     m.draining ? "yes" : "no", cat(m.owned), cat(m.outbound)});
-    const bool said = m.disk_total > 0;
+    const bool reported = m.disk_total > 0;
     const std::string free = cat(short_bytes(m.disk_available), " of ", short_bytes(m.disk_total));
     if (detail) {
-      rows.back().insert(rows.back().end(), {cat(m.inbound), said ? short_bytes(m.data_bytes) : "-",
-                                             said ? free : "-"});
+      rows.back().insert(
+          rows.back().end(),
+          {cat(m.inbound), reported ? short_bytes(m.data_bytes) : "-", reported ? free : "-"});
     }
     if (versions) rows.back().push_back(or_dash(m.version));
   }
@@ -196,19 +198,19 @@ std::string members_table(const std::vector<MemberView>& members) {
     if (m.data_missing == 0) continue;
     out +=
         cat("\n", m.id, " is missing the data of ", partitions_text(m.data_missing),
-            " (data_missing; its /readyz names them). Mount the right disk or restore the files\n");
+            " (data_missing; its /readyz lists them). Mount the right disk or restore the files\n");
   }
   for (const MemberView& m : members) {
     if (m.status != "dead" || m.owned == 0) continue;
     out += cat("\n", m.id, " is dead and owns ", partitions_text(m.owned),
-               ": nobody else has what was written there. Start it again with its disks\n");
+               ": no other node has a copy. Restart it with its disks\n");
   }
   return out;
 }
 
 std::string drain_line(const MemberView& m) {
   if (!m.drain) return cat(m.id, " is being decommissioned");
-  if (m.drain->leaving) return cat(m.id, " is empty and leaves the cluster");
+  if (m.drain->leaving) return cat(m.id, " is empty and is leaving the cluster");
   std::string out = cat(m.id, ": ", what_is_left(*m.drain));
   for (const DrainReasonView& r : m.drain->reasons) out += cat("; ", r.rule, ": ", r.detail);
   return out;
@@ -242,10 +244,10 @@ std::vector<std::string> members_screen(const std::vector<MemberView>& members,
     lines.push_back(table.substr(at, end - at));
     at = end + 1;
   }
-  // The cursor takes the last row, and what was said last stays.
-  const std::size_t room = std::max<std::size_t>(size.rows, 3) - 1 - (recent.empty() ? 0 : 1);
-  if (lines.size() > room) {
-    lines.resize(room - 1);
+  // Leave the last row for the cursor, and always keep the most recent event line.
+  const std::size_t rows_left = std::max<std::size_t>(size.rows, 3) - 1 - (recent.empty() ? 0 : 1);
+  if (lines.size() > rows_left) {
+    lines.resize(rows_left - 1);
     lines.emplace_back("...");
   }
   if (!recent.empty()) lines.push_back(recent.back());
@@ -253,10 +255,11 @@ std::vector<std::string> members_screen(const std::vector<MemberView>& members,
   return lines;
 }
 
-// ---- verdicts
+// ---- decommission and stop checks
 
 Result<VerdictView> read_verdict(std::string body) {
-  NARAD_TRY(const json::Document document, read_object(std::move(body), no_answer("verdict")));
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("check result")));
   const Fields f(document.root());
   VerdictView v;
   v.node = f.text("node");
@@ -264,24 +267,24 @@ Result<VerdictView> read_verdict(std::string body) {
   v.draining = f.flag("draining");
   v.drain = read_drain(f);
   if (const auto kept = f.object("quarantine")) v.quarantine = read_quarantined(*kept);
-  if (v.node.empty()) return no_answer("verdict");
+  if (v.node.empty()) return invalid_response("check result");
   return v;
 }
 
 std::string verdict_page(const VerdictView& v) {
   const std::string kept = quarantine_lines(v.node, v.quarantine);
-  if (v.drain.leaving) return cat(v.node, " is empty and leaves the cluster\n", kept);
+  if (v.drain.leaving) return cat(v.node, " is empty and is leaving the cluster\n", kept);
   const std::string never = reasons_of(v.drain, true);
   const std::string passing = reasons_of(v.drain, false);
   std::string out;
   if (v.draining) {
-    out = cat(v.node, " is being decommissioned already: ", what_is_left(v.drain), "\n");
+    out = cat(v.node, " is already being decommissioned: ", what_is_left(v.drain), "\n");
   } else {
     out = cat(v.node, v.possible ? " can" : " cannot", " be decommissioned\n");
   }
-  if (!never.empty()) out += cat("  what does not pass by itself:\n", never);
+  if (!never.empty()) out += cat("  problems that you must fix first:\n", never);
   if (!passing.empty()) {
-    out += cat("  what it ", v.draining ? "waits" : "would wait", " for:\n", passing);
+    out += cat("  it ", v.draining ? "is waiting" : "would wait", " for:\n", passing);
   }
   return out + kept;
 }
@@ -292,24 +295,25 @@ bool StopView::unknown() const {
 }
 
 Result<StopView> read_stop(std::string body) {
-  NARAD_TRY(const json::Document document, read_object(std::move(body), no_answer("verdict")));
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("check result")));
   const Fields f(document.root());
   StopView v;
   v.node = f.text("node");
   v.safe = f.flag("safe");
   v.reasons = read_reasons(f);
   v.held_until = f.time("held_until");
-  if (v.node.empty()) return no_answer("verdict");
+  if (v.node.empty()) return invalid_response("check result");
   return v;
 }
 
 std::string stop_page(const StopView& v) {
   if (v.safe && v.held_until != 0) {
-    return cat(v.node, " may be stopped, and", held_text(v.node, v.held_until));
+    return cat(v.node, " is safe to stop, and", held_text(v.node, v.held_until));
   }
-  if (v.safe) return cat(v.node, " may be stopped now\n");
-  std::string out =
-      cat(v.node, v.unknown() ? " may not be safe to stop now\n" : " should not be stopped now\n");
+  if (v.safe) return cat(v.node, " is safe to stop now\n");
+  std::string out = cat(
+      v.node, v.unknown() ? " is not known to be safe to stop\n" : " is not safe to stop now\n");
   for (const DrainReasonView& r : v.reasons) out += reason_line(r);
   return out;
 }
@@ -317,10 +321,11 @@ std::string stop_page(const StopView& v) {
 // ---- quarantine
 
 Result<QuarantineView> read_quarantine(std::string body) {
-  NARAD_TRY(const json::Document document, read_object(std::move(body), no_answer("quarantine")));
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("quarantine list")));
   const Fields f(document.root());
   const auto copies = f.objects("copies");
-  if (!copies) return no_answer("quarantine");
+  if (!copies) return invalid_response("quarantine list");
   QuarantineView q;
   q.left_out = f.count("left_out");
   for (const Fields& c : *copies) q.copies.push_back(read_copy(c));
@@ -344,21 +349,22 @@ std::string quarantine_page(const QuarantineView& q) {
     out = together(
         align({{"NODE"}, {"COPY OF"}, {"BYTES", true}, {"SINCE"}, {"PATH"}, {"WHY"}}, rows));
     out += cat("\n", counted(q.copies.size(), "copy", "copies"), ", ", short_bytes(bytes),
-               ": Narad never removes one. narad fsck --allow-live PATH says what is in it\n");
+               ". Narad does not delete them automatically. Inspect one with narad fsck "
+               "--allow-live PATH\n");
   } else if (q.unanswered.empty()) {
     out = "nothing is in quarantine\n";
   }
-  if (q.left_out > 0) out += cat("and ", q.left_out, " more that are not named here\n");
+  if (q.left_out > 0) out += cat("and ", q.left_out, " more not listed here\n");
   for (const auto& [node, why] : q.unanswered) {
-    out += cat(node, ": what it has is not known: ", why, "\n");
+    out += cat(node, ": cannot list its quarantined copies: ", why, "\n");
   }
   return out;
 }
 
 QuarantineSummaryView quarantined_by(const std::string& node, const QuarantineView& q) {
   QuarantineSummaryView kept;
-  for (const auto& [silent, why] : q.unanswered) {
-    if (silent == node) kept.error = why;
+  for (const auto& [failed_node, why] : q.unanswered) {
+    if (failed_node == node) kept.error = why;
   }
   bool alone = true;
   for (const QuarantinedCopyView& c : q.copies) {
@@ -375,30 +381,30 @@ QuarantineSummaryView quarantined_by(const std::string& node, const QuarantineVi
 std::string quarantine_lines(const std::string& node, const QuarantineSummaryView& kept) {
   const std::string see = cat("narad cluster quarantine --node ", node);
   if (!kept.error.empty()) {
-    return cat("what ", node, " keeps in quarantine, and takes along, is not known: ", kept.error,
-               "\n    look before its disks go: ", see, "\n");
+    return cat("cannot list the quarantined copies that would leave with ", node, ": ", kept.error,
+               "\n    check before you discard its disks: ", see, "\n");
   }
   if (kept.count == 0) return {};
-  std::string out =
-      cat(node, " keeps ", counted(kept.count, "copy", "copies"), " in quarantine (",
-          short_bytes(kept.bytes), "), which may hold the last of something and leave with it\n");
+  std::string out = cat(node, " has ", counted(kept.count, "copy", "copies"), " in quarantine (",
+                        short_bytes(kept.bytes),
+                        "); quarantined data stays on its disks and may exist nowhere else\n");
   for (const QuarantinedCopyView& c : kept.copies) {
     out += cat("    ", copy_name(c), ": ", short_bytes(c.bytes), " in ", c.path, "\n");
   }
   if (kept.count > kept.copies.size()) {
     out += cat("    and ", kept.count - kept.copies.size(), " more\n");
   }
-  return out +
-         cat("    copy away what is wanted before its disks go; why each is there: ", see, "\n");
+  return out + cat("    save any data you need before you discard its disks; for details run ", see,
+                   "\n");
 }
 
 // ---- plans
 
 Result<RebalanceView> read_rebalance(std::string body) {
-  NARAD_TRY(const json::Document document, read_object(std::move(body), no_answer("plan")));
+  NARAD_TRY(const json::Document document, read_object(std::move(body), invalid_response("plan")));
   const Fields f(document.root());
   const auto moves = f.objects("moves");
-  if (!moves) return no_answer("plan");
+  if (!moves) return invalid_response("plan");
   RebalanceView plan;
   plan.dry_run = f.flag("dry_run");
   plan.wanted = f.count("wanted");
@@ -414,23 +420,23 @@ std::string rebalance_page(const RebalanceView& plan) {
   std::string out;
   for (const PlannedMoveView& c : plan.cleared) {
     out += cat("the move of ", c.topic, '/', c.partition, " to ", c.to,
-               plan.dry_run ? " would be" : " was", " called off: ", c.reason, "\n");
+               plan.dry_run ? " would be" : " was", " cancelled: ", c.reason, "\n");
   }
   if (plan.moves.empty()) {
-    if (plan.wanted == 0) return cat(out, "nothing is to move\n");
-    return cat(out, "nothing more can begin now; ", counted(plan.wanted, "move", "moves"),
-               " wanted\n");
+    if (plan.wanted == 0) return cat(out, "no partitions need to move\n");
+    return cat(out, "no more moves can start now; ", counted(plan.wanted, "move", "moves"),
+               " still needed\n");
   }
   std::vector<Row> rows;
   for (const PlannedMoveView& m : plan.moves) {
     rows.push_back({cat(m.topic, '/', m.partition), m.from, m.to, m.to_disk,
-                    m.at_once ? cat(m.reason, ", at once: it was never used") : m.reason});
+                    m.at_once ? cat(m.reason, ", without a copy: it was never used") : m.reason});
   }
   out += cat(counted(plan.moves.size(), "partition", "partitions"),
              plan.dry_run ? " would be moved now\n" : " to move\n");
   out += together(align({{"PARTITION"}, {"FROM"}, {"TO"}, {"DISK"}, {"WHY"}}, rows));
   if (plan.wanted > plan.moves.size()) {
-    out += cat(plan.wanted - plan.moves.size(), " more once fewer are under way\n");
+    out += cat(plan.wanted - plan.moves.size(), " more will start as running moves finish\n");
   }
   return out;
 }
@@ -438,7 +444,8 @@ std::string rebalance_page(const RebalanceView& plan) {
 // ---- explanations
 
 Result<ExplanationView> read_explanation(std::string body) {
-  NARAD_TRY(const json::Document document, read_object(std::move(body), no_answer("explanation")));
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("explanation")));
   const Fields f(document.root());
   ExplanationView e;
   e.topic = f.text("topic");
@@ -451,7 +458,7 @@ Result<ExplanationView> read_explanation(std::string body) {
   e.text = f.text("text");
   e.used = f.flag("used");
   e.move_id = f.count("id");
-  if (e.topic.empty()) return no_answer("explanation");
+  if (e.topic.empty()) return invalid_response("explanation");
   if (const auto slow = f.object("will_not_converge")) {
     e.written = slow->count("write_bytes_per_second");
     e.budget = slow->count("budget_bytes_per_second");
@@ -469,7 +476,7 @@ std::string explanation_page(const ExplanationView& e) {
                                     : cat(name, " is on ", place(e.owner, e.owner_disk),
                                           e.used ? "" : " and was never used", "\n");
   if (!e.target.empty()) {
-    out += cat("on its way to ", place(e.target, e.target_disk), ": see narad cluster moves show ",
+    out += cat("moving to ", place(e.target, e.target_disk), ": see narad cluster moves show ",
                e.move_id, "\n");
   }
   out += cat(e.verdict, ": ", e.text, "\n");

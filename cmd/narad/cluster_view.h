@@ -1,6 +1,9 @@
 #pragma once
-// Members, departures and plans as a person reads them: read from an answer, and as tables and
-// pages. Pure. What a server says is escaped where it is read, since one line of it must stay one.
+// Text views of cluster responses: members, decommission and stop checks, quarantine, rebalance
+// plans and placement explanations. Pure.
+//
+// Each read_*() function parses a response body, and fails with data_loss if the body has the wrong
+// shape. Server text is escaped during parsing, so that it cannot add lines or move the cursor.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,10 +15,10 @@
 
 namespace narad::cli {
 
-// Why a member does not leave.
+// One reason why a member cannot leave or stop yet.
 struct DrainReasonView {
   std::string rule, detail;
-  bool hopeless = false;
+  bool hopeless = false;  // waiting will not resolve it
   friend bool operator==(const DrainReasonView&, const DrainReasonView&) = default;
 };
 struct DrainView {
@@ -30,44 +33,45 @@ struct MemberView {
   bool draining = false;
   std::uint64_t owned = 0, outbound = 0;
   std::uint64_t inbound = 0;
-  std::uint64_t data_bytes = 0, disk_available = 0, disk_total = 0;  // all 0 if it has not said
-  std::int64_t held_until = 0;     // Unix seconds; 0: it is not held for a stop
-  std::optional<DrainView> drain;  // what it waits for, if the server says so
-  std::string version = {};        // empty: not known
+  std::uint64_t data_bytes = 0, disk_available = 0, disk_total = 0;  // all 0 if not reported
+  std::int64_t held_until = 0;     // Unix seconds; 0 if it is not held for a stop
+  std::optional<DrainView> drain;  // drain progress, if the server reports it
+  std::string version = {};        // empty if unknown
   std::uint64_t data_missing = 0;  // partitions whose files it cannot find
 };
-// data_loss if that is no such answer; so are the others.
 Result<std::vector<MemberView>> read_members(std::string body);
-// One line per member; below, what each that drains waits for, and what the dead ones keep away.
+// Returns one line per member, followed by notes on members that are draining, held, missing data,
+// or dead while they own partitions.
 std::string members_table(const std::vector<MemberView>& members);
 
-// What nodes keep aside.
+// A copy of data that a node has quarantined instead of deleting.
 struct QuarantinedCopyView {
   std::string node, kind, topic, path, why;
   std::optional<std::uint64_t> partition;
   std::uint64_t bytes = 0;
-  std::int64_t since = 0;  // Unix seconds; 0: not said
+  std::int64_t since = 0;  // Unix seconds; 0 if not reported
 };
 struct QuarantineView {
   std::vector<QuarantinedCopyView> copies;
-  std::uint64_t left_out = 0;
-  std::vector<std::pair<std::string, std::string>> unanswered;  // node, why
+  std::uint64_t left_out = 0;                                   // copies that the response omits
+  std::vector<std::pair<std::string, std::string>> unanswered;  // node and error
 };
 Result<QuarantineView> read_quarantine(std::string body);
-// "nothing is in quarantine" only of nodes that have answered.
+// Returns the table of copies. It reports an empty quarantine only if every node responded.
 std::string quarantine_page(const QuarantineView& quarantine);
 
-// What one that leaves keeps aside, and takes along.
+// The quarantined copies of one node, which leave the cluster with it.
 struct QuarantineSummaryView {
   std::uint64_t count = 0, bytes = 0;
-  std::vector<QuarantinedCopyView> copies;  // the first of them
-  std::string error;                        // why it is not known
+  std::vector<QuarantinedCopyView> copies;  // only the first few
+  std::string error;                        // set if the copies could not be listed
 };
 QuarantineSummaryView quarantined_by(const std::string& node, const QuarantineView& quarantine);
-// That it is so, and what to do before the machine goes, in lines; empty if there is nothing.
+// Returns a warning that lists the copies and advises saving them before the node's disks are
+// discarded. Returns "" if the node is known to have none.
 std::string quarantine_lines(const std::string& node, const QuarantineSummaryView& kept);
 
-// What a drain that was or is to be begun comes to.
+// The result of a decommission dry run, for a drain that is planned or in progress.
 struct VerdictView {
   std::string node;
   bool possible = false, draining = false;
@@ -77,22 +81,23 @@ struct VerdictView {
 Result<VerdictView> read_verdict(std::string body);
 std::string verdict_page(const VerdictView& verdict);
 
-// How far a drain is, in one line; the same line as long as nothing has changed.
+// Returns the progress of a drain as one line. The line changes only when the state does.
 std::string drain_line(const MemberView& member);
-// What is new since `before`, a line per member; that one is there, changed or gone.
+// Returns one line for each member that has appeared, changed or left since `before`.
 std::vector<std::string> member_changes(const std::vector<MemberView>& before,
                                         const std::vector<MemberView>& now);
-// The table on a screen of that size, with the last of `recent` below.
+// Returns the members table cut to fit `size`, followed by the last line of `recent`.
 std::vector<std::string> members_screen(const std::vector<MemberView>& members,
                                         const std::vector<std::string>& recent, ScreenSize size);
 
-// Whether a node may be stopped for a while.
+// The result of a safe-to-stop check.
 struct StopView {
   std::string node;
   bool safe = false;
   std::vector<DrainReasonView> reasons;  // never hopeless
-  std::int64_t held_until = 0;           // Unix seconds; 0: it is not held
-  // Nothing speaks against it but that something is not known.
+  std::int64_t held_until = 0;           // Unix seconds; 0 if it is not held
+  // Returns true if there are reasons and all of them are `unreachable`, so the check is
+  // inconclusive.
   bool unknown() const;
 };
 Result<StopView> read_stop(std::string body);
@@ -106,8 +111,8 @@ struct PlannedMoveView {
 };
 struct RebalanceView {
   bool dry_run = false;
-  std::vector<PlannedMoveView> cleared, moves;  // of those cleared: to, reason
-  std::uint64_t wanted = 0;
+  std::vector<PlannedMoveView> cleared, moves;  // cancelled and new; cleared ones have no `from`
+  std::uint64_t wanted = 0;  // moves needed, including those that cannot start yet
 };
 Result<RebalanceView> read_rebalance(std::string body);
 std::string rebalance_page(const RebalanceView& plan);

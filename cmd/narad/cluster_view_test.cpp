@@ -31,15 +31,13 @@ TEST(MembersTable, OBS_7_DEC_16_DrainsAndDeadNodes_SayWhy) {
       "n3      10.0.0.3:7942  alive   voter      yes                4          3\n"
       "n4      10.0.0.4:7942  alive   non-voter  yes                0          0\n"
       "\n"
-      "n3 is being decommissioned: 4 partitions left (1 never used), 2 moves on their way "
-      "there\n"
+      "n3 is being decommissioned: 4 partitions left (1 never used), 2 incoming moves\n"
       "    owns_partitions: owns 4 partitions, 3 on the way\n"
       "    ingress_backlog: its ingress WAL holds 7 messages\n"
       "\n"
-      "n4 is empty and leaves the cluster\n"
+      "n4 is empty and is leaving the cluster\n"
       "\n"
-      "node-2 is dead and owns 1 partition: nobody else has what was written there. Start it again "
-      "with its disks\n");
+      "node-2 is dead and owns 1 partition: no other node has a copy. Restart it with its disks\n");
 }
 
 TEST(MembersTable, ThoseThatSayHowFullTheyAre_ShowIt) {
@@ -108,9 +106,10 @@ TEST(QuarantinePage, QUA_7_EveryCopy_IsNamedWithItsReason) {
       "node-2  gone (topic)      0B  -                     /d/.quarantine/gone@1               "
       "-\n"
       "\n"
-      "3 copies, 4.0KiB: Narad never removes one. narad fsck --allow-live PATH says what is in it\n"
-      "and 1 more that are not named here\n"
-      "n3: what it has is not known: node n3 did not answer in 1.5s\n");
+      "3 copies, 4.0KiB. Narad does not delete them automatically. Inspect one with narad fsck "
+      "--allow-live PATH\n"
+      "and 1 more not listed here\n"
+      "n3: cannot list its quarantined copies: node n3 did not answer in 1.5s\n");
 }
 
 TEST(QuarantinePage, NothingThere_IsSaidOnlyIfAllHaveAnswered) {
@@ -119,7 +118,7 @@ TEST(QuarantinePage, NothingThere_IsSaidOnlyIfAllHaveAnswered) {
   EXPECT_EQ(
       quarantine_page(
           read_quarantine(R"({"copies":[],"unanswered":[{"node":"n3","error":"away"}]})").value()),
-      "n3: what it has is not known: away\n");
+      "n3: cannot list its quarantined copies: away\n");
 }
 
 TEST(VerdictPage, QUA_7_WhatLeavesWithTheNode_IsNamedWithWhatToDo) {
@@ -130,22 +129,23 @@ TEST(VerdictPage, QUA_7_WhatLeavesWithTheNode_IsNamedWithWhatToDo) {
                "path":"/d/topics/orders/p00003.quarantine","bytes":4096},
               {"node":"n3","kind":"topic","topic":"gone","path":"/d/.quarantine/gone@1","bytes":0}]}})")
           .value());
-  EXPECT_EQ(page,
-            "n3 can be decommissioned\n"
-            "n3 keeps 7 copies in quarantine (5.0KiB), which may hold the last of something and "
-            "leave with it\n"
-            "    orders/3: 4.0KiB in /d/topics/orders/p00003.quarantine\n"
-            "    gone (topic): 0B in /d/.quarantine/gone@1\n"
-            "    and 5 more\n"
-            "    copy away what is wanted before its disks go; why each is there: narad cluster "
-            "quarantine --node n3\n");
+  EXPECT_EQ(
+      page,
+      "n3 can be decommissioned\n"
+      "n3 has 7 copies in quarantine (5.0KiB); quarantined data stays on its disks and may exist "
+      "nowhere else\n"
+      "    orders/3: 4.0KiB in /d/topics/orders/p00003.quarantine\n"
+      "    gone (topic): 0B in /d/.quarantine/gone@1\n"
+      "    and 5 more\n"
+      "    save any data you need before you discard its disks; for details run narad cluster "
+      "quarantine --node n3\n");
   const VerdictView silent =
       read_verdict(R"({"node":"n3","possible":true,"reasons":[],"quarantine":{"error":"away"}})")
           .value();
   EXPECT_EQ(verdict_page(silent),
             "n3 can be decommissioned\n"
-            "what n3 keeps in quarantine, and takes along, is not known: away\n"
-            "    look before its disks go: narad cluster quarantine --node n3\n");
+            "cannot list the quarantined copies that would leave with n3: away\n"
+            "    check before you discard its disks: narad cluster quarantine --node n3\n");
 }
 
 TEST(QuarantineSummary, OfOneNode_IsTakenFromTheListOfAll) {
@@ -166,19 +166,19 @@ TEST(QuarantineSummary, OfOneNode_IsTakenFromTheListOfAll) {
 
 TEST(StopPage, SaysYesOrEveryReason) {
   EXPECT_EQ(stop_page(read_stop(R"({"node":"n3","safe":true,"reasons":[]})").value()),
-            "n3 may be stopped now\n");
+            "n3 is safe to stop now\n");
   EXPECT_EQ(
       stop_page(
           read_stop(R"({"node":"n3","safe":true,"reasons":[],"held_until":1783615000})").value()),
-      "n3 may be stopped, and is held for a stop until 2026-07-09T16:36:40Z, or until it is "
-      "back; narad cluster safe-to-stop n3 --release ends that\n");
+      "n3 is safe to stop, and is held for a stop until 2026-07-09T16:36:40Z or until it restarts; "
+      "to end the hold, run narad cluster safe-to-stop n3 --release\n");
   const StopView no =
       read_stop(R"({"node":"n3","safe":false,"reasons":[{"rule":"unreachable","detail":"silent"},)"
                 R"({"rule":"no_live_majority","detail":"1 of 3"}]})")
           .value();
   EXPECT_FALSE(no.unknown()) << "one thing is known that speaks against it";
   EXPECT_EQ(stop_page(no),
-            "n3 should not be stopped now\n"
+            "n3 is not safe to stop now\n"
             "    unreachable: silent\n"
             "    no_live_majority: 1 of 3\n");
   const StopView open =
@@ -187,7 +187,7 @@ TEST(StopPage, SaysYesOrEveryReason) {
           .value();
   EXPECT_TRUE(open.unknown());
   EXPECT_EQ(stop_page(open),
-            "n3 may not be safe to stop now\n"
+            "n3 is not known to be safe to stop\n"
             "    unreachable: silent\n");
   EXPECT_FALSE(read_stop(R"({"node":"n3"})").value().safe) << "what is not said is no yes";
 }
@@ -196,12 +196,12 @@ TEST(DrainLine, IsTheSameAsLongAsNothingHasChanged) {
   auto list = read_members(kMembers).value();
   const std::string line = drain_line(list[2]);
   EXPECT_EQ(line,
-            "n3: 4 partitions left (1 never used), 2 moves on their way there; owns_partitions: "
+            "n3: 4 partitions left (1 never used), 2 incoming moves; owns_partitions: "
             "owns 4 partitions, 3 on the way; ingress_backlog: its ingress WAL holds 7 messages");
   EXPECT_EQ(drain_line(read_members(kMembers).value()[2]), line);
   list[2].drain->partitions = 3;
   EXPECT_NE(drain_line(list[2]), line);
-  EXPECT_EQ(drain_line(list[3]), "n4 is empty and leaves the cluster");
+  EXPECT_EQ(drain_line(list[3]), "n4 is empty and is leaving the cluster");
 }
 
 TEST(MemberChanges, OnlyWhatAPersonWouldWantToHear_IsTold) {
@@ -210,7 +210,7 @@ TEST(MemberChanges, OnlyWhatAPersonWouldWantToHear_IsTold) {
   ASSERT_EQ(all.size(), 4u);
   EXPECT_EQ(all[0], "n1: alive, leader, 12 partitions");
   EXPECT_EQ(all[2],
-            "n3: alive, voter, 4 partitions, 3 moves away; is being decommissioned; "
+            "n3: alive, voter, 4 partitions, 3 outgoing moves; is being decommissioned; "
             "owns_partitions: owns 4 partitions, 3 on the way; ingress_backlog: its ingress WAL "
             "holds 7 messages");
   EXPECT_TRUE(member_changes(list, list).empty());
@@ -246,7 +246,7 @@ TEST(VerdictPage, DEC_18_Possible_SaysWhatItWouldWaitFor) {
                 R"("unused":0,"inbound":0,"reasons":[{"rule":"owns_partitions",)"
                 R"("detail":"owns 4 partitions","hopeless":false}]})")),
             "n3 can be decommissioned\n"
-            "  what it would wait for:\n"
+            "  it would wait for:\n"
             "    owns_partitions: owns 4 partitions\n");
 }
 
@@ -257,9 +257,9 @@ TEST(VerdictPage, DEC_17_Hopeless_SaysWhatDoesNotPass) {
                 R"("detail":"owns 4 partitions","hopeless":false},{"rule":"min_voters",)"
                 R"("detail":"needs 3: add a node first","hopeless":true}]})")),
             "n3 cannot be decommissioned\n"
-            "  what does not pass by itself:\n"
+            "  problems that you must fix first:\n"
             "    min_voters: needs 3: add a node first\n"
-            "  what it would wait for:\n"
+            "  it would wait for:\n"
             "    owns_partitions: owns 4 partitions\n");
 }
 
@@ -268,12 +268,12 @@ TEST(VerdictPage, UnderWay_SaysHowFarItIs) {
                 R"({"node":"n3","possible":true,"draining":true,"leaving":false,"partitions":1,)"
                 R"("unused":0,"inbound":1,"reasons":[{"rule":"owns_partitions",)"
                 R"("detail":"owns 1 partition","hopeless":false}]})")),
-            "n3 is being decommissioned already: 1 partition left, 1 move on its way there\n"
-            "  what it waits for:\n"
+            "n3 is already being decommissioned: 1 partition left, 1 incoming move\n"
+            "  it is waiting for:\n"
             "    owns_partitions: owns 1 partition\n");
   EXPECT_EQ(verdict_page(verdict_of(
                 R"({"node":"n3","possible":true,"draining":true,"leaving":true,"reasons":[]})")),
-            "n3 is empty and leaves the cluster\n");
+            "n3 is empty and is leaving the cluster\n");
 }
 
 TEST(RebalancePage, SaysWhatMovesAndWhatHasToWait) {
@@ -285,19 +285,19 @@ TEST(RebalancePage, SaysWhatMovesAndWhatHasToWait) {
               "reason":"joined","at_once":true}],"wanted":5})";
   auto plan = read_rebalance(body).value();
   EXPECT_EQ(rebalance_page(plan),
-            "the move of orders/1 to n9 would be called off: target_dead\n"
+            "the move of orders/1 to n9 would be cancelled: target_dead\n"
             "2 partitions would be moved now\n"
             "PARTITION  FROM  TO  DISK  WHY\n"
             "orders/2   n1    n4  d1    joined\n"
-            "a/10       n2    n4  d2    joined, at once: it was never used\n"
-            "3 more once fewer are under way\n");
+            "a/10       n2    n4  d2    joined, without a copy: it was never used\n"
+            "3 more will start as running moves finish\n");
   plan.dry_run = false;
   plan.cleared.clear();
   plan.wanted = 2;
   EXPECT_TRUE(rebalance_page(plan).starts_with("2 partitions to move\nPARTITION"));
-  EXPECT_EQ(rebalance_page(RebalanceView{}), "nothing is to move\n");
+  EXPECT_EQ(rebalance_page(RebalanceView{}), "no partitions need to move\n");
   plan.moves.clear();
-  EXPECT_EQ(rebalance_page(plan), "nothing more can begin now; 2 moves wanted\n");
+  EXPECT_EQ(rebalance_page(plan), "no more moves can start now; 2 moves still needed\n");
 }
 
 TEST(ExplanationPage, SaysWhereWhyAndWhoElse) {
@@ -307,7 +307,7 @@ TEST(ExplanationPage, SaysWhereWhyAndWhoElse) {
                                   {"node":"n3","standing":"draining","owned":2,"share":0}]})";
   EXPECT_EQ(explanation_page(read_explanation(body).value()),
             "orders/3 is on n1 (disk d1)\n"
-            "on its way to n4 (disk d2): see narad cluster moves show 4711\n"
+            "moving to n4 (disk d2): see narad cluster moves show 4711\n"
             "in_flight: it is on its way\n"
             "\n"
             "NODE  PARTITIONS  SHARE  TAKES MORE\n"

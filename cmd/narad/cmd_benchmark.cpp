@@ -18,9 +18,9 @@ using std::chrono::seconds;
 
 constexpr Nanos kPoll = seconds(2);
 constexpr Nanos kProgressPeriod = milliseconds(500);
-// How long --verify waits for a message that does not come: longer than the usual lease.
-constexpr Nanos kVerifyPatience = seconds(45);
-constexpr int kEmptyPollsMax = 2;  // as release 2.x: two empty polls end a consuming worker
+// How long --verify waits for a missing message. This exceeds the default visibility timeout.
+constexpr Nanos kVerifyTimeout = seconds(45);
+constexpr int kEmptyPollsMax = 2;  // consecutive empty polls that end a worker without --verify
 
 struct Settings {
   std::string topic;
@@ -83,13 +83,13 @@ class Bench {
   Task<void> consume() {
     last_delivery_ = env_.clock.mono();
     co_await run_workers("consuming", &Bench::consume_worker, consumed_);
-    // Release 2.x counts the polls that found nothing; the rate is of the time until the last
-    // message.
+    // Measure only up to the last message, so that the final empty polls do not lower the rate.
     consumed_.took = std::max(last_delivery_ - phase_start_, Nanos(1));
   }
 
-  // A lease may have run out by now: then it is given back already.
-  Task<void> give_back_foreign() {
+  // Nacks the messages of other producers. Errors are ignored: an expired lease is already
+  // released.
+  Task<void> nack_foreign() {
     for (std::string& handle : foreign_)
       (void)co_await session_.client.nack(settings_.topic, std::move(handle));
   }
@@ -134,9 +134,9 @@ class Bench {
     session_.terminal.err(text);
   }
 
-  // What a worker sends next; nothing once the run is over. In the open loop that is when the next
-  // one is due after the end: what was due before is sent, however late, or the slowest would not
-  // count.
+  // Returns the next batch to send, or nullopt once the run is over. In the open loop, every batch
+  // scheduled before the end is sent, however late; otherwise the slowest requests would go
+  // unmeasured.
   std::optional<Share> next_share() {
     if (next_ >= settings_.count) return std::nullopt;
     Share share;
@@ -187,21 +187,22 @@ class Bench {
     }
   }
 
-  // Enters what came back; messages of others leave the list, and are given back at the end: an ack
-  // would take them from whom they are meant for.
+  // Records deliveries in the ledger, and removes other producers' messages from the list. Those
+  // are nacked at the end, because an ack would take them away from their intended consumers.
   void keep_ours(std::vector<client::Received>& messages) {
     std::erase_if(messages, [this](client::Received& m) {
-      bool foreign = !ledger_.came_back(m.payload);
+      bool foreign = !ledger_.record_delivery(m.payload);
       if (foreign) foreign_.push_back(std::move(m.receipt_handle));
       return foreign;
     });
   }
 
-  // Whether a consuming worker that found nothing of this run `empty` times in a row is done.
+  // Returns whether a consuming worker should stop after `empty` consecutive polls without a
+  // message from this run.
   bool enough(int empty) const {
     if (!settings_.verify) return empty >= kEmptyPollsMax;
     if (ledger_.complete()) return empty >= 1;
-    return env_.clock.mono() - last_delivery_ > kVerifyPatience;
+    return env_.clock.mono() - last_delivery_ > kVerifyTimeout;
   }
 
   Task<void> settle(std::vector<client::Received> messages) {
@@ -240,7 +241,8 @@ class Bench {
       const Nanos came = env_.clock.mono();
       std::vector<client::Received> ours = std::move(messages).value();
       if (settings_.verify) keep_ours(ours);
-      // Messages of others are nothing found: however many of them come, the run ends.
+      // A poll with only other producers' messages counts as empty, so the run ends however many
+      // arrive.
       if (ours.empty()) {
         ++empty;
         continue;
@@ -346,8 +348,9 @@ void print_json_report(Terminal& terminal, const Bench& bench) {
   print_out(terminal, cat(w.take(), "\n"));
 }
 
-// A run that consumes takes whatever is in the topic.
-Task<Result<void>> look_for_others(Session& s, const Settings& settings) {
+// A consuming run takes every message in the topic. Warns if the topic already has messages, or
+// fails with --verify.
+Task<Result<void>> check_topic_empty(Session& s, const Settings& settings) {
   auto there = co_await s.client.consume(settings.topic, {});
   if (!there) co_return there.error();
   if (there.value().empty()) co_return ok();
@@ -355,17 +358,17 @@ Task<Result<void>> look_for_others(Session& s, const Settings& settings) {
   if (settings.verify) {
     co_return Error(Errc::conflict,
                     cat("topic ", settings.topic,
-                        " holds messages that are not of this run, which would consume them; "
-                        "use a topic of its own: narad topic add NAME"));
+                        " holds messages that are not from this run, and --verify would consume "
+                        "them; use a new topic: narad topic add NAME"));
   }
   complain(s.terminal, cat("warning: topic ", settings.topic,
                            " holds messages from before this run; they are consumed too"));
   co_return ok();
 }
 
-// The exit status. Release 2.x answers 0 whatever fails, and its scripts are kept; --verify is
-// ours.
-int verdict(Session& s, const Bench& bench) {
+// Prints final warnings and returns the exit status. Without --verify the status is 0 even if
+// requests failed, because existing scripts rely on that.
+int exit_status(Session& s, const Bench& bench) {
   if (bench.produced().ok == 0) {
     const std::string& why = bench.produced().first_error;
     complain(s.terminal, cat("no message was accepted", why.empty() ? "" : ": ", why));
@@ -377,8 +380,9 @@ int verdict(Session& s, const Bench& bench) {
   }
   Tally t = bench.tally();
   if (t.foreign > 0) {
-    complain(s.terminal, cat("warning: ", t.foreign,
-                             " messages of others came in between; they were not acked"));
+    complain(s.terminal,
+             cat("warning: ", t.foreign,
+                 " messages from other producers arrived during the run; they were not acked"));
   }
   return bench.settings().verify && (t.lost > 0 || t.damaged > 0) ? 1 : 0;
 }
@@ -386,17 +390,17 @@ int verdict(Session& s, const Bench& bench) {
 Task<Result<int>> run_bench(Session& s) {
   Bench bench(s, read_settings(s.args));
   if (bench.settings().consume) {
-    NARAD_CO_TRY(co_await look_for_others(s, bench.settings()));
+    NARAD_CO_TRY(co_await check_topic_empty(s, bench.settings()));
   }
   co_await bench.produce();
   if (bench.settings().consume) co_await bench.consume();
-  co_await bench.give_back_foreign();
+  co_await bench.nack_foreign();
   if (bench.settings().json) {
     print_json_report(s.terminal, bench);
   } else {
     print_text(s.terminal, bench);
   }
-  co_return verdict(s, bench);
+  co_return exit_status(s, bench);
 }
 
 }  // namespace

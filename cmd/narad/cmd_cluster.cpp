@@ -19,13 +19,13 @@ using std::chrono::minutes;
 using std::chrono::seconds;
 
 constexpr const char* kMembersInDetail = "/v1/cluster/members?detail=1";
-constexpr Nanos kLookEvery = seconds(1);
+constexpr Nanos kPollInterval = seconds(1);
 constexpr Nanos kProgressEvery = seconds(5);
-constexpr Nanos kSilenceMax = minutes(1);   // of a server that said that the node drains
-constexpr Nanos kNotSeenMax = seconds(10);  // a drain that was begun, by the server that is asked
+constexpr Nanos kRetryTimeout = minutes(1);  // how long --wait retries a failing server
+constexpr Nanos kNotSeenMax = seconds(10);   // how long the server may take to show the drain
 
-// With the command that shows why, or who there is.
-Error with_next(Error error, std::string_view on_conflict) {
+// Adds a hint to the error: the members command for an unknown node, `on_conflict` for a conflict.
+Error with_hint(Error error, std::string_view on_conflict) {
   if (error.code() == Errc::not_found) {
     return {error.code(), cat(error.text(), "; see narad cluster members")};
   }
@@ -33,13 +33,13 @@ Error with_next(Error error, std::string_view on_conflict) {
   return {error.code(), cat(error.text(), "; see ", on_conflict)};
 }
 
-// What members that leave take along, in lines; empty if there is nothing to be said.
+// Returns warnings about the quarantined copies on the `leaving` members, or "" if there are none.
 Task<std::string> quarantined(Session& s, std::vector<std::string> leaving) {
   if (leaving.empty()) co_return std::string();
   std::string target = "/v1/cluster/quarantine";
   if (leaving.size() == 1) target += cat("?node=", http::encode_component(leaving.front()));
   auto answer = co_await s.client.call(client::kOk, Method::get, std::move(target));
-  // It has left meanwhile, or the server is of a release that does not tell.
+  // The node has already left, or the server's release lacks this route.
   if (!answer && answer.error().code() == Errc::not_found) co_return std::string();
   Result<QuarantineView> seen = QuarantineView();
   if (answer) {
@@ -60,19 +60,19 @@ Task<std::string> quarantined(Session& s, std::vector<std::string> leaving) {
 class WatchedMembers final : public Watched {
  public:
   std::string target() const override { return kMembersInDetail; }
-  Task<Result<News>> take(std::string body) override {
+  Task<Result<Update>> take(std::string body) override {
     NARAD_CO_TRY(auto list, read_members(std::move(body)));
-    News news;
-    news.changes = member_changes(before_, list);
+    Update update;
+    update.changes = member_changes(before_, list);
     before_ = std::move(list);
-    co_return news;
+    co_return update;
   }
   std::vector<std::string> screen(const std::vector<std::string>& recent,
                                   ScreenSize size) const override {
     return members_screen(before_, recent, size);
   }
-  std::string_view farewell() const override {
-    return "no longer watching. Look again with narad cluster members --watch";
+  std::string_view interrupt_message() const override {
+    return "stopped watching. To watch again, run narad cluster members --watch";
   }
 
  private:
@@ -101,76 +101,76 @@ Task<Result<int>> members(Session& s) {
 
 // ---- decommission
 
-// Says how far the drain is whenever that has changed, until the node has left.
+// Implements --wait: prints the drain's progress whenever it changes, until the node has left.
 class Wait {
  public:
   explicit Wait(Session& s) : s_(s), node_(s.args.operand(0)) {}
 
-  // The exit status, or an error that asking again cannot mend.
+  // Returns the exit status, or an error that retrying cannot fix.
   Task<Result<int>> run() {
     const Nanos began = s_.env.clock.mono();
-    heard_ = began;
+    last_response_ = began;
     for (;;) {
       auto answer = co_await s_.client.call(client::kOk, Method::get, "/v1/cluster/members");
       const Nanos now = s_.env.clock.mono();
       if (!answer) {
-        NARAD_CO_TRY(bear(answer.error(), now));
+        NARAD_CO_TRY(tolerate_error(answer.error(), now));
       } else {
-        heard_ = now;
+        last_response_ = now;
         NARAD_CO_TRY(const auto list, read_members(std::move(answer.value().body)));
-        const auto status = look(list, now - began);
+        const auto status = check_members(list, now - began);
         if (status) co_return *status;
-        if (owned_ > 0 && now >= progress_due_) co_await say_progress();
+        if (owned_ > 0 && now >= progress_due_) co_await print_progress();
       }
-      if (s_.terminal.out_failed()) co_return 0;  // nobody reads on
-      co_await sleep_for(s_.env, kLookEvery);
+      if (s_.terminal.out_failed()) co_return 0;  // standard output is closed
+      co_await sleep_for(s_.env, kPollInterval);
     }
   }
 
  private:
-  std::optional<int> look(const std::vector<MemberView>& list, Nanos since) {
+  std::optional<int> check_members(const std::vector<MemberView>& list, Nanos since) {
     const auto at = std::find_if(list.begin(), list.end(),
                                  [this](const MemberView& m) { return m.id == node_; });
     if (at == list.end()) {
-      say(cat(node_, " has left the cluster"));
+      print_line(cat(node_, " has left the cluster"));
       return 0;
     }
     if (at->draining) {
       seen_ = true;
       owned_ = at->owned;
-      say(drain_line(*at));
+      print_line(drain_line(*at));
       return std::nullopt;
     }
     if (!seen_ && since < kNotSeenMax) return std::nullopt;
-    complain(s_.terminal, cat(node_, " stays: its decommission was cancelled meanwhile"));
+    complain(s_.terminal, cat(node_, " stays in the cluster: its decommission was cancelled"));
     return kRefused;
   }
 
-  // A server that does not answer is dealt with by the next look at the members.
-  Task<void> say_progress() {
+  // Ignores errors: the next poll of the members handles a server that does not respond.
+  Task<void> print_progress() {
     std::string target = cat("/v1/cluster/moves?detail=1&node=", http::encode_component(node_));
     auto answer = co_await s_.client.call(client::kOk, Method::get, std::move(target));
     progress_due_ = s_.env.clock.mono() + kProgressEvery;
     if (!answer) co_return;
     const auto view = read_moves(std::move(answer.value().body));
-    if (view) say(drain_progress(node_, owned_, view.value().moves), progress_said_);
+    if (view) print_line(drain_progress(node_, owned_, view.value().moves), last_progress_line_);
   }
 
-  // The server may come back; but the node that leaves does not, and may be the one that is asked.
-  Result<void> bear(const Error& error, Nanos now) {
-    if (!may_pass(error)) return error;
-    if (now - heard_ < kSilenceMax) {
-      say(cat(error.text(), "; trying again"));
+  // Tolerates transient errors, but only for a limited time: the server being polled may be the
+  // leaving node, which will never come back.
+  Result<void> tolerate_error(const Error& error, Nanos now) {
+    if (!is_retryable(error)) return error;
+    if (now - last_response_ < kRetryTimeout) {
+      print_line(cat(error.text(), "; trying again"));
       return ok();
     }
-    return Error(
-        Errc::unavailable,
-        cat(error.text(), "; if that server is ", node_,
-            " it may have left: ask another one, with narad cluster members --server URL"));
+    return Error(Errc::unavailable, cat(error.text(), "; if that server is ", node_,
+                                        ", it may have left the cluster: check on another node "
+                                        "with narad cluster members --server URL"));
   }
 
-  void say(const std::string& line) { say(line, said_); }
-  void say(const std::string& line, std::string& last) {
+  void print_line(const std::string& line) { print_line(line, last_line_); }
+  void print_line(const std::string& line, std::string& last) {
     if (line.empty() || line == last) return;
     last = line;
     print_out(s_.terminal, cat(format_rfc3339(s_.env.clock.wall_millis()), "  ", line, "\n"));
@@ -179,10 +179,10 @@ class Wait {
   Session& s_;
   const std::string node_;
   bool seen_ = false;  // draining
-  Nanos heard_{0};
+  Nanos last_response_{0};
   Nanos progress_due_{0};
   std::uint64_t owned_ = 0;
-  std::string said_, progress_said_;
+  std::string last_line_, last_progress_line_;
 };
 
 Task<Result<int>> wait_until_gone(Session& s) {
@@ -192,9 +192,9 @@ Task<Result<int>> wait_until_gone(Session& s) {
   const auto ended = co_await result_before(std::move(waiting), std::move(interrupted));
   if (!ended) {
     s.terminal.err(
-        cat("narad: no longer waiting; the decommission goes on. Look again with narad "
-            "cluster decommission ",
-            s.args.operand(0), " --wait, or end it with --cancel\n"));
+        cat("narad: stopped waiting; the decommission continues. To wait again, run narad cluster "
+            "decommission ",
+            s.args.operand(0), " --wait; to stop it, use --cancel\n"));
     co_return kInterrupted;
   }
   co_return *ended;
@@ -202,7 +202,7 @@ Task<Result<int>> wait_until_gone(Session& s) {
 
 Task<Result<int>> show_verdict(Session& s, std::string target) {
   auto answer = co_await s.client.call(client::kOk, Method::post, std::move(target));
-  if (!answer) co_return with_next(answer.error(), "");
+  if (!answer) co_return with_hint(answer.error(), "");
   NARAD_CO_TRY(const VerdictView verdict, read_verdict(answer.value().body));
   if (wants_text(s)) {
     print_out(s.terminal, verdict_page(verdict));
@@ -214,28 +214,29 @@ Task<Result<int>> show_verdict(Session& s, std::string target) {
   co_return kRefused;
 }
 
-// What goes with what; empty: all of it.
-std::string misfit(const Arguments& a) {
+// Returns the usage error for an invalid combination of arguments, or "" if they are valid.
+std::string flag_conflict(const Arguments& a) {
   const bool wait = a.flag("wait");
   if (a.flag("cancel") && (wait || a.flag("dry-run") || a.flag("wal-lost"))) {
-    return "--cancel goes with no other flag";
+    return "--cancel cannot be combined with --wait, --dry-run or --wal-lost";
   }
-  if (a.flag("dry-run") && wait) return "--dry-run begins nothing that --wait could wait for";
+  if (a.flag("dry-run") && wait) return "--dry-run and --wait cannot be combined";
   return {};
 }
 
-// What an order to leave that succeeds has not changed, in a line; its answer does not tell.
-Task<Result<std::string>> holds_already(Session& s, std::string node) {
+// Returns a note if the node is already draining or has left, else "". The response to a
+// decommission request does not distinguish these cases from a new drain.
+Task<Result<std::string>> already_leaving_note(Session& s, std::string node) {
   NARAD_CO_TRY(auto answer,
                co_await s.client.call(client::kOk, Method::get, "/v1/cluster/members"));
   NARAD_CO_TRY(const auto list, read_members(std::move(answer.body)));
   const auto at = std::ranges::find(list, node, &MemberView::id);
-  if (at == list.end()) co_return cat(node, " has left the cluster already\n");
-  co_return at->draining ? cat(node, " is being decommissioned already\n") : std::string();
+  if (at == list.end()) co_return cat(node, " has already left the cluster\n");
+  co_return at->draining ? cat(node, " is already being decommissioned\n") : std::string();
 }
 
 Task<Result<int>> decommission(Session& s) {
-  if (const std::string wrong = misfit(s.args); !wrong.empty()) co_return usage(s, wrong);
+  if (const std::string wrong = flag_conflict(s.args); !wrong.empty()) co_return usage(s, wrong);
   const std::string& node = s.args.operand(0);
   std::string target = cat("/v1/cluster/members/", http::encode_component(node), "/decommission");
   const bool cancel = s.args.flag("cancel");
@@ -244,15 +245,15 @@ Task<Result<int>> decommission(Session& s) {
   if (s.args.flag("dry-run")) co_return co_await show_verdict(s, std::move(target));
   std::string already;
   if (!cancel) {
-    if (auto known = co_await holds_already(s, node)) already = std::move(known.value());
+    if (auto known = co_await already_leaving_note(s, node)) already = std::move(known.value());
   }
   auto answer = co_await s.client.call(client::kNoContent, cancel ? Method::delete_ : Method::post,
                                        std::move(target));
   if (!answer) {
     const std::string next = cat("narad cluster decommission ", node, " --dry-run");
-    co_return with_next(answer.error(), cancel ? std::string_view() : std::string_view(next));
+    co_return with_hint(answer.error(), cancel ? std::string_view() : std::string_view(next));
   }
-  // Beside the answer, which is none: programs read on undisturbed.
+  // These notes go to standard error, so that scripts see no extra output.
   if (!cancel) {
     print_err(s.terminal, already);
     std::vector<std::string> leaving{node};
@@ -262,24 +263,24 @@ Task<Result<int>> decommission(Session& s) {
   co_return co_await wait_until_gone(s);
 }
 
-// ---- stopping for a while
+// ---- safe-to-stop
 
 Task<Result<int>> safe_to_stop(Session& s) {
   std::string target =
       cat("/v1/cluster/members/", http::encode_component(s.args.operand(0)), "/safe-to-stop");
   const bool hold = s.args.given("hold");
   if (s.args.flag("release")) {
-    if (hold) co_return usage(s, "--hold and --release are opposites");
+    if (hold) co_return usage(s, "--hold and --release cannot be combined");
     auto released = co_await s.client.call(client::kNoContent, Method::delete_, std::move(target));
-    if (!released) co_return with_next(released.error(), "");
+    if (!released) co_return with_hint(released.error(), "");
     co_return 0;
   }
   if (hold) target += cat("?hold_ms=", s.args.duration("hold") / std::chrono::milliseconds(1));
   auto answer =
       co_await s.client.call(client::kOk, hold ? Method::post : Method::get, std::move(target));
-  if (!answer) co_return with_next(answer.error(), "");
+  if (!answer) co_return with_hint(answer.error(), "");
   NARAD_CO_TRY(const StopView verdict, read_stop(answer.value().body));
-  NARAD_CO_TRY(show_answer(s, std::move(answer.value().body), read_stop, stop_page));
+  NARAD_CO_TRY(show_response(s, std::move(answer.value().body), read_stop, stop_page));
   if (verdict.safe) co_return 0;
   std::string rules;
   for (const DrainReasonView& r : verdict.reasons) rules += cat(rules.empty() ? "" : ", ", r.rule);
@@ -295,11 +296,12 @@ Task<Result<int>> quarantine(Session& s) {
     target += cat("?node=", http::encode_component(node));
   }
   auto answer = co_await s.client.call(client::kOk, Method::get, std::move(target));
-  if (!answer) co_return with_next(answer.error(), "");
+  if (!answer) co_return with_hint(answer.error(), "");
   NARAD_CO_TRY(const QuarantineView seen, read_quarantine(answer.value().body));
-  NARAD_CO_TRY(show_answer(s, std::move(answer.value().body), read_quarantine, quarantine_page));
+  NARAD_CO_TRY(show_response(s, std::move(answer.value().body), read_quarantine, quarantine_page));
   if (seen.unanswered.empty()) co_return 0;
-  complain(s.terminal, "not every node has said what it keeps aside");
+  complain(s.terminal,
+           "the list is incomplete: some nodes did not report their quarantined copies");
   co_return kUnknown;
 }
 
@@ -309,7 +311,7 @@ Task<Result<int>> rebalance(Session& s) {
   std::string target = "/v1/cluster/rebalance";
   if (s.args.flag("dry-run")) target += "?dry_run=1";
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::post, std::move(target)));
-  co_return show_answer(s, std::move(answer.body), read_rebalance, rebalance_page);
+  co_return show_response(s, std::move(answer.body), read_rebalance, rebalance_page);
 }
 
 Task<Result<int>> explain(Session& s) {
@@ -319,7 +321,7 @@ Task<Result<int>> explain(Session& s) {
   NARAD_CO_TRY(auto answer,
                co_await s.client.call(client::kOk, Method::get,
                                       cat("/v1/cluster/explain/", topic, '/', *partition)));
-  co_return show_answer(s, std::move(answer.body), read_explanation, explanation_page);
+  co_return show_response(s, std::move(answer.body), read_explanation, explanation_page);
 }
 
 }  // namespace

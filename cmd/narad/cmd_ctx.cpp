@@ -9,7 +9,7 @@
 namespace narad::cli {
 namespace {
 
-// Loads the store, lets `change` work on it, and prints what it says.
+// Loads the store, calls `change` on it, and prints the text or error that `change` returns.
 template <class F>
 int with_store(const Arguments& args, Terminal& terminal, const F& change) {
   auto outcome = [&]() -> Result<std::string> {
@@ -34,7 +34,7 @@ int ctx_add(const Arguments& args, Terminal& terminal) {
                       if (args.text("server").empty())
                         return Error(Errc::invalid_argument, "--server is required");
                       const std::string& name = args.operand(0);
-                      // It is read from wherever a command is given.
+                      // Store an absolute path: later commands may run in another directory.
                       std::string ca_file = args.text("cafile");
                       if (!ca_file.empty()) ca_file = std::filesystem::absolute(ca_file).string();
                       store.contexts[name] = {args.text("server"), args.text("user"),

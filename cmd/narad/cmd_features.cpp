@@ -8,7 +8,7 @@ namespace narad::cli {
 namespace {
 
 Result<std::string> features_page(std::string body) {
-  const Error unreadable(Errc::data_loss, "the server's answer names no feature level");
+  const Error unreadable(Errc::data_loss, "the server's response has no feature level");
   NARAD_TRY(const json::Document document, read_object(std::move(body), unreadable));
   const Fields f(document.root());
   const auto members = f.objects("members");
@@ -36,7 +36,7 @@ Result<std::string> features_page(std::string body) {
 
 Task<Result<int>> print(Session& s, http::Method method, std::string target) {
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, method, std::move(target)));
-  co_return show_answer(s, std::move(answer.body), features_page, std::identity());
+  co_return show_response(s, std::move(answer.body), features_page, std::identity());
 }
 
 Task<Result<int>> show(Session& s) { return print(s, http::Method::get, "/v1/cluster/features"); }

@@ -12,7 +12,7 @@ namespace {
 
 constexpr int kInterrupted = 32;
 
-// Nothing is written, so an interrupted check may end on the spot.
+// The check writes nothing, so it can exit immediately when interrupted.
 void end_when_interrupted() {
   struct sigaction action{};
   action.sa_handler = [](int) { ::_exit(kInterrupted); };

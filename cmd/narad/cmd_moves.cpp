@@ -1,4 +1,4 @@
-// `narad cluster moves` and `throttle`: what moves, what has moved, and orders about it.
+// `narad cluster moves` and `throttle`: lists and controls partition moves.
 #include <utility>
 
 #include "cmd/narad/commands.h"
@@ -14,13 +14,13 @@ namespace {
 
 using http::Method;
 
-// A refusal by the state of things, with the command that shows it.
-Error with_next(Error error, std::string_view command) {
+// Adds to a conflict or not-found error the command that shows the current state.
+Error with_hint(Error error, std::string_view command) {
   if (error.code() != Errc::conflict && error.code() != Errc::not_found) return error;
   return {error.code(), cat(error.text(), "; see ", command)};
 }
 
-// ---- what moves, what has moved
+// ---- listing
 
 std::string list_target(const Session& s, bool detail, bool history) {
   std::string query;
@@ -39,11 +39,11 @@ std::string list_target(const Session& s, bool detail, bool history) {
 
 Task<Result<int>> list(Session& s) {
   const bool history = s.args.flag("history");
-  // A table without phases and bytes would say little: the destinations are asked for it.
+  // The text table shows phases and bytes, so it always needs the destinations' reports.
   const bool detail = s.args.flag("detail") || (wants_text(s) && !history);
   std::string target = list_target(s, detail, history);
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, std::move(target)));
-  co_return show_answer(s, std::move(answer.body), read_moves, [&](const MovesView& view) {
+  co_return show_response(s, std::move(answer.body), read_moves, [&](const MovesView& view) {
     if (history) return history_table(view.history);
     std::string page = moves_table(view.moves, s.args.flag("detail"));
     if (!s.args.flag("detail")) page += slow_lines(view.moves);
@@ -60,23 +60,23 @@ class WatchedMoves final : public Watched {
   explicit WatchedMoves(Session& s) : s_(s) {}
 
   std::string target() const override { return list_target(s_, true, false); }
-  Task<Result<News>> take(std::string body) override {
+  Task<Result<Update>> take(std::string body) override {
     NARAD_CO_TRY(MovesView view, read_moves(std::move(body)));
-    News news;
-    news.changes = changes(before_, view.moves);
+    Update update;
+    update.changes = changes(before_, view.moves);
     for (const MoveView& ended : gone(before_, view.moves)) {
-      news.ends.push_back(co_await end_of(ended));
+      update.ends.push_back(co_await end_of(ended));
     }
-    if (std::exchange(first_, false) && view.moves.empty()) news.changes.emplace_back("no moves");
+    if (std::exchange(first_, false) && view.moves.empty()) update.changes.emplace_back("no moves");
     before_ = std::move(view.moves);
-    co_return news;
+    co_return update;
   }
   std::vector<std::string> screen(const std::vector<std::string>& recent,
                                   ScreenSize size) const override {
     return watch_screen(before_, recent, size);
   }
-  std::string_view farewell() const override {
-    return "no longer watching; what moves goes on. Look again with narad cluster moves --watch";
+  std::string_view interrupt_message() const override {
+    return "stopped watching; the moves continue. To watch again, run narad cluster moves --watch";
   }
 
  private:
@@ -87,7 +87,7 @@ class WatchedMoves final : public Watched {
       auto one = read_move(std::move(answer.value().body));
       if (one && one.value().ended) co_return end_line(*one.value().ended);
     }
-    co_return cat(move.topic, '/', move.partition, ": move ", move.id, " is over");
+    co_return cat(move.topic, '/', move.partition, ": move ", move.id, " has ended");
   }
 
   Session& s_;
@@ -97,12 +97,12 @@ class WatchedMoves final : public Watched {
 
 Task<Result<int>> moves(Session& s) {
   if (!s.args.flag("watch")) co_return co_await list(s);
-  if (s.args.flag("history")) co_return usage(s, "--watch and --history do not go together");
+  if (s.args.flag("history")) co_return usage(s, "--watch and --history cannot be combined");
   WatchedMoves what(s);
   co_return co_await watch(s, what);
 }
 
-// ---- one move, orders
+// ---- show, start and abort
 
 std::string see_moves_of(const std::string& topic) {
   return cat("narad cluster moves --topic ", topic);
@@ -110,12 +110,12 @@ std::string see_moves_of(const std::string& topic) {
 
 Task<Result<int>> show(Session& s) {
   if (!parse_number<std::uint64_t>(s.args.operand(0))) {
-    co_return usage(s, cat("a move has a number, which ", s.args.operand(0), " is not"));
+    co_return usage(s, cat("invalid move id \"", s.args.operand(0), "\": must be a number"));
   }
   auto answer = co_await s.client.call(client::kOk, Method::get,
                                        cat("/v1/cluster/moves/", s.args.operand(0)));
-  if (!answer) co_return with_next(answer.error(), "narad cluster moves --history");
-  co_return show_answer(s, std::move(answer.value().body), read_move, [](const OneMove& move) {
+  if (!answer) co_return with_hint(answer.error(), "narad cluster moves --history");
+  co_return show_response(s, std::move(answer.value().body), read_move, [](const OneMove& move) {
     return move.running ? move_page(*move.running) : move_page(*move.ended);
   });
 }
@@ -123,7 +123,7 @@ Task<Result<int>> show(Session& s) {
 Task<Result<int>> start(Session& s) {
   const auto partition = partition_operand(s);
   if (!partition) co_return kUsage;
-  if (s.args.text("to").empty()) co_return usage(s, "--to NODE is needed: where is it to move?");
+  if (s.args.text("to").empty()) co_return usage(s, "--to NODE is required");
   json::Writer w;
   w.begin_object().member("topic", s.args.operand(0)).member("partition", *partition);
   w.member("to", s.args.text("to"));
@@ -136,8 +136,8 @@ Task<Result<int>> start(Session& s) {
   w.end_object();
   auto answer = co_await s.client.call(client::Success{202, 200}, Method::post, "/v1/cluster/moves",
                                        w.take(), "application/json");
-  if (!answer) co_return with_next(answer.error(), "narad cluster members");
-  co_return show_answer(s, std::move(answer.value().body), read_started, started_text);
+  if (!answer) co_return with_hint(answer.error(), "narad cluster members");
+  co_return show_response(s, std::move(answer.value().body), read_started, started_text);
 }
 
 std::string abort_target(const std::string& topic, std::uint64_t partition,
@@ -148,8 +148,8 @@ std::string abort_target(const std::string& topic, std::uint64_t partition,
   return target;
 }
 
-// Aborts them one after the other, up to the first of which nobody can say what became of it: what
-// keeps that from being said keeps it of the others too.
+// Aborts the moves one at a time. Stops at the first unknown result, because its cause would affect
+// the remaining requests too.
 Task<Result<std::vector<AbortedMove>>> abort_each(Session& s, std::vector<MoveView> moves) {
   std::vector<AbortedMove> out;
   for (MoveView& move : moves) out.push_back({std::move(move), AbortEnd::untried, {}});
@@ -184,8 +184,8 @@ Task<Result<int>> abort_many(Session& s) {
   NARAD_CO_TRY(MovesView view, read_moves(std::move(answer.body)));
   if (!view.moves.empty() && !s.args.flag("yes")) {
     const std::string asked = cat(moves_table(view.moves, false), "abort ",
-                                  view.moves.size() == 1 ? "it?" : "all of them?");
-    if (!agreed(s, asked)) {
+                                  view.moves.size() == 1 ? "this move?" : "all of these moves?");
+    if (!confirmed(s, asked)) {
       complain(s.terminal, "nothing was aborted");
       co_return kRefused;
     }
@@ -197,50 +197,53 @@ Task<Result<int>> abort_many(Session& s) {
     print_json(s.terminal, aborts_json(done));
   }
   const int status = status_of(worst_of(done));
-  if (status != 0) complain(s.terminal, "not all were aborted; see narad cluster moves");
+  if (status != 0) complain(s.terminal, "not all moves were aborted; see narad cluster moves");
   co_return status;
 }
 
-// What goes with what; empty: all of it.
-std::string abort_misfit(const Arguments& a) {
+// Returns the usage error for an invalid combination of arguments, or "" if they are valid.
+std::string abort_usage_error(const Arguments& a) {
   const bool all = a.flag("all"), node = !a.text("node").empty();
   const bool many = all || node;
-  if (all && node) return "--all and --node do not go together";
-  if (many && !a.operands().empty()) return "--all and --node go with no TOPIC and PARTITION";
-  if (many && !a.text("target").empty()) return "--target goes with TOPIC and PARTITION";
+  if (all && node) return "--all and --node cannot be combined";
+  if (many && !a.operands().empty())
+    return "--all and --node cannot be combined with TOPIC and PARTITION";
+  if (many && !a.text("target").empty()) return "--target needs TOPIC and PARTITION";
   if (!many && a.operands().size() != 2) {
-    return "which move? Give TOPIC and PARTITION, --node or --all";
+    return "no move selected: give TOPIC and PARTITION, --node or --all";
   }
   return {};
 }
 
 Task<Result<int>> abort(Session& s) {
-  if (const std::string wrong = abort_misfit(s.args); !wrong.empty()) co_return usage(s, wrong);
+  if (const std::string wrong = abort_usage_error(s.args); !wrong.empty())
+    co_return usage(s, wrong);
   if (s.args.operands().empty()) co_return co_await abort_many(s);
   const auto partition = partition_operand(s);
   if (!partition) co_return kUsage;
   const std::string& topic = s.args.operand(0);
   std::string target = abort_target(topic, *partition, s.args.text("target"));
   auto answer = co_await s.client.call(client::kOk, Method::post, std::move(target));
-  if (!answer) co_return with_next(answer.error(), see_moves_of(topic));
-  co_return show_answer(s, std::move(answer.value().body), read_started, aborted_text);
+  if (!answer) co_return with_hint(answer.error(), see_moves_of(topic));
+  co_return show_response(s, std::move(answer.value().body), read_started, aborted_text);
 }
 
 // ---- pauses
 
-std::string pause_misfit(const Arguments& a) {
+std::string pause_usage_error(const Arguments& a) {
   const bool all = a.flag("all"), node = !a.text("node").empty();
-  if (all && node) return "--all and --node do not go together";
+  if (all && node) return "--all and --node cannot be combined";
   if ((all || node) && !a.operands().empty())
-    return "--all and --node go with no TOPIC and PARTITION";
+    return "--all and --node cannot be combined with TOPIC and PARTITION";
   if (!all && !node && a.operands().size() != 2) {
-    return "which move? Give TOPIC and PARTITION, --node or --all";
+    return "no move selected: give TOPIC and PARTITION, --node or --all";
   }
   return {};
 }
 
 Task<Result<int>> pause_or_resume(Session& s, std::string verb) {
-  if (const std::string wrong = pause_misfit(s.args); !wrong.empty()) co_return usage(s, wrong);
+  if (const std::string wrong = pause_usage_error(s.args); !wrong.empty())
+    co_return usage(s, wrong);
   std::string target = "/v1/cluster/moves/";
   std::string see = "narad cluster members";
   if (!s.args.operands().empty()) {
@@ -254,28 +257,28 @@ Task<Result<int>> pause_or_resume(Session& s, std::string verb) {
     target += cat("?node=", http::encode_component(node));
   }
   auto answer = co_await s.client.call(client::kOk, Method::post, std::move(target));
-  if (!answer) co_return with_next(answer.error(), see);
-  co_return show_answer(s, std::move(answer.value().body), read_pause, pause_text);
+  if (!answer) co_return with_hint(answer.error(), see);
+  co_return show_response(s, std::move(answer.value().body), read_pause, pause_text);
 }
 
 Task<Result<int>> pause(Session& s) { return pause_or_resume(s, "pause"); }
 Task<Result<int>> resume(Session& s) { return pause_or_resume(s, "resume"); }
 
-// ---- how fast
+// ---- throttle
 
 Task<Result<int>> throttle(Session& s) {
   const std::string target = "/v1/cluster/throttle";
   const std::vector<std::string>& words = s.args.operands();
   if (!words.empty() && (words.front() == "set") != (words.size() == 2)) {
-    co_return usage(s, "give show, set RATE or clear");
+    co_return usage(s, "expected show, set RATE or clear");
   }
   if (words.empty() || words.front() == "show") {
     NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, target));
-    co_return show_answer(s, std::move(answer.body), read_throttle, throttle_text);
+    co_return show_response(s, std::move(answer.body), read_throttle, throttle_text);
   }
   if (words.front() == "clear") {
     NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::delete_, target));
-    co_return show_answer(s, std::move(answer.body), read_throttle, throttle_text);
+    co_return show_response(s, std::move(answer.body), read_throttle, throttle_text);
   }
   const auto rate = parse_rate(words.back());
   if (!rate) co_return usage(s, rate.error().text());
@@ -283,7 +286,7 @@ Task<Result<int>> throttle(Session& s) {
   w.begin_object().member("max_bytes_per_second", rate.value()).end_object();
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::put, target, w.take(),
                                                    "application/json"));
-  co_return show_answer(s, std::move(answer.body), read_throttle, throttle_text);
+  co_return show_response(s, std::move(answer.body), read_throttle, throttle_text);
 }
 
 }  // namespace

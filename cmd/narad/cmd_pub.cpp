@@ -7,7 +7,7 @@
 namespace narad::cli {
 namespace {
 
-// Read whole before sending; what is too large for the broker is refused there, not here.
+// Bounds the input that is read into memory. The broker enforces its own message size limit.
 constexpr std::size_t kInputBytesMax = std::size_t{64} << 20;
 
 Result<std::string> read_message(const Session& s) {

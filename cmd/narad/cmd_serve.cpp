@@ -1,4 +1,5 @@
-// `narad serve` and `narad server start`: settings in, a node that runs until it is told to stop.
+// `narad serve` and `narad server start`: loads the settings and runs a node until a signal stops
+// it.
 #include <signal.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -40,7 +41,8 @@ std::map<std::string, std::string> narad_variables() {
   return variables;
 }
 
-// The layers that do not change while the process runs; the file is read again on SIGHUP.
+// The sources of settings. The environment and flags are fixed at start; the file is read again on
+// SIGHUP.
 struct Layers {
   std::string config_path;
   ConfigInput input;
@@ -78,7 +80,8 @@ Layers layers_of(const Arguments& args) {
   return layers;
 }
 
-// As many open files as the system grants: every partition and every connection holds some.
+// Raises the open-file limit to the hard limit, because every partition and connection uses
+// descriptors.
 void raise_file_limit() {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
@@ -86,7 +89,7 @@ void raise_file_limit() {
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-// A parent may have left them blocked, which an exec keeps.
+// The parent process may have blocked these signals, and exec preserves the signal mask.
 void unblock_signals() {
   sigset_t signals;
   ::sigemptyset(&signals);
@@ -108,7 +111,7 @@ TlsFiles cluster_files(const Config& config) {
   return TlsFiles{s.cluster_tls_cert_file, s.cluster_tls_key_file, s.cluster_tls_ca_file};
 }
 
-// A network with TLS, and the doors with it, if certificates are configured.
+// Owns a TLS network and an Env that uses it, if certificates are configured.
 class TlsEnv {
  public:
   // Reads the files (blocks).
@@ -121,13 +124,12 @@ class TlsEnv {
   }
   // Null without certificates.
   Env* env() { return env_ ? &*env_ : nullptr; }
-  // Certificates that were renewed, for connections from now on. Whether there is TLS at all, and
-  // on which side, stays as at start.
-  static Task<Result<void>> renew(Env& env, TlsEnv* doors, TlsFiles files) {
-    if (!doors->net_ || files.cert_file.empty()) co_return ok();
+  // Loads renewed certificates for future connections. A reload cannot turn TLS on or off.
+  static Task<Result<void>> renew(Env& env, TlsEnv* tls, TlsFiles files) {
+    if (!tls->net_ || files.cert_file.empty()) co_return ok();
     auto job = [files = std::move(files)] { return TlsContext::load(files); };
     NARAD_CO_TRY(auto context, co_await blocking(env, "tls files", std::move(job)));
-    doors->net_->replace(std::move(context));
+    tls->net_->replace(std::move(context));
     co_return ok();
   }
 
@@ -140,18 +142,18 @@ struct Certificates {
   TlsEnv http, cluster;
 };
 
-// What is said once the node listens; empty: nothing.
+// The banner that --dev prints once the node is listening. Without a terminal it prints nothing.
 struct Greeting {
   Terminal* terminal = nullptr;
   std::string data_dir;
-  void say(const Endpoint& at) const {
+  void print(const Endpoint& at) const {
     if (terminal == nullptr) return;
     terminal->err(cat("narad: development broker on http://", to_string(at), ", data in ", data_dir,
                       ", no authentication\n"));
   }
 };
 
-// One run of a node. Lives in serve_until_told()'s frame, which waits for its tasks.
+// One run of a node. Lives in serve_until_stopped()'s frame, which waits for its tasks.
 struct Serving {
   Serving(Runtime& r, Env& e, Certificates& c, Layers l, Greeting g, Config config,
           node::NodeOptions options)
@@ -184,7 +186,7 @@ Task<void> stop_node(Serving& s) {
 Task<void> reload(Serving& s) {
   auto fresh = s.layers.load();
   if (!fresh) {
-    NARAD_LOG_ERROR(s.env.log, "reload refused; the settings in force stay",
+    NARAD_LOG_ERROR(s.env.log, "reload failed; keeping the current settings",
                     {"error", fresh.error()});
     co_return;
   }
@@ -194,15 +196,16 @@ Task<void> reload(Serving& s) {
       co_await TlsEnv::renew(s.env, &s.certificates.cluster, cluster_files(fresh.value()));
   for (const auto& renewed : {http, cluster}) {
     if (!renewed)
-      NARAD_LOG_ERROR(s.env.log, "the certificates in force stay", {"error", renewed.error()});
+      NARAD_LOG_ERROR(s.env.log, "cannot reload the TLS certificates; keeping the current ones",
+                      {"error", renewed.error()});
   }
   if (auto reloaded = co_await s.node.reload(); !reloaded) {
-    NARAD_LOG_ERROR(s.env.log, "reload was not complete", {"error", reloaded.error()});
+    NARAD_LOG_ERROR(s.env.log, "reload is incomplete", {"error", reloaded.error()});
   }
   NARAD_LOG_INFO(s.env.log, "settings reloaded", {"log_level", fresh.value().log.level});
 }
 
-// The first request to end stops the node in order, the second ends the process.
+// The first stop signal shuts the node down gracefully, and the second exits immediately.
 Task<void> watch_signals(Serving& s) {
   for (;;) {
     Signal signal = co_await next_signal(s.env);
@@ -210,18 +213,19 @@ Task<void> watch_signals(Serving& s) {
       co_await reload(s);
     } else if (!s.stopping) {
       s.stopping = true;
-      NARAD_LOG_INFO(s.env.log, "stopping; a second signal ends at once");
+      NARAD_LOG_INFO(s.env.log, "stopping; a second signal exits immediately");
       s.tasks.spawn("stop", stop_node(s));
     } else {
-      s.env.process.exit(kExitFailure, "asked to end twice");
+      s.env.process.exit(kExitFailure, "received a second stop signal");
     }
   }
 }
 
-Task<int> serve_until_told(Serving& s) {
+Task<int> serve_until_stopped(Serving& s) {
   s.tasks.spawn("signals", watch_signals(s));
   auto started = co_await s.node.start();
-  if (started && !s.node.http_endpoints().empty()) s.greeting.say(s.node.http_endpoints().front());
+  if (started && !s.node.http_endpoints().empty())
+    s.greeting.print(s.node.http_endpoints().front());
   if (started || s.stopping) {
     while (!s.stopped) co_await s.ended.wait();
   } else {
@@ -244,7 +248,7 @@ int run_node(Layers layers, Terminal& terminal, Greeting greeting = {}) {
   options.log.level = level_of(config.value().log.level);
   options.log.format =
       config.value().log.format == "text" ? LogOptions::Format::text : LogOptions::Format::json;
-  // Before the runtime: its jobs use them until it is gone.
+  // Declared before the runtime, because its jobs use these objects until it is destroyed.
   const Config::Storage& storage = config.value().storage;
   std::vector<std::string> disks = storage.data_dirs;
   disks.push_back(storage.data_dir);
@@ -268,7 +272,7 @@ int run_node(Layers layers, Terminal& terminal, Greeting greeting = {}) {
   node_options.cluster_env = certificates.cluster.env();
   Serving serving(runtime, env, certificates, std::move(layers), std::move(greeting),
                   config.value(), std::move(node_options));
-  return runtime.run(serve_until_told(serving));
+  return runtime.run(serve_until_stopped(serving));
 }
 
 }  // namespace
@@ -298,7 +302,7 @@ int server_start(const Arguments& args, Terminal& terminal) {
   int status = run_node(std::move(layers), terminal, std::move(greeting));
   if (status != kExitOk && !args.flag("dev")) {
     terminal.err(
-        "narad: for a broker of your own, on loopback and without users: narad server start "
+        "narad: for a local development broker without authentication, run narad server start "
         "--dev\n");
   }
   return status;

@@ -24,7 +24,7 @@ constexpr int kAckTries = 5;
 
 Error refuse(std::string_view text) { return {Errc::invalid_argument, std::string(text)}; }
 
-// Prints messages and counts them; knows the flags that change how they look.
+// Prints messages in the format that the flags select, and counts them.
 class Printer {
  public:
   explicit Printer(const Session& s)
@@ -35,7 +35,7 @@ class Printer {
     ++count_;
   }
   std::uint64_t count() const { return count_; }
-  // Nobody reads on: a closed pipe.
+  // Returns true once standard output has failed, for example because its pipe was closed.
   bool closed() const { return terminal_.out_failed(); }
 
  private:
@@ -45,35 +45,35 @@ class Printer {
   std::uint64_t count_ = 0;
 };
 
-// Whether asking again may help: no answer, an overloaded broker, or one without a leader. Any
-// other refusal stays what it is.
-bool may_pass(const Error& error) {
+// Returns whether a retry may help: the broker did not respond, is overloaded, or has no leader.
+// Any other error is permanent.
+bool is_retryable(const Error& error) {
   return error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome ||
          error.code() == Errc::busy;
 }
 
-// Says what went wrong and waits, longer each time in a row.
-class Patience {
+// Prints an error and waits, with exponential backoff over consecutive errors.
+class RetryBackoff {
  public:
-  explicit Patience(Session& s) : session_(s) {}
+  explicit RetryBackoff(Session& s) : session_(s) {}
   Task<void> after(const Error& error) {
     complain(session_.terminal, cat(error.text(), "; trying again"));
     Nanos pause = std::exchange(pause_, std::min(pause_ * 2, kErrorPauseMax));
     co_await sleep_for(session_.env, pause);
   }
-  void restore() { pause_ = kErrorPauseMin; }
+  void reset() { pause_ = kErrorPauseMin; }
 
  private:
   Session& session_;
   Nanos pause_ = kErrorPauseMin;
 };
 
-// Keeps trying for a little while: the message was printed, so a lost ack means a repetition.
+// Retries a few times: the message was already printed, so a lost ack would cause a duplicate.
 Task<void> ack(Session& s, const client::Received& m) {
   for (int attempt = 1;; ++attempt) {
     auto done = co_await s.client.ack(s.args.operand(0), m.receipt_handle);
     if (done || done.error().code() == Errc::gone) co_return;
-    if (attempt == kAckTries || !may_pass(done.error())) {
+    if (attempt == kAckTries || !is_retryable(done.error())) {
       complain(s.terminal, cat("ack ", m.receipt_handle, ": ", done.error().text()));
       co_return;
     }
@@ -81,7 +81,7 @@ Task<void> ack(Session& s, const client::Received& m) {
   }
 }
 
-// Until nobody reads on (ok), or an error that asking again cannot mend.
+// Runs until standard output is closed (ok), or until an error that retrying cannot fix.
 Task<Result<void>> consume_forever(Session& s, Printer& printer) {
   client::ConsumeOptions options;
   options.wait = kPoll;
@@ -90,22 +90,22 @@ Task<Result<void>> consume_forever(Session& s, Printer& printer) {
   }
   std::uint32_t unavailable = 0;
   options.unavailable_partitions = &unavailable;
-  Patience patience(s);
+  RetryBackoff backoff(s);
   while (!printer.closed()) {
     const std::uint32_t reported = unavailable;
     auto messages = co_await s.client.consume(s.args.operand(0), options);
     if (unavailable > 0 && unavailable != reported) {
-      complain(s.terminal, cat(unavailable,
-                               " of the topic's partitions cannot be read now; see "
-                               "narad cluster members"));
+      complain(s.terminal,
+               cat(unavailable,
+                   " of the topic's partitions cannot be read now; see narad cluster members"));
     }
     if (!messages) {
       Error error = messages.error();
-      if (!may_pass(error)) co_return error;
-      co_await patience.after(error);
+      if (!is_retryable(error)) co_return error;
+      co_await backoff.after(error);
       continue;
     }
-    patience.restore();
+    backoff.reset();
     for (const client::Received& m : messages.value()) {
       printer.print(m);
       if (!s.args.flag("no-ack") && !printer.closed()) co_await ack(s, m);
@@ -129,7 +129,7 @@ Task<Result<Positions>> peek_start(Session& s) {
   co_return next;
 }
 
-// Retention overtook the position: go on at the oldest record there is.
+// Retention deleted the record at `next`, so continue at the oldest remaining record.
 Task<void> jump_to_oldest(Session& s, PartitionId partition, Offset& next) {
   auto topic = co_await s.client.topic(s.args.operand(0));
   if (!topic) co_return;
@@ -139,7 +139,7 @@ Task<void> jump_to_oldest(Session& s, PartitionId partition, Offset& next) {
   }
 }
 
-// Whether anything was read.
+// Reads new records from each partition. Returns whether there were any.
 Task<Result<bool>> peek_sweep(Session& s, Printer& printer, Positions& positions) {
   bool any = false;
   for (auto& [partition, next] : positions) {
@@ -161,16 +161,16 @@ Task<Result<bool>> peek_sweep(Session& s, Printer& printer, Positions& positions
 }
 
 Task<Result<void>> peek_forever(Session& s, Printer& printer, Positions positions) {
-  Patience patience(s);
+  RetryBackoff backoff(s);
   while (!printer.closed()) {
     auto any = co_await peek_sweep(s, printer, positions);
     if (!any) {
       Error error = any.error();
-      if (!may_pass(error)) co_return error;
-      co_await patience.after(error);
+      if (!is_retryable(error)) co_return error;
+      co_await backoff.after(error);
       continue;
     }
-    patience.restore();
+    backoff.reset();
     if (!any.value()) co_await sleep_for(s.env, kPeekPause);
   }
   co_return ok();

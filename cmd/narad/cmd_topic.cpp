@@ -20,7 +20,7 @@ std::int64_t millis(std::chrono::nanoseconds d) {
 
 Error refuse(std::string_view text) { return {Errc::invalid_argument, std::string(text)}; }
 
-// Sends one request and prints the answer's JSON.
+// Sends one request and prints the JSON response.
 Task<Result<int>> show(Session& s, client::Success success, Method method, std::string target,
                        std::string body = {}) {
   std::string type = body.empty() ? "" : "application/json";

@@ -13,7 +13,7 @@ using http::Method;
 
 Error refuse(std::string text) { return {Errc::invalid_argument, std::move(text)}; }
 
-// "produce:orders-*,audit" as a member of a "grants" array.
+// Writes a grant such as "produce:orders-*,audit" as an element of a "grants" array.
 Result<void> write_grant(json::Writer& w, std::string_view grant) {
   constexpr std::string_view kActions[] = {"produce", "consume", "create", "admin"};
   std::size_t colon = std::min(grant.find(':'), grant.size());

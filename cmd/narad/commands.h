@@ -1,6 +1,7 @@
 #pragma once
-// Entry points of the subcommands, one source each (cmd_topic.cpp has those of `narad topic`, and
-// so on). Each answers the exit status of the process.
+// Entry points of the subcommands, which the table in spec.cpp refers to. Each returns the exit
+// status of the process. They are defined in the cmd_*.cpp files (cmd_topic.cpp for `narad topic`,
+// and so on) and in help.cpp.
 #include <cstdint>
 #include <string>
 
@@ -8,7 +9,7 @@ namespace narad::cli {
 
 inline constexpr std::int64_t kPortMax = 65'535;
 
-// Concurrent requests of `narad bench`.
+// Maximum number of concurrent requests in `narad bench`.
 inline constexpr std::int64_t kBenchWorkersMax = 4096;
 
 class Arguments;
@@ -59,7 +60,7 @@ int completion(const Arguments&, Terminal&);
 int help(const Arguments&, Terminal&);
 int man(const Arguments&, Terminal&);
 
-// "0.1.0".
+// Returns the version of this binary, such as "0.1.0".
 std::string version_text();
 
 }  // namespace narad::cli

@@ -61,7 +61,7 @@ Result<std::string> context_path() {
     return cat(home, "/.config/narad/contexts.json");
   }
   return Error(Errc::invalid_argument,
-               "no place for contexts: set NARAD_CONFIG_DIR, XDG_CONFIG_HOME or HOME");
+               "cannot locate the contexts file: set NARAD_CONFIG_DIR, XDG_CONFIG_HOME or HOME");
 }
 
 std::string encode_contexts(const ContextStore& store) {
@@ -89,7 +89,7 @@ Result<ContextStore> decode_contexts(std::string text) {
   auto contexts = root.find("contexts");
   if (!contexts || contexts->is(json::Kind::null)) return store;
   if (!contexts->is(json::Kind::object)) {
-    return Error(Errc::invalid_argument, "contexts is no object");
+    return Error(Errc::invalid_argument, "\"contexts\" must be an object");
   }
   for (std::size_t i = 0; i < contexts->unique_size(); ++i) {
     json::Member m = contexts->unique_member(i);
@@ -153,7 +153,7 @@ Connection resolve_connection(const Arguments& args) {
   const bool own = same_server(c.server, stored.server.empty() ? kDefaultServer : stored.server);
   c.password = pick(args.text("password"), "NARAD_PASS", own ? stored.password : "", "");
   c.login_withheld = c.password.empty() && !stored.password.empty();
-  // The context's user name is no secret, and still goes with a password that was given.
+  // The context's username is not secret, so it is still used with an explicitly given password.
   c.user = pick(args.text("user"), "NARAD_USER", c.login_withheld ? "" : stored.user, "");
   c.ca_file = pick(args.text("cafile"), "NARAD_CAFILE", stored.ca_file, "");
   return c;

@@ -1,5 +1,6 @@
 #pragma once
-// Named connections, kept in contexts.json, and which connection a command uses.
+// Saved connections (contexts), stored in contexts.json, and the rules that choose the connection
+// for a command. All functions do blocking file I/O on the calling thread.
 #include <map>
 #include <string>
 
@@ -12,30 +13,33 @@ struct Connection {
   std::string server;
   std::string user;
   std::string password;
-  std::string ca_file = {};     // of an https:// server; empty: whom the system believes
+  std::string ca_file = {};     // verifies an https:// server; empty uses the system's CAs
   bool login_withheld = false;  // the current context has a login, but for another server
 };
 
-// Whether two addresses name the same scheme, host, port and base path.
+// Returns whether two URLs have the same scheme, host, port and base path.
 bool same_server(std::string_view a, std::string_view b);
 
 struct ContextStore {
-  std::string current;  // empty: none
+  std::string current;  // empty if no context is selected
   std::map<std::string, Connection> contexts;
 };
 
-// $NARAD_CONFIG_DIR/contexts.json, else narad/contexts.json in the user's configuration directory.
+// Returns $NARAD_CONFIG_DIR/contexts.json or, if that variable is unset, narad/contexts.json in the
+// user's configuration directory.
 Result<std::string> context_path();
-// An absent file is an empty store; one that cannot be read or parsed is an error.
+// Returns an empty store if the file does not exist, and an error if it cannot be read or parsed.
 Result<ContextStore> load_contexts(const std::string& path);
-// Directory 0700, file 0600, replaced whole.
+// Replaces the file atomically, with mode 0600. Creates a missing directory with mode 0700.
 Result<void> save_contexts(const std::string& path, const ContextStore& store);
 
 std::string encode_contexts(const ContextStore& store);
 Result<ContextStore> decode_contexts(std::string text);
 
-// Each field by itself: flag, then NARAD_ADDR, _USER, _PASS, _CAFILE, then the current context,
-// then http://127.0.0.1:7942 without credentials. An unreadable context file is overlooked.
+// Resolves each field separately, from the first source that sets it: the flag, the environment
+// (NARAD_ADDR, NARAD_USER, NARAD_PASS, NARAD_CAFILE), then the current context. The default is
+// http://127.0.0.1:7942 without credentials. A context's password is used only for that context's
+// server. An unreadable contexts file is ignored.
 Connection resolve_connection(const Arguments& args);
 
 }  // namespace narad::cli

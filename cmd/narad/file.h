@@ -1,12 +1,13 @@
 #pragma once
-// Whole files, read in one go.
+// A blocking helper that reads a whole file into memory.
 #include <string>
 
 #include "pkg/base/result.h"
 
 namespace narad::cli {
 
-// Error::system ("read PATH") if it cannot be opened or read; too_large above `limit` bytes.
+// Returns the file's contents. Fails with Error::system ("read PATH") if the file cannot be opened
+// or read, and with too_large if it exceeds `limit` bytes.
 Result<std::string> read_whole(const std::string& path, std::size_t limit);
 
 }  // namespace narad::cli

@@ -1,5 +1,6 @@
 #pragma once
-// How messages and durations look on a terminal. Pure.
+// Text formatting of messages, durations and sizes for the CLI. All functions are pure, except
+// local_utc_offset_s().
 #include <chrono>
 #include <string>
 #include <string_view>
@@ -8,35 +9,35 @@
 
 namespace narad::cli {
 
-// Padded with spaces to `width` columns, on the right or (for numbers) on the left; longer text
-// stays whole.
+// Return `text` left-aligned or right-aligned in `width` columns. Longer text is not truncated.
 std::string left(std::string_view text, std::size_t width);
 std::string right(std::string_view text, std::size_t width);
 
-// One message as `sub` and `replay` print it, newline included:
+// Formats one message as `sub` and `replay` print it, including the newline:
 //   [p2 @17] key=customer-42 10:31:05.000 {"id":1}
-// `utc_offset_s` is added to the time shown. `for_terminal`: control characters are escaped.
+// `utc_offset_s` is added to the time shown. `for_terminal` escapes control characters.
 std::string message_line(const client::Received& message, std::int64_t utc_offset_s,
                          bool for_terminal = false);
-// The payload alone, as release 2.x prints it: JSON as it is, other text as a JSON string, bytes.
+// Formats only the payload, for --raw. JSON and binary payloads are unchanged, and other text is
+// quoted as a JSON string. Scripts rely on this format.
 std::string raw_line(const client::Received& message, bool for_terminal = false);
 
-// `text` as a terminal may have it: control characters, which could move the cursor, change colours
-// or worse, are shown as \xHH (\u00HH for those of Unicode). Line feeds and tabs stay if
-// `keep_lines`. Bytes that are not UTF-8 are control characters too.
+// Returns `text` made safe for a terminal. Control characters, which could move the cursor, change
+// colours or worse, become \xHH (\u00HH for Unicode C1 controls). `keep_lines` preserves line feeds
+// and tabs. If `text` is not valid UTF-8, all its non-ASCII bytes are escaped too.
 std::string printable(std::string_view text, bool keep_lines);
 
-// Sixteen bytes a line: offset, hex, printable characters.
+// Returns a hex dump with 16 bytes per line: offset, hex and printable characters.
 std::string hex_dump(std::string_view bytes);
 
-// "1.234s", "2m3.5s": at most milliseconds (microseconds below one millisecond).
+// Returns "1.234s" or "2m3.5s": rounded to milliseconds, or to microseconds below 1ms.
 std::string short_duration(std::chrono::nanoseconds d);
-// Of a count over a time, without fraction; "0" for no time.
+// Returns `count` per second as a whole number, or "0" if `d` is not positive.
 std::string rate_text(std::uint64_t count, std::chrono::nanoseconds d);
-// "512B", "1.5KiB".
+// Returns a size in binary units, such as "512B" or "1.5KiB".
 std::string short_bytes(std::uint64_t bytes);
 
-// Seconds east of Greenwich for local time now.
+// Returns the current offset of local time, in seconds east of UTC.
 std::int64_t local_utc_offset_s();
 
 }  // namespace narad::cli

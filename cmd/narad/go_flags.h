@@ -1,13 +1,14 @@
 #pragma once
-// The flags of `narad serve` are written as Go's flag package reads them, for existing unit files
-// and charts. Pure.
+// Support for Go-style flags in `narad serve`, so that existing systemd units and Helm charts keep
+// working. Pure.
 #include <string>
 #include <vector>
 
 namespace narad::cli {
 
-// "-x" and "--x" are the same, "-x=v" and "-x v" too; the first word that is no flag ends them and
-// all that follows is ignored. `words` begins with "serve".
+// Rewrites Go-style flags as "--x=v" for the parser. "-x" equals "--x", and "-x v" equals "-x=v".
+// The first word that is not a flag ends the flags; it and the rest are dropped. `words` starts
+// with "serve".
 std::vector<std::string> go_flag_words(const std::vector<std::string>& words);
 
 }  // namespace narad::cli

@@ -1,4 +1,4 @@
-// Help, manual page and completion scripts, all from the table of commands.
+// Generates help texts, the manual page and completion scripts from the command table.
 #include <algorithm>
 
 #include "cmd/narad/commands.h"
@@ -13,10 +13,12 @@ namespace {
 
 constexpr std::size_t kWidth = 80;
 
-// Breaks `text` at spaces so that no line is longer than kWidth; `indent` spaces before each line.
-std::string wrap(std::string_view text, std::size_t indent) {
+// Word-wraps `text` to kWidth columns. The first line starts with `prefix`, and later lines are
+// indented to the same width.
+std::string wrap(std::string_view text, std::string_view prefix) {
+  const std::size_t indent = prefix.size();
   std::string out;
-  std::string line(indent, ' ');
+  std::string line(prefix);
   while (!text.empty()) {
     std::size_t end = std::min(text.find(' '), text.size());
     std::string_view word = text.substr(0, end);
@@ -31,6 +33,35 @@ std::string wrap(std::string_view text, std::size_t indent) {
   return cat(out, line, "\n");
 }
 
+// The markup of CommandSpec::details.
+constexpr std::string_view kListItem = "- ";
+constexpr std::string_view kPreformatted = "  ";
+
+std::vector<std::string_view> lines_of(std::string_view text) {
+  std::vector<std::string_view> lines;
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find('\n'), text.size());
+    lines.push_back(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return lines;
+}
+
+// Renders CommandSpec::details for a terminal.
+std::string details_text(std::string_view details) {
+  std::string out;
+  for (const std::string_view line : lines_of(details)) {
+    if (line.starts_with(kPreformatted)) {
+      out += cat(line, "\n");
+    } else if (line.starts_with(kListItem)) {
+      out += wrap(line.substr(kListItem.size()), "  - ");
+    } else {
+      out += wrap(line, "");
+    }
+  }
+  return out;
+}
+
 std::string flag_column(const FlagSpec& f) {
   std::string out =
       f.short_name != 0 ? cat("  -", f.short_name, ", --", f.name) : cat("      --", f.name);
@@ -39,9 +70,9 @@ std::string flag_column(const FlagSpec& f) {
 }
 
 std::string flag_help(const FlagSpec& f) {
-  bool silent = f.kind == FlagKind::boolean || f.default_value.empty() || f.default_value == "0" ||
-                f.default_value == "-1";
-  return silent ? std::string(f.help) : cat(f.help, " (default ", f.default_value, ")");
+  bool no_default = f.kind == FlagKind::boolean || f.default_value.empty() ||
+                    f.default_value == "0" || f.default_value == "-1";
+  return no_default ? std::string(f.help) : cat(f.help, " (default: ", f.default_value, ")");
 }
 
 std::string flag_table(const std::vector<FlagSpec>& flags) {
@@ -50,8 +81,8 @@ std::string flag_table(const std::vector<FlagSpec>& flags) {
   std::string out;
   for (const FlagSpec& f : flags) {
     std::string column = flag_column(f);
-    column.resize(width, ' ');
-    out += cat(column, "   ", flag_help(f), "\n");
+    column.resize(width + 3, ' ');
+    out += wrap(flag_help(f), column);
   }
   return out;
 }
@@ -76,17 +107,9 @@ void for_each_path(const CommandPath& path, const F& visit) {
   }
 }
 
-// The same for every command that can be run.
-template <class F>
-void for_each_command(const CommandPath& path, const F& visit) {
-  for_each_path(path, [&](const CommandPath& p) {
-    if (p.leaf().run != nullptr) visit(p);
-  });
-}
-
-// The settings of `narad serve`, from the table that reads them.
+// Lists the settings of `narad serve`, from the same table that parses them.
 std::string settings_table() {
-  std::string out = "\nSettings (path in the file of --config, variable, default):\n";
+  std::string out = "\nSettings (key in the --config file, environment variable, default):\n";
   for (const SettingInfo& setting : describe_settings()) {
     std::string path = setting.path;
     path.resize(std::max<std::size_t>(path.size() + 1, 40), ' ');
@@ -101,8 +124,7 @@ std::string settings_table() {
 
 CommandPath root_path() { return {{&root_command()}}; }
 
-// Text as roff: backslashes and hyphens of options escaped, no line starts with a control
-// character.
+// Escapes one line of text for roff: backslashes, hyphens, apostrophes and a leading period.
 std::string roff(std::string_view text) {
   std::string out;
   for (char c : text) {
@@ -110,11 +132,34 @@ std::string roff(std::string_view text) {
       out += "\\e";
     } else if (c == '-') {
       out += "\\-";
+    } else if (c == '\'') {
+      out += "\\(aq";
     } else {
       out += c;
     }
   }
-  if (!out.empty() && (out[0] == '.' || out[0] == '\'')) out.insert(0, "\\&");
+  if (out.starts_with('.')) out.insert(0, "\\&");
+  return out;
+}
+
+// Renders CommandSpec::details as roff.
+std::string roff_details(std::string_view details) {
+  std::string out;
+  bool preformatted = false;
+  for (const std::string_view line : lines_of(details)) {
+    if (line.starts_with(kPreformatted) != preformatted) {
+      preformatted = !preformatted;
+      out += preformatted ? ".PP\n.RS 4\n.nf\n" : ".fi\n.RE\n";
+    }
+    if (preformatted) {
+      out += cat(roff(line.substr(kPreformatted.size())), "\n");
+    } else if (line.starts_with(kListItem)) {
+      out += cat(".IP \\(bu 2\n", roff(line.substr(kListItem.size())), "\n");
+    } else if (!line.empty()) {
+      out += cat(".PP\n", roff(line), "\n");
+    }
+  }
+  if (preformatted) out += ".fi\n.RE\n";
   return out;
 }
 
@@ -122,12 +167,12 @@ std::string roff_flags(const std::vector<FlagSpec>& flags) {
   std::string out;
   for (const FlagSpec& f : flags) {
     std::string column = flag_column(f);
-    out += cat(".TP\n.B ", roff(column.substr(column.find('-'))), "\n", roff(flag_help(f)), "\n");
+    out += cat(".TP 7\n.B ", roff(column.substr(column.find('-'))), "\n", roff(flag_help(f)), "\n");
   }
   return out;
 }
 
-// What may follow a command on the command line: children and flags.
+// Returns the words that may follow a command: its subcommands and flags.
 std::vector<std::string> completions_of(const CommandSpec& command) {
   std::vector<std::string> words;
   for (const CommandSpec& child : command.children) words.emplace_back(child.name);
@@ -158,7 +203,7 @@ std::string shell_cases() {
 
 std::string bash_completion() {
   return cat(
-      "# bash completion for narad: source this, or put it into "
+      "# bash completion for narad: source this file, or install it as "
       "/usr/share/bash-completion/completions/narad\n"
       "_narad() {\n"
       "  local cur=${COMP_WORDS[COMP_CWORD]} path='' words='' i word\n"
@@ -184,12 +229,12 @@ std::string zsh_completion() {
 
 std::string fish_completion() {
   std::string out =
-      "# fish completion for narad: put it into ~/.config/fish/completions/narad.fish\n";
+      "# fish completion for narad: install it as ~/.config/fish/completions/narad.fish\n";
   out += "complete -c narad -f\n";
   for_each_path(root_path(), [&](const CommandPath& path) {
     if (path.steps.size() == 1) return;
     const CommandSpec& command = path.leaf();
-    std::string before;  // the words that were typed already
+    std::string before;  // condition that matches the parent commands
     for (std::size_t i = 1; i + 1 < path.steps.size(); ++i) {
       before += cat(i == 1 ? "" : "; and ", "__fish_seen_subcommand_from ", path.steps[i]->name);
     }
@@ -211,8 +256,8 @@ std::string fish_completion() {
 std::string help_text(const CommandPath& path) {
   const CommandSpec& c = path.leaf();
   std::string out = cat(c.summary, ".\n\nUsage:\n  ", usage_line(path), "\n");
-  if (!c.alias.empty()) out += cat("  (also: ", c.alias, ")\n");
-  if (!c.details.empty()) out += cat("\n", wrap(c.details, 0));
+  if (!c.alias.empty()) out += cat("  (alias: ", c.alias, ")\n");
+  if (!c.details.empty()) out += cat("\n", details_text(c.details));
   if (!c.children.empty()) {
     out += "\nCommands:\n";
     for (const CommandSpec& child : c.children) {
@@ -220,38 +265,35 @@ std::string help_text(const CommandPath& path) {
       name.resize(14, ' ');
       out += cat("  ", name, child.summary, "\n");
     }
-    out += cat("\nRun '", path.text(), " COMMAND --help' for one of them.\n");
+    out += cat("\nRun '", path.text(), " COMMAND --help' for details.\n");
   }
   if (!c.flags.empty()) out += cat("\nFlags:\n", flag_table(c.flags));
-  if (c.connects) out += cat("\nConnection:\n", flag_table(connection_flags()));
+  if (c.connects) out += cat("\nConnection flags:\n", flag_table(connection_flags()));
   if (path.text() == "narad serve") out += settings_table();
   return out;
 }
 
 std::string manual_page() {
-  std::string out = ".TH NARAD 1\n.SH NAME\nnarad \\- ";
-  out += "message broker in one binary, and its command line\n.SH SYNOPSIS\n.B narad\n.I COMMAND\n";
-  out += "[flags]\n.SH DESCRIPTION\n";
-  out +=
-      "Narad keeps topics of records on disk, takes messages over HTTP and hands each to one "
-      "consumer until it is acked.\n";
-  out += ".SH CONNECTION\nCommands that talk to a broker take:\n";
+  std::string out = ".TH NARAD 1\n.SH NAME\nnarad \\- message broker and command\\-line client\n";
+  out += ".SH SYNOPSIS\n.B narad\n.I COMMAND\n[flags]\n";
+  out += cat(".SH DESCRIPTION\n", roff_details(root_command().details));
+  out += ".SH CONNECTION\nCommands that connect to a broker accept these flags:\n";
   out += roff_flags(connection_flags());
   out += ".SH COMMANDS\n";
-  for_each_command(root_path(), [&](const CommandPath& path) {
+  for_each_path(root_path(), [&](const CommandPath& path) {
     const CommandSpec& c = path.leaf();
+    if (&c == &root_command() || (c.run == nullptr && c.details.empty())) return;
     out += cat(".SS ", roff(usage_line(path)), "\n", roff(c.summary), ".\n");
-    if (!c.details.empty()) out += cat(".PP\n", roff(c.details), "\n");
-    out += roff_flags(c.flags);
+    out += cat(roff_details(c.details), roff_flags(c.flags));
   });
   out +=
-      ".SH EXIT STATUS\n0 done; 1 failed or refused. "
-      ".B cluster\nand\n.B serve\nalso answer 2 for wrong usage and 3 when the answer could not be "
-      "found out;\n.B serve\n74 when a sync failed and 77 when the node was removed from its "
-      "cluster;\n"
-      ".B fsck\nanswers bits, see there.\n";
+      ".SH EXIT STATUS\n"
+      "Most commands exit 0 on success and 1 on any failure, including a usage error.\n"
+      "The\n.BR cluster ,\n.B serve\nand\n.B fsck\n"
+      "commands have further exit codes, which their sections above list.\n";
   out +=
-      ".SH SETTINGS\nOf\n.BR serve :\nthe path in the file of --config, the variable, the "
+      ".SH SETTINGS\nThese settings configure\n.BR \"narad serve\" .\n"
+      "Each entry gives the key in the \\-\\-config file, the environment variable and the "
       "default.\n";
   for (const SettingInfo& setting : describe_settings()) {
     out += cat(".TP\n.B ", roff(setting.path), "\n");
@@ -259,7 +301,7 @@ std::string manual_page() {
     out += cat("default ", setting.default_value.empty() ? "empty" : roff(setting.default_value),
                "\n");
   }
-  out += ".SH FILES\n.TP\n.I ~/.config/narad/contexts.json\nsaved connections\n";
+  out += ".SH FILES\n.TP\n.I ~/.config/narad/contexts.json\nSaved connections (contexts).\n";
   return out;
 }
 
@@ -275,7 +317,7 @@ int help(const Arguments& args, Terminal& terminal) {
   for (const std::string& word : args.operands()) {
     const CommandSpec* child = find_child(path.leaf(), word);
     if (child == nullptr) {
-      terminal.err(cat("narad: no command \"", path.text(), " ", word, "\"\n"));
+      terminal.err(cat("narad: unknown command \"", path.text(), " ", word, "\"\n"));
       return 1;
     }
     path.steps.push_back(child);
@@ -287,7 +329,8 @@ int help(const Arguments& args, Terminal& terminal) {
 int completion(const Arguments& args, Terminal& terminal) {
   std::string script = completion_script(args.operand(0));
   if (script.empty()) {
-    terminal.err(cat("narad: no completion for \"", args.operand(0), "\": bash, zsh or fish\n"));
+    terminal.err(
+        cat("narad: unsupported shell \"", args.operand(0), "\": use bash, zsh or fish\n"));
     return 1;
   }
   terminal.out(script);

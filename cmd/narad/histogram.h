@@ -1,6 +1,6 @@
 #pragma once
-// Latencies in buckets of constant relative width (below 1 %), from a nanosecond to centuries, in
-// constant space. Pure.
+// A fixed-size latency histogram for `narad bench`. It covers a nanosecond to centuries, and each
+// bucket is less than 1% wide relative to its values. Pure.
 #include <chrono>
 #include <cstdint>
 #include <vector>
@@ -13,8 +13,8 @@ class Histogram {
   Histogram();
   void record(Nanos latency);  // negative counts as 0
   std::uint64_t count() const { return count_; }
-  // The smallest value that at least the fraction `p` (0 to 1) of the values do not exceed, to
-  // within a bucket and never above max(); 0 without values.
+  // Returns the percentile `p` (0 to 1), accurate to one bucket and never above max(). Returns 0 if
+  // the histogram is empty.
   Nanos percentile(double p) const;
   Nanos max() const { return max_; }
   Nanos mean() const;

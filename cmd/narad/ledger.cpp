@@ -6,7 +6,7 @@
 namespace narad::cli {
 namespace {
 
-// An index above this is not one of ours, whatever the text says.
+// A payload with a larger index counts as damaged. This bounds the size of `entries_`.
 constexpr std::uint64_t kIndexMax = 1'000'000'000;
 constexpr std::string_view kEnd = "\"}";
 
@@ -32,7 +32,7 @@ void Ledger::sent(std::uint64_t index, Sent outcome) {
   e.outcome = outcome;
 }
 
-bool Ledger::came_back(std::string_view text) {
+bool Ledger::record_delivery(std::string_view text) {
   if (!text.starts_with(prefix_)) {
     ++foreign_;
     return false;

@@ -1,6 +1,6 @@
 #pragma once
-// Accounts for every message of one run: what was sent, how that was answered, what came back.
-// Pure. Used by `narad bench --verify` and by the demo.
+// The message ledger of `narad bench --verify`. It records the outcome of each produce and each
+// delivery in one run, so that lost, duplicated and damaged messages can be counted. Pure.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -10,33 +10,33 @@ namespace narad::cli {
 
 enum class Sent : std::uint8_t {
   never,
-  accepted,  // answered 202: must come back
-  unknown,   // no answer, or an error: may come back or not
+  accepted,  // the broker responded 202, so the message must be delivered
+  unknown,   // no response or an error, so the message may or may not be delivered
 };
 
 struct Tally {
   std::uint64_t accepted = 0;
-  std::uint64_t unknown = 0;            // sent, but not answered 202
-  std::uint64_t delivered = 0;          // distinct messages of this run that came back
-  std::uint64_t unknown_delivered = 0;  // of those, the ones that were not answered 202
-  std::uint64_t lost = 0;               // accepted, and never came back
+  std::uint64_t unknown = 0;            // sent, but without a 202 response
+  std::uint64_t delivered = 0;          // distinct messages of this run that were delivered
+  std::uint64_t unknown_delivered = 0;  // of those, the ones without a 202 response
+  std::uint64_t lost = 0;               // accepted but never delivered
   std::uint64_t duplicated = 0;         // deliveries beyond the first
-  std::uint64_t damaged = 0;            // of this run, but other bytes than were sent
-  std::uint64_t foreign = 0;            // not of this run
+  std::uint64_t damaged = 0;            // from this run, but with different bytes than were sent
+  std::uint64_t foreign = 0;            // not from this run
 };
 
 class Ledger {
  public:
-  // `run` names the run in every payload; payloads are `size` bytes, or as many as the identity
-  // takes.
+  // `run` identifies the run in every payload. Payloads are `size` bytes, or longer if the run id
+  // and the index need more.
   Ledger(std::uint64_t run, std::size_t size);
 
-  // The payload of message `index`.
+  // Returns the payload of message `index`.
   std::string payload(std::uint64_t index) const;
   void sent(std::uint64_t index, Sent outcome);
-  // False if it is not of this run.
-  bool came_back(std::string_view payload);
-  // Whether every accepted message has come back.
+  // Records a delivery. Returns false if the payload is not from this run.
+  bool record_delivery(std::string_view payload);
+  // Returns whether every accepted message has been delivered.
   bool complete() const { return missing_ == 0; }
   Tally tally() const;
 

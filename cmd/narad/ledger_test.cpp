@@ -12,14 +12,14 @@ TEST(Ledger, EveryFate_IsCounted) {
   for (std::uint64_t i = 0; i < 4; ++i) l.sent(i, Sent::accepted);
   l.sent(4, Sent::unknown);
   l.sent(5, Sent::unknown);
-  l.came_back(l.payload(0));
-  l.came_back(l.payload(0));
-  l.came_back(l.payload(1));
-  EXPECT_TRUE(l.came_back(l.payload(4)));
-  EXPECT_FALSE(l.came_back("{\"bench\":\"another run\"}"));
+  l.record_delivery(l.payload(0));
+  l.record_delivery(l.payload(0));
+  l.record_delivery(l.payload(1));
+  EXPECT_TRUE(l.record_delivery(l.payload(4)));
+  EXPECT_FALSE(l.record_delivery("{\"bench\":\"another run\"}"));
   std::string bent = l.payload(2);
   bent.back() = '!';
-  l.came_back(bent);
+  l.record_delivery(bent);
   EXPECT_FALSE(l.complete());
   Tally t = l.tally();
   EXPECT_EQ(t.accepted, 4u);
@@ -30,14 +30,14 @@ TEST(Ledger, EveryFate_IsCounted) {
   EXPECT_EQ(t.duplicated, 1u);
   EXPECT_EQ(t.damaged, 1u);
   EXPECT_EQ(t.foreign, 1u);
-  l.came_back(l.payload(2));
-  l.came_back(l.payload(3));
+  l.record_delivery(l.payload(2));
+  l.record_delivery(l.payload(3));
   EXPECT_TRUE(l.complete());
 }
 
 TEST(Ledger, MessageBackBeforeItsAnswer_IsNotMissing) {
   Ledger l(7, 10);
-  l.came_back(l.payload(0));
+  l.record_delivery(l.payload(0));
   l.sent(0, Sent::accepted);
   EXPECT_TRUE(l.complete());
   EXPECT_EQ(l.tally().lost, 0u);

@@ -1,4 +1,4 @@
-// Arguments in, text out: parses the words and runs what they name.
+// The entry point of `narad`: parses the command line and runs the command.
 #include <openssl/crypto.h>
 
 #include <string>
@@ -11,7 +11,7 @@
 
 int main(int argc, char** argv) {
   using namespace narad::cli;
-  // A static binary reads no configuration of a shared library.
+  // The binary is static, so it must not load the configuration of the system's OpenSSL.
   OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
   std::vector<std::string> words(argv + (argc > 0 ? 1 : 0), argv + argc);
   bool serving = !words.empty() && words[0] == "serve";

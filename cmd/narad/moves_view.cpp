@@ -99,9 +99,9 @@ EndedMoveView read_ended(const Fields& f) {
   return m;
 }
 
-Error no_moves() { return Error(Errc::data_loss, "the server's answer has no list of moves"); }
+Error no_moves() { return Error(Errc::data_loss, "the server's response has no list of moves"); }
 
-// ---- words
+// ---- text helpers
 
 template <class Move>
 std::string name_of(const Move& m) {
@@ -111,7 +111,7 @@ std::string name_of(const Move& m) {
 std::string span_text(std::uint64_t ms) {
   constexpr std::uint64_t kMax = std::uint64_t{1} << 43;  // 270 years
   const auto span = milliseconds(static_cast<std::int64_t>(std::min(ms, kMax)));
-  // Nobody reads the fraction of minutes.
+  // Drop fractions of a second from longer spans.
   if (span < seconds(10)) return short_duration(span);
   return short_duration(std::chrono::duration_cast<seconds>(span));
 }
@@ -123,7 +123,7 @@ std::string rate_of(std::uint64_t bytes_per_second) {
   return cat(short_bytes(bytes_per_second), "/s");
 }
 
-// What each node may receive.
+// Describes the limit on the rate at which each node receives moved data.
 std::string limit_text(std::uint64_t rate) {
   return rate == 0 ? "no limit" : cat("at most ", rate_of(rate), " into each node");
 }
@@ -145,7 +145,7 @@ std::string joined(const std::vector<std::string>& words) {
   return out;
 }
 
-std::string pause_word(const std::string& by, const std::string& from, const std::string& to) {
+std::string pause_label(const std::string& by, const std::string& from, const std::string& to) {
   if (by == "source") return cat("pause of ", from);
   if (by == "target") return cat("pause of ", to);
   return by == "cluster" ? "pause of all moves" : "pause";
@@ -161,15 +161,15 @@ std::string left_of(const MoveReportView& r) {
   if (r.stalled_seconds) return cat("stalled ", seconds_text(*r.stalled_seconds));
   return r.seconds_left ? seconds_text(*r.seconds_left) : "-";
 }
-// Why it does not get on, or why nothing is known of it.
-std::string held_up(const MoveView& m) {
+// Returns why the move is blocked or paused, or else why it has no report.
+std::string blockers(const MoveView& m) {
   std::vector<std::string> all = m.blocked;
-  for (const std::string& by : m.paused_by) all.push_back(pause_word(by, m.from, m.to));
+  for (const std::string& by : m.paused_by) all.push_back(pause_label(by, m.from, m.to));
   if (!all.empty()) return joined(all);
   return m.report_error.empty() ? "-" : cat("(", m.report_error, ")");
 }
 
-// Of one that gets no more than is written meanwhile, or empty.
+// Returns a warning if the move's rate limit does not exceed the partition's write rate, else "".
 std::string too_slow(const MoveView& m) {
   if (!m.report || m.report->budget_bytes_per_second == 0) return {};
   const MoveReportView& r = *m.report;
@@ -178,12 +178,15 @@ std::string too_slow(const MoveView& m) {
   return slower_than_writes(name_of(m), r.budget_bytes_per_second, r.write_bytes_per_second);
 }
 
-// The freeze that it would need now, or empty. No throttle holds while a partition is frozen.
+// Estimates how long the freeze would last if it started now, or returns "". The throttle does not
+// apply while a partition is frozen.
 std::string freeze_now(const MoveReportView& r) {
   if (r.phase != "copying" || r.bytes_per_second == 0 || r.bytes_done >= r.bytes_total) return {};
   const std::uint64_t whole = (r.bytes_total - r.bytes_done - 1) / r.bytes_per_second + 1;
-  return cat("about ", seconds_text(whole), " if it began now",
-             r.budget_bytes_per_second != 0 ? ", or less: no throttle holds then" : "");
+  return cat("about ", seconds_text(whole), " if it started now",
+             r.budget_bytes_per_second != 0
+                 ? ", or less: the throttle does not apply during a freeze"
+                 : "");
 }
 
 // ---- tables
@@ -202,7 +205,7 @@ Row move_row(const MoveView& m) {
                            rate_of(r.bytes_per_second), left_of(r)});
   }
   row.push_back(m.report && m.report->frozen_ms > 0 ? span_text(m.report->frozen_ms) : "-");
-  row.push_back(held_up(m));
+  row.push_back(blockers(m));
   return row;
 }
 
@@ -219,8 +222,8 @@ std::vector<std::string> detail_lines(const MoveView& m) {
     return lines;
   }
   const MoveReportView& r = *m.report;
-  lines.push_back(cat("    pass ", r.passes, ", attempt ", r.attempts, "; ",
-                      rate_of(r.write_bytes_per_second), " written meanwhile"));
+  lines.push_back(cat("    pass ", r.passes, ", attempt ", r.attempts, "; producers write ",
+                      rate_of(r.write_bytes_per_second)));
   if (const std::string slow = too_slow(m); !slow.empty()) lines.push_back(cat("    ", slow));
   if (const std::string freeze = freeze_now(r); !freeze.empty()) {
     lines.push_back(cat("    freeze: ", freeze));
@@ -229,14 +232,15 @@ std::vector<std::string> detail_lines(const MoveView& m) {
   return lines;
 }
 
-// What holds moves up, in sentences: each once, since one dead node may hold up many.
-std::string why_held_up(const std::vector<MoveView>& moves) {
-  std::vector<std::string> said;
+// Explains why moves are blocked. Each explanation appears once, because one dead node may block
+// many moves.
+std::string blocker_details(const std::vector<MoveView>& moves) {
+  std::vector<std::string> shown;
   std::string out;
   for (const MoveView& m : moves) {
     for (const std::string& detail : m.blocked_details) {
-      if (std::find(said.begin(), said.end(), detail) != said.end()) continue;
-      said.push_back(detail);
+      if (std::find(shown.begin(), shown.end(), detail) != shown.end()) continue;
+      shown.push_back(detail);
       out += cat(detail, "\n");
     }
   }
@@ -264,11 +268,13 @@ void add_phases(std::string& page, const ReceiptView& r) {
 }
 std::string outcome_text(const EndedMoveView& m) {
   if (m.outcome == "moved") return cat("moved to ", m.to);
-  if (m.outcome == "promoted") return cat(m.to, " took over without ", m.from, ", which was dead");
-  if (m.outcome == "given") return cat("given to ", m.to, " at once: it was never used");
-  if (m.outcome == "cleared") return cat("given up; it stays on ", m.from);
+  if (m.outcome == "promoted")
+    return cat("force-promoted on ", m.to, " because ", m.from, " was dead");
+  if (m.outcome == "given")
+    return cat("reassigned to ", m.to, " without a copy: it was never used");
+  if (m.outcome == "cleared") return cat("cancelled; the partition stays on ", m.from);
   if (m.outcome == "replaced") return "replaced by a later move";
-  if (m.outcome == "topic_deleted") return "over: its topic was deleted";
+  if (m.outcome == "topic_deleted") return "ended: its topic was deleted";
   return m.outcome;
 }
 
@@ -294,8 +300,8 @@ bool changed(const MoveView& a, const MoveView& b) {
          too_slow(a).empty() != too_slow(b).empty() || error_of(a) != error_of(b);
 }
 
-// How it stands, in one line.
-std::string standing(const MoveView& m, const MoveView* before) {
+// Returns the state of the move as one line. Details that `before` already had are omitted.
+std::string status_line(const MoveView& m, const MoveView* before) {
   std::string out;
   if (m.report) {
     const MoveReportView& r = *m.report;
@@ -307,14 +313,14 @@ std::string standing(const MoveView& m, const MoveView* before) {
       if (!r.stalled_seconds && r.seconds_left) out += cat(", ", left_of(r), " left");
     }
   } else {
-    out = m.report_error.empty() ? "under way" : cat("no report: ", m.report_error);
+    out = m.report_error.empty() ? "in progress" : cat("no report: ", m.report_error);
   }
-  const auto say_of = [&out](const std::string& node, const std::string& status) {
+  const auto add_status = [&out](const std::string& node, const std::string& status) {
     if (status != "alive" && !status.empty()) out += cat("; ", node, " is ", status);
   };
-  say_of(m.from, m.from_status);
-  say_of(m.to, m.to_status);
-  if (!m.blocked.empty() || !m.paused_by.empty()) out += cat("; held up by ", held_up(m));
+  add_status(m.from, m.from_status);
+  add_status(m.to, m.to_status);
+  if (!m.blocked.empty() || !m.paused_by.empty()) out += cat("; held up by ", blockers(m));
   if (before == nullptr || before->blocked != m.blocked) {
     for (const std::string& detail : m.blocked_details) out += cat("; ", detail);
   }
@@ -346,24 +352,24 @@ std::string abort_line(const AbortedMove& m) {
       cat(m.move.topic, '/', m.move.partition, ": move ", m.move.id, " to ", m.move.to);
   switch (m.end) {
     case AbortEnd::aborted:
-      return cat(name, " was aborted; it stays on ", m.move.from);
+      return cat(name, " was aborted; the partition stays on ", m.move.from);
     case AbortEnd::refused:
       return cat(name, " was not aborted: ", m.why);
     case AbortEnd::unknown:
-      return cat(name, ": whether it was aborted is not known: ", m.why);
+      return cat(name, ": the result of the abort is unknown: ", m.why);
     case AbortEnd::untried:
-      return cat(name, " goes on: it was not tried after that");
+      return cat(name, " continues: no abort was sent after the failure above");
   }
   return name;
 }
 
 }  // namespace
 
-// What is fetched under a freeze is not held to the budget, so nobody can say for how long that
-// will be.
+// The text gives no freeze duration: data copied during a freeze is not rate limited, so the
+// duration cannot be derived from `budget`.
 std::string slower_than_writes(const std::string& partition, std::uint64_t budget,
                                std::uint64_t written) {
-  return cat("will not converge at ", rate_of(budget), ": ", partition, " takes in ",
+  return cat("will not converge at ", rate_of(budget), ": ", partition, " is written at ",
              rate_of(written), "; the rest would be copied while it is frozen");
 }
 
@@ -385,7 +391,8 @@ Result<MovesView> read_moves(std::string body) {
 
 Result<OneMove> read_move(std::string body) {
   NARAD_TRY(const json::Document document,
-            read_object(std::move(body), Error(Errc::data_loss, "the server's answer is no move")));
+            read_object(std::move(body),
+                        Error(Errc::data_loss, "the server's response is not a valid move")));
   const Fields fields(document.root());
   OneMove out;
   if (fields.text("outcome") == "running") {
@@ -400,7 +407,8 @@ Result<StartedMove> read_started(std::string body) {
   NARAD_TRY(
       const json::Document document,
       read_object(std::move(body),
-                  Error(Errc::data_loss, "it was done, but what the server answered is no JSON")));
+                  Error(Errc::data_loss,
+                        "the request succeeded, but the server's response is not a JSON object")));
   const Fields f(document.root());
   StartedMove m;
   m.id = f.count("id");
@@ -419,12 +427,12 @@ Result<StartedMove> read_started(std::string body) {
 
 std::string started_text(const StartedMove& m) {
   const std::string name = cat(m.topic, '/', m.partition);
-  if (m.outcome == "there") return cat(name, " is on ", m.to, " already\n");
+  if (m.outcome == "there") return cat(name, " is already on ", m.to, "\n");
   if (m.outcome == "given") {
     return cat(name, " is on ", m.to, " now (disk ", m.to_disk, "): it was never used (move ", m.id,
                ")\n");
   }
-  return cat(name, m.outcome == "started" ? " moves from " : " is moving already from ", m.from,
+  return cat(name, m.outcome == "started" ? " is moving from " : " is already moving from ", m.from,
              " to ", m.to, " (disk ", m.to_disk, "): move ", m.id, "\n",
              m.budget == 0 ? std::string() : slower_than_writes(name, m.budget, m.written) + "\n",
              "see narad cluster moves --watch --topic ", m.topic, "\n");
@@ -432,13 +440,14 @@ std::string started_text(const StartedMove& m) {
 
 std::string aborted_text(const StartedMove& m) {
   return cat("move ", m.id, " of ", m.topic, '/', m.partition, " to ", m.to,
-             " was aborted; it stays on ", m.from, "\n");
+             " was aborted; the partition stays on ", m.from, "\n");
 }
 
 Result<PauseView> read_pause(std::string body) {
   NARAD_TRY(
       const json::Document document,
-      read_object(std::move(body), Error(Errc::data_loss, "the server's answer names no pause")));
+      read_object(std::move(body),
+                  Error(Errc::data_loss, "the server's response is not a valid pause state")));
   const Fields f(document.root());
   PauseView out;
   out.topic = f.text("topic");
@@ -456,22 +465,24 @@ std::string pause_text(const PauseView& p) {
   if (!p.node.empty()) text = cat("moves from and to ", p.node);
   if (!p.topic.empty()) text = cat("move ", p.id, " of ", p.topic, '/', p.partition);
   const bool one = !p.topic.empty();
-  text += p.paused ? (one ? " is paused" : " are paused") : (one ? " goes on" : " go on");
-  if (!p.changed) text += p.paused ? ", as before" : ": nothing of that kind was paused";
+  text += p.paused ? (one ? " is paused" : " are paused") : (one ? " is resumed" : " are resumed");
+  if (!p.changed) text += p.paused ? " (no change)" : " (no change: there was no such pause)";
   text += "\n";
   if (p.paused) return text;
   for (const std::string& by : p.paused_by) {
-    const std::string node = by == "source" ? "the node it comes from" : "the node it goes to";
-    text += cat("it waits all the same: ", by == "cluster" ? "all moves" : cat("moves of ", node),
-                " are paused; see narad cluster moves\n");
+    const std::string node = by == "source" ? "its source node" : "its destination node";
+    text +=
+        cat("another pause still applies: ", by == "cluster" ? "all moves" : cat("moves of ", node),
+            " are paused; see narad cluster moves\n");
   }
   return text;
 }
 
 Result<ThrottleView> read_throttle(std::string body) {
-  NARAD_TRY(const json::Document document,
-            read_object(std::move(body),
-                        Error(Errc::data_loss, "the server's answer names no throttle")));
+  NARAD_TRY(
+      const json::Document document,
+      read_object(std::move(body),
+                  Error(Errc::data_loss, "the server's response is not a valid throttle setting")));
   const Fields f(document.root());
   ThrottleView out;
   if (f.flag("set")) out.rate = f.count("max_bytes_per_second");
@@ -481,9 +492,9 @@ Result<ThrottleView> read_throttle(std::string body) {
 
 std::string throttle_text(const ThrottleView& t) {
   const bool before = t.changed && !*t.changed;
-  std::string text = "moves: each node goes by its own configuration";
+  std::string text = "moves: each node uses its own configured limit";
   if (t.rate) text = cat("moves: ", limit_text(*t.rate));
-  return cat(text, before ? ", as before\n" : "\n");
+  return cat(text, before ? " (no change)\n" : "\n");
 }
 
 Result<std::uint64_t> parse_rate(std::string_view text) {
@@ -493,7 +504,7 @@ Result<std::uint64_t> parse_rate(std::string_view text) {
   const auto rate = parse_bytes(bytes);
   if (rate && rate.value() > 0) return rate.value();
   return Error(Errc::invalid_argument,
-               cat("a rate is bytes per second, such as 50MB/s, or off; ", text, " is none"));
+               cat("invalid rate \"", text, "\": give bytes per second, such as 50MB/s, or off"));
 }
 
 AbortEnd worst_of(const std::vector<AbortedMove>& moves) {
@@ -528,12 +539,12 @@ std::string moves_table(const std::vector<MoveView>& moves, bool detail) {
   std::vector<Row> rows;
   for (const MoveView& m : moves) rows.push_back(move_row(m));
   const std::vector<std::string> lines = align(kMoveColumns, rows);
-  if (!detail) return together(lines) + why_held_up(moves);
+  if (!detail) return together(lines) + blocker_details(moves);
   std::string out = cat(lines[0], "\n");
   for (std::size_t i = 0; i < moves.size(); ++i) {
     out += cat(lines[i + 1], "\n", together(detail_lines(moves[i])));
   }
-  return out + why_held_up(moves);
+  return out + blocker_details(moves);
 }
 
 std::string slow_lines(const std::vector<MoveView>& moves) {
@@ -562,7 +573,7 @@ std::string drain_progress(const std::string& node, std::uint64_t owned,
   if (all.bytes_total == 0) return {};
   std::string line =
       cat(node, ": ", moving, " moving, ", copied(all), ", ", rate_of(all.bytes_per_second), ", ");
-  line += known ? cat(seconds_text(longest), " left") : "time left not known";
+  line += known ? cat(seconds_text(longest), " left") : "time left unknown";
   if (owned > moving) line += cat("; ", owned - moving, " more to follow");
   return line;
 }
@@ -585,13 +596,13 @@ std::string history_table(const std::vector<EndedMoveView>& moves) {
 
 std::string move_page(const MoveView& m) {
   std::string page = heading(m);
-  add(page, "state", m.report ? phase_of(m) : "under way");
+  add(page, "state", m.report ? phase_of(m) : "in progress");
   add(page, "reason", m.reason);
   add(page, "started", time_text(m.started_at));
   add(page, "from", side(m.from, m.from_status.empty() ? "-" : m.from_status));
   add(page, "to", side(m.to, m.to_status.empty() ? "-" : m.to_status));
   if (m.rate != 0) add(page, "at most", rate_of(m.rate));
-  if (!m.blocked.empty() || !m.paused_by.empty()) add(page, "held up by", held_up(m));
+  if (!m.blocked.empty() || !m.paused_by.empty()) add(page, "held up by", blockers(m));
   for (const std::string& detail : m.blocked_details) add(page, "", detail);
   add(page, "no report", m.report_error);
   if (m.report) {
@@ -600,8 +611,7 @@ std::string move_page(const MoveView& m) {
       add(page, "copied", cat(copied(r), " (", percent(r.bytes_done, r.bytes_total), "%)"));
     }
     add(page, "rate",
-        cat(rate_of(r.bytes_per_second), "; ", rate_of(r.write_bytes_per_second),
-            " written meanwhile"));
+        cat(rate_of(r.bytes_per_second), "; producers write ", rate_of(r.write_bytes_per_second)));
     add(page, "left", left_of(r));
     add(page, "warning", too_slow(m));
     add(page, "freeze", freeze_now(r));
@@ -622,15 +632,15 @@ std::string move_page(const EndedMoveView& m) {
   if (m.took_ms) add(page, "took", span_text(*m.took_ms));
   if (!m.receipt) return page;
   const ReceiptView& r = *m.receipt;
-  add(page, "records", cat(r.records, ", offsets ", r.first, " to below ", r.end));
+  add(page, "records", cat(r.records, ", offsets ", r.first, " to ", r.end, " (exclusive)"));
   add(page, "bytes", cat(short_bytes(r.bytes), ", digest ", r.digest));
   add(page, "frozen", span_text(r.frozen_ms));
   add(page, "work", cat("passes ", r.passes, ", retries ", r.retries));
   add_phases(page, r);
   if (r.damaged_blocks > 0) {
     add(page, "damage",
-        cat(r.damaged_blocks, " blocks read otherwise at ", m.from,
-            " than they were written: look at its disk with narad fsck"));
+        cat(r.damaged_blocks, " damaged blocks were found on ", m.from,
+            "; check its disk with narad fsck"));
   }
   return page;
 }
@@ -654,17 +664,18 @@ std::vector<std::string> watch_screen(const std::vector<MoveView>& moves,
   }
   std::vector<std::string> lines{"no moves"};
   if (!moves.empty()) lines = align(columns, rows);
-  // The cursor takes the last row. What was said last stays, moves that do not fit are counted.
+  // Leave the last row for the cursor. Keep the recent event lines, and replace the moves that do
+  // not fit with a count.
   const std::size_t most = std::max<std::size_t>(size.rows, 3) - 1;
-  const std::size_t said = std::min({kRecentShown, recent.size(), most / 3});
-  const std::size_t room = said == 0 ? most : most - said - 1;
-  if (lines.size() > room) {
-    const std::size_t moves_shown = room > 2 ? room - 2 : 0;
-    lines.resize(room - 1);
+  const std::size_t shown = std::min({kRecentShown, recent.size(), most / 3});
+  const std::size_t rows_left = shown == 0 ? most : most - shown - 1;
+  if (lines.size() > rows_left) {
+    const std::size_t moves_shown = rows_left > 2 ? rows_left - 2 : 0;
+    lines.resize(rows_left - 1);
     lines.push_back(cat("... and ", moves.size() - moves_shown, " more"));
   }
-  if (said > 0) lines.emplace_back();
-  lines.insert(lines.end(), recent.end() - static_cast<std::ptrdiff_t>(said), recent.end());
+  if (shown > 0) lines.emplace_back();
+  lines.insert(lines.end(), recent.end() - static_cast<std::ptrdiff_t>(shown), recent.end());
   for (std::string& line : lines) line = cut(printable(line, false), size.columns);
   return lines;
 }
@@ -681,7 +692,7 @@ std::vector<std::string> changes(const std::vector<MoveView>& before,
       if (!m.reason.empty()) line += cat(" (", m.reason, ')');
       line += "; ";
     }
-    lines.push_back(line + standing(m, was));
+    lines.push_back(line + status_line(m, was));
   }
   return lines;
 }

@@ -61,7 +61,7 @@ TEST(MovesTable, OBS_3_Detail_AddsWhatTheDestinationSays) {
   const std::string table = moves_table(some_moves(), true);
   EXPECT_NE(
       table.find("    move 4711, joined, since 2026-07-09T16:36:40Z; n1 is alive, n4 is alive\n"
-                 "    pass 1, attempt 1; 1.0KiB/s written meanwhile\n"),
+                 "    pass 1, attempt 1; producers write 1.0KiB/s\n"),
       std::string::npos)
       << table;
   EXPECT_NE(table.find("    no report: node n4 did not answer in 1.5s\n"), std::string::npos);
@@ -69,9 +69,9 @@ TEST(MovesTable, OBS_3_Detail_AddsWhatTheDestinationSays) {
 
 TEST(MovesTable, FreezeItWouldNeedNow_IsSaidOnlyWhileBytesArrive) {
   MoveView m = copying();
-  EXPECT_TRUE(moves_table({m}, true).ends_with("    freeze: about 50s if it began now\n"));
+  EXPECT_TRUE(moves_table({m}, true).ends_with("    freeze: about 50s if it started now\n"));
   m.report->budget_bytes_per_second = 50'000'000;
-  EXPECT_NE(move_page(m).find("about 50s if it began now, or less"), std::string::npos);
+  EXPECT_NE(move_page(m).find("about 50s if it started now, or less"), std::string::npos);
   m.report->bytes_per_second = 0;
   EXPECT_EQ(move_page(m).find("freeze"), std::string::npos);
 }
@@ -84,7 +84,7 @@ TEST(DrainProgress, MovesAwayFromTheNode_AreAddedUpAndNothingIsGuessed) {
             "n1: 2 moving, 2.4GiB of 6.8GiB, 90.2MiB/s, 49s left; 3 more to follow");
   moves.back().report.reset();
   EXPECT_EQ(drain_progress("n1", 2, moves),
-            "n1: 2 moving, 1.2GiB of 3.4GiB, 45.1MiB/s, time left not known");
+            "n1: 2 moving, 1.2GiB of 3.4GiB, 45.1MiB/s, time left unknown");
   EXPECT_EQ(drain_progress("n4", 2, moves), "");
 }
 
@@ -237,13 +237,12 @@ std::vector<AbortedMove> some_aborted() {
 }
 
 TEST(AbortsPage, EachMove_HasASentenceOfItsOwn) {
-  EXPECT_EQ(
-      aborts_page(some_aborted()),
-      "orders/3: move 4711 to n4 was aborted; it stays on n1\n"
-      "a/12: move 4712 to n4 was not aborted: http 409: its owner is n4 since move 4712\n"
-      "orders/3: move 4711 to n4: whether it was aborted is not known: http 503: nobody could "
-      "say\n"
-      "a/12: move 4712 to n4 goes on: it was not tried after that\n");
+  EXPECT_EQ(aborts_page(some_aborted()),
+            "orders/3: move 4711 to n4 was aborted; the partition stays on n1\n"
+            "a/12: move 4712 to n4 was not aborted: http 409: its owner is n4 since move 4712\n"
+            "orders/3: move 4711 to n4: the result of the abort is unknown: http 503: nobody could "
+            "say\n"
+            "a/12: move 4712 to n4 continues: no abort was sent after the failure above\n");
   EXPECT_EQ(aborts_page({}), "no moves\n");
 }
 
@@ -290,14 +289,14 @@ TEST(MovePage, OfAnEndedMove_HasItsReceipt) {
             "  started     2026-07-09T16:36:40Z\n"
             "  ended       2026-07-09T16:38:50Z\n"
             "  took        2m10s\n"
-            "  records     9000000, offsets 100 to below 9000100\n"
+            "  records     9000000, offsets 100 to 9000100 (exclusive)\n"
             "  bytes       3.4GiB, digest 00ff00ff00ff00ff\n"
             "  frozen      12ms\n"
             "  work        passes 3, retries 1\n"
             "  phases      copy 2m9s, drain 900ms, verify 7ms, install 2ms, flip 3ms\n");
   EndedMoveView damaged = ended();
   damaged.receipt->damaged_blocks = 2;
-  EXPECT_NE(move_page(damaged).find("2 blocks read otherwise at n1"), std::string::npos);
+  EXPECT_NE(move_page(damaged).find("2 damaged blocks were found on n1"), std::string::npos);
 }
 
 TEST(MovePage, OfOneUnderWay_SaysHowFarAndWhatHoldsItUp) {
@@ -316,16 +315,17 @@ TEST(EndLine, EveryOutcome_IsASentence) {
   m.took_ms.reset();
   m.outcome = "cleared";
   m.why = "aborted by ann";
-  EXPECT_EQ(end_line(m), "orders/3: move 4711: given up; it stays on n1 (aborted by ann)");
+  EXPECT_EQ(end_line(m),
+            "orders/3: move 4711: cancelled; the partition stays on n1 (aborted by ann)");
   m.why.clear();
   const auto said = [&](std::string outcome) {
     m.outcome = std::move(outcome);
     return end_line(m).substr(std::string_view("orders/3: move 4711: ").size());
   };
-  EXPECT_EQ(said("promoted"), "n4 took over without n1, which was dead");
-  EXPECT_EQ(said("given"), "given to n4 at once: it was never used");
+  EXPECT_EQ(said("promoted"), "force-promoted on n4 because n1 was dead");
+  EXPECT_EQ(said("given"), "reassigned to n4 without a copy: it was never used");
   EXPECT_EQ(said("replaced"), "replaced by a later move");
-  EXPECT_EQ(said("topic_deleted"), "over: its topic was deleted");
+  EXPECT_EQ(said("topic_deleted"), "ended: its topic was deleted");
   EXPECT_EQ(said("of_a_later_release"), "of_a_later_release");
 }
 
@@ -345,12 +345,12 @@ TEST(HistoryTable, OneLineEach) {
 
 TEST(ThrottleView, IsASentence) {
   const auto said = [](const char* body) { return throttle_text(read_throttle(body).value()); };
-  EXPECT_EQ(said(R"({"set":false})"), "moves: each node goes by its own configuration\n");
+  EXPECT_EQ(said(R"({"set":false})"), "moves: each node uses its own configured limit\n");
   EXPECT_EQ(said(R"({"set":true,"max_bytes_per_second":0})"), "moves: no limit\n");
   EXPECT_EQ(said(R"({"set":true,"max_bytes_per_second":8388608,"changed":true})"),
             "moves: at most 8.0MiB/s into each node\n");
   EXPECT_EQ(said(R"({"set":false,"changed":false})"),
-            "moves: each node goes by its own configuration, as before\n");
+            "moves: each node uses its own configured limit (no change)\n");
   EXPECT_EQ(read_throttle("[]").error().code(), Errc::data_loss);
   EXPECT_EQ(read_moves(R"({"moves":[],"max_bytes_per_second":4096})").value().rate, 4096u);
 }
@@ -368,20 +368,20 @@ TEST(Rate, IsBytesPerSecondOrOff) {
 TEST(PauseView, IsASentenceAndWhatIsLeft) {
   const auto said = [](const char* body) { return pause_text(read_pause(body).value()); };
   EXPECT_EQ(said(R"({"paused":true,"changed":true})"), "all moves are paused\n");
-  EXPECT_EQ(said(R"({"paused":false,"changed":true})"), "all moves go on\n");
+  EXPECT_EQ(said(R"({"paused":false,"changed":true})"), "all moves are resumed\n");
   EXPECT_EQ(said(R"({"node":"n2","paused":true,"changed":false})"),
-            "moves from and to n2 are paused, as before\n");
+            "moves from and to n2 are paused (no change)\n");
   EXPECT_EQ(said(R"({"node":"n2","paused":false,"changed":false})"),
-            "moves from and to n2 go on: nothing of that kind was paused\n");
+            "moves from and to n2 are resumed (no change: there was no such pause)\n");
   EXPECT_EQ(said(R"({"topic":"orders","partition":3,"id":7,"paused":true,"changed":true,)"
                  R"("paused_by":["move"]})"),
             "move 7 of orders/3 is paused\n");
   EXPECT_EQ(said(R"({"topic":"orders","partition":3,"id":7,"paused":false,"changed":true,)"
                  R"("paused_by":["source","cluster"]})"),
-            "move 7 of orders/3 goes on\n"
-            "it waits all the same: moves of the node it comes from are paused; see narad cluster "
+            "move 7 of orders/3 is resumed\n"
+            "another pause still applies: moves of its source node are paused; see narad cluster "
             "moves\n"
-            "it waits all the same: all moves are paused; see narad cluster moves\n");
+            "another pause still applies: all moves are paused; see narad cluster moves\n");
   EXPECT_EQ(read_pause("7").error().code(), Errc::data_loss);
 }
 
@@ -408,14 +408,15 @@ TEST(StartedMove, ABudgetBelowWhatIsWritten_IsSaidAtOnce) {
     return started_text(read_started(body).value());
   };
   EXPECT_EQ(said(head + "}"),
-            "orders/3 moves from n1 to n2 (disk d1): move 7\n"
+            "orders/3 is moving from n1 to n2 (disk d1): move 7\n"
             "see narad cluster moves --watch --topic orders\n");
-  EXPECT_EQ(said(head + R"(,"will_not_converge":{"write_bytes_per_second":8192,)"
-                        R"("budget_bytes_per_second":4096}})"),
-            "orders/3 moves from n1 to n2 (disk d1): move 7\n"
-            "will not converge at 4.0KiB/s: orders/3 takes in 8.0KiB/s; the rest would be copied "
-            "while it is frozen\n"
-            "see narad cluster moves --watch --topic orders\n");
+  EXPECT_EQ(
+      said(head + R"(,"will_not_converge":{"write_bytes_per_second":8192,)"
+                  R"("budget_bytes_per_second":4096}})"),
+      "orders/3 is moving from n1 to n2 (disk d1): move 7\n"
+      "will not converge at 4.0KiB/s: orders/3 is written at 8.0KiB/s; the rest would be copied "
+      "while it is frozen\n"
+      "see narad cluster moves --watch --topic orders\n");
 }
 
 TEST(MovesTable, ABudgetBelowWhatIsWritten_IsSaid) {
@@ -428,7 +429,8 @@ TEST(MovesTable, ABudgetBelowWhatIsWritten_IsSaid) {
         .moves;
   };
   const char* said =
-      "will not converge at 4.0KiB/s: orders/3 takes in 8.0KiB/s; the rest would be copied while "
+      "will not converge at 4.0KiB/s: orders/3 is written at 8.0KiB/s; the rest would be copied "
+      "while "
       "it "
       "is frozen";
   EXPECT_EQ(slow_lines(with(4096)), cat(said, "\n"));

@@ -1,4 +1,4 @@
-// A message or a page that sends somebody to a command names one that exists.
+// Checks that every command mentioned in a message or a documentation page exists.
 #include <gtest/gtest.h>
 
 #include <filesystem>

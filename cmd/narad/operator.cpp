@@ -14,7 +14,7 @@ int usage(const Session& s, std::string_view text) {
   return kUsage;
 }
 
-bool may_pass(const Error& error) {
+bool is_retryable(const Error& error) {
   return error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome ||
          error.code() == Errc::busy;
 }
@@ -22,12 +22,12 @@ bool may_pass(const Error& error) {
 std::optional<std::uint32_t> partition_operand(const Session& s) {
   const auto partition = parse_number<std::uint32_t>(s.args.operand(1));
   if (!partition) {
-    (void)usage(s, cat("a partition has a number, which ", s.args.operand(1), " is not"));
+    (void)usage(s, cat("invalid partition \"", s.args.operand(1), "\": must be a number"));
   }
   return partition;
 }
 
-bool agreed(Session& s, std::string_view question) {
+bool confirmed(Session& s, std::string_view question) {
   print_err(s.terminal, cat(question, " [y/N] "));
   const std::string answer = s.terminal.read_line();
   return answer == "y" || answer == "Y" || answer == "yes";

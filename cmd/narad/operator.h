@@ -1,5 +1,6 @@
 #pragma once
-// What the commands of operators (`narad cluster ...`) share: their manners (cli-and-operators).
+// Helpers shared by the `narad cluster` commands: exit codes, usage errors, confirmation prompts,
+// and the choice between text and JSON output.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,22 +13,26 @@ inline constexpr int kRefused = 1;
 inline constexpr int kUsage = 2;
 inline constexpr int kInterrupted = 130;
 
-// Whether people read this: asked for, or standard output is a terminal.
+// Returns whether to print text instead of JSON: --output is "text", or it was omitted and standard
+// output is a terminal.
 bool wants_text(const Session& s);
-// Says so, and where the usage stands; kUsage.
+// Prints a usage error that points to the command's help, and returns kUsage.
 int usage(const Session& s, std::string_view text);
-// Asking the same server again may answer.
-bool may_pass(const Error& error);
-// The operand PARTITION, which stands behind TOPIC; complains (usage) if it is no number.
+// Returns whether a retry against the same server may succeed.
+bool is_retryable(const Error& error);
+// Returns PARTITION, the second operand. If it is not a number, prints a usage error and returns
+// nullopt.
 std::optional<std::uint32_t> partition_operand(const Session& s);
-// Asks on standard error, where no program's answer is; true if somebody says yes.
-bool agreed(Session& s, std::string_view question);
-// Ends with SIGINT or SIGTERM. REQUIRES: SessionOptions::signals.
+// Asks for confirmation on standard error, which keeps standard output parseable. Returns true if
+// the user confirms.
+bool confirmed(Session& s, std::string_view question);
+// Completes when SIGINT or SIGTERM arrives. REQUIRES: SessionOptions::signals.
 Task<void> interruption(Session& s);
 
-// The answer: as it is where a program reads it, else as `page` of what `read` finds in it.
+// Prints a response body as JSON or, if wants_text(), as `page(read(body))`. Returns 0, or the
+// error of `read`.
 template <class Read, class Page>
-Result<int> show_answer(Session& s, std::string body, Read read, Page page) {
+Result<int> show_response(Session& s, std::string body, Read read, Page page) {
   if (!wants_text(s)) {
     print_json(s.terminal, body);
     return 0;

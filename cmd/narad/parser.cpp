@@ -102,7 +102,7 @@ Result<void> check_value(const FlagSpec& flag, const std::string& value) {
   if (flag.kind == FlagKind::choice && !value.empty()) {
     std::string choices = cat('|', flag.value_name, '|');
     if (choices.find(cat('|', value, '|')) == std::string::npos) {
-      return refuse(cat("one of ", flag.value_name));
+      return refuse(cat("must be one of ", flag.value_name));
     }
   }
   return ok();
@@ -119,7 +119,8 @@ class Parser {
   Parsed run() {
     const CommandSpec& command = arguments_.command();
     const bool is_group = command.run == nullptr;
-    // Before the flags: those of the command that was meant are unknown to its group.
+    // Report a mistyped command before parsing flags, because the group would reject the intended
+    // command's flags first.
     if (const auto word = first_operand(); is_group && word && *word != "help") {
       return usage(unknown_command(arguments_.path_, *word));
     }
@@ -189,7 +190,7 @@ class Parser {
     }
   }
 
-  // A clearer word than CLI11's for the usual mistake.
+  // Returns a clearer message than CLI11's for an unknown flag.
   std::optional<std::string> unknown_flag() const {
     for (const std::string& word : rest_) {
       if (word == "--") break;
@@ -202,7 +203,7 @@ class Parser {
     return std::nullopt;
   }
 
-  // Of a group, which takes no flags but those for connecting.
+  // Returns the first operand. Valid only for a group, whose only flags are the connection flags.
   std::optional<std::string> first_operand() const {
     for (std::size_t i = 0; i < rest_.size(); ++i) {
       if (rest_[i].size() < 2 || rest_[i][0] != '-') return rest_[i];

@@ -1,5 +1,6 @@
 #pragma once
-// From words to a command and its values. The only source that includes CLI11 is parser.cpp.
+// The command-line parser. It finds the command in the table of spec.h and validates its flags and
+// operands. It uses CLI11, which only parser.cpp includes.
 #include <chrono>
 #include <map>
 #include <optional>
@@ -12,8 +13,8 @@
 
 namespace narad::cli {
 
-// The values of one command: what was given, else the default. Asking for a flag that the command
-// does not have is a bug.
+// The parsed flags and operands of one command. A flag that was not given has its default value.
+// REQUIRES: a flag whose value is read belongs to the command or to connection_flags().
 class Arguments {
  public:
   const CommandSpec& command() const { return path_.leaf(); }
@@ -33,17 +34,20 @@ class Arguments {
   friend class Parser;
   CommandPath path_;
   std::vector<std::string> operands_;
-  std::map<std::string, std::vector<std::string>, std::less<>> values_;  // given ones
+  std::map<std::string, std::vector<std::string>, std::less<>>
+      values_;  // only flags that were given
   const FlagSpec& spec(std::string_view name) const;
   std::string value(std::string_view name) const;
 };
 
+// The result of parsing: either a command to run, or text to print and a status to exit with.
 struct Parsed {
-  std::optional<Arguments> arguments;  // run this; otherwise:
+  std::optional<Arguments> arguments;  // if set, the other fields are unused
   int status = 0;
   std::string out;  // for standard output (help)
-  std::string err;  // for standard error, without "narad: "
+  std::string err;  // for standard error, without the "narad: " prefix
 };
+// Parses the command line. `words` excludes the program name.
 Parsed parse(const std::vector<std::string>& words);
 
 }  // namespace narad::cli

@@ -325,6 +325,22 @@ TEST(ManualPage, InTheRepository_IsWhatTheBinaryPrints) {
   EXPECT_EQ(text.str(), manual_page()) << "narad man > man/narad.1";
 }
 
+TEST(Help, DetailsWithListsAndExamples_AreWrappedByKind) {
+  const std::string word(45, 'x');
+  const std::string two = cat(word, ' ', word);
+  const std::string details = cat(two, "\n\n- ", two, "\n- short\n\n  ", two);
+  const CommandSpec command = {.name = "c", .summary = "S", .details = details};
+  EXPECT_THAT(help_text({{&command}}),
+              HasSubstr(cat("\n", word, "\n", word, "\n\n  - ", word, "\n    ", word,
+                            "\n  - short\n\n  ", two, "\n")));
+}
+
+TEST(ManualPage, ListsAndExamples_BecomeRoffRequests) {
+  const std::string page = manual_page();
+  EXPECT_THAT(page, HasSubstr("\n.IP \\(bu 2\n2: usage error.\n"));
+  EXPECT_THAT(page, HasSubstr("\n.RS 4\n.nf\nnarad man | man \\-l \\-\n.fi\n.RE\n"));
+}
+
 TEST(Help, OfServe_ListsEverySetting) {
   std::string text = parse_line("serve --help").out;
   for (const SettingInfo& setting : describe_settings()) {

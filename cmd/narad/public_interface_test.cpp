@@ -1,4 +1,5 @@
-// Nothing that a release has offered to programs may disappear: testdata/compat/interface.txt.
+// Checks that no route, command, flag, setting or metric recorded in testdata/compat/interface.txt
+// disappears.
 #include <gtest/gtest.h>
 
 #include <fstream>

@@ -66,12 +66,11 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
     client_options.timeout = std::min(timeout, kTimeoutMax);
   }
   std::unique_ptr<TlsNet> tls;
-  // A malformed address is what every call answers.
+  // A malformed URL is not reported here: every client call returns that error.
   const auto url = client::parse_server_url(connection.server);
   if (url && !url.value().tls && !args.text("cafile").empty()) {
-    const Error error(Errc::invalid_argument,
-                      cat("--cafile is for servers at https://, and ", connection.server,
-                          " is asked without encryption"));
+    const Error error(Errc::invalid_argument, cat("--cafile needs an https:// server, but ",
+                                                  connection.server, " does not use TLS"));
     return report(terminal, error, args.command().exit_style);
   }
   if (url && url.value().tls) {

@@ -1,5 +1,6 @@
 #pragma once
-// What a command that talks to a broker works with: its values, the terminal, a loop and a client.
+// The runtime of a command that connects to a broker: its arguments, the terminal, an event loop
+// and a client. run_session() owns the loop and the client, which live until the command returns.
 #include <string>
 
 #include "cmd/narad/parser.h"
@@ -8,7 +9,7 @@
 
 namespace narad::cli {
 
-inline constexpr int kUnknown = 3;  // operators' manners: it could not be found out
+inline constexpr int kUnknown = 3;  // exit status for "result unknown" (ExitCodeStyle::operators)
 
 struct Session {
   const Arguments& args;
@@ -19,26 +20,27 @@ struct Session {
 
 struct SessionOptions {
   bool signals = false;         // the command waits for SIGINT and SIGTERM itself
-  std::size_t connections = 8;  // kept open
+  std::size_t connections = 8;  // maximum idle connections kept open
 };
 
-// Runs `body` on a loop of its own; its value is the exit status. An error is printed as
-// "narad: text" and answered 1; with operators' manners 3 if it could not be found out.
+// Runs `body` on a new event loop and returns its value as the exit status. If `body` fails,
+// report() prints the error and chooses the status.
 int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*body)(Session&),
                 SessionOptions options = {});
 
-// Prints text that has words of a server or of a file in it: where a person looks at it, control
-// characters are escaped. Styles of our own do not go through here.
+// Print text that may come from a server or a file. On a terminal, control characters are escaped,
+// so text styled by Terminal must not go through these functions.
 void print_out(Terminal& terminal, std::string_view text);
 void print_err(Terminal& terminal, std::string_view text);
-// "narad: text" and a newline to standard error, in the same way.
+// Prints "narad: text" and a newline to standard error, with the same escaping.
 void complain(Terminal& terminal, std::string_view text);
 
-// Prints the error; the exit status that fits it.
+// Prints the error and returns the exit status: 1, or kUnknown if the style is not classic and the
+// error leaves the result unknown.
 int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style);
 
-// The answer re-indented with two spaces and a newline; nothing for an empty one; what is not JSON
-// as it is.
+// Prints `body` indented by two spaces, with a final newline. Prints a body that is not JSON
+// unchanged, and nothing for an empty body.
 void print_json(Terminal& terminal, std::string_view body);
 
 }  // namespace narad::cli

@@ -11,95 +11,137 @@ using enum FlagKind;
 constexpr std::size_t kAny = 1'000'000;
 constexpr std::int64_t kCountMax = 1'000'000'000'000;
 constexpr std::int64_t kRateMax = 1'000'000'000;
-// -1: not given, as release 2.x writes it.
+// Scripts may pass -1 for a partition or an offset; it means the same as omitting the flag.
 constexpr std::int64_t kNone = -1;
 constexpr std::int64_t kPartitionMax = INT32_MAX;
 constexpr std::int64_t kSizeMax = 1 << 30;
-constexpr std::int64_t kMovesMax = 1000;  // of one answer
+constexpr std::int64_t kMovesMax = 1000;  // per response
+
+// ---- topics
+
+constexpr FlagSpec kRetention = {
+    "retention", 0,          duration,
+    "0",         "DURATION", "how long to keep messages, such as 168h (0 = the server's default)"};
+constexpr FlagSpec kVisibility = {"visibility",
+                                  0,
+                                  duration,
+                                  "0",
+                                  "DURATION",
+                                  "how long a consumer has to ack a message before it is delivered "
+                                  "again, such as 30s (0 = the server's default)"};
+constexpr FlagSpec kDelay = {
+    "delay",    0,
+    duration,   "0",
+    "DURATION", "delay messages by this long in a fan-out child (not supported by the server yet)"};
+
+CommandSpec topic_add_command() {
+  return {
+      .name = "add",
+      .operands = "NAME",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "Create a topic",
+      .details =
+          "Prints the new topic as JSON. Settings that you omit take the server's defaults.\n\n"
+          "  narad topic add orders --partitions 6 --retention 168h\n\n"
+          "The server does not support fan-out yet, so it refuses --parent and --delay.",
+      .flags =
+          {{"partitions", 0, integer, "0", "N", "number of partitions (0 = the server's default)",
+            0, kPartitionMax},
+           kRetention,
+           kVisibility,
+           {"parent", 0, text, "", "TOPIC",
+            "create the topic as a fan-out child of this topic (not supported by the server yet)"},
+           kDelay,
+           {"max-in-flight", 0, integer, "0", "N",
+            "maximum number of delivered but unacked messages per partition (0 = the server's "
+            "default)"},
+           {"max-acked-ahead", 0, integer, "0", "N",
+            "maximum number of acks per partition that are ahead of the oldest unacked message (0 "
+            "= the server's default)"}},
+      .connects = true,
+      .run = topic_add};
+}
+
+CommandSpec topic_edit_command() {
+  return {.name = "edit",
+          .operands = "NAME",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Change the settings of a topic",
+          .details =
+              "Changes only the settings that you give, and prints the topic as JSON. Give at "
+              "least one.",
+          .flags = {kRetention,
+                    kVisibility,
+                    {"partitions", 0, integer, "0", "N",
+                     "new number of partitions; it can only increase", 1, kPartitionMax}},
+          .connects = true,
+          .run = topic_edit};
+}
 
 CommandSpec topic_group() {
-  FlagSpec retention = {"retention", 0,
-                        duration,    "0",
-                        "DURATION",  "how long records are kept (168h; 0 = the server's default)"};
-  FlagSpec visibility = {
-      "visibility", 0,          duration,
-      "0",          "DURATION", "how long a consumer has to ack (30s; 0 = the server's default)"};
-  FlagSpec partitions = {"partitions",           0, integer,      "0", "N",
-                         "number of partitions", 0, kPartitionMax};
-  FlagSpec more_partitions = partitions;
-  more_partitions.min = 1;
-  more_partitions.help = "number of partitions; only more than there are";
-  FlagSpec delay = {"delay", 0, duration, "0", "DURATION", "hold records back in the child"};
   CommandSpec group = {
-      .name = "topic", .alias = "topics", .summary = "Create, list and change topics"};
+      .name = "topic", .alias = "topics", .summary = "Create, list, change and delete topics"};
   group.children = {
-      {.name = "add",
-       .operands = "NAME",
-       .operands_min = 1,
-       .operands_max = 1,
-       .summary = "Create a topic",
-       .flags = {partitions,
-                 retention,
-                 visibility,
-                 {"parent", 0, text, "", "TOPIC", "attach to this topic as a fan-out child"},
-                 delay,
-                 {"max-in-flight", 0, integer, "0", "N", "leases a partition gives out at once"},
-                 {"max-acked-ahead", 0, integer, "0", "N", "acks parked out of order"}},
-       .connects = true,
-       .run = topic_add},
+      topic_add_command(),
       {.name = "ls",
        .summary = "List topics",
-       .flags = {{"json", 0, boolean, "false", "", "one line of JSON"}},
+       .flags = {{"json", 0, boolean, "false", "", "print the list as one line of JSON"}},
        .connects = true,
        .run = topic_ls},
       {.name = "info",
        .operands = "NAME",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "Show a topic and its partitions",
+       .summary = "Show the settings and partitions of a topic as JSON",
        .connects = true,
        .run = topic_info},
-      {.name = "edit",
-       .operands = "NAME",
-       .operands_min = 1,
-       .operands_max = 1,
-       .summary = "Change a topic",
-       .flags = {retention, visibility, more_partitions},
-       .connects = true,
-       .run = topic_edit},
+      topic_edit_command(),
       {.name = "rm",
        .operands = "NAME",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "Delete a topic and its records",
-       .flags = {{"force", 'f', boolean, "false", "", "do not ask"}},
+       .summary = "Delete a topic and all its messages",
+       .flags = {{"force", 'f', boolean, "false", "", "do not ask for confirmation"}},
        .connects = true,
        .run = topic_rm},
       {.name = "attach",
        .operands = "PARENT CHILD",
        .operands_min = 2,
        .operands_max = 2,
-       .summary = "Copy what a topic gets into another",
-       .flags = {delay},
+       .summary = "Attach a fan-out child to a topic (not supported yet)",
+       .details = "Fan-out copies the messages produced to PARENT into CHILD. The server does not "
+                  "support fan-out yet, so this command fails.",
+       .flags = {kDelay},
        .connects = true,
        .run = topic_attach},
       {.name = "detach",
        .operands = "PARENT CHILD",
        .operands_min = 2,
        .operands_max = 2,
-       .summary = "End a fan-out",
+       .summary = "Detach a fan-out child from a topic (not supported yet)",
+       .details = "The server does not support fan-out yet, so this command fails.",
        .connects = true,
        .run = topic_detach},
       {.name = "children",
        .operands = "PARENT",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "Show the children of a topic and their lag",
+       .summary = "List the fan-out children of a topic (not supported yet)",
+       .details = "The server does not support fan-out yet, so this command fails.",
        .connects = true,
        .run = topic_children},
   };
   return group;
 }
+
+// ---- messages
+
+constexpr FlagSpec kRaw = {
+    "raw",   0,  boolean,
+    "false", "", "print only the payloads; text that is not JSON is printed as a JSON string"};
+constexpr FlagSpec kTextOutput = {"output", 'o', choice, "text", "text|json", "output format"};
 
 CommandSpec pub_command() {
   return {.name = "pub",
@@ -108,14 +150,19 @@ CommandSpec pub_command() {
           .operands_max = 2,
           .summary = "Produce a message",
           .details =
-              "The message is the file named with --file, else MESSAGE, else (or for \"-\") all "
-              "of standard input. It is durable on the broker when the command says accepted.",
-          .flags = {{"key", 'k', text, "", "KEY", "messages of one key keep their order"},
+              "Sends MESSAGE, or the contents of --file if that flag is given. If MESSAGE is "
+              "omitted or is \"-\", all of standard input is sent as one message.\n\n"
+              "When the command prints \"accepted\", the broker has synced the message to disk.\n\n"
+              "  narad pub orders --key customer-42 '{\"order\":1}'",
+          .flags = {{"key", 'k', text, "", "KEY",
+                     "message key; messages with the same key go to the same partition and keep "
+                     "their order"},
                     {"partition", 0, integer, "-1", "N", "produce to this partition", kNone,
                      kPartitionMax},
-                    {"file", 'f', text, "", "PATH", "send this file"},
-                    {"count", 0, integer, "1", "N", "send it so many times", 1, kCountMax},
-                    {"rate", 0, integer, "0", "N", "messages a second, with --count", 0, kRateMax}},
+                    {"file", 'f', text, "", "PATH", "read the message from this file"},
+                    {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
+                    {"rate", 0, integer, "0", "N",
+                     "with --count, send N messages per second (0 = no limit)", 0, kRateMax}},
           .connects = true,
           .run = pub};
 }
@@ -126,16 +173,20 @@ CommandSpec sub_command() {
       .operands = "TOPIC",
       .operands_min = 1,
       .operands_max = 1,
-      .summary = "Consume messages until interrupted",
+      .summary = "Consume and print messages until interrupted",
       .details =
-          "Each message is printed, then acked. With --peek nothing is leased or acked: "
-          "records are read as they arrive.",
-      .flags = {{"peek", 0, boolean, "false", "", "look without consuming"},
-                {"partition", 0, integer, "-1", "N", "this partition only", kNone, kPartitionMax},
-                {"from", 0, integer, "-1", "OFFSET", "where --peek starts (needs --partition)",
-                 kNone},
-                {"raw", 0, boolean, "false", "", "payloads only"},
-                {"no-ack", 0, boolean, "false", "", "let leases run out"}},
+          "Prints each message and then acks it, so other consumers do not receive it. Each line "
+          "shows the partition, offset, key, time and payload.\n\n"
+          "With --peek, the command prints new messages as they arrive without leasing or acking "
+          "them, so consumers are not affected.",
+      .flags = {{"peek", 0, boolean, "false", "", "print messages without consuming them"},
+                {"partition", 0, integer, "-1", "N", "read only this partition", kNone,
+                 kPartitionMax},
+                {"from", 0, integer, "-1", "OFFSET",
+                 "start at this offset instead of the end (needs --peek and --partition)", kNone},
+                kRaw,
+                {"no-ack", 0, boolean, "false", "",
+                 "do not ack; each message is delivered again after the visibility timeout"}},
       .connects = true,
       .run = sub};
 }
@@ -145,13 +196,19 @@ CommandSpec replay_command() {
           .operands = "TOPIC",
           .operands_min = 1,
           .operands_max = 1,
-          .summary = "Read a range of a partition again",
-          .flags = {{"partition", 0, integer, "-1", "N", "the partition (required)", kNone,
+          .summary = "Print a range of messages from a partition",
+          .details =
+              "Reads stored messages by offset, whether or not they were acked. Consumers are not "
+              "affected. Offsets that retention has already deleted are skipped.\n\n"
+              "  narad replay orders --partition 0 --from 100 --to 200",
+          .flags = {{"partition", 0, integer, "-1", "N", "partition to read (required)", kNone,
                      kPartitionMax},
-                    {"from", 0, integer, "-1", "OFFSET", "first offset (-1 = the oldest)", kNone},
-                    {"to", 0, integer, "-1", "OFFSET", "end, exclusive (-1 = what is there now)",
+                    {"from", 0, integer, "-1", "OFFSET",
+                     "first offset to read (-1 or omitted = the oldest stored message)", kNone},
+                    {"to", 0, integer, "-1", "OFFSET",
+                     "stop before this offset (-1 or omitted = the current end of the partition)",
                      kNone},
-                    {"raw", 0, boolean, "false", "", "payloads only"}},
+                    kRaw},
           .connects = true,
           .run = replay};
 }
@@ -162,48 +219,66 @@ CommandSpec bench_command() {
       .operands = "TOPIC",
       .operands_min = 1,
       .operands_max = 1,
-      .summary = "Measure produce and consume",
+      .summary = "Measure produce and consume throughput and latency",
       .details =
-          "Closed loop by default: each worker sends its next request when the last one is "
-          "answered. "
-          "With --rate requests are due on a fixed schedule, and latency counts from when a "
-          "request "
-          "was due, so that a stalled broker cannot hide. With --verify every message carries an "
-          "identity of its own, all are consumed and acked, and each is accounted for: the status "
-          "is "
-          "1 if one is lost, or if none was accepted; it wants a topic with nothing left to "
-          "consume. "
-          "Without --verify the status is 0 whatever fails, as in release 2.x.",
-      .flags = {{"count", 0, integer, "10000", "N", "messages to produce", 1, kCountMax},
-                {"size", 0, integer, "256", "BYTES", "size of a message", 1, kSizeMax},
-                {"workers", 0, integer, "8", "N", "concurrent requests", 1, kBenchWorkersMax},
-                {"consume", 0, boolean, "false", "", "then consume and ack"},
-                {"batch", 0, integer, "1", "N", "messages a request", 1, client::kConsumeMax},
+          "Produces messages to an existing topic and, with --consume or --verify, then consumes "
+          "them. The text report goes to standard error, the JSON report to standard output.\n\n"
+          "By default each worker sends its next request when the previous one completes (closed "
+          "loop). With --rate, requests follow a fixed schedule and latency is measured from the "
+          "scheduled time, so a broker stall shows up in the results.\n\n"
+          "With --verify, each message carries a unique id, and the report counts lost, duplicated "
+          "and damaged messages. The topic must have no unconsumed messages.\n\n"
+          "Exit status:\n\n"
+          "- 0: the run finished. Without --verify, this includes runs in which requests failed.\n"
+          "- 1: the run could not start, or --verify found a lost or damaged message, or --verify "
+          "was given and no message was accepted.",
+      .flags = {{"count", 0, integer, "10000", "N", "number of messages to produce", 1, kCountMax},
+                {"size", 0, integer, "256", "BYTES", "size of each message", 1, kSizeMax},
+                {"workers", 0, integer, "8", "N", "number of concurrent requests", 1,
+                 kBenchWorkersMax},
+                {"consume", 0, boolean, "false", "",
+                 "after producing, consume and ack all messages in the topic"},
+                {"batch", 0, integer, "1", "N", "messages per request", 1, client::kConsumeMax},
                 {"duration", 0, duration, "0", "DURATION",
-                 "stop producing after this time; what --rate had due by then is still sent"},
-                {"rate", 0, integer, "0", "N", "messages a second (0 = as fast as answered)", 0,
-                 kRateMax},
-                {"verify", 0, boolean, "false", "", "account for every message"},
-                {"output", 'o', choice, "text", "text|json", "how to print"}},
+                 "stop producing after this time, or at --count if you also give that; requests "
+                 "that --rate scheduled before the end are still sent"},
+                {"rate", 0, integer, "0", "N",
+                 "messages per second (0 = as fast as the broker responds)", 0, kRateMax},
+                {"verify", 0, boolean, "false", "",
+                 "check that every accepted message is delivered intact (implies --consume)"},
+                kTextOutput},
       .connects = true,
       .run = bench};
 }
 
+// ---- users and contexts
+
 CommandSpec user_group() {
-  FlagSpec grant = {"grant",
-                    0,
-                    list,
-                    "",
-                    "ACTION[:PATTERN,...]",
-                    "produce, consume, create or admin; may be given again"};
-  CommandSpec group = {.name = "user", .summary = "Manage users"};
+  FlagSpec grant = {
+      "grant",
+      0,
+      list,
+      "",
+      "ACTION[:PATTERN,...]",
+      "allow produce, consume, create or admin on the matching topics; can be repeated"};
+  CommandSpec group = {.name = "user", .summary = "Manage users and their permissions"};
   group.children = {
       {.name = "add",
        .operands = "USERNAME",
        .operands_min = 1,
        .operands_max = 1,
        .summary = "Create a user",
-       .flags = {{"user-password", 0, text, "", "PASSWORD", "the new user's password (required)"},
+       .details =
+           "A grant allows one action on the topics that match its patterns. A pattern is a topic "
+           "name, or a prefix followed by \"*\". The actions are:\n\n"
+           "- produce: send messages.\n"
+           "- consume: receive and ack messages.\n"
+           "- create: create topics, and change or delete those topics.\n"
+           "- admin: everything. It takes no patterns, and only the built-in admin user can grant "
+           "it.\n\n"
+           "For example:\n\n"
+           "  narad user add billing --user-password pw --grant 'produce:payments,refunds-*'",
+       .flags = {{"user-password", 0, text, "", "PASSWORD", "password of the new user (required)"},
                  grant},
        .connects = true,
        .run = user_add},
@@ -211,11 +286,13 @@ CommandSpec user_group() {
        .operands = "USERNAME",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "Replace a user's grants (none given: clear them)",
+       .summary = "Replace the grants of a user",
+       .details = "The grants that you give replace all existing ones. Without --grant, the user "
+                  "loses all grants. For the syntax, see narad help user add.",
        .flags = {grant},
        .connects = true,
        .run = user_grant},
-      {.name = "ls", .summary = "List users", .connects = true, .run = user_ls},
+      {.name = "ls", .summary = "List users as JSON", .connects = true, .run = user_ls},
       {.name = "rm",
        .operands = "USERNAME",
        .operands_min = 1,
@@ -228,58 +305,164 @@ CommandSpec user_group() {
 }
 
 CommandSpec ctx_group() {
-  CommandSpec group = {.name = "ctx", .summary = "Remember connections under names"};
+  CommandSpec group = {.name = "ctx",
+                       .summary = "Manage saved connections (contexts)",
+                       .details =
+                           "A context stores a broker URL and a login under a name. Commands use "
+                           "the current context unless a flag or an environment variable overrides "
+                           "it. The saved password is sent only to the saved URL.\n\n"
+                           "Contexts are stored in contexts.json in $NARAD_CONFIG_DIR, "
+                           "$XDG_CONFIG_HOME/narad or ~/.config/narad, whichever is set first. The "
+                           "file holds passwords in plain text, and only its owner can read it."};
   group.children = {
       {.name = "add",
        .operands = "NAME",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "Save a connection",
-       .flags = {{"server", 0, text, "", "URL", "address of the broker (required)"},
-                 {"user", 0, text, "", "NAME", "username"},
-                 {"password", 0, text, "", "PASSWORD", "password"},
-                 {"cafile", 0, text, "", "FILE", "who may vouch for an https:// server, as PEM"}},
+       .summary = "Save a connection as a context",
+       .details = "Replaces any context with the same name. If there is no current context, the "
+                  "new one becomes current.",
+       .flags = {{"server", 0, text, "", "URL", "URL of the broker (required)"},
+                 {"user", 0, text, "", "NAME", "username to log in with"},
+                 {"password", 0, text, "", "PASSWORD", "password to log in with"},
+                 {"cafile", 0, text, "", "FILE",
+                  "PEM file of CA certificates that verify an https:// server"}},
        .run = ctx_add},
       {.name = "select",
        .operands = "NAME",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "Use a saved connection from now on",
+       .summary = "Make a context the current one",
        .run = ctx_select},
-      {.name = "ls", .summary = "List saved connections", .run = ctx_ls},
+      {.name = "ls", .summary = "List contexts and mark the current one", .run = ctx_ls},
       {.name = "rm",
        .operands = "NAME",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "Forget a saved connection",
+       .summary = "Delete a context",
        .run = ctx_rm},
   };
   return group;
 }
 
-std::vector<FlagSpec> pause_flags(const FlagSpec& output) {
-  return {{"all", 0, boolean, "false", "", "all moves"},
-          {"node", 0, text, "", "NODE", "all moves from or to this node"},
-          output};
+// ---- moves
+
+constexpr FlagSpec kOutput = {
+    "output", 'o',         choice,
+    "",       "text|json", "output format (default: text on a terminal, otherwise json)"};
+
+CommandSpec moves_start_command() {
+  return {.name = "start",
+          .operands = "TOPIC PARTITION",
+          .operands_min = 2,
+          .operands_max = 2,
+          .summary = "Move a partition to another node",
+          .details =
+              "Returns once the move has started. The current owner serves the partition until the "
+              "move completes. If the partition is already moving to a different destination, the "
+              "new move replaces that one.\n\n"
+              "Exits 0 also if the partition is already on that node or moving to it.\n\n"
+              "  narad cluster moves start orders 3 --to n4",
+          .flags = {{"to", 0, text, "", "NODE", "destination node (required)"},
+                    {"disk", 0, text, "", "DISK",
+                     "destination disk (default: the node's emptiest disk)"},
+                    {"max-rate", 0, text, "", "RATE",
+                     "rate limit for this move, such as 5MB/s; the cluster throttle also applies"},
+                    kOutput},
+          .connects = true,
+          .exit_style = ExitCodeStyle::operators,
+          .run = cluster_moves_start};
 }
 
-CommandSpec moves_group(const FlagSpec& output) {
+CommandSpec moves_abort_command() {
+  return {.name = "abort",
+          .operands = "[TOPIC PARTITION]",
+          .operands_max = 2,
+          .summary = "Abort one or more moves",
+          .details =
+              "Aborting is safe at any time: the partition stays on its current owner.\n\n"
+              "With --all or --node, the command lists the moves in progress, asks for "
+              "confirmation, and aborts them one at a time. A move that has ended by then is "
+              "reported and is not undone.\n\n"
+              "Exit status:\n\n"
+              "- 0: every selected move was aborted, or --all or --node matched no moves.\n"
+              "- 1: a move was not aborted, or you did not confirm. The output shows where the "
+              "partition is and where it is moving.\n"
+              "- 3: the result of an abort is unknown.",
+          .flags = {{"target", 0, text, "", "NODE",
+                     "abort the move only if this node is its destination"},
+                    {"all", 0, boolean, "false", "", "abort all moves in progress"},
+                    {"node", 0, text, "", "NODE", "abort all moves from or to this node"},
+                    {"yes", 'y', boolean, "false", "", "do not ask for confirmation"},
+                    kOutput},
+          .connects = true,
+          .exit_style = ExitCodeStyle::operators,
+          .run = cluster_moves_abort};
+}
+
+CommandSpec moves_pause_command() {
+  return {
+      .name = "pause",
+      .operands = "[TOPIC PARTITION]",
+      .operands_max = 2,
+      .summary = "Pause one or more moves",
+      .details =
+          "A paused move keeps the data that it has copied, and the current owner keeps serving "
+          "the partition. If the move has frozen the partition, the partition is unfrozen first. "
+          "An ownership change that is already being committed is not interrupted.\n\n"
+          "A pause with --node or --all also applies to moves that start later, until you resume "
+          "it.\n\n"
+          "If the pause was already set, the command reports that and exits 0.",
+      .flags = {{"all", 0, boolean, "false", "", "pause all moves"},
+                {"node", 0, text, "", "NODE", "pause all moves from or to this node"},
+                kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_moves_pause};
+}
+
+CommandSpec moves_resume_command() {
+  return {.name = "resume",
+          .operands = "[TOPIC PARTITION]",
+          .operands_max = 2,
+          .summary = "Resume paused moves",
+          .details =
+              "Removes the pause that was set with the same arguments. For example, --all does not "
+              "remove the pause of a single move or of a node. If another pause applies, the move "
+              "stays paused and that pause is shown.",
+          .flags = {{"all", 0, boolean, "false", "", "remove the pause that was set with --all"},
+                    {"node", 0, text, "", "NODE", "remove the pause that was set for this node"},
+                    kOutput},
+          .connects = true,
+          .exit_style = ExitCodeStyle::operators,
+          .run = cluster_moves_resume};
+}
+
+CommandSpec moves_group() {
   CommandSpec group = {
       .name = "moves",
-      .summary = "Show partitions on their way to another node",
+      .summary = "List and control partition moves between nodes",
       .details =
-          "One line per move: what its destination has copied and how fast, how long it will take "
-          "yet (stalled: no byte has arrived for 30 s), how long the freeze of the partition was, "
-          "and what holds the move up. --watch draws them anew every second on a terminal, and "
-          "prints a line per change elsewhere (with -o json, the list whenever it changed); "
-          "interrupting it stops nothing but the watching, and answers 130.",
-      .flags = {{"watch", 'w', boolean, "false", "", "go on showing them"},
-                {"detail", 0, boolean, "false", "", "everything the destinations say"},
-                {"history", 0, boolean, "false", "", "those that have ended, the newest first"},
-                {"limit", 0, integer, "20", "N", "so many of --history", 1, kMovesMax},
-                {"node", 0, text, "", "NODE", "only from or to this node"},
-                {"topic", 0, text, "", "TOPIC", "only of this topic"},
-                output},
+          "A move copies a partition from its owner (the source) to another node (the "
+          "destination), which then becomes the owner. Near the end, the partition is briefly "
+          "frozen while the last records are copied.\n\n"
+          "Prints one line per move in progress. The columns include:\n\n"
+          "- COPIED and RATE: how much the destination has copied, and how fast.\n"
+          "- LEFT: the estimated time left, or \"stalled\" if no data has arrived for 30 seconds.\n"
+          "- FROZEN: how long the partition has been frozen.\n"
+          "- HELD UP BY: the problem or pause that blocks the move.\n\n"
+          "On a terminal, --watch redraws the list every second. Otherwise it prints a line for "
+          "each change, or with -o json the whole list whenever it changes. Interrupting --watch "
+          "exits 130 and does not affect the moves.",
+      .flags = {{"watch", 'w', boolean, "false", "", "keep updating until interrupted"},
+                {"detail", 0, boolean, "false", "", "show each destination's full progress report"},
+                {"history", 0, boolean, "false", "",
+                 "list the moves that have ended, newest first"},
+                {"limit", 0, integer, "20", "N", "with --history, list at most N moves", 1,
+                 kMovesMax},
+                {"node", 0, text, "", "NODE", "list only moves from or to this node"},
+                {"topic", 0, text, "", "TOPIC", "list only moves of this topic"},
+                kOutput},
       .connects = true,
       .exit_style = ExitCodeStyle::operators,
       .run = cluster_moves};
@@ -288,73 +471,45 @@ CommandSpec moves_group(const FlagSpec& output) {
        .operands = "ID",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "Show one move, under way or ended, with all that is known of it",
-       .flags = {output},
+       .summary = "Show the details of one move, in progress or ended",
+       .details = "ID is the number of the move, as printed by narad cluster moves with --detail "
+                  "or --history.",
+       .flags = {kOutput},
        .connects = true,
        .exit_style = ExitCodeStyle::operators,
        .run = cluster_moves_show},
-      {.name = "start",
-       .operands = "TOPIC PARTITION",
-       .operands_min = 2,
-       .operands_max = 2,
-       .summary = "Move a partition to a node",
-       .details =
-           "Answers as soon as the move is ordered, and 0 if the partition is there, or on its "
-           "way there, already. Replaces a move to another place. Until it is over the "
-           "partition stays where it is.",
-       .flags = {{"to", 0, text, "", "NODE", "where it is to move (needed)"},
-                 {"disk", 0, text, "", "DISK", "to this disk of the node (else its emptiest)"},
-                 {"max-rate", 0, text, "", "RATE",
-                  "no faster than that, such as 5MB/s; beside cluster throttle"},
-                 output},
-       .connects = true,
-       .exit_style = ExitCodeStyle::operators,
-       .run = cluster_moves_start},
-      {.name = "abort",
-       .operands = "[TOPIC PARTITION]",
-       .operands_max = 2,
-       .summary = "Give up on the move of a partition, or on many",
-       .details =
-           "Safe at any time: the partition stays on its owner. 0: it was aborted; 1: it was "
-           "not, and the answer says where the partition is and goes; 3: that could not be "
-           "found out. With --all or --node those that are under way now are shown, and each "
-           "is aborted by itself once you have agreed; what has ended by then stays as it is, "
-           "and is said to be so: 0 if all were aborted or there are none, 1 if one was not or "
-           "you did not agree.",
-       .flags = {{"target", 0, text, "", "NODE", "only if it moves to this node"},
-                 {"all", 0, boolean, "false", "", "every move that is under way"},
-                 {"node", 0, text, "", "NODE", "every move from or to this node"},
-                 {"yes", 'y', boolean, "false", "", "do not ask"},
-                 output},
-       .connects = true,
-       .exit_style = ExitCodeStyle::operators,
-       .run = cluster_moves_abort},
-      {.name = "pause",
-       .operands = "[TOPIC PARTITION]",
-       .operands_max = 2,
-       .summary = "Let the move of a partition wait, or many",
-       .details =
-           "What is copied stays. A partition that is frozen is let go first; one whose new owner "
-           "is being entered comes to its end before. --node and --all count for moves that begin "
-           "later, too, until they are resumed. Answers 0 also if it was so before, and says so.",
-       .flags = pause_flags(output),
-       .connects = true,
-       .exit_style = ExitCodeStyle::operators,
-       .run = cluster_moves_pause},
-      {.name = "resume",
-       .operands = "[TOPIC PARTITION]",
-       .operands_max = 2,
-       .summary = "Let what was paused go on",
-       .details =
-           "Takes back the pause that was given with the same words. A move that something else "
-           "makes wait goes on waiting, and it is said what.",
-       .flags = pause_flags(output),
-       .connects = true,
-       .exit_style = ExitCodeStyle::operators,
-       .run = cluster_moves_resume},
+      moves_start_command(),
+      moves_abort_command(),
+      moves_pause_command(),
+      moves_resume_command(),
   };
   return group;
 }
+
+CommandSpec throttle_command() {
+  return {.name = "throttle",
+          .operands = "[show | set RATE | clear]",
+          .operands_max = 2,
+          .summary = "Show or set the rate limit for moves",
+          .details =
+              "- show: print the current limit.\n"
+              "- set RATE: set the limit, such as 50MB/s or 8MiB, or off for no limit.\n"
+              "- clear: remove the setting, so that each node uses its configured "
+              "moves.max_bytes_per_second again.\n\n"
+              "You can omit the words show and set.\n\n"
+              "RATE limits, per second, the total that each node receives for moves and, "
+              "separately, the total that it sends. It overrides moves.max_bytes_per_second on "
+              "every node and takes effect at once, also for moves in progress.\n\n"
+              "When no rate is set, moves yield to client writes: a node that is being written to "
+              "copies at about 10MB/s. With any rate, including off, moves do not yield.\n\n"
+              "If the limit already had that value, the command reports that and exits 0.",
+          .flags = {kOutput},
+          .connects = true,
+          .exit_style = ExitCodeStyle::operators,
+          .run = cluster_throttle};
+}
+
+// ---- cluster
 
 CommandSpec decommission_command() {
   return {
@@ -362,131 +517,158 @@ CommandSpec decommission_command() {
       .operands = "NODE",
       .operands_min = 1,
       .operands_max = 1,
-      .summary = "Move everything off a node, then drop it from the cluster",
+      .summary = "Drain a node and remove it from the cluster",
       .details =
-          "Answers as soon as it is ordered, 0 also if it was before, and goes on by itself: "
-          "the node takes no more messages and partitions, and leaves once it owns nothing "
-          "and has handed over what it took. 1: refused, and every reason is named; the "
-          "same with --dry-run if it would be. --wait shows what is left and what is waited "
-          "for until the node has left; interrupting it ends nothing but the waiting, and "
-          "answers 130.",
-      .flags = {{"dry-run", 0, boolean, "false", "", "only say what would come of it"},
-                {"wait", 0, boolean, "false", "", "watch until the node has left"},
-                {"cancel", 0, boolean, "false", "", "take it back, with the moves that it began"},
+          "Returns once draining has started; the cluster does the rest in the background. A "
+          "draining node accepts no new messages or partitions. It leaves the cluster when its "
+          "partitions have moved to other nodes and every message in its ingress WAL (the log of "
+          "accepted messages) has reached its partition.\n\n"
+          "With --wait, the command shows the remaining work and anything that blocks it, until "
+          "the node has left.\n\n"
+          "Exit status:\n\n"
+          "- 0: draining has started or was already in progress. With --wait, the node has left.\n"
+          "- 1: the decommission was refused, or with --dry-run would be; all reasons are listed. "
+          "With --wait, also if it was cancelled.\n"
+          "- 3: the result is unknown.\n"
+          "- 130: --wait was interrupted. The decommission continues.",
+      .flags = {{"dry-run", 0, boolean, "false", "",
+                 "check whether the node can be decommissioned, and change nothing"},
+                {"wait", 0, boolean, "false", "", "show progress until the node has left"},
+                {"cancel", 0, boolean, "false", "",
+                 "cancel the decommission and the moves that it started"},
                 {"wal-lost", 0, boolean, "false", "",
-                 "the node is dead, and messages that it took and did not hand over are given up"},
+                 "for a dead node: accept the loss of messages in its ingress WAL that have not "
+                 "reached their partitions"},
                 {"output", 'o', choice, "", "text|json",
-                 "how to print a dry run (json when not on a terminal)"}},
+                 "output format of --dry-run (default: text on a terminal, otherwise json)"}},
       .connects = true,
       .exit_style = ExitCodeStyle::operators,
       .run = cluster_decommission};
 }
 
-CommandSpec safe_to_stop_command(const FlagSpec& output) {
-  return {
-      .name = "safe-to-stop",
-      .operands = "NODE",
-      .operands_min = 1,
-      .operands_max = 1,
-      .summary = "Say whether a node may be stopped for a while, and all that speaks against it",
-      .details =
-          "0: nothing does; 1: something does (partitions that nobody else has, moves from or to "
-          "it, messages that it has not handed over, its vote); 3: that could not be found out. "
-          "It is how things stand at the moment, unless --hold keeps a yes true until the node is "
-          "back, or for that long: until then it gets no partitions and takes no messages from "
-          "clients, and others that could not be away with it are not safe to stop.",
-      .flags = {{"hold", 0, duration, "", "10m", "if it may be stopped, keep that so for so long"},
-                {"release", 0, boolean, "false", "", "it is not to stop after all: end the hold"},
-                output},
-      .connects = true,
-      .exit_style = ExitCodeStyle::operators,
-      .run = cluster_safe_to_stop};
+CommandSpec safe_to_stop_command() {
+  return {.name = "safe-to-stop",
+          .operands = "NODE",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Check whether a node can be stopped temporarily",
+          .details =
+              "Run this before you restart a node. A node is not safe to stop if:\n\n"
+              "- it has the only copy of a partition with messages,\n"
+              "- it is the source or destination of a move,\n"
+              "- it has accepted messages that have not reached their partitions yet, or\n"
+              "- the cluster would lose its quorum without the node's vote.\n\n"
+              "The result describes only the present moment. With --hold, a node that is safe to "
+              "stop is reserved for the stop until it restarts or the hold expires. A held node "
+              "receives no partitions and accepts no messages from clients, and checks of other "
+              "nodes count it as stopped.\n\n"
+              "Exit status:\n\n"
+              "- 0: the node is safe to stop.\n"
+              "- 1: the node is not safe to stop; all reasons are listed.\n"
+              "- 3: the check could not be completed.",
+          .flags = {{"hold", 0, duration, "", "DURATION",
+                     "if the node is safe to stop, reserve the stop for this long, such as 10m"},
+                    {"release", 0, boolean, "false", "", "end the hold without stopping the node"},
+                    kOutput},
+          .connects = true,
+          .exit_style = ExitCodeStyle::operators,
+          .run = cluster_safe_to_stop};
 }
 
-CommandSpec features_group(const FlagSpec& output) {
-  return {
+CommandSpec features_group() {
+  CommandSpec group = {
       .name = "features",
-      .summary = "Show the cluster feature level and the version of each node",
+      .summary = "Show the feature level and the version of each node",
       .details =
-          "The feature level says which features and formats the cluster may use. The leader "
-          "raises "
-          "it once every member runs a release that supports the new level. Until then a node can "
-          "still be rolled back to the older release.",
-      .flags = {output},
-      .children =
-          {{.name = "raise",
-            .summary = "Raise the feature level now",
-            .details = "Needed only when a dead member keeps the leader from raising the level. It "
-                       "cannot be undone: an older release is refused afterwards. Exits 0 if the "
-                       "level was raised or had been reached already, and 1 if nodes must be "
-                       "upgraded first.",
-            .flags = {{"skip-dead", 0, boolean, "false", "",
-                       "do not wait for dead members; they must be upgraded to return"},
-                      output},
-            .connects = true,
-            .exit_style = ExitCodeStyle::operators,
-            .run = cluster_features_raise}},
+          "The feature level determines which features and formats the cluster may use. The leader "
+          "raises it once every member runs a release that supports the new level. Until then, a "
+          "node can still be rolled back to the older release.",
+      .flags = {kOutput},
       .connects = true,
       .exit_style = ExitCodeStyle::operators,
       .run = cluster_features};
+  group.children = {
+      {.name = "raise",
+       .summary = "Raise the feature level now",
+       .details =
+           "You need this only when a dead member keeps the leader from raising the level. It "
+           "cannot be undone: afterwards the cluster refuses nodes that run an older release.\n\n"
+           "Exit status:\n\n"
+           "- 0: the level was raised, or had already been reached.\n"
+           "- 1: some nodes must be upgraded first.\n"
+           "- 3: the result is unknown.",
+       .flags = {{"skip-dead", 0, boolean, "false", "",
+                  "do not wait for dead members; they must be upgraded before they can rejoin"},
+                 kOutput},
+       .connects = true,
+       .exit_style = ExitCodeStyle::operators,
+       .run = cluster_features_raise}};
+  return group;
+}
+
+CommandSpec quarantine_command() {
+  return {
+      .name = "quarantine",
+      .summary = "List the quarantined copies of data on each node",
+      .details =
+          "A node quarantines a copy of a partition or topic, instead of deleting it, when the "
+          "copy may hold data that exists nowhere else. Narad does not remove such a copy unless "
+          "you delete its topic. Inspect it with narad fsck, recover the data that you need, and "
+          "then delete it yourself.\n\n"
+          "Exits 3 if a node did not report its copies, because the list may then be incomplete.",
+      .flags = {{"node", 0, text, "", "NODE", "list only the copies on this node"}, kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_quarantine};
 }
 
 CommandSpec cluster_group() {
-  FlagSpec output = {"output", 'o',         choice,
-                     "",       "text|json", "how to print (json when not on a terminal)"};
-  CommandSpec group = {.name = "cluster",
-                       .summary = "Look at and change the cluster",
-                       .exit_style = ExitCodeStyle::operators};
+  CommandSpec group = {
+      .name = "cluster",
+      .summary = "Inspect and manage the cluster",
+      .details =
+          "These commands print text on a terminal and JSON otherwise; use -o to choose.\n\n"
+          "Exit status:\n\n"
+          "- 0: success.\n"
+          "- 1: the request was refused, or a check did not pass.\n"
+          "- 2: usage error.\n"
+          "- 3: the result is unknown, for example because the broker is unreachable.\n"
+          "- 130: --watch or --wait was interrupted.",
+      .exit_style = ExitCodeStyle::operators};
   group.children = {
       {.name = "members",
-       .summary = "Show the nodes, and what those wait for that are to leave",
-       .flags = {{"watch", 'w', boolean, "false", "", "go on showing them"}, output},
+       .summary = "List the nodes of the cluster",
+       .details = "Shows each node's status, role, partition count, disk usage and version. For a "
+                  "node that is being decommissioned, it also shows the remaining work and "
+                  "anything that blocks it.",
+       .flags = {{"watch", 'w', boolean, "false", "", "keep updating until interrupted"}, kOutput},
        .connects = true,
        .exit_style = ExitCodeStyle::operators,
        .run = cluster_members},
-      moves_group(output),
+      moves_group(),
       decommission_command(),
-      safe_to_stop_command(output),
-      features_group(output),
-      {.name = "throttle",
-       .operands = "[show | set RATE | clear]",
-       .operands_max = 2,
-       .summary = "Show or set how fast partitions may move",
-       .details =
-           "RATE is what each node may receive by moves, all of them together, and what it may "
-           "send: 50MB/s, 8MiB, or off for no limit. It counts at once, for moves under way too, "
-           "and in place of "
-           "moves.max_bytes_per_second of every node's configuration; clear lets that count again. "
-           "Without a rate a move gives way to clients that write, at about 10MB/s for each node; "
-           "with one, off included, it does not. "
-           "The words show and set may be left out. "
-           "Answers 0 also if it was so before, and says so.",
-       .flags = {output},
-       .connects = true,
-       .exit_style = ExitCodeStyle::operators,
-       .run = cluster_throttle},
+      safe_to_stop_command(),
+      features_group(),
+      throttle_command(),
       {.name = "rebalance",
-       .summary = "Plan moves now, so that every node has its share of the partitions",
-       .details = "The leader does so by itself every few seconds and when nodes come or go.",
-       .flags = {{"dry-run", 0, boolean, "false", "", "only say what would move"}, output},
+       .summary = "Start moves that spread partitions evenly over the nodes",
+       .details =
+           "The leader also rebalances automatically, every few seconds and when nodes join or "
+           "leave. Use this command to do it now, or with --dry-run to preview the moves.",
+       .flags = {{"dry-run", 0, boolean, "false", "", "show the moves without starting them"},
+                 kOutput},
        .connects = true,
        .exit_style = ExitCodeStyle::operators,
        .run = cluster_rebalance},
-      {.name = "quarantine",
-       .summary = "List copies that nodes keep aside instead of deleting them",
-       .details =
-           "Narad never removes them: look with narad fsck at what is in one, bring back what is "
-           "wanted, then remove it. 3 if a node did not say what it has.",
-       .flags = {{"node", 0, text, "", "NODE", "only of this node"}, output},
-       .connects = true,
-       .exit_style = ExitCodeStyle::operators,
-       .run = cluster_quarantine},
+      quarantine_command(),
       {.name = "explain",
        .operands = "TOPIC PARTITION",
        .operands_min = 2,
        .operands_max = 2,
-       .summary = "Say why a partition is where it is, and where it would go",
-       .flags = {output},
+       .summary = "Explain why a partition is on its node",
+       .details = "Shows the owner of the partition, whether the leader would move it and why, and "
+                  "each node's partition count beside its fair share.",
+       .flags = {kOutput},
        .connects = true,
        .exit_style = ExitCodeStyle::operators,
        .run = cluster_explain},
@@ -494,19 +676,28 @@ CommandSpec cluster_group() {
   return group;
 }
 
+// ---- running a broker
+
 CommandSpec server_group() {
-  CommandSpec group = {.name = "server", .summary = "Start a broker; summarise one"};
+  CommandSpec group = {.name = "server",
+                       .summary = "Start a development broker, or report on a running one"};
   group.children = {
       {.name = "start",
        .summary = "Start a broker in the foreground",
-       .details = "--dev listens on loopback without authentication and keeps its data in "
-                  "~/.narad/data. Without it the settings are those of narad serve.",
-       .flags = {{"dev", 0, boolean, "false", "", "loopback, no authentication"},
-                 {"port", 0, integer, "7942", "N", "port to listen on (0 = any)", 0, kPortMax},
-                 {"data-dir", 0, text, "", "DIR", "where data is kept"}},
+       .details = "With --dev, the broker listens only on 127.0.0.1, needs no login, and stores "
+                  "its data in ~/.narad/data unless you give --data-dir.\n\n"
+                  "Without --dev, it uses the same defaults and NARAD_* environment variables as "
+                  "narad serve.",
+       .flags = {{"dev", 0, boolean, "false", "",
+                  "development mode: loopback only, no authentication"},
+                 {"port", 0, integer, "7942", "N", "HTTP port to listen on; 0 picks a free port", 0,
+                  kPortMax},
+                 {"data-dir", 0, text, "", "DIR", "directory to store data in"}},
        .run = server_start},
       {.name = "report",
-       .summary = "Messages and bytes of every topic",
+       .summary = "Show the message count and size of each topic",
+       .details = "MESSAGES counts every message ever written to the topic, including those that "
+                  "were acked or have expired. At most 1000 topics are listed.",
        .connects = true,
        .run = server_report},
   };
@@ -514,61 +705,98 @@ CommandSpec server_group() {
 }
 
 CommandSpec serve_command() {
-  return {.name = "serve",
-          .operands_max = kAny,
-          .summary = "Run the broker",
-          .details =
-              "Settings come from defaults, then --config, then NARAD_* variables, then flags. "
-              "SIGTERM and SIGINT end it in order; SIGHUP reloads what can be reloaded.",
-          .flags = {{"config", 0, text, "", "PATH", "JSON file with settings"},
-                    {"port", 0, integer, "0", "N", "http.addr = :N", 0, kPortMax},
-                    {"addr", 0, text, "", "HOST:PORT", "http.addr (wins over --port)"},
-                    {"cluster-port", 0, integer, "0", "N", "cluster.addr = :N", 0, kPortMax},
-                    {"node-id", 0, text, "", "ID", "cluster.node_id"},
-                    {"data-dir", 0, text, "", "DIR", "storage.data_dir"},
-                    {"log-level", 0, text, "", "LEVEL", "debug, info, warn or error"},
-                    {"log-format", 0, text, "", "FORMAT", "json or text"},
-                    {"bootstrap", 0, boolean, "false", "",
-                     "found a cluster without waiting for peers that are silent (on one node, if "
-                     "their disks are gone for good)"},
-                    {"pprof-addr", 0, text, "", "ADDR", "accepted for compatibility; ignored"}},
-          .exit_style = ExitCodeStyle::operators,
-          .run = serve};
+  return {
+      .name = "serve",
+      .operands_max = kAny,
+      .summary = "Run a broker node",
+      .details =
+          "Settings come from the defaults, the --config file, NARAD_* environment variables and "
+          "flags. Each source overrides the ones before it.\n\n"
+          "Signals:\n\n"
+          "- SIGTERM or SIGINT: shut down gracefully. A second signal exits immediately.\n"
+          "- SIGHUP: reload the log level and the TLS certificates, and reopen the audit log.\n\n"
+          "Exit status:\n\n"
+          "- 0: the node shut down gracefully.\n"
+          "- 1: the node failed, for example because a setting is invalid.\n"
+          "- 2: usage error.\n"
+          "- 74: syncing data to disk failed.\n"
+          "- 77: the node was removed from its cluster.",
+      .flags =
+          {{"config", 0, text, "", "PATH", "JSON configuration file"},
+           {"port", 0, integer, "0", "N", "HTTP port, on all interfaces (sets http.addr)", 0,
+            kPortMax},
+           {"addr", 0, text, "", "HOST:PORT",
+            "HTTP listen address; overrides --port (sets http.addr)"},
+           {"cluster-port", 0, integer, "0", "N",
+            "port for traffic between nodes, on all interfaces (sets cluster.addr)", 0, kPortMax},
+           {"node-id", 0, text, "", "ID",
+            "name of this node in the cluster (sets cluster.node_id)"},
+           {"data-dir", 0, text, "", "DIR", "directory to store data in (sets storage.data_dir)"},
+           {"log-level", 0, text, "", "LEVEL", "lowest level to log: debug, info, warn or error"},
+           {"log-format", 0, text, "", "FORMAT", "log format: json or text"},
+           {"bootstrap", 0, boolean, "false", "",
+            "bootstrap a new cluster without waiting for unreachable peers; use it on one node, "
+            "and only if their disks are permanently lost"},
+           {"pprof-addr", 0, text, "", "ADDR", "ignored; accepted for compatibility"}},
+      .exit_style = ExitCodeStyle::operators,
+      .run = serve};
 }
 
 CommandSpec fsck_group() {
   FlagSpec live = {
-      "allow-live", 0,  boolean,
-      "false",      "", "go on although a node has it open (what it writes may look like damage)"};
-  FlagSpec quick = {"quick", 0, boolean, "false", "", "headers only, no payloads of partitions"};
-  FlagSpec output = {"output", 'o', choice, "text", "text|json", "how to print"};
-  CommandSpec group = {
-      .name = "fsck",
-      .operands = "PATH...",
-      .operands_min = 1,
-      .operands_max = kAny,
-      .summary = "Check data on disk, offline",
-      .details =
-          "PATH is a data directory, a partition directory or an ingress WAL. Reads only. The "
-          "status is a sum: 0 clean, 4 problems found, 8 something could not be checked, 16 "
-          "usage, 32 interrupted.",
-      .flags = {quick, live, output},
-      .exit_style = ExitCodeStyle::fsck,
-      .run = fsck};
-  group.children = {{.name = "wal",
-                     .operands = "DIR",
-                     .operands_min = 1,
-                     .operands_max = 1,
-                     .summary = "Check an ingress WAL, all of it",
-                     .flags = {quick, live, output},
-                     .exit_style = ExitCodeStyle::fsck,
-                     .run = fsck_wal}};
+      "allow-live",
+      0,
+      boolean,
+      "false",
+      "",
+      "check even if a running node has the data open; writes in progress may look like damage"};
+  FlagSpec quick = {"quick", 0,  boolean,
+                    "false", "", "check only the headers in partition segments, not the payloads"};
+  FlagSpec wal_quick = quick;
+  wal_quick.help = "no effect; a WAL is always checked in full";
+  CommandSpec group = {.name = "fsck",
+                       .operands = "PATH...",
+                       .operands_min = 1,
+                       .operands_max = kAny,
+                       .summary = "Check the data of a stopped node for damage",
+                       .details =
+                           "Each PATH is a data directory, a partition directory or an ingress WAL "
+                           "directory. The check only reads; it repairs nothing.\n\n"
+                           "The exit status is the sum of the values that apply:\n\n"
+                           "- 0: no problems were found.\n"
+                           "- 4: problems were found.\n"
+                           "- 8: some data could not be checked.\n"
+                           "- 16: usage error.\n"
+                           "- 32: the check was interrupted.",
+                       .flags = {quick, live, kTextOutput},
+                       .exit_style = ExitCodeStyle::fsck,
+                       .run = fsck};
+  group.children = {
+      {.name = "wal",
+       .operands = "DIR",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Check every record of an ingress WAL",
+       .details = "The ingress WAL is the log in which a node stores accepted messages until they "
+                  "reach their partitions. The exit status is the same as for narad fsck.",
+       .flags = {wal_quick, live, kTextOutput},
+       .exit_style = ExitCodeStyle::fsck,
+       .run = fsck_wal}};
   return group;
 }
 
 CommandSpec make_root() {
   CommandSpec root = {.name = "narad",
-                      .summary = "A message broker in one binary, and its command line"};
+                      .summary = "A message broker and its command-line client, in one binary",
+                      .details =
+                          "Narad accepts messages over HTTP and stores them on disk in topics. It "
+                          "leases each message to one consumer at a time, and delivers it again "
+                          "unless the consumer acknowledges (acks) it.\n\n"
+                          "To try it, start a local broker and use it from a second terminal:\n\n"
+                          "  narad server start --dev\n"
+                          "  narad topic add orders\n"
+                          "  narad pub orders hello\n"
+                          "  narad sub orders"};
   root.children = {
       serve_command(),
       server_group(),
@@ -586,14 +814,20 @@ CommandSpec make_root() {
        .operands = "bash|zsh|fish",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "Print a completion script for a shell",
+       .summary = "Print a shell completion script",
+       .details = "To enable completion in the current bash session:\n\n"
+                  "  source <(narad completion bash)",
        .run = completion},
       {.name = "help",
        .operands = "[COMMAND...]",
        .operands_max = kAny,
-       .summary = "Explain a command",
+       .summary = "Show help for a command",
        .run = help},
-      {.name = "man", .summary = "Print the manual page (roff)", .run = man},
+      {.name = "man",
+       .summary = "Print the manual page in roff format",
+       .details = "To read it:\n\n"
+                  "  narad man | man -l -",
+       .run = man},
   };
   return root;
 }
@@ -608,14 +842,17 @@ const CommandSpec& root_command() {
 const std::vector<FlagSpec>& connection_flags() {
   static const std::vector<FlagSpec> kFlags = {
       {"server", 's', text, "", "URL",
-       "address of the broker (else NARAD_ADDR, the context, http://127.0.0.1:7942)"},
-      {"user", 'u', text, "", "NAME", "username (else NARAD_USER, the context)"},
-      {"password", 'p', text, "", "PASSWORD", "password (else NARAD_PASS, the context)"},
+       "URL of the broker (default: NARAD_ADDR, then the current context, then "
+       "http://127.0.0.1:7942)"},
+      {"user", 'u', text, "", "NAME", "username (default: NARAD_USER, then the current context)"},
+      {"password", 'p', text, "", "PASSWORD",
+       "password (default: NARAD_PASS, then the current context)"},
       {"cafile", 0, text, "", "FILE",
-       "who may vouch for an https:// server, as PEM (else NARAD_CAFILE, the context, the system's "
-       "authorities)"},
+       "PEM file of CA certificates that verify an https:// server (default: NARAD_CAFILE, then "
+       "the current context, then the system's CAs)"},
       {"timeout", 0, duration, "60s", "DURATION",
-       "how long to wait for each answer; the wait of a long poll comes on top (0 = the default)"}};
+       "how long to wait for each response, in addition to the wait of a long poll; 0 selects the "
+       "default"}};
   return kFlags;
 }
 

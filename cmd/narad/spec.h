@@ -1,6 +1,7 @@
 #pragma once
-// The commands of `narad` as a table: parser, help, manual page and completion are all made from
-// it.
+// The table of `narad` commands and flags. The parser, the help texts, the manual page and the
+// completion scripts are all generated from it, so they cannot disagree. The table is built on
+// first use and never changes.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -15,9 +16,9 @@ enum class FlagKind : std::uint8_t {
   boolean,
   integer,  // decimal, from min to max
   text,
-  duration,  // Go's: "1h30m"; 0, or a millisecond at least
-  list,      // text, may be given again
-  choice,    // one of the words of value_name: "text|json"
+  duration,  // Go syntax, such as "1h30m"; either 0 or at least 1ms
+  list,      // text that can be repeated
+  choice,    // one of the alternatives in value_name, such as "text|json"
 };
 
 struct FlagSpec {
@@ -25,17 +26,17 @@ struct FlagSpec {
   char short_name = 0;
   FlagKind kind = FlagKind::text;
   std::string_view default_value = {};  // as a user would write it
-  std::string_view value_name = {};     // in help: --key KEY
+  std::string_view value_name = {};     // placeholder in help: --key KEY
   std::string_view help = {};
-  std::int64_t min = 0;  // of an integer
+  std::int64_t min = 0;  // min and max bound an integer, inclusively
   std::int64_t max = INT64_MAX;
 };
 
-// How a command answers a shell.
+// The set of exit codes that a command uses.
 enum class ExitCodeStyle : std::uint8_t {
-  classic,    // 0, or 1 for every failure: what scripts of release 2.x rely on
-  operators,  // 0 yes, 1 no or refused, 2 usage, 3 could not find out
-  fsck,       // fsck(8)'s bits; 16 usage
+  classic,    // 0 success, 1 any failure including usage errors; scripts rely on this
+  operators,  // 0 success, 1 refused or check failed, 2 usage error, 3 result unknown
+  fsck,       // the bit mask of fsck(8); 16 is a usage error
 };
 
 struct CommandSpec {
@@ -44,34 +45,40 @@ struct CommandSpec {
   std::string_view operands = {};  // "TOPIC [MESSAGE]"
   std::size_t operands_min = 0;
   std::size_t operands_max = 0;
-  std::string_view summary = {};  // one line
-  std::string_view details = {};  // paragraphs for help and the manual page
+  // One line without a final period. No apostrophes: the fish script puts it in single quotes.
+  std::string_view summary = {};
+  // Longer description for help and the manual page. Each paragraph is one line, and a blank line
+  // separates paragraphs. A line that starts with "- " is a list item. A line that starts with two
+  // spaces is preformatted and is never wrapped.
+  std::string_view details = {};
   std::vector<FlagSpec> flags = {};
   std::vector<CommandSpec> children = {};
-  bool connects = false;  // takes --server, --user, --password
+  bool connects = false;  // also accepts connection_flags()
   ExitCodeStyle exit_style = ExitCodeStyle::classic;
-  int (*run)(const Arguments&, Terminal&) = nullptr;  // the exit status; null for a group
+  // Runs the command and returns its exit status. Null for a group that only holds other commands.
+  int (*run)(const Arguments&, Terminal&) = nullptr;
 };
 
 const CommandSpec& root_command();
-// --server, --user, --password, --cafile, --timeout.
+// Returns the flags of every command that connects to a broker: --server, --user, --password,
+// --cafile and --timeout.
 const std::vector<FlagSpec>& connection_flags();
 
-// The child of that name or alias, or null.
+// Returns the subcommand with that name or alias, or null.
 const CommandSpec* find_child(const CommandSpec& group, std::string_view name);
 
-// The words behind "narad", and what they name in the table.
+// A command together with the groups that lead to it.
 struct CommandPath {
   std::vector<const CommandSpec*> steps;  // from the root
   const CommandSpec& leaf() const { return *steps.back(); }
   std::string text() const;  // "narad topic add"
 };
 
-// What `narad help WORDS` and -h print.
+// Returns the text that `narad help COMMAND` and -h print.
 std::string help_text(const CommandPath& path);
-// narad(1), roff.
+// Returns narad(1) in roff format.
 std::string manual_page();
-// A script for "bash", "zsh" or "fish"; empty for another shell.
+// Returns the script for "bash", "zsh" or "fish", or an empty string for any other shell.
 std::string completion_script(std::string_view shell);
 
 }  // namespace narad::cli

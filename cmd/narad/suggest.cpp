@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kWordBytesMax = 64;
 
-// Insertions, deletions, substitutions and swaps of neighbours, ignoring case.
+// Counts insertions, deletions, substitutions and swaps of adjacent characters, ignoring case.
 std::size_t edit_distance(std::string_view a, std::string_view b) {
   const auto same = [&](std::size_t i, std::size_t j) {
     return http::to_lower(a[i - 1]) == http::to_lower(b[j - 1]);

@@ -1,5 +1,5 @@
 #pragma once
-// Finds the command that a mistyped word was probably meant to be. Pure.
+// "Did you mean" suggestions for mistyped commands. Pure.
 #include <string>
 #include <string_view>
 
@@ -7,8 +7,8 @@
 
 namespace narad::cli {
 
-// 'unknown command "decomission" for "narad cluster"; did you mean "decommission"?' The question is
-// left out if no command of the group is close.
+// Returns a message such as 'unknown command "decomission" for "narad cluster"; did you mean
+// "decommission"?'. The suggestion is omitted if no command in the group is similar.
 std::string unknown_command(const CommandPath& group, std::string_view word);
 
 }  // namespace narad::cli

@@ -32,7 +32,7 @@ Terminal::Terminal()
 
 void Terminal::out(std::string_view text) {
   if (write_whole(STDOUT_FILENO, text) || std::exchange(out_failed_, true)) return;
-  // A reader that has had enough (`| head`) is no news.
+  // A closed pipe (`| head`) is normal, so it is not reported.
   if (errno != EPIPE)
     err("narad: cannot write standard output: " + std::generic_category().message(errno) + "\n");
 }

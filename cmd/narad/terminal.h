@@ -1,5 +1,6 @@
 #pragma once
-// Standard streams as a command sees them.
+// The standard input, output and error streams of the process. main() owns the Terminal. All calls
+// block, and the class is not thread-safe.
 #include <string>
 #include <string_view>
 
@@ -14,22 +15,23 @@ struct ScreenSize {
 class Terminal {
  public:
   Terminal();
-  // Written at once and whole. A failure to write standard output is remembered (out_failed).
+  // Write all of `text`, unbuffered. A failed write to standard output sets out_failed().
   void out(std::string_view text);
   void err(std::string_view text);
   bool out_failed() const { return out_failed_; }
 
   bool out_is_terminal() const { return out_is_terminal_; }
   bool err_is_terminal() const { return err_is_terminal_; }
-  // Of the terminal behind standard output now; 24 lines of 80 where it does not say.
+  // Returns the current size of the terminal on standard output, or 24 by 80 if it is unknown.
   ScreenSize out_size() const;
-  // Styles only where a person looks and NO_COLOR is empty.
+  // Return `text` with ANSI styling, but only if standard output is a terminal and NO_COLOR is
+  // empty.
   std::string bold(std::string_view text) const;
   std::string faint(std::string_view text) const;
 
-  // All of standard input; too_large above `limit` bytes.
+  // Reads all of standard input. Fails with too_large if it exceeds `limit` bytes.
   Result<std::string> read_all(std::size_t limit) const;
-  // One line of standard input without its end; empty at the end of input.
+  // Reads one line of standard input, without its newline. Returns "" at the end of input.
   std::string read_line() const;
 
  private:
@@ -39,7 +41,7 @@ class Terminal {
   bool out_failed_ = false;
 };
 
-// An environment variable; empty if it is not set.
+// Returns the value of an environment variable, or "" if it is not set.
 std::string environment(const char* name);
 
 }  // namespace narad::cli

@@ -1,5 +1,6 @@
 #pragma once
-// What the pure views of answers share: reading an object without trusting it, and aligned tables.
+// Building blocks for the text views: tolerant access to untrusted JSON responses, and aligned
+// tables. Pure.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -11,10 +12,11 @@
 
 namespace narad::cli {
 
-// The object that `body` is; `otherwise` if it is anything else.
+// Parses `body` as a JSON object. Returns `otherwise` if it is anything else.
 Result<json::Document> read_object(std::string body, Error otherwise);
 
-// What an object says, or the value that nothing means. Texts are made fit for one line.
+// Reads the members of a JSON object. A member that is missing or has the wrong type yields an
+// empty, zero or false value, or nullopt. Strings are escaped so that they stay on one line.
 class Fields {
  public:
   explicit Fields(json::Value object) : object_(object) {}
@@ -22,10 +24,10 @@ class Fields {
   bool flag(std::string_view name) const;
   std::optional<std::uint64_t> maybe(std::string_view name) const;
   std::uint64_t count(std::string_view name) const { return maybe(name).value_or(0); }
-  std::int64_t time(std::string_view name) const;  // Unix seconds, at most of the year 9999
+  std::int64_t time(std::string_view name) const;  // Unix seconds, capped at the year 9999
   std::vector<std::string> texts(std::string_view name) const;
   std::optional<Fields> object(std::string_view name) const;
-  // The objects of a list, others left out; nothing if there is no list.
+  // Returns the objects in an array and skips other elements. Returns nullopt if there is no array.
   std::optional<std::vector<Fields>> objects(std::string_view name) const;
 
  private:
@@ -35,19 +37,19 @@ class Fields {
 
 struct Column {
   std::string_view title;
-  bool number = false;
+  bool number = false;  // right-aligned
 };
 using Row = std::vector<std::string>;
 
-// The heading and the rows, aligned; the last column is as wide as it likes.
+// Returns the heading and the rows as aligned lines, without trailing spaces.
 std::vector<std::string> align(const std::vector<Column>& columns, const std::vector<Row>& rows);
-// With an end to each line.
+// Joins the lines, with a newline after each.
 std::string together(const std::vector<std::string>& lines);
 
-// At most `columns` bytes, without a torn character at its end.
+// Truncates `text` to at most `columns` bytes without splitting a UTF-8 character.
 std::string cut(std::string text, std::size_t columns);
 
-// "2026-07-09T16:36:40Z"; "-" for 0.
+// Returns a time such as "2026-07-09T16:36:40Z", or "-" for 0.
 std::string time_text(std::int64_t unix_s);
 
 }  // namespace narad::cli

@@ -23,14 +23,14 @@ class Watch {
         json_(s.args.text("output") == "json"),
         screen_(!json_ && s.terminal.out_is_terminal() && environment("TERM") != "dumb") {}
 
-  // Until nobody reads on (ok), or an error that asking again cannot mend.
+  // Runs until standard output is closed (ok), or until an error that retrying cannot fix.
   Task<Result<void>> run() {
     Nanos pause = kWatchEvery;
     for (bool first = true; !s_.terminal.out_failed(); first = false) {
       auto answer = co_await s_.client.call(client::kOk, http::Method::get, what_.target());
-      if (!answer && (first || !may_pass(answer.error()))) co_return answer.error();
+      if (!answer && (first || !is_retryable(answer.error()))) co_return answer.error();
       if (!answer) {
-        say(cat(answer.error().text(), "; trying again"));
+        print_event(cat(answer.error().text(), "; trying again"));
         pause = std::min(pause * 2, kWatchPauseMax);
       } else {
         pause = kWatchEvery;
@@ -47,11 +47,11 @@ class Watch {
       show_json(body);
       co_return ok();
     }
-    NARAD_CO_TRY(const Watched::News news, co_await what_.take(std::move(body)));
-    for (const std::string& line : news.changes) {
-      if (!screen_) say(line);
+    NARAD_CO_TRY(const Watched::Update update, co_await what_.take(std::move(body)));
+    for (const std::string& line : update.changes) {
+      if (!screen_) print_event(line);
     }
-    for (const std::string& line : news.ends) say(line);
+    for (const std::string& line : update.ends) print_event(line);
     if (screen_) draw();
     co_return ok();
   }
@@ -62,7 +62,7 @@ class Watch {
     s_.terminal.out(cat(json::compact(body).value_or(body), "\n"));
   }
 
-  void say(std::string_view line) {
+  void print_event(std::string_view line) {
     const std::string text = cat(format_rfc3339(s_.env.clock.wall_millis()), "  ", line);
     recent_.push_back(text);
     if (recent_.size() > kRecentKept) recent_.erase(recent_.begin());
@@ -71,7 +71,7 @@ class Watch {
     if (screen_) draw();
   }
 
-  // From the upper left corner over what was there, so that nothing flickers.
+  // Overwrites the previous frame from the top left corner, which avoids flicker.
   void draw() {
     std::string frame = drawn_ ? "\x1b[H" : "\x1b[2J\x1b[H";
     drawn_ = true;
@@ -98,7 +98,7 @@ Task<Result<int>> watch(Session& s, Watched& what) {
   auto interrupted = interruption(s);
   const auto ended = co_await result_before(std::move(watching), std::move(interrupted));
   if (!ended) {
-    s.terminal.err(cat("narad: ", what.farewell(), "\n"));
+    s.terminal.err(cat("narad: ", what.interrupt_message(), "\n"));
     co_return kInterrupted;
   }
   if (!*ended) co_return ended->error();
