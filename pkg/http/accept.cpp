@@ -16,7 +16,7 @@ std::string_view trim(std::string_view text) {
   return text;
 }
 
-// Takes what stands before the next `separator` outside of quotes off `rest`.
+// Removes and returns the text of `rest` up to the next unquoted `separator`.
 std::string_view take_until(std::string_view& rest, char separator) {
   bool quoted = false;
   std::size_t end = 0;

@@ -1,6 +1,6 @@
 #pragma once
-// What a client would like to get: the list syntax of Accept and its kin (RFC 9110, 12.4 and 12.5).
-// Pure.
+// Parses Accept, Accept-Encoding and similar content negotiation headers (RFC 9110, sections 12.4
+// and 12.5).
 #include <optional>
 #include <string_view>
 
@@ -8,9 +8,10 @@ namespace narad::http {
 
 class Headers;
 
-// The quality, 0 to 1000, that the fields called `header` give to exactly `name` (a media type or a
-// coding, lower case); nothing if they do not name it: wildcards are not looked at. 0 means "not
-// this one". A quality that cannot be read counts as 1000; of several the highest counts.
+// Returns the quality, from 0 to 1000, that the `header` fields give to `name` (a lower-case media
+// type or coding), or nullopt if they do not list it. Wildcards are ignored. 0 means "not
+// acceptable". A malformed quality counts as 1000, and if `name` is listed several times, the
+// highest quality wins.
 std::optional<int> accept_quality(const Headers& headers, std::string_view header,
                                   std::string_view name);
 

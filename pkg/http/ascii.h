@@ -1,5 +1,5 @@
 #pragma once
-// Letters of protocol text: ASCII only, whatever the locale.
+// Character helpers for protocol text. They handle ASCII only and ignore the locale.
 #include <string_view>
 
 namespace narad::http {
@@ -14,7 +14,7 @@ inline bool equal_ignoring_case(std::string_view a, std::string_view b) {
   return true;
 }
 
-// 0 to 15, or -1.
+// Returns the digit's value, or -1 if `c` is not a hex digit.
 inline int hex_digit(char c) {
   if (c >= '0' && c <= '9') return c - '0';
   const char lower = to_lower(c);
@@ -22,7 +22,7 @@ inline int hex_digit(char c) {
   return -1;
 }
 
-// A CR without LF behind it, or a LF without CR before it.
+// Returns whether `text` has a CR followed by something other than LF, or an LF not preceded by CR.
 inline bool has_bare_line_end(std::string_view text) {
   for (std::size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '\n' && (i == 0 || text[i - 1] != '\r')) return true;
@@ -31,7 +31,7 @@ inline bool has_bare_line_end(std::string_view text) {
   return false;
 }
 
-// A control character other than a tab.
+// Returns whether `text` has a control character other than a tab.
 inline bool has_control(std::string_view text) {
   for (const char c : text) {
     if ((static_cast<unsigned char>(c) < 0x20 && c != '\t') || c == 0x7f) return true;

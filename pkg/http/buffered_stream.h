@@ -1,7 +1,8 @@
 #pragma once
-// Internal: a stream with the bytes read from it and not yet used, and the means to notice that the
-// peer hangs up while nobody reads. Owned by shared_ptr: a read in the background keeps it alive,
-// so the owner closes the stream when done.
+// BufferedStream is a Stream with a read buffer. It can also read in the background, to detect a
+// disconnect while the connection is otherwise unused. It is owned by shared_ptr, and a background
+// read keeps it alive, so the owner must close the stream when done. Internal to the HTTP server
+// and clients.
 #include <functional>
 #include <memory>
 
@@ -17,18 +18,18 @@ class BufferedStream : public std::enable_shared_from_this<BufferedStream> {
       : env_(env), stream_(std::move(stream)), ended_(env) {}
 
   Stream& stream() { return *stream_; }
-  // Not to be touched but by fill() while reading() is true.
+  // While reading() is true, only fill() may use the buffer.
   ReadBuffer& buffer() { return buffer_; }
 
-  // Reads something into the buffer. REQUIRES: it has room, or reading().
+  // Reads more data into the buffer. REQUIRES: the buffer has free space, or reading() is true.
   Task<error_code> fill();
 
-  // Starts a read of up to `bytes` that the next fill() takes up. If it finds that the peer has
-  // gone, `when_gone` is called. Does nothing if the buffer holds something.
+  // Starts a read of up to `bytes`, whose result the next fill() picks up. Calls `when_gone` if the
+  // read finds that the peer has disconnected. Does nothing if the buffer is not empty.
   void read_in_background(std::size_t bytes = ReadBuffer::kUsual,
                           std::function<void()> when_gone = {});
   bool reading() const { return reading_; }
-  // How the last background read failed, if it did.
+  // Returns the error of the last background read, if any.
   error_code error() const { return error_; }
 
  private:

@@ -25,7 +25,7 @@ struct Client::State {
     Nanos since;
   };
 
-  // A kept connection that is still good, or null.
+  // Returns a usable pooled connection, or null.
   Wire take(const Endpoint& to) {
     drop_stale();
     auto it = idle.find(to);
@@ -37,7 +37,7 @@ struct Client::State {
   }
   void keep(const Endpoint& to, Wire wire) {
     auto& kept = idle[to];
-    // The read tells when the peer closes; and whatever it brings unasked spoils the connection.
+    // The read detects a close by the peer. Unsolicited data also makes the connection unusable.
     wire->read_in_background();
     kept.push_back(Idle{std::move(wire), env.clock.mono()});
     if (kept.size() > options.idle_max) {
@@ -100,7 +100,7 @@ Task<void> Client::exchange(std::shared_ptr<State> state, Endpoint to,
       state->keep(to, std::move(wire));
     }
     if (progress->response || progress->error) co_return;
-    // The peer may have closed a kept connection as we took it.
+    // The peer may have closed the pooled connection just as it was reused.
     if (reused && !progress->answered && (request->repeatable || !progress->sent)) continue;
     progress->error = lost_connection(to, *progress);
     co_return;
@@ -115,8 +115,10 @@ Task<Result<ClientResponse>> Client::request(Endpoint to, ClientRequest request,
                                              Deadline deadline) {
   auto state = state_;
   if (!is_sendable(request.target))
-    co_return Error(Errc::invalid_argument,
-                    cat("\"", request.target, "\" is no request target: encode it"));
+    co_return Error(
+        Errc::invalid_argument,
+        cat("\"", request.target,
+            "\" is not a valid request target: it must begin with / and be percent-encoded"));
   const Nanos left = deadline.left(state->env);
   auto progress = std::make_shared<Exchange>();
   if (left > Nanos(0)) {

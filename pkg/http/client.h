@@ -1,6 +1,6 @@
 #pragma once
-// An HTTP/1.1 client over the network door, with a pool of kept-alive connections per endpoint.
-// One object per kind of use; lives on one loop.
+// Client is an HTTP/1.1 client over Env::net, with a pool of keep-alive connections per endpoint.
+// Create one for each kind of traffic, and use it on a single loop.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -24,8 +24,8 @@ struct ClientRequest {
   std::string target = "/";  // origin form, encoded (encode_component in query.h)
   Headers headers;           // besides Host, Content-Length and Connection
   std::string body;
-  // May be sent twice. Then a kept-alive connection that turns out to be dead before the first
-  // byte of the answer is replaced, once, by a fresh one.
+  // Whether the request is safe to send twice. If so, and a pooled connection fails before the
+  // first byte of the response, the request is retried once on a new connection.
   bool repeatable = false;
 };
 
@@ -43,13 +43,15 @@ class Client {
   Client(const Client&) = delete;
   ~Client();
 
-  // One exchange, within `deadline`. Errors: unavailable if not one byte of the request was sent
-  // (connect failed, or the deadline passed before); unknown_outcome if it was and the answer did
-  // not come whole; too_large or data_loss for an answer over the limits or malformed.
-  // Cancellation is passed on. Any status is a success here.
+  // Sends a request and returns the response, whatever its status. Cancellation propagates to the
+  // caller. Errors:
+  //   unavailable      nothing was sent (the connect failed, or `deadline` passed first)
+  //   unknown_outcome  the request was at least partly sent, but no complete response arrived
+  //   too_large        the response exceeds the limits
+  //   data_loss        the response is malformed
   Task<Result<ClientResponse>> request(Endpoint to, ClientRequest request, Deadline deadline);
 
-  // Closes idle connections; those in use close when their request ends. Usable afterwards.
+  // Closes idle connections. The client remains usable.
   void close_idle();
   std::size_t idle() const;
 
@@ -61,7 +63,7 @@ class Client {
   std::shared_ptr<State> state_;
 };
 
-// The value of an Authorization header.
+// Returns the value of an Authorization header for HTTP Basic authentication.
 std::string basic_authorization(std::string_view user, std::string_view password);
 
 }  // namespace narad::http

@@ -34,19 +34,19 @@ std::string head_of(const Endpoint& to, const ClientRequest& request) {
 enum class Reading { done, done_and_reusable, lost, failed };
 
 Error malformed(const Endpoint& to) {
-  return Error(Errc::data_loss, cat("malformed HTTP answer from ", to_string(to)));
+  return Error(Errc::data_loss, cat("malformed HTTP response from ", to_string(to)));
 }
 
 Error too_large(const Endpoint& to, std::uint64_t limit) {
   return Error(Errc::too_large,
-               cat("the answer from ", to_string(to), " is larger than ", limit, " bytes"));
+               cat("the response from ", to_string(to), " is larger than ", limit, " bytes"));
 }
 
 Task<bool> read_sized_body(BufferedStream& wire, std::string& body, std::size_t bytes) {
   std::size_t filled = std::min(bytes, wire.buffer().data().size());
   body.assign(wire.buffer().data().substr(0, filled));
   wire.buffer().consume(filled);
-  // In one place, which costs nothing until it is filled: a large body is not moved as it grows.
+  // Reserved memory costs nothing until it is written, and saves moving a large body as it grows.
   body.reserve(std::min(bytes, kReservedMax));
   while (filled < bytes) {
     if (filled == body.size()) body.resize(std::min(bytes, std::max(kBodyStep, filled * 2)));
@@ -91,7 +91,7 @@ Task<Reading> read_body_to_end(BufferedStream& wire, std::string& body, const En
   }
 }
 
-// One final answer into progress.response; informational ones are passed over.
+// Reads the final response into progress.response, skipping informational (1xx) responses.
 Task<Reading> read_response(BufferedStream& wire, const ClientOptions& options, const Endpoint& to,
                             Method method, Exchange& progress) {
   for (;;) {
@@ -153,17 +153,17 @@ Task<void> exchange_on(std::shared_ptr<BufferedStream> wire, ClientOptions optio
   const std::string head = head_of(to, *request);
   const ConstBuffers all = buffers_of(head, request->body);
   auto [write_error, written] = co_await write_some(wire->stream(), all);
-  // A write that failed at once passed nothing on; one that was given up may have.
+  // A write that failed immediately sent nothing, but a cancelled write may have sent some bytes.
   progress.sent = progress.sent || !write_error || write_error == asio::error::operation_aborted;
-  if (!progress.sent) progress.trouble = write_error;
+  if (!progress.sent) progress.write_error = write_error;
   if (!write_error && written < all.bytes()) {
     const std::size_t of_head = std::min(written, head.size());
     const std::string_view head_rest = std::string_view(head).substr(of_head);
     const std::string_view body_rest = std::string_view(request->body).substr(written - of_head);
     write_error = co_await write_all(wire->stream(), buffers_of(head_rest, body_rest));
   }
-  // A server that refuses a large body answers before it has read all of it: look for an answer
-  // even if the request could not be written whole.
+  // A server that rejects a large body responds before it has read all of it, so read a response
+  // even if the request was only partly written.
   progress.answered = false;
   Reading reading = Reading::lost;
   if (progress.sent)
@@ -176,12 +176,12 @@ Task<void> exchange_on(std::shared_ptr<BufferedStream> wire, ClientOptions optio
 }
 
 Error lost_connection(const Endpoint& to, const Exchange& exchange) {
-  // What TLS says: a certificate that is not to be believed, a server without TLS.
-  const auto& category = exchange.trouble.category();
-  const bool of_tls = exchange.trouble && category != boost::system::system_category() &&
+  // Report TLS errors as they are, such as an untrusted certificate or a server without TLS.
+  const auto& category = exchange.write_error.category();
+  const bool of_tls = exchange.write_error && category != boost::system::system_category() &&
                       category != asio::error::get_misc_category();
   if (of_tls) {
-    return Error(Errc::unavailable, cat(to_string(to), ": ", exchange.trouble.message()));
+    return Error(Errc::unavailable, cat(to_string(to), ": ", exchange.write_error.message()));
   }
   return Error(exchange.sent ? Errc::unknown_outcome : Errc::unavailable,
                cat(to_string(to), " closed the connection ",

@@ -1,6 +1,6 @@
 #pragma once
-// Internal to clients (this directory's, and those that open connections in a way of their own):
-// one request and its answer over a connection that is open.
+// Sends one request and reads its response on an open connection. It is used by Client, and by
+// clients that open their own connections.
 #include <memory>
 #include <optional>
 
@@ -9,27 +9,29 @@
 
 namespace narad::http {
 
-// How an exchange went. It outlives a cancelled one, and then still tells whether it was sent.
+// The progress and result of an exchange. It outlives a cancelled exchange, so the caller can still
+// tell whether the request was sent.
 struct Exchange {
-  bool sent = false;      // a byte of the request may have reached the peer
-  bool answered = false;  // a byte of an answer arrived
-  bool reusable = false;  // the connection may carry another one
-  error_code trouble;     // why nothing was sent
+  bool sent = false;       // a byte of the request may have reached the peer
+  bool answered = false;   // a byte of the response arrived
+  bool reusable = false;   // the connection can carry another request
+  error_code write_error;  // why nothing was sent
   std::optional<ClientResponse> response;
-  std::optional<Error> error;  // too_large, data_loss: what is wrong with the answer
+  std::optional<Error> error;  // too_large or data_loss: the response is invalid
 };
 
-// Sends and receives. Ends with a response, with an error, or with neither: then the connection was
-// lost, see lost_connection(). Throws if cancelled before. The caller closes the connection unless
-// it is reusable. REQUIRES: is_sendable(request->target).
+// Runs the exchange and sets its `response` or `error`. If it sets neither, the connection was
+// lost; see lost_connection(). Throws if it is cancelled first. The caller must close the
+// connection unless it is reusable. REQUIRES: is_sendable(request->target).
 Task<void> exchange_on(std::shared_ptr<BufferedStream> wire, ClientOptions options, Endpoint to,
                        std::shared_ptr<const ClientRequest> request,
                        std::shared_ptr<Exchange> exchange);
 
-// unknown_outcome if something was sent, else unavailable.
+// Returns the error for a lost connection: unknown_outcome if anything was sent, else unavailable.
 Error lost_connection(const Endpoint& to, const Exchange& exchange);
 
-// Visible ASCII and above, from '/': nothing that could end the request line.
+// Returns whether `target` begins with '/' and has no space or control character, which could end
+// the request line.
 bool is_sendable(std::string_view target);
 
 }  // namespace narad::http

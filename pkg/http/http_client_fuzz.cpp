@@ -1,5 +1,5 @@
-// Any bytes as the answer to a request. Holds: no crash, the request ends, and what it says is one
-// of the documented outcomes.
+// Feeds arbitrary bytes to the client as a response. The client must not crash, and the request
+// must end with one of the documented outcomes.
 #include <cstdint>
 #include <cstdlib>
 

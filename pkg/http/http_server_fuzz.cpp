@@ -1,7 +1,7 @@
-// Any bytes, in any pieces, at a server session. The first byte steers how the rest is cut. Holds:
-// no crash, no assert, every answer starts like one, the connection ends, and every request that
-// reached the handler was one that a stricter reading of the same bytes allows (one Host, no two
-// lengths, a target that is a path). Which requests those are does not depend on the cuts.
+// Feeds arbitrary bytes to a server session; the first byte selects how the rest is split into
+// reads. The server must not crash or fail an assertion, every response must begin validly, and the
+// connection must end. A request may reach the handler only if a stricter parse allows it (one
+// Host, one length, a path as its target), regardless of how the input was split.
 #include <cstdint>
 #include <cstdlib>
 

@@ -15,7 +15,7 @@ void Headers::add(std::string_view name, std::string_view value) {
   field.begin = static_cast<std::uint32_t>(text_.size());
   text_ += name;
   text_ += value;
-  // Whoever can put a line break into a field can write headers and bodies of their own.
+  // A line break in a field would allow header and body injection.
   const auto from = text_.begin() + field.begin;
   const auto breaks = [](char c) { return c == '\r' || c == '\n' || c == '\0'; };
   if (std::any_of(from, text_.end(), breaks)) [[unlikely]] {

@@ -1,6 +1,6 @@
 #pragma once
-// Plain HTTP messages: what a handler gets and what it answers. Values: cheap to move, owned by
-// whoever holds them, no reference to the connection they came from.
+// The HTTP request and response types that handlers use. They are plain values: cheap to move, with
+// no reference to the connection.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -18,18 +18,18 @@ struct Endpoint;
 
 namespace narad::http {
 
-// Fields in the order they came or were added. Names compare without regard to case.
+// Header fields in the order in which they were received or added. Names are case-insensitive.
 class Headers {
  public:
-  // REQUIRES for messages we send: a token as name, and no CR, LF or NUL in the value (add() drops
-  // such characters, so that no input can split a response).
+  // Appends a field. CR, LF and NUL are dropped, so that no input can split a response. REQUIRES
+  // for outgoing messages: `name` is a token.
   void add(std::string_view name, std::string_view value);
-  // The first field of that name.
+  // Returns the value of the first field with that name.
   std::optional<std::string_view> get(std::string_view name) const;
   std::size_t count(std::string_view name) const;
   std::size_t size() const { return fields_.size(); }
   bool empty() const { return fields_.empty(); }
-  // Field number `i`: name and value.
+  // Returns the name and value of field `i`.
   std::pair<std::string_view, std::string_view> at(std::size_t i) const;
   void clear();
   void reserve(std::size_t fields, std::size_t bytes);
@@ -51,7 +51,7 @@ struct Request {
   std::string body;                      // whole, chunked coding removed
   bool body_too_large = false;           // see RouteOptions::handler_refuses_large; body is empty
   std::shared_ptr<const Endpoint> peer;  // never null in a handler
-  // What Server::serve() was given with the connection: who the peer has proven to be.
+  // The value passed to Server::serve() with the connection: the peer's authenticated identity.
   std::shared_ptr<const void> context;
   RouteMatch match;  // filled by the admission callback (server.h) with Router
 
@@ -62,25 +62,25 @@ struct Request {
 struct Response {
   int status = 200;
   std::string body;
-  // Sent when there is a body or a HEAD stands for one. Points to a literal; for a computed type
-  // leave it empty and add the header.
+  // Sent if there is a body, including a body that a HEAD response omits. It must point to a
+  // literal; for a computed type, leave it empty and add the header.
   std::string_view content_type = "application/json";
   Headers headers;     // besides Content-Type, Content-Length and Connection
   bool close = false;  // end the connection after this response
-  // Released with the response, once it has been written: a share of a memory budget.
+  // A reservation in a memory budget, released once the response has been written.
   std::shared_ptr<const void> charge = {};
 };
 
-// 2xx JSON answer; `body` ends with '\n'.
+// Returns a 2xx JSON response. The caller ends `body` with '\n'.
 Response json_response(int status, std::string body);
-// No body (202, 204, 304).
+// Returns a response without a body (202, 204, 304).
 Response empty_response(int status);
-// {"error":"<message>"} and a newline. Bytes of `message` that are not UTF-8 become U+FFFD.
+// Returns {"error":"<message>"} and a newline. Bytes that are not UTF-8 become U+FFFD.
 Response error_response(int status, std::string_view message);
-// text/plain, nosniff, newline added: how the routing layer itself answers.
+// Returns `message` and a newline as text/plain with nosniff. Used for routing and parsing errors.
 Response text_response(int status, std::string_view message);
 
-// "Not Found"; "Unknown" for a code without a name.
+// Returns the reason phrase, such as "Not Found", or "Unknown" for a status without one.
 std::string_view reason_phrase(int status);
 
 }  // namespace narad::http

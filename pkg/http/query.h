@@ -1,5 +1,5 @@
 #pragma once
-// Query strings and percent-encoding. Pure.
+// Parsing of query strings, and percent-encoding.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,22 +9,22 @@
 
 namespace narad::http {
 
-// A light view of a raw query ("key=a%20b&partition=3"); the text must outlive it. Pairs are split
-// at '&', names from values at the first '='; '+' is a space, %XX a byte. Names are compared
-// decoded; a pair whose name has a bad escape matches no name.
+// A view of a raw query string ("key=a%20b&partition=3"), which must outlive it. Pairs are split at
+// '&', and names from values at the first '='. '+' decodes to a space and %XX to a byte. Names are
+// compared after decoding; a name with an invalid escape matches nothing.
 class Query {
  public:
   explicit Query(std::string_view raw) : raw_(raw) {}
 
-  // The first occurrence, decoded; nothing if there is none; invalid_argument if its value has a
-  // bad escape.
+  // Returns the decoded value of the first pair with that name, or nullopt if there is none.
+  // Returns invalid_argument if the value has an invalid escape.
   Result<std::optional<std::string>> get(std::string_view name) const;
-  // The first occurrence that decodes; nothing otherwise. For routes that overlook bad escapes.
+  // Returns the first value that decodes, or nullopt. For routes that ignore invalid escapes.
   std::optional<std::string> first(std::string_view name) const;
   std::size_t count(std::string_view name) const;
-  // The names of all pairs, decoded; one with a bad escape as it stands.
+  // Returns the decoded names of all pairs. A name with an invalid escape is returned undecoded.
   std::vector<std::string> names() const;
-  // Whether the name of any pair has a bad escape.
+  // Returns whether any name has an invalid escape.
   bool has_bad_name() const;
   std::string_view raw() const { return raw_; }
 
@@ -32,10 +32,10 @@ class Query {
   std::string_view raw_;
 };
 
-// Decodes %XX; '+' stays in a path and is a space in a query. Nothing on a bad escape.
+// Decode %XX, or return nullopt for an invalid escape. Only decode_query() turns '+' into a space.
 std::optional<std::string> decode_path(std::string_view text);
 std::optional<std::string> decode_query(std::string_view text);
-// Everything but letters, digits and "-._~" becomes %XX: safe in a path segment and in a query.
+// Percent-encodes everything except letters, digits and "-._~", for use in a path segment or query.
 std::string encode_component(std::string_view text);
 
 }  // namespace narad::http

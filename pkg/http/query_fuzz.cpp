@@ -1,5 +1,5 @@
-// Any query: reading it never fails in another way than the documented ones, and what encode writes
-// decode reads back.
+// Parses arbitrary query strings. Parsing must fail only in the documented ways, and encoding
+// followed by decoding must return the input.
 #include <cstdint>
 #include <cstdlib>
 

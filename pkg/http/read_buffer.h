@@ -1,6 +1,7 @@
 #pragma once
-// Internal: the bytes a connection has read and not yet used. 4 KiB are enough for most heads; it
-// has more only while that is needed, and may have less while it waits for a next message.
+// ReadBuffer holds the bytes that a connection has read but not yet consumed. Its usual size, 4
+// KiB, fits most message heads. It grows only when needed, and can shrink while the connection
+// waits for the next message. Internal to the HTTP server and clients.
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <cstring>
@@ -23,7 +24,7 @@ class ReadBuffer {
     if (begin_ == end_) begin_ = end_ = 0;
   }
 
-  // Where the next read goes; empty if there is no room. Moves what is there to the front.
+  // Moves the data to the front and returns the free space after it, which is empty if full().
   boost::asio::mutable_buffer space() {
     if (capacity_ < kUsual) {
       resize(kUsual);
@@ -34,8 +35,8 @@ class ReadBuffer {
     }
     return {bytes_.get() + end_, capacity_ - end_};
   }
-  // The same for a read that may wait for long: it holds just so many bytes meanwhile. REQUIRES:
-  // empty().
+  // Like space(), but resizes the buffer to exactly `bytes`, for a read that may wait a long time.
+  // REQUIRES: empty().
   boost::asio::mutable_buffer space_to_wait(std::size_t bytes) {
     NARAD_ASSERT(empty());
     if (capacity_ != bytes) resize(bytes);
@@ -48,7 +49,7 @@ class ReadBuffer {
   // Whether space() would be empty.
   bool full() const { return end_ - begin_ == std::max(capacity_, kUsual); }
 
-  // Doubles, up to `limit`; false if it is that large already.
+  // Doubles the capacity, up to `limit`. Returns false if it has already reached the limit.
   bool grow(std::size_t limit) {
     if (capacity_ >= limit) return false;
     resize(std::min(limit, std::max(capacity_, kUsual) * 2));

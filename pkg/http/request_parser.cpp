@@ -90,7 +90,7 @@ RequestParser::Step RequestParser::feed_head(std::string_view input, std::size_t
     }
     if (ec == beast_http::error::header_limit) return fail(431, "");
     if (ec == beast_http::error::bad_version)
-      return fail(400, "malformed request line, or neither HTTP/1.1 nor 1.0");
+      return fail(400, "malformed request line, or the version is not HTTP/1.1 or HTTP/1.0");
     if (ec) return refusal_status_ != 0 ? Step::refused : fail(400, "malformed request head");
     // Beast holds the request line and the fields to the limit, but not their sum.
     if (head_done_ && header_bytes_left_ == 0) return fail(431, "");
@@ -113,12 +113,12 @@ void RequestParser::on_request_impl(beast_http::verb, string_view method, string
   request_.method = http::parse_method(to_std(method));
   request_.target.assign(target.data(), target.size());
   http11_ = version >= 11;
-  if (!normalize_target(request_.target)) refuse(400, "the request target is no valid path", ec);
+  if (!normalize_target(request_.target)) refuse(400, "the request target is not a valid path", ec);
 }
 
 void RequestParser::on_field_impl(field name, string_view name_text, string_view value,
                                   error_code& ec) {
-  if (head_done_) return;  // trailers may not add to what was decided on
+  if (head_done_) return;  // ignore trailers: the request was admitted without them
   switch (name) {
     case field::transfer_encoding:
       // Anything but plain "chunked" would leave the end of the message to guesswork.
@@ -127,7 +127,8 @@ void RequestParser::on_field_impl(field name, string_view name_text, string_view
       if (!http11_) return refuse(400, "a chunked body needs HTTP/1.1", ec);
       break;
     case field::content_length:
-      // Beast takes "5, 5" and a second equal field; other parsers on the way may not.
+      // Beast accepts "5, 5" and a repeated equal field, but a proxy may interpret them
+      // differently.
       if (value.empty() ||
           !std::all_of(value.begin(), value.end(), [](char c) { return c >= '0' && c <= '9'; }) ||
           request_.headers.get("Content-Length"))
@@ -159,7 +160,7 @@ std::size_t RequestParser::on_body_impl(string_view body, error_code&) {
 }
 
 void RequestParser::on_chunk_header_impl(std::uint64_t, string_view extensions, error_code& ec) {
-  // Beast lets a quoted value hold an end of line; others would see a chunk begin there.
+  // Beast allows a line break in a quoted value, where other parsers would see a new chunk.
   if (has_control(to_std(extensions))) refuse(400, "malformed chunk extension", ec);
 }
 

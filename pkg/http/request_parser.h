@@ -1,6 +1,7 @@
 #pragma once
-// Internal: one request's head (and chunked body) on Beast's parser, stricter where Beast is
-// lenient about message framing. Pure; include in .cpp files only (Beast is heavy).
+// RequestParser parses the head and any chunked body of one request. It extends Beast's parser with
+// stricter rules for message framing, and does no I/O. Internal to this directory. Include it only
+// in .cpp files, because Beast is slow to compile.
 #include <boost/beast/http/basic_parser.hpp>
 
 #include "pkg/http/message.h"
@@ -10,17 +11,17 @@ namespace narad::http {
 class RequestParser final : public boost::beast::http::basic_parser<true> {
  public:
   enum class Step {
-    need_more,  // feed what is left over, with more behind it
-    head_done,  // request() is there but for its body
+    need_more,  // feed the unconsumed bytes again, followed by more input
+    head_done,  // request() is complete except for its body
     body_done,  // feed() after head_done, for chunked bodies only
     too_large,  // the chunked body exceeds its limit
-    refused     // see refusal(); the connection cannot go on
+    refused     // see refusal(); the connection must be closed
   };
 
   explicit RequestParser(std::size_t header_bytes_max);
 
-  // Parses from `input`, and says in `used` how many bytes of it were eaten. Until head_done,
-  // `input` begins with the bytes left over last time.
+  // Parses `input` and sets `used` to the number of bytes consumed. Until head_done, `input` must
+  // begin with the bytes that the previous call did not consume.
   Step feed_head(std::string_view input, std::size_t& used);
   // REQUIRES: head_done and has_chunked_body().
   Step feed_chunks(std::string_view input, std::size_t& used);
@@ -61,8 +62,8 @@ class RequestParser final : public boost::beast::http::basic_parser<true> {
   std::string_view refusal_why_;  // a literal
 };
 
-// The path and query of a request target, in `target` itself: absolute form is cut down to origin
-// form. False if it is not a target we serve.
+// Reduces an absolute-form request target to origin form (path and query), in place. Returns false
+// if the target is invalid or unsupported.
 bool normalize_target(std::string& target);
 
 }  // namespace narad::http

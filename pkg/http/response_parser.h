@@ -1,6 +1,6 @@
 #pragma once
-// Internal: one response's head (and chunked body) on Beast's parser. Pure; include in .cpp files
-// only (Beast is heavy).
+// ResponseParser parses the head and any chunked body of one response with Beast, and does no I/O.
+// Internal to this directory. Include it only in .cpp files, because Beast is slow to compile.
 #include <boost/beast/http/basic_parser.hpp>
 
 #include "pkg/http/client.h"

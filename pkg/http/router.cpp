@@ -63,7 +63,7 @@ Method parse_method(std::string_view name) {
 }
 
 struct Router::Node {
-  // Few per node, and mostly of different lengths: looking at one after the other is fastest.
+  // A node has few literals, mostly of different lengths, so a linear search is fastest.
   std::vector<std::pair<std::string, std::unique_ptr<Node>>> literals;
   std::unique_ptr<Node> parameter;
   std::array<const Route*, kMethodCount> routes{};

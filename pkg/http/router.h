@@ -1,10 +1,11 @@
 #pragma once
-// Method and path to route. Pure.
+// Router maps a request's method and path to a route. It does no I/O.
 //
-// A pattern is "GET /v1/topics/{topic}": literal segments, and {name} for exactly one segment of at
-// least one byte. Literals win over parameters. Paths are split at '/' first and percent-decoded
-// after, so %2F stays inside a segment. A GET route serves HEAD too unless it says otherwise.
-// "/v1/topics/{topic}/produce:batch" needs nothing special: "produce:batch" is a literal.
+// A pattern such as "GET /v1/topics/{topic}" consists of literal segments and {name} parameters,
+// each of which matches exactly one non-empty segment. Literals take precedence over parameters.
+// Paths are split at '/' before they are percent-decoded, so %2F stays inside a segment. A GET
+// route also serves HEAD unless serves_head is false. A colon is an ordinary character, so
+// "produce:batch" is a literal segment.
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -21,20 +22,20 @@ Method parse_method(std::string_view name);
 struct RouteOptions {
   std::uint64_t body_bytes_max = std::uint64_t{1} << 20;
   bool serves_head = true;  // GET routes only
-  // The handler is cancelled when the client hangs up while it runs (long polls). Leave off for
-  // handlers that must run to their end.
+  // Cancels the handler if the client disconnects while it runs (for long polls). Leave it off for
+  // handlers that must run to completion.
   bool cancel_when_gone = false;
-  // A body over the limit does not end in 413 by the server: the handler is called with
-  // Request::body_too_large set and an empty body, so that it can put 413 at its place among other
-  // refusals. The connection is closed after its answer.
+  // Lets the handler reject an oversized body. The server does not send 413 but calls the handler
+  // with Request::body_too_large set and an empty body, so that the handler decides which error
+  // takes precedence. The connection is closed after the response.
   bool handler_refuses_large = false;
 };
 
 struct Route {
-  std::string pattern;  // "GET /v1/topics/{topic}": the label of metrics
+  std::string pattern;  // "GET /v1/topics/{topic}"; also the label in metrics
   Method method = Method::other;
   RouteOptions options;
-  int id = 0;                       // what the user gave to add(); to switch on
+  int id = 0;                       // the value passed to add(), for the caller to switch on
   std::vector<std::string> params;  // names, in order
 };
 
@@ -42,7 +43,7 @@ struct RouteMatch {
   static constexpr std::size_t kParamsMax = 4;
   const Route* route = nullptr;  // null: no route; owned by the Router
   std::array<std::string, kParamsMax> values;
-  // The decoded value of {name}. REQUIRES: the route has such a parameter.
+  // Returns the decoded value of {name}. REQUIRES: the route has such a parameter.
   std::string_view param(std::string_view name) const;
   explicit operator bool() const { return route != nullptr; }
 };
@@ -56,13 +57,14 @@ class Router {
   Router& operator=(Router&&) noexcept;
   ~Router();
 
-  // REQUIRES: a well-formed pattern that is not there yet, at most kParamsMax parameters, and one
-  // parameter name per place in the tree. The Route lives as long as the Router.
+  // Adds a route, which lives as long as the Router. REQUIRES: the pattern is well-formed and new,
+  // has at most kParamsMax parameters, and uses the same parameter name as other patterns with the
+  // same prefix.
   const Route& add(std::string_view pattern, int id, RouteOptions options = {});
-  // `path` is encoded and without query. No match for an unclean path.
+  // `path` is still encoded and has no query. A path that clean_path() would change never matches.
   RouteMatch match(Method method, std::string_view path) const;
-  // The answer to a request that match() did not place: 301 to the cleaned path, 405 with Allow, or
-  // 404; text/plain.
+  // Returns the text/plain response for a request that did not match: 301 to the cleaned path, 405
+  // with Allow, or 404.
   Response refuse(Method method, std::string_view target) const;
   const std::vector<std::unique_ptr<Route>>& routes() const { return routes_; }
 
@@ -72,7 +74,8 @@ class Router {
   std::vector<std::unique_ptr<Route>> routes_;
 };
 
-// "/a//b/../c/" -> "/a/c/". Works on the encoded form: %2E is no dot segment.
+// Removes empty and dot segments: "/a//b/../c/" -> "/a/c/". The path is not decoded, so %2E does
+// not count as a dot.
 std::string clean_path(std::string_view path);
 
 }  // namespace narad::http

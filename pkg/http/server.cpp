@@ -11,8 +11,8 @@ namespace {
 constexpr Nanos kTickMin = std::chrono::milliseconds(10);
 constexpr Nanos kTickMax = std::chrono::seconds(1);
 constexpr Nanos kAcceptPause = std::chrono::milliseconds(50);
-// A connection that is idle for less is in use: closing it would likely cross a request.
-constexpr Nanos kGivesWayAfter = std::chrono::seconds(2);
+// A connection idle for less than this is still in use: closing it could race with a request.
+constexpr Nanos kEvictIdleAfter = std::chrono::seconds(2);
 
 Nanos tick_of(const ServerOptions& options) {
   const Nanos shortest =
@@ -20,7 +20,8 @@ Nanos tick_of(const ServerOptions& options) {
   return std::clamp(shortest / 8, kTickMin, kTickMax);
 }
 
-// Cuts off whoever is overdue, or lets it answer. Sleeps without a timer while nobody is connected.
+// Closes overdue sessions, or wakes them to respond if they are reading a body. Uses no timer while
+// there are no connections.
 Task<void> sweep(std::shared_ptr<ServerState> state) {
   for (;;) {
     while (state->sessions.empty()) co_await state->sessions_changed.wait();
@@ -40,9 +41,9 @@ Task<void> sweep(std::shared_ptr<ServerState> state) {
   }
 }
 
-// Closes the connection that is idle for longest, if that is long enough.
-bool make_room(ServerState& state) {
-  if (state.idle.empty() || state.now - state.idle.front().since < kGivesWayAfter) return false;
+// Closes the longest-idle connection if it has been idle long enough. Returns whether it did.
+bool evict_idle(ServerState& state) {
+  if (state.idle.empty() || state.now - state.idle.front().since < kEvictIdleAfter) return false;
   ++state.stats.timed_out;
   state.idle.front().session->cut_off();
   return true;
@@ -57,14 +58,14 @@ void start(const std::shared_ptr<ServerState>& state, std::unique_ptr<Stream> st
   const std::size_t limit =
       std::min(options.connections_max,
                options.connections_allowed ? options.connections_allowed() : SIZE_MAX);
-  if (open < limit || make_room(*state)) {
+  if (open < limit || evict_idle(*state)) {
     auto session = std::make_shared<Session>(state, std::move(stream), std::move(context));
     session->set_task(state->tasks.spawn_one("http session", Session::run(session)));
     return;
   }
   ++state->stats.refused;
   if (state->turned_away >= options.turned_away_max) {
-    // The newcomer may be a health check, which silent connections must not keep out.
+    // The new connection may be a health check, which idle connections must not block.
     if (!options.served_when_full || state->idle_over_limit.empty()) return;
     state->idle_over_limit.front().session->cut_off();
   }
@@ -87,7 +88,7 @@ Task<void> accept_all(std::shared_ptr<ServerState> state, Listener* listener) {
     if (state->draining) co_return;
     if (ec == asio::error::operation_aborted) co_return;
     if (ec) {
-      // Out of descriptors, or the peer was gone before we looked: others may still come.
+      // Out of descriptors, or the peer disconnected before the accept. Later accepts may succeed.
       if (state->stats.accept_errors++ % 1000 == 0)
         NARAD_LOG_WARN(state->env.log, "cannot accept a connection", {"error", ec.message()});
       co_await sleep_for(state->env, kAcceptPause);

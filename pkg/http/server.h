@@ -1,36 +1,44 @@
 #pragma once
-// An HTTP/1.1 server over the stream door: keep-alive, pipelining, chunked bodies, 100-continue,
-// limits on everything a client can make large or slow. One object per listener; lives on one loop.
+// Server is an HTTP/1.1 server over Stream. It supports keep-alive, pipelining, chunked bodies and
+// 100-continue, and it limits everything that a client can make large or slow. It is used on a
+// single loop.
 //
-// A connection serves one request at a time, in order. Per request: headers are parsed; `admit` (a
-// plain function) places the request and says how large its body may be; the body is read whole;
-// `handler` answers. What the server answers by itself, closing the connection: 400 malformed or
-// not HTTP/1.x (text), 413 body over the limit (JSON), 417 an expectation other than 100-continue,
-// 400 (JSON) a body cut short or late, 431 headers over the limit, 501 unknown transfer coding, 503
-// too many connections or buffered bytes. A handler that throws is logged and answered 500. Any
-// other client over a time-out is cut off without an answer. Time-outs are noticed at most two
-// ticks late (a tick is an eighth of the shortest time-out, a second at most).
+// A connection serves one request at a time, in order. The server parses the headers, calls `admit`
+// to route the request and get its body limit, reads the whole body, and calls `handler`. If the
+// handler throws, the exception is logged and the response is 500.
 //
-// After a refusal what the client still sends is read away, so that it can read the answer: up to
-// 64 MiB, while something comes every two seconds, for the read time-out at most. A client that
-// sends more before it reads sees a reset.
+// In these cases the server responds by itself and closes the connection:
+//   400  the request is malformed or not HTTP/1.x (text), or its body is truncated or late (JSON)
+//   413  the body exceeds its limit (JSON)
+//   417  the request has an expectation other than 100-continue
+//   431  the headers exceed their limit
+//   501  the transfer coding is not supported
+//   503  there are too many connections or buffered bytes
 //
-// At `connections_max` a new connection takes the place of the one that has waited longest for a
-// request, if that is two seconds or more; else it is refused, unless it asks for a path of
-// `served_when_full` within two seconds.
+// After such a rejection, the server reads and discards further input so that the client can read
+// the response. It stops after 64 MiB, two seconds without data, or the read timeout. A client that
+// sends more than that before it reads gets a reset.
 //
-// Memory for bodies: `buffered_bytes_max` for all connections together. A body grows with what has
-// arrived, and only while it leaves as much for the others as it takes itself: n large bodies at
-// once leave room for one of 1/(n+1) of the total, so that bulk loads cannot shut out single
-// messages.
+// Timeouts: except for a late body, a timeout closes the connection without a response. Timeouts
+// are detected at most two ticks late. A tick is an eighth of the shortest timeout, and at most one
+// second.
 //
-// Client gone: with Admission::cancel_when_gone the connection is watched while the handler waits,
-// and the handler is cancelled (operation_aborted from its co_await) when the peer closes or
-// resets; a half-close counts as gone. A client that has already sent its next request is not
-// watched. Without it the handler runs to its end and the answer is dropped.
+// Connection limit: at `connections_max`, a new connection replaces the one that has waited longest
+// for a request, if that wait is at least two seconds. Otherwise the new connection is rejected,
+// unless it requests a `served_when_full` path within two seconds.
 //
-// stop() must have ended before the Server is destroyed, or its tasks must be gone (a killed node):
-// so a Server lives in a component, not in the frame of a task that may be destroyed suspended.
+// Body memory: all connections share `buffered_bytes_max`. A body's buffer grows as data arrives,
+// and only while it leaves at least its own size free. With n large bodies in progress, there is
+// still space for a body of 1/(n+1) of the total, so bulk loads cannot starve single messages.
+//
+// Client disconnects: with Admission::cancel_when_gone, the handler is cancelled (its co_await
+// throws operation_aborted) if the client closes, half-closes or resets the connection. A client
+// that has already sent its next request is not monitored. Without that option, the handler runs to
+// completion and its response is dropped.
+//
+// Lifetime: before a Server is destroyed, stop() must have finished or its tasks must have been
+// destroyed (a killed node). Keep it in a component, not in the frame of a task that may be
+// destroyed while suspended.
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -45,37 +53,38 @@ struct ServerOptions {
   Nanos read_timeout = std::chrono::seconds(10);   // a whole request, from its first byte
   Nanos write_timeout = std::chrono::seconds(30);  // a whole response
   Nanos idle_timeout = std::chrono::seconds(60);   // between requests
-  std::size_t connections_max = 10'000;            // none idle: further ones 503
-  std::size_t header_bytes_max = 64 * 1024;        // request line and fields; over: 431
-  std::size_t buffered_bytes_max = 256u << 20;     // bodies of all connections together; over: 503
-  // A further, changing limit on connections; empty: none.
+  std::size_t connections_max = 10'000;            // beyond it: 503, unless one is idle
+  std::size_t header_bytes_max = 64 * 1024;        // request line and fields; beyond it: 431
+  std::size_t buffered_bytes_max = 256u << 20;     // all bodies together; beyond it: 503
+  // An optional second limit on connections, which may change over time.
   std::function<std::size_t()> connections_allowed = {};
-  // Connections over the limit that get an answer; further ones are just closed. With
-  // `served_when_full`, the oldest of them that is silent gives way to a new one.
+  // The number of connections over the limit that get a response. Further ones are closed, except
+  // that with `served_when_full` a new connection replaces the oldest idle one among them.
   std::size_t turned_away_max = 64;
-  // Paths that are served even over the limit, once for each connection. Empty: a connection over
-  // the limit is answered 503 before it has sent anything.
+  // Selects paths that are served even over the limit, for one request per connection. If it is
+  // unset, a connection over the limit gets 503 before it has sent anything.
   std::function<bool(std::string_view path)> served_when_full = {};
 };
 
-// What the admission callback decides once the headers are there.
+// The admission callback's decision, made once the headers have been parsed.
 struct Admission {
   static constexpr std::uint64_t kSmallBodyMax = 4096;
 
   std::uint64_t body_bytes_max = std::uint64_t{1} << 20;
   bool cancel_when_gone = false;       // as in RouteOptions
   bool handler_refuses_large = false;  // as in RouteOptions
-  // Asked before a body that may be over kSmallBodyMax gets any memory; its time counts as reading.
-  // A response is sent in place of the handler's, and ends the connection.
+  // Called before memory is allocated for a body that may exceed kSmallBodyMax. Its duration counts
+  // towards the read timeout. If it returns a response, that is sent in place of the handler's, and
+  // the connection is closed.
   std::function<Task<std::optional<Response>>(const Request&)> before_large_body;
 };
-// Called on the loop with everything but the body; may fill request.match. Must not block.
+// Called on the loop before the body is read. May set request.match. Must not block.
 using Admit = std::function<Admission(Request& request)>;
-// The request lives until the task has ended.
+// The request stays valid until the returned task has ended.
 using Handler = std::function<Task<Response>(Request&&)>;
 
-// The common admission: places the request with `router`, which must outlive the server, and takes
-// limits from the route.
+// Returns the usual admission callback, which routes the request with `router` and applies the
+// route's limits. `router` must outlive the server.
 Admit admit_with(const Router& router);
 
 struct ServerStats {
@@ -85,8 +94,8 @@ struct ServerStats {
   std::uint64_t accepted = 0;       // connections since start
   std::uint64_t refused = 0;        // connections over the cap
   std::uint64_t served = 0;         // responses of handlers
-  std::uint64_t malformed = 0;      // answered by the server itself
-  std::uint64_t timed_out = 0;      // cut off: slow or idle
+  std::uint64_t malformed = 0;      // rejected by the server itself
+  std::uint64_t timed_out = 0;      // closed for being slow or idle
   std::uint64_t accept_errors = 0;  // for example, out of file descriptors
 };
 
@@ -100,14 +109,14 @@ class Server {
 
   // Starts accepting. May be called for several addresses.
   Result<void> listen(const Endpoint& at);
-  // Where it listens, in order of listen().
+  // Returns the bound addresses, in the order of the listen() calls.
   std::vector<Endpoint> local() const;
-  // Serves one connection that came from elsewhere (tests; another kind of listener). Its requests
-  // carry `context`.
+  // Serves a connection that was accepted elsewhere, by a test or another kind of listener. Its
+  // requests carry `context`.
   void serve(std::unique_ptr<Stream> stream, std::shared_ptr<const void> context = nullptr);
 
-  // Stops accepting, closes idle connections, lets requests in progress finish with
-  // "Connection: close"; what is left after `grace` is cancelled. Idempotent.
+  // Stops accepting, closes idle connections, and lets requests in progress finish with
+  // "Connection: close". Requests still running after `grace` are cancelled. Idempotent.
   Task<void> stop(Nanos grace);
 
   ServerStats stats() const;

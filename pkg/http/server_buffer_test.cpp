@@ -1,4 +1,4 @@
-// Requests that do not fit the room which their connection waited with.
+// Tests requests that are larger than the buffer of an idle connection.
 #include <gtest/gtest.h>
 
 #include "pkg/base/text.h"

@@ -1,4 +1,4 @@
-// Who gives way when a server has as many connections as it may.
+// Tests which connection is closed when the server is at its connection limit.
 #include <gtest/gtest.h>
 
 #include "pkg/http/server.h"

@@ -907,7 +907,7 @@ TEST_F(ServerTest, ConnectionsOverTheCap_Are503AndClosed) {
   world.poll();
   EXPECT_TRUE(c.closed());
   EXPECT_EQ(server->stats().refused, 1u);
-  // Whoever leaves makes room.
+  // A connection that closes frees a slot.
   a.shutdown();
   world.poll();
   EXPECT_EQ(ask(kInfoRequest), kInfoAnswer);

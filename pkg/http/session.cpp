@@ -16,8 +16,8 @@ namespace narad::http {
 namespace {
 
 constexpr Nanos kNever = Nanos::max();
-// After a refusal: how long to wait for more of what is not wanted, and how much to read of it.
-constexpr Nanos kLingerSilence = std::chrono::seconds(2);
+// After a rejection: how long to wait for more unwanted input, and how much of it to discard.
+constexpr Nanos kLingerTimeout = std::chrono::seconds(2);
 constexpr std::size_t kLingerBytes = 64u << 20;
 constexpr std::size_t kLingerStep = 64 * 1024;
 constexpr std::size_t kChunkBufferMax = 16 * 1024;
@@ -98,9 +98,9 @@ Session::~Session() {
 void Session::set_over_limit() {
   over_limit_ = true;
   ++server_->turned_away;
-  idle_.unlink();  // closing it would make no room within the limit
+  idle_.unlink();  // closing it would not free a slot within the limit
   server_->idle_over_limit.push_back(idle_);
-  deadline_ = std::min(deadline_, server_->now + server_->tick + kLingerSilence);
+  deadline_ = std::min(deadline_, server_->now + server_->tick + kLingerTimeout);
 }
 
 void Session::enter(Phase phase) {
@@ -124,20 +124,20 @@ void Session::enter(Phase phase) {
       break;
     case Phase::handling:
       ++request_;
-      deadline_ = kNever;  // how long an answer may take is the handler's business
+      deadline_ = kNever;  // the handler enforces its own timeout
       break;
     case Phase::writing:
       deadline_ = in(server_->options.write_timeout);
       break;
     case Phase::closing:
-      deadline_ = std::min(in(kLingerSilence), linger_end_);
+      deadline_ = std::min(in(kLingerTimeout), linger_end_);
       break;
   }
 }
 
-// Accounts for a request body of that many bytes; false, and nothing changes, if it may not be so
-// large now: a body may grow while it leaves as much as it takes to all others. So n large ones
-// together always leave room for one of 1/(n+1) of the total, whoever came first.
+// Charges a request body of this size to the shared budget. Returns false, and changes nothing, if
+// the body would leave less than its own size free. This way, n large bodies always leave space for
+// one of 1/(n+1) of the total, in any order of arrival.
 bool Session::charge(std::size_t body_bytes) {
   auto& total = server_->stats.buffered_bytes;
   if (body_bytes > charged_) {
@@ -151,15 +151,16 @@ bool Session::charge(std::size_t body_bytes) {
   return true;
 }
 
-// A request that does not fit costs a second read. Room for a larger one is kept for who sent one
-// last, as long as that cannot add up to much.
+// Returns the buffer size for an idle connection. A request that does not fit costs a second read,
+// so a connection whose last request was larger keeps the full buffer, unless there are many
+// connections.
 std::size_t Session::bytes_to_wait_with() const {
   const bool helps = request_bytes_ > kSmallRequest && request_bytes_ <= ReadBuffer::kUsual;
   return helps && server_->sessions.size() <= kFewConnections ? ReadBuffer::kUsual : kSmallRequest;
 }
 
-// This frame is all that an idle connection has; what a request needs is in that of
-// serve_request(), which the next request of any connection finds in the cache.
+// An idle connection holds only this coroutine frame. Per-request state is in the frame of
+// serve_request(), whose cached memory the next request on any connection reuses.
 Task<void> Session::run(std::shared_ptr<Session> self) {
   Session& s = *self;
   const Closer closer(s.wire_->stream());
@@ -180,7 +181,7 @@ Task<void> Session::run(std::shared_ptr<Session> self) {
   }
 }
 
-// From the first bytes of a request to its answer. False: the connection is to end.
+// Serves one request, from its first bytes to the response. Returns false to close the connection.
 Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   Session& s = *self;
   s.enter(Phase::reading);
@@ -251,7 +252,7 @@ void Session::answered() {
   if (head_.capacity() > kHeadKept) std::string().swap(head_);
 }
 
-// Takes what the buffer has of the head: mostly that is all of it.
+// Parses the buffered part of the head, which is usually all of it.
 Session::Head Session::parse_head(RequestParser& parser) {
   std::size_t used = 0;
   const auto step = parser.feed_head(buffer_.data(), used);
@@ -261,7 +262,7 @@ Session::Head Session::parse_head(RequestParser& parser) {
   return step == RequestParser::Step::refused ? Head::refused : Head::partial;
 }
 
-// Reads the rest of a head, or refuses it. False: the connection is to end.
+// Reads the rest of the head, or rejects it. Returns false to close the connection.
 Task<bool> Session::finish_head(RequestParser& parser, Head head) {
   for (; head == Head::partial; head = parse_head(parser)) {
     // The parser refuses before the buffer outgrows the limit.
@@ -290,7 +291,7 @@ std::optional<Session::Body> Session::body_at_hand(RequestParser& parser, std::u
   return Body::complete;
 }
 
-// Until the read time-out, which the sweeper announces: a late body gets an answer.
+// Reads the body until the sweeper signals the read timeout, so that a late body gets a response.
 Task<Session::Body> Session::read_body_in_time(RequestParser& parser) {
   phase_ = Phase::body;  // the deadline stays: it is that of the whole request
   Body body = Body::late;
@@ -328,8 +329,8 @@ Session::Body Session::lost_by(error_code ec) {
   return ec == asio::error::eof ? Body::cut_short : Body::lost;
 }
 
-// What the server answers by itself to a request whose body it did not get. Nothing if nobody is
-// there to read it.
+// Returns the server's own response to a request whose body could not be read, or nullopt if the
+// client is gone.
 std::optional<Response> Session::refusal_of(Body body, const RequestParser& parser) {
   switch (body) {
     case Body::complete:
@@ -338,7 +339,8 @@ std::optional<Response> Session::refusal_of(Body body, const RequestParser& pars
     case Body::too_large:
       return error_response(413, "request body too large");
     case Body::cut_short:
-      return error_response(400, "the request body ends before its announced end");
+      return error_response(
+          400, "the request body is incomplete: the connection was closed before its end");
     case Body::late:
       return error_response(400, "the request body did not arrive within the read timeout");
     case Body::no_memory:
@@ -351,9 +353,9 @@ std::optional<Response> Session::refusal_of(Body body, const RequestParser& pars
   return std::nullopt;
 }
 
-// Memory follows what has arrived, not what was announced.
+// Allocates memory as data arrives, not according to Content-Length.
 Task<Session::Body> Session::read_sized_body(std::string& body, std::size_t bytes) {
-  // A small one through the buffer: that shows whether more follows, which a close must know.
+  // Read a small body through the buffer, which reveals any further input that a close must drain.
   while (bytes <= ReadBuffer::kUsual && buffer_.data().size() < bytes) {
     if (const error_code ec = co_await wire_->fill()) co_return lost_by(ec);
   }
@@ -397,7 +399,7 @@ Task<Session::Body> Session::read_chunked_body(RequestParser& parser) {
   }
 }
 
-// The answer of a handler that threw: 500. Cancellation is passed on.
+// Returns 500 for a handler that threw. Rethrows if the task was cancelled.
 Task<Response> Session::after_failure(std::shared_ptr<ServerState> server,
                                       std::exception_ptr error) {
   const auto state = co_await asio::this_coro::cancellation_state;
@@ -413,8 +415,9 @@ Task<Response> Session::after_failure(std::shared_ptr<ServerState> server,
   co_return json_response(500, R"({"error":"internal server panic"})");
 }
 
-// Has this connection's task cancelled if the client hangs up while the present request is handled.
-// Looks from the next turn of the loop on: most answers are there before, and cost nothing for it.
+// Cancels this connection's task if the client disconnects while the current request is handled.
+// Monitoring starts on the next turn of the loop, so the many handlers that finish sooner pay
+// nothing for it.
 void Session::watch(const std::shared_ptr<Session>& self) {
   asio::post(self->server_->env.executor, [self, request = self->request_] {
     if (self->phase_ != Phase::handling || self->request_ != request) return;
@@ -429,7 +432,7 @@ void Session::watch(const std::shared_ptr<Session>& self) {
   });
 }
 
-// Begins to write: what is to be sent, in head_ and in `response`.
+// Enters the writing phase and returns the buffers to send, which point into head_ and `response`.
 ConstBuffers Session::compose(const Response& response, bool head_only, bool close) {
   enter(Phase::writing);
   const bool has_body = may_have_body(response.status);
@@ -452,22 +455,22 @@ ConstBuffers Session::compose(const Response& response, bool head_only, bool clo
   return buffers_of(head_, has_body && !head_only ? response.body : std::string_view());
 }
 
-// False if the connection broke or was cut off.
+// Returns false if the connection failed or was closed.
 Task<bool> Session::write(ConstBuffers answer) {
   const error_code ec = co_await write_all(wire_->stream(), answer);
   co_return !ec;
 }
 
-// Answers by the server itself, then ends the connection.
+// Sends one of the server's own error responses, then ends the connection.
 Task<void> Session::refuse(Response response) {
   ++server_->stats.malformed;
   const ConstBuffers answer = compose(response, false, true);
   if (co_await write(answer)) co_await linger(server_->options.read_timeout);
 }
 
-// Closes so that the answer arrives: a close with unread input is a reset, which may overtake it.
-// So what a client still sends (one that sends all before it reads, say) is read away: up to
-// kLingerBytes, while it keeps coming, at most for that long.
+// Closes gracefully. Closing with unread input sends a reset, which may overtake the response. So
+// further input, such as from a client that sends everything before it reads, is discarded: up to
+// kLingerBytes, while data keeps arriving, and for no longer than `at_most`.
 Task<void> Session::linger(Nanos at_most) {
   linger_end_ = server_->now + server_->tick + at_most;
   enter(Phase::closing);
@@ -486,7 +489,7 @@ Task<void> Session::turn_away(std::shared_ptr<Session> self) {
   const Closer closer(self->wire_->stream());
   auto refusal = error_response(503, "too many connections, retry later");
   const ConstBuffers answer = self->compose(refusal, false, true);
-  if (co_await self->write(answer)) co_await self->linger(kLingerSilence);
+  if (co_await self->write(answer)) co_await self->linger(kLingerTimeout);
 }
 
 }  // namespace narad::http

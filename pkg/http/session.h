@@ -1,5 +1,6 @@
 #pragma once
-// Internal: one connection of a Server, and what the connections of a server share.
+// Session serves one connection of a Server, and ServerState is the state that all sessions share.
+// Internal to this directory.
 #include <boost/intrusive/list.hpp>
 #include <list>
 #include <optional>
@@ -15,7 +16,7 @@ namespace narad::http {
 class RequestParser;
 class Session;
 
-// A session's place among those that wait for a request.
+// A session's entry in a list of idle connections.
 struct Idle
     : boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
   Session* session = nullptr;
@@ -39,16 +40,16 @@ struct ServerState {
   ServerStats stats;
   bool draining = false;
   std::size_t turned_away = 0;  // sessions over the limit on connections
-  // Coarse time for time-outs: the sweeper sets it every tick, and a deadline is checked every
-  // tick, so that a request costs no timer and no look at the clock.
+  // A coarse clock for timeouts. The sweeper task updates it and checks deadlines once per tick, so
+  // a request needs neither a timer nor a clock read.
   Nanos now{0};
   Nanos tick{0};
   std::list<Session*> sessions;
   boost::intrusive::list<Idle, boost::intrusive::constant_time_size<false>> idle;  // longest first
-  // Sessions over the limit that have sent nothing yet, or have had their answer. Oldest first.
+  // Sessions over the limit that have sent nothing yet or have had their response. Oldest first.
   decltype(idle) idle_over_limit;
-  Event sessions_changed;  // the first came, or the last left
-  Event body_overdue;      // some connection's body did: each looks whether it is its own
+  Event sessions_changed;  // the first session started, or the last one ended
+  Event body_overdue;      // some body timed out; each waiting session checks its own deadline
   std::vector<std::unique_ptr<Listener>> listeners;
   TaskGroup tasks;
 };
@@ -63,14 +64,14 @@ class Session {
   static Task<void> run(std::shared_ptr<Session> self);
   // The task of run(), to be cancelled if the client hangs up.
   void set_task(std::weak_ptr<asio::cancellation_signal> task) { task_ = std::move(task); }
-  // Gives it two seconds for one request, which is refused unless it is served_when_full.
+  // Allows two seconds for one request, which is rejected unless its path is served_when_full.
   void set_over_limit();
-  // Answers 503 and closes: over the cap.
+  // Responds with 503 and closes a connection that is over the limit.
   static Task<void> turn_away(std::shared_ptr<Session> self);
 
-  // By the sweeper, and when the server stops.
+  // The following methods are called by the sweeper and by Server::stop().
   bool overdue() const { return server_->now >= deadline_; }
-  // Whether a late request is answered (its head said whom to answer) rather than cut off.
+  // Returns whether a body is being read. If so, a timeout sends a response before closing.
   bool awaits_body() const { return phase_ == Phase::body; }
   void cut_off() {
     idle_.unlink();
@@ -118,8 +119,8 @@ class Session {
   Nanos deadline_;
   Nanos linger_end_{0};
   std::weak_ptr<asio::cancellation_signal> task_;
-  std::uint64_t request_ = 0;      // number of the one that is handled
-  std::size_t request_bytes_ = 0;  // of the head and a sized body of the one that came last
+  std::uint64_t request_ = 0;      // sequence number of the request being handled
+  std::size_t request_bytes_ = 0;  // head plus Content-Length of the latest request
   std::size_t charged_ = 0;        // body bytes counted in the server's total
 
   std::string head_;  // of the response being written

@@ -1,7 +1,7 @@
-// Server and client over the simulated network, with split reads, partial writes, resets, blocked
-// links and a server that is killed and booted again. What must hold: an answer belongs to its
-// request, byte for byte; a request that may not be repeated reaches a handler at most once; and
-// when the faults are over every request succeeds.
+// Tests the server and client over the simulated network, with split reads, partial writes, resets,
+// blocked links and server restarts. Each response must match its request byte for byte, a
+// non-repeatable request must reach a handler at most once, and every request must succeed once the
+// faults have stopped.
 #include <map>
 #include <set>
 

@@ -1,7 +1,7 @@
 #pragma once
-// For tests of this directory: a world of one loop with virtual time and streams in memory. Nothing
-// sleeps; run_for() leaps from timer to timer. Raw peers are driven from outside the loop, byte by
-// byte if need be.
+// A test environment for this directory: one loop with virtual time and in-memory streams. Nothing
+// sleeps, because run_for() jumps from timer to timer. Tests drive raw peers from outside the loop,
+// byte by byte if needed.
 #include <boost/asio/bind_executor.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/error.hpp>
@@ -163,8 +163,8 @@ class TestWorld : public Clock, Timers, Random, Blocking, Net, LogSink, Process,
             parking} {}
   ~TestWorld() override { die(); }
 
-  // The node ends between two handlers. What waits goes first, while everything it may touch still
-  // stands; pipes keep what was written.
+  // Kills the node between two handlers. Suspended handlers are destroyed first, while everything
+  // they may use still exists. Pipes keep the data written to them.
   void die() {
     dead_ = true;
     for (auto& [port, listener] : listeners_) listener->waiting.drop();
@@ -262,7 +262,7 @@ class TestWorld : public Clock, Timers, Random, Blocking, Net, LogSink, Process,
     }
     bool closed() const { return (from->ended || from->reset) && from->bytes.empty(); }
   };
-  // The accepting side of the last connect(), to speak in its name.
+  // Returns the accepting side of the last connect(), so that a test can act as the server.
   std::optional<Peer> last_accepted;
   struct Connection {
     std::unique_ptr<Stream> near;
@@ -282,7 +282,7 @@ class TestWorld : public Clock, Timers, Random, Blocking, Net, LogSink, Process,
     return c.far;
   }
 
-  // ---- doors ---------------------------------------------------------------------------------
+  // ---- Env interfaces ------------------------------------------------------------------------
   Nanos mono() const noexcept override { return now_; }
   Nanos boot() const noexcept override { return now_; }
   Nanos wall() const noexcept override { return now_ + std::chrono::hours(24 * 365 * 50); }
