@@ -1,5 +1,6 @@
-// A document against a compiled schema: an explicit stack of frames, one per (schema, value) under
-// way, so that neither depth nor references can exhaust the machine's own.
+// Validates a document against a compiled schema. It keeps an explicit stack with one frame per
+// (schema, value) pair in progress, so that neither nesting nor references can overflow the call
+// stack.
 #include <algorithm>
 #include <cmath>
 #include <memory>
@@ -42,7 +43,7 @@ std::uint8_t types_of(Value v) {
   return 0;
 }
 
-// Which members or elements some schema has looked at, for the unevaluated keywords.
+// The members or elements that some schema has evaluated, for the unevaluated* keywords.
 struct Evaluated {
   bool all = false;
   std::vector<bool> some;
@@ -65,7 +66,7 @@ struct Frame {
   NodeId node;
   Value value;
   bool in_place;                         // same value as the frame below
-  std::unique_ptr<Evaluated> evaluated;  // kept only where somebody may ask
+  std::unique_ptr<Evaluated> evaluated;  // only if an unevaluated* keyword needs it
   std::size_t op = 0;                    // the operation under way, and how far it is:
   std::size_t i = 0;
   std::size_t j = 0;
@@ -115,7 +116,7 @@ class Machine {
     exhausted_ |= steps_ > kStepsMax;
   }
 
-  // Evaluates at once what needs no frame; otherwise pushes one and answers nothing.
+  // Returns the result directly if no frame is needed. Otherwise pushes one and returns nullopt.
   std::optional<bool> start(NodeId id, Value value, const Op* by, bool in_place,
                             bool track = false) {
     charge(1);
@@ -136,15 +137,16 @@ class Machine {
     return std::nullopt;
   }
 
-  // A child of the frame on top; nothing if it has to wait for it. The result of a child that ended
-  // is taken first.
+  // Evaluates a child of the top frame, or returns nullopt if the frame must wait for it. If a
+  // child has just ended, returns that result instead.
   std::optional<bool> child(const Op& op, NodeId id, Value value, bool in_place) {
     if (child_) return std::exchange(child_, std::nullopt);
     const bool track = in_place && stack_.back().evaluated != nullptr && op.kind != OpKind::not_;
     return start(id, value, &op, in_place, track);
   }
 
-  // Runs the frame on top until it waits for a child or ends; the answer once the last has ended.
+  // Runs the top frame until it waits for a child or ends. Returns the result once the last frame
+  // ends.
   std::optional<bool> advance() {
     const Node& node = schema_.nodes[stack_.back().node];
     while (!exhausted_) {
@@ -295,8 +297,9 @@ class Machine {
   }
 
   // ---- applicators --------------------------------------------------------------------------
-  // Each is called again, in the state it left in its frame, when a child it waited for has ended.
-  // After child() answered nothing, references to the frame are stale.
+  // When a child that an applicator waited for has ended, the applicator is called again and
+  // resumes from the state in its frame. After child() returns nullopt, references to the frame are
+  // invalid.
 
   Step applicator(const Op& op, const Node& node) {
     switch (op.kind) {
@@ -335,7 +338,8 @@ class Machine {
 
   Frame& top() { return stack_.back(); }
 
-  // The outermost place of that name in the dynamic scope, else the one it names by itself.
+  // Returns the outermost matching anchor in the dynamic scope, or else the reference's static
+  // target.
   NodeId dynamic_target(const Op& op) {
     if (child_ || op.dynamic.empty()) return op.nodes[0];
     charge(stack_.size());
@@ -454,7 +458,8 @@ class Machine {
     return Step::pass;
   }
 
-  // kNoNode: that way does not apply. Nothing: the name is too long for the pattern.
+  // Returns kNoNode if this `way` does not apply, or nullopt if the name is too long for the
+  // pattern.
   std::optional<NodeId> way_for(const Op& op, std::size_t way, std::string_view name,
                                 bool matched) {
     if (way == 0) {
@@ -523,17 +528,17 @@ class Machine {
   const Compiled& schema_;
   Value root_;
   std::vector<Frame> stack_;
-  std::optional<bool> child_;  // how the child that just ended fared
+  std::optional<bool> child_;  // the result of the child that just ended
   Failure failure_;
   std::uint64_t steps_ = 0;
   bool exhausted_ = false;
 };
 
-// A number that no finite double comes near, if there is one.
+// Returns a number in the document that overflows a double, if there is one.
 std::optional<Value> find_overflow(Value root) {
   std::vector<Value> open{root};
   const auto fits = [](Value v) {
-    // Below 300 digits without an exponent it always does.
+    // A number with fewer than 300 digits and no exponent always fits.
     const std::string_view raw = v.raw();
     return (raw.size() < 300 && raw.find_first_of("eE") == std::string_view::npos) ||
            v.as_double().has_value();

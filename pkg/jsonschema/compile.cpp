@@ -1,5 +1,5 @@
-// From text to graph: resources.cpp has found the schemas; here each becomes a node, references
-// become edges, and edges that stay on one instance value are proven to end.
+// Compiles the subschemas that resources.cpp found into a graph. Each subschema becomes a node and
+// each reference an edge. Edges that stay on the same instance value are checked for cycles.
 #include <algorithm>
 #include <limits>
 #include <set>
@@ -20,7 +20,7 @@ using json::Value;
 
 constexpr std::size_t kNodesMax = 100'000;
 constexpr std::size_t kPatternMemoryMax = 512 << 20;
-// How many schemas may be applied to one value one inside the other.
+// The longest chain of nested schemas that may apply to a single value.
 constexpr std::size_t kChainMax = 256;
 constexpr std::string_view kTypeNames[] = {"null",   "boolean", "number", "integer",
                                            "string", "array",   "object"};
@@ -224,7 +224,7 @@ class Compiler {
       const NodeId node = node_for(target.schema);
       Op& op = add_op(OpKind::dynamic_reference, *v);
       op.nodes.push_back(node);
-      // Until all resources are known, only the name: empty for one that is not dynamic at all.
+      // Store only the anchor name until all resources are known. A non-dynamic reference has none.
       if (target.dynamic) op.names.push_back(target.anchor);
       if (name == "$recursiveRef") op.names.push_back("");
     }
@@ -349,8 +349,8 @@ class Compiler {
     return out;
   }
 
-  // Depth-first over the edges that stay on one value: no way back to a node still open, and no
-  // chain longer than kChainMax. A dynamic reference counts with every place it might lead to.
+  // Searches depth-first over the edges that stay on one value, and rejects cycles and chains
+  // longer than kChainMax. A dynamic reference has an edge to each of its possible targets.
   Result<void> check_chains() const {
     struct Open {
       NodeId node;

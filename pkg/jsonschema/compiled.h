@@ -1,6 +1,6 @@
 #pragma once
-// The compiled form of a schema: a graph of nodes, each a list of operations in the order in which
-// they run. Internal to this directory.
+// The compiled form of a schema: a graph with one node per subschema, where each node lists its
+// operations in execution order. Internal to this directory.
 #include <cstdint>
 #include <map>
 #include <string>
@@ -16,7 +16,7 @@ using NodeId = std::uint32_t;
 inline constexpr NodeId kNoNode = ~NodeId{0};
 
 enum class OpKind : std::uint8_t {
-  // Assertions: decided at once.
+  // Assertions, which need no subschema.
   type,
   enumeration,  // enum and const
   minimum,
@@ -43,7 +43,7 @@ enum class OpKind : std::uint8_t {
   not_,
   conditional,  // if, then, else
   dependent_schemas,
-  // Applied to what lies within it.
+  // Applied to the members or elements of the instance value.
   property_names,
   members,   // properties, patternProperties, additionalProperties
   elements,  // prefixItems, items, additionalItems
@@ -56,7 +56,7 @@ inline bool is_in_place(OpKind kind) {
   return kind >= OpKind::reference && kind <= OpKind::dependent_schemas;
 }
 
-// Bits of `type`; a number with an integral value is both.
+// The bits of `type`. A number with an integral value is both kNumber and kInteger.
 enum TypeBit : std::uint8_t {
   kNull = 1,
   kBoolean = 2,
@@ -88,7 +88,7 @@ struct Op {
 
 struct Node {
   json::Value schema;
-  std::uint32_t resource = 0;       // which schema resource it lies in
+  std::uint32_t resource = 0;       // the schema resource that contains it
   bool never = false;               // the schema `false`
   bool leaf = true;                 // assertions only
   bool wants_evaluated = false;     // has unevaluatedItems or unevaluatedProperties
@@ -103,8 +103,8 @@ struct Compiled {
   std::vector<Pattern> patterns;
 };
 
-// Text of a failure of `op` at `value`. `at` says which of the op's parts failed, where that
-// matters.
+// Returns the message for a failure of `op` on `value`. For an operation with several parts, `at`
+// identifies the part that failed.
 std::string describe_failure(const Op& op, json::Value value, std::size_t at);
 
 }  // namespace narad::jsonschema

@@ -178,7 +178,7 @@ bool is_multiple(double value, double unit) {
     for (; shift > 0 && rest != 0; --shift) rest = rest * 10 % u.digits;
     return rest == 0;
   }
-  if (shift < -17) return false;  // v.digits has no 18 decimal places to give
+  if (shift < -17) return false;  // v.digits has at most 17 digits, so 10^18 cannot divide it
   Wide whole = u.digits;
   for (; shift < 0; ++shift) whole *= 10;
   return v.digits % whole == 0;

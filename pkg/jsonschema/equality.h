@@ -1,6 +1,7 @@
 #pragma once
-// When two JSON values are the same (JSON Schema core, 4.2.2): numbers by value as 64-bit floats,
-// objects without regard to order. Pure; no recursion.
+// Equality of JSON values as JSON Schema defines it (core specification, section 4.2.2). Numbers
+// are compared by value as 64-bit floats, and the order of object members is ignored. The functions
+// are pure and do not recurse.
 #include <optional>
 #include <string>
 
@@ -8,17 +9,17 @@
 
 namespace narad::jsonschema {
 
-// Appends a form that is equal for equal values only, to compare, sort and look up by. Stops early
-// once more than `bytes_max` were appended (then the form equals that of no value that fits).
-// REQUIRES: every number fits a double.
+// Appends a canonical form of `value`, for comparison, sorting and lookup. Two forms are equal
+// exactly when the values are. Stops early after appending more than `bytes_max` bytes; the
+// truncated form differs from that of every value that fits. REQUIRES: every number fits a double.
 void append_canonical(std::string& out, json::Value value, std::size_t bytes_max);
 
-// The position of an element of an array that equals an earlier one; the smallest such is not
-// promised. Loglinear.
+// Returns the index of an element that equals an earlier one (not necessarily the first such
+// element), or nullopt. Takes O(n log n) time.
 std::optional<std::size_t> find_duplicate(json::Value array);
 
-// Whether `value` is an integral multiple of `unit`, both taken as the decimal numbers that their
-// shortest spellings denote: 0.0075 is a multiple of 0.0001. REQUIRES: finite, unit > 0.
+// Returns whether `value` is an integer multiple of `unit`. Both are read as their shortest decimal
+// form, so 0.0075 is a multiple of 0.0001. REQUIRES: both are finite, and unit > 0.
 bool is_multiple(double value, double unit);
 
 }  // namespace narad::jsonschema

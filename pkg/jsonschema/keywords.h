@@ -1,5 +1,5 @@
 #pragma once
-// What the keywords of the three drafts are. Internal to this directory; pure data.
+// The table of keywords in the three supported drafts. Internal to this directory.
 #include <cstdint>
 #include <string_view>
 
@@ -31,12 +31,12 @@ struct Keyword {
   std::string_view name;
   std::uint8_t drafts;  // a set of Draft
   Shape shape;
-  std::string_view instead;  // what to write in drafts that lack it
+  std::string_view instead;  // the alternative to suggest in drafts that lack it
 
   bool in(Draft draft) const { return (drafts & static_cast<std::uint8_t>(draft)) != 0; }
 };
 
-// Null for a keyword that none of the drafts defines.
+// Returns null if none of the drafts defines the keyword.
 const Keyword* find_keyword(std::string_view name);
 
 }  // namespace narad::jsonschema

@@ -1,5 +1,5 @@
-// Drafts 2019-09 and 2020-12: what draft 7 does not have. Each line is a schema and what it says to
-// some documents.
+// Tests the features that drafts 2019-09 and 2020-12 add to draft 7. Each case is a schema with its
+// expected results for some documents.
 #include <gtest/gtest.h>
 
 #include <vector>

@@ -12,21 +12,21 @@
 namespace narad::jsonschema {
 namespace {
 
-// Instructions times bytes that the slow path may cost: some 40 ms on the machines of today.
+// The limit on instructions times bytes for RE2's slow matcher: about 40 ms on current hardware.
 constexpr std::size_t kSlowWorkMax = 8'000'000;
 constexpr std::size_t kPatternBytesMax = 16 << 10;
 constexpr std::size_t kSizeMax = 100'000;
-// The memory that RE2 may use for a pattern: program and cached states, which it wants room for
-// some dozens of. A few thousand states fit for an ordinary pattern.
+// Returns RE2's memory budget for a pattern's program and state cache. RE2 needs space for at least
+// a few dozen states; for an ordinary pattern, a few thousand fit.
 std::int64_t memory_for(std::size_t size) {
   return (2 << 20) + static_cast<std::int64_t>(size) * 768;
 }
-// For finding out its size: room for a program of kSizeMax in each direction, and little more, so
-// that RE2 gives up early on a few bytes that stand for millions of instructions.
+// The budget while measuring a pattern's size. It barely fits a program of kSizeMax in each
+// direction, so RE2 gives up early on a short pattern that expands to millions of instructions.
 constexpr std::int64_t kMemoryToMeasure = 5 << 20;
-// Several times the states that fit, so that texts which make one per byte are found out.
+// Several times the cache's capacity in states, to detect patterns that create one state per byte.
 constexpr std::size_t kSampleBytes = 24 << 10;
-// So few instructions have so few states that the cache holds them all.
+// A program this small has few enough states for the cache to hold them all.
 constexpr std::size_t kSizeWithoutSample = 12;
 
 // What RE2 reports of the search under way on this thread.
@@ -68,8 +68,8 @@ std::string code_point(std::uint32_t c) {
   return cat("\\x{", digits, "}");
 }
 
-// At `\u`: appends RE2's spelling and answers how many characters of `s` it stands for; 0 if
-// malformed.
+// Translates the `\u` escape at the start of `s` to RE2's syntax. Returns the number of characters
+// consumed, or 0 if the escape is malformed.
 std::size_t translate_unicode_escape(std::string& out, std::string_view s) {
   if (s.substr(2).starts_with("{")) {
     const std::size_t close = s.find('}');
@@ -113,7 +113,7 @@ Result<std::string> translate(std::string_view s) {
   return out;
 }
 
-// Always the same numbers: compiling is a pure function.
+// A random number generator with a fixed seed, so that compilation is deterministic.
 class Dice {
  public:
   std::size_t below(std::size_t n) {
@@ -127,7 +127,7 @@ class Dice {
   std::uint64_t state_ = 0x9E3779B97F4A7C15;
 };
 
-// Characters that the pattern tells apart, as far as its text shows them.
+// Returns the characters that the pattern distinguishes, as far as its text shows.
 std::vector<std::string> characters_of(std::string_view pattern) {
   std::vector<std::string> out;
   const auto add = [&](std::string_view c) {
@@ -211,7 +211,7 @@ std::vector<std::string> samples_for(std::string_view pattern, std::size_t bytes
 
 struct Pattern::Impl {
   explicit Impl(const std::string& pattern, const RE2::Options& options) : re(pattern, options) {}
-  // Of the larger direction, or anything above kSizeMax.
+  // Returns the larger of the forward and reverse program sizes, or any value above kSizeMax.
   std::size_t program_size() const {
     const auto fits = [](int n) { return n >= 0 && static_cast<std::size_t>(n) <= kSizeMax; };
     if (!fits(re.ProgramSize()) || !fits(re.ReverseProgramSize())) return kSizeMax + 1;
@@ -270,7 +270,8 @@ std::optional<bool> Pattern::found_in(std::string_view text) const {
   const std::size_t fits = kSlowWorkMax / me.size;
   if (text.size() > fits) {
     if (me.slow.load(std::memory_order_relaxed)) return std::nullopt;
-    // A taste of both ends, since RE2 may begin at either, costs little on whichever path.
+    // Probe a short prefix and suffix, since RE2 may start at either end. This is cheap on both
+    // paths.
     search = {};
     (void)RE2::PartialMatch(text.substr(0, fits), me.re);
     (void)RE2::PartialMatch(text.substr(text.size() - fits), me.re);

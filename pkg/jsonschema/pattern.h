@@ -1,9 +1,12 @@
 #pragma once
-// Regular expressions in linear time: RE2's syntax, and of ECMA-262 what RE2 lacks and can express
-// (\uXXXX, \u{…}, \cX, (?<name>…)). Look-around and back-references are refused, as is a pattern
-// whose automaton outgrows its cache on a sample of texts made for it: matching would fall back to
-// a slow path. A pattern that slips through is found out when it does, and from then on answers
-// only for texts short enough for that path.
+// Pattern is a regular expression that matches in linear time. It accepts RE2's syntax, plus the
+// ECMA-262 forms that can be translated to it (\uXXXX, \u{…}, \cX, (?<name>…)). Look-around and
+// back-references are rejected.
+//
+// RE2 falls back to a much slower matcher when a pattern's automaton outgrows its cache. compile()
+// therefore tries the pattern on generated sample texts and rejects it if that happens. If a
+// pattern passes this check but hits the slow matcher later, it is from then on matched only
+// against texts that are short enough for that matcher.
 //
 // Thread-safe. pattern.cpp is the only file that includes RE2.
 #include <memory>
@@ -21,9 +24,10 @@ class Pattern {
   Pattern(Pattern&&) noexcept;
   ~Pattern();
 
-  // Whether the pattern occurs anywhere in the UTF-8 `text`; nothing if that would take too long.
+  // Returns whether the pattern matches anywhere in the UTF-8 `text`, or nullopt if matching would
+  // take too long.
   std::optional<bool> found_in(std::string_view text) const;
-  // Bytes that it may come to use, for limits on the sum.
+  // Returns the most memory that the pattern may use, so that callers can limit the total.
   std::size_t memory() const;
 
  private:

@@ -16,7 +16,7 @@ using json::Value;
 
 constexpr std::string_view kTypeNames[] = {"null",   "boolean", "number", "integer",
                                            "string", "array",   "object"};
-// Where a schema without $id lives: a base that no real one shares.
+// The base URI of a schema without $id. No real schema uses it.
 constexpr std::string_view kDefaultBase = "narad:///schema";
 
 bool is_schema(Value v) { return v.is(Kind::object) || v.is(Kind::boolean); }
@@ -70,7 +70,7 @@ bool each_member(Value v, Test test) {
   return true;
 }
 
-// Empty if `v` has the shape, else what was expected.
+// Returns an empty string if `v` has the shape, or else a description of the expected shape.
 std::string_view shape_problem(Shape shape, Value v, Draft draft) {
   const auto either = [](bool fine, std::string_view expected) {
     return fine ? std::string_view() : expected;
@@ -250,7 +250,7 @@ Result<void> Resources::check_keyword(const Keyword& keyword, Value schema, Valu
   }
   if (keyword.name == "$schema" && schema.id() != root_.id() &&
       draft_named(value.as_string()) != draft_) {
-    return refused(cat(place(schema), ": $schema differs from that of the whole, which is ",
+    return refused(cat(place(schema), ": $schema differs from the root schema's, which is ",
                        to_string(draft_)));
   }
   if (keyword.name == "$recursiveRef" && value.as_string() != "#") {
@@ -375,7 +375,7 @@ Result<Resources::Target> Resources::follow_pointer(std::uint32_t resource,
     // Schemas on the way may begin a resource of their own.
     if (const auto owner = owner_.find(at.id()); owner != owner_.end()) resource = owner->second;
   }
-  if (!is_schema(at)) return refused("what lies there is not a schema");
+  if (!is_schema(at)) return refused("the referenced value is not a schema");
   NARAD_TRY(add(at, resource));
   return Target{at, false, {}};
 }

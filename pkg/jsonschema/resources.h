@@ -1,6 +1,6 @@
 #pragma once
-// Where the schemas of a document are, under which URIs and anchors: everything that references can
-// mean. Internal to this directory.
+// Resources is an index of the subschemas in a schema document, with their URIs and anchors. It is
+// used to resolve references. Internal to this directory.
 #include <map>
 #include <optional>
 #include <string>
@@ -16,22 +16,22 @@ namespace narad::jsonschema {
 struct Resource {
   Uri base;
   json::Value root;
-  std::map<std::string, json::Value, std::less<>> anchors;  // dynamic ones too
+  std::map<std::string, json::Value, std::less<>> anchors;  // includes dynamic anchors
   std::map<std::string, json::Value, std::less<>> dynamic_anchors;
   bool recursive_anchor = false;
 };
 
 class Resources {
  public:
-  // Finds the draft, then all subschemas reachable through keywords. Checks the shape of every
-  // keyword on the way.
+  // Determines the draft and finds all subschemas reachable through keywords. Checks the shape of
+  // each keyword's value along the way.
   static Result<Resources> discover(json::Value root);
 
   Draft draft() const { return draft_; }
   const std::vector<Resource>& all() const { return resources_; }
   // Every subschema found, in the order of discovery.
   const std::vector<json::Value>& schemas() const { return schemas_; }
-  // REQUIRES: a subschema that was found.
+  // Returns the index of the resource that contains `schema`. REQUIRES: it is in schemas().
   std::uint32_t resource_of(json::Value schema) const { return owner_.at(schema.id()); }
 
   struct Target {
@@ -39,11 +39,11 @@ class Resources {
     bool dynamic = false;  // named by a $dynamicAnchor
     std::string anchor;
   };
-  // What `reference`, written in `resource`, leads to. A place that no keyword makes a schema
-  // becomes one (with all below it).
+  // Resolves a reference that appears in `resource`. If the target is not yet known as a subschema,
+  // it is added, along with the subschemas below it.
   Result<Target> resolve(std::uint32_t resource, std::string_view reference);
 
-  // "the schema", "the schema at /properties/a".
+  // Describes a location for error messages: "the schema" or "the schema at /properties/a".
   std::string place(json::Value at) const;
 
  private:
@@ -67,10 +67,10 @@ class Resources {
   std::vector<std::pair<json::Value, std::uint32_t>> queue_;
 };
 
-// `$ref` of draft 7 hides everything beside it.
+// Returns whether `schema` has a draft 7 `$ref`, which makes its other keywords ineffective.
 bool hides_siblings(Draft draft, json::Value schema);
 
-// The subschemas that a keyword holds, by its shape; the order is that of the text.
+// Returns the subschemas in a keyword's value, in text order.
 std::vector<json::Value> subschemas_of(Shape shape, json::Value value);
 
 }  // namespace narad::jsonschema

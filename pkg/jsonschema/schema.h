@@ -1,13 +1,17 @@
 #pragma once
-// JSON Schema: drafts 2020-12 (the default), 2019-09 and 7. Pure.
+// Schema validates JSON documents against a JSON Schema of draft 2020-12 (the default), 2019-09
+// or 7. It does no I/O.
 //
-// Everything a schema says either takes effect or is refused when it is compiled: a `$schema` that
-// names another draft, a keyword that another of the three drafts defines but this one does not, a
-// reference that does not resolve within the schema (nothing is ever fetched), a chain of
-// references that comes back to where it was without going into the instance, and a pattern that
-// RE2 refuses or that could not be matched in linear time. Keywords that no draft defines are
-// annotations, as the standard has it. Formats and content keywords are not asserted. Numbers are
-// compared as 64-bit floats; `multipleOf` is exact on their shortest decimal form.
+// So that no constraint is silently ignored, compile() rejects:
+//  - a `$schema` that names another draft;
+//  - a keyword that belongs to another of the three drafts but not to the schema's own;
+//  - a reference that does not resolve within the schema (nothing is ever fetched);
+//  - a cycle of references that does not descend into the instance;
+//  - a pattern that RE2 rejects or that cannot be matched in linear time.
+//
+// Keywords that no draft defines are annotations, as the standard specifies. Formats and content
+// keywords are not asserted. Numbers are compared as 64-bit floats, and `multipleOf` is exact on
+// their shortest decimal form.
 //
 // A Schema is immutable, cheap to copy, and safe to use from several threads at once.
 #include <cstdint>
@@ -21,28 +25,29 @@
 
 namespace narad::jsonschema {
 
-// Nesting of schemas and of documents.
+// The maximum nesting depth of schemas and of documents.
 inline constexpr std::size_t kDepthMax = 128;
-// Subschema evaluations for one document; a document that needs more is refused.
+// The maximum number of subschema evaluations per document. A document that needs more is rejected.
 inline constexpr std::uint64_t kStepsMax = 5'000'000;
 
 struct Violation {
   std::string path;  // JSON pointer into the document; "" is the document itself
   std::string text;  // "expected an integer, got a string"
 };
-// "at /a/0: expected an integer, got a string".
+// Returns a text such as "at /a/0: expected an integer, got a string".
 std::string to_string(const Violation& violation);
 
 struct Compiled;
 
 class Schema {
  public:
-  // invalid_argument, naming the place in the schema.
+  // Returns invalid_argument, with the location of the problem, if the schema is not accepted.
   static Result<Schema> compile(std::string text);
 
-  // The first violation met, if any.
+  // Returns the first violation found, if any.
   std::optional<Violation> check(const json::Document& document) const;
-  // Parses and checks; invalid_argument "schema violation at …", or that it is not JSON.
+  // Parses and checks a document. Returns invalid_argument if it is not JSON or violates the schema
+  // ("schema violation at …").
   Result<void> validate(std::string document) const;
 
  private:
@@ -50,14 +55,19 @@ class Schema {
   std::shared_ptr<const Compiled> compiled_;
 };
 
-// A document for check(): one JSON value of depth at most kDepthMax whose numbers all fit a 64-bit
-// float. invalid_argument otherwise.
+// Parses a document for check(). Returns invalid_argument unless it is one JSON value, nested at
+// most kDepthMax deep, whose numbers all fit a 64-bit float.
 Result<json::Document> parse_document(std::string text);
 
-// Whether `next` may follow `previous` as the schema of a topic (http-api 2.6). Looks at the top
-// level only: every old property stays; where both sides give it a type, every old type is still
-// named; every required name of old is still a property; nothing new is required. The same text is
-// always compatible. REQUIRES: both compile. invalid_argument, "schema is not compatible: …".
+// Checks that `next` may replace `previous` as a topic's schema. Identical texts are always
+// compatible. Otherwise these rules apply, to the top level only:
+//  - Every old property is still present.
+//  - If both schemas give a property a type, every old type is still listed.
+//  - Every name that was required is still a property.
+//  - No new name is required.
+//
+// Returns invalid_argument ("schema is not compatible …") if a rule is broken. REQUIRES: both
+// schemas compile.
 Result<void> check_evolution(std::string_view previous, std::string_view next);
 
 }  // namespace narad::jsonschema

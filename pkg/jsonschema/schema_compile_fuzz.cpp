@@ -1,5 +1,6 @@
-// Any bytes as a schema: refused with a text, or compiled and then applied to a few documents.
-// What compiles is within the limits, as far as its top level shows.
+// Compiles arbitrary bytes as a schema. It must either be rejected with a message, or compile and
+// then be applied to a few documents. A schema that compiles must respect the limits at its top
+// level.
 #include <cstdint>
 #include <cstdlib>
 #include <vector>

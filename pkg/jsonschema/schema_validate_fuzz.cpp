@@ -1,6 +1,6 @@
-// The first line is a schema, the rest a document. The same twice gives the same answer, and a
-// document that satisfies a schema satisfies it again as `allOf` (unless the schema names itself).
-// What satisfies a schema is within the bounds of its top level.
+// The first line of the input is a schema, and the rest is a document. Validation must be
+// deterministic. A valid document must stay valid when the schema is wrapped in `allOf` (unless the
+// schema refers to itself), and must be within the schema's top-level bounds.
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>

@@ -27,7 +27,7 @@ const std::set<std::string> kLeftOut = {
 };
 
 // The other optional files test "format", "contentEncoding" and "contentMediaType", which are
-// annotations here (http-api 2.6); ecmascript-regex.json is a test of the format "regex".
+// only annotations in Narad; ecmascript-regex.json is a test of the format "regex".
 constexpr std::string_view kOptionalFiles[] = {"bignum.json", "zeroTerminatedFloats.json"};
 
 std::string slurp(const fs::path& path) {

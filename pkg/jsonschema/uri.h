@@ -1,5 +1,5 @@
 #pragma once
-// URI references as JSON Schema needs them (RFC 3986): split, resolve, decode. Pure.
+// Parsing, resolution and decoding of URI references (RFC 3986), as far as JSON Schema needs them.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,16 +13,17 @@ struct Uri {
   std::optional<std::string> query;
   std::optional<std::string> fragment;  // as written, not decoded
 
-  // Nothing if the text holds characters that no URI reference may hold.
+  // Returns nullopt if `text` contains a character that is not allowed in a URI reference.
   static std::optional<Uri> parse(std::string_view text);
-  // RFC 3986, 5.2.2. The fragment is that of `reference`.
+  // Resolves `reference` against this URI (RFC 3986, section 5.2.2), keeping the reference's
+  // fragment.
   Uri resolve(const Uri& reference) const;
-  // Without the fragment: the name of a schema resource.
+  // Returns the URI without its fragment, which identifies a schema resource.
   std::string resource() const;
   bool only_fragment() const { return !scheme && !authority && path.empty() && !query; }
 };
 
-// %XX decoded; nothing if an escape is malformed.
+// Decodes %XX escapes. Returns nullopt if one is malformed.
 std::optional<std::string> percent_decode(std::string_view text);
 
 }  // namespace narad::jsonschema
