@@ -52,15 +52,15 @@ Errc code_of(int status) {
   }
 }
 
-// The answer of a router that knows no such path or method, not of a handler: an older broker, or
-// something else altogether.
+// Returns whether the response comes from a router that does not know the path or method, and not
+// from a handler. The server is then an older broker, or not a broker at all.
 bool is_unrouted(int status, std::string_view body) {
   if (status != 404 && status != 405) return false;
   std::string text = client::error_text(body);
   return text == "404 page not found" || text == "Method Not Allowed";
 }
 
-// Why an answer below 400 is not the broker's report of success; nothing if it is.
+// Returns an error if a response with a status below 400 is not the broker's success response.
 std::optional<Error> not_a_success(const http::ClientResponse& r, std::string_view what,
                                    std::optional<client::Success> success) {
   if (r.status >= 300) {
@@ -76,7 +76,7 @@ std::optional<Error> not_a_success(const http::ClientResponse& r, std::string_vi
   const bool json = first != r.body.npos && (r.body[first] == '{' || r.body[first] == '[');
   if (expected && (json || r.status > 201)) return std::nullopt;
   return Error(Errc::data_loss,
-               cat("http ", r.status, ": this is not a broker's answer to ", what, " (",
+               cat("http ", r.status, ": this is not a broker's response to ", what, " (",
                    expected ? "it is not JSON" : cat("expected ", success->status),
                    "); check the server address and any proxy in front of it"));
 }
@@ -107,8 +107,8 @@ Client::Client(Env& env, std::string server, std::string user, std::string passw
   }
   if (url.value().tls != options_.tls) {
     bad_server_ = Error(Errc::invalid_argument,
-                        cat("server ", server, ": this client speaks ",
-                            options_.tls ? "TLS only: https:// is wanted" : "no TLS"));
+                        cat("server ", server, ": this client is configured ",
+                            options_.tls ? "for TLS; use an https:// address" : "without TLS"));
     return;
   }
   endpoint_ = url.value().endpoint;
@@ -173,7 +173,8 @@ Task<Result<std::vector<client::TopicInfo>>> Client::all_topics() {
     NARAD_CO_TRY(auto page, co_await list_topics(kPageMax, token));
     for (client::TopicInfo& t : page.topics) all.push_back(std::move(t));
     if (!page.next_page_token.empty() && page.next_page_token <= token) {
-      co_return Error(Errc::data_loss, "the server's pages of topics do not advance");
+      co_return Error(Errc::data_loss,
+                      "cannot list topics: the server's page token does not advance");
     }
     token = std::move(page.next_page_token);
   } while (!token.empty());
@@ -216,7 +217,7 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
                                                   std::optional<PartitionId> partition) {
   if (records.empty() || records.size() > client::kBatchRecordsMax) {
     co_return Error(Errc::invalid_argument,
-                    cat("a batch holds 1 to ", client::kBatchRecordsMax, " records"));
+                    cat("a batch must have 1 to ", client::kBatchRecordsMax, " records"));
   }
   std::string target = topic_target(topic, "/produce:batch");
   if (partition) target += cat("?partition=", *partition);
@@ -230,7 +231,8 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
       if (auto n = accepted->as_uint64()) co_return *n;
     }
   }
-  co_return Error(Errc::data_loss, "the server's answer to a batch has no count");
+  co_return Error(Errc::data_loss,
+                  "the server's response to a batch has no count of accepted records");
 }
 
 Task<Result<std::vector<client::Received>>> Client::consume(std::string topic,
@@ -287,7 +289,7 @@ Task<Result<std::vector<client::AckResult>>> Client::settle(std::string topic, c
                                                             std::vector<std::string> handles) {
   if (handles.size() > client::kAckHandlesMax) {
     co_return Error(Errc::invalid_argument,
-                    cat("at most ", client::kAckHandlesMax, " handles a call"));
+                    cat("a call may have at most ", client::kAckHandlesMax, " receipt handles"));
   }
   json::Writer w;
   w.begin_object().member("mode", client::to_string(mode)).key("handles").begin_array();

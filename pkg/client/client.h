@@ -1,19 +1,24 @@
 #pragma once
-// narad::Client: the HTTP API of a broker as typed calls. The command line is built on it.
+// narad::Client is a typed client for the broker's HTTP API. The command line is built on it.
 //
 //   Client client(env, {.server = url, .user = "svc", .password = "..."});
 //   NARAD_CO_TRY(co_await client.produce("orders", payload));
 //   NARAD_CO_TRY(auto messages, co_await client.consume("orders", {.max = 100, .wait = 10s}));
 //   for (auto& m : messages) { work(m); co_await client.ack("orders", m.receipt_handle); }
 //
-// One object per loop; calls may run concurrently, each on a connection of its own out of a pool.
-// Payloads are read as base64, so they are byte for byte what was produced.
+// A Client is used on a single loop. Calls may run concurrently, each on its own pooled connection.
+// Payloads are fetched as base64, so they arrive byte for byte as they were produced.
 //
-// Errors: an answer of 400 or above has the text "http CODE: what the server said" and the Errc
-// that fits the status (a call that the server knows nothing of is named: "... this server does not
-// offer POST /v1/..."); no answer has the text "transport: ...", and Errc::unavailable (nothing was
-// sent: safe to repeat) or Errc::unknown_outcome (it may have happened). No call retries by itself,
-// but for reads on a kept-alive connection that turned out to be dead.
+// Errors:
+//  - A response with status 400 or above gives the text "http CODE: <the server's message>" and the
+//  matching Errc. If the server does not know the route, the text ends with "this server does not
+//  offer POST /v1/...".
+//  - If there is no response, the text is "transport: ...". The code is Errc::unavailable if
+//  nothing was sent, so the call is safe to retry, or Errc::unknown_outcome if it may have taken
+//  effect.
+//
+// Calls are not retried, except when a pooled connection turns out to be dead and the call is a
+// read or was not sent.
 #include <chrono>
 #include <memory>
 #include <string>
@@ -28,17 +33,17 @@ namespace client {
 
 struct ClientOptions {
   http::ClientOptions pool;
-  Nanos timeout = std::chrono::seconds(60);  // per call; a long poll's wait comes on top
-  bool tls = false;  // the network that the client is given speaks TLS, for https:// servers
+  Nanos timeout = std::chrono::seconds(60);  // per call; a long poll's wait is added to it
+  bool tls = false;  // set if the Env's Net uses TLS, as https:// servers require
 };
 
 struct ProduceOptions {
-  std::string key{};                       // empty: the server makes one
+  std::string key{};                       // empty: the server generates one
   std::optional<PartitionId> partition{};  // overrides the key
 };
 
 struct ConsumeOptions {
-  std::uint32_t max = 1;  // up to kConsumeMax; above 1 the answer is a batch
+  std::uint32_t max = 1;  // up to kConsumeMax; above 1 the response is a batch
   Nanos wait{0};          // long-poll time; the server clamps it (10 s by default)
   std::optional<PartitionId> partition{};
   // With an empty result, receives the number of partitions that could not be read. May be null.
@@ -62,14 +67,14 @@ struct Answer {
 
 class Client {
  public:
-  // `server`: see client::parse_server_url; a malformed one is what every call then answers. No
-  // credentials are sent while `user` is empty.
+  // `server` has the form that client::parse_server_url() accepts. If it is malformed, every call
+  // returns that error. No credentials are sent if `user` is empty.
   Client(Env& env, std::string server, std::string user, std::string password,
          client::ClientOptions options = {});
 
   Task<Result<client::TopicInfo>> create_topic(client::NewTopic topic);
   Task<Result<client::TopicPage>> list_topics(std::uint32_t limit, std::string page_token);
-  // Every page of it.
+  // Returns all topics, fetching every page.
   Task<Result<std::vector<client::TopicInfo>>> all_topics();
   Task<Result<client::TopicInfo>> topic(std::string name);
   Task<Result<client::TopicInfo>> change_topic(std::string name, client::TopicChange change);
@@ -77,35 +82,37 @@ class Client {
 
   Task<Result<void>> produce(std::string topic, std::string payload,
                              client::ProduceOptions options = {});
-  // All or nothing. The number accepted. invalid_argument above kBatchRecordsMax.
+  // Produces all of the records or none, and returns the number accepted. Returns invalid_argument
+  // if there are none or more than kBatchRecordsMax.
   Task<Result<std::uint64_t>> produce_batch(std::string topic,
                                             std::vector<client::BatchRecord> records,
                                             std::optional<PartitionId> partition = {});
-  // Leases up to `max` messages; none if nothing came within `wait`.
+  // Leases up to `max` messages. Returns an empty list if none arrives within `wait`.
   Task<Result<std::vector<client::Received>>> consume(std::string topic,
                                                       client::ConsumeOptions options = {});
-  // One record as it is, without a lease; nothing at or past the high watermark; Errc::gone below
-  // the oldest one or where it cannot be read.
+  // Reads one record without leasing it. Returns nullopt at or past the high watermark, and
+  // Errc::gone if the offset is below the oldest record or the record cannot be read.
   Task<Result<std::optional<client::Received>>> replay(std::string topic, PartitionId partition,
                                                        Offset offset);
 
   Task<Result<void>> ack(std::string topic, std::string handle);
-  // Restarts the lease's time; the handle stays valid.
+  // Restarts the lease's timeout. The handle stays valid.
   Task<Result<void>> extend(std::string topic, std::string handle);
-  // Gives the message back at once.
+  // Releases the lease, so that the message can be redelivered immediately.
   Task<Result<void>> nack(std::string topic, std::string handle);
-  // One result per handle, in order. invalid_argument above kAckHandlesMax.
+  // Acks, extends or nacks a batch. Returns one result per handle, in order, or invalid_argument if
+  // there are more than kAckHandlesMax.
   Task<Result<std::vector<client::AckResult>>> settle(std::string topic, client::AckMode mode,
                                                       std::vector<std::string> handles);
 
   Task<Result<std::vector<client::MemberInfo>>> members();
 
-  // Any call: `target` begins with "/v1/". An empty `content_type` sends none. Every 2xx status is
-  // a success; a redirect is an error, and is not followed.
+  // Calls any route. `target` begins with "/v1/". If `content_type` is empty, no Content-Type is
+  // sent. Every 2xx status is a success. A redirect is not followed and is returned as an error.
   Task<Result<client::Answer>> call(http::Method method, std::string target, std::string body = {},
                                     std::string content_type = {});
-  // The same, but only a status of `success` counts, and 200 and 201 need a JSON body. Anything
-  // else, such as the login page of a proxy, is Errc::data_loss.
+  // Like the call above, but the status must be one in `success`, and a 200 or 201 must have a JSON
+  // body. Any other 2xx response, such as a proxy's login page, is Errc::data_loss.
   Task<Result<client::Answer>> call(client::Success success, http::Method method,
                                     std::string target, std::string body = {},
                                     std::string content_type = {});

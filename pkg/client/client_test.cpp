@@ -1,4 +1,4 @@
-// The client against a server of scripted answers, on the simulated network.
+// Tests the client against a server with scripted responses, on the simulated network.
 #include "pkg/client/client.h"
 
 #include <gmock/gmock.h>

@@ -27,14 +27,14 @@ Result<ServerUrl> parse_server_url(std::string_view text) {
   while (rest.ends_with('/')) rest.remove_suffix(1);
   std::size_t slash = std::min(rest.find('/'), rest.size());
   std::string authority(rest.substr(0, slash));
-  if (authority.empty()) return bad(text, "it names no host");
+  if (authority.empty()) return bad(text, "the host is missing");
   bool ipv6 = authority.front() == '[';
   bool has_port =
       ipv6 ? authority.find("]:") != std::string::npos : authority.find(':') != std::string::npos;
   if (!has_port) authority += tls ? ":443" : ":80";
   auto endpoint = parse_endpoint(authority);
   if (!endpoint) return bad(text, endpoint.error().text());
-  if (endpoint.value().host.empty()) return bad(text, "it names no host");
+  if (endpoint.value().host.empty()) return bad(text, "the host is missing");
   return ServerUrl{endpoint.value(), std::string(rest.substr(slash)), tls};
 }
 

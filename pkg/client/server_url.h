@@ -1,5 +1,5 @@
 #pragma once
-// The address of a broker as people write it. Pure.
+// Parses a broker's URL as a user would type it.
 #include <string>
 #include <string_view>
 
@@ -10,13 +10,13 @@ namespace narad::client {
 
 struct ServerUrl {
   Endpoint endpoint;
-  std::string base;  // what stands before "/v1/..." in every target; empty or "/prefix"
+  std::string base;  // the path prefix before "/v1/..."; empty or "/prefix"
   bool tls = false;  // https
 };
 
-// "http://host:port/prefix", or https; the scheme may be left out, the port is 80 (443) without
-// one, slashes at the end are dropped. invalid_argument for anything else (user info, query, no
-// host).
+// Parses "http://host:port/prefix" or the same with https. The scheme defaults to http, and the
+// port to 80 (443 for https). Trailing slashes are dropped. Returns invalid_argument for any other
+// form, such as a URL with user info, a query or no host.
 Result<ServerUrl> parse_server_url(std::string_view text);
 
 }  // namespace narad::client

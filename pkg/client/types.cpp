@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t kAnswerDepthMax = 1'100;  // a payload may nest 1,000 deep
 
 Error malformed(std::string_view what) {
-  return {Errc::data_loss, cat("the server's answer is malformed: ", std::string(what))};
+  return {Errc::data_loss, cat("the server's response is malformed: ", std::string(what))};
 }
 
 Result<json::Document> parse(std::string text) {
@@ -112,14 +112,14 @@ Result<TopicInfo> read_topic(json::Value value) {
   return t;
 }
 
-// The bytes that were produced. With encoding=base64 that is always a base64 string; a server that
-// does not know the parameter answers JSON, a string or base64, in which case JSON text and strings
-// cannot be told apart and the JSON text is taken as it stands.
+// Returns the bytes that were produced. With encoding=base64 the payload is always a base64 string.
+// A server that does not know that parameter sends JSON, a string or base64. A JSON payload then
+// cannot be distinguished from a string, so the JSON text is used unchanged.
 Result<std::string> read_payload(json::Value payload, std::string_view encoding) {
   if (encoding == "base64") {
-    if (!payload.is(json::Kind::string)) return malformed("payload is no base64 string");
+    if (!payload.is(json::Kind::string)) return malformed("payload is not a base64 string");
     auto bytes = parse_base64(payload.as_string());
-    if (!bytes) return malformed("payload is no base64");
+    if (!bytes) return malformed("payload is not valid base64");
     return to_text(*bytes);
   }
   if (payload.is(json::Kind::string)) return std::string(payload.as_string());
@@ -135,7 +135,7 @@ Result<Received> read_received(json::Value value) {
   r.text("receipt_handle", m.receipt_handle);
   NARAD_TRY(r.finish());
   auto payload = value.find("payload");
-  if (!payload) return malformed("a message without payload");
+  if (!payload) return malformed("a message has no payload");
   NARAD_TRY(m.payload, read_payload(*payload, encoding));
   return m;
 }

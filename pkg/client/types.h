@@ -1,5 +1,6 @@
 #pragma once
-// What the HTTP API takes and answers, as values. Times and sizes keep the units of the wire.
+// The request and response types of the HTTP API, with pure functions that encode and decode them.
+// Times and sizes use the same units as the JSON fields.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -56,7 +57,7 @@ struct NewTopic {
   std::string schema{};  // a JSON text
 };
 
-// 0 and empty mean "leave as it is".
+// 0 and empty mean "unchanged".
 struct TopicChange {
   std::uint32_t partitions = 0;
   std::int64_t retention_ms = 0;
@@ -77,7 +78,7 @@ struct Received {
 };
 
 struct BatchRecord {
-  std::string key;  // empty: the server makes one
+  std::string key;  // empty: the server generates one
   std::string value{};
 };
 inline constexpr std::size_t kBatchRecordsMax = 10'000;
@@ -90,7 +91,7 @@ std::string_view to_string(AckMode mode);
 
 struct AckResult {
   std::string handle;
-  int status = 0;  // as the single call would have answered: 204, 400, 410, 503
+  int status = 0;  // the status that a single call would return: 204, 400, 410, 503
 };
 
 struct MemberInfo {
@@ -109,15 +110,16 @@ std::string encode_batch(const std::vector<BatchRecord>& records);
 std::string encode_new_topic(const NewTopic& topic);
 std::string encode_topic_change(const TopicChange& change);
 
-// Unknown members are overlooked: a newer server may say more. data_loss if the text is not JSON or
-// lacks what it must have.
+// The decoders ignore unknown members, which a newer server may add. They return data_loss if the
+// text is not JSON or lacks a required member.
 Result<TopicInfo> decode_topic(std::string text);
 Result<TopicPage> decode_topic_page(std::string text);
 Result<Received> decode_received(std::string text);
 Result<std::vector<Received>> decode_received_list(std::string text);
 Result<std::vector<AckResult>> decode_ack_results(std::string text);
 Result<std::vector<MemberInfo>> decode_members(std::string text);
-// The text of an error answer: its `error` member, or the trimmed body, or "<empty body>".
+// Returns the message of an error response: its `error` member, or the trimmed body, or "<empty
+// body>".
 std::string error_text(std::string_view body);
 
 }  // namespace narad::client
