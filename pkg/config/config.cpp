@@ -6,6 +6,7 @@
 #include <set>
 
 #include "pkg/base/assert.h"
+#include "pkg/config/meanings.h"
 #include "pkg/json/document.h"
 #include "pkg/json/text.h"
 
@@ -14,7 +15,7 @@ namespace {
 
 using Problems = std::vector<std::string>;
 
-// One setting, whatever its type: how to take it from text (environment, flags) and from JSON.
+// One setting of any type, with its parsers for text (variables and flags) and for JSON.
 struct Setting {
   std::string path;
   std::string env;
@@ -156,7 +157,7 @@ class Schema {
   }
 
   std::vector<Setting>& all() { return settings_; }
-  // Names match without regard to case, as they did in release 2.x.
+  // Keys are case-insensitive.
   Setting* find(std::string_view path) {
     for (Setting& s : settings_) {
       if (same_name(s.path, path)) return &s;
@@ -322,7 +323,7 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
 
 std::string suggestion(Schema& schema, std::string_view unknown) {
   std::string best;
-  std::size_t best_distance = 4;  // further off is no typing mistake
+  std::size_t best_distance = 4;  // a larger distance is unlikely to be a typo
   for (const Setting& s : schema.all()) {
     const std::size_t d = edit_distance(s.path, unknown.substr(0, 80));
     if (d < best_distance) {
@@ -341,7 +342,7 @@ void apply_object(Schema& schema, json::Value object, const std::string& prefix,
         prefix.empty() ? std::string(member.name) : cat(prefix, ".", member.name);
     if (Setting* setting = schema.find(path)) {
       if (member.value.is(json::Kind::null)) continue;  // as if it were not there
-      // So is an empty data directory, in the file only (contract).
+      // In the file, and only there, an empty data directory also means "not set".
       if (setting->path == "storage.data_dir" && member.value.is(json::Kind::string) &&
           member.value.as_string().empty()) {
         continue;
@@ -411,7 +412,7 @@ void validate(Config& c, Problems& problems) {
   };
   const Nanos zero{0};
   require(!blank(c.http.addr), "http.addr: must not be blank");
-  // Port 0 is another one each time.
+  // Port 0 picks a free port for each listener, so the two addresses may then be equal.
   require(c.http.addr != c.cluster.addr || c.http.addr.ends_with(":0"),
           "http.addr: must differ from cluster.addr");
   require(c.http.read_timeout > zero, "http.read_timeout: must be above 0");
@@ -482,9 +483,9 @@ void validate(Config& c, Problems& problems) {
   const std::string& phase = c.timing.move_hold_phase;
   const bool known = std::find(kMovePhases.begin(), kMovePhases.end(), phase) != kMovePhases.end();
   require(phase.empty() || known, cat("timing.move_hold_phase: \"", phase,
-                                      "\" is no phase of a move: use ", names_of_phases()));
+                                      "\" is not a move phase: use ", names_of_phases()));
   require(c.timing.move_hold == zero || !phase.empty(),
-          "timing.move_hold: say which phase with timing.move_hold_phase");
+          "timing.move_hold: requires timing.move_hold_phase");
 }
 
 }  // namespace
@@ -556,7 +557,9 @@ std::vector<SettingInfo> describe_settings() {
   Config config;
   Schema schema(config);
   std::vector<SettingInfo> infos;
-  for (const Setting& s : schema.all()) infos.push_back({s.path, s.env, s.default_value});
+  for (const Setting& s : schema.all()) {
+    infos.push_back({s.path, s.env, s.default_value, std::string(meaning_of_setting(s.path))});
+  }
   return infos;
 }
 

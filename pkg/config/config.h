@@ -1,7 +1,7 @@
 #pragma once
-// The settings of a node: defaults, then the JSON file, then the environment, then flags; each
-// layer overrides the one before, and then everything is validated together (http-api section 4).
-// Pure: the file's text, the environment and the flags are passed in.
+// Config holds the settings of a node. load_config() starts from the defaults, applies the JSON
+// file, then environment variables, then flags, and validates the result. It does no I/O: the
+// caller passes in the file's text, the environment and the flags.
 #include <array>
 #include <chrono>
 #include <cstdint>
@@ -26,7 +26,7 @@ struct ClusterPeer {
   friend bool operator==(const ClusterPeer&, const ClusterPeer&) = default;
 };
 
-// Field comments: meaning where the name does not say it. Defaults are those of the contract.
+// meanings.cpp describes each setting. The defaults are part of the public interface.
 struct Config {
   struct Http {
     std::string addr = ":7942";
@@ -50,13 +50,13 @@ struct Config {
     std::vector<ClusterPeer> peers;
     std::vector<std::string> initial_members;
     std::string secret;  // NARAD_CLUSTER_SECRET only
-    // --bootstrap only: found a cluster without waiting for peers that are silent.
+    // --bootstrap only: bootstrap a cluster without waiting for unreachable peers.
     bool bootstrap = false;
   } cluster;
   struct Storage {
     std::string data_dir = "data";
     std::vector<std::string> data_dirs;   // further disks for partitions
-    std::vector<std::string> lost_disks;  // ids of further disks that are gone for good
+    std::vector<std::string> lost_disks;  // ids of additional disks that are permanently lost
     std::string codec = "none";           // none, zstd
     std::string compression_level = "fastest";
     std::int64_t idle_log_eviction_ms = 1'800'000;  // 0: off
@@ -110,9 +110,9 @@ struct Config {
     Nanos ingress_retry = std::chrono::seconds(1);
     Nanos raft_tick = std::chrono::milliseconds(50);  // heartbeats; elections take 10 to 20
     Nanos heartbeat = std::chrono::seconds(5);        // of members to the leader
-    Nanos dead_after = std::chrono::seconds(30);      // of their silence
+    Nanos dead_after = std::chrono::seconds(30);      // heartbeat age
     Nanos join_retry = std::chrono::seconds(2);       // asking peers, while not a member
-    Nanos move_tick = std::chrono::seconds(1);        // looking for moves to this node
+    Nanos move_tick = std::chrono::seconds(1);        // polling for moves to this node
     Nanos freeze_ttl = std::chrono::seconds(30);      // of a partition whose tail is copied
     Nanos move_hold{0};           // a move to this node stays that long in that phase; 0: off
     std::string move_hold_phase;  // one of kMovePhases, or empty
@@ -129,19 +129,19 @@ struct ConfigInput {
   bool bootstrap = false;  // --bootstrap
 };
 
-// All problems together, one a line, each beginning with "config: "; invalid_argument. REQUIRES:
-// flags name settings that exist.
+// Returns invalid_argument with all problems, one on each line, each beginning with "config: ".
+// REQUIRES: the flags name settings that exist.
 Result<Config> load_config(const ConfigInput& input);
 
 // zstd level of storage.compression_level: fastest 1, default 3, better 7, best 11.
 int compression_level_of(const Config::Storage& storage);
 
-// Every setting: JSON path, environment variable (empty if none) and default, for `--help`, the
-// manual page and the test that holds documentation and code together.
+// One setting as the help, the manual page and docs/configuration.md show it.
 struct SettingInfo {
   std::string path;
-  std::string env;
+  std::string env;  // empty if the setting has no environment variable
   std::string default_value;
+  std::string meaning;
 };
 std::vector<SettingInfo> describe_settings();
 

@@ -95,11 +95,10 @@ TEST(Config, HoldOfAMove_NamesAPhaseThatThereIs) {
   EXPECT_EQ(r.value().timing.move_hold_phase, "fencing");
   input.env["NARAD_TIMING_MOVE_HOLD_PHASE"] = "done";
   EXPECT_EQ(problem_of(input),
-            "config: timing.move_hold_phase: \"done\" is no phase of a move: use queued, copying, "
+            "config: timing.move_hold_phase: \"done\" is not a move phase: use queued, copying, "
             "freezing, draining, fencing, installing, flipping");
   input.env["NARAD_TIMING_MOVE_HOLD_PHASE"] = "";
-  EXPECT_EQ(problem_of(input),
-            "config: timing.move_hold: say which phase with timing.move_hold_phase");
+  EXPECT_EQ(problem_of(input), "config: timing.move_hold: requires timing.move_hold_phase");
   input.env["NARAD_TIMING_MOVE_HOLD"] = "-1s";
   EXPECT_NE(problem_of(input).find("timing.move_hold: must not be negative"), std::string::npos);
 }

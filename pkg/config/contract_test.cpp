@@ -1,4 +1,4 @@
-// Section 4 of the contract, row by row: names, defaults, and where validation begins.
+// The public interface of the settings, row by row: names, defaults and the limits of validation.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -66,7 +66,7 @@ constexpr Row kRows[] = {
 TEST(ConfigContract, EveryRow_HasItsVariableAndDefault) {
   std::map<std::string, SettingInfo> infos;
   for (const SettingInfo& info : describe_settings()) {
-    // Time constants are no part of the contract.
+    // Time constants are for tests, and have no row here.
     if (!info.path.starts_with("timing.")) infos[info.path] = info;
   }
   for (const Row& row : kRows) {

@@ -3,11 +3,11 @@
 namespace narad::metrics {
 namespace {
 
-// The bucket sets of the contract, under its letters.
-const std::vector<double> kA{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10};
-const std::vector<double> kB{.001, .01, .1, .5, 1, 5, 10, 30, 60};
-const std::vector<double> kC{.0001, .0005, .001, .005, .01, .05, .1, .5, 1};
-const std::vector<double> kD{1, 8, 64, 256, 1024, 4096, 16384};
+// Histogram buckets. Dashboards depend on these bounds.
+const std::vector<double> kRequestSeconds{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10};
+const std::vector<double> kWaitSeconds{.001, .01, .1, .5, 1, 5, 10, 30, 60};
+const std::vector<double> kDiskSeconds{.0001, .0005, .001, .005, .01, .05, .1, .5, 1};
+const std::vector<double> kBatchRecords{1, 8, 64, 256, 1024, 4096, 16384};
 
 // first, first*factor, … : `count` of them.
 std::vector<double> powers(double first, double factor, int count) {
@@ -27,105 +27,136 @@ std::vector<Family> narad_families() {
                        std::vector<double> buckets = {}) {
     families.push_back(Family{name, type, help, std::move(labels), std::move(buckets)});
   };
-  add("narad_http_requests_total", counter, "HTTP requests.", {"route", "method", "status"});
-  add("narad_http_request_duration_seconds", histogram, "Time from request to response.",
-      {"route", "method", "status"}, kA);
+  add("narad_http_requests_total", counter, "HTTP requests that this node has responded to.",
+      {"route", "method", "status"});
+  add("narad_http_request_duration_seconds", histogram,
+      "Time from receiving an HTTP request to its response.", {"route", "method", "status"},
+      kRequestSeconds);
   add("narad_http_request_bytes_in_total", counter, "Bytes of request bodies.", {"route"});
   add("narad_http_response_bytes_out_total", counter, "Bytes of response bodies.", {"route"});
-  add("narad_http_requests_in_flight", gauge, "Requests being served now.");
+  add("narad_http_requests_in_flight", gauge, "HTTP requests in progress.");
   add("narad_messages_produced_total", counter, "Records committed to a partition log.", tp);
   add("narad_messages_consumed_total", counter, "Messages returned to consumers.", tp);
-  add("narad_bytes_produced_total", counter, "Payload bytes committed.", tp);
-  add("narad_bytes_consumed_total", counter, "Payload bytes returned.", tp);
-  add("narad_produce_rejections_total", counter, "Produce requests refused by a rule of the topic.",
+  add("narad_bytes_produced_total", counter, "Payload bytes committed to a partition log.", tp);
+  add("narad_bytes_consumed_total", counter, "Payload bytes returned to consumers.", tp);
+  add("narad_produce_rejections_total", counter,
+      "Produce requests that a rule of the topic rejected. The reason is schema or delayed_child.",
       {"topic", "reason"});
-  add("narad_consume_wait_seconds", histogram, "Time a scan for messages took, waiting included.",
-      {"topic", "outcome"}, kB);
-  add("narad_consume_empty_total", counter, "Scans that found nothing.", {"topic"});
-  add("narad_topics_total", gauge, "Topics in the metadata.");
-  add("narad_partitions_total", gauge, "Partitions owned here with an open log.");
+  add("narad_consume_wait_seconds", histogram,
+      "Duration of consume requests, including the long poll, on the node that the client called. "
+      "The outcome is hit, no_wait, timeout or cancelled.",
+      {"topic", "outcome"}, kWaitSeconds);
+  add("narad_consume_empty_total", counter, "Consume requests that returned no message.",
+      {"topic"});
+  add("narad_topics_total", gauge, "Topics in the cluster.");
+  add("narad_partitions_total", gauge, "Partitions that this node owns and has open.");
   add("narad_open_partition_logs", gauge, "Open partition logs, as of the last idle check.");
-  add("narad_idle_logs_evicted_total", counter, "Partition logs closed because nobody used them.");
-  add("narad_data_dir_size_bytes", gauge, "Regular files under the data directory.");
+  add("narad_idle_logs_evicted_total", counter, "Partition logs closed because they were idle.");
+  add("narad_data_dir_size_bytes", gauge, "Total size of the files in the data directory.");
   add("narad_data_dir_available_bytes", gauge, "Bytes available on the data directory's disk.");
   add("narad_partitions_data_missing", gauge,
       "Partitions that this node owns and whose files it cannot find.");
   add("narad_disk_reserve_bytes", gauge, "Space reserved for use when a disk is full.");
   add("narad_cluster_feature_level", gauge,
       "The cluster feature level that this node has applied.");
-  add("narad_disks_missing", gauge, "Disks of this node that it has started without.");
-  add("narad_topic_bytes", gauge, "Sum of partition sizes on this node.", {"topic"});
+  add("narad_disks_missing", gauge, "Disks of this node that were missing when it started.");
+  add("narad_topic_bytes", gauge, "Total size of the topic's partitions on this node.", {"topic"});
   add("narad_partition_size_bytes", gauge, "Size of the partition's segments.", tp);
-  add("narad_segments", gauge, "Segment files.", tp);
-  add("narad_consumer_lag_messages", gauge, "Records not settled yet.", tp);
+  add("narad_segments", gauge, "Segment files of the partition.", tp);
+  add("narad_consumer_lag_messages", gauge,
+      "Records of the partition that consumers have yet to ack.", tp);
   add("narad_consumer_dropped_messages", gauge, "Unacked records that retention deleted.", tp);
   add("narad_oldest_unconsumed_message_age_seconds", gauge,
-      "Age of the oldest message that is not acked; 0 if caught up.", tp);
-  add("narad_inflight_size", gauge, "Live leases.", tp);
-  add("narad_acked_ahead_size", gauge, "Parked out-of-order acks.", tp);
-  add("narad_ack_rejected_total", counter, "Acks refused.", {"reason"});
+      "Time since the oldest unacked message was committed; 0 if there is none.", tp);
+  add("narad_inflight_size", gauge, "Messages that are leased to consumers and not yet acked.", tp);
+  add("narad_acked_ahead_size", gauge, "Acks held for messages after the oldest unacked message.",
+      tp);
+  add("narad_ack_rejected_total", counter,
+      "Acks rejected because the partition's acked-ahead limit was reached.", {"reason"});
   add("narad_ack_extended_total", counter, "Lease extensions granted.", {"topic"});
-  add("narad_nack_total", counter, "Nacks granted.", {"topic"});
+  add("narad_nack_total", counter, "Messages that consumers gave back with a nack.", {"topic"});
   add("narad_consumer_corrupt_skipped_total", counter, "Unreadable records skipped (lost).", tp);
-  add("narad_storage_flush_duration_seconds", histogram, "Writing a commit to its segment.", tp,
-      kC);
+  add("narad_storage_flush_duration_seconds", histogram, "Time to write a commit to its segment.",
+      tp, kDiskSeconds);
   add("narad_storage_flush_bytes_total", counter, "Bytes written to segments.", tp);
-  add("narad_storage_fsync_duration_seconds", histogram, "Syncing a segment.", tp, kC);
+  add("narad_storage_fsync_duration_seconds", histogram, "Time to sync a segment to disk.", tp,
+      kDiskSeconds);
   add("narad_storage_high_watermark_persist_duration_seconds", histogram,
-      "Storing the high watermark.", {"topic", "partition", "outcome"}, kC);
+      "Time to store the high watermark. The outcome is ok or error.",
+      {"topic", "partition", "outcome"}, kDiskSeconds);
   add("narad_storage_retention_bytes_deleted_total", counter, "Bytes deleted by retention.",
       {"topic", "partition", "reason"});
   add("narad_storage_retention_messages_deleted_total", counter, "Records deleted by retention.",
       {"topic", "partition", "reason"});
-  add("narad_storage_retention_run_duration_seconds", histogram, "One retention sweep.", tp, kA);
-  const std::vector<double> kE = powers(1024, 4, 10);
-  const std::vector<double> kF = powers(0.25, 2, 14);
-  add("narad_fanout_lag_messages", gauge, "Records of the parent that the child lacks.",
+  add("narad_storage_retention_run_duration_seconds", histogram,
+      "Duration of one retention pass over a partition.", tp, kRequestSeconds);
+  const std::vector<double> kBatchBytes = powers(1024, 4, 10);
+  const std::vector<double> kMoveSeconds = powers(0.25, 2, 14);
+  add("narad_fanout_lag_messages", gauge,
+      "Records of the parent not yet copied to the child. Reserved for fan-out.",
       {"parent", "child", "partition"});
-  add("narad_fanout_committed_total", counter, "Records committed into the child.",
-      {"parent", "child"});
-  // A counter whose name, by contract, lacks the usual ending.
-  add("narad_fanout_child_dropped_messages", counter, "Records that the child lost.",
-      {"parent", "child"});
-  add("narad_fanout_batch_records", histogram, "Records of a fan-out batch.", {}, kD);
-  add("narad_fanout_batch_bytes", histogram, "Bytes of a fan-out batch.", {}, kE);
-  add("narad_fanout_due_lag_seconds", gauge, "Seconds behind the due time of a delay child.",
+  add("narad_fanout_committed_total", counter,
+      "Records committed to the child. Reserved for fan-out.", {"parent", "child"});
+  // This counter lacks the usual suffix _total, but its name is public.
+  add("narad_fanout_child_dropped_messages", counter,
+      "Records that never reached the child. Reserved for fan-out.", {"parent", "child"});
+  add("narad_fanout_batch_records", histogram, "Records in each batch. Reserved for fan-out.", {},
+      kBatchRecords);
+  add("narad_fanout_batch_bytes", histogram, "Bytes in each batch. Reserved for fan-out.", {},
+      kBatchBytes);
+  add("narad_fanout_due_lag_seconds", gauge,
+      "How far a delay child is behind its due time. Reserved for fan-out.",
       {"parent", "child", "partition"});
-  add("narad_moves_inflight", gauge, "Moves that this node executes as destination.");
-  add("narad_moves_total", counter, "Moves ended, by outcome.", {"outcome"});
-  add("narad_moves_duration_seconds", histogram, "From the start of a move to its flip.", {}, kF);
-  add("narad_moves_bytes_total", counter, "Bytes copied by moves.");
-  add("narad_move_freeze_seconds", histogram, "The freeze that a move to this node ended with.", {},
+  add("narad_moves_inflight", gauge, "Moves in progress whose destination is this node.");
+  add("narad_moves_total", counter,
+      "Moves that brought a partition to this node. The outcome is completed or force_promoted.",
+      {"outcome"});
+  add("narad_moves_duration_seconds", histogram,
+      "Time from the start of a move to this node until the ownership change, including pauses.",
+      {}, kMoveSeconds);
+  add("narad_moves_bytes_total", counter, "Bytes that this node has received through moves.");
+  add("narad_move_freeze_seconds", histogram,
+      "How long a partition was frozen at the end of its move to this node.", {},
       {.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60});
   add("narad_move_bytes_remaining", gauge, "Bytes that a move to this node has yet to copy.", tp);
-  add("narad_moves_blocked", gauge, "Moves that wait for something to change, by reason.",
+  add("narad_moves_blocked", gauge, "Blocked moves, by the reason that narad cluster moves shows.",
       {"reason"});
   add("narad_decommission_blocked", gauge,
-      "1 for each reason that keeps a draining member in the cluster, as the leader sees it.",
+      "1 for each reason why a draining member cannot leave yet. Published by the leader.",
       {"node", "reason"});
-  add("narad_errors_total", counter, "Errors, by where they happened.", {"component", "kind"});
-  add("narad_boot_duration_seconds", gauge, "From process start to ready.");
-  // What this implementation adds.
+  add("narad_errors_total", counter,
+      "Errors by component and kind. Counts HTTP responses with a 5xx status.",
+      {"component", "kind"});
+  add("narad_boot_duration_seconds", gauge, "Time from process start until the node was ready.");
   add("narad_ingress_backlog_bytes", gauge, "Bytes of ingress WAL segments on disk.");
   add("narad_ingress_refused_total", counter, "Records that the ingress WAL refused.");
-  add("narad_dispatch_unsettled_records", gauge, "Records accepted and not handed over yet.");
-  add("narad_dispatch_rerouted_total", counter, "Records handed to a sibling partition.");
-  add("narad_dispatch_discarded_total", counter, "Records of deleted topics discarded.");
-  add("narad_origin_dropped_total", counter, "Origin table entries dropped.", tp);
+  add("narad_dispatch_unsettled_records", gauge,
+      "Records in the ingress WAL that are not yet committed to their partitions.");
+  add("narad_dispatch_rerouted_total", counter,
+      "Records sent to another partition of their topic because their own was unavailable.");
+  add("narad_dispatch_discarded_total", counter,
+      "Records in the ingress WAL that were discarded because their topic was deleted.");
+  add("narad_origin_dropped_total", counter,
+      "Entries evicted from the table with which a partition detects repeated commits.", tp);
   add("narad_consume_state_unreadable_total", counter,
-      "Stored consumer states that did not verify.", tp);
-  add("narad_partitions_latched", gauge, "Partitions that take no commits after a failed sync.");
-  add("narad_quarantined_copies", gauge, "Copies set aside on this node.");
-  add("narad_quarantined_bytes", gauge, "Bytes of the copies set aside on this node.");
+      "Stored consumer positions that failed verification, which can cause redelivery.", tp);
+  add("narad_partitions_latched", gauge,
+      "Partitions that refuse commits because a disk sync failed.");
+  add("narad_quarantined_copies", gauge, "Quarantined copies on this node.");
+  add("narad_quarantined_bytes", gauge, "Total size of the quarantined copies on this node.");
   add("narad_orphan_topic_dirs", gauge,
-      "Topic directories on this node that do not say which life of the topic they are of.");
-  add("narad_clock_trusted", gauge, "1 while the wall clock may expire records, else 0.");
-  add("narad_raft_term", gauge, "Term of this node's replica of the metadata.");
-  add("narad_raft_commit_index", gauge, "Last entry known here to be committed.");
-  add("narad_raft_applied_index", gauge, "Last entry applied here.");
+      "Topic directories on this node that have no topic.incarnation file.");
+  add("narad_clock_trusted", gauge, "1 if the wall clock is trusted for retention, else 0.");
+  add("narad_raft_term", gauge, "Current Raft term on this node.");
+  add("narad_raft_commit_index", gauge,
+      "Index of the last Raft entry that this node knows to be committed.");
+  add("narad_raft_applied_index", gauge,
+      "Index of the last Raft entry that this node has applied.");
   add("narad_raft_has_leader", gauge, "1 while this node knows a leader, else 0.");
-  add("narad_raft_leader_changes_total", counter, "Terms whose leader this node came to know.");
-  add("narad_raft_append_duration_seconds", histogram, "Writing and syncing the Raft log.", {}, kC);
+  add("narad_raft_leader_changes_total", counter,
+      "Raft terms in which this node has seen a leader.");
+  add("narad_raft_append_duration_seconds", histogram,
+      "Time to write and sync entries to the Raft log.", {}, kDiskSeconds);
   add("process_cpu_seconds_total", counter, "User and system CPU time spent in seconds.");
   add("process_resident_memory_bytes", gauge, "Resident memory size in bytes.");
   add("process_virtual_memory_bytes", gauge, "Virtual memory size in bytes.");

@@ -1,12 +1,11 @@
 #pragma once
-// Every metric of the wire contract that this release publishes (http-api section 5), declared in
-// one place; and the `process_*` collector, whose numbers the caller reads behind the doors.
+// The list of all metrics that a node publishes. Their names and labels are part of the public
+// interface. The caller reads the numbers for `process_*` through Env and passes them in.
 #include "pkg/metrics/registry.h"
 
 namespace narad::metrics {
 
-// The 49 of the contract, present whether or not this release counts them, those it adds, and
-// `process_*`.
+// Returns every family. Those of fan-out are declared, but nothing updates them.
 std::vector<Family> narad_families();
 void declare_narad_metrics(Registry& registry);
 

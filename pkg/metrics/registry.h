@@ -1,5 +1,6 @@
 #pragma once
-// Metrics: counters, gauges and histograms with labels, and their Prometheus text form (0.0.4).
+// Registry holds counters, gauges and histograms with labels, and writes them in the Prometheus
+// text format (0.0.4).
 //
 // Single-threaded: one registry lives on one loop and is touched only there. Cells are found once
 // and kept: a hot path increments through a pointer, without a look-up. A cell lives until its
