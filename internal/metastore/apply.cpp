@@ -28,7 +28,7 @@ CommandResult run(State& state, RaftIndex, const RaiseFeatureLevel& c) {
 
 CommandResult run(State&, RaftIndex, const Unsupported& c) {
   return refuse(ResultCode::unsupported, cat("unsupported command \"", c.op, "\", version ",
-                                             c.version, ": all members must run one release"));
+                                             c.version, ": all members must run the same release"));
 }
 
 }  // namespace commands

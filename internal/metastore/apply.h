@@ -1,7 +1,10 @@
 #pragma once
-// The one function that changes the state: pure, total and deterministic. The same state, index and
-// command give the same state and result on every node; what does not fit is a typed refusal that
-// changes nothing but the applied index.
+// apply() is the only function that changes the metastore's state. It is deterministic and accepts
+// any command: the same state, index and command give the same state and result on every node. A
+// command that is not valid is refused with a result code and changes only the applied index.
+//
+// During a rolling upgrade two releases apply the same log, so anything that apply() writes into
+// the state, including text, must be identical in both.
 #include "internal/metastore/command.h"
 #include "internal/metastore/state.h"
 

@@ -6,7 +6,7 @@
 namespace narad::metastore::commands {
 namespace {
 
-// The first rule that what a member says of itself breaks, or empty.
+// Returns the first limit that the registration violates, or an empty string.
 std::string member_problem(const RegisterMember& c) {
   if (c.id.empty() || c.disks.empty()) return "a member needs an id and a disk";
   if (c.id.size() > kMemberIdBytesMax) {
@@ -32,26 +32,26 @@ void end_hold(Member& m) {
   m.held_at = UnixMillis(0);
 }
 
-// Why somebody would miss the member, or empty.
-std::string what_it_has(const State& state, std::string_view id) {
+// Returns the data that makes the member unsafe to stop, or an empty string.
+std::string stop_blocker(const State& state, std::string_view id) {
   std::string why;
   state.topics.for_each([&](const TopicRowPtr& row) {
     for (std::uint32_t p = 0; why.empty() && p < row->assignments.size(); ++p) {
       const Assignment& a = row->assignments[p];
       const std::string name = to_string(TopicPartition{row->topic.name, PartitionId(p)});
       if (a.owner_node == id && a.used) why = cat("it owns ", name);
-      if (a.target_node == id) why = cat(name, " is on its way to it");
+      if (a.target_node == id) why = cat(name, " is moving to it");
     }
   });
   return why;
 }
 
-// Why the member cannot go under this drain, or empty.
+// Returns why the member is not in the drain `drain_id`, or an empty string.
 std::string not_under_drain(const Member& m, RaftIndex drain_id) {
   if (!m.draining) return cat("member ", m.id, " is not draining");
   if (m.drain_id != drain_id) {
     return cat("member ", m.id, " is draining under entry ", m.drain_id, ", not ", drain_id,
-               ": its drain was cancelled and begun again meanwhile");
+               ": its drain was cancelled and restarted in the meantime");
   }
   return {};
 }
@@ -60,7 +60,7 @@ std::string not_under_drain(const Member& m, RaftIndex drain_id) {
 
 CommandResult run(State& state, RaftIndex index, const HoldMember& c) {
   if (c.hold_ms < kHoldMsMin || c.hold_ms > kHoldMsMax) {
-    return invalid(cat("a member is held for ", kHoldMsMin, " to ", kHoldMsMax, " ms"));
+    return invalid(cat("a hold must last between ", kHoldMsMin, " and ", kHoldMsMax, " ms"));
   }
   const Member* old = state.members.find(c.id);
   if (old == nullptr) return member_not_found(c.id);
@@ -68,10 +68,10 @@ CommandResult run(State& state, RaftIndex index, const HoldMember& c) {
     return {ResultCode::conflict, cat("member ", c.id, " cannot be held for a stop: ", why), *old};
   };
   if (state.versions.members != c.members) {
-    return refused("something about the members has changed meanwhile");
+    return refused("the cluster members changed during the check");
   }
   if (old->status == MemberStatus::dead) return refused("it is dead");
-  if (auto why = what_it_has(state, c.id); !why.empty()) return refused(std::move(why));
+  if (auto why = stop_blocker(state, c.id); !why.empty()) return refused(std::move(why));
   Member member = *old;
   member.hold_id = index;
   member.hold_ms = c.hold_ms;
@@ -156,16 +156,17 @@ CommandResult run(State& state, RaftIndex index, const MarkDead& c) {
 CommandResult run(State& state, RaftIndex index, const SetDraining& c) {
   const Member* old = state.members.find(c.id);
   if (old == nullptr) return member_not_found(c.id);
-  if (c.wal_lost && !c.draining) return invalid("wal_lost belongs to a drain that begins");
+  if (c.wal_lost && !c.draining) return invalid("wal_lost cannot be set when cancelling a drain");
   if (c.wal_lost && old->status != MemberStatus::dead) {
-    return {ResultCode::conflict,
-            cat("member ", c.id, " is alive: its ingress WAL is not lost, and empties by itself"),
-            *old};
+    return {
+        ResultCode::conflict,
+        cat("member ", c.id, " is alive: its ingress WAL is not lost and will empty automatically"),
+        *old};
   }
   if (old->draining == c.draining && (!c.wal_lost || old->wal_lost)) return done(*old);
   if (!c.draining && old->leaving) {
     return {ResultCode::conflict,
-            cat("member ", c.id, " is leaving: its drain cannot be cancelled any more"), *old};
+            cat("member ", c.id, " is leaving: its drain can no longer be cancelled"), *old};
   }
   Member member = *old;
   member.draining = c.draining;
@@ -185,7 +186,7 @@ CommandResult run(State& state, RaftIndex index, const Leaving& c) {
   }
   if (old->leaving) return done(*old);
   if (old->dead_mark != c.dead_mark) {
-    return {ResultCode::conflict, cat("member ", c.id, " died or returned since it was judged"),
+    return {ResultCode::conflict, cat("member ", c.id, " died or returned since it was checked"),
             *old};
   }
   if (auto partition = state.partition_naming(c.id)) {
@@ -211,8 +212,8 @@ CommandResult run(State& state, RaftIndex index, const RemoveMember& c) {
     return {ResultCode::conflict, cat("member ", c.id, " is not leaving yet"), *old};
   }
   Member gone = *old;
-  // Destroys only what names an empty member: `leaving` was granted while it owned and received
-  // nothing, and no command gives a leaving member anything.
+  // Proof that the member is empty: `leaving` was set while it was neither owner nor target of any
+  // partition, and no command gives a partition to a leaving member.
   state.members.erase(c.id);
   state.tombstones.put(std::make_shared<const Tombstone>(Tombstone{c.id, index, c.now}));
   state.versions.members = index;

@@ -10,7 +10,7 @@
 namespace narad::metastore::commands {
 namespace {
 
-// The assignment that a command about a move names, or why there is none.
+// The assignment that a move command refers to, or the refusal if it does not exist.
 struct Place {
   const TopicRow* row = nullptr;
   const Assignment* now = nullptr;
@@ -39,11 +39,11 @@ CommandResult in_the_way(const Place& p, std::string why) {
 CommandResult as_it_stands(const Place& p) { return done(AssignmentRow{p.tp, *p.now}); }
 
 std::string move_now(const Assignment& a) {
-  if (a.target_node.empty()) return "no move is under way";
-  return cat("move ", a.move_id, " to ", a.target_node, " is under way");
+  if (a.target_node.empty()) return "no move is in progress";
+  return cat("move ", a.move_id, " to ", a.target_node, " is in progress");
 }
 
-// Puts the changed assignment in force.
+// Stores the changed assignment.
 CommandResult put(State& state, const Place& p, RaftIndex index, Assignment a) {
   TopicRow row = *p.row;
   a.changed_at = index;
@@ -54,8 +54,7 @@ CommandResult put(State& state, const Place& p, RaftIndex index, Assignment a) {
   return done(std::move(result));
 }
 
-// No freeze of this move is in force any more, and none that a source still holds can be: whoever
-// holds one sees a higher epoch and opens again.
+// Ends the armed freeze, if any. A source that is still frozen sees the higher epoch and unfreezes.
 void end_freeze(Assignment& a) {
   if (a.freeze_armed) ++a.freeze_epoch;
   a.freeze_armed = false;
@@ -75,7 +74,7 @@ void flip(Assignment& a) {
   a.freeze_armed = false;
 }
 
-// Why the member cannot receive a partition on that disk, or empty.
+// Returns why the member cannot receive a partition on that disk, or an empty string.
 std::string not_a_receiver(const Member& m, const std::string& disk) {
   if (m.status == MemberStatus::dead) return cat("member ", m.id, " is dead");
   if (m.leaving) return cat("member ", m.id, " is leaving");
@@ -87,12 +86,13 @@ std::string not_a_receiver(const Member& m, const std::string& disk) {
   return {};
 }
 
-// Why moves cannot be held to that, or empty. 0: they are not.
+// Returns why the rate limit is invalid, or an empty string. 0 means no limit.
 std::string rate_problem(std::uint64_t rate) {
   if (rate != 0 && rate < kMoveRateMin) {
-    return cat("moves get at least ", kMoveRateMin, " bytes per second (0: no limit)");
+    return cat("the move rate must be at least ", kMoveRateMin, " bytes per second (0: no limit)");
   }
-  if (rate > kMoveRateMax) return cat("moves get at most ", kMoveRateMax, " bytes per second");
+  if (rate > kMoveRateMax)
+    return cat("the move rate must be at most ", kMoveRateMax, " bytes per second");
   return {};
 }
 
@@ -104,30 +104,30 @@ CommandResult run(State& state, RaftIndex index, const SetTarget& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
   if (c.target_node.empty() || c.target_disk.empty())
-    return invalid("a target needs node and disk");
+    return invalid("a move target needs a node and a disk");
   if (p.now->owner_node.empty() || p.now->owner_node != c.owner_node) {
     return in_the_way(p, describe(p.tp, *p.now));
   }
   if (p.now->move_id != c.move_id) return in_the_way(p, move_now(*p.now));
   if (c.target_node == p.now->owner_node && c.target_disk == p.now->owner_disk) {
-    return in_the_way(p, "it is there already");
+    return in_the_way(p, "the partition is already on that node and disk");
   }
   const Member* target = state.members.find(c.target_node);
   if (target == nullptr) return member_not_found(c.target_node);
   if (auto why = not_a_receiver(*target, c.target_disk); !why.empty()) return in_the_way(p, why);
   Assignment a = *p.now;
-  a.paused = false;  // that was another move
+  a.paused = false;  // a pause applies only to the move that is being replaced
   begin_move_record(state, a,
                     {index, c.name, c.partition, c.target_node, c.target_disk, c.reason, c.now});
   end_freeze(a);
   if (!a.used) {
-    // Nothing was ever written to it: there is nothing to copy, and an owner that is about to write
-    // the first frame marks it used before, which is refused from this entry on.
+    // The partition was never written to, so there is nothing to copy. The old owner cannot write a
+    // first frame either: it must apply MarkUsed first, which is refused from this entry on.
     end_move_record(state, index, {index, MoveOutcome::given, c.now, {}, {}});
     a.target_node = c.target_node;
     a.target_disk = c.target_disk;
     a.move_id = index;
-    flip(a);  // an ownership of its own, which never comes again
+    flip(a);  // gives the new ownership a unique owned_by_move
     return put(state, p, index, std::move(a));
   }
   a.target_node = c.target_node;
@@ -163,15 +163,15 @@ CommandResult run(State& state, RaftIndex index, const VoidFreeze& c) {
 CommandResult run(State& state, RaftIndex index, const CompleteMove& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
-  if (c.move_id.value() == 0) return invalid("a move has an id");
+  if (c.move_id.value() == 0) return invalid("move_id must not be 0");
   if (p.now->owned_by_move == c.move_id) return as_it_stands(p);
   if (p.now->owner_node != c.source_node) return in_the_way(p, describe(p.tp, *p.now));
   if (p.now->move_id != c.move_id) return in_the_way(p, move_now(*p.now));
   if (!p.now->freeze_armed || p.now->freeze_epoch != c.epoch) {
-    return in_the_way(p, "the freeze under which the copy was finished is over");
+    return in_the_way(p, "the freeze under which the copy was finished has ended");
   }
   if (!state.members.contains(p.now->target_node)) {
-    return in_the_way(p, cat("its target ", p.now->target_node, " is no member any more"));
+    return in_the_way(p, cat("the destination ", p.now->target_node, " is no longer a member"));
   }
   Assignment a = *p.now;
   end_move_record(state, a.move_id, {index, MoveOutcome::moved, c.now, {}, c.receipt});
@@ -182,17 +182,18 @@ CommandResult run(State& state, RaftIndex index, const CompleteMove& c) {
 CommandResult run(State& state, RaftIndex index, const ForcePromote& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
-  if (c.move_id.value() == 0) return invalid("a move has an id");
+  if (c.move_id.value() == 0) return invalid("move_id must not be 0");
   if (p.now->owned_by_move == c.move_id) return as_it_stands(p);
   if (p.now->owner_node != c.source_node) return in_the_way(p, describe(p.tp, *p.now));
   if (p.now->move_id != c.move_id) return in_the_way(p, move_now(*p.now));
   if (!state.members.contains(p.now->target_node)) {
-    return in_the_way(p, cat("its target ", p.now->target_node, " is no member any more"));
+    return in_the_way(p, cat("the destination ", p.now->target_node, " is no longer a member"));
   }
   const Member* source = state.members.find(c.source_node);
   const RaftIndex mark = source == nullptr ? RaftIndex(0) : source->dead_mark;
   if (mark != c.dead_mark || (source != nullptr && source->status != MemberStatus::dead)) {
-    return in_the_way(p, cat("source ", c.source_node, " is not dead under entry ", c.dead_mark));
+    return in_the_way(p, cat("source ", c.source_node,
+                             " is alive, or was not marked dead by entry ", c.dead_mark));
   }
   Assignment a = *p.now;
   end_move_record(state, a.move_id, {index, MoveOutcome::promoted, c.now, c.reason, c.receipt});
@@ -225,7 +226,7 @@ CommandResult run(State& state, RaftIndex, const SetMoveRate& c) {
 CommandResult run(State& state, RaftIndex index, const PauseMove& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
-  if (c.move_id.value() == 0) return invalid("a move has an id");
+  if (c.move_id.value() == 0) return invalid("move_id must not be 0");
   if (p.now->move_id != c.move_id) return in_the_way(p, move_now(*p.now));
   if (p.now->paused == c.paused) return as_it_stands(p);
   Assignment a = *p.now;

@@ -27,10 +27,11 @@ struct Machine {
   }
 };
 
-CreateTopic creation(std::string name, std::uint32_t partitions = 3, std::uint64_t life = 7) {
+CreateTopic creation(std::string name, std::uint32_t partitions = 3,
+                     std::uint64_t incarnation = 7) {
   CreateTopic c;
   c.name = std::move(name);
-  c.incarnation = Incarnation(life);
+  c.incarnation = Incarnation(incarnation);
   c.partitions = partitions;
   c.retention_ms = 604'800'000;
   c.visibility_timeout_ms = 30'000;
@@ -209,9 +210,9 @@ TEST(DeleteTopic, Deletion_IsRememberedAsProof) {
 TEST(DeleteTopic, TooManyDeletions_ForgetTheOldestOnly) {
   State state;
   apply(state, state.applied.next(), member("a"));
-  for (std::uint64_t life = 1; life <= kDeletedTopicsKept + 3; ++life) {
+  for (std::uint64_t incarnation = 1; incarnation <= kDeletedTopicsKept + 3; ++incarnation) {
     // Lives in no order of their numbers, as random ones are.
-    const std::uint64_t bits = life * 0x9e3779b97f4a7c15u;
+    const std::uint64_t bits = incarnation * 0x9e3779b97f4a7c15u;
     apply(state, state.applied.next(), creation("orders", 1, bits));
     ASSERT_TRUE(
         apply(state, state.applied.next(), DeleteTopic{"orders", Incarnation(bits)}).done());
@@ -243,9 +244,10 @@ TEST(AssignPartition, Preconditions_AreAllChecked) {
   m.run(MarkDead{"dead", m.state.members.find("dead")->stamp});
   m.run(member("drained"));
   m.run(SetDraining{"drained", true});
-  const auto assign = [&](std::uint64_t life, std::uint32_t p, std::string node, std::string disk) {
+  const auto assign = [&](std::uint64_t incarnation, std::uint32_t p, std::string node,
+                          std::string disk) {
     return m
-        .run(AssignPartition{"orders", Incarnation(life), PartitionId(p), std::move(node),
+        .run(AssignPartition{"orders", Incarnation(incarnation), PartitionId(p), std::move(node),
                              std::move(disk)})
         .code;
   };
@@ -307,14 +309,14 @@ TEST(MarkUsed, UnassignedPartition_IsNobodys) {
 TEST(Member, MarkDead_RefusesAfterAFresherStamp) {
   Machine m;
   m.run(member("a"));
-  const RaftIndex judged = m.state.members.find("a")->stamp;
+  const RaftIndex checked = m.state.members.find("a")->stamp;
   m.run(Heartbeats{{"a", "unknown"}, UnixMillis(2000)});
-  EXPECT_EQ(m.run(MarkDead{"a", judged}).code, ResultCode::conflict);
+  EXPECT_EQ(m.run(MarkDead{"a", checked}).code, ResultCode::conflict);
   EXPECT_EQ(m.state.members.find("a")->status, MemberStatus::alive);
   EXPECT_EQ(m.state.members.find("a")->last_seen, UnixMillis(2000));
   EXPECT_TRUE(m.run(MarkDead{"a", m.state.members.find("a")->stamp}).done());
   EXPECT_EQ(m.state.members.find("a")->dead_mark, m.state.applied);
-  EXPECT_EQ(m.run(MarkDead{"b", judged}).code, ResultCode::not_found);
+  EXPECT_EQ(m.run(MarkDead{"b", checked}).code, ResultCode::not_found);
 }
 
 TEST(Member, Registering_RevivesAndKeepsTheDrain) {
@@ -421,7 +423,7 @@ TEST(Member, Leaving_NeedsItsDrainAndNothingToItsName) {
   const std::uint64_t drain = m.state.members.find("a")->drain_id.value();
   EXPECT_EQ(leaving("a", drain).text, "member a still owns or receives orders/0");
   m.run(DeleteTopic{"orders", Incarnation(7)});
-  // A drain that was cancelled and begun again is another one: what was judged under the first
+  // A drain that was cancelled and begun again is another one: a check made under the first
   // (an empty WAL) says nothing under the second.
   m.run(SetDraining{"a", false});
   m.run(SetDraining{"a", true});
@@ -465,12 +467,12 @@ TEST(Member, DEC_13_JudgedDead_DoesNotLeaveOnceItHasReturned) {
   m.run(member("b"));
   m.run(SetDraining{"b", true});
   m.run(MarkDead{"b", m.state.members.find("b")->stamp});
-  const Member judged = *m.state.members.find("b");
-  ASSERT_NE(judged.dead_mark, RaftIndex(0));
+  const Member checked = *m.state.members.find("b");
+  ASSERT_NE(checked.dead_mark, RaftIndex(0));
   m.run(RegisterMember{"b", "h", "c", "b", {"d"}, UnixMillis(9)});
-  EXPECT_EQ(m.run(Leaving{"b", judged.drain_id, judged.dead_mark}).code, ResultCode::conflict);
+  EXPECT_EQ(m.run(Leaving{"b", checked.drain_id, checked.dead_mark}).code, ResultCode::conflict);
   EXPECT_FALSE(m.state.members.find("b")->leaving);
-  EXPECT_TRUE(m.run(Leaving{"b", judged.drain_id}).done());
+  EXPECT_TRUE(m.run(Leaving{"b", checked.drain_id}).done());
 }
 
 TEST(Member, DEC_10_ATarget_KeepsItFromLeaving) {
@@ -700,7 +702,7 @@ std::string random_name(Numbers& r) { return "t" + std::to_string(r.below(12)); 
 std::string random_node(Numbers& r) { return "n" + std::to_string(r.below(4)); }
 
 Command random_move_command(Numbers& r, const State& state, const std::string& name,
-                            Incarnation life, PartitionId p) {
+                            Incarnation incarnation, PartitionId p) {
   const Assignment nothing;
   const Assignment* found = state.assignment(name, p);
   const Assignment& a = found != nullptr ? *found : nothing;
@@ -709,10 +711,10 @@ Command random_move_command(Numbers& r, const State& state, const std::string& n
   };
   const std::string owner = r.below(8) > 0 ? a.owner_node : random_node(r);
   // Only what was used moves; the rest is given at once.
-  if (!a.used && r.below(3) > 0) return MarkUsed{name, life, p, a.owner_node, a.owner_disk};
+  if (!a.used && r.below(3) > 0) return MarkUsed{name, incarnation, p, a.owner_node, a.owner_disk};
   switch (r.below(11)) {
     case 9:
-      return PauseMove{name, life, p, mostly(a.move_id), r.below(2) == 0};
+      return PauseMove{name, incarnation, p, mostly(a.move_id), r.below(2) == 0};
     case 10:
       return PauseMoves{r.below(3) == 0 ? "" : random_node(r), r.below(2) == 0};
     case 8:
@@ -721,21 +723,23 @@ Command random_move_command(Numbers& r, const State& state, const std::string& n
     case 0:
     case 1:
     case 2:
-      return SetTarget{name, life, p, owner, mostly(a.move_id), random_node(r), "d1", "operator"};
+      return SetTarget{name,           incarnation, p,         owner, mostly(a.move_id),
+                       random_node(r), "d1",        "operator"};
     case 3:
-      return ArmFreeze{name, life, p, owner, mostly(a.move_id)};
+      return ArmFreeze{name, incarnation, p, owner, mostly(a.move_id)};
     case 4:
-      return VoidFreeze{name, life, p, owner, a.freeze_epoch + (r.below(5) == 0 ? 1 : 0)};
+      return VoidFreeze{name, incarnation, p, owner, a.freeze_epoch + (r.below(5) == 0 ? 1 : 0)};
     case 5:
-      return CompleteMove{
-          name, life, p, owner, mostly(a.move_id), a.freeze_epoch + (r.below(5) == 0 ? 1 : 0)};
+      return CompleteMove{name,  incarnation,       p,
+                          owner, mostly(a.move_id), a.freeze_epoch + (r.below(5) == 0 ? 1 : 0)};
     case 6: {
       const Member* source = state.members.find(owner);
       const RaftIndex mark = source != nullptr ? source->dead_mark : RaftIndex(0);
-      return ForcePromote{name, life, p, owner, mostly(a.move_id), mostly(mark), "source dead"};
+      return ForcePromote{name,         incarnation,  p, owner, mostly(a.move_id),
+                          mostly(mark), "source dead"};
     }
     default:
-      return ClearTarget{name, life, p, a.target_node, mostly(a.move_id), "aborted"};
+      return ClearTarget{name, incarnation, p, a.target_node, mostly(a.move_id), "aborted"};
   }
 }
 
@@ -743,7 +747,7 @@ Command random_move_command(Numbers& r, const State& state, const std::string& n
 Command random_command(Numbers& r, const State& state) {
   const std::string name = random_name(r);
   const TopicRow* row = state.topics.find(name);
-  const Incarnation life =
+  const Incarnation incarnation =
       row != nullptr && r.below(8) > 0 ? row->topic.incarnation : Incarnation(1 + r.below(5));
   const PartitionId p(static_cast<std::uint32_t>(r.below(4)));
   const std::string node = random_node(r);
@@ -771,22 +775,22 @@ Command random_command(Numbers& r, const State& state) {
     case 2: {
       UpdateTopic c;
       c.name = name;
-      c.incarnation = life;
+      c.incarnation = incarnation;
       if (r.below(2) == 0) c.retention_ms = static_cast<std::int64_t>(r.below(3)) * 3'600'000;
       if (r.below(2) == 0) c.max_in_flight_per_partition = static_cast<std::int64_t>(r.below(3));
       if (r.below(2) == 0) c.partitions = static_cast<std::uint32_t>(r.below(9));
       return c;
     }
     case 3:
-      return DeleteTopic{name, life};
+      return DeleteTopic{name, incarnation};
     case 4:
-      return PutSchema{name, life, static_cast<std::uint32_t>(r.below(4)), "true"};
+      return PutSchema{name, incarnation, static_cast<std::uint32_t>(r.below(4)), "true"};
     case 5:
-      return AssignPartition{name, life, p, node, "d1"};
+      return AssignPartition{name, incarnation, p, node, "d1"};
     case 6: {
       const Assignment* a = state.assignment(name, p);
-      if (a == nullptr) return MarkUsed{name, life, p, node, "d1"};
-      return MarkUsed{name, life, p, a->owner_node, a->owner_disk};
+      if (a == nullptr) return MarkUsed{name, incarnation, p, node, "d1"};
+      return MarkUsed{name, incarnation, p, a->owner_node, a->owner_disk};
     }
     case 7: {
       RegisterMember c = member(node, {"d1", "d2"});
@@ -817,7 +821,7 @@ Command random_command(Numbers& r, const State& state) {
     case 20:
     case 21:
     case 22:
-      return random_move_command(r, state, name, life, p);
+      return random_move_command(r, state, name, incarnation, p);
     default:
       return r.below(9) == 0 ? decode_command(R"({"v":1,"op":"later"})")
                              : Command(SetDraining{node, r.below(2) == 0});

@@ -9,12 +9,12 @@
 namespace narad::metastore::commands {
 namespace {
 
-// The first rule that the settings of a topic break, or empty.
+// Returns the first rule that the topic's settings violate, or an empty string.
 std::string settings_problem(const Topic& t) {
   if (t.partitions < 1 || t.partitions > kTopicPartitionsMax) {
     return cat("partitions must be between 1 and ", kTopicPartitionsMax);
   }
-  // How short it may be is judged where it is asked for (internal/api).
+  // The minimum retention is checked by internal/api.
   if (t.retention_ms < 0) return "retention_ms must not be negative (0 keeps for ever)";
   if (t.visibility_timeout_ms < 0) return "visibility_timeout_ms must not be negative";
   if (t.max_in_flight_per_partition < 1) return "max_in_flight_per_partition must be at least 1";
@@ -24,9 +24,9 @@ std::string settings_problem(const Topic& t) {
   return {};
 }
 
-// Gives row.assignments its entries from `first` on, going round the members that may receive
-// (Member::receives()), in the order of their ids, and round the disks of each. Without one the
-// entries stay unassigned.
+// Creates row.assignments from `first` on. Partitions go round-robin to the members that can
+// receive them (Member::receives()), in id order, and round-robin to each member's disks. If there
+// is no such member, they stay unassigned.
 void place(State& state, TopicRow& row, std::uint32_t first, RaftIndex index) {
   std::vector<const Member*> receivers;
   state.members.for_each([&](const std::shared_ptr<const Member>& m) {
@@ -81,7 +81,7 @@ CommandResult run(State& state, RaftIndex index, const CreateTopic& c) {
   }
   if (state.was_deleted(c.name, c.incarnation)) {
     return refuse(ResultCode::conflict,
-                  "a deleted topic of this name had this incarnation: draw another");
+                  "a deleted topic of this name had the same incarnation: retry with a new one");
   }
   if (c.schema) {
     row.schemas.push_back(
@@ -152,7 +152,7 @@ CommandResult run(State& state, RaftIndex index, const PutSchema& c) {
   const std::uint64_t next = old->schemas.size() + 1;
   if (c.version != next) {
     const std::string text =
-        cat("the schema of ", c.name, " was changed meanwhile: the next version is ", next);
+        cat("the schema of ", c.name, " was changed concurrently: the next version is ", next);
     if (old->schemas.empty()) return refuse(ResultCode::conflict, text);
     return {ResultCode::conflict, text, *old->schema()};
   }
@@ -180,7 +180,7 @@ CommandResult run(State& state, RaftIndex index, const AssignPartition& c) {
   if (member == nullptr) return member_not_found(c.node);
   if (!member->receives()) {
     return {ResultCode::conflict,
-            cat("member ", c.node, " takes no partitions: it is ",
+            cat("member ", c.node, " cannot take partitions: it is ",
                 member->status == MemberStatus::dead ? "dead"
                 : member->held()                     ? "held for a stop"
                                                      : "draining"),
@@ -215,9 +215,9 @@ CommandResult run(State& state, RaftIndex index, const MarkUsed& c) {
   }
   if (current.used) return done(AssignmentRow{tp, current});
   if (const Member* owner = state.members.find(c.node); owner != nullptr && owner->held()) {
-    // Somebody relies on its having nothing that others would miss.
+    // An operator was told that this member is safe to stop, so it must not acquire data.
     return {ResultCode::conflict,
-            cat(to_string(tp), " goes to another member: ", c.node, " is held for a stop"),
+            cat(to_string(tp), " will be reassigned: its owner ", c.node, " is held for a stop"),
             AssignmentRow{tp, current}};
   }
   TopicRow row = *old;

@@ -10,7 +10,7 @@ CommandResult user_not_found() { return refuse(ResultCode::not_found, "user not 
 
 CommandResult invalid_hash() { return invalid("password_hash must be a bcrypt hash"); }
 
-// The first rule that a list of grants breaks, or empty.
+// Returns the first rule that the grants violate, or an empty string.
 std::string grants_problem(const std::vector<Grant>& grants) {
   for (const Grant& g : grants) {
     if (auto valid = validate_grant(g); !valid) return valid.error().text();
@@ -19,7 +19,7 @@ std::string grants_problem(const std::vector<Grant>& grants) {
 }
 
 CommandResult changed_meanwhile(const User& user) {
-  return {ResultCode::conflict, cat("user ", user.username, " was changed meanwhile"), user};
+  return {ResultCode::conflict, cat("user ", user.username, " was changed concurrently"), user};
 }
 
 CommandResult store_user(State& state, User user, RaftIndex index) {
@@ -29,8 +29,9 @@ CommandResult store_user(State& state, User user, RaftIndex index) {
   return done(std::move(user));
 }
 
-// Topics that carry a new user's name were made by somebody else. Not done when that one was
-// deleted: a creation that was under way then is applied afterwards.
+// Topics whose owner has the new user's name were created by an earlier user of that name. They are
+// disowned here and not when that user is deleted, because a topic creation that is in flight
+// during the deletion is applied after it.
 void disown_topics(State& state, RaftIndex index, const std::string& username) {
   const auto before = state.topics;
   before.for_each([&](const TopicRowPtr& old) {
@@ -52,7 +53,7 @@ CommandResult run(State& state, RaftIndex index, const CreateUser& c) {
     return {ResultCode::exists, "user already exists", *old};
   }
   if (c.root && !state.users.empty()) {
-    return refuse(ResultCode::exists, "users exist already: root is only ever the first");
+    return refuse(ResultCode::exists, "users already exist: only the first user can be root");
   }
   if (!c.root) disown_topics(state, index, c.username);
   User user;

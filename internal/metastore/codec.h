@@ -1,13 +1,14 @@
 #pragma once
-// The rows of the state as JSON, one compact object each with its keys in a fixed order: what the
-// store keeps, what snapshots will carry, and what digest() sums up. Decoding is strict: an unknown
-// field or a value out of range is data_loss, for nobody but a newer release writes such a row.
+// The JSON encoding of the state's rows, used by the store, by snapshots and by digest(). Each row
+// is one compact object with its keys in a fixed order. Decoding is strict: an unknown field or a
+// value out of range is data_loss, because only a newer release writes such a row.
 #include "internal/metastore/state.h"
 #include "pkg/base/result.h"
 
 namespace narad::metastore {
 
-// Everything of the state that is not a row: cluster id, applied index, versions, counters.
+// The summary is the part of the state outside the rows: cluster id, applied index, versions,
+// counters.
 std::string encode_summary(const State& state);
 Result<void> decode_summary(std::string_view text, State& out);
 

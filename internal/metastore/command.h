@@ -1,10 +1,10 @@
 #pragma once
-// Commands: what a Raft entry asks of the state, and what came of it. Pure values.
+// The commands that Raft entries carry to change the metastore's state, and their results. Each
+// command's comment gives its effect and the preconditions that apply() checks. Pure values.
 //
 // On the wire and in the log a command is one JSON object {"v":1,"op":"create_topic",…}. A command
-// of another version, an op this build does not know, or one with fields it does not know decodes
-// to Unsupported, whose result is `unsupported` on every node. Golden files:
-// testdata/metastore/commands.
+// with another version, an unknown op or unknown fields decodes to Unsupported, whose result is
+// `unsupported` on every node. The golden file is testdata/metastore/commands.ndjson.
 #include <optional>
 #include <string>
 #include <variant>
@@ -15,13 +15,14 @@
 
 namespace narad::metastore {
 
-// First entry of a cluster. Repeating it with the same id changes nothing; another id is refused.
+// Sets the cluster id, as a cluster's first command. Repeating it with the same id changes nothing;
+// another id is refused.
 struct BootstrapCluster {
   std::string cluster_id;  // 16 hex digits, drawn once
 };
 
-// The name is free. Places every partition on the members that are alive and not draining, going
-// round; with none of them the partitions stay unassigned.
+// Creates a topic, whose name must be free. Its partitions are placed round-robin on the members
+// that can receive them (Member::receives()). If there are none, the partitions stay unassigned.
 struct CreateTopic {
   std::string name;
   Incarnation incarnation{0};  // 64 random bits, drawn by the proposer; never 0
@@ -35,7 +36,8 @@ struct CreateTopic {
   std::optional<std::string> schema;  // becomes version 1
 };
 
-// Changes what is given; partitions may only grow (the new ones are placed as by CreateTopic).
+// Changes the settings that are present. The partition count may only grow; new partitions are
+// placed as by CreateTopic.
 struct UpdateTopic {
   std::string name;
   Incarnation incarnation{0};
@@ -51,7 +53,8 @@ struct DeleteTopic {
   Incarnation incarnation{0};
 };
 
-// `version` is one more than the newest (1 for the first); otherwise conflict: somebody was faster.
+// Adds a schema version. `version` must be the newest plus one (1 for the first); otherwise another
+// change came first and the result is conflict.
 struct PutSchema {
   std::string name;
   Incarnation incarnation{0};
@@ -59,8 +62,8 @@ struct PutSchema {
   std::string schema;
 };
 
-// The partition is unassigned, or was never used and its owner has lost the disk it was to be on;
-// the node is a live member that is neither draining nor leaving and has that disk.
+// Gives a partition an owner. The partition must need one (State::needs_home()), and the node must
+// be able to receive it (Member::receives()) and have that disk.
 struct AssignPartition {
   std::string name;
   Incarnation incarnation{0};
@@ -69,7 +72,8 @@ struct AssignPartition {
   std::string disk;
 };
 
-// Before the first frame of a partition is written. Owner as given; repeating it changes nothing.
+// Sets Assignment::used, before the owner writes the partition's first frame. Node and disk must be
+// the owner's. Repeating it changes nothing.
 struct MarkUsed {
   std::string name;
   Incarnation incarnation{0};
@@ -78,8 +82,8 @@ struct MarkUsed {
   std::string disk;
 };
 
-// A process says that it is here: new, again, or elsewhere (addresses may change at will). Revives
-// a dead member, keeps a drain; refused for the id of a removed one.
+// Registers a node: a new one, one that restarted, or one whose addresses changed. A dead member
+// becomes alive, and a drain continues. Refused for the id of a removed member.
 struct RegisterMember {
   std::string id;
   std::string http_addr;
@@ -92,45 +96,47 @@ struct RegisterMember {
   std::uint64_t feature_level = 0;
 };
 
-// Stamps the live ones among `ids`; dead and unknown ones are left alone.
+// Records a heartbeat for each live member in `ids`. Dead and unknown members are ignored.
 struct Heartbeats {
   std::vector<std::string> ids;
   UnixMillis now{0};
 };
 
-// `stamp` is the entry index of the last stamp that was judged too old; a fresher one refuses.
+// Marks a member dead. `stamp` is the Member::stamp that the leader found too old; the command is
+// refused if a newer heartbeat has been recorded.
 struct MarkDead {
   std::string id;
   RaftIndex stamp{0};
 };
 
-// Begins or cancels a drain. The index of the entry that begins it is the drain's id. Cannot be
-// cancelled once the member is leaving. `wal_lost`: an operator says that what the ingress WAL of
-// this dead member holds is given up; may be said later of a drain that has begun, and counts until
-// the member returns.
+// Begins or cancels a drain. The index of the entry that begins it is the drain's id. A drain
+// cannot be cancelled once the member is leaving. With `wal_lost`, an operator gives up the
+// contents of a dead member's ingress WAL. That flag may also be added to a running drain, and it
+// lasts until the member returns.
 struct SetDraining {
   std::string id;
   bool draining = false;
   bool wal_lost = false;
 };
 
-// The member is about to be removed: its drain holds, under the id for which its empty ingress WAL
-// was judged, and no partition names it as owner or target. No way back from here.
+// Marks a member as about to be removed, which cannot be undone. It must still be in the drain
+// `drain_id`, during which its ingress WAL was found empty, and must not be the owner or target of
+// any partition.
 struct Leaving {
   std::string id;
   RaftIndex drain_id{0};
-  RaftIndex dead_mark{0};  // as it was judged: one that returned meanwhile has a WAL to hand over
+  RaftIndex dead_mark{0};  // as checked: a member that has returned since has a WAL to dispatch
 };
 
-// Takes a member that is leaving under that drain out of the cluster, and leaves a tombstone: its
-// id is refused from then on. Repeating it changes nothing.
+// Removes a member that is leaving under the given drain, and leaves a tombstone so that its id is
+// refused from then on. Repeating it changes nothing.
 struct RemoveMember {
   std::string id;
   RaftIndex drain_id{0};
   UnixMillis now{0};  // the leader's clock
 };
 
-// The name is free. A root user is the first of all: none exists yet.
+// Creates a user, whose name must be free. A root user can be created only while no user exists.
 struct CreateUser {
   std::string username;
   std::string password_hash;  // bcrypt, made by the proposer
@@ -139,8 +145,9 @@ struct CreateUser {
   UnixMillis now{0};  // by the proposer's clock
 };
 
-// `version` is User::changed_at as it was judged, here and below: otherwise conflict. Replaces all
-// grants; not for root, which may do everything anyway.
+// Replaces all grants of a user. Refused for root, which may do everything anyway. Here and in the
+// next two commands, `version` is the User::changed_at that the proposer read; the result is
+// conflict if the user has changed since.
 struct SetUserGrants {
   std::string username;
   RaftIndex version{0};
@@ -155,19 +162,20 @@ struct SetUserPassword {
   UnixMillis now{0};
 };
 
-// Not for root.
+// Deletes a user. Refused for root.
 struct DeleteUser {
   std::string username;
   RaftIndex version{0};
 };
 
-// ---- moves (moves.md). Each names what its proposer saw of the assignment; if that no longer
-// holds it changes nothing, and the row as it stands is in the answer.
+// ---- moves
+// Each command names the parts of the assignment that its proposer read. If they have changed
+// since, the command has no effect, and its result carries the current assignment.
 
-// The partition is to go to another (node, disk). The index of this entry is the move's id. Owner
-// and the present move (0: none) are as given; the target is another place than the owner's, on a
-// living member that neither drains nor leaves. Replaces a running move, whose freeze it ends. A
-// partition that was never used is given to the target at once: it has no bytes to copy.
+// Starts a move to another (node, disk). The index of this entry is the move's id. The owner and
+// the current move (0: none) must be as given, and the target must be able to receive partitions
+// (Member::receives()). A running move is replaced, and its freeze ends. A partition that was never
+// used is given to the target immediately, because there is nothing to copy.
 struct SetTarget {
   std::string name;
   Incarnation incarnation{0};
@@ -178,11 +186,12 @@ struct SetTarget {
   std::string target_disk;
   std::string reason;  // joined, draining, operator, plan, disk
   UnixMillis now{0};   // by the proposer's clock, for the history
-  std::uint64_t max_bytes_per_second =
-      0;  // of this move; at least kMoveRateMin; 0: none of its own
+  // This move's own rate limit: at least kMoveRateMin, or 0 for none.
+  std::uint64_t max_bytes_per_second = 0;
 };
 
-// By the source, before it freezes anything: increments the freeze epoch and marks it armed.
+// Increments the freeze epoch and marks it armed. The source proposes this before it freezes the
+// partition.
 struct ArmFreeze {
   std::string name;
   Incarnation incarnation{0};
@@ -191,8 +200,8 @@ struct ArmFreeze {
   RaftIndex move_id{0};
 };
 
-// Ends the freeze of that epoch, for good. With any other epoch nothing is left to do, and the row
-// says which is in force.
+// Permanently ends the freeze of the given epoch. If that epoch is not armed, it changes nothing,
+// and the result's assignment shows the current epoch.
 struct VoidFreeze {
   std::string name;
   Incarnation incarnation{0};
@@ -201,8 +210,8 @@ struct VoidFreeze {
   std::uint64_t epoch = 0;
 };
 
-// The flip: the target becomes the owner. Owner, move and armed epoch are as given, the target is
-// still a member. Repeating it after it was applied is done.
+// The flip: the target becomes the owner. The owner, move and armed epoch must be as given, and the
+// target must still be a member. Repeating it after it was applied returns done.
 struct CompleteMove {
   std::string name;
   Incarnation incarnation{0};
@@ -214,8 +223,8 @@ struct CompleteMove {
   std::string receipt = {};  // JSON, for the history
 };
 
-// The flip without the source, which is dead: its member record is still dead under that mark (0:
-// it has no record). Increments the freeze epoch.
+// The flip without the source, which must still be dead with the given Member::dead_mark (0 if the
+// source is not a member). Increments the freeze epoch.
 struct ForcePromote {
   std::string name;
   Incarnation incarnation{0};
@@ -228,8 +237,8 @@ struct ForcePromote {
   std::string receipt = {};
 };
 
-// Ends a move without a flip: aborted by an operator, or its target is gone. Target and move are as
-// read. Never endangers data: the owner stays.
+// Ends a move without a flip, for example because an operator aborted it or its target is gone. The
+// target and move must be as given. The owner does not change, so no data is put at risk.
 struct ClearTarget {
   std::string name;
   Incarnation incarnation{0};
@@ -240,14 +249,14 @@ struct ClearTarget {
   UnixMillis now{0};
 };
 
-// What each node may receive by moves, in bytes per second, and what it may send: at least
-// kMoveRateMin; 0: no limit; nothing: each node goes by its own configuration. Whatever stood
-// before.
+// Sets State::move_rate unconditionally: the bytes per second that each node may receive by moves,
+// and may send. The value is at least kMoveRateMin, or 0 for no limit. If it is not set, each node
+// uses its own configuration.
 struct SetMoveRate {
   std::optional<std::uint64_t> bytes_per_second;
 };
 
-// That move is to wait, or to go on. A later move of the partition knows nothing of it.
+// Pauses or resumes one move. A later move of the same partition is not affected.
 struct PauseMove {
   std::string name;
   Incarnation incarnation{0};
@@ -256,26 +265,28 @@ struct PauseMove {
   bool paused = false;
 };
 
-// All moves are to wait, or to go on as far as nothing else holds them: those from or to a member,
-// or (`node` empty) all there are. Of now and later.
+// Pauses or resumes all current and future moves from or to a member, or in the whole cluster if
+// `node` is empty. A resumed move stays paused if another pause applies to it.
 struct PauseMoves {
   std::string node;
   bool paused = false;
 };
 
-// The member is about to be stopped for a while, and nobody is to miss anything that it has: it
-// gets nothing until it is back (a new process registers), or for `hold_ms`, which the leader
-// counts. It is alive, owns no partition that was ever used and is the target of no move; and
-// nothing about members has changed since version `members` of them was judged, since of two that
-// are held at once the second may be one vote too many. Replaces an earlier hold.
+// Holds a member for a temporary stop, so that it acquires no data that the cluster would miss. It
+// receives no partitions until it restarts (a new process registers) or the leader has counted
+// `hold_ms`. Replaces an earlier hold.
+//
+// The member must be alive, own no used partition and be the target of no move. The members must
+// not have changed since version `members`, at which the stop was checked, because two concurrent
+// holds could together cost the quorum.
 struct HoldMember {
   std::string id;
   std::uint64_t hold_ms = 0;
   RaftIndex members{0};  // Versions::members
-  UnixMillis now{0};     // by the proposer's clock, for people
+  UnixMillis now{0};     // by the proposer's clock; for display only
 };
 
-// Ends that hold. If it is over already, nothing is left to do.
+// Ends the given hold. Changes nothing if it has already ended.
 struct ReleaseMember {
   std::string id;
   RaftIndex hold_id{0};
@@ -301,19 +312,19 @@ using Command = std::variant<BootstrapCluster, CreateTopic, UpdateTopic, DeleteT
                              CompleteMove, ForcePromote, ClearTarget, SetMoveRate, PauseMove,
                              PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel, Unsupported>;
 
-// Bounds of what a member says of itself.
+// Limits on the fields of RegisterMember.
 inline constexpr std::size_t kMemberIdBytesMax = 255;
 inline constexpr std::size_t kMemberAddressBytesMax = 512;
 inline constexpr std::size_t kMemberDisksMax = 256;
 
-// Entries larger than this are refused by the proposer (decisions.md).
+// The proposer refuses commands whose encoding is larger than this.
 inline constexpr std::size_t kCommandBytesMax = 4 << 20;
 
-// One line of JSON, keys in a fixed order. REQUIRES: not Unsupported.
+// Returns one line of JSON with the keys in a fixed order. REQUIRES: not Unsupported.
 std::string encode(const Command& command);
-// Total: whatever the bytes are, there is a command.
+// Never fails: bytes that are not a known command decode to Unsupported.
 Command decode_command(std::string_view bytes);
-// "create_topic"; for Unsupported the op that was read.
+// Returns a name such as "create_topic"; for Unsupported, the op that was read.
 std::string_view op_name(const Command& command);
 
 enum class ResultCode : std::uint8_t {
@@ -326,27 +337,26 @@ enum class ResultCode : std::uint8_t {
 };
 std::string_view to_string(ResultCode code);
 
-// One partition's assignment under its name.
+// An assignment together with the partition that it belongs to.
 struct AssignmentRow {
   TopicPartition partition;
   Assignment assignment;
   friend bool operator==(const AssignmentRow&, const AssignmentRow&) = default;
 };
 
-// What a command did. Equal on every node that applies it. `row` is the row as it stands after a
-// done (Topic, AssignmentRow, Member, SchemaVersion, User), or, on a conflict, as it stood in the
-// way.
+// The result of applying a command, which is the same on every node. If the command is done, `row`
+// is the affected row afterwards. On a conflict it is the row that failed the precondition.
 struct CommandResult {
   ResultCode code = ResultCode::done;
-  std::string text;  // for people; empty if done
+  std::string text;  // why it was refused; empty if done; never stored in the state
   std::variant<std::monostate, Topic, AssignmentRow, Member, SchemaVersion, User> row;
   bool done() const { return code == ResultCode::done; }
 };
 
-// The refusal as an Error (invalid_argument, not_found, exists, conflict, or internal for
+// Converts a refusal to an Error (invalid_argument, not_found, exists, conflict, or internal for
 // unsupported). REQUIRES: not done.
 Error to_error(const CommandResult& result);
-// What came of a proposal, for a caller to whom a refusal is one more error.
+// Returns the outcome of a proposal, with a refusal converted by to_error().
 Result<CommandResult> require_done(Result<CommandResult> outcome);
 
 }  // namespace narad::metastore

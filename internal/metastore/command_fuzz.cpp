@@ -1,5 +1,5 @@
-// Any bytes as a log entry: there is always a command, applying it leaves a sound state, and what
-// was understood is written as it was read.
+// Fuzzes log entries. Checks that any bytes decode to a command, that applying it leaves a
+// consistent state, and that a known command survives a round trip.
 #include "internal/metastore/apply.h"
 #include "pkg/base/assert.h"
 

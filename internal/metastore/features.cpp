@@ -34,9 +34,9 @@ std::vector<MemberSupport> member_support(const State& state,
   std::vector<MemberSupport> out;
   for (const std::string& id : ids) {
     const Member* row = state.members.find(id);
-    const auto said = reported.find(id);
+    const auto report = reported.find(id);
     out.push_back({id, row != nullptr && row->status == MemberStatus::dead,
-                   said == reported.end() ? std::nullopt : std::optional(said->second)});
+                   report == reported.end() ? std::nullopt : std::optional(report->second)});
   }
   return out;
 }
@@ -52,9 +52,9 @@ std::vector<MemberSupport> lacking(std::vector<MemberSupport> members, std::uint
 std::string names_of(const std::vector<MemberSupport>& members) {
   std::string out;
   for (const MemberSupport& m : members) {
-    const std::string silent = m.dead ? "dead" : "not answering";
+    const std::string status = m.dead ? "dead" : "not answering";
     out += cat(out.empty() ? "" : ", ", m.id, " (",
-               m.release ? cat("version ", m.release->version) : silent, ")");
+               m.release ? cat("version ", m.release->version) : status, ")");
   }
   return out;
 }

@@ -10,33 +10,33 @@
 
 namespace narad::metastore {
 
-// The lowest level at which a command may be written to the log. A command or field that an earlier
-// release cannot read must be entered here.
+// Returns the lowest level at which the command may be written to the log. A command or field that
+// an earlier release cannot read must be added here.
 std::uint64_t level_needed(const Command& command);
 
 // Puts the member's release into the command if the cluster's level allows it.
 void set_release(RegisterMember& command, const State& state, const NodeRelease& release);
 
-// An error that says what to do if this binary does not support that cluster level.
+// Returns an error with upgrade advice if this binary does not support that cluster level.
 Result<void> check_supported(std::uint64_t level);
 
 struct MemberSupport {
   std::string id;
   bool dead = false;
-  std::optional<NodeRelease> release;  // as it reports it now; nothing if it has not answered
+  std::optional<NodeRelease> release;  // as currently reported; not set if it has not responded
 };
 
-// One entry for each member and each node of the Raft configuration, by id.
+// Returns one entry for each member and each node of the Raft configuration, sorted by id.
 std::vector<MemberSupport> member_support(const State& state,
                                           const std::vector<std::string>& configured,
                                           const std::map<std::string, NodeRelease>& reported);
 
-// The nodes that are not known to support `level`. With `skip_dead`, a dead member that has not
-// answered is left out.
+// Returns the nodes that are not known to support `level`. With `skip_dead`, dead members that have
+// not responded are left out.
 std::vector<MemberSupport> lacking(std::vector<MemberSupport> members, std::uint64_t level,
                                    bool skip_dead);
 
-// "n2 (version 0.1.0), n3 (dead)".
+// Returns text such as "n2 (version 0.1.0), n3 (dead)".
 std::string names_of(const std::vector<MemberSupport>& members);
 
 }  // namespace narad::metastore

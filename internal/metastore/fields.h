@@ -1,8 +1,9 @@
 #pragma once
-// One list of fields per value, for writing it as a JSON object and for reading it back: a function
-// `describe(value, f)` names every field once, in the order of the text. Private to this directory.
+// Field visitors that write a value as a JSON object and read it back. Each type has one function,
+// `describe(value, f)`, that lists its fields in output order and serves both directions. Private
+// to this directory.
 //
-// Reading is strict: every field but an optional one must be there, and no other may be.
+// Reading is strict: every required field must be present, and unknown fields are errors.
 #include <array>
 #include <concepts>
 #include <optional>
@@ -51,7 +52,7 @@ class FieldWriter {
     if (value) writer_.member(name, *value);
     return *this;
   }
-  // A field that came after rows were already stored: left out while it is 0 or false.
+  // A field that was added to an existing format. It is omitted while it is 0 or false.
   template <class Tag, class Rep>
   FieldWriter& later(std::string_view name, StrongNumber<Tag, Rep> value) {
     if (value.value() != 0) writer_.member(name, value);
@@ -177,7 +178,7 @@ class FieldReader {
     return *this;
   }
 
-  // What was wrong first, or ok.
+  // Returns the first error, or ok.
   Result<void> finish() {
     if (auto done = decoder_.finish(); !done) return done;
     if (!problem_.empty()) return Error(Errc::invalid_argument, problem_);

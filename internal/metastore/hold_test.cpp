@@ -1,4 +1,4 @@
-// Members that are held for a stop: what they have stays what was judged.
+// Holding a member for a stop: it acquires no data after the stop was found safe.
 #include <gtest/gtest.h>
 
 #include "internal/metastore/apply.h"
@@ -75,7 +75,7 @@ TEST_F(Hold, OfAMemberWithRecordsOrAMoveToIt_IsRefused) {
   EXPECT_FALSE(at("c").held());
 }
 
-// Two nodes that are judged at once are not both held: the second answer knew nothing of the first.
+// Two nodes that are checked concurrently are not both held: the second check ignored the first.
 TEST_F(Hold, JudgedBeforeAnotherWasHeld_IsRefused) {
   const RaftIndex seen = state.versions.members;
   EXPECT_TRUE(run(HoldMember{"a", 600'000, seen, UnixMillis(1)}).done());

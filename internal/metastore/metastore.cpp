@@ -19,10 +19,10 @@ namespace {
 constexpr int kDeadlineTicks = 100;
 constexpr int kLapseTicks = 100;
 constexpr int kContactTicks = 20;  // how often a follower asks for a read index
-constexpr int kCloseTicks = 20;    // how long open proposals hold a stop up
+constexpr int kCloseTicks = 20;    // how long close() waits for pending proposals
 constexpr Nanos kWriteRetry = std::chrono::seconds(1);
-// Nobody waits for the applied state to be written: it keeps out of the way of whoever acts on an
-// entry, and takes the entries that follow along.
+// No caller waits for the applied state to be written. Delaying the write keeps it from competing
+// with the work that an entry triggers, and batches the entries that follow.
 constexpr Nanos kWriteBehind = std::chrono::milliseconds(10);
 
 struct Proposal {
@@ -65,7 +65,7 @@ struct Metastore::Impl final : raftnode::StateMachine {
         written(view),
         changed(e),
         leadership(e),
-        settled(e),
+        proposal_resolved(e),
         work(e),
         wrote(e),
         store_lock(e),
@@ -88,20 +88,21 @@ struct Metastore::Impl final : raftnode::StateMachine {
   bool closing = false;
   bool stop_writer = false, writer_ended = false;
   bool dead = false;     // a sync failed: the process is about to end
-  bool too_old = false;  // for the cluster's feature level: likewise
+  bool too_old = false;  // for the cluster's feature level; the process is about to end
 
-  // Who leads, counted: what was true under one says nothing under the next.
+  // Incremented when the leader or term changes. Contact with one leader says nothing about the
+  // next.
   std::uint64_t leader_epoch = 1;
   std::string leader_node;
   raft::Term leader_term;
-  std::uint64_t contact_epoch = 0;  // under which a read index was had and applied
-  Nanos contact_at{0};              // when it was asked for
+  std::uint64_t contact_epoch = 0;  // leader_epoch when a read index was last obtained and applied
+  Nanos contact_at{0};              // when that read index was requested
 
-  Event changed;     // public: view, leader
-  Event leadership;  // leader, term, role, trouble
-  Event settled;     // a proposal got its outcome
-  Event work;        // for the writer
-  Event wrote;       // the writer has written, or failed
+  Event changed;            // public: view, leader
+  Event leadership;         // leader, term, role, trouble
+  Event proposal_resolved;  // a proposal got its outcome
+  Event work;               // for the writer
+  Event wrote;              // the writer has written, or failed
   Mutex store_lock;
   TaskGroup tasks;
 
@@ -125,7 +126,7 @@ struct Metastore::Impl final : raftnode::StateMachine {
   Task<Result<Applied>> propose(std::string encoded, Nanos deadline, bool may_forward);
   Task<Result<Applied>> outcome_of(raft::ProposalId id, Deadline until);
   Task<Result<Applied>> forward(std::string leader, std::string encoded, Deadline until);
-  void settle_through(RaftIndex index, const Error& why);
+  void fail_proposals_through(RaftIndex index, const Error& why);
 };
 
 // ---- the applied state --------------------------------------------------------------------------
@@ -155,28 +156,28 @@ void Metastore::Impl::apply(std::span<const raft::Entry> entries) {
     answer(*waiting.at(id), Applied{id.index, std::move(result)});
     waiting.erase(id);
   }
-  // Something else came to stand where they would have: they never will.
-  settle_through(after->applied,
-                 Error(Errc::unavailable, "another leader was faster; the change was not made"));
+  // Other entries were committed at these proposals' indexes, so they can never be applied.
+  fail_proposals_through(
+      after->applied, Error(Errc::unavailable, "the leader changed; the change was not applied"));
   changed.notify_all();
   work.notify_all();
 }
 
-void Metastore::Impl::settle_through(RaftIndex index, const Error& why) {
+void Metastore::Impl::fail_proposals_through(RaftIndex index, const Error& why) {
   while (!waiting.empty() && waiting.begin()->first.index <= index) {
     answer(*waiting.begin()->second, why);
     waiting.erase(waiting.begin());
   }
-  settled.notify_all();
+  proposal_resolved.notify_all();
 }
 
 void Metastore::Impl::abandoned(const Error& why, bool certain) {
   const Error told = certain
                          ? cannot_write(why.text())
                          : Error(Errc::unknown_outcome,
-                                 cat("this node could not go on (", why.text(),
-                                     "); the change may still be made. Look before trying again"));
-  settle_through(RaftIndex(~std::uint64_t{0}), told);
+                                 cat("this node's metadata replica failed (", why.text(),
+                                     "); the change may still be applied. Check before retrying"));
+  fail_proposals_through(RaftIndex(~std::uint64_t{0}), told);
 }
 
 void Metastore::Impl::status_changed() {
@@ -187,7 +188,7 @@ void Metastore::Impl::status_changed() {
     leader_node = node;
     leader_term = term;
   }
-  // Their patience may depend on who leads.
+  // Whether a proposal's deadline applies depends on the leader and the group (see outcome_of()).
   for (const auto& [id, proposal] : waiting) proposal->answered.notify_all();
   leadership.notify_all();
   changed.notify_all();
@@ -198,7 +199,7 @@ raftnode::SnapshotWriter Metastore::Impl::freeze() {
       [state = view](const raftnode::SnapshotSink& sink) { return write_snapshot(*state, sink); };
 }
 
-// ---- the store behind it ------------------------------------------------------------------------
+// ---- writing the state database -----------------------------------------------------------------
 
 Task<void> Metastore::Impl::write_loop() {
   while (!dead) {
@@ -206,7 +207,7 @@ Task<void> Metastore::Impl::write_loop() {
     if (idle && stop_writer) break;
     if (idle) {
       co_await work.wait();
-      // More entries join the transaction, unless somebody waits for it.
+      // Gather more entries into the transaction, unless a caller is waiting for durability.
       const Deadline gathered = Deadline::after(env, kWriteBehind);
       while (!stop_writer && durable_wanted <= durable && !gathered.passed(env)) {
         (void)co_await work.wait_for(gathered.left(env));
@@ -217,7 +218,7 @@ Task<void> Metastore::Impl::write_loop() {
     wrote.notify_all();
     if (done || dead) continue;
     ++write_failures;
-    if (stop_writer) break;  // the log has it all
+    if (stop_writer) break;  // the log still has every entry
     NARAD_LOG_ERROR(env.log, "metastore state cannot be written; the log grows until it can",
                     {"error", done.error()});
     co_await sleep_for(env, kWriteRetry);
@@ -226,7 +227,8 @@ Task<void> Metastore::Impl::write_loop() {
   wrote.notify_all();
 }
 
-// Everything applied since the last time in one transaction; durable if somebody wants that.
+// Writes everything applied since the last write in one transaction, and syncs it if make_durable()
+// is waiting.
 Task<Result<void>> Metastore::Impl::write_once() {
   const Mutex::Guard guard = co_await store_lock.lock();
   const ViewPtr before = written, after = view;
@@ -252,7 +254,7 @@ void Metastore::Impl::end_process(const Error& why) {
   dead = true;
   env.process.exit(
       kExitSyncFailed,
-      cat("metastore: a sync failed, so nothing newly written may be believed: ", why.text()));
+      cat("metastore: a sync failed, so recent writes may not be on disk: ", why.text()));
 }
 
 Task<Result<void>> Metastore::Impl::make_durable(raft::Index index) {
@@ -288,10 +290,11 @@ Task<Result<void>> Metastore::Impl::install(std::string path, raft::SnapshotMeta
   }
   view = written = std::move(state.value());
   durable = view->applied;
-  settle_through(view->applied,
-                 Error(Errc::unknown_outcome,
-                       "this node was too far behind to see what came of the change; "
-                       "look before trying again"));
+  fail_proposals_through(
+      view->applied,
+      Error(
+          Errc::unknown_outcome,
+          "this node fell too far behind to see the outcome of the change; check before retrying"));
   changed.notify_all();
   co_return ok();
 }
@@ -312,8 +315,8 @@ Task<Result<RaftIndex>> Metastore::Impl::barrier(Nanos deadline) {
   co_return index;
 }
 
-// A read index that was asked for at `asked_at` has been answered and applied: the only proof that
-// this node is in touch with a leader that still leads, whoever asked for it.
+// Records that a read index requested at `asked_at`, by any caller, was obtained and applied. That
+// is the only proof that this node is in contact with a current leader.
 void Metastore::Impl::in_contact(std::uint64_t epoch, Nanos asked_at) {
   if (epoch != leader_epoch || leader_node.empty()) return;
   const bool news = !caught_up();
@@ -328,7 +331,7 @@ bool Metastore::Impl::caught_up() const {
   return env.clock.mono() - contact_at < options.raft.tick * kLapseTicks;
 }
 
-// Asks for a read index again and again.
+// Requests a read index periodically, to keep caught_up() current.
 Task<void> Metastore::Impl::contact_loop() {
   const Nanos lapse = options.raft.tick * kLapseTicks;
   for (;;) {
@@ -351,7 +354,7 @@ Task<Result<Applied>> Metastore::Impl::outcome_of(raft::ProposalId id, Deadline 
   auto proposal = std::make_shared<Proposal>(env);
   waiting.emplace(id, proposal);
   while (!proposal->outcome && !until.passed(env)) {
-    // Alone, it is applied or abandoned, whatever happens.
+    // In a group of one, a proposal is always applied or abandoned, so no deadline is needed.
     if (raft->alone()) {
       co_await proposal->answered.wait();
     } else {
@@ -361,8 +364,8 @@ Task<Result<Applied>> Metastore::Impl::outcome_of(raft::ProposalId id, Deadline 
   if (proposal->outcome) co_return std::move(*proposal->outcome);
   waiting.erase(id);
   co_return Error(Errc::unknown_outcome,
-                  "no majority of the metadata voters has confirmed the change in time; it may "
-                  "still be made. Look before trying again");
+                  "a majority of the metadata voters did not confirm the change in time; it may "
+                  "still be applied. Check before retrying");
 }
 
 Task<Result<Applied>> Metastore::Impl::forward(std::string leader, std::string encoded,
@@ -376,9 +379,10 @@ Task<Result<Applied>> Metastore::Impl::forward(std::string leader, std::string e
   if (!outcome) co_return outcome.error();
   const bool seen = co_await raft->wait_applied(outcome.value().index, until.left(env));
   if (seen) co_return std::move(outcome.value());
-  co_return Error(Errc::unknown_outcome,
-                  cat("the leader has made the change, but this node is still behind it (entry ",
-                      view->applied, " of ", outcome.value().index, ")"));
+  co_return Error(
+      Errc::unknown_outcome,
+      cat("the leader has applied the change, but this node has not caught up with it yet (entry ",
+          view->applied, " of ", outcome.value().index, ")"));
 }
 
 Task<Result<Applied>> Metastore::Impl::propose(std::string encoded, Nanos deadline,
@@ -386,8 +390,8 @@ Task<Result<Applied>> Metastore::Impl::propose(std::string encoded, Nanos deadli
   const Deadline until = Deadline::after(env, deadline);
   const std::uint64_t failures = raft->failures();
   Error last(Errc::unavailable,
-             "no leader of the metadata is known; a majority of the voters must be up and reach "
-             "each other");
+             "no leader is known for the cluster metadata; a majority of the voters must be "
+             "running and able to reach each other");
   while (!closing && !dead) {
     if (raft->is_leader()) {
       auto id = raft->propose(raft::payload_of(encoded));
@@ -400,7 +404,7 @@ Task<Result<Applied>> Metastore::Impl::propose(std::string encoded, Nanos deadli
       if (raft->failures() != failures) co_return last;
       raft->retry_now();
     } else if (!may_forward) {
-      co_return Error(Errc::not_leader, "this node does not lead the metadata");
+      co_return Error(Errc::not_leader, "this node is not the metadata leader");
     } else if (options.forwarder != nullptr && !leader_node.empty() && !until.passed(env)) {
       auto outcome = co_await forward(leader_node, encoded, until);
       if (outcome || outcome.error().code() != Errc::not_leader) co_return std::move(outcome);
@@ -417,7 +421,8 @@ Task<Result<Applied>> Metastore::Impl::propose(std::string encoded, Nanos deadli
 Metastore::Metastore(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Metastore::~Metastore() = default;
 
-// A group of one knows everything it ever answered once it leads and has applied its log.
+// A sole voter waits until it leads and has applied its log, and so has every command that it ever
+// reported as done.
 Task<Result<void>> Metastore::Impl::await_start() {
   const raftnode::Status status = raft->status();
   const bool only_voter =
@@ -440,8 +445,8 @@ Task<Result<std::unique_ptr<Metastore>>> Metastore::open(Env& env, std::string d
   NARAD_CO_TRY(Storage storage, co_await blocking(env, "metastore open", std::move(job)));
   if (!storage.repaired.empty()) {
     NARAD_LOG_ERROR(env.log,
-                    "metastore state was damaged; made anew from the snapshot and the log, and the "
-                    "damaged file kept beside it",
+                    "metastore state was damaged; it was rebuilt from the snapshot and the log, "
+                    "and the damaged file was kept beside it",
                     {"why", storage.repaired});
   }
   options.raft.node = options.node_id;
@@ -452,7 +457,7 @@ Task<Result<std::unique_ptr<Metastore>>> Metastore::open(Env& env, std::string d
   if (!raft) {
     co_return raft.error().with_context(
         cat("metastore: ", directory,
-            " contradicts itself (nothing was changed; put back a copy of the directory)"));
+            " is inconsistent (nothing was changed; restore the directory from a backup)"));
   }
   impl->raft = std::move(raft.value());
   impl->status_changed();
@@ -543,9 +548,9 @@ Task<void> Metastore::close() {
   impl.closing = true;
   impl.leadership.notify_all();
   impl.wrote.notify_all();
-  const Deadline patience = Deadline::after(impl.env, impl.options.raft.tick * kCloseTicks);
-  while (!impl.waiting.empty() && !impl.dead && !patience.passed(impl.env)) {
-    (void)co_await impl.settled.wait_for(patience.left(impl.env));
+  const Deadline close_deadline = Deadline::after(impl.env, impl.options.raft.tick * kCloseTicks);
+  while (!impl.waiting.empty() && !impl.dead && !close_deadline.passed(impl.env)) {
+    (void)co_await impl.proposal_resolved.wait_for(close_deadline.left(impl.env));
   }
   co_await impl.raft->stop();
   impl.stop_writer = true;

@@ -1,14 +1,14 @@
 #pragma once
-// The metastore of one node: the published view of the replicated state, and the way to change it.
-// Lives on the node's loop.
+// Metastore is one node's replica of the cluster metadata. It publishes views of the replicated
+// state and accepts proposals to change it. It runs on the node's loop.
 //
 // Commands go through the Raft log (internal/raftnode), are applied in memory as they commit, and
-// are written to the store behind that (store.h): what was answered as done is durable in the logs
-// of a majority. A lone node is a group of one: about one sync for all proposals of one moment.
+// are written to the state database later (store.h). A command reported as done is durable in the
+// logs of a quorum. A single node is a group of one, and concurrent proposals share about one sync.
 //
-// Proposer is what everything else sees of it. A proposal has three outcomes: done, refused (both
-// are a CommandResult), or an Error: `unavailable` (certainly not applied; also too_large, busy) or
-// `unknown_outcome` (resolve by reading).
+// The rest of the broker uses the Proposer interface. A proposal returns a CommandResult (done or
+// refused) or an Error. `unavailable`, `too_large` and `busy` mean that it was not applied. After
+// `unknown_outcome`, the caller must read the state to find out.
 #include <memory>
 #include <string>
 
@@ -20,9 +20,9 @@
 
 namespace narad::metastore {
 
-// Who leads, as known here.
+// The leader, as far as this node knows.
 struct LeaderView {
-  std::string node;  // node id; empty: nobody is known to lead
+  std::string node;  // node id; empty if no leader is known
   bool is_self = false;
   std::uint64_t term = 0;
 };
@@ -30,55 +30,59 @@ struct LeaderView {
 class Proposer {
  public:
   virtual ~Proposer() = default;
-  // Durable on a quorum, applied here and visible in view() when it answers. A caller that goes
-  // away does not take the proposal back. On a follower it goes through the leader.
+  // Returns a result once the command is durable on a quorum, applied on this node and visible in
+  // view(). Cancelling the caller does not withdraw the proposal. A follower forwards it to the
+  // leader.
   virtual Task<Result<CommandResult>> propose(Command command) = 0;
-  // The newest state applied on this node. Take it again after each co_await.
+  // Returns the newest state applied on this node. Call it again after each co_await.
   virtual ViewPtr view() const = 0;
   // Notified after each new view, and when leader, term or role of this node may have changed.
   virtual Event& changed() = 0;
 
-  // A read index confirmed by a majority in a round begun after this call, which the local view has
-  // applied when it answers: view() then shows everything that was answered as done anywhere before
-  // the call. Errors: unavailable if that took longer than `deadline` (from now).
+  // A linearizable read barrier. Obtains a read index, confirmed by a quorum in a round that began
+  // after this call, and returns it once this node has applied it. view() then shows every change
+  // that was reported as done on any node before the call. Returns unavailable if that takes longer
+  // than the duration `deadline`.
   virtual Task<Result<RaftIndex>> barrier(Nanos deadline) = 0;
   virtual LeaderView leader() const = 0;
-  // Since this process started, and since it last lost its leader, this node has had a read index
-  // of the leader and applied up to it; lapses 5 s (100 ticks) after the last one was asked for.
+  // Whether this node has obtained a read index from the current leader and applied up to it, since
+  // the process started and since it last lost its leader. Becomes false 5 s (100 ticks) after the
+  // last successful read index was requested.
   virtual bool caught_up() const = 0;
 };
 
-// Takes a proposal to the leader: POST /peer/v1/propose, lane control. Both bodies are opaque; the
-// other end gives them to Metastore::serve_forwarded().
+// Sends a proposal to the leader (POST /peer/v1/propose, on the control lane). The request and
+// response bodies are opaque; the leader passes the request to Metastore::serve_forwarded().
 class Forwarder {
  public:
   virtual ~Forwarder() = default;
-  // Errors: unknown_outcome (sent, no whole answer); anything else: certainly not executed.
+  // unknown_outcome means that the request was sent but no complete response arrived. Any other
+  // error means that it was not executed.
   virtual Task<Result<std::string>> forward(std::string leader, std::string body,
                                             Nanos deadline) = 0;
 };
 
 struct MetastoreOptions {
   std::string node_id;
-  // A store that belongs to no group yet: true founds one of this node alone; false waits for
-  // found(), or for a leader that adds this replica.
+  // Applies if the store belongs to no group yet. If true, it bootstraps a group with only this
+  // node. If false, it waits for bootstrap() or for a leader to add this replica.
   bool bootstrap_alone = true;
   raftnode::Options raft;          // its `node` is ignored
-  Forwarder* forwarder = nullptr;  // outlives the metastore; null: followers answer unavailable
+  Forwarder* forwarder = nullptr;  // outlives the metastore; null: followers return unavailable
   Nanos propose_deadline{0};       // 0: 100 ticks (5 s)
 };
 
 class Metastore final : public Proposer {
  public:
-  // Opens or creates the store in `directory` (<data>/metastore), checks it, and publishes the
-  // state it holds. A group of one has applied everything it ever answered when this returns.
-  // data_loss, with the way out in the text, if what is there is damaged; nothing is changed then.
+  // Opens or creates the store in `directory` (<data>/metastore), checks it, and publishes its
+  // state. When this returns, a group of one has applied every command that it ever reported as
+  // done. If the files are damaged, returns data_loss with recovery steps and changes nothing.
   static Task<Result<std::unique_ptr<Metastore>>> open(Env& env, std::string directory,
                                                        MetastoreOptions options);
   ~Metastore() override;  // REQUIRES: close() has returned, or the node was killed
 
-  // After a failed sync the process ends with kExitSyncFailed; a full or failing disk answers
-  // `unavailable` and changes nothing.
+  // After a failed sync the process exits with kExitSyncFailed. If the disk is full or failing,
+  // returns `unavailable` and changes nothing.
   Task<Result<CommandResult>> propose(Command command) override;
   ViewPtr view() const override;
   Event& changed() override;
@@ -87,25 +91,23 @@ class Metastore final : public Proposer {
   bool caught_up() const override;
 
   // ---- for the cluster plane
-  // ---------------------------------------------------------------------- The leader's end of
-  // Forwarder: the body of an answer, whatever happens.
+  // The leader's side of Forwarder. Always returns a response body; errors are encoded in it.
   Task<std::string> serve_forwarded(std::string body, Nanos deadline);
-  // Messages of other replicas.
+  // Delivers a Raft message from another replica.
   void deliver(raft::Message message, const std::string& from_node);
 
   // ---- for membership
-  // -----------------------------------------------------------------------------
   raftnode::Status raft_status() const;
   raft::ReplicaId replica() const;
   std::optional<raft::ReplicaId> replica_of(const std::string& node) const;
-  bool empty() const;  // knows of no group yet
-  // See RaftNode. Their deadline, where none is given, is that of proposals.
+  bool empty() const;  // belongs to no group yet
+  // See RaftNode. propose_change() uses the same deadline as proposals.
   Task<Result<void>> bootstrap(raft::Configuration configuration);
   Task<Result<void>> propose_change(raft::ConfigurationChange change);
   Task<Result<void>> transfer_leadership(std::string node, Nanos deadline);
 
-  // Ends open proposals, writes what a clean start looks for, closes. Later proposals answer
-  // `unavailable`. Does not hand leadership over: see transfer_leadership().
+  // Ends pending proposals, writes the clean-shutdown mark and closes the files. Later proposals
+  // return `unavailable`. Does not transfer leadership; see transfer_leadership().
   Task<void> close();
 
  private:

@@ -1,5 +1,5 @@
-// The metastore on the real doors: its log, its state and its snapshots are written by other
-// threads here, side by side, so this is what the thread sanitizer has to see.
+// The metastore on the real Env. Its log, state and snapshots are written concurrently by other
+// threads here, so these are the tests for the thread sanitizer.
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -30,7 +30,7 @@ Task<void> propose_many(Metastore& store, int proposer, std::uint64_t& done) {
 
 Task<int> run(Env& env, std::string directory) {
   std::uint64_t sum = 0;
-  for (int life = 0; life < 3; ++life) {
+  for (int boot = 0; boot < 3; ++boot) {
     MetastoreOptions options;
     options.node_id = "n1";
     options.raft.snapshot_entries = 40;  // written while proposals go on
@@ -39,7 +39,7 @@ Task<int> run(Env& env, std::string directory) {
     EXPECT_TRUE(opened) << opened.error().text();
     if (!opened) co_return 1;
     Metastore& store = *opened.value();
-    if (life > 0) {
+    if (boot > 0) {
       EXPECT_EQ(store.view()->members.size(), std::size_t{kProposers});
       EXPECT_EQ(store.view()->members.find("n3")->http_addr, cat("h:", kEach - 1));
     }

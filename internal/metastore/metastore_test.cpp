@@ -179,7 +179,7 @@ TEST(Metastore, FailedSync_EndsTheProcessWithoutAnAnswer) {
   EXPECT_NE(solo.machine.component<Node>().store, nullptr);
 }
 
-// traps.md 31: without an applied index a restart showed a past world.
+// Without a stored applied index, a restart would expose an outdated state.
 TEST(Metastore, KilledWhileProposing_KeepsEveryAnsweredEntry) {
   std::size_t kills = 0, answers = 0;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
@@ -334,7 +334,8 @@ TEST(Metastore, WaitingForAGroup_RefusesUntilFoundedAndCannotBeFoundedTwice) {
   auto refused = world.run(store.propose(registration()));
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code(), Errc::unavailable);
-  EXPECT_NE(refused.error().text().find("no leader of the metadata is known"), std::string::npos);
+  EXPECT_NE(refused.error().text().find("no leader is known for the cluster metadata"),
+            std::string::npos);
   EXPECT_FALSE(world.run(store.barrier(std::chrono::seconds(1))));
 
   const auto group_of = [](raft::ReplicaId id) {
@@ -429,15 +430,15 @@ TEST(Topics, CreateAlterDelete_GoThroughTheProposer) {
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code(), Errc::invalid_argument);
 
-  const Incarnation life = created.value().incarnation;
-  EXPECT_TRUE(world.run(put_schema(*store, "orders", life, 1, "true")));
-  auto raced = world.run(put_schema(*store, "orders", life, 1, "true"));
+  const Incarnation incarnation = created.value().incarnation;
+  EXPECT_TRUE(world.run(put_schema(*store, "orders", incarnation, 1, "true")));
+  auto raced = world.run(put_schema(*store, "orders", incarnation, 1, "true"));
   ASSERT_FALSE(raced);
   EXPECT_EQ(raced.error().code(), Errc::conflict);
 
   auto deleted = world.run(delete_topic(*store, "orders"));
   ASSERT_TRUE(deleted);
-  EXPECT_EQ(deleted.value(), life);
+  EXPECT_EQ(deleted.value(), incarnation);
   auto again = world.run(delete_topic(*store, "orders"));
   ASSERT_FALSE(again);
   EXPECT_EQ(again.error().code(), Errc::not_found);

@@ -1,8 +1,8 @@
 #pragma once
-// What the throttle of moves leaves for one of them. It is one budget per node and direction
-// (moves.md, "Throttle"): a node receives no more than that in all, and sends no more than that in
-// all. Those who receive hold themselves to both, since every node knows who moves what to whom:
-// of what a node may send, each node that it sends to takes an even share. Pure.
+// Computes one move's share of the move throttle. The throttle is one budget per node and
+// direction: it limits the total that a node receives, and the total that it sends. Destinations
+// enforce both limits, which works because every node knows all moves: each destination takes an
+// equal share of its source's sending budget. Pure.
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -13,12 +13,12 @@
 
 namespace narad::metastore {
 
-// To how many other nodes each node has partitions to send. Moves that wait count too: a pause
-// must not make the others' shares jump, and who is waited for may come back any moment.
+// Counts the distinct destinations of each source node. Paused and blocked moves count too, because
+// a pause must not make the other shares jump, and a dead node may return at any moment.
 class Receivers {
  public:
   void see(const Assignment& assignment);
-  // At least 1.
+  // Returns the number of destinations of `source`, and at least 1.
   std::size_t of(const std::string& source) const;
 
  private:
@@ -26,12 +26,12 @@ class Receivers {
 };
 Receivers receivers_of(const State& state);
 
-// Bytes per second that one of `receivers` nodes may take from a node. `budget` 0: no limit, and so
-// is the answer; else it is at least 1.
+// Returns the bytes per second that one of `receivers` destinations may take from a source: at
+// least 1, or 0 (no limit) if `budget` is 0.
 std::uint64_t sending_share(std::uint64_t budget, std::size_t receivers);
 
-// What the move is held to by the throttle and by a rate of its own, as far as the metadata says;
-// 0: nothing.
+// Returns the move's limit in bytes per second, from the throttle in the metadata and the move's
+// own rate. Returns 0 if neither limits it.
 std::uint64_t budget_of(const State& state, const Receivers& receivers, const Assignment& move);
 
 }  // namespace narad::metastore

@@ -9,7 +9,8 @@ void put(State& state, MoveRecord record) {
   state.moves.put(std::make_shared<const MoveRecord>(std::move(record)));
 }
 
-// One that has ended rather than one that runs.
+// If the history is over its limit, drops the oldest ended record, or the oldest of all if none has
+// ended.
 void forget_oldest(State& state) {
   if (state.moves.size() <= kMovesKept) return;
   std::string oldest = state.moves.after("", 1).front()->id;

@@ -1,13 +1,13 @@
 #pragma once
-// Keeps State::moves as entries are applied: private to apply(). Nothing is decided by it.
+// Updates the move history (State::moves) as entries are applied. Private to apply(), which bases
+// no decision on the history.
 #include <string>
 
 #include "internal/metastore/state.h"
 
 namespace narad::metastore {
 
-// The entry `index` gave the partition of `row` a target; `row` is as it stands now, or, if it was
-// given at once, as it stood before (`to_*` say where it went).
+// Describes a move that the entry `index` started.
 struct MoveStart {
   RaftIndex index{0};
   std::string topic;
@@ -16,6 +16,8 @@ struct MoveStart {
   std::string reason;
   UnixMillis now{0};
 };
+// Adds a running record, and marks the partition's previous move as replaced. `before` is the
+// assignment before the entry was applied.
 void begin_move_record(State& state, const Assignment& before, MoveStart start);
 
 struct MoveEnd {
@@ -28,7 +30,7 @@ struct MoveEnd {
 // Does nothing if no record of that move is running.
 void end_move_record(State& state, RaftIndex move_id, MoveEnd end);
 
-// All that ran in a topic ended with it. `row` is what it was.
+// Ends the records of all running moves of a deleted topic. `row` is the topic before its deletion.
 void end_move_records(State& state, const TopicRow& row, RaftIndex index);
 
 }  // namespace narad::metastore

@@ -1,5 +1,4 @@
-// What is remembered of moves: one record for each, from the entry that began it to the one that
-// ended it.
+// The move history: one record per move, from the entry that began it to the one that ended it.
 #include "internal/metastore/move_history.h"
 
 #include <gtest/gtest.h>

@@ -7,16 +7,16 @@
 namespace narad::metastore {
 namespace {
 
-constexpr std::string_view kLook = "narad cluster moves shows what is";
+constexpr std::string_view kCheckMovesHint = "check with narad cluster moves";
 
 Error to_error(const OrderRefusal& refusal) { return Error(refusal.code, refusal.detail); }
 
-// What this node shows after it is what the leader has.
+// After this succeeds, the local view includes everything that the leader had committed.
 Task<Result<void>> catch_up(Proposer& proposer) {
   auto confirmed = co_await proposer.barrier(kOrderBarrier);
   if (confirmed) co_return ok();
   co_return Error(Errc::unavailable,
-                  cat("no leader confirms how things stand, and nothing was changed: ",
+                  cat("no leader confirmed the current state, so nothing was changed: ",
                       confirmed.error().text()));
 }
 
@@ -27,7 +27,7 @@ Assignment row_of(const State& state, const TopicPartition& partition) {
 
 // ---- start
 
-StartAnswer as_judged(StartVerdict verdict) {
+StartAnswer answer_from(StartVerdict verdict) {
   StartAnswer answer;
   answer.refusal = std::move(verdict.refusal);
   answer.before = answer.now = verdict.row;
@@ -49,36 +49,39 @@ StartAnswer begun(const Assignment& before, const Assignment& now) {
   return answer;
 }
 
-// Somebody was faster. What they did may be what was asked for.
-StartAnswer overtaken(const State& state, const MoveRequest& wish, const Assignment& before) {
-  StartVerdict verdict = decide_start(state, wish);
+// Builds the result when a concurrent change came first. That change may have had the requested
+// effect.
+StartAnswer overtaken(const State& state, const MoveRequest& request, const Assignment& before) {
+  StartVerdict verdict = decide_start(state, request);
   const bool other_owner = verdict.row.owner_node != before.owner_node;
   const bool again = verdict.decision == StartDecision::start;
-  StartAnswer answer = as_judged(std::move(verdict));
+  StartAnswer answer = answer_from(std::move(verdict));
   if (!again) return answer;
   const std::string target = answer.now.target_node.empty()
-                                 ? std::string("and does not move")
-                                 : cat("and moves to ", answer.now.target_node);
+                                 ? std::string("and is not moving")
+                                 : cat("and is moving to ", answer.now.target_node);
   answer.refusal = {
       Errc::conflict, other_owner ? "owner_changed" : "move_changed",
-      cat(to_string(wish.partition), " was changed while the order was under way: it is on ",
-          answer.now.owner_node, ' ', target, ". Give the order again if it is to go to ",
-          wish.to)};
+      cat(to_string(request.partition), " changed while the request was in progress: it is on ",
+          answer.now.owner_node, ' ', target, ". Repeat the request if it should still move to ",
+          request.to)};
   return answer;
 }
 
-// The order may have been applied, or may yet be. What it was to bring about may be there.
-Task<Result<StartAnswer>> resolve_start(Proposer& proposer, MoveRequest wish, Assignment before,
+// Resolves an unknown outcome by checking whether the requested move is visible. If it is not, the
+// command may still be applied later.
+Task<Result<StartAnswer>> resolve_start(Proposer& proposer, MoveRequest request, Assignment before,
                                         Error unknown) {
   auto confirmed = co_await proposer.barrier(kOrderBarrier);
   if (confirmed) {
-    const StartVerdict verdict = decide_start(*proposer.view(), wish);
+    const StartVerdict verdict = decide_start(*proposer.view(), request);
     const bool held =
         verdict.decision == StartDecision::there || verdict.decision == StartDecision::on_its_way;
     if (held && verdict.row != before) co_return begun(before, verdict.row);
   }
-  co_return unknown.with_context(
-      cat("whether the move of ", to_string(wish.partition), " was started is not known; ", kLook));
+  co_return unknown.with_context(cat("it is not known whether the move of ",
+                                     to_string(request.partition), " was started; ",
+                                     kCheckMovesHint));
 }
 
 // ---- abort
@@ -92,8 +95,8 @@ AbortAnswer not_aborted(std::string rule, std::string detail, const Assignment& 
   return answer;
 }
 
-// The answer that holds for good, or nothing: the move is under way, and what was proposed may
-// still end it.
+// Returns the final outcome of an abort, or nothing if the move is still in progress and the
+// proposal may yet end it.
 std::optional<Result<AbortAnswer>> read_back(const State& state, const TopicPartition& partition,
                                              const Assignment& read) {
   const Assignment now = row_of(state, partition);
@@ -109,18 +112,19 @@ std::optional<Result<AbortAnswer>> read_back(const State& state, const TopicPart
     case AbortStatus::moved:
       return not_aborted("already_moved",
                          cat("the move of ", name, " to ", read.target_node,
-                             " was not aborted: its owner is no longer what it was, but ",
+                             " was not aborted: the ownership has changed, and the owner is ",
                              now.owner_node, " since move ", now.owned_by_move),
                          read, now);
     case AbortStatus::set_again:
-      return not_aborted("set_again",
-                         cat("move ", read.move_id, " of ", name, " is over, and move ",
-                             now.move_id, " goes to ", now.target_node, " again"),
-                         read, now);
+      return not_aborted(
+          "set_again",
+          cat("move ", read.move_id, " of ", name, " has ended, and a new move ", now.move_id,
+              " is taking the partition to ", now.target_node, " again"),
+          read, now);
     case AbortStatus::gone:
       return Result<AbortAnswer>(Error(
           Errc::not_found, cat("topic ", partition.topic,
-                               " was deleted meanwhile, and the move of ", name, " with it")));
+                               " was deleted in the meantime, which ended the move of ", name)));
     case AbortStatus::under_way:
       return std::nullopt;
   }
@@ -129,17 +133,17 @@ std::optional<Result<AbortAnswer>> read_back(const State& state, const TopicPart
 
 }  // namespace
 
-Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest wish) {
+Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest request) {
   NARAD_CO_TRY(co_await catch_up(proposer));
-  StartVerdict verdict = decide_start(*proposer.view(), wish);
+  StartVerdict verdict = decide_start(*proposer.view(), request);
   if (verdict.refusal.code == Errc::not_found) co_return to_error(verdict.refusal);
-  if (verdict.decision != StartDecision::start) co_return as_judged(std::move(verdict));
+  if (verdict.decision != StartDecision::start) co_return answer_from(std::move(verdict));
   verdict.order.now = env.clock.wall_millis();
   const Assignment before = verdict.row;
   Command command = std::move(verdict.order);
   auto result = co_await proposer.propose(std::move(command));
   if (!result && result.error().code() == Errc::unknown_outcome) {
-    co_return co_await resolve_start(proposer, std::move(wish), before, result.error());
+    co_return co_await resolve_start(proposer, std::move(request), before, result.error());
   }
   if (!result) co_return result.error();
   if (result.value().done()) {
@@ -149,15 +153,15 @@ Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest w
   if (code != ResultCode::conflict && code != ResultCode::not_found) {
     co_return metastore::to_error(result.value());
   }
-  StartAnswer answer = overtaken(*proposer.view(), wish, before);
+  StartAnswer answer = overtaken(*proposer.view(), request, before);
   if (answer.refusal.code == Errc::not_found) co_return to_error(answer.refusal);
   co_return answer;
 }
 
-Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortRequest wish,
+Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortRequest request,
                                      std::string why) {
   NARAD_CO_TRY(co_await catch_up(proposer));
-  AbortVerdict verdict = decide_abort(*proposer.view(), wish);
+  AbortVerdict verdict = decide_abort(*proposer.view(), request);
   if (verdict.refusal && verdict.refusal->code == Errc::not_found) {
     co_return to_error(*verdict.refusal);
   }
@@ -169,21 +173,22 @@ Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortRequest 
   verdict.order.now = env.clock.wall_millis();
   Command command = std::move(verdict.order);
   auto result = co_await proposer.propose(std::move(command));
-  // Whatever came of the proposal: the leader says how things stand (ABT-6).
-  const std::string name = cat("move ", read.move_id, " of ", to_string(wish.partition));
+  // Whatever the proposal returned, the outcome is read back from the leader's state.
+  const std::string name = cat("move ", read.move_id, " of ", to_string(request.partition));
   auto confirmed = co_await proposer.barrier(kOrderBarrier);
   if (!confirmed) {
     co_return Error(Errc::unknown_outcome,
-                    cat("whether ", name, " was aborted could not be read back (",
-                        confirmed.error().text(), "); ", kLook));
+                    cat("the outcome of aborting ", name, " could not be read back (",
+                        confirmed.error().text(), "); ", kCheckMovesHint));
   }
-  if (auto answer = read_back(*proposer.view(), wish.partition, read)) co_return std::move(*answer);
+  if (auto answer = read_back(*proposer.view(), request.partition, read))
+    co_return std::move(*answer);
   if (!result && result.error().code() == Errc::unknown_outcome) {
     co_return result.error().with_context(
-        cat("whether ", name, " will be aborted is not known; ", kLook));
+        cat("it is not known whether ", name, " will be aborted; ", kCheckMovesHint));
   }
   if (!result) co_return result.error().with_context(cat(name, " was not aborted"));
-  // Only an order that this build cannot give is refused while the move is what it was.
+  // The move is unchanged, so the command can only have been refused as unsupported.
   co_return metastore::to_error(result.value());
 }
 
@@ -196,11 +201,11 @@ Task<Result<RateAnswer>> set_move_rate(Proposer& proposer, std::optional<std::ui
   Command command = SetMoveRate{rate};
   auto result = co_await proposer.propose(std::move(command));
   if (!result && result.error().code() == Errc::unknown_outcome) {
-    // It may have been applied; then it shows.
+    // The command may have been applied; if so, a read after a barrier shows it.
     const auto confirmed = co_await proposer.barrier(kOrderBarrier);
     if (confirmed && proposer.view()->move_rate == rate) co_return answer;
     co_return result.error().with_context(
-        "whether the throttle was changed is not known; narad cluster throttle shows what is");
+        "it is not known whether the throttle was changed; check with narad cluster throttle");
   }
   if (!result) co_return result.error();
   if (!result.value().done()) co_return metastore::to_error(result.value());
@@ -209,24 +214,27 @@ Task<Result<RateAnswer>> set_move_rate(Proposer& proposer, std::optional<std::ui
 
 namespace {
 
-// By the state of now; `before` is the move that was judged, if it was one.
-PauseAnswer as_it_is(const State& state, const PauseRequest& wish, const PauseVerdict& before) {
-  PauseVerdict verdict = decide_pause(state, wish);
+// Builds the result from the current state. It is a refusal if the move that `before` checked has
+// ended or been replaced.
+PauseAnswer pause_answer_from(const State& state, const PauseRequest& request,
+                              const PauseVerdict& before) {
+  PauseVerdict verdict = decide_pause(state, request);
   PauseAnswer answer;
   answer.now = verdict.row;
   answer.refusal = std::move(verdict.refusal);
   if (answer.refusal || verdict.row.move_id == before.row.move_id) return answer;
-  answer.refusal = {Errc::conflict, "move_changed",
-                    cat("another move of ", to_string(*wish.partition), " began meanwhile: move ",
-                        verdict.row.move_id, " to ", verdict.row.target_node)};
+  answer.refusal = {
+      Errc::conflict, "move_changed",
+      cat("another move of ", to_string(*request.partition), " began in the meantime: move ",
+          verdict.row.move_id, " to ", verdict.row.target_node)};
   return answer;
 }
 
 }  // namespace
 
-Task<Result<PauseAnswer>> pause_moves(Proposer& proposer, PauseRequest wish) {
+Task<Result<PauseAnswer>> pause_moves(Proposer& proposer, PauseRequest request) {
   NARAD_CO_TRY(co_await catch_up(proposer));
-  const PauseVerdict verdict = decide_pause(*proposer.view(), wish);
+  const PauseVerdict verdict = decide_pause(*proposer.view(), request);
   if (verdict.refusal && verdict.refusal->code == Errc::not_found) {
     co_return to_error(*verdict.refusal);
   }
@@ -237,17 +245,18 @@ Task<Result<PauseAnswer>> pause_moves(Proposer& proposer, PauseRequest wish) {
   Command command = verdict.order;
   auto result = co_await proposer.propose(std::move(command));
   if (!result && result.error().code() == Errc::unknown_outcome) {
-    // It may have been applied; then it shows.
+    // The command may have been applied; if so, a read after a barrier shows it.
     const auto confirmed = co_await proposer.barrier(kOrderBarrier);
-    const PauseVerdict seen = decide_pause(*proposer.view(), wish);
+    const PauseVerdict seen = decide_pause(*proposer.view(), request);
     const bool same = !seen.refusal && seen.row.move_id == verdict.row.move_id;
     if (!confirmed || !same || !seen.holds) {
-      co_return result.error().with_context(cat("whether that was done is not known; ", kLook));
+      co_return result.error().with_context(
+          cat("it is not known whether the pause or resume took effect; ", kCheckMovesHint));
     }
   } else if (!result) {
     co_return result.error();
   }
-  answer = as_it_is(*proposer.view(), wish, verdict);
+  answer = pause_answer_from(*proposer.view(), request, verdict);
   if (answer.refusal && answer.refusal->code == Errc::not_found) {
     co_return to_error(*answer.refusal);
   }

@@ -1,8 +1,7 @@
 #pragma once
-// The orders that an operator gives about moves, on top of any Proposer, at any node: start one,
-// abort one, hold them back. What they come to is decided in move_rules.h. Each looks behind a
-// barrier first, so that it acts on what the leader has and not on what this node has heard of so
-// far.
+// Executes operator requests about moves (start, abort, throttle, pause) through a Proposer, on any
+// node. The decisions are made in move_rules.h. Each function passes a read barrier first, so that
+// it acts on the leader's state and not on a stale local view.
 #include <optional>
 #include <string>
 
@@ -11,56 +10,56 @@
 
 namespace narad::metastore {
 
-// How long the leader may take to confirm what is read here.
+// The deadline of each read barrier.
 inline constexpr Nanos kOrderBarrier = std::chrono::seconds(2);
 
 enum class StartOutcome : std::uint8_t {
   started,
-  given,       // it was never used: there was nothing to copy, and it is there now
-  there,       // already; nothing was changed
-  on_its_way,  // already; nothing was changed
+  given,       // the partition was never used, so it was reassigned without a copy
+  there,       // it is already at the destination; nothing was changed
+  on_its_way,  // it is already moving there; nothing was changed
   refused,
 };
 struct StartAnswer {
   StartOutcome outcome = StartOutcome::refused;
   OrderRefusal refusal;
   RaftIndex move_id{0};  // started, given, on_its_way
-  Assignment before;     // as it was judged
-  Assignment now;        // and as it stands
+  Assignment before;     // when the request was checked
+  Assignment now;        // afterwards
 };
 // Errors: not_found (topic, partition or member); unavailable (nothing was changed);
 // unknown_outcome.
-Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest wish);
+Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest request);
 
 struct AbortAnswer {
   bool aborted = false;
-  OrderRefusal refusal;  // why not
-  Assignment read;       // what was to be aborted; without a target if there was none
-  Assignment now;        // as the leader has it
+  OrderRefusal refusal;  // set if not aborted
+  Assignment read;       // before the abort; has no target if there was no move
+  Assignment now;        // afterwards, as confirmed by the leader
 };
-// Clears the target as it was read, and reads the outcome back from the leader (ABT-2, ABT-6,
-// ABT-7): `aborted` is true exactly if the owner is the one it was and that target is no longer
-// set. `why` goes to the history. Errors: not_found; unavailable (nothing was changed);
-// unknown_outcome (it may or may not be aborted, or may yet be: ABT-9).
-Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortRequest wish,
+// Clears the target of the move that was read, then reads the outcome back from the leader.
+// `aborted` is true exactly if the owner is unchanged and that target is no longer set. `why` is
+// stored in the history. Errors: not_found; unavailable (nothing was changed); unknown_outcome (the
+// move may have been aborted, or may be later).
+Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortRequest request,
                                      std::string why);
 
-// What holds moves back, as it stands after an order.
+// The move throttle after a request.
 struct RateAnswer {
   bool changed = false;
   std::optional<std::uint64_t> now;  // State::move_rate
 };
-// Puts what each node may receive by moves, whatever stood before. Errors: invalid_argument;
+// Sets the move throttle (State::move_rate), whatever its previous value. Errors: invalid_argument;
 // unavailable (nothing was changed); unknown_outcome.
 Task<Result<RateAnswer>> set_move_rate(Proposer& proposer, std::optional<std::uint64_t> rate);
 
 struct PauseAnswer {
   bool changed = false;
-  std::optional<OrderRefusal> refusal;  // of one move; then nothing was changed
-  Assignment now;                       // of a partition: as it stands
+  std::optional<OrderRefusal> refusal;  // only for a single move; nothing was changed
+  Assignment now;                       // the current assignment, if a partition was named
 };
-// Holds moves back, or lets them go on. Errors: not_found (topic, partition or member); unavailable
-// (nothing was changed); unknown_outcome.
-Task<Result<PauseAnswer>> pause_moves(Proposer& proposer, PauseRequest wish);
+// Pauses or resumes moves. Errors: not_found (topic, partition or member); unavailable (nothing was
+// changed); unknown_outcome.
+Task<Result<PauseAnswer>> pause_moves(Proposer& proposer, PauseRequest request);
 
 }  // namespace narad::metastore

@@ -1,5 +1,5 @@
-// The orders of operators about moves: what each comes to, and that an abort is answered with the
-// truth whatever else happens to the partition meanwhile.
+// Operator requests about moves: the result of each, and that an abort reports its true outcome
+// whatever else happens to the partition meanwhile.
 #include "internal/metastore/move_orders.h"
 
 #include <gtest/gtest.h>
@@ -108,12 +108,12 @@ struct World {
   Log log{solo.env()};
 
   Result<AbortAnswer> abort(std::optional<std::string> target = {}, TopicPartition p = kOrders) {
-    const AbortRequest wish{std::move(p), std::move(target)};
-    return solo.run([&](Env& env) { return abort_move(env, log, wish, "aborted by ops"); });
+    const AbortRequest request{std::move(p), std::move(target)};
+    return solo.run([&](Env& env) { return abort_move(env, log, request, "aborted by ops"); });
   }
   Result<StartAnswer> start(std::string to, std::string disk = {}, TopicPartition p = kOrders) {
-    const MoveRequest wish{std::move(p), std::move(to), std::move(disk)};
-    return solo.run([&](Env& env) { return start_move(env, log, wish); });
+    const MoveRequest request{std::move(p), std::move(to), std::move(disk)};
+    return solo.run([&](Env& env) { return start_move(env, log, request); });
   }
 };
 
@@ -549,8 +549,8 @@ Tally race(std::uint64_t first_seed, int rounds, bool all, const Abort& abort) {
 
 Result<AbortAnswer> as_built(World& w) { return w.abort(); }
 
-// Item 7 of the specification's wish: among freezes and flips the answer is exactly "aborted" or
-// "already moved", and true.
+// Racing with freezes and flips, an abort reports exactly "aborted" or
+// "already moved", and that report is true.
 TEST(AbortMove, ABT_6_ABT_7_TenThousandRacesWithFreezeAndFlip_AreAnsweredTruly) {
   const Tally tally = race(1, 10'000, false, as_built);
   EXPECT_EQ(tally.lie, "");
@@ -594,12 +594,12 @@ TEST(AbortMove, PlantedAnswers_AreCaught) {
 
 TEST(StartMove, RateOfTheMove_IsInTheRow) {
   World w;
-  MoveRequest wish{kOrders, "d", "", 4096};
-  const auto started = w.solo.run([&](Env& env) { return start_move(env, w.log, wish); });
+  MoveRequest request{kOrders, "d", "", 4096};
+  const auto started = w.solo.run([&](Env& env) { return start_move(env, w.log, request); });
   EXPECT_EQ(started.value().outcome, StartOutcome::started);
   EXPECT_EQ(w.log.row().move_rate, 4096u);
-  wish = {kOrders, "e", "", 7};
-  const auto refused = w.solo.run([&](Env& env) { return start_move(env, w.log, wish); });
+  request = {kOrders, "e", "", 7};
+  const auto refused = w.solo.run([&](Env& env) { return start_move(env, w.log, request); });
   EXPECT_EQ(refused.error().code(), Errc::invalid_argument);
   EXPECT_EQ(w.log.row().target_node, "d");
 }
@@ -650,8 +650,8 @@ struct Pausing : World {
   Result<PauseAnswer> of(std::string node, bool pause) {
     return give({std::nullopt, std::move(node), pause});
   }
-  Result<PauseAnswer> give(PauseRequest wish) {
-    return solo.run([&](Env&) { return pause_moves(log, wish); });
+  Result<PauseAnswer> give(PauseRequest request) {
+    return solo.run([&](Env&) { return pause_moves(log, request); });
   }
   std::vector<std::string_view> pauses() { return pauses_of(log.truth(), log.row()); }
 };

@@ -18,11 +18,11 @@ OrderRefusal conflict(std::string rule, std::string detail) {
 
 OrderRefusal no_move(const TopicPartition& partition, const Assignment& row) {
   return conflict("no_move",
-                  cat("no move of ", to_string(partition), " is under way: its owner is ",
-                      row.owner_node.empty() ? "nobody" : row.owner_node));
+                  cat("no move of ", to_string(partition), " is in progress: its owner is ",
+                      row.owner_node.empty() ? "not assigned yet" : row.owner_node));
 }
 
-// The partition, or why there is none.
+// The partition's rows, or the refusal if it does not exist.
 struct Found {
   const TopicRow* topic = nullptr;
   const Assignment* row = nullptr;
@@ -43,36 +43,38 @@ Found find(const State& state, const TopicPartition& partition) {
   return found;
 }
 
-bool is_at(const MoveRequest& wish, const std::string& node, const std::string& disk) {
-  return node == wish.to && (wish.disk.empty() || wish.disk == disk);
+bool is_at(const MoveRequest& request, const std::string& node, const std::string& disk) {
+  return node == request.to && (request.disk.empty() || request.disk == disk);
 }
 
 std::optional<OrderRefusal> not_a_receiver(const Member& m, const std::string& disk) {
   if (m.status == MemberStatus::dead) {
-    return conflict("target_dead", cat("node ", m.id, " is dead: start it, or choose another"));
+    return conflict("target_dead",
+                    cat("node ", m.id, " is dead: start it, or choose another node"));
   }
   if (m.leaving) {
     return conflict("target_leaving", cat("node ", m.id, " is leaving the cluster"));
   }
   if (m.draining) {
     return conflict("target_draining",
-                    cat("node ", m.id, " is draining: take that back with narad cluster ",
-                        "decommission ", m.id, " --cancel, or choose another"));
+                    cat("node ", m.id, " is draining: cancel the drain with narad cluster ",
+                        "decommission ", m.id, " --cancel, or choose another node"));
   }
   if (m.held()) {
     return conflict("target_held",
-                    cat("node ", m.id, " is held for a stop: end that with narad cluster ",
-                        "safe-to-stop ", m.id, " --release, or choose another"));
+                    cat("node ", m.id, " is held for a stop: release it with narad cluster ",
+                        "safe-to-stop ", m.id, " --release, or choose another node"));
   }
   if (disk.empty() || std::find(m.disks.begin(), m.disks.end(), disk) != m.disks.end()) {
     return std::nullopt;
   }
   std::string disks;
   for (const std::string& d : m.disks) disks += cat(disks.empty() ? "" : ", ", d);
-  return conflict("no_such_disk", cat("node ", m.id, " has no disk ", disk, ", but ", disks));
+  return conflict("no_such_disk",
+                  cat("node ", m.id, " has no disk ", disk, "; its disks are ", disks));
 }
 
-// Counts partitions as the planner does: at home, or on their way there.
+// Counts partitions as the planner does: a moving partition counts at its destination.
 std::string emptiest_disk(const State& state, const Member& m) {
   std::map<std::string_view, std::size_t> load;
   state.topics.for_each([&](const TopicRowPtr& topic) {
@@ -92,7 +94,7 @@ StartVerdict refused(const Assignment& row, OrderRefusal refusal) {
   verdict.refusal = std::move(refusal);
   return verdict;
 }
-StartVerdict settled(const Assignment& row, StartDecision decision) {
+StartVerdict decided(const Assignment& row, StartDecision decision) {
   StartVerdict verdict;
   verdict.row = row;
   verdict.decision = decision;
@@ -139,78 +141,82 @@ std::vector<std::string_view> pauses_of(const State& state, const Assignment& mo
   return by;
 }
 
-StartVerdict decide_start(const State& state, const MoveRequest& wish) {
-  const Found found = find(state, wish.partition);
+StartVerdict decide_start(const State& state, const MoveRequest& request) {
+  const Found found = find(state, request.partition);
   if (found.refusal) return refused({}, *found.refusal);
   const Assignment& row = *found.row;
-  const Member* target = state.members.find(wish.to);
+  const Member* target = state.members.find(request.to);
   if (target == nullptr) {
-    return refused(row, not_found("no_such_member", cat("no member is called ", wish.to,
+    return refused(row, not_found("no_such_member", cat("no member is called ", request.to,
                                                         "; narad cluster members lists them")));
   }
   if (row.owner_node.empty()) {
     return refused(row, conflict("no_owner",
-                                 "the partition has no owner yet: the leader gives it "
-                                 "one as soon as a live member can take it"));
+                                 "the partition has no owner yet: the leader assigns one as soon "
+                                 "as a live member can take it"));
   }
   const bool moves = !row.target_node.empty();
-  if (moves && is_at(wish, row.target_node, row.target_disk)) {
-    return settled(row, StartDecision::on_its_way);
+  if (moves && is_at(request, row.target_node, row.target_disk)) {
+    return decided(row, StartDecision::on_its_way);
   }
-  if (is_at(wish, row.owner_node, row.owner_disk)) {
-    if (!moves) return settled(row, StartDecision::there);
+  if (is_at(request, row.owner_node, row.owner_disk)) {
+    if (!moves) return decided(row, StartDecision::there);
     return refused(
-        row, conflict("moves_away", cat("it is there, and move ", row.move_id, " takes it to ",
-                                        row.target_node, ": abort that move to keep it")));
+        row, conflict("moves_away", cat("the partition is already there, but move ", row.move_id,
+                                        " is taking it to ", row.target_node,
+                                        ": abort that move to keep it there")));
   }
-  if (wish.to == row.owner_node) {
-    return refused(row, conflict("same_node",
-                                 cat("it is on ", wish.to, " already, on disk ", row.owner_disk,
-                                     ": Narad does not move partitions between the disks of one "
-                                     "node. Move it to another node, and then back to that disk")));
+  if (request.to == row.owner_node) {
+    return refused(
+        row, conflict("same_node",
+                      cat("the partition is already on ", request.to, ", on disk ", row.owner_disk,
+                          ": Narad does not move partitions between the disks of one node. Move it "
+                          "to another node, and then back to the disk that you want")));
   }
-  if (auto why = not_a_receiver(*target, wish.disk)) return refused(row, *why);
+  if (auto why = not_a_receiver(*target, request.disk)) return refused(row, *why);
   const Member* source = state.members.find(row.owner_node);
   if (moves && (source == nullptr || source->status == MemberStatus::dead)) {
-    return refused(
-        row, conflict("source_dead", cat("its owner ", row.owner_node, " is dead, and what move ",
-                                         row.move_id, " has brought to ", row.target_node,
-                                         " may be the last copy: wait until that node has taken "
-                                         "over or the owner is back, and move it then")));
+    return refused(row,
+                   conflict("source_dead",
+                            cat("the owner ", row.owner_node, " is dead, and the data that move ",
+                                row.move_id, " has copied to ", row.target_node,
+                                " may be the last copy: wait until that node has taken over or the "
+                                "owner is back, then move the partition")));
   }
-  StartVerdict verdict = settled(row, StartDecision::start);
-  verdict.order.name = wish.partition.topic;
+  StartVerdict verdict = decided(row, StartDecision::start);
+  verdict.order.name = request.partition.topic;
   verdict.order.incarnation = found.topic->topic.incarnation;
-  verdict.order.partition = wish.partition.partition;
+  verdict.order.partition = request.partition.partition;
   verdict.order.owner_node = row.owner_node;
   verdict.order.move_id = row.move_id;
-  verdict.order.target_node = wish.to;
-  verdict.order.target_disk = wish.disk.empty() ? emptiest_disk(state, *target) : wish.disk;
+  verdict.order.target_node = request.to;
+  verdict.order.target_disk = request.disk.empty() ? emptiest_disk(state, *target) : request.disk;
   verdict.order.reason = kByOperator;
-  verdict.order.max_bytes_per_second = wish.max_bytes_per_second;
+  verdict.order.max_bytes_per_second = request.max_bytes_per_second;
   return verdict;
 }
 
-AbortVerdict decide_abort(const State& state, const AbortRequest& wish) {
+AbortVerdict decide_abort(const State& state, const AbortRequest& request) {
   AbortVerdict verdict;
-  const Found found = find(state, wish.partition);
+  const Found found = find(state, request.partition);
   verdict.refusal = found.refusal;
   if (verdict.refusal) return verdict;
   verdict.row = *found.row;
   const Assignment& row = verdict.row;
   if (row.target_node.empty()) {
-    verdict.refusal = no_move(wish.partition, row);
+    verdict.refusal = no_move(request.partition, row);
     return verdict;
   }
-  if (wish.target && *wish.target != row.target_node) {
-    verdict.refusal = conflict(
-        "other_target", cat(to_string(wish.partition), " moves from ", row.owner_node, " to ",
-                            row.target_node, " (move ", row.move_id, "), not to ", *wish.target));
+  if (request.target && *request.target != row.target_node) {
+    verdict.refusal =
+        conflict("other_target",
+                 cat(to_string(request.partition), " is moving from ", row.owner_node, " to ",
+                     row.target_node, " (move ", row.move_id, "), not to ", *request.target));
     return verdict;
   }
-  verdict.order.name = wish.partition.topic;
+  verdict.order.name = request.partition.topic;
   verdict.order.incarnation = found.topic->topic.incarnation;
-  verdict.order.partition = wish.partition.partition;
+  verdict.order.partition = request.partition.partition;
   verdict.order.target_node = row.target_node;
   verdict.order.move_id = row.move_id;
   return verdict;
@@ -251,21 +257,21 @@ PauseVerdict decide_pause_of_one(const State& state, const TopicPartition& parti
 
 }  // namespace
 
-PauseVerdict decide_pause(const State& state, const PauseRequest& wish) {
-  if (wish.partition) return decide_pause_of_one(state, *wish.partition, wish.pause);
+PauseVerdict decide_pause(const State& state, const PauseRequest& request) {
+  if (request.partition) return decide_pause_of_one(state, *request.partition, request.pause);
   PauseVerdict verdict;
-  verdict.order = PauseMoves{wish.node, wish.pause};
-  if (wish.node.empty()) {
-    verdict.holds = state.moves_paused == wish.pause;
+  verdict.order = PauseMoves{request.node, request.pause};
+  if (request.node.empty()) {
+    verdict.holds = state.moves_paused == request.pause;
     return verdict;
   }
-  const Member* member = state.members.find(wish.node);
+  const Member* member = state.members.find(request.node);
   if (member == nullptr) {
-    verdict.refusal = not_found("no_such_member", cat("no member is called ", wish.node,
+    verdict.refusal = not_found("no_such_member", cat("no member is called ", request.node,
                                                       "; narad cluster members lists them"));
     return verdict;
   }
-  verdict.holds = member->moves_paused == wish.pause;
+  verdict.holds = member->moves_paused == request.pause;
   return verdict;
 }
 

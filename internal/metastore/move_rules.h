@@ -1,7 +1,7 @@
 #pragma once
-// Moves as operators deal with them: how each side of one stands, what an order to move a partition
-// comes to, and whether an abort took effect (ABT, OBS-1, OBS-2). Pure: the waiting is in
-// move_orders.h.
+// The rules for operator requests about moves: the status of a move's two nodes, whether a request
+// to start, abort or pause a move is valid and which command it needs, and whether an abort took
+// effect. Pure; move_orders.h proposes the commands and waits for them.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,92 +12,93 @@
 
 namespace narad::metastore {
 
-// "alive", "dead", "draining" (and alive), "not_a_member".
+// Returns "alive", "dead", "draining" (which implies alive) or "not_a_member".
 std::string_view standing_of(const State& state, std::string_view node);
 
-// What keeps a move from getting on, as far as the state says: "source_dead" (dead, or no member
-// any more), "target_dead", "target_not_member". REQUIRES: a move is under way.
+// Returns the reasons that the metadata shows for a move being blocked: "source_dead" (dead, or no
+// longer a member), "target_dead", "target_not_member". REQUIRES: a move is in progress.
 std::vector<std::string_view> blocks_of(const State& state, const Assignment& move);
 
-// What makes the move wait: "move" (it was paused by itself), "source", "target" (all moves of that
-// node were), "cluster" (all were). REQUIRES: a move is under way.
+// Returns the pauses that apply to a move: "move" (this move alone), "source" or "target" (all
+// moves of that node), "cluster" (all moves). REQUIRES: a move is in progress.
 std::vector<std::string_view> pauses_of(const State& state, const Assignment& move);
 
-// Why an order is refused: one word for programs, a sentence for people.
+// Why a request is refused: `rule` is a machine-readable code, `detail` a sentence for operators.
 struct OrderRefusal {
   Errc code = Errc::conflict;  // or not_found
   std::string rule;
   std::string detail;
 };
 
-// The reason of a move that an operator ordered. The partition is pinned by it: nothing but a drain
-// of its new owner moves it on.
+// The reason recorded for a move that an operator requested. It pins the partition: the balancer
+// moves it again only if its new owner drains.
 inline constexpr std::string_view kByOperator = "operator";
 
-// How the reason of a clearing begins when the destination gave the move back: its disk has no room
-// for the partition. What it lacked follows.
+// The prefix of ClearTarget::reason when the destination abandoned the move because its disk lacks
+// free space. The details of the shortfall follow it.
 inline constexpr std::string_view kTargetFull = "target_full: ";
 
 // ---- start
 
 struct MoveRequest {
   TopicPartition partition;
-  std::string to;    // node
-  std::string disk;  // empty: the one of the node's disks that has the fewest partitions
-  std::uint64_t max_bytes_per_second = 0;  // of this move, besides the throttle of all; 0: none
+  std::string to;                          // node
+  std::string disk;                        // empty: the node's disk with the fewest partitions
+  std::uint64_t max_bytes_per_second = 0;  // this move's limit, on top of the throttle; 0: none
 };
 
 enum class StartDecision : std::uint8_t { start, there, on_its_way, refused };
 struct StartVerdict {
   StartDecision decision = StartDecision::refused;
-  OrderRefusal refusal;  // refused
-  SetTarget order;       // start; without the time
-  Assignment row;        // as it stands; empty if there is no such partition
+  OrderRefusal refusal;  // set if refused
+  SetTarget order;       // the command to propose if `start`; the caller sets `now`
+  Assignment row;        // the current assignment; empty if there is no such partition
 };
-// A running move to another place is replaced, which is one entry.
-StartVerdict decide_start(const State& state, const MoveRequest& wish);
+// A running move to another destination is replaced in a single entry.
+StartVerdict decide_start(const State& state, const MoveRequest& request);
 
 // ---- abort
 
-// How the reason begins that an operator's abort leaves in the history; who it was follows.
+// The prefix of the reason that an operator's abort leaves in the history. The operator's name
+// follows it.
 inline constexpr std::string_view kAbortedBy = "aborted by ";
 
 struct AbortRequest {
   TopicPartition partition;
-  std::optional<std::string> target;  // only if it moves there
+  std::optional<std::string> target;  // if set, abort only a move to this node
 };
 struct AbortVerdict {
   std::optional<OrderRefusal> refusal;
-  ClearTarget order;  // without time and reason
-  Assignment row;     // as it stands; empty if there is no such partition
+  ClearTarget order;  // the command to propose; the caller sets `now` and `reason`
+  Assignment row;     // the current assignment; empty if there is no such partition
 };
-AbortVerdict decide_abort(const State& state, const AbortRequest& wish);
+AbortVerdict decide_abort(const State& state, const AbortRequest& request);
 
-// What became of the move that `read` shows, by the row as the leader has it now.
+// The status of the move in the assignment `read`, according to the leader's current state.
 enum class AbortStatus : std::uint8_t {
-  aborted,    // the owner is the one it was, and that target is no longer set: for good
-  moved,      // the partition has another owner, or a later ownership of the same one
-  under_way,  // the very move is still there
-  set_again,  // it is gone, and a later move goes to the same node
-  gone,       // there is no such partition in this life of the topic
+  aborted,    // the owner is unchanged and that target is no longer set; this is final
+  moved,      // the ownership has changed, even if it has since returned to the same node
+  under_way,  // the same move is still in progress
+  set_again,  // the move has ended, and a later one has the same target
+  gone,       // this incarnation of the topic no longer has the partition
 };
-// REQUIRES: a move is under way in `read`.
+// REQUIRES: `read` has a move in progress.
 AbortStatus classify_aborted(const State& now, const TopicPartition& partition,
                              const Assignment& read);
 
 // ---- pause and resume
 
 struct PauseRequest {
-  std::optional<TopicPartition> partition;  // the move of this one
-  std::string node;                         // or what moves from or to this one; neither: all
-  bool pause = false;                       // or resume
+  std::optional<TopicPartition> partition;  // this partition's move
+  std::string node;                         // or the moves from or to this node; neither: all
+  bool pause = false;                       // false: resume
 };
 struct PauseVerdict {
   std::optional<OrderRefusal> refusal;
-  bool holds = false;  // it is so already
-  Command order;       // a PauseMove or PauseMoves; if neither refused nor so already
-  Assignment row;      // of a partition, as it stands
+  bool holds = false;  // already paused or resumed as requested
+  Command order;       // the PauseMove or PauseMoves to propose, unless refused or `holds`
+  Assignment row;      // the current assignment, if a partition was named
 };
-PauseVerdict decide_pause(const State& state, const PauseRequest& wish);
+PauseVerdict decide_pause(const State& state, const PauseRequest& request);
 
 }  // namespace narad::metastore

@@ -1,5 +1,5 @@
-// The entries of a move, one by one: what each asks of the assignment, and that everything else
-// changes nothing (moves.md; the ids are those of the requirement list).
+// The move commands, one by one: the preconditions of each, and that it changes nothing when they
+// fail. The ids in test names are defined in testdata/requirements.txt.
 #include <gtest/gtest.h>
 
 #include "internal/metastore/apply.h"

@@ -8,7 +8,7 @@
 namespace narad::metastore {
 namespace {
 
-// The errors a proposal can end with; anything else is `internal`, which nobody resolves by trying.
+// The error codes that a proposal can return. decode_outcome() treats any other as unknown_outcome.
 constexpr Errc kErrors[] = {Errc::unavailable, Errc::unknown_outcome,
                             Errc::not_leader,  Errc::too_large,
                             Errc::busy,        Errc::internal};
@@ -34,7 +34,7 @@ using Row = decltype(CommandResult::row);
 
 Result<Row> decode_row(json::Value row) {
   if (row.is(json::Kind::null)) return Row();
-  if (!row.is(json::Kind::object)) return Error(Errc::data_loss, "the row is no object");
+  if (!row.is(json::Kind::object)) return Error(Errc::data_loss, "the row is not an object");
   if (auto doc = row.find("topic")) {
     NARAD_TRY(auto decoded, decode_topic(doc->raw()));
     return Row(std::move(decoded.topic));
@@ -67,8 +67,8 @@ Result<Row> decode_row(json::Value row) {
 
 Error not_understood(std::string_view why) {
   return Error(Errc::unknown_outcome,
-               cat("the leader's answer cannot be understood (", why,
-                   "); the change may have been made. Look before trying again"));
+               cat("cannot parse the leader's response (", why,
+                   "); the change may have been applied. Check before retrying"));
 }
 
 std::optional<std::uint64_t> number_at(json::Value object, std::string_view name) {
@@ -127,8 +127,8 @@ Result<Applied> decode_outcome(std::string_view text) {
   auto document = json::Document::parse(std::string(text), 16);
   if (!document) return not_understood(document.error().text());
   const json::Value root = document.value().root();
-  if (!root.is(json::Kind::object)) return not_understood("no object");
-  if (number_at(root, "v") != std::uint64_t{1}) return not_understood("another version");
+  if (!root.is(json::Kind::object)) return not_understood("not an object");
+  if (number_at(root, "v") != std::uint64_t{1}) return not_understood("unsupported version");
   const auto name = text_at(root, "error");
   if (!name) return decode_applied(root);
   for (Errc code : kErrors) {

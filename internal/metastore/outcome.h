@@ -1,8 +1,9 @@
 #pragma once
-// What came of a command, as JSON: the answer to a forwarded proposal. Pure.
+// The JSON encoding of a proposal's outcome, which the leader returns to a follower that forwarded
+// the proposal. Pure.
 //
-//   {"v":1,"index":17,"result":{"code":3,"text":"…","row":{"topic":{…}}}}     applied there
-//   {"v":1,"error":"unavailable","text":"…"}                                   not, or not known
+//   applied:                 {"v":1,"index":17,"result":{"code":3,"text":"…","row":{"topic":{…}}}}
+//   not applied, or unknown: {"v":1,"error":"unavailable","text":"…"}
 #include "internal/metastore/command.h"
 
 namespace narad::metastore {
@@ -14,7 +15,8 @@ struct Applied {
 };
 
 std::string encode_outcome(const Result<Applied>& outcome);
-// Whatever cannot be understood may have been applied: unknown_outcome.
+// Returns unknown_outcome for text that cannot be parsed, because the proposal may have been
+// applied.
 Result<Applied> decode_outcome(std::string_view text);
 
 }  // namespace narad::metastore

@@ -1,5 +1,5 @@
-// Any bytes as the leader's answer. Holds: no crash; what was understood is written as it was read;
-// what was not is an error of a kind that a proposal may end with.
+// Fuzzes the leader's response to a forwarded proposal. Checks that a parsed outcome survives a
+// round trip, and that anything else gives an error that a proposal may return.
 #include "internal/metastore/outcome.h"
 
 #include <cstdlib>

@@ -1,10 +1,10 @@
 #pragma once
-// RowMap: an ordered map of immutable rows, cheap to copy, for states that are published as
-// snapshots (state.h). Rows sit in sorted chunks of at most kChunkRows; a copy shares every chunk,
-// and a change rewrites one chunk and the list of chunks: with 30,000 topics that is some 600
-// pointers, and no other row. Pure; a value; readers of an old copy are never disturbed.
+// RowMap is an ordered map of immutable rows that is cheap to copy, so that each state can be
+// published as a view (state.h). Rows are kept in sorted chunks of at most kChunkRows. A copy
+// shares every chunk, and a change rewrites only one chunk and the list of chunks: about 600
+// pointers for 30,000 topics. A change never affects readers of an older copy.
 //
-// Row has `std::string_view key() const`, constant for the life of the row.
+// Row must have `std::string_view key() const`, whose value never changes.
 #include <algorithm>
 #include <cstddef>
 #include <memory>
@@ -24,7 +24,8 @@ class RowMap {
   std::size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
 
-  // Nothing if absent. The pointer of find() lives as long as some copy of this map holds the row.
+  // Both lookups return null if the key is absent. The pointer from find() is valid as long as some
+  // copy of this map holds the row.
   Ptr get(std::string_view key) const {
     const Place at = place_of(key);
     return at.found ? (*chunks_[at.chunk])[at.row] : nullptr;
@@ -61,7 +62,7 @@ class RowMap {
     chunks_[at.chunk] = std::move(chunk);
   }
 
-  // True if there was one.
+  // Returns true if the key was present.
   bool erase(std::string_view key) {
     const Place at = place_of(key);
     if (!at.found) return false;
@@ -97,9 +98,9 @@ class RowMap {
     return out;
   }
 
-  // Calls `fn(const Row* old_row, const Row* new_row)` for every key whose row differs between this
-  // (older) map and `newer`, ascending; null where there is none. Chunks that both share are
-  // skipped without a look at their rows.
+  // Calls `fn(const Row* old_row, const Row* new_row)`, in key order, for every key whose row
+  // differs between this map and `newer`. An absent row is null. Chunks that both maps share are
+  // skipped without reading their rows.
   template <class Fn>
   void diff(const RowMap& newer, Fn fn) const {
     Place a{0, 0, false}, b{0, 0, false};

@@ -148,7 +148,8 @@ Result<void> SnapshotReader::feed(ByteView bytes) {
   ByteView rest(pending_);
   if (!begun_) {
     if (rest.size() < kHeaderBytes) return ok();
-    if (as_chars(rest.first(kMagic.size())) != kMagic) return wrong("it is none");
+    if (as_chars(rest.first(kMagic.size())) != kMagic)
+      return wrong("it does not begin with the snapshot magic number");
     if (load_le<std::uint32_t>(rest.data() + kMagic.size()) != kVersion) {
       return wrong("its version is unknown to this release");
     }
@@ -156,7 +157,7 @@ Result<void> SnapshotReader::feed(ByteView bytes) {
     rest = rest.subspan(kHeaderBytes);
   }
   while (rest.size() >= kRowHeaderBytes) {
-    if (ended_) return wrong("something follows its end");
+    if (ended_) return wrong("there is data after its end marker");
     const auto table = std::to_integer<std::uint8_t>(rest[0]);
     const auto length = load_le<std::uint32_t>(rest.data() + 1);
     if (length > kSnapshotRowMax) return wrong("a row is too long");
@@ -178,7 +179,7 @@ Result<void> SnapshotReader::feed(ByteView bytes) {
 }
 
 Result<State> SnapshotReader::finish() {
-  if (!ended_ || !pending_.empty()) return wrong("it does not end where it should");
+  if (!ended_ || !pending_.empty()) return wrong("it is truncated or has trailing data");
   return std::move(state_);
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// A whole state as a stream of bytes: what a snapshot of the Raft log holds. Pure.
+// The format of a Raft snapshot: the whole metastore state as a stream of bytes. Pure.
 //
 //   "NRMS", version u32 = 1, then rows {table u8, length u32, JSON of codec.h}, then {255, 8, u64
 //   number of rows}
@@ -20,9 +20,9 @@ Result<void> write_snapshot(const State& state, const std::function<Result<void>
 
 class SnapshotReader {
  public:
-  // Takes the bytes in order, in pieces of any size. data_loss if they are no snapshot.
+  // Accepts the bytes in order, in pieces of any size. Returns data_loss if they are malformed.
   Result<void> feed(ByteView bytes);
-  // The state, once all was fed. data_loss if something is missing.
+  // Returns the state after all bytes were fed, or data_loss if the snapshot is incomplete.
   Result<State> finish();
 
  private:

@@ -1,5 +1,4 @@
-// Any bytes as a snapshot, in pieces of any size. Holds: no crash, and a state that was read is
-// written and read again as itself.
+// Fuzzes snapshots, fed in pieces of any size. Checks that a parsed state survives a round trip.
 #include "internal/metastore/snapshot.h"
 
 #include <algorithm>

@@ -15,10 +15,10 @@ namespace {
 
 constexpr const char* kHash = "$2b$10$abcdefghijklmnopqrstuvABCDEFGHIJKLMNOPQRSTUVWXYZ01234";
 
-CreateTopic creation(std::string name, std::uint64_t life) {
+CreateTopic creation(std::string name, std::uint64_t incarnation) {
   CreateTopic c;
   c.name = std::move(name);
-  c.incarnation = Incarnation(life);
+  c.incarnation = Incarnation(incarnation);
   c.partitions = 3;
   c.visibility_timeout_ms = 30'000;
   c.max_in_flight_per_partition = 1024;

@@ -103,7 +103,7 @@ bool State::was_deleted(std::string_view topic, Incarnation incarnation) const {
 
 std::uint64_t digest(const State& state) {
   std::uint64_t sum = 0;
-  // Each piece is sealed with the sum before it, so that order and boundaries count.
+  // Each piece is hashed with the previous sum as its seed, so that order and boundaries count.
   const auto add = [&](std::string_view text) { sum = xxh3(as_bytes(text), sum); };
   add(encode_summary(state));
   state.topics.for_each([&](const TopicRowPtr& row) {
@@ -121,7 +121,7 @@ std::uint64_t digest(const State& state) {
 
 namespace {
 
-// Nothing names a removed member, and a member that is leaving has nothing left.
+// No assignment names a member that is leaving or was removed.
 void check_partition_names(const State& state, const std::string& topic, const Assignment& a) {
   for (const std::string* node : {&a.owner_node, &a.target_node}) {
     if (node->empty()) continue;
@@ -145,12 +145,12 @@ void check_topic(const State& state, const TopicRow& row) {
     NARAD_ASSERT(a.changed_at <= row.changed_at, t.name);
     NARAD_ASSERT(a.owner_node.empty() == a.owner_disk.empty(), t.name);
     if (a.owner_node.empty()) NARAD_ASSERT(!a.used, t.name);
-    // A target and its move id come and go together, and only an armed freeze needs both.
+    // A target and its move id are set and cleared together.
     NARAD_ASSERT(a.target_node.empty() == (a.move_id.value() == 0), t.name);
     if (a.freeze_armed || a.paused || a.move_rate != 0)
       NARAD_ASSERT(!a.target_node.empty(), t.name);
     if (!a.target_node.empty()) {
-      NARAD_ASSERT(a.used, t.name);  // what was never used is given at once
+      NARAD_ASSERT(a.used, t.name);  // an unused partition is reassigned without a move
       NARAD_ASSERT(a.target_node != a.owner_node || a.target_disk != a.owner_disk, t.name);
     }
     if (a.move_id.value() > 0) NARAD_ASSERT(a.move_id != a.owned_by_move, t.name);

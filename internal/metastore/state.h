@@ -1,8 +1,8 @@
 #pragma once
-// The replicated state: what every node of the cluster agrees on (topics, their schemas and
-// assignments, members, users). Pure values: no clock, no file, no loop. It changes only through
-// apply() (apply.h); a copy shares its rows, so each applied state can be published whole, and a
-// reader keeps the one it took for as long as it likes.
+// State is the replicated metadata that all nodes agree on: topics with their schemas and
+// assignments, members and users. It is a pure value that only apply() (apply.h) changes. Copies
+// share their rows, so every applied state can be published cheaply as an immutable view, which a
+// reader may keep for as long as it needs.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -24,7 +24,7 @@ struct SchemaVersion {
   friend bool operator==(const SchemaVersion&, const SchemaVersion&) = default;
 };
 
-// One topic with everything that lives and dies with it.
+// A topic, with the assignments and schemas that are deleted along with it.
 struct TopicRow {
   Topic topic;
   std::vector<Assignment> assignments;  // by partition; owner_node empty: not assigned yet
@@ -32,7 +32,7 @@ struct TopicRow {
   RaftIndex changed_at{0};  // entry that last changed the topic, an assignment or a schema
 
   std::string_view key() const { return topic.name; }
-  // The newest schema, or null: the topic takes any payload.
+  // Returns the newest schema, or null if the topic accepts any payload.
   const SchemaVersion* schema() const { return schemas.empty() ? nullptr : schemas.back().get(); }
   friend bool operator==(const TopicRow& a, const TopicRow& b);
 };
@@ -48,20 +48,20 @@ struct Member {
   std::string boot_id;             // new at every start of the process
   std::vector<std::string> disks;  // disk ids that may hold partitions, in configuration order
   MemberStatus status = MemberStatus::alive;
-  UnixMillis last_seen{0};  // by the clock of the leader that stamped it
-  RaftIndex stamp{0};       // entry that last stamped it; mark_dead names the one it judged
+  UnixMillis last_seen{0};  // last recorded heartbeat, by the leader's clock
+  RaftIndex stamp{0};       // entry that set last_seen; MarkDead must name it
   RaftIndex dead_mark{0};   // entry that marked it dead; 0 while alive
   bool draining = false;
   RaftIndex drain_id{0};      // entry that began the drain; 0 if none
   bool leaving = false;       // empty and about to be removed: the drain cannot be cancelled
-  RaftIndex changed_at{0};    // entry that last changed anything but the stamp
-  bool wal_lost = false;      // dead and draining: its ingress WAL was given up by an operator
-  bool moves_paused = false;  // what moves from or to it is to wait
-  // Held for a stop: an operator was told that it may be stopped, and that stays so until it is
-  // back, or for so long.
-  RaftIndex hold_id{0};       // entry; 0: it is not held
-  std::uint64_t hold_ms = 0;  // counted by the leader
-  UnixMillis held_at{0};      // by the proposer's clock: for people
+  RaftIndex changed_at{0};    // entry that last changed anything but last_seen and stamp
+  bool wal_lost = false;      // dead and draining, and an operator declared its ingress WAL lost
+  bool moves_paused = false;  // moves from or to it are paused
+  // A hold for a stop. An operator was told that the member is safe to stop, and the cluster keeps
+  // that true until the member restarts or `hold_ms` has passed.
+  RaftIndex hold_id{0};       // entry that began the hold; 0: not held
+  std::uint64_t hold_ms = 0;  // timed by the leader
+  UnixMillis held_at{0};      // by the proposer's clock; for display only
   // Its release as of its last start; stored from feature level 2 on, and empty and 0 before.
   std::string version = {};
   std::uint64_t feature_level = 0;
@@ -69,24 +69,25 @@ struct Member {
   std::string_view key() const { return id; }
   bool held() const { return hold_id.value() != 0; }
   UnixMillis held_until() const { return held_at.plus(static_cast<std::int64_t>(hold_ms)); }
-  // Partitions may be given to it.
+  // Whether partitions may be assigned or moved to this member.
   bool receives() const {
     return status == MemberStatus::alive && !draining && !leaving && !held();
   }
   friend bool operator==(const Member&, const Member&) = default;
 };
 
-// Left by a removed member, so that its id never comes back by itself.
+// Records a removed member, so that a node with the same id cannot register again.
 struct Tombstone {
   std::string id;
   RaftIndex removed_at{0};   // entry that removed it
-  UnixMillis removed_ms{0};  // by the clock of the leader then: for people
+  UnixMillis removed_ms{0};  // by the leader's clock; for display only
   std::string_view key() const { return id; }
   friend bool operator==(const Tombstone&, const Tombstone&) = default;
 };
 
-// Left by a deleted topic: the only proof that this life of the name has ended. That a state lacks
-// a topic proves nothing, since the state may be older than the topic (a restored backup).
+// Records a deleted topic. It is the only proof that this incarnation was deleted. A topic's
+// absence from the state proves nothing, because the state may be older than the topic (for
+// example, after a backup is restored).
 struct DeletedTopic {
   std::string id;  // name and incarnation, by deleted_id()
   RaftIndex deleted_at{0};
@@ -97,19 +98,19 @@ struct DeletedTopic {
 std::string deleted_id(std::string_view topic, Incarnation incarnation);  // orders@16 hex digits
 std::optional<std::pair<std::string, Incarnation>> parse_deleted_id(std::string_view id);
 
-// What became of a move.
+// How a move ended.
 enum class MoveOutcome : std::uint8_t {
   running,
-  moved,          // the target took over under the owner's freeze
-  promoted,       // without the owner, which was dead
-  given,          // the partition was never used: there was nothing to copy
-  cleared,        // its target was taken back; `why` says for what reason
-  replaced,       // by a later move of the partition
-  topic_deleted,  // with its topic
+  moved,          // the destination took over while the source was frozen
+  promoted,       // force-promoted, because the source was dead
+  given,          // reassigned without a copy, because the partition was never used
+  cleared,        // its target was cleared; `why` gives the reason
+  replaced,       // a later move of the partition replaced it
+  topic_deleted,  // its topic was deleted
 };
 std::string_view to_string(MoveOutcome outcome);
 
-// The history of a move: what an operator asks for later. Nothing is decided by it.
+// One entry of the move history, which operators can query. apply() bases no decision on it.
 struct MoveRecord {
   std::string id;  // move_key()
   RaftIndex move_id{0};
@@ -122,7 +123,7 @@ struct MoveRecord {
   std::string to_disk;
   std::string reason;  // as SetTarget gave it
   MoveOutcome outcome = MoveOutcome::running;
-  std::string why;        // of a promotion or a clearing, as its proposer gave it
+  std::string why;        // the proposer's reason for a force-promote or a cleared target
   RaftIndex ended_at{0};  // entry; 0: running
   UnixMillis started{0};  // by the proposer's clock; 0: an older release
   UnixMillis ended{0};
@@ -130,9 +131,9 @@ struct MoveRecord {
   std::string_view key() const { return id; }
   friend bool operator==(const MoveRecord&, const MoveRecord&) = default;
 };
-std::string move_key(RaftIndex move_id);  // in the order of the log
+std::string move_key(RaftIndex move_id);  // keys sort in log order
 
-// The least that moves can be held to, in bytes per second: with less they would never end.
+// Bounds of a move rate limit, in bytes per second. Below the minimum a move would never finish.
 inline constexpr std::uint64_t kMoveRateMin = 1024;
 inline constexpr std::uint64_t kMoveRateMax = std::uint64_t{1} << 50;
 
@@ -143,31 +144,31 @@ inline constexpr std::uint64_t kHoldMsMax = 24 * 3'600'000;
 inline constexpr std::size_t kMovesKept = 10'000;
 inline constexpr std::size_t kReceiptBytesMax = 4096;
 
-// The latest ones are kept. Data of a topic that was deleted before them, on a node that was away
-// all that time, stays until somebody removes it.
+// Only this many of the latest deletions are remembered. If a node is offline for longer than that,
+// its data of an earlier deleted topic stays on disk until an operator removes it.
 inline constexpr std::size_t kDeletedTopicsKept = 65'536;
 using UserPtr = std::shared_ptr<const User>;
 
-// Index of the last entry that changed something in each domain. A reader that caches what it
-// derived from a domain compares the number.
+// The index of the last entry that changed each part of the state. A reader that caches values
+// derived from one part compares this index to tell whether its cache is current.
 struct Versions {
   RaftIndex topics{0};
   RaftIndex schemas{0};
   RaftIndex assignments{0};
-  RaftIndex members{0};  // not for stamps: address, disks, status, draining
+  RaftIndex members{0};  // address, disks, status, draining and so on; not heartbeats
   RaftIndex users{0};
   friend bool operator==(const Versions&, const Versions&) = default;
 };
 
 struct State {
-  std::string cluster_id;  // empty until the founding entry
+  std::string cluster_id;  // empty until BootstrapCluster is applied
   RaftIndex applied{0};    // last entry applied
   Versions versions;
-  std::uint64_t placed = 0;  // partitions placed since the founding: where round-robin goes on
-  // Bytes per second that each node may receive by moves, and as many that it may send; 0: no
-  // limit. Nothing: each node goes by its own configuration.
+  std::uint64_t placed = 0;  // partitions placed since bootstrap: the round-robin position
+  // The move throttle: the bytes per second that each node may receive, and separately may send. 0
+  // means no limit. If not set, each node uses its own configuration.
   std::optional<std::uint64_t> move_rate;
-  bool moves_paused = false;  // all of them are to wait
+  bool moves_paused = false;  // all moves in the cluster are paused
   std::uint64_t feature_level = kBaseFeatureLevel;
   RowMap<TopicRow> topics;
   RowMap<Member> members;
@@ -176,27 +177,27 @@ struct State {
   RowMap<MoveRecord> moves;  // the latest ones, running and ended
   RowMap<User> users;
 
-  // The first partition, in order of topics, that names the member as owner or target; nothing if
-  // none does.
+  // Returns the first partition, in topic order, whose owner or target is the member, if any.
   std::optional<TopicPartition> partition_naming(std::string_view member) const;
-  // Nothing if the topic, or the partition within it, does not exist.
+  // Returns null if the topic or the partition does not exist.
   const Assignment* assignment(std::string_view topic, PartitionId partition) const;
-  // The move of that row is to wait: by itself, or with all of a node or of the cluster.
+  // Whether the move is paused, either individually or by a pause of one of its nodes or of the
+  // cluster.
   bool paused(const Assignment& move) const;
-  // Nobody owns it, or its owner has lost the disk on which it was to be made: nothing was ever
-  // written to it, so it may be given to anybody.
+  // Whether the partition needs an owner: it has none, or it was never written to and its owner no
+  // longer has the assigned disk. Any member may be given such a partition.
   bool needs_home(const Assignment& assignment) const;
-  // The entry that deleted this life of a topic is known: it will never come back.
+  // Whether this incarnation of the topic is known to have been deleted, which is permanent.
   bool was_deleted(std::string_view topic, Incarnation incarnation) const;
 };
 
-// A state as readers see it: never changes once published. Null never occurs.
+// A published state, which never changes. Never null.
 using ViewPtr = std::shared_ptr<const State>;
 
-// A checksum over all of it, equal on two nodes exactly if their states are.
+// Returns a checksum of the whole state, for checking that two nodes have the same state.
 std::uint64_t digest(const State& state);
 
-// Aborts if the state contradicts itself. For tests and simulation, after each apply.
+// Aborts if the state is inconsistent. Tests and the simulation call it after each apply().
 void check_invariants(const State& state);
 
 }  // namespace narad::metastore

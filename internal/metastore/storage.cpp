@@ -13,13 +13,13 @@ namespace {
 
 constexpr std::size_t kReadBytes = 256u << 10;
 
-Error with_way_out(const std::string& directory, const std::string& what) {
+Error damage_error(const std::string& directory, const std::string& what) {
   const std::string data = parent_path(directory);
   return Error(Errc::data_loss,
                cat("metastore: ", what,
-                   ". Nothing was changed, and messages in topics/ and ingress/ are untouched. See "
-                   "what is wrong with: narad fsck --quick ",
-                   data, ". Then put back a copy of the metastore directory and start again"));
+                   ". Nothing was changed, and messages in topics/ and ingress/ are untouched. "
+                   "Inspect the damage with: narad fsck --quick ",
+                   data, ". Then restore the metastore directory from a backup and start again"));
 }
 
 raft::Configuration only(const StorageOptions& o) {
@@ -47,7 +47,7 @@ Result<Storage> Opener::open() {
       fs, directory, {std::string(kLogName), std::string(kStateName)});
   if (!generations) {
     if (generations.error().code() != Errc::data_loss) return generations.error();
-    return with_way_out(directory, generations.error().text());
+    return damage_error(directory, generations.error().text());
   }
   out.generations = std::make_shared<sqlite::GenerationStore>(std::move(generations.value()));
   const bool has_state = out.generations->has(kStateName);
@@ -75,12 +75,13 @@ Result<Storage> Opener::open() {
     NARAD_TRY(out.log->bootstrap(only(self)));
     NARAD_TRY(out.start, out.log->recover(out.state.applied));
   }
-  // Proof: nothing is being sent yet, and the log names this one as its latest.
+  // Proof: no snapshot is being sent yet, and the log names this one as its latest.
   NARAD_TRY(out.log->remove_snapshots_but({out.start.snapshot}));
   return std::move(out);
 }
 
-// The log first: a state without one is of the release before Raft.
+// The log is created before the state, because a state without a log is taken for the format from
+// before Raft.
 Result<void> Opener::make_log() {
   LogStore::Creation creation;
   creation.replica = options.replica;
@@ -106,12 +107,12 @@ Result<void> Opener::open_state() {
   }
   out.store = std::move(opened.value().store);
   out.state = std::move(opened.value().state);
-  // The Raft log was made from it, so nothing but that is left to do (migrate()).
+  // migrate() was interrupted after it created the Raft log; only its last step remains.
   if (opened.value().has_old_log) return out.store->drop_old_log();
   return ok();
 }
 
-// The state as the latest snapshot has it, or the empty one before any.
+// Creates the state database from the latest snapshot, or empty if there is none.
 Result<void> Opener::state_from_log() {
   NARAD_TRY(auto stored, out.log->recover(RaftIndex(0)));
   State state;
@@ -119,18 +120,19 @@ Result<void> Opener::state_from_log() {
     NARAD_TRY(out.log->verify_snapshot(stored.snapshot));
     NARAD_TRY(state, read_snapshot_file(fs, out.log->path_of(stored.snapshot)));
     if (state.applied != stored.snapshot.index) {
-      return with_way_out(directory, "the latest snapshot holds another state than it says");
+      return damage_error(directory,
+                          "the latest snapshot does not hold the state at its recorded index");
     }
   }
   NARAD_TRY(quarantine_state());
-  // Proof that a live one may go: it is damaged, a copy lies beside it, and what it held is in the
-  // snapshot, which was just verified, and in the log after it.
+  // Proof that the live database, if any, may be replaced: it is damaged, it was quarantined, and
+  // its contents are in the snapshot that was just verified and in the log after it.
   NARAD_TRY(out.store, Store::create(out.generations, state));
   out.state = std::move(state);
   return ok();
 }
 
-// Keeps the damaged files for people.
+// Renames the damaged files to *.damaged, for inspection.
 Result<void> Opener::quarantine_state() {
   if (!out.generations->has(kStateName)) return ok();
   const std::string path = out.generations->path(kStateName);
@@ -144,8 +146,9 @@ Result<void> Opener::quarantine_state() {
 Result<void> Opener::migrate() {
   NARAD_TRY(auto opened, Store::open(out.generations));
   if (!opened.has_old_log) {
-    return with_way_out(directory, cat(directory, " holds a state, but not the Raft log that ",
-                                       "every state of this format has beside it"));
+    return damage_error(
+        directory,
+        cat(directory, " holds a state database, but not the Raft log that ", "belongs with it"));
   }
   out.store = std::move(opened.store);
   out.state = std::move(opened.state);
@@ -163,7 +166,7 @@ Result<void> Opener::migrate() {
     NARAD_TRY(creation.snapshot,
               LogStore::write_first_snapshot(fs, directory, creation.snapshot, writer));
   }
-  // Live only once it is whole: until then the next start migrates afresh.
+  // The log becomes live only when it is complete. Until then, a restart repeats the migration.
   NARAD_TRY(out.log, LogStore::create(fs, directory, out.generations, std::move(creation)));
   return out.store->drop_old_log();
 }

@@ -1,12 +1,14 @@
 #pragma once
-// The metastore's directory as a whole: the Raft log and the applied state, opened together.
-// Blocking; use it inside jobs.
+// Opens and closes the metastore's directory, which holds two databases: the Raft log and the
+// applied state. Every call blocks, so use it inside jobs.
 //
-// A first start makes both. A directory of the release before Raft (only a state, with a log of its
-// own) becomes a group of one: the state is written as a snapshot, the Raft log is made on top of
-// it, and only then does the state leave its old format; a crash anywhere in between begins again
-// or goes on. A damaged state is made anew from the latest snapshot, and the log is applied again;
-// a damaged log refuses the start, since it holds what was promised to others.
+// The first start creates both. A directory in the format from before Raft (only a state database,
+// with its own log table) is migrated to a group of one: the state is written as a snapshot, the
+// Raft log is created on top of it, and only then is the state converted. After a crash at any
+// point, the migration restarts or continues.
+//
+// A damaged state database is rebuilt from the latest snapshot, and the log is applied again. A
+// damaged log prevents the start, because it holds votes and entries that other nodes rely on.
 #include <memory>
 #include <string>
 
@@ -17,28 +19,28 @@ namespace narad::metastore {
 
 struct StorageOptions {
   std::string node;              // node id
-  raft::ReplicaId replica;       // of a store that is made now: drawn at random
-  bool bootstrap_alone = false;  // a store that belongs to nothing becomes a group of one
+  raft::ReplicaId replica;       // random; used only if the store is created
+  bool bootstrap_alone = false;  // a store that belongs to no group becomes a group of one
 };
 
 struct Storage {
   std::shared_ptr<sqlite::GenerationStore> generations;
   std::shared_ptr<raftnode::LogStore> log;
   std::shared_ptr<Store> store;
-  State state;             // what `store` holds
-  raft::StartState start;  // what `log` holds
-  std::string repaired;    // what was made anew and why; empty if nothing
+  State state;             // the contents of `store`
+  raft::StartState start;  // the contents of `log`
+  std::string repaired;    // why the state was rebuilt; empty if it was not
 };
 
-// Errors: data_loss, naming the file, what is wrong and what to do, with nothing changed; conflict
-// if the files belong to another node; internal for the format of another release; otherwise what
-// the disk said.
+// Errors: data_loss, which names the file, the damage and the recovery steps (nothing is changed);
+// conflict if the files belong to another node; internal for another release's format; otherwise
+// the disk's error.
 Result<Storage> open_storage(FileSystem& fs, const std::string& directory, StorageOptions options);
 
-// Leaves the mark of a clean stop. Nothing of it may be used afterwards.
+// Closes both databases and writes the clean-shutdown mark. `storage` must not be used afterwards.
 Result<void> close_storage(Storage& storage);
 
-// Reads the snapshot in the file at `path`. data_loss if it makes no sense.
+// Reads the snapshot file at `path`. Returns data_loss if it is malformed.
 Result<State> read_snapshot_file(FileSystem& fs, const std::string& path);
 
 }  // namespace narad::metastore

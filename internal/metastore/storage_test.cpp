@@ -195,7 +195,7 @@ TEST(Storage, DamagedState_IsMadeAnewFromSnapshotAndLogAndKeptAside) {
   }
 }
 
-// traps.md 35: a damaged snapshot read as an empty state had streams deleted everywhere.
+// Reading a damaged snapshot as an empty state would make every topic look deleted.
 TEST(Storage, DamagedStateAndSnapshot_RefuseTheStartAndNameTheWayOut) {
   World w;
   w.make();

@@ -39,7 +39,7 @@ constexpr const char* kLaterTables = R"(
   CREATE TABLE IF NOT EXISTS move(id TEXT PRIMARY KEY, doc TEXT NOT NULL) WITHOUT ROWID;
 )";
 
-// A statement that is prepared when it is first run: most lives of a node need a few of them.
+// A statement that is prepared when it is first run, since most processes need only a few of them.
 class Lazy {
  public:
   Lazy(sqlite::Database& db, const char* sql) : db_(db), sql_(sql) {}
@@ -58,7 +58,7 @@ class Lazy {
   std::optional<sqlite::Statement> statement_;
 };
 
-// Every statement of a commit. REQUIRES: goes before the database, which does not move.
+// Every statement of a commit. REQUIRES: destroyed before the database, which must not be moved.
 struct Statements {
   explicit Statements(sqlite::Database& database) : db(database) {}
   sqlite::Database& db;
@@ -81,14 +81,14 @@ struct Statements {
   Lazy drop_move{db, "DELETE FROM move WHERE id = ?1"};
 };
 
-// What to say when the file cannot be believed: what, why, and what to do.
+// The error for a damaged file: its path, the damage and the recovery steps.
 Error damaged(const std::string& path, const Error& why) {
   return Error(Errc::data_loss,
                cat("metastore: ", path, " is damaged: ", why.text(),
-                   ". Nothing was changed, and messages in topics/ and ingress/ are untouched. See "
-                   "what is wrong with: narad fsck --quick ",
+                   ". Nothing was changed, and messages in topics/ and ingress/ are untouched. "
+                   "Inspect the damage with: narad fsck --quick ",
                    parent_path(parent_path(path)),
-                   ". Then put back a copy of the metastore directory and start again"),
+                   ". Then restore the metastore directory from a backup and start again"),
                why.os_errno());
 }
 
@@ -234,7 +234,7 @@ Result<State> load(sqlite::Database& db, std::int64_t version) {
 
 Result<void> write_topic(Statements& sql, const TopicRow* before, const TopicRow* after) {
   const std::string& name = after != nullptr ? after->topic.name : before->topic.name;
-  // Another life of the name shares nothing with the one before.
+  // A new incarnation of the topic shares no rows with the previous one.
   if (before != nullptr && after != nullptr &&
       before->topic.incarnation != after->topic.incarnation) {
     NARAD_TRY(sql.drop_assignments.run(name));
@@ -242,7 +242,7 @@ Result<void> write_topic(Statements& sql, const TopicRow* before, const TopicRow
     before = nullptr;
   }
   if (after == nullptr) {
-    // Deleted by a committed entry whose effect this is.
+    // Proof: a committed entry deleted the topic.
     NARAD_TRY(sql.drop_topic.run(name));
     NARAD_TRY(sql.drop_assignments.run(name));
     NARAD_TRY(sql.drop_schemas.run(name));
@@ -319,7 +319,7 @@ Store::~Store() = default;
 
 namespace {
 
-// A database of its own that holds `state`, durably, and is the live one when it answers.
+// Durably creates a new database that holds `state`, and makes it the live one.
 Result<sqlite::Database> make_database(sqlite::GenerationStore& generations, const State& state) {
   return generations.create_database(kName, kOptions, [&](sqlite::Database& fresh) -> Result<void> {
     NARAD_TRY(auto transaction, sqlite::Transaction::begin(fresh));
@@ -381,7 +381,7 @@ Result<void> Store::drop_old_log() {
 }
 
 Result<void> Store::replace(const State& state) {
-  // Proof that the old rows may go: the caller's, who holds a later state whole and verified.
+  // Proof that the old rows may be discarded: the caller has a later state, complete and verified.
   NARAD_TRY(auto db, make_database(*impl_->generations, state));
   impl_->sql.reset();
   impl_->db = std::move(db);

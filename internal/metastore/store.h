@@ -1,14 +1,13 @@
 #pragma once
-// The applied state on disk: `state.<generation>.db` in the metastore's directory. Every call
-// blocks (use it inside jobs, one at a time).
+// Store keeps the applied state on disk, in `state.<generation>.db` in the metastore's directory.
+// Every call blocks, so use it inside jobs, one at a time.
 //
-// It follows the Raft log (internal/raftnode) and may be a little behind it: a commit is one
-// transaction, never torn, but not synced; after a power cut the file shows some earlier state of
-// its history, with the index it had applied, and the log gives the rest again. What must be
-// durable says so by checkpoint().
+// It may lag behind the Raft log (internal/raftnode). Each commit is an atomic transaction, but is
+// not synced. After a power cut the file holds some earlier state with its applied index, and the
+// remaining entries are applied again from the log. checkpoint() makes the commits durable.
 //
-// After a failed sync the owner ends the process (kExitSyncFailed): the next start copies the file
-// before it believes it (pkg/sqlite/generation_store.h).
+// After a failed sync the owner must end the process (kExitSyncFailed). The next start copies the
+// file before trusting it (pkg/sqlite/generation_store.h).
 #include <memory>
 #include <string>
 #include <vector>
@@ -30,27 +29,27 @@ inline constexpr std::string_view kStateName = "state";
 class Store {
  public:
   struct Opened;
-  // Makes a database that holds `state`, durably, the live one. If there is one already, the caller
-  // has the proof that it may go.
+  // Durably creates a database that holds `state` and makes it the live one. If a live one exists,
+  // the caller must have proof that it may be discarded.
   static Result<std::unique_ptr<Store>> create(std::shared_ptr<sqlite::GenerationStore> generations,
                                                const State& state);
-  // REQUIRES: the generation store has one. Errors: data_loss, naming the file, what is wrong and
-  // what to do (nothing was changed); internal for a format of another release; otherwise what the
-  // disk said.
+  // REQUIRES: the generation store has a state database. Errors: data_loss, which names the file,
+  // the damage and the recovery steps (nothing is changed); internal for another release's format;
+  // otherwise the disk's error.
   static Result<Opened> open(std::shared_ptr<sqlite::GenerationStore> generations);
   ~Store();
 
-  // Writes what led from `before` to `after`. On an error nothing was written, except that after a
-  // failed sync (sync_failed()) nobody knows.
+  // Writes the difference between `before` and `after`. On an error nothing was written, except
+  // after a failed sync (sync_failed()), when the outcome is unknown.
   Result<void> commit(const State& before, const State& after);
-  // All that was committed is durable when it answers ok.
+  // Makes all earlier commits durable.
   Result<void> checkpoint();
-  // Replaces everything by `state`, durably, or answers an error and nothing has changed.
+  // Durably replaces the contents with `state`, or returns an error and changes nothing.
   Result<void> replace(const State& state);
-  // Leaves format 1, whose log is in the Raft log by now. Durable when it answers ok.
+  // Durably upgrades from format 1 by dropping its log table, which the Raft log has replaced.
   Result<void> drop_old_log();
   bool sync_failed() const;
-  // For closing. Nothing else may be called afterwards.
+  // Gives up the database so that it can be closed. No other method may be called afterwards.
   sqlite::Database release();
 
  private:

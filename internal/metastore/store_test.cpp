@@ -19,10 +19,10 @@ constexpr const char* kHash = "$2b$10$abcdefghijklmnopqrstuvABCDEFGHIJKLMNOPQRST
 RegisterMember member(std::string id) {
   return {std::move(id), "127.0.0.1:7942", "127.0.0.1:7943", "boot", {"d1"}, UnixMillis(1000)};
 }
-CreateTopic creation(std::string name, std::uint64_t life) {
+CreateTopic creation(std::string name, std::uint64_t incarnation) {
   CreateTopic c;
   c.name = std::move(name);
-  c.incarnation = Incarnation(life);
+  c.incarnation = Incarnation(incarnation);
   c.partitions = 3;
   c.visibility_timeout_ms = 30'000;
   c.max_in_flight_per_partition = 1024;
@@ -95,7 +95,7 @@ std::vector<Command> step_of_history(std::uint64_t n) {
       return {MarkUsed{cat("topic-", (n - 2) % 4), Incarnation(n - 1), PartitionId(0), "n0", "d1"},
               Heartbeats{{"n0", "n1"}, UnixMillis(static_cast<std::int64_t>(n))}};
     default:
-      // Deleted and created again within one transaction: nothing of the old life may stay.
+      // Deleted and created again within one transaction: no row of the old incarnation may stay.
       return {DeleteTopic{cat("topic-", (n - 3) % 4), Incarnation(n - 2)},
               creation(cat("topic-", (n - 3) % 4), 1000 + n)};
   }

@@ -14,7 +14,7 @@ Incarnation draw_incarnation(Env& env) {
 
 Error no_such_topic() { return Error(Errc::not_found, "topic not found"); }
 
-// The topic as that entry leaves it.
+// Proposes the command and returns the resulting topic.
 Task<Result<Topic>> topic_after(Proposer& proposer, Command command) {
   NARAD_CO_TRY(CommandResult result, require_done(co_await proposer.propose(std::move(command))));
   co_return std::get<Topic>(std::move(result.row));

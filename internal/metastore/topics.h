@@ -1,6 +1,7 @@
 #pragma once
-// The few administrative steps on topics, on top of any Proposer: they draw what a proposer must
-// draw, name the incarnation they saw, and turn refusals into errors.
+// Topic administration on top of a Proposer. These functions fill in the values that a proposer
+// must supply (a random incarnation and the time, or the incarnation that it read), and convert
+// refusals to errors.
 #include <optional>
 #include <string>
 
@@ -25,17 +26,18 @@ struct TopicPatch {
   std::optional<std::int64_t> visibility_timeout_ms;
   std::optional<std::int64_t> max_in_flight_per_partition;
   std::optional<std::int64_t> max_acked_ahead_per_partition;
-  std::optional<std::uint32_t> partitions;  // more than there are
+  std::optional<std::uint32_t> partitions;  // must exceed the current count
 };
 
-// The topic as created. Errors: exists, invalid_argument, and those of Proposer::propose.
+// Returns the new topic. Errors: exists, invalid_argument, and those of Proposer::propose.
 Task<Result<Topic>> create_topic(Env& env, Proposer& proposer, TopicSpec spec);
-// The topic after the change. Errors: not_found, invalid_argument (not growing), conflict.
+// Returns the changed topic. Errors: not_found, invalid_argument (the partition count does not
+// grow), conflict.
 Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch patch);
-// The incarnation that was deleted. Errors: not_found, conflict.
+// Returns the incarnation that was deleted. Errors: not_found, conflict.
 Task<Result<Incarnation>> delete_topic(Proposer& proposer, std::string name);
-// Adds `schema` as version `version` (newest + 1 as the caller read it; conflict if that is no
-// longer so).
+// Adds `schema` as `version`, which the caller computes as the newest version plus one. Returns
+// conflict if another version was added in the meantime.
 Task<Result<void>> put_schema(Proposer& proposer, std::string name, Incarnation incarnation,
                               std::uint32_t version, std::string schema);
 

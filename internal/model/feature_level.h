@@ -3,8 +3,8 @@
 // snapshots, peer calls and moved files a cluster may write. It rises only when the members can
 // read them, so that releases can be mixed during a rolling upgrade. Pure.
 //
-//   1  release 0.1.0, which knows nothing of levels
-//   2  the level itself; a member's row names its release
+//   1  release 0.1.0, which has no notion of levels
+//   2  the level itself is stored, and each member's row records its release
 #include <cstdint>
 #include <string>
 #include <string_view>

@@ -1,5 +1,5 @@
 #pragma once
-// A message on its way from accept to a partition log, and a record as it is stored there.
+// The forms that a message takes between being accepted and being stored in a partition log.
 #include <memory>
 #include <string>
 #include <vector>
@@ -8,10 +8,10 @@
 
 namespace narad {
 
-// What a client produced and the ingress WAL holds. Immutable and shared from accept to commit, so
-// that the payload is never copied between actors.
+// A produced message, as the ingress WAL holds it. It is immutable and shared from accept to
+// commit, so that the payload is never copied between actors.
 struct Message {
-  Incarnation incarnation{0};  // of the topic, as seen at accept
+  Incarnation incarnation{0};  // of the topic, when the message was accepted
   std::string topic;
   PartitionId partition{0};  // home partition: where the key hashes to
   std::string key;           // never empty (a keyless produce got a generated key)
@@ -20,7 +20,8 @@ struct Message {
 };
 using MessagePtr = std::shared_ptr<const Message>;
 
-// (origin, sequence) names a message for life: the owner uses it to recognise a repeated hand-over.
+// (origin, sequence) identifies a message permanently. The partition's owner uses the pair to
+// recognise a record that is dispatched twice.
 struct CommitRecord {
   Sequence sequence{0};
   MessagePtr message;
@@ -28,25 +29,25 @@ struct CommitRecord {
 
 // A record that the ingress WAL holds durably, on its way to a partition.
 struct DurableRecord {
-  OriginId origin{0};  // epoch of the WAL it was written under; kept for life
+  OriginId origin{0};  // epoch of the WAL it was written under; never changes
   Sequence sequence{0};
   MessagePtr message;
 };
 
-// One hand-over from a dispatcher to a partition's owner. All records share topic, incarnation and
-// origin; sequences ascend.
+// One batch that a dispatcher sends to a partition's owner. All records have the same topic,
+// incarnation and origin, and their sequences ascend.
 struct CommitBatch {
   Incarnation incarnation{0};
-  RaftIndex assignment_index{0};  // the row version the sender acted on
-  OriginId origin{0};             // 0: no recognition wanted (fan-out)
-  bool rerouted = false;          // not this partition's own: never checked against its table
+  RaftIndex assignment_index{0};  // version of the assignment that the sender acted on
+  OriginId origin{0};             // 0: do not deduplicate (fan-out)
+  bool rerouted = false;          // from another home partition; never deduplicated here
   std::vector<CommitRecord> records;
 };
 
 struct CommitOutcome {
   Offset first{0};             // of the first record appended (meaningless if appended == 0)
   std::uint32_t appended = 0;  // records written by this call
-  std::uint32_t known = 0;     // records recognised as committed before
+  std::uint32_t known = 0;     // duplicates: records that were already committed
 };
 
 struct StoredRecord {

@@ -1,5 +1,5 @@
 #pragma once
-// Names and the rule that sends a key to a partition. Pure.
+// Topic and partition names, and the hash that maps a key to a partition. Pure.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,7 +9,7 @@
 
 namespace narad {
 
-// One partition of one topic name (which life of the name is meant is a matter of the incarnation).
+// A topic name and a partition number. It does not say which incarnation of the topic is meant.
 struct TopicPartition {
   std::string topic;
   PartitionId partition{0};
@@ -17,16 +17,17 @@ struct TopicPartition {
 };
 std::string to_string(const TopicPartition& tp);  // "orders/3"
 
-// `^[A-Za-z0-9._-]{1,255}$`, and not "." or ".." (http-api 2.1). invalid_argument otherwise.
+// Returns invalid_argument unless the name matches `^[A-Za-z0-9._-]{1,255}$` and is not "." or
+// "..".
 Result<void> validate_topic_name(std::string_view name);
 
-// 32-bit FNV-1a over the key, modulo the count (http-api 2.3). REQUIRES: partitions > 0.
+// Returns the 32-bit FNV-1a hash of the key, modulo `partitions`. REQUIRES: partitions > 0.
 PartitionId partition_of_key(std::string_view key, std::uint32_t partitions);
 
-// "p00003".
+// Returns a name such as "p00003".
 std::string partition_directory_name(PartitionId partition);
-// The partition whose directory has that name; nothing for every other name (quarantined copies
-// among them).
+// The inverse of partition_directory_name(). Returns nothing for any other name, including that of
+// a quarantined copy.
 std::optional<PartitionId> parse_partition_directory_name(std::string_view name);
 
 // Whether an entry of `topics/` or of a topic's directory belongs to a volume that is mounted

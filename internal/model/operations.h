@@ -1,6 +1,6 @@
 #pragma once
-// What an operator is told of plans and of members that are to leave: values that internal/cluster
-// fills and internal/api shows. Pure.
+// Reports for operators about decommissioning, stopping a node, quarantined data and rebalance
+// plans. These are plain values that the cluster code fills in and internal/api presents.
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -17,16 +17,16 @@ namespace narad {
 
 // Why a member cannot leave the cluster, or not yet.
 enum class DrainRule : std::uint8_t {
-  owns_partitions,   // they move off first
-  move_target,       // partitions are on their way to it
-  min_voters,        // fewer than three voters would be left
-  no_live_majority,  // no more than half of the voters left would be alive
-  is_leader,         // it hands leadership over first
-  no_receiver,       // nobody is there to take its partitions
+  owns_partitions,   // its partitions must move away first
+  move_target,       // it is the destination of a move
+  min_voters,        // fewer than three voters would remain
+  no_live_majority,  // at most half of the remaining voters would be alive
+  is_leader,         // it must transfer leadership first
+  no_receiver,       // no other member can take its partitions
   dead_owner,        // it is dead, and owns partitions that hold messages
-  ingress_backlog,   // messages that it took are not handed over yet
-  unreachable,       // what its ingress WAL holds is not known
-  stale_copies,      // what moved away is not compared with what its owners have yet
+  ingress_backlog,   // its ingress WAL holds messages that are not dispatched yet
+  unreachable,       // the contents of its ingress WAL are unknown
+  stale_copies,      // its stale copies have not been compared with the new owners' yet
 };
 inline constexpr std::array kDrainRules{DrainRule::owns_partitions, DrainRule::move_target,
                                         DrainRule::min_voters,      DrainRule::no_live_majority,
@@ -37,42 +37,42 @@ std::string_view to_string(DrainRule rule);
 
 struct DrainReason {
   DrainRule rule = DrainRule::owns_partitions;
-  std::string detail;     // what is so, and what ends it: for people
-  bool hopeless = false;  // does not pass by itself: a request to begin is refused
+  std::string detail;     // for operators: the condition and how to resolve it
+  bool hopeless = false;  // will not resolve by itself, so a request to drain is refused
   friend bool operator==(const DrainReason&, const DrainReason&) = default;
 };
 
 struct DrainVerdict {
   std::string node;
   bool draining = false;
-  bool leaving = false;          // nothing can stop it any more
-  std::uint64_t partitions = 0;  // that it owns
-  std::uint64_t unused = 0;      // of these: never used, so that they change hands at once
-  std::uint64_t inbound = 0;     // moves that end here
+  bool leaving = false;          // the drain can no longer be cancelled
+  std::uint64_t partitions = 0;  // partitions that it owns
+  std::uint64_t unused = 0;      // of those, never written to; reassigned without a copy
+  std::uint64_t inbound = 0;     // moves with this node as their destination
   std::vector<DrainReason> reasons;
 
   bool hopeless() const;
   bool has(DrainRule rule) const;
 };
 
-// What came of the request that a member leaves.
+// The result of a request to decommission a member.
 struct DrainOutcome {
-  bool accepted = false;  // it drains; otherwise the verdict says why that would be hopeless
-  bool already = false;   // and did before
-  bool removed = false;   // long done: it has left the cluster
+  bool accepted = false;  // it is draining; if false, `verdict` says why it cannot
+  bool already = false;   // it was draining before this request
+  bool removed = false;   // it has already left the cluster
   DrainVerdict verdict;
 };
 
-// ---- stopping for a while
+// ---- stopping a node temporarily
 
 // Why a member should not be stopped now.
 enum class StopRule : std::uint8_t {
-  owns_partitions,   // nobody else has what they hold
-  move_source,       // moves away from it would wait
-  move_target,       // moves to it would be called off
-  ingress_backlog,   // messages that it took are not handed over yet
-  no_live_majority,  // no more than half of the voters would answer
-  unreachable,       // what its ingress WAL holds is not known
+  owns_partitions,   // it holds the only copy of their messages
+  move_source,       // moves from it would have to wait
+  move_target,       // moves to it would be aborted
+  ingress_backlog,   // its ingress WAL holds messages that are not dispatched yet
+  no_live_majority,  // at most half of the voters would be reachable
+  unreachable,       // the contents of its ingress WAL are unknown
 };
 inline constexpr std::array kStopRules{StopRule::owns_partitions,  StopRule::move_source,
                                        StopRule::move_target,      StopRule::ingress_backlog,
@@ -81,26 +81,27 @@ std::string_view to_string(StopRule rule);
 
 struct StopReason {
   StopRule rule = StopRule::owns_partitions;
-  std::string detail;  // for people
+  std::string detail;  // for operators
   friend bool operator==(const StopReason&, const StopReason&) = default;
 };
 
 struct StopVerdict {
   std::string node;
   std::vector<StopReason> reasons;
-  // It may, and that stays so until then (by the clock of the node that was told to hold it), or
-  // until it is back. 0: it is how things stand, and nothing is held.
+  // If not 0, the node is held for a stop: it remains safe to stop until this time (by the clock of
+  // the node that received the request) or until it restarts. If 0, the verdict describes only the
+  // present moment.
   UnixMillis held_until{0};
   bool safe() const { return reasons.empty(); }
 };
 
 // ---- quarantine
 
-// What a node keeps aside instead of deleting it.
+// The kinds of data that a node quarantines instead of deleting.
 enum class QuarantineKind : std::uint8_t {
-  partition,  // the copy of a partition that another node owns, or that made room for another copy
-  staged,     // what a move that ended had copied so far
-  topic,      // a whole topic directory, of a life that the metadata does not know
+  partition,  // a copy of a partition that another node owns, or that another copy displaced
+  staged,     // the partial copy of a move that has ended
+  topic,      // a whole topic directory, of an incarnation that the metadata does not know
 };
 inline constexpr std::array kQuarantineKinds{QuarantineKind::partition, QuarantineKind::staged,
                                              QuarantineKind::topic};
@@ -108,8 +109,8 @@ std::string_view to_string(QuarantineKind kind);
 
 struct QuarantinedCopy {
   QuarantineKind kind = QuarantineKind::partition;
-  std::string topic;                     // as far as its name says
-  std::optional<PartitionId> partition;  // nothing: of a topic
+  std::string topic;                     // derived from the directory name
+  std::optional<PartitionId> partition;  // not set for a whole topic
   std::string disk, path;
   std::uint64_t bytes = 0;  // of all files in it
   std::string why;          // empty: not known
@@ -119,7 +120,8 @@ struct QuarantinedCopy {
 
 // ---- plans
 
-// One step of a plan: a move, or a partition that was never used and changes hands at once.
+// One step of a plan: a move, or (`at_once`) the immediate reassignment of a partition that was
+// never written to.
 struct PlannedMove {
   TopicPartition partition;
   std::string from, to, to_disk, reason;
@@ -127,7 +129,7 @@ struct PlannedMove {
   friend bool operator==(const PlannedMove&, const PlannedMove&) = default;
 };
 
-// A target that was taken back.
+// A move whose target was cleared, so that the partition stays with its owner.
 struct ClearedTarget {
   TopicPartition partition;
   std::string to, reason;
@@ -137,32 +139,33 @@ struct ClearedTarget {
 struct RebalanceOutcome {
   std::vector<ClearedTarget> cleared;
   std::vector<PlannedMove> moves;
-  std::uint64_t wanted = 0;  // moves that an even cluster takes, those above included
+  std::uint64_t wanted = 0;  // moves needed to balance the cluster, including `moves`
   friend bool operator==(const RebalanceOutcome&, const RebalanceOutcome&) = default;
 };
 
-// Where a partition is, or is to be.
+// A partition's current location and, during a move, its destination.
 struct PartitionPlace {
   std::string owner, owner_disk;
-  std::string target, target_disk;  // empty: it stays
+  std::string target, target_disk;  // empty: no move
   RaftIndex move_id{0};
   friend bool operator==(const PartitionPlace&, const PartitionPlace&) = default;
 };
 
-// Why a partition is where it is (`narad cluster explain`).
+// One member's load, as part of an Explanation.
 struct ReceiverShare {
   std::string node;
-  std::string standing;     // empty: takes partitions; else why not: dead, draining, leaving
-  std::uint64_t owned = 0;  // settled there, or on their way there
-  std::uint64_t share = 0;  // how many it is to have
+  std::string standing;     // why it takes no partitions (dead, draining, leaving), or empty
+  std::uint64_t owned = 0;  // partitions that are there or are moving there
+  std::uint64_t share = 0;  // partitions that it should have
   friend bool operator==(const ReceiverShare&, const ReceiverShare&) = default;
 };
+// Why a partition is where it is (`narad cluster explain`).
 struct Explanation {
   TopicPartition partition;
   PartitionPlace place;
   bool used = false;
-  std::string verdict;  // of the planner: moves, in_flight, at_home, …
-  std::string text;     // the same in words
+  std::string verdict;  // the planner's decision: moves, in_flight, at_home, …
+  std::string text;     // the same as a sentence
   std::string would_go_to;
   std::vector<ReceiverShare> members;
 };

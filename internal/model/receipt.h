@@ -1,6 +1,6 @@
 #pragma once
-// The receipt handle of one lease: what a client sends back to ack, extend or nack (http-api 2.5).
-// Pure.
+// A receipt handle identifies one lease. A consumer sends it back to ack, extend or nack the
+// message. Pure.
 #include <string>
 #include <string_view>
 
@@ -15,12 +15,12 @@ struct ReceiptHandle {
   friend bool operator==(const ReceiptHandle&, const ReceiptHandle&) = default;
 };
 
-// "2:0:17".
+// Returns "<partition>:<offset>:<nonce>", such as "2:0:17".
 std::string to_string(const ReceiptHandle& handle);
 
-// Exactly three fields of decimal digits that fit 63 bits, the last at least 1; invalid_argument
-// otherwise. A partition number over 32 bits is well-formed and becomes the largest PartitionId,
-// which no topic has: the answer to it is `gone`, not `invalid_argument`.
+// Returns invalid_argument unless the text is exactly three decimal fields that each fit in 63
+// bits, the last being at least 1. A partition number above 32 bits is well-formed and becomes the
+// largest PartitionId, which no topic has, so using that handle fails with `gone`.
 Result<ReceiptHandle> parse_receipt_handle(std::string_view text);
 
 enum class SettleMode : std::uint8_t { ack, extend, nack };

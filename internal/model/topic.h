@@ -1,5 +1,5 @@
 #pragma once
-// A topic as the metastore keeps it, and its settings. Pure values.
+// A topic's settings and its partition assignments, as the metastore stores them. Pure values.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -32,22 +32,65 @@ struct Topic {
   friend bool operator==(const Topic&, const Topic&) = default;
 };
 
-// Where one partition lives and what is happening to it (raft-and-metastore.md). Rows already carry
-// what moves need, so that formats do not change under them.
+// The metastore's record of one partition: its owner and the move in progress, if any. Only
+// metastore::apply() changes it, and metastore::check_invariants() checks it.
+//
+// A move changes it in three steps. SetTarget names the destination, which starts to copy.
+// ArmFreeze lets the source freeze the partition so that the copy can finish. CompleteMove (the
+// flip) makes the destination the owner. ForcePromote flips without a dead source, and ClearTarget
+// ends the move without a flip.
 struct Assignment {
+  // The incarnation of the topic. Always equal to Topic::incarnation.
   Incarnation incarnation{0};
+
+  // The node that serves the partition, and the id of the disk that holds it. Both are empty until
+  // the partition is assigned, and both are set from then on. They never name a member that is
+  // leaving or was removed. Once `used` is set, only a flip changes them.
   std::string owner_node;
   std::string owner_disk;
-  bool used = false;        // set before the first frame is written
-  std::string target_node;  // empty: no move
+
+  // Whether the partition may hold data. The owner sets it (MarkUsed) before writing the first
+  // frame, and it is never cleared. While it is false, the partition can be reassigned without a
+  // copy. Implies that there is an owner.
+  bool used = false;
+
+  // The destination of the move in progress; both are empty if there is none. A target implies
+  // `used`, is never the owner's (node, disk) pair, and never names a member that is leaving or was
+  // removed.
+  std::string target_node;
   std::string target_disk;
-  RaftIndex move_id{0};  // index of the entry that set the target
+
+  // Identifies the move in progress: the Raft index of the entry that set the target, so it is
+  // never reused. It is 0 exactly when there is no target. Commands name it so that a late one
+  // cannot affect a later move.
+  RaftIndex move_id{0};
+
+  // The fencing token for freezes. It never decreases, and it increases when a freeze is armed,
+  // when an armed freeze ends without a flip, and on a force-promote. A source that sees a higher
+  // epoch than the one it froze under knows that its freeze can no longer lead to a flip.
   std::uint64_t freeze_epoch = 0;
+
+  // Whether the freeze of `freeze_epoch` is in force. The source arms it before freezing, and
+  // CompleteMove is accepted only for the armed epoch. Implies that there is a target.
   bool freeze_armed = false;
-  RaftIndex owned_by_move{0};   // the move that made the present owner the owner; 0: placement
-  RaftIndex changed_at{0};      // index of the entry that last changed this row
-  bool paused = false;          // its move is to wait; ends with the move
-  std::uint64_t move_rate = 0;  // bytes per second that its move is held to, if any; likewise
+
+  // The id of the move that gave the partition to its current owner, or 0 if it has never moved. It
+  // distinguishes two periods of ownership by the same node, and makes a repeated flip harmless.
+  // Never equal to a non-zero `move_id`.
+  RaftIndex owned_by_move{0};
+
+  // The version of this record: the index of the entry that last changed it. Never above the
+  // topic's TopicRow::changed_at.
+  RaftIndex changed_at{0};
+
+  // Whether this particular move is paused. State::paused() also covers pauses of a node or of the
+  // cluster. Implies that there is a target; reset when the move ends or is replaced.
+  bool paused = false;
+
+  // This move's own rate limit in bytes per second, in addition to the cluster's throttle; 0 for
+  // none. It is 0 when there is no target, and is not passed on to a later move.
+  std::uint64_t move_rate = 0;
+
   friend bool operator==(const Assignment&, const Assignment&) = default;
 };
 

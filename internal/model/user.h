@@ -1,6 +1,6 @@
 #pragma once
-// Users and their grants as the metastore keeps them, and the rules that names, grants and patterns
-// follow (http-api 1.0.2, 1.12). Pure values; who may do what is decided in internal/security.
+// Users and their grants as the metastore stores them, and validation of usernames, grants and
+// topic patterns. Pure values; authorization is decided in internal/security.
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -19,7 +19,7 @@ inline constexpr std::array kGrantActions{GrantAction::produce, GrantAction::con
 std::string_view to_string(GrantAction action);
 std::optional<GrantAction> parse_grant_action(std::string_view name);
 
-// What one user may do: an action on the topics that a pattern matches. `admin` has no patterns.
+// Permits an action on the topics that match any of the patterns. `admin` has no patterns.
 struct Grant {
   GrantAction action = GrantAction::produce;
   std::vector<std::string> patterns;
@@ -28,21 +28,21 @@ struct Grant {
 
 struct User {
   std::string username;
-  std::string password_hash;  // bcrypt, 60 characters; never leaves the node but to its peers
+  std::string password_hash;  // bcrypt, 60 characters; sent only to other nodes
   std::vector<Grant> grants;
-  bool root = false;  // at most one: the first user, seeded
+  bool root = false;  // the first user, created at bootstrap; there is at most one
   UnixMillis created_at{0};
   UnixMillis updated_at{0};
-  RaftIndex changed_at{0};  // entry that last changed it; commands name the one they judged
+  RaftIndex changed_at{0};  // entry that last changed it; commands must name this version
 
   std::string_view key() const { return username; }
   friend bool operator==(const User&, const User&) = default;
 };
 
-// `^[A-Za-z0-9._-]{1,64}$`; invalid_argument otherwise.
+// Returns invalid_argument unless the name matches `^[A-Za-z0-9._-]{1,64}$`.
 Result<void> validate_username(std::string_view name);
-// A scoped action has at least one pattern, each `^[A-Za-z0-9._-]{0,255}\*?$` and not empty; admin
-// has none. invalid_argument otherwise.
+// Returns invalid_argument unless the grant is `admin` without patterns, or another action with at
+// least one pattern. Each pattern must be non-empty and match `^[A-Za-z0-9._-]{0,255}\*?$`.
 Result<void> validate_grant(const Grant& grant);
 // Whether `text` has the form of a bcrypt hash ("$2b$10$" and 53 characters of its alphabet).
 bool is_password_hash(std::string_view text);
