@@ -22,7 +22,8 @@ constexpr std::int64_t kFormatVersion = 1;  // PRAGMA user_version
 // The same tables once they have held an entry that raises the feature level, committed or not.
 // Release 0.1.0 refuses them, and so never applies that entry.
 constexpr std::int64_t kFormatWithLevel = 2;
-// SQLite's log is soon written over instead of growing, and a sync then has no size to record.
+// A low limit makes SQLite reuse its write-ahead log instead of growing it, so a sync has no new
+// file size to record.
 constexpr std::uint32_t kCheckpointPages = 128;
 constexpr std::size_t kBlockBytes = 256u << 10;
 constexpr std::uint64_t kSnapshotSeed = 0x6e61726164736e70;  // "naradsnp"
@@ -130,7 +131,7 @@ Result<void> load_hard_state(sqlite::Database& db, raft::StartState& out) {
 Result<void> load_log(sqlite::Database& db, raft::StartState& out) {
   NARAD_TRY(auto base, db.prepare("SELECT idx, term FROM log_base"));
   NARAD_TRY(bool found, base.step());
-  if (!found) return contradiction("where the log begins is missing");
+  if (!found) return contradiction("the log's base index is missing");
   out.log_base = Index(base.uint64(0));
   out.log_base_term = Term(base.uint64(1));
   NARAD_TRY(auto rows,
@@ -153,18 +154,20 @@ Result<void> load_log(sqlite::Database& db, raft::StartState& out) {
   }
 }
 
-// What to say when the file cannot be believed: what, why, and what to do.
+// The error for a damaged file: its path, the damage and the recovery steps.
 Error damaged(const std::string& path, const Error& why) {
   const std::string data = parent_path(parent_path(path));
-  return Error(
-      Errc::data_loss,
-      cat("metastore: ", path, " is damaged: ", why.text(),
-          ". It holds what this node has promised to others, so it will not go on with a guess. "
-          "Nothing was changed, and messages in topics/ and ingress/ are untouched. See what is "
-          "wrong with: narad fsck --quick ",
-          data, ". Then put back a copy of the metastore directory; in a cluster, instead, move ",
-          join_path(data, "metastore"), " away and start again: the node joins as a new one"),
-      why.os_errno());
+  return Error(Errc::data_loss,
+               cat("metastore: ", path, " is damaged: ", why.text(),
+                   ". It holds votes and log entries that other nodes rely on, so this node will "
+                   "not start without it. Nothing was changed, and messages in topics/ and "
+                   "ingress/ are untouched. Inspect the damage with: narad fsck --quick ",
+                   data,
+                   ". Then restore the metastore directory from a backup. In a cluster, do not "
+                   "restore it: move ",
+                   join_path(data, "metastore"),
+                   " away and start again, and the node rejoins as a new replica"),
+               why.os_errno());
 }
 
 }  // namespace
@@ -271,8 +274,8 @@ Result<std::shared_ptr<LogStore>> LogStore::open(FileSystem& fs, std::string dir
   if (impl->node != node) {
     return Error(Errc::conflict,
                  cat("metastore: ", path, " belongs to node ", impl->node, ", this is node ", node,
-                     ": files of two nodes are mixed, or node.json was changed. Give the node its "
-                     "old id back"));
+                     ": files of two nodes are mixed, or node.json was changed. Restore the node's "
+                     "original id"));
   }
   NARAD_TRY(auto sql, Statements::prepare(impl->db));
   impl->sql.emplace(std::move(sql));
@@ -286,8 +289,8 @@ Result<raft::StartState> LogStore::recover(Index applied) {
   const auto load = [&]() -> Result<raft::StartState> {
     NARAD_TRY(auto installing, load_snapshot(impl.db, SnapshotRow::installing));
     if (installing) {
-      // The applied state either holds the snapshot, then the log must follow; or it never got
-      // there, and nothing has happened.
+      // If the applied state holds the snapshot, the log must follow. Otherwise the installation
+      // had no effect.
       if (applied >= installing->index) {
         NARAD_TRY(finish_install(*installing));
       } else {
@@ -296,7 +299,7 @@ Result<raft::StartState> LogStore::recover(Index applied) {
     }
     raft::StartState out;
     NARAD_TRY(auto latest, load_snapshot(impl.db, SnapshotRow::latest));
-    if (!latest) return contradiction("what the latest snapshot is, is missing");
+    if (!latest) return contradiction("the latest snapshot's metadata is missing");
     out.snapshot = std::move(*latest);
     NARAD_TRY(load_hard_state(impl.db, out));
     NARAD_TRY(load_log(impl.db, out));
@@ -314,7 +317,7 @@ Result<void> LogStore::Impl::stage(const raft::SnapshotWrite& piece) {
   if (piece.offset == 0 || !staged) {
     NARAD_TRY(staged, fs.open(path(kStaged), OpenMode::create));
     if (piece.offset == 0) {
-      // Proof: the core begins to receive anew, what was staged before belongs to nothing.
+      // Proof: the core has started a new transfer, so the bytes staged earlier are unused.
       NARAD_TRY(staged->truncate(0));
     }
   }
@@ -324,8 +327,8 @@ Result<void> LogStore::Impl::stage(const raft::SnapshotWrite& piece) {
 Result<void> LogStore::write(const std::vector<const raft::Ready*>& readies) {
   bool to_database = false;
   for (const raft::Ready* r : readies) {
-    // Not synced piece by piece: after a crash nothing of it is asked for, and accept_staged()
-    // checks the whole.
+    // Chunks are not synced individually: a crash discards the transfer, and accept_staged()
+    // verifies the whole file.
     for (const raft::SnapshotWrite& piece : r->snapshot_writes) {
       NARAD_TRY(impl_->stage(piece));
     }
@@ -409,7 +412,7 @@ sqlite::Database LogStore::release() {
   return std::move(impl_->db);
 }
 
-// ---- files of snapshots -------------------------------------------------------------------------
+// ---- snapshot files -----------------------------------------------------------------------------
 
 namespace {
 std::string snapshot_path(const std::string& directory, const SnapshotMeta& meta) {
@@ -429,7 +432,8 @@ Result<SnapshotMeta> LogStore::write_first_snapshot(FileSystem& fs, const std::s
                                                     SnapshotMeta meta,
                                                     const SnapshotWriter& writer) {
   const std::string temporary = join_path(directory, kWriting);
-  // Proof: an unfinished attempt, which nothing names. Not written over: its sync may have failed.
+  // Proof: it is an unfinished attempt that nothing refers to. It is removed and not overwritten,
+  // because its sync may have failed.
   auto removed = fs.remove(temporary);
   if (!removed && removed.error().code() != Errc::not_found) return removed.error();
   NARAD_TRY(auto file, fs.open(temporary, OpenMode::create_new));
@@ -467,8 +471,8 @@ Result<Bytes> LogStore::read_chunk(const SnapshotMeta& meta, std::uint64_t offse
 
 Result<void> LogStore::Impl::check_file(const std::string& path, const SnapshotMeta& meta) {
   const auto wrong = [&] {
-    return Error(Errc::data_loss, cat(path, " is not the snapshot at entry ", meta.index,
-                                      " that it should be: its checksum or size is another"));
+    return Error(Errc::data_loss, cat(path, " is not the expected snapshot at entry ", meta.index,
+                                      ": its checksum or size differs"));
   };
   auto file = fs.open(path, OpenMode::read);
   if (!file && file.error().code() == Errc::not_found) return wrong();
@@ -492,7 +496,7 @@ Result<void> LogStore::accept_staged(const SnapshotMeta& meta) {
   if (impl.staged) {
     auto synced = impl.staged->sync();
     impl.staged.reset();
-    // The next attempt begins with a fresh file: these pages are never believed.
+    // After a failed sync these pages cannot be trusted, so the next attempt uses a new file.
     if (!synced) {
       (void)impl.fs.remove(from).has_value();
       return Error(Errc::data_loss, cat("the received snapshot: ", synced.error().text()));
@@ -516,7 +520,7 @@ Result<void> LogStore::remove_snapshots_but(const std::vector<SnapshotMeta>& kee
     const bool kept = std::any_of(keep.begin(), keep.end(),
                                   [&](const SnapshotMeta& m) { return path_of(m) == path; });
     if (kept) continue;
-    // Proof: the caller's, that nobody names it any more: a later snapshot is durably the latest.
+    // Proof: the caller guarantees that it is unused, and a later snapshot is durably the latest.
     NARAD_TRY(impl.fs.remove(path));
   }
   return ok();

@@ -1,15 +1,18 @@
 #pragma once
-// What one replica keeps on its disk, in the metastore's directory: `raft.<generation>.db` (SQLite:
-// replica id, hard state, log, what the latest snapshot is) and `snapshot.<index>.<checksum>`, the
-// snapshots themselves. Every call blocks: use it inside jobs. Calls on the database come one at a
-// time; those on snapshot files may run beside them.
+// LogStore is one replica's persistent Raft state, in the metastore's directory. The SQLite
+// database `raft.<generation>.db` holds the replica id, hard state, log and the latest snapshot's
+// metadata. The snapshots are files named `snapshot.<index>.<checksum>`.
 //
-// Every transaction is durable when its call answers ok (Synchronous::full). After a failed sync
-// (sync_failed()) the owner ends the process: the next start copies the file before it believes it.
+// Every call blocks, so use it inside jobs. Database calls must be made one at a time; calls on
+// snapshot files may run concurrently with them.
 //
-// Installing a snapshot changes two databases, this one and the applied state: begin_install()
-// writes down what is about to happen, and recover() finishes or forgets it, by whether the applied
-// state got there.
+// Every transaction is durable when its call returns ok (Synchronous::full). After a failed sync
+// (sync_failed()) the owner must end the process, and the next start copies the file before
+// trusting it.
+//
+// Installing a snapshot changes two databases, this one and the applied state. begin_install()
+// records the intent. After a crash, recover() completes the installation if the applied state
+// holds the snapshot, and otherwise discards it.
 #include <memory>
 #include <string>
 #include <vector>
@@ -29,7 +32,7 @@ namespace narad::raftnode {
 // Name of the database within the generation store.
 inline constexpr std::string_view kLogName = "raft";
 
-// The checksum of a snapshot: over its blocks of 256 KiB, each sealed with the sum before it.
+// Computes a snapshot's checksum: each 256 KiB block is hashed with the previous sum as its seed.
 class SnapshotSum {
  public:
   void add(ByteView bytes);
@@ -44,8 +47,8 @@ class SnapshotSum {
 
 class LogStore {
  public:
-  // A replica that has no past: empty, or the first of a group (a snapshot at index 0 with its
-  // configuration, or at the index where an older format ended).
+  // The initial contents of a new replica. They are empty, or for the first replica of a group they
+  // are a snapshot with its configuration, at index 0 or at the index where an older format ended.
   struct Creation {
     raft::ReplicaId replica;  // drawn at random, never 0
     std::string node;
@@ -53,12 +56,12 @@ class LogStore {
     raft::SnapshotMeta snapshot;
   };
 
-  // Makes the database live. REQUIRES: the generation store has none.
+  // Creates the database and makes it live. REQUIRES: the generation store has none.
   static Result<std::shared_ptr<LogStore>> create(FileSystem& fs, std::string directory,
                                                   std::shared_ptr<sqlite::GenerationStore> store,
                                                   Creation creation);
-  // REQUIRES: the generation store has one. Errors: data_loss, with the way out, if it is damaged;
-  // conflict if it belongs to another node; internal for the format of another release.
+  // REQUIRES: the generation store has the database. Errors: data_loss, with recovery steps, if it
+  // is damaged; conflict if it belongs to another node; internal for another release's format.
   static Result<std::shared_ptr<LogStore>> open(FileSystem& fs, std::string directory,
                                                 std::shared_ptr<sqlite::GenerationStore> store,
                                                 std::string node);
@@ -68,39 +71,42 @@ class LogStore {
   const std::string& node() const;
 
   // ---- the database -----------------------------------------------------------------------------
-  // What is stored, as the core takes it; `applied` is what the applied state holds. Ends an
-  // install that a crash interrupted. data_loss if something is missing or contradicts itself.
+  // Returns the stored state for Core::create(). `applied` is the applied state's index. Resolves a
+  // snapshot installation that a crash interrupted. Returns data_loss if the stored state is
+  // incomplete or inconsistent.
   Result<raft::StartState> recover(raft::Index applied);
   // Stores Readies in order, in one transaction: entries, hard state, pieces of a snapshot.
   Result<void> write(const std::vector<const raft::Ready*>& readies);
-  // Only of a replica without a snapshot; its log and vote stay.
+  // Stores the first configuration, keeping the log and vote. Only for a replica without a
+  // snapshot.
   Result<void> bootstrap(const raft::Configuration& configuration);
-  // The snapshot's file is durable, and so is an applied state at or above it.
+  // Records the latest snapshot and deletes the entries up to `base`. REQUIRES: the snapshot's file
+  // is durable, and so is an applied state at or above its index.
   Result<void> compact(const raft::SnapshotMeta& snapshot, raft::Core::LogBase base);
   Result<void> begin_install(const raft::SnapshotMeta& snapshot);
   Result<void> cancel_install();
-  // The applied state holds the snapshot, durably: it replaces the whole log.
+  // Replaces the whole log with the snapshot. REQUIRES: the applied state durably holds it.
   Result<void> finish_install(const raft::SnapshotMeta& snapshot);
   bool sync_failed() const;
-  // For closing. Nothing else may be called afterwards.
+  // Gives up the database so that it can be closed. No other method may be called afterwards.
   sqlite::Database release();
 
-  // ---- files of snapshots -----------------------------------------------------------------------
-  // Writes the file, durably; answers `meta` with size and checksum.
+  // ---- snapshot files ---------------------------------------------------------------------------
+  // Writes the file durably, and returns `meta` with its size and checksum filled in.
   Result<raft::SnapshotMeta> write_snapshot(raft::SnapshotMeta meta, const SnapshotWriter& writer);
-  // The same before there is a log store.
+  // Like write_snapshot(), for use before a LogStore exists.
   static Result<raft::SnapshotMeta> write_first_snapshot(FileSystem& fs,
                                                          const std::string& directory,
                                                          raft::SnapshotMeta meta,
                                                          const SnapshotWriter& writer);
   Result<Bytes> read_chunk(const raft::SnapshotMeta& meta, std::uint64_t offset,
                            std::uint64_t length);
-  // Checks the staged bytes and gives them their durable place. data_loss if they are not what
-  // `meta` names.
+  // Verifies the received snapshot and durably gives it its final name. Returns data_loss if it
+  // does not match `meta`.
   Result<void> accept_staged(const raft::SnapshotMeta& meta);
-  // data_loss unless the file is there and whole.
+  // Returns data_loss unless the file exists and is intact.
   Result<void> verify_snapshot(const raft::SnapshotMeta& meta);
-  // Removes every other snapshot file. REQUIRES: those of `keep` are all that anybody still names:
+  // Removes every snapshot file not in `keep`. REQUIRES: `keep` lists all that are still needed:
   // the latest one stored by compact() or finish_install(), and those being sent.
   Result<void> remove_snapshots_but(const std::vector<raft::SnapshotMeta>& keep);
   std::string path_of(const raft::SnapshotMeta& meta) const;

@@ -283,9 +283,9 @@ TEST(LogStore, DamageOfAnyKind_RefusesTheStartAndNamesTheWayOut) {
            {"DELETE FROM replica", "the replica id is missing"},
            {"DELETE FROM hard_state", "term and vote are missing"},
            {"UPDATE hard_state SET vote = 8", "term and vote are damaged"},
-           {"DELETE FROM snapshot", "what the latest snapshot is, is missing"},
+           {"DELETE FROM snapshot", "the latest snapshot's metadata is missing"},
            {"UPDATE snapshot SET idx = 1", "the row of the snapshot is damaged"},
-           {"DELETE FROM log_base", "where the log begins is missing"},
+           {"DELETE FROM log_base", "the log's base index is missing"},
            {"UPDATE log SET payload = 'y' WHERE idx = 2", "entry 2 is damaged"},
            {"UPDATE log SET term = 2 WHERE idx = 3", "entry 3 is damaged"},
            {"UPDATE log SET kind = 9 WHERE idx = 1", "entry 1 is of unknown kind"}}) {

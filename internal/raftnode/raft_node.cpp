@@ -21,10 +21,10 @@ using raft::ReplicaId;
 namespace {
 
 constexpr std::size_t kLearnedNodesMax = 4096;
-// One transaction takes at most about so much.
+// The approximate size limit of one transaction.
 constexpr std::uint64_t kWriteBytesMax = 8u << 20;
-// Storing that takes longer is told as trouble.
-constexpr Nanos kStoringPatience = std::chrono::seconds(5);
+// A write that takes longer than this is reported in Status::trouble.
+constexpr Nanos kSlowWriteThreshold = std::chrono::seconds(5);
 
 raft::Options core_options(const Options& o, ReplicaId self, std::uint64_t seed) {
   raft::Options out;
@@ -38,7 +38,7 @@ raft::Options core_options(const Options& o, ReplicaId self, std::uint64_t seed)
   return out;
 }
 
-// What the storer does, in order.
+// One item in the queue of the storage loop.
 struct Work {
   std::optional<raft::Ready> ready;
   struct Compaction {
@@ -49,13 +49,13 @@ struct Work {
   std::optional<raft::Configuration> bootstrap_members;
 };
 
-// Somebody waits for one answer.
+// A one-shot result that a coroutine waits for.
 template <class T>
 struct Waiter {
   explicit Waiter(Env& env) : answered(env) {}
   std::optional<T> answer;
   Event answered;
-  void settle(T value) {
+  void resolve(T value) {
     if (!answer) answer.emplace(std::move(value));
     answered.notify_all();
   }
@@ -65,7 +65,8 @@ using WaiterPtr = std::shared_ptr<Waiter<T>>;
 
 Error stopping_error() { return Error(Errc::unavailable, "the node is shutting down"); }
 Error belongs_error() {
-  return Error(Errc::exists, "this node belongs to a group already; it can only go on in it");
+  return Error(Errc::exists,
+               "this node already belongs to a Raft group and cannot bootstrap another");
 }
 
 }  // namespace
@@ -92,28 +93,28 @@ struct RaftNode::Impl {
   const std::shared_ptr<LogStore> store;
   StateMachine& machine;
 
-  std::unique_ptr<Core> core;  // null while it begins anew after a write that failed
-  Index applied;               // handed to the machine
-  std::uint64_t life = 0;      // of cores
+  std::unique_ptr<Core> core;         // null while restarting after a failed write
+  Index applied;                      // passed to the state machine
+  std::uint64_t core_generation = 0;  // incremented for each new core
   std::string trouble;
   std::uint64_t failures = 0;
   std::uint64_t leader_changes = 0;
-  raft::Term led_term;     // the last that is counted there
-  bool was_empty = false;  // what empty() says while there is no core
-  bool fault_told = false;
+  raft::Term led_term;     // the last term counted in leader_changes
+  bool was_empty = false;  // the result of empty() while there is no core
+  bool fault_reported = false;
   bool dead = false;  // a sync failed: the process is about to end
   bool stopping = false;
   bool pumping = false;
 
   std::deque<Work> work;
-  bool storing = false;  // the storer is busy with what it took of it
+  bool storing = false;  // the storage loop is executing work taken from the queue
   Nanos storing_since{0};
-  std::optional<raft::HardState> lazy;  // commit: stored with whatever is stored next
-  // Nodes of replicas: members of this and earlier configurations (a removed one is told so), and
-  // whoever has written.
+  std::optional<raft::HardState> lazy;  // a new commit index, stored with the next write
+  // The node of each known replica: members of this and earlier configurations (so that a removed
+  // one can learn of its removal), and every replica that has sent a message.
   std::map<ReplicaId, std::string> learned;
-  std::optional<Index> learned_from;  // the configuration whose members are in it
-  std::set<ReplicaId> chunks_read;    // replicas that one is being read for
+  std::optional<Index> learned_from;  // the last configuration added to `learned`
+  std::set<ReplicaId> chunks_read;    // replicas for which a snapshot chunk is being read
   std::uint64_t next_context;
   std::map<std::uint64_t, WaiterPtr<std::optional<Index>>> reads;
   std::map<raft::ProposalId, WaiterPtr<Result<void>>> changes;
@@ -126,7 +127,7 @@ struct RaftNode::Impl {
   TaskGroup tasks;
 
   Result<void> begin(raft::StartState state);
-  void hurry();
+  void campaign_if_sole_voter();
   bool alone() const;
   std::string node_of(ReplicaId replica) const;
   void learn(ReplicaId replica, const std::string& node);
@@ -135,10 +136,10 @@ struct RaftNode::Impl {
   void pump();
   void take(raft::Ready r);
   void apply(const std::vector<raft::Entry>& entries);
-  void settle_changes(const raft::Entry& e);
+  void resolve_changes(const raft::Entry& e);
   void post(raft::Message m);
   Task<void> send_chunk(raft::Message m);
-  void tell_status();
+  void notify_status();
   void abandon(const Error& why);
   bool compaction_due() const;
 
@@ -149,8 +150,8 @@ struct RaftNode::Impl {
   Task<void> store_readies();
   Task<void> store_compaction();
   Task<void> store_bootstrap();
-  Task<bool> survived(Result<void> written, const char* what);
-  Task<void> begin_anew(Error why);
+  Task<bool> check_write(Result<void> written, const char* what);
+  Task<void> restart_core(Error why);
   Task<void> recover();
   Task<void> install(std::shared_ptr<const raft::SnapshotMeta> meta);
   void installed(const raft::SnapshotMeta& meta);
@@ -165,7 +166,7 @@ Result<void> RaftNode::Impl::begin(raft::StartState state) {
   const std::uint64_t seed = env.random.next();
   applied = state.applied;
   NARAD_TRY(core, Core::create(core_options(options, store->replica(), seed), std::move(state)));
-  ++life;
+  ++core_generation;
   learned_from.reset();
   learn_members();
   compacting = false;
@@ -175,12 +176,12 @@ Result<void> RaftNode::Impl::begin(raft::StartState state) {
        i = i.next()) {
     bytes_since_snapshot += core->log().at(i).bytes();
   }
-  hurry();
+  campaign_if_sole_voter();
   return ok();
 }
 
-// The only voter need not wait for the silence of a leader.
-void RaftNode::Impl::hurry() {
+// A sole voter campaigns immediately instead of waiting for the election timeout.
+void RaftNode::Impl::campaign_if_sole_voter() {
   const std::vector<ReplicaId>& voters = core->membership().voters();
   if (voters.size() != 1 || voters.front() != core->self()) return;
   for (int i = 0; i < 2 * options.election_ticks && core->role() == raft::Role::follower; ++i) {
@@ -219,7 +220,8 @@ void RaftNode::Impl::learn_members() {
 
 // ---- the core's outputs -------------------------------------------------------------------------
 
-// Synchronous; whoever gave the core an input calls it, or wakes the drive loop to.
+// Processes the core's output synchronously. After giving the core an input, call this or wake the
+// drive loop.
 void RaftNode::Impl::pump() {
   if (pumping || dead) return;
   pumping = true;
@@ -233,12 +235,12 @@ void RaftNode::Impl::pump() {
     led_term = core->term();
     ++leader_changes;
   }
-  if (core->fault() && !fault_told) {
-    fault_told = true;
+  if (core->fault() && !fault_reported) {
+    fault_reported = true;
     trouble = core->fault()->text();
     NARAD_LOG_ERROR(env.log, "metadata replica has stopped", {"error", *core->fault()});
     abandon(*core->fault());
-    tell_status();
+    notify_status();
   }
   if (!alone()) tick_wake.notify_all();
   if (compaction_due()) compact_wake.notify_all();
@@ -252,13 +254,14 @@ void RaftNode::Impl::take(raft::Ready r) {
   for (const raft::ReadResult& result : r.reads) {
     const auto waiting = reads.find(result.context);
     if (waiting == reads.end()) continue;
-    waiting->second->settle(result.index);
+    waiting->second->resolve(result.index);
     reads.erase(waiting);
   }
-  // What `unknown` names may yet be applied: whoever waits looks at what comes to stand there.
+  // Proposals in r.unknown may still be applied. Their callers keep waiting to see which entry is
+  // committed at their index.
   const bool changed = r.soft_state.has_value();
   const bool to_store = r.must_sync || !r.snapshot_writes.empty() || r.install;
-  if (!to_store && work.empty() && !storing) {  // as nearly all that only heartbeats bring about
+  if (!to_store && work.empty() && !storing) {  // the usual case for heartbeats
     if (r.hard_state) lazy = r.hard_state;
     core->persisted(r.id);
     for (raft::Message& m : r.messages) post(std::move(m));
@@ -268,27 +271,27 @@ void RaftNode::Impl::take(raft::Ready r) {
     work.push_back(std::move(item));
     store_wake.notify_all();
   }
-  if (changed) tell_status();
+  if (changed) notify_status();
 }
 
 void RaftNode::Impl::apply(const std::vector<raft::Entry>& entries) {
   machine.apply(entries);
   for (const raft::Entry& e : entries) {
     bytes_since_snapshot += e.bytes();
-    settle_changes(e);
+    resolve_changes(e);
   }
   applied = entries.back().index;
   core->applied(applied);
   applied_event.notify_all();
 }
 
-void RaftNode::Impl::settle_changes(const raft::Entry& e) {
+void RaftNode::Impl::resolve_changes(const raft::Entry& e) {
   while (!changes.empty() && changes.begin()->first.index <= e.index) {
     const auto first = changes.begin();
     const bool done = first->first == raft::ProposalId{e.index, e.term};
-    first->second->settle(
+    first->second->resolve(
         done ? Result<void>(ok())
-             : Result<void>(Error(Errc::unavailable, "another leader was faster; try again")));
+             : Result<void>(Error(Errc::unavailable, "the leader changed; try again")));
     changes.erase(first);
   }
 }
@@ -296,7 +299,7 @@ void RaftNode::Impl::settle_changes(const raft::Entry& e) {
 void RaftNode::Impl::post(raft::Message m) {
   if (options.transport == nullptr) return;
   if (m.kind == raft::MessageKind::snapshot_chunk && m.length > 0) {
-    // One at a time for each: the core asks again for what did not get through.
+    // One chunk at a time per replica. The core resends a chunk that is dropped here.
     if (!chunks_read.insert(m.to).second) return;
     tasks.spawn("snapshot chunk", send_chunk(std::move(m)));
     return;
@@ -310,7 +313,7 @@ Task<void> RaftNode::Impl::send_chunk(raft::Message m) {
   const ReplicaId to = m.to;
   auto job = [store = store, meta = m.snapshot, offset = m.offset,
               length = m.length]() -> Result<Bytes> {
-    // Every attempt begins here, also the one after the receiver has found it damaged.
+    // Every transfer starts at offset 0, including a retry after the receiver found damage.
     if (offset == 0) {
       NARAD_TRY(store->verify_snapshot(*meta));
     }
@@ -321,7 +324,7 @@ Task<void> RaftNode::Impl::send_chunk(raft::Message m) {
     NARAD_LOG_WARN(env.log, "snapshot cannot be read for a follower", {"error", bytes.error()});
     if (core) core->snapshot_lost(*m.snapshot);
     wake.notify_all();
-    co_await sleep_for(env, options.retry);  // the next one may be no better
+    co_await sleep_for(env, options.retry);  // the next read may fail too
   }
   chunks_read.erase(to);
   const std::string node = node_of(to);
@@ -330,23 +333,23 @@ Task<void> RaftNode::Impl::send_chunk(raft::Message m) {
   options.transport->send(node, std::move(m));
 }
 
-void RaftNode::Impl::tell_status() {
+void RaftNode::Impl::notify_status() {
   status_event.notify_all();
   machine.status_changed();
 }
 
-// Whoever waits for an outcome of this life of the core.
+// Fails everything that is waiting for a result from the current core.
 void RaftNode::Impl::abandon(const Error& why) {
   const bool certain = core && core->membership().current().members().size() == 1;
   machine.abandoned(why, certain);
   auto open = std::move(changes);
   changes.clear();
   for (auto& [id, waiter] : open) {
-    waiter->settle(Error(certain ? Errc::unavailable : Errc::unknown_outcome, why.text()));
+    waiter->resolve(Error(certain ? Errc::unavailable : Errc::unknown_outcome, why.text()));
   }
   auto asked = std::move(reads);
   reads.clear();
-  for (auto& [context, waiter] : asked) waiter->settle(std::nullopt);
+  for (auto& [context, waiter] : asked) waiter->resolve(std::nullopt);
 }
 
 Task<void> RaftNode::Impl::drive_loop() {
@@ -369,8 +372,7 @@ Task<void> RaftNode::Impl::tick_loop() {
   }
 }
 
-// ---- the storer: one piece of work after the other
-// ------------------------------------------------
+// ---- the storage loop: one item at a time -------------------------------------------------------
 
 Task<void> RaftNode::Impl::store_loop() {
   while (!dead) {
@@ -400,7 +402,7 @@ Task<void> RaftNode::Impl::store_step() {
   }
 }
 
-// All that wait, up to one that installs a snapshot, in one transaction.
+// Stores the queued Readies in one transaction, stopping after one that installs a snapshot.
 Task<void> RaftNode::Impl::store_readies() {
   auto batch = std::make_shared<std::vector<raft::Ready>>();
   std::uint64_t bytes = 0;
@@ -423,13 +425,13 @@ Task<void> RaftNode::Impl::store_readies() {
     };
     const Nanos began = env.clock.mono();
     Result<void> written = co_await blocking(env, "raft log", std::move(job));
-    if (!co_await survived(std::move(written), "the log")) co_return;
+    if (!co_await check_write(std::move(written), "the log")) co_return;
     if (options.stored) options.stored(env.clock.mono() - began);
     lazy.reset();
     if (!trouble.empty() && !core->fault()) {
       trouble.clear();
       NARAD_LOG_INFO(env.log, "metastore can write again");
-      tell_status();
+      notify_status();
     }
   }
   core->persisted(batch->back().id);
@@ -440,22 +442,23 @@ Task<void> RaftNode::Impl::store_readies() {
   if (batch->back().install) co_await install(batch->back().install);
 }
 
-// False: there is nothing to go on with; what comes next begins anew, or never.
-Task<bool> RaftNode::Impl::survived(Result<void> written, const char* what) {
+// Returns true if the write succeeded. Otherwise it restarts the core or ends the process, and the
+// caller must stop.
+Task<bool> RaftNode::Impl::check_write(Result<void> written, const char* what) {
   if (written) co_return true;
   if (store->sync_failed()) {
     dead = true;
-    env.process.exit(kExitSyncFailed, cat("metastore: a sync of ", what,
-                                          " failed, so nothing newly written may be believed: ",
-                                          written.error().text()));
-    co_return false;  // in simulation the node ends with the next event; nobody is answered
+    env.process.exit(kExitSyncFailed,
+                     cat("metastore: a sync of ", what,
+                         " failed, so recent writes may not be on disk: ", written.error().text()));
+    co_return false;  // in simulation the node ends at the next event; no caller gets a result
   }
-  co_await begin_anew(written.error());
+  co_await restart_core(written.error());
   co_return false;
 }
 
-// As after a crash: what was not stored is gone, what is stored is read again.
-Task<void> RaftNode::Impl::begin_anew(Error why) {
+// Restarts the core as after a crash: unstored state is dropped and the stored state is read again.
+Task<void> RaftNode::Impl::restart_core(Error why) {
   ++failures;
   trouble = why.text();
   NARAD_LOG_ERROR(env.log, "metastore cannot write", {"error", why});
@@ -463,9 +466,9 @@ Task<void> RaftNode::Impl::begin_anew(Error why) {
   was_empty = core && core->membership().current().empty();
   core.reset();
   work.clear();
-  if (bootstrap_members) bootstrap_members->settle(why);
+  if (bootstrap_members) bootstrap_members->resolve(why);
   bootstrap_members.reset();
-  tell_status();
+  notify_status();
   co_await recover();
 }
 
@@ -482,13 +485,13 @@ Task<void> RaftNode::Impl::recover() {
     ++failures;
     trouble = stored.error().text();
     if (store->sync_failed()) {
-      (void)co_await survived(stored.error(), "the log");
+      (void)co_await check_write(stored.error(), "the log");
       co_return;
     }
-    tell_status();
+    notify_status();
   }
   if (!core) co_return;
-  tell_status();
+  notify_status();
   pump();
 }
 
@@ -497,7 +500,7 @@ Task<void> RaftNode::Impl::store_compaction() {
   work.pop_front();
   auto job = [store = store, item] { return store->compact(item.snapshot, item.base); };
   Result<void> written = co_await blocking(env, "raft log compaction", std::move(job));
-  if (!co_await survived(std::move(written), "the log")) co_return;
+  if (!co_await check_write(std::move(written), "the log")) co_return;
   std::vector<raft::SnapshotMeta> keep = core->snapshots_in_use();
   keep.push_back(core->snapshot());
   keep.push_back(item.snapshot);
@@ -512,29 +515,30 @@ Task<void> RaftNode::Impl::store_compaction() {
 Task<void> RaftNode::Impl::store_bootstrap() {
   const raft::Configuration configuration = std::move(*work.front().bootstrap_members);
   work.pop_front();
-  if (core->snapshot().index != Index()) {  // one came meanwhile, with a later configuration
-    std::exchange(bootstrap_members, nullptr)->settle(belongs_error());
+  if (core->snapshot().index != Index()) {  // a snapshot with a later configuration has arrived
+    std::exchange(bootstrap_members, nullptr)->resolve(belongs_error());
     co_return;
   }
   auto job = [store = store, configuration] { return store->bootstrap(configuration); };
   Result<void> written = co_await blocking(env, "found the group", std::move(job));
-  if (!co_await survived(std::move(written), "the log")) co_return;
+  if (!co_await check_write(std::move(written), "the log")) co_return;
   core.reset();
   work.clear();
   auto load = [store = store, at = applied] { return store->recover(at); };
   auto stored = co_await blocking(env, "raft log recovery", std::move(load));
   Result<void> begun = stored ? begin(std::move(stored.value())) : stored.error();
   if (!begun) {
-    co_await begin_anew(begun.error());
+    co_await restart_core(begun.error());
     co_return;
   }
-  if (bootstrap_members) bootstrap_members->settle(ok());
+  if (bootstrap_members) bootstrap_members->resolve(ok());
   bootstrap_members.reset();
-  tell_status();
+  notify_status();
   pump();
 }
 
-// The commit index is only advice for the next start, but spares it from waiting for the leader.
+// The stored commit index is only a hint, but it lets the next start apply entries without waiting
+// for the leader.
 Task<void> RaftNode::Impl::flush_lazy() {
   if (!lazy || !core) co_return;
   auto batch = std::make_shared<raft::Ready>();
@@ -546,19 +550,18 @@ Task<void> RaftNode::Impl::flush_lazy() {
   }
 }
 
-// ---- snapshots
-// ------------------------------------------------------------------------------------
+// ---- snapshots ----------------------------------------------------------------------------------
 
 Task<void> RaftNode::Impl::install(std::shared_ptr<const raft::SnapshotMeta> meta) {
   auto accept = [store = store, meta] { return store->accept_staged(*meta); };
   Result<void> accepted = co_await blocking(env, "accept snapshot", std::move(accept));
   const bool damaged = !accepted && accepted.error().code() == Errc::data_loss;
-  if (accepted) {  // damage that shows from here on is of the own log
+  if (accepted) {  // from here on, data_loss means damage to this replica's own log
     auto note = [store = store, meta] { return store->begin_install(*meta); };
     accepted = co_await blocking(env, "accept snapshot", std::move(note));
   }
   if (!accepted && !damaged) {
-    (void)co_await survived(std::move(accepted), "the log");
+    (void)co_await check_write(std::move(accepted), "the log");
     co_return;
   }
   Result<void> replaced =
@@ -568,19 +571,19 @@ Task<void> RaftNode::Impl::install(std::shared_ptr<const raft::SnapshotMeta> met
                    {"error", replaced.error()});
     auto cancel = [store = store] { return store->cancel_install(); };
     Result<void> cancelled = co_await blocking(env, "forget snapshot", std::move(cancel));
-    if (!co_await survived(std::move(cancelled), "the log")) co_return;
+    if (!co_await check_write(std::move(cancelled), "the log")) co_return;
     core->snapshot_done(false);
     pump();
     co_return;
   }
   if (!replaced) {
-    (void)co_await survived(std::move(replaced), "the applied state");
+    (void)co_await check_write(std::move(replaced), "the applied state");
     co_return;
   }
   applied = meta->index;
   auto finish = [store = store, meta] { return store->finish_install(*meta); };
   Result<void> finished = co_await blocking(env, "install snapshot", std::move(finish));
-  if (!co_await survived(std::move(finished), "the log")) co_return;
+  if (!co_await check_write(std::move(finished), "the log")) co_return;
   installed(*meta);
 }
 
@@ -589,19 +592,21 @@ void RaftNode::Impl::installed(const raft::SnapshotMeta& meta) {
   bytes_since_snapshot = 0;
   lazy.reset();
   while (!changes.empty() && changes.begin()->first.index <= meta.index) {
-    changes.begin()->second->settle(
-        Error(Errc::unknown_outcome, "a snapshot replaced the log; look at the members"));
+    changes.begin()->second->resolve(
+        Error(Errc::unknown_outcome,
+              "a snapshot replaced the log, so the outcome is unknown; check the cluster members"));
     changes.erase(changes.begin());
   }
   core->snapshot_done(true);
   applied_event.notify_all();
-  tell_status();
+  notify_status();
   pump();
 }
 
 bool RaftNode::Impl::compaction_due() const {
   if (!core || compacting || core->fault() || core->installing()) return false;
-  // The first configuration is in no entry, and a snapshot without one could not be given it later.
+  // No entry holds the first configuration, and it could not be added later to a snapshot that was
+  // taken without it.
   if (core->membership().at(applied).empty()) return false;
   return core->needs_snapshot() ||
          applied.minus(core->snapshot().index) >= options.snapshot_entries ||
@@ -615,13 +620,13 @@ Task<void> RaftNode::Impl::compact_loop() {
       continue;
     }
     co_await compact_once();
-    // Whatever came of it: not again at once.
+    // Whatever the result, wait before compacting again.
     if (compaction_due()) co_await sleep_for(env, options.retry);
   }
 }
 
 Task<void> RaftNode::Impl::compact_once() {
-  const std::uint64_t begun_in = life;
+  const std::uint64_t begun_in = core_generation;
   const raft::SnapshotMeta meta = core->snapshot_at(applied);
   auto job = [store = store, meta, writer = machine.freeze()] {
     return store->write_snapshot(meta, writer);
@@ -638,9 +643,9 @@ Task<void> RaftNode::Impl::compact_once() {
                    {"error", outcome.error()});
     co_return;
   }
-  if (stopping || dead || !core || life != begun_in || core->fault()) co_return;
+  if (stopping || dead || !core || core_generation != begun_in || core->fault()) co_return;
   auto base = core->compact(written.value(), options.keep_entries);
-  if (!base) co_return;  // one from the leader was faster; the file goes with the next compaction
+  if (!base) co_return;  // the leader's snapshot came first; the next compaction removes the file
   bytes_since_snapshot = 0;
   for (Index i = meta.index.next(); i <= applied; i = i.next()) {
     bytes_since_snapshot += core->log().at(i).bytes();
@@ -652,8 +657,7 @@ Task<void> RaftNode::Impl::compact_once() {
   store_wake.notify_all();
 }
 
-// ---- the interface
-// --------------------------------------------------------------------------------
+// ---- the interface ------------------------------------------------------------------------------
 
 RaftNode::RaftNode(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 RaftNode::~RaftNode() = default;
@@ -688,14 +692,16 @@ Task<Result<void>> RaftNode::bootstrap(raft::Configuration configuration) {
   Impl& impl = *impl_;
   if (impl.stopping) co_return stopping_error();
   if (!impl.core || impl.bootstrap_members) {
-    co_return Error(Errc::unavailable, "the metastore cannot be founded just now; try again");
+    co_return Error(Errc::unavailable,
+                    "the metastore cannot be bootstrapped at the moment; try again");
   }
   if (!empty()) co_return belongs_error();
   const raft::Member* self = configuration.find(impl.core->self());
   if (self == nullptr || self->node != impl.options.node || configuration.voter_count() == 0) {
-    co_return Error(Errc::invalid_argument,
-                    cat("the founding configuration ", raft::describe(configuration),
-                        " does not name replica ", impl.core->self(), " of ", impl.options.node));
+    co_return Error(
+        Errc::invalid_argument,
+        cat("the bootstrap configuration ", raft::describe(configuration),
+            " does not include replica ", impl.core->self(), " of ", impl.options.node));
   }
   auto waiter = std::make_shared<Waiter<Result<void>>>(impl.env);
   impl.bootstrap_members = waiter;
@@ -721,23 +727,24 @@ Task<Result<void>> RaftNode::change(raft::ConfigurationChange change, Nanos dead
   }
   if (waiter->answer) co_return *waiter->answer;
   impl.changes.erase(id);
-  co_return Error(Errc::unknown_outcome,
-                  "no majority has answered in time; the change may still be made");
+  co_return Error(
+      Errc::unknown_outcome,
+      "a majority of the voters did not respond in time; the change may still be applied");
 }
 
 namespace {
 
-// The voter that holds most of the log, of those that answer.
+// Returns the responsive voter with the longest log.
 ReplicaId transferee_of(const Core& core) {
-  ReplicaId heir;
+  ReplicaId transferee;
   Index best;
   for (const auto& [id, p] : core.progress()) {
     if (!p.active() || !core.membership().current().is_voter(id)) continue;
-    if (heir != ReplicaId() && p.match() <= best) continue;
-    heir = id;
+    if (transferee != ReplicaId() && p.match() <= best) continue;
+    transferee = id;
     best = p.match();
   }
-  return heir;
+  return transferee;
 }
 
 }  // namespace
@@ -745,25 +752,26 @@ ReplicaId transferee_of(const Core& core) {
 Task<Result<void>> RaftNode::transfer_leadership(std::string node, Nanos deadline) {
   Impl& impl = *impl_;
   const Deadline until = Deadline::after(impl.env, deadline);
-  if (!is_leader()) co_return Error(Errc::not_leader, "this node does not lead");
+  if (!is_leader()) co_return Error(Errc::not_leader, "this node is not the leader");
   while (is_leader()) {
     if (!impl.core->transfer_target()) {
       ReplicaId target = transferee_of(*impl.core);
       if (!node.empty()) {
         const raft::Member* member = impl.core->membership().current().find_node(node);
         if (member == nullptr || member->role != raft::MemberRole::voter) {
-          co_return Error(Errc::not_found, cat("node ", node, " is no voter"));
+          co_return Error(Errc::not_found, cat("node ", node, " is not a voter"));
         }
         target = member->replica;
       }
       if (target == ReplicaId()) {
-        co_return Error(Errc::not_found, "no other voter answers that could take over");
+        co_return Error(Errc::not_found,
+                        "no other voter is responding, so leadership cannot be transferred");
       }
       NARAD_CO_TRY(impl.core->transfer_leadership(target));
       impl.wake.notify_all();
     }
     if (until.passed(impl.env)) {
-      co_return Error(Errc::unavailable, "nobody took leadership over in time");
+      co_return Error(Errc::unavailable, "the leadership transfer timed out");
     }
     (void)co_await impl.status_event.wait_for(std::min(until.left(impl.env), impl.options.tick));
   }
@@ -782,29 +790,29 @@ Result<raft::ProposalId> RaftNode::propose(raft::Payload payload) {
 Task<Result<Index>> RaftNode::read_index(Nanos deadline) {
   Impl& impl = *impl_;
   const Deadline until = Deadline::after(impl.env, deadline);
-  const Nanos patience = impl.options.tick * impl.options.election_ticks;
-  // One for all attempts: each begins after this call, so a late answer to any of them will do.
+  const Nanos attempt_timeout = impl.options.tick * impl.options.election_ticks;
+  // All attempts share one context. Each begins after this call, so a late reply to any is valid.
   const std::uint64_t context = ++impl.next_context;
   while (!impl.stopping && !until.passed(impl.env)) {
     auto waiter = std::make_shared<Waiter<std::optional<Index>>>(impl.env);
     impl.reads.emplace(context, waiter);
     if (impl.core && impl.core->read_index(context).has_value()) {
       impl.wake.notify_all();
-      (void)co_await waiter->answered.wait_for(std::min(until.left(impl.env), patience));
+      (void)co_await waiter->answered.wait_for(std::min(until.left(impl.env), attempt_timeout));
     } else {
       (void)co_await impl.status_event.wait_for(std::min(until.left(impl.env), impl.options.tick));
     }
     impl.reads.erase(context);
     if (waiter->answer && *waiter->answer) co_return **waiter->answer;
-    // Refused: whoever was asked does not lead. Not again at once.
+    // The replica that was asked is not the leader. Wait before retrying.
     if (waiter->answer) (void)co_await impl.status_event.wait_for(impl.options.tick);
   }
   if (impl.stopping) co_return stopping_error();
   const std::string leader = leader_node();
   co_return Error(Errc::unavailable,
-                  leader.empty() ? "no leader of the metadata is known; a majority of the voters "
-                                   "must be up and reach each other"
-                                 : cat("leader ", leader, " has not answered in time"));
+                  leader.empty() ? "no leader is known for the cluster metadata; a majority of the "
+                                   "voters must be running and able to reach each other"
+                                 : cat("leader ", leader, " did not respond in time"));
 }
 
 Task<bool> RaftNode::wait_applied(Index index, Nanos deadline) {
@@ -830,8 +838,9 @@ Status RaftNode::status() const {
   s.replica = impl.store->replica();
   s.trouble = impl.trouble;
   if (s.trouble.empty() && impl.storing &&
-      impl.env.clock.mono() - impl.storing_since > kStoringPatience) {
-    s.trouble = cat("its disk has not finished a write within ", format_duration(kStoringPatience));
+      impl.env.clock.mono() - impl.storing_since > kSlowWriteThreshold) {
+    s.trouble =
+        cat("its disk has not finished a write within ", format_duration(kSlowWriteThreshold));
   }
   s.applied = impl.applied;
   s.leader_changes = impl.leader_changes;
@@ -868,7 +877,8 @@ std::string RaftNode::leader_node() const {
   return impl_->node_of(impl_->core->leader());
 }
 raft::Term RaftNode::term() const { return impl_->core ? impl_->core->term() : raft::Term(); }
-// Terms, votes and entries do not count: the other founders may have been quicker than found().
+// Terms, votes and entries are ignored, because the other initial members may have started an
+// election before bootstrap() was called here.
 bool RaftNode::empty() const {
   return impl_->core ? impl_->core->membership().current().empty() : impl_->was_empty;
 }

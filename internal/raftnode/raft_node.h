@@ -1,15 +1,16 @@
 #pragma once
-// One replica on its node: drives the core (pkg/raft) with time, a disk and a network. Lives on the
-// node's loop; blocking work runs in jobs.
+// RaftNode runs one Raft replica: it drives the pure core (pkg/raft) with a clock, a disk and a
+// network. It runs on the node's loop and does its blocking work in jobs.
 //
-// Each Ready is one transaction of the log store (several that wait share one), messages that
-// promise something about the disk leave after it, what is committed goes to the state machine in
-// order. A Ready that needs no sync costs none: with one voter a proposal costs one.
+// Each Ready is stored in one transaction of the log store, which queued Readies share. Messages
+// that depend on stored state are sent after that transaction, and committed entries go to the
+// state machine in order. A Ready that needs no sync causes none, so with one voter a proposal
+// costs one sync.
 //
-// Disks: a write that fails drops what was not stored and begins again from what is, as after a
-// crash; proposals on the way are abandoned, and it tries again. A failed sync ends the process
-// (kExitSyncFailed). A fault of the core (status().fault) stops this replica for good: nothing is
-// changed any more.
+// If a write fails, the replica abandons pending proposals, drops everything that was not stored
+// and restarts from the stored state, as after a crash. A failed sync ends the process
+// (kExitSyncFailed). A fault in the core (status().fault) stops the replica permanently, and it
+// changes nothing after that.
 #include <functional>
 #include <map>
 #include <memory>
@@ -35,26 +36,26 @@ struct Options {
   std::string node;  // this node's id
   Nanos tick = std::chrono::milliseconds(50);
   Transport* transport = nullptr;  // null: a group of one. Outlives the node.
-  bool promote_learners = true;    // the leader promotes a learner that has caught up by itself
+  bool promote_learners = true;    // the leader automatically promotes caught-up learners
   int election_ticks = 10;
-  // Compaction: once so much was applied since the last snapshot.
+  // A snapshot is taken once this many entries or bytes were applied since the last one.
   std::uint64_t snapshot_entries = 10'000;
   std::uint64_t snapshot_bytes = 16u << 20;
-  std::uint64_t keep_entries = 1'000;  // entries kept behind it, for followers a little behind
+  std::uint64_t keep_entries = 1'000;  // kept before the snapshot, for lagging followers
   std::uint64_t chunk_bytes = 256u << 10;
   Nanos retry = std::chrono::seconds(1);  // after a write that failed
-  // Refused or sent in one piece (raft::Options).
+  // The size limit of the entries in one append message (raft::Options::append_bytes_max).
   std::uint64_t append_bytes = 512u << 10;
-  // Is told how long each write of the log took, with its sync. May be empty.
+  // Called with the duration of each log write, including its sync. May be empty.
   std::function<void(Nanos)> stored = {};
 };
 
-// What a leader knows of another replica.
+// The leader's view of another replica.
 struct FollowerStatus {
   std::string node;
   raft::MemberRole role = raft::MemberRole::learner;
-  raft::Index match;    // durable there
-  bool active = false;  // has answered within the last election time
+  raft::Index match;    // the last entry known to be durable there
+  bool active = false;  // has responded within the last election timeout
 };
 
 struct Status {
@@ -71,71 +72,74 @@ struct Status {
   raft::Index last;                                     // of the log
   raft::Configuration configuration;                    // in force, committed or not
   raft::Index configuration_index;                      // its entry
-  std::map<raft::ReplicaId, FollowerStatus> followers;  // of the leader, itself not included
+  std::map<raft::ReplicaId, FollowerStatus> followers;  // on the leader; excludes itself
   std::optional<Error> fault;
-  std::string trouble;               // RaftNode::trouble(), or that a write hangs
-  std::uint64_t leader_changes = 0;  // terms whose leader this process has come to know
+  std::string trouble;               // RaftNode::trouble(), or a report that a write is hanging
+  std::uint64_t leader_changes = 0;  // terms in which this process has learned of a leader
 };
 
 class RaftNode {
  public:
-  // `store` was opened and `state` is what it recovered for `applied` of the machine, which
-  // outlives this; entries above are handed to it. Errors: data_loss if what is stored contradicts
-  // itself.
+  // `state` is the result of store->recover() for the machine's applied index; later entries are
+  // applied to `machine`, which must outlive this object. Returns data_loss if the stored state is
+  // inconsistent.
   static Result<std::unique_ptr<RaftNode>> start(Env& env, Options options,
                                                  std::shared_ptr<LogStore> store,
                                                  raft::StartState state, StateMachine& machine);
   ~RaftNode();  // REQUIRES: stop() has returned, or the node was killed
 
   // ---- messages ---------------------------------------------------------------------------------
-  // From the node whose secret proved the connection. Anything may come.
+  // `from_node` is the node that authenticated the connection. The message itself is not trusted.
   void deliver(raft::Message message, const std::string& from_node);
 
   // ---- the group --------------------------------------------------------------------------------
-  // A first start: the same configuration on every replica of it. Durable when it answers. Errors:
-  // exists if this replica belongs to a group already, invalid_argument if it is not in it.
+  // Sets the first configuration, which must be the same on all of its replicas. It is durable on
+  // return. Errors: exists if this replica already belongs to a group; invalid_argument if the
+  // configuration does not include it.
   Task<Result<void>> bootstrap(raft::Configuration configuration);
-  // Answers once the changed configuration is committed and applied here. Errors: not_leader,
-  // unavailable, exists, not_found, conflict, invalid_argument: not done; unknown_outcome.
+  // Returns once the new configuration is committed and applied here. After not_leader,
+  // unavailable, exists, not_found, conflict or invalid_argument the change was not made; after
+  // unknown_outcome it may have been.
   Task<Result<void>> change(raft::ConfigurationChange change, Nanos deadline);
-  // Hands leadership to the replica of `node` (empty: to whoever is furthest). Answers once this
-  // replica leads no longer. Errors: not_leader, not_found, unavailable (it did not happen in
-  // time).
+  // Transfers leadership to the replica of `node`, or if that is empty to the responsive voter with
+  // the longest log. Returns once this replica is no longer the leader. Errors: not_leader,
+  // not_found, unavailable (the deadline passed).
   Task<Result<void>> transfer_leadership(std::string node, Nanos deadline);
 
   // ---- proposals and reads ----------------------------------------------------------------------
-  // Will be applied under this id, or something else will be at its index, or it counts among those
-  // of abandoned(). Errors: not_leader, too_large, unavailable, busy: certainly not applied.
+  // After success, either the proposal is applied under the returned id, or another entry is
+  // applied at its index, or StateMachine::abandoned() is called. After an error (not_leader,
+  // too_large, unavailable, busy) it is certainly not applied.
   Result<raft::ProposalId> propose(raft::Payload payload);
-  // An index that covers everything that was committed anywhere when this was called; asked again
-  // until the deadline. Errors: unavailable.
+  // Returns an index that covers everything committed on any replica before this call. Retries
+  // until the deadline, then returns unavailable.
   Task<Result<raft::Index>> read_index(Nanos deadline);
-  // Waits until the state machine has applied `index`. False once the deadline has passed.
+  // Waits until the state machine has applied `index`. Returns false if the deadline passes first.
   Task<bool> wait_applied(raft::Index index, Nanos deadline);
 
   Status status() const;
   raft::ReplicaId replica() const;
-  // Under which the newest configuration has that node; nothing if it has none.
+  // Returns the node's replica id in the newest configuration, if it has one.
   std::optional<raft::ReplicaId> replica_of(const std::string& node) const;
   bool is_leader() const;
-  // Leads a group of which it is the only member.
+  // Whether this replica leads a group of which it is the only member.
   bool alone() const;
   std::string leader_node() const;  // empty: none known
   raft::Term term() const;
-  // Holds no configuration: knows of no group yet.
+  // Whether this replica has no configuration, and so belongs to no group yet.
   bool empty() const;
 
-  // ---- trouble ----------------------------------------------------------------------------------
-  // Why the log cannot be written just now, or this replica has stopped; empty if neither.
+  // ---- failures ---------------------------------------------------------------------------------
+  // Returns why the log cannot be written or why this replica has stopped; empty if it is healthy.
   const std::string& trouble() const;
-  // Stopped for good, by a fault of the core.
+  // Whether a fault in the core has stopped this replica permanently.
   bool stopped() const;
-  // How often writing has failed. Grows with each attempt.
+  // Returns the number of failed writes, including failed retries.
   std::uint64_t failures() const;
-  // Tries again now, if writing failed.
+  // After a failed write, retries immediately instead of waiting for Options::retry.
   void retry_now();
 
-  // Sends, stores and applies no more. The store stays open: its owner closes it.
+  // Stops sending, storing and applying. The store stays open; its owner closes it.
   Task<void> stop();
 
  private:

@@ -1,5 +1,5 @@
 #pragma once
-// What the log of a replica is applied to.
+// StateMachine is the interface to which a replica applies its committed log entries.
 #include <functional>
 #include <span>
 #include <string>
@@ -15,23 +15,24 @@ using SnapshotSink = std::function<Result<void>(ByteView)>;
 // Writes a snapshot; runs once, inside a job, and owns what it writes.
 using SnapshotWriter = std::function<Result<void>(const SnapshotSink&)>;
 
-// All calls on the loop.
+// All methods are called on the loop.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
-  // In order, each entry exactly once in the life of this object, all kinds. Never suspends.
+  // Receives entries of every kind, in order, each exactly once per object. Never suspends.
   virtual void apply(std::span<const raft::Entry> entries) = 0;
-  // Proposals that were not applied by now: the replica began anew after `why`, as after a crash,
-  // or has stopped for good. `certain`: none of them can still be applied.
+  // Reports that pending proposals are abandoned because of `why`: the replica is restarting from
+  // its stored state, or has stopped permanently. If `certain`, none of them can still be applied.
   virtual void abandoned(const Error& why, bool certain) = 0;
-  // Freezes the state as applied now.
+  // Returns a writer for a snapshot of the state as it is applied at this moment.
   virtual SnapshotWriter freeze() = 0;
-  // Returns when a power cut leaves a state that has applied `index`. unavailable: not now.
+  // Returns once the state, applied at least up to `index`, would survive a power cut. Returns
+  // unavailable if it cannot be written at present.
   virtual Task<Result<void>> make_durable(raft::Index index) = 0;
-  // Replaces the whole state, durably, by the snapshot in the file at `path`, whose checksum was
-  // verified. data_loss: the bytes make no sense, nothing was changed.
+  // Durably replaces the whole state with the snapshot in the file at `path`, whose checksum has
+  // been verified. Returns data_loss and changes nothing if the snapshot is malformed.
   virtual Task<Result<void>> install(std::string path, raft::SnapshotMeta meta) = 0;
-  // Role, term, leader, standing or trouble may have changed.
+  // Called when the role, term, leader, standing or RaftNode::trouble() may have changed.
   virtual void status_changed() = 0;
 };
 

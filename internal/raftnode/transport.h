@@ -1,6 +1,7 @@
 #pragma once
-// How a replica's messages leave the node. Messages may be lost, doubled, delayed and reordered; a
-// damaged one must not arrive (the connection proves who sent it, and what).
+// Transport is the interface through which a replica sends Raft messages. It may lose, duplicate,
+// delay and reorder them, but must never deliver a damaged one: the connection authenticates the
+// sender and the contents.
 #include <string>
 
 #include "pkg/raft/types.h"
@@ -10,8 +11,8 @@ namespace narad::raftnode {
 class Transport {
  public:
   virtual ~Transport() = default;
-  // To the replica of another node. Never suspends and never fails: what cannot be sent is lost.
-  // Called on the loop, outside of RaftNode::deliver() of the receiver.
+  // Sends to the replica on another node. Never suspends and never fails: a message that cannot be
+  // sent is dropped. Called on the loop, and never from within the receiver's RaftNode::deliver().
   virtual void send(const std::string& node, raft::Message message) = 0;
 };
 

@@ -99,7 +99,7 @@ Result<Configuration> Configuration::decode(ByteView bytes) {
     m.replica = ReplicaId(r.u64());
     std::uint8_t role = r.u8();
     m.node = to_text(r.bytes(r.u8()));
-    if (!r.ok()) return bad("it ends early");
+    if (!r.ok()) return bad("it is truncated");
     if (role > 1) return bad(cat("role ", role));
     m.role = static_cast<MemberRole>(role);
     members.push_back(std::move(m));

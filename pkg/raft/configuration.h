@@ -1,6 +1,6 @@
 #pragma once
-// Who belongs to the cluster, as a value: the members, the one-step changes between configurations,
-// their stored form, and which learner should become a voter next.
+// Configuration is the set of members of a Raft group. This header also has its encoding, the
+// single-step changes to it, and the policy for promoting learners to voters.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -18,7 +18,7 @@ enum class MemberRole : std::uint8_t { learner = 0, voter = 1 };
 
 struct Member {
   ReplicaId replica;
-  std::string node;  // node id, for people and addresses; at most one replica of a node is a member
+  std::string node;  // node id, for display and addressing; unique within a configuration
   MemberRole role = MemberRole::learner;
   friend bool operator==(const Member&, const Member&) = default;
 };
@@ -30,7 +30,8 @@ inline constexpr std::size_t kNodeNameBytesMax = 255;
 class Configuration {
  public:
   Configuration() = default;
-  // Errors: invalid_argument on a zero or double id, a double node, an over-long name, too many.
+  // Returns invalid_argument for a zero or duplicate replica id, a duplicate node, a node name that
+  // is too long, or too many members.
   static Result<Configuration> make(std::vector<Member> members);
 
   const std::vector<Member>& members() const { return members_; }
@@ -43,7 +44,7 @@ class Configuration {
 
   // version u8 = 1, count u32, then per member replica u64, role u8, name length u8, name.
   Bytes encode() const;
-  // Errors: data_loss with what is wrong.
+  // Returns data_loss, with the reason, for malformed bytes.
   static Result<Configuration> decode(ByteView bytes);
 
   friend bool operator==(const Configuration&, const Configuration&) = default;
@@ -68,13 +69,14 @@ struct ConfigurationChange {
   std::string node;  // of add_learner
 };
 
-// Errors: exists / not_found / conflict where the step makes no sense, conflict if it would leave
-// no voter, invalid_argument on a bad id or name.
+// Returns the changed configuration. Errors: exists, not_found or conflict if the change does not
+// fit `from`; conflict if it would leave no voter; invalid_argument for a bad id or name.
 Result<Configuration> apply(const Configuration& from, const ConfigurationChange& change);
 
-// Policy: an even number of voters survives no more failures than the odd number below it, so a
-// learner is promoted when that makes the number odd, or when a second one is ready to follow at
-// once. `ready` are learners that have caught up; above `voters_max` nobody is promoted. 0: nobody.
+// Returns the learner to promote next, or 0 for none. `ready` lists the learners that have caught
+// up. An even number of voters survives no more failures than the odd number below it, so a learner
+// is promoted only if that makes the number odd or a second one can follow immediately. The number
+// of voters is never raised above `voters_max`.
 ReplicaId next_promotion(const Configuration& c, const std::vector<ReplicaId>& ready,
                          std::size_t voters_max);
 

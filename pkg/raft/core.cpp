@@ -28,7 +28,7 @@ Result<> Core::check_options(const Options& o) {
 
 Result<Membership> Core::check_start(const StartState& s) {
   auto bad = [](std::string_view what) {
-    return Error(Errc::data_loss, cat("the stored Raft state contradicts itself: ", what));
+    return Error(Errc::data_loss, cat("the stored Raft state is inconsistent: ", what));
   };
   if (s.log_base > s.snapshot.index) return bad("the log begins after the snapshot");
   Index last = s.log_base.plus(s.entries.size());
@@ -98,7 +98,7 @@ void Core::tick() {
   ++election_elapsed_;
   if (election_elapsed_ < election_timeout_) return;
   reset_election_timer();
-  // The leader is silent: it is known no longer, and others may ask for votes.
+  // The election timeout has passed without a message from the leader, so it is forgotten.
   leader_ = ReplicaId();
   if (may_campaign()) pre_campaign();
 }
@@ -176,7 +176,8 @@ void Core::applied(Index index) {
 
 // ---- output -----------------------------------------------------------------------------------
 
-// Kinds that promise nothing about the sender's disk go at once, the others after it.
+// Messages that do not depend on the sender's stored state are sent immediately, the others after
+// the write.
 void Core::send(Message m) {
   m.from = self();
   if (m.term == Term()) m.term = term_;
@@ -245,7 +246,7 @@ Ready Core::take_ready() {
   return r;
 }
 
-// Committed and durable here; one batch at a time is out.
+// Delivers entries that are committed and locally durable, one batch at a time.
 void Core::hand_out(Ready& r) {
   Index through = std::min(commit_, log_.stable());
   if (through <= handed_ || handed_ != applied_ || installing()) return;

@@ -1,6 +1,6 @@
 #pragma once
-// One replica of a Raft group as a pure state machine: no clock, disk, network, thread or
-// exception. Same start and same inputs give the same outputs.
+// Core is one replica of a Raft group, as a pure state machine. It has no clock, disk, network or
+// thread, and throws no exceptions. The same start state and inputs give the same outputs.
 //
 // The owner (internal/raftnode) runs this loop on one executor:
 //
@@ -11,15 +11,15 @@
 //   core.persisted(r.id); send r.messages
 //   apply r.committed; core.applied(last)
 //
-// Inputs may come while a Ready is being stored, and further Readies may be taken.
+// Inputs may arrive while a Ready is being stored, and further Readies may be taken.
 //
-// Promises (Raft paper, figure 3): at most one leader a term; logs that agree at a position agree
-// before it; what is committed stays; all replicas hand out the same entries at the same positions.
-// They hold through any loss, doubling, delay and reordering of messages and through crashes that
-// lose whatever was not reported persisted.
+// Guarantees (Raft paper, figure 3): there is at most one leader per term; two logs that agree at
+// an index agree before it; committed entries are never lost; all replicas deliver the same entry
+// at each index. They hold if messages are lost, duplicated, delayed or reordered, and if a crash
+// loses everything that was not reported to persisted().
 //
-// A replica that is told to drop what it has committed, or that turns out to have lost what it
-// acknowledged, stops: fault() says why, all inputs are refused from then on, nothing is changed.
+// A replica stops if it is told to drop a committed entry, or finds that it has lost an entry that
+// it acknowledged. fault() then returns the reason, all inputs are refused, and nothing is changed.
 #include <deque>
 #include <map>
 #include <memory>
@@ -38,28 +38,29 @@ namespace narad::raft {
 struct Options {
   ReplicaId self;
   std::string node;        // this node's id
-  std::uint64_t seed = 0;  // for election times; replicas need different ones
+  std::uint64_t seed = 0;  // for election timeouts; replicas need different seeds
 
   int heartbeat_ticks = 1;
-  // A follower waits for between this and twice this many ticks; a leader that has not heard a
-  // majority for this long steps down; a transfer of leadership may take as long.
+  // The election timeout. A follower waits between one and two timeouts before campaigning. A
+  // leader steps down if it has not heard from a majority for one timeout, which is also the limit
+  // for a leadership transfer.
   int election_ticks = 10;
 
   std::uint64_t entry_bytes_max = 4u << 20;     // larger proposals are refused
   std::uint64_t append_bytes_max = 512u << 10;  // entries in one append (one entry may be larger)
-  std::uint64_t inflight_bytes_max = 4u << 20;  // sent to one follower and not yet answered
+  std::uint64_t inflight_bytes_max = 4u << 20;  // sent to one follower and not acknowledged
   std::size_t inflight_messages_max = 256;
   std::uint64_t uncommitted_bytes_max = 64u << 20;  // proposals waiting for a majority
-  std::uint64_t apply_bytes_max = 4u << 20;         // handed out and not yet reported applied
+  std::uint64_t apply_bytes_max = 4u << 20;         // delivered and not yet reported applied
   std::uint64_t chunk_bytes = 256u << 10;           // of a snapshot
 
-  bool promote_learners = true;          // the leader does so by itself (next_promotion)
-  std::uint64_t caught_up_entries = 16;  // how far behind the commit a learner may be for that
+  bool promote_learners = true;          // the leader promotes automatically (next_promotion)
+  std::uint64_t caught_up_entries = 16;  // how far a promotable learner may lag the commit index
   std::size_t voters_max = 5;
 };
 
-// What the storage found. A first start of a group: a snapshot at index 0 with the same
-// configuration on every replica. A replica that joins: everything empty.
+// The state recovered from storage. At a group's first start it is a snapshot at index 0 with the
+// same configuration on every replica. For a joining replica everything is empty.
 struct StartState {
   HardState hard_state;
   SnapshotMeta snapshot;  // the latest; its configuration is in force at its index
@@ -71,8 +72,7 @@ struct StartState {
 
 class Core {
  public:
-  // Errors: invalid_argument on options that cannot work, data_loss on a start state that
-  // contradicts itself.
+  // Errors: invalid_argument for unusable options, data_loss for an inconsistent start state.
   static Result<std::unique_ptr<Core>> create(Options options, StartState start);
 
   // ---- inputs -------------------------------------------------------------------------------
@@ -80,38 +80,41 @@ class Core {
   // Errors: invalid_argument (malformed), conflict (meant for another replica): the message is
   // dropped and nothing changes; or fault().
   Result<> step(Message m);
-  // Errors: not_leader, too_large, unavailable (leadership is being handed over), busy (too much is
-  // waiting): certainly not done. Otherwise it is handed out in `committed` under this id, or named
-  // in `unknown`, or this replica crashes.
+  // After an error the proposal is certainly not applied: not_leader, too_large, unavailable (a
+  // leadership transfer is in progress), busy (too much is uncommitted). After success, unless this
+  // replica crashes, the returned id appears in Ready::committed or Ready::unknown.
   Result<ProposalId> propose(Payload payload);
-  // Errors: as propose, unavailable while another change is not committed or nothing of this term
-  // is, and those of apply().
+  // Errors: those of propose() and of raft::apply(), and unavailable while another change is
+  // uncommitted or no entry of this term is committed yet.
   Result<ProposalId> propose_change(const ConfigurationChange& change);
-  // Errors: not_leader, not_found, unavailable (another transfer runs). Success means it has begun.
+  // Starts a transfer. Errors: not_leader, not_found, unavailable (another one is in progress).
   Result<> transfer_leadership(ReplicaId target);
-  // Answered in Ready::reads under `context`, which the caller chooses; a follower asks its leader,
-  // and messages may be lost: give it a deadline. Errors: unavailable (no leader known), busy.
+  // The result appears in Ready::reads under `context`, which the caller chooses. A follower asks
+  // its leader and the messages may be lost, so the caller needs a deadline. Errors: unavailable
+  // (no leader is known), busy.
   Result<> read_index(std::uint64_t context);
   void persisted(std::uint64_t ready_id);
   void applied(Index index);
   void snapshot_done(bool installed);
 
   // ---- snapshots and compaction ---------------------------------------------------------------
-  // What a snapshot of the state applied up to `index` is: the owner adds size and checksum.
+  // Returns the metadata for a snapshot of the state at `index`; the owner adds size and checksum.
   // REQUIRES: index == applied_index().
   SnapshotMeta snapshot_at(Index index) const;
   struct LogBase {
     Index index;
     Term term;
   };
-  // `snapshot` is durable. Forgets entries at and below its index, but the last `keep_entries` and
-  // what streams in progress still need. Answers what the storage may delete up to.
-  // Errors: invalid_argument if it is not newer, or not of what was applied.
+  // Drops the entries up to the snapshot's index, except the last `keep_entries` and those that
+  // transfers in progress still need. Returns the position up to which storage may delete entries.
+  // The snapshot must be durable. Returns invalid_argument if it is not newer than the latest one
+  // or does not match the applied state.
   Result<LogBase> compact(SnapshotMeta snapshot, std::uint64_t keep_entries);
   // Older snapshots that are still being sent; their files must stay.
   std::vector<SnapshotMeta> snapshots_in_use() const;
-  // Its bytes cannot be had: it is sent no more. If it is the latest, the owner has to make another
-  // (needs_snapshot()), which compact() takes even at the same index.
+  // Reports that the snapshot cannot be read, which stops it from being sent. If it is the latest,
+  // the owner must create another (needs_snapshot()), which compact() accepts even at the same
+  // index.
   void snapshot_lost(const SnapshotMeta& snapshot);
   bool needs_snapshot() const { return needs_snapshot_; }
 
@@ -135,10 +138,11 @@ class Core {
   const SnapshotMeta& snapshot() const { return *snapshot_; }
   bool installing() const { return incoming_ && incoming_->installing; }
   SoftState soft_state() const;
-  // Of the leader: what it knows of the others.
+  // On the leader: the replication progress of the other replicas.
   const std::map<ReplicaId, Progress>& progress() const { return progress_; }
   std::optional<ReplicaId> transfer_target() const;
-  // The leader has committed an entry of its own term: it knows what is committed.
+  // Whether this is a leader that has committed an entry of its own term, and so knows the true
+  // commit index.
   bool leads_own_term() const;
 
  private:
@@ -157,7 +161,7 @@ class Core {
   void note_persisted_vote();
   void truncate_log(Index from);
 
-  // core_check.cpp: what a message must look like before it is believed
+  // core_check.cpp: validation of incoming messages
   Result<> check_message(const Message& m) const;
 
   // core_election.cpp
@@ -180,7 +184,7 @@ class Core {
   void tick_leader();
   void check_quorum();
   void watch_own_disk();
-  void give_way();
+  void transfer_from_slow_disk();
   void append_own(EntryKind kind, Payload payload);
   bool send_append(ReplicaId to, Progress& p, bool even_empty);
   void send_all_appends(bool even_empty);
@@ -213,7 +217,7 @@ class Core {
   // core_membership.cpp
   void adopt_configuration();
   void promote_if_ready();
-  void settle_departures();
+  void expire_departures();
   void leave_if_removed();
   bool is_ready(ReplicaId learner) const;
 
@@ -239,7 +243,7 @@ class Core {
 
   // Leader only.
   std::map<ReplicaId, Progress> progress_;
-  Index term_start_;  // its no-op
+  Index term_start_;  // the index of this term's no-op entry
   std::uint64_t uncommitted_bytes_ = 0;
   Reads reads_;
   struct Transfer {
@@ -247,7 +251,7 @@ class Core {
     int elapsed = 0;
   };
   std::optional<Transfer> transfer_;
-  // One entry at a time is timed on its way to the own disk.
+  // Detects a slow local disk by timing how long one entry at a time takes to become durable.
   struct Watched {
     Index index;
     int elapsed = 0;
@@ -255,21 +259,21 @@ class Core {
   };
   Watched watched_;
   Index last_at_tick_;                // where the log ended a tick ago
-  std::deque<ProposalId> proposals_;  // own, not yet handed out
+  std::deque<ProposalId> proposals_;  // this replica's, not yet delivered
 
   // A snapshot being received.
   struct Incoming {
     std::shared_ptr<const SnapshotMeta> meta;
     ReplicaId from;
     std::uint64_t next_offset = 0;
-    std::uint64_t last_offset = 0;  // the chunk to answer when done
+    std::uint64_t last_offset = 0;  // the chunk to acknowledge after installing
     bool installing = false;
   };
   std::optional<Incoming> incoming_;
 
   // Output.
-  Ready ready_;   // what has gathered since the last one
-  Index handed_;  // handed out in `committed`
+  Ready ready_;   // output gathered since the last take_ready()
+  Index handed_;  // the last entry delivered in Ready::committed
   Index applied_;
   std::uint64_t ready_id_ = 0;
   HardState emitted_;  // in the last Ready
@@ -284,7 +288,7 @@ class Core {
     ReplicaId vote;
   };
   std::deque<Flight> flights_;
-  // Readies before this one say nothing about the log: it was truncated since.
+  // The log was truncated after Readies with a lower id, so they do not show what is durable.
   std::uint64_t log_valid_from_ = 0;
 };
 

@@ -1,5 +1,4 @@
-// What a message must look like before it is believed. Nothing that a peer sends may trip an
-// assert.
+// Validation of incoming messages. No message from a peer may trigger an assertion.
 #include <algorithm>
 
 #include "pkg/base/text.h"
@@ -20,7 +19,7 @@ Result<> check_entries(const Message& m, std::uint64_t entry_bytes_max) {
   if (term > m.term) return malformed(m, "it builds on a later term than its own");
   for (const Entry& e : m.entries) {
     expected = expected.next();
-    if (e.index != expected) return malformed(m, "its entries are not in a row");
+    if (e.index != expected) return malformed(m, "its entries are not consecutive");
     if (e.term < term || e.term > m.term) return malformed(m, "the terms of its entries are wrong");
     if (e.term == Term()) return malformed(m, "an entry without a term");
     if (!e.payload) return malformed(m, "an entry without a payload");
@@ -40,9 +39,9 @@ Result<> check_chunk(const Message& m) {
   if (!m.snapshot || !m.chunk) return malformed(m, "no snapshot named, or no bytes");
   const SnapshotMeta& s = *m.snapshot;
   if (s.index == Index() || s.term == Term() || s.term > m.term || s.configuration.empty()) {
-    return malformed(m, "its snapshot makes no sense");
+    return malformed(m, "its snapshot metadata is invalid");
   }
-  if (m.chunk->size() != m.length) return malformed(m, "its length is not that of its bytes");
+  if (m.chunk->size() != m.length) return malformed(m, "its length field does not match its bytes");
   if (m.offset > s.size_bytes || m.length > s.size_bytes - m.offset) {
     return malformed(m, "the chunk lies outside of the snapshot");
   }
@@ -59,7 +58,7 @@ Result<> Core::check_message(const Message& m) const {
                      options_.node, ": its disk was emptied, or an address is wrong"));
   }
   if (m.from == ReplicaId() || m.from == self()) return malformed(m, "its sender is wrong");
-  // Only a replica that has never voted is at term 0, and it may be asked whether it would.
+  // Only a replica that has never voted is at term 0, and it can still take part in a pre-vote.
   if (m.term == Term() && m.kind != MessageKind::pre_vote_reply) {
     return malformed(m, "it has no term");
   }

@@ -13,8 +13,8 @@ void Core::reset_election_timer() {
   election_timeout_ = static_cast<int>(ticks + draw() % ticks);
 }
 
-// Within the shortest election time of a sign of the leader, no one may be voted for: a replica
-// that was cut off, or was removed, disturbs nobody.
+// A replica ignores vote requests for one election timeout after hearing from the leader, so that a
+// partitioned or removed replica cannot disrupt the group.
 bool Core::hears_leader() const {
   return leader_ != ReplicaId() && election_elapsed_ < options_.election_ticks;
 }
@@ -26,7 +26,7 @@ bool Core::may_campaign() const {
   return (is_voter() || leaving) && !installing();
 }
 
-// Asks whether an election could be won, without disturbing anyone by a new term.
+// Checks whether an election could be won, without disrupting the group with a new term.
 void Core::pre_campaign() {
   NARAD_ASSERT(role_ != Role::leader, "a leader does not campaign");
   role_ = Role::pre_candidate;
@@ -94,7 +94,7 @@ void Core::become_follower(Term term, ReplicaId leader) {
   progress_.clear();
   transfer_.reset();
   for (const Read& read : reads_.drop()) answer_read(read, std::nullopt);
-  // They may yet commit, or not: whoever waits must look.
+  // Uncommitted proposals may or may not commit under the next leader.
   while (!proposals_.empty() && proposals_.back().index > commit_) {
     ready_.unknown.insert(ready_.unknown.begin(), proposals_.back());
     proposals_.pop_back();
@@ -183,7 +183,7 @@ bool Core::settle_term(const Message& m) {
   if (!from_leader) return true;
   if (leader_ != ReplicaId() && leader_ != m.from) {
     stop(cat("replicas ", leader_, " and ", m.from, " both lead term ", term_,
-             "; some disk has lost a vote. Nothing was changed"));
+             "; a replica's disk has lost a vote. Nothing was changed"));
     return false;
   }
   if (role_ != Role::follower || leader_ != m.from) become_follower(term_, m.from);

@@ -33,7 +33,7 @@ void Core::on_append(const Message& m) {
   send(std::move(reply));
 }
 
-// A leader whose log differs from what is committed here: a disk has forgotten what it promised.
+// The leader's log can differ from a committed entry only if some disk has lost acknowledged data.
 bool Core::contradicts_committed(const Message& m) {
   auto differs = [this](Index index, Term term) {
     if (index > commit_) return false;

@@ -10,8 +10,9 @@
 namespace narad::raft {
 
 namespace {
-// Election times that a leader's disk may take over an entry which the others stored at once.
-constexpr int kDiskPatience = 6;
+// How many election timeouts the leader's disk may take to store an entry that the others stored
+// promptly.
+constexpr int kSlowDiskTimeouts = 6;
 }  // namespace
 
 // ---- time -------------------------------------------------------------------------------------
@@ -29,11 +30,12 @@ void Core::tick_leader() {
     send_heartbeats();
   }
   watch_own_disk();
-  settle_departures();
+  expire_departures();
   promote_if_ready();
 }
 
-// A leader that a majority has not answered for an election time may be alone, and steps down.
+// A leader that has not heard from a majority for an election timeout may be partitioned, and steps
+// down.
 void Core::check_quorum() {
   std::size_t heard = 0;
   for (ReplicaId voter : members_.voters()) {
@@ -54,40 +56,42 @@ void Core::send_heartbeats() {
   }
 }
 
-// Heartbeats need no disk, so a leader whose disk hangs would lead for ever and apply nothing. It
-// gives way only to disks that are quick enough for an election, which takes two syncs in a row.
+// Heartbeats need no disk, so a leader whose disk hangs would lead forever and apply nothing. It
+// transfers leadership only if the other disks are fast enough for an election, which takes two
+// consecutive syncs.
 void Core::watch_own_disk() {
   if (watched_.index <= log_.stable() || watched_.others_slow) {
-    // Only an entry of this very tick has a known age.
+    // Only an entry appended during this tick has a known age.
     if (log_.last() > last_at_tick_) watched_ = Watched{log_.last()};
   } else if (++watched_.elapsed == options_.election_ticks / 2) {
     watched_.others_slow = commit_ < watched_.index;
-  } else if (watched_.elapsed >= kDiskPatience * options_.election_ticks && !transfer_) {
-    give_way();
+  } else if (watched_.elapsed >= kSlowDiskTimeouts * options_.election_ticks && !transfer_) {
+    transfer_from_slow_disk();
   }
   last_at_tick_ = log_.last();
 }
 
-// To the voter that is furthest, if the others can elect it without the vote of this one.
-void Core::give_way() {
+// Transfers leadership to the voter with the longest log, if the others can elect it without this
+// replica's vote.
+void Core::transfer_from_slow_disk() {
   std::size_t fit = 0;
-  ReplicaId heir;
+  ReplicaId transferee;
   Index best;
   for (const auto& [id, p] : progress_) {
     if (!members_.current().is_voter(id) || !p.active() || p.match() < watched_.index) continue;
     ++fit;
     if (p.match() <= best) continue;
     best = p.match();
-    heir = id;
+    transferee = id;
   }
-  if (fit >= majority(members_.voters().size())) transfer_ = Transfer{heir};
+  if (fit >= majority(members_.voters().size())) transfer_ = Transfer{transferee};
 }
 
 // ---- proposals ----------------------------------------------------------------------------------
 
 Result<> Core::may_propose() const {
   NARAD_TRY(refuse_if_stopped());
-  if (role_ != Role::leader) return Error(Errc::not_leader, "this replica does not lead");
+  if (role_ != Role::leader) return Error(Errc::not_leader, "this replica is not the leader");
   if (transfer_) return Error(Errc::unavailable, "leadership is being handed over; try again");
   return ok();
 }
@@ -99,7 +103,7 @@ Result<ProposalId> Core::propose(Payload payload) {
                                       options_.entry_bytes_max, " are allowed"));
   }
   if (uncommitted_bytes_ > options_.uncommitted_bytes_max) {
-    return Error(Errc::busy, "too many proposals wait for a majority; try again later");
+    return Error(Errc::busy, "too many proposals are waiting for a majority; try again later");
   }
   append_own(EntryKind::command, std::move(payload));
   proposals_.push_back({log_.last(), term_});
@@ -135,7 +139,7 @@ bool Core::send_append(ReplicaId to, Progress& p, bool even_empty) {
   std::uint64_t bytes = 0;
   for (const Entry& e : m.entries) bytes += e.bytes();
   bool some = !m.entries.empty();
-  p.told_commit(commit_);
+  p.set_commit_sent(commit_);
   p.sent(previous.plus(m.entries.size()), bytes);
   send(std::move(m));
   return some;
@@ -207,27 +211,27 @@ void Core::advance_commit() {
   leave_if_removed();
 }
 
-// ---- transfer of leadership
-// -----------------------------------------------------------------------
+// ---- leadership transfer ------------------------------------------------------------------------
 
 Result<> Core::transfer_leadership(ReplicaId target) {
   NARAD_TRY(refuse_if_stopped());
-  if (role_ != Role::leader) return Error(Errc::not_leader, "this replica does not lead");
-  if (target == self()) return Error(Errc::invalid_argument, "this replica leads already");
+  if (role_ != Role::leader) return Error(Errc::not_leader, "this replica is not the leader");
+  if (target == self()) return Error(Errc::invalid_argument, "this replica is already the leader");
   auto p = progress_.find(target);
   if (!members_.current().is_voter(target) || p == progress_.end()) {
-    return Error(Errc::not_found, cat("replica ", target, " is no voter"));
+    return Error(Errc::not_found, cat("replica ", target, " is not a voter"));
   }
   if (transfer_) {
-    return Error(Errc::unavailable,
-                 cat("leadership is being handed to replica ", transfer_->target, " already"));
+    return Error(Errc::unavailable, cat("a leadership transfer to replica ", transfer_->target,
+                                        " is already in progress"));
   }
   transfer_ = Transfer{target};
   continue_transfer(target, p->second);
   return ok();
 }
 
-// Once the target holds the whole log it is told to stand at once; told again if that was lost.
+// Tells the target to campaign once it has the whole log, and again on later replies in case that
+// message was lost.
 void Core::continue_transfer(ReplicaId target, const Progress& p) {
   if (!transfer_ || transfer_->target != target || p.match() != log_.last()) return;
   Message m;
@@ -236,15 +240,14 @@ void Core::continue_transfer(ReplicaId target, const Progress& p) {
   send(std::move(m));
 }
 
-// ---- reads
-// ----------------------------------------------------------------------------------------
+// ---- reads --------------------------------------------------------------------------------------
 
 bool Core::leads_own_term() const { return role_ == Role::leader && commit_ >= term_start_; }
 
 Result<> Core::read_index(std::uint64_t context) {
   NARAD_TRY(refuse_if_stopped());
   if (role_ == Role::leader) {
-    if (reads_.full()) return Error(Errc::busy, "too many reads wait for the leader");
+    if (reads_.full()) return Error(Errc::busy, "too many reads are waiting for the leader");
     reads_.add({self(), context});
     return ok();
   }

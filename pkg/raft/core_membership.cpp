@@ -30,7 +30,7 @@ Result<ProposalId> Core::propose_change(const ConfigurationChange& change) {
   return proposals_.back();
 }
 
-// The leader follows whoever is a member now, and for a while whoever was until now.
+// The leader tracks the progress of all current members, and briefly that of removed ones.
 void Core::adopt_configuration() {
   for (const Member& m : members_.current().members()) {
     if (m.replica == self()) continue;
@@ -46,7 +46,7 @@ void Core::adopt_configuration() {
   if (transfer_ && !members_.current().is_voter(transfer_->target)) transfer_.reset();
 }
 
-void Core::settle_departures() {
+void Core::expire_departures() {
   for (auto p = progress_.begin(); p != progress_.end();) {
     bool gone = p->second.departing_ticks == 0;
     if (p->second.departing_ticks > 0) --p->second.departing_ticks;
@@ -74,26 +74,26 @@ void Core::promote_if_ready() {
   if (next == ReplicaId()) return;
   Result<ProposalId> begun = propose_change({ConfigurationChange::Kind::promote, next, ""});
   NARAD_ASSERT(begun.has_value(), "a ready learner can be promoted");
-  proposals_.pop_back();  // nobody waits for it
+  proposals_.pop_back();  // no caller waits for it
 }
 
-// A leader outside of the voters leads until that is committed, counting only the others, then goes
-// and lets the best of them stand at once.
+// A leader that is no longer a voter leads until that change is committed, counting only the
+// voters. It then steps down and tells the voter with the longest log to campaign.
 void Core::leave_if_removed() {
   if (is_voter() || members_.current_index() > commit_) return;
   send_all_appends(true);  // the others learn that it is committed
-  ReplicaId heir;
+  ReplicaId transferee;
   Index best;
   for (ReplicaId voter : members_.voters()) {
     auto p = progress_.find(voter);
     if (p == progress_.end() || p->second.match() < best) continue;
     best = p->second.match();
-    heir = voter;
+    transferee = voter;
   }
-  if (heir != ReplicaId()) {
+  if (transferee != ReplicaId()) {
     Message m;
     m.kind = MessageKind::timeout_now;
-    m.to = heir;
+    m.to = transferee;
     send(std::move(m));
   }
   become_follower(term_, ReplicaId());

@@ -28,7 +28,8 @@ Result<Core::LogBase> Core::compact(SnapshotMeta snapshot, std::uint64_t keep_en
       members_.at(snapshot.index) != snapshot.configuration) {
     return Error(Errc::invalid_argument, "the snapshot does not belong to this log");
   }
-  // A newcomer knows none before the entry that admits it; nobody would take such a snapshot.
+  // A new replica has no configuration before the entry that adds it, and no replica would accept a
+  // snapshot without one.
   if (snapshot.configuration.empty()) {
     return Error(Errc::invalid_argument, "no configuration is known at the snapshot's index");
   }
@@ -62,7 +63,7 @@ void Core::snapshot_lost(const SnapshotMeta& snapshot) {
 // ---- sending ------------------------------------------------------------------------------------
 
 void Core::start_snapshot(ReplicaId to, Progress& p) {
-  if (!p.active()) return;  // nobody there: it would only tie down a snapshot
+  if (!p.active()) return;  // a transfer to an unresponsive replica would only pin the snapshot
   if (needs_snapshot_) return;
   p.become_snapshot(snapshot_);
   send_chunk(to, p);

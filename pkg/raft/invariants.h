@@ -1,6 +1,7 @@
 #pragma once
-// Holds a core against itself and against what it was before: called after each step in tests and
-// simulation. It knows one replica only; what must hold between replicas is checked in sim_test.
+// InvariantChecker verifies that a core's state is consistent, both internally and with its earlier
+// states. Tests and the simulation call it after each step. It sees only one replica; invariants
+// between replicas are checked in sim_test.
 #include <optional>
 #include <string>
 
@@ -10,8 +11,8 @@ namespace narad::raft {
 
 class InvariantChecker {
  public:
-  // What is wrong, or nothing. Between two calls the core may have taken any number of inputs, but
-  // must be the same life (start afresh after a restart).
+  // Returns the violated invariant, if any. The core may take any number of inputs between calls,
+  // but must be the same object: use a new checker after a restart.
   std::optional<std::string> check(const Core& core);
 
  private:

@@ -1,8 +1,8 @@
 #pragma once
-// The replica's log in memory: everything after a base position that compaction has moved up.
-// Metadata logs are small; the owner bounds this one by compacting (Core::compact).
+// Log is a replica's in-memory Raft log: the entries after a base index, which compaction advances.
+// Metadata logs are small, and the owner bounds this one by calling Core::compact.
 //
-// `stable` is the highest entry known durable; the core raises it, truncation lowers it.
+// `stable` is the last entry known to be durable. The core raises it, and truncation lowers it.
 #include <deque>
 #include <optional>
 #include <span>
@@ -24,18 +24,19 @@ class Log {
   Index stable() const { return stable_; }
   std::uint64_t bytes() const { return bytes_; }
 
-  // The term at `index`, known from base() to last().
+  // Returns the term at `index`, or nothing if it is outside [base(), last()].
   std::optional<Term> term_at(Index index) const;
   bool matches(Index index, Term term) const { return term_at(index) == term; }
-  // A log ending in (term, index) holds at least what this one holds (Raft paper 5.4.1).
+  // Whether a log that ends at (index, term) is at least as up to date as this one (Raft
+  // paper 5.4.1).
   bool is_up_to_date(Index index, Term term) const;
-  // The highest position at or below `index` whose term is at most `term`: where two logs may first
-  // agree. base() if there is none above it.
+  // Returns the highest index at or below `index` whose term is at most `term`, which is the
+  // highest at which two logs may agree. Returns base() if there is none above it.
   Index last_at_or_below(Index index, Term term) const;
 
   // REQUIRES: first() <= index <= last().
   const Entry& at(Index index) const;
-  // Entries from `from` on to at most `through`: as many as fit in `bytes_max`, at least one.
+  // Returns as many entries of [from, through] as fit in `bytes_max`, but at least one.
   std::vector<Entry> slice(Index from, Index through, std::uint64_t bytes_max) const;
 
   // REQUIRES: entry.index == last() + 1, its term not below last_term().
@@ -45,7 +46,7 @@ class Log {
   void set_stable(Index index);
   // Forgets entries at and below `index`. REQUIRES: index <= stable().
   void compact(Index index);
-  // Starts afresh after (index, term), as after a snapshot.
+  // Empties the log and sets its base to (index, term), as after installing a snapshot.
   void reset(Index index, Term term);
 
  private:

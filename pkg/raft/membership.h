@@ -1,6 +1,7 @@
 #pragma once
-// The configurations along a replica's log. A configuration is in force from the moment its entry
-// is in the log, committed or not (Raft thesis 4.1), and falls with it when the log is truncated.
+// Membership tracks the configurations in a replica's log. A configuration takes effect as soon as
+// its entry is in the log, committed or not (Raft thesis 4.1), and is reverted if that entry is
+// truncated.
 #include <vector>
 
 #include "pkg/raft/configuration.h"
@@ -14,14 +15,14 @@ class Membership {
 
   const Configuration& current() const { return history_.back().configuration; }
   const std::vector<ReplicaId>& voters() const { return voters_; }
-  // Where the current one stands in the log; it is settled once committed.
+  // Returns the log index of the current configuration, which is final once it is committed.
   Index current_index() const { return history_.back().index; }
-  // The one in force at `index`. REQUIRES: not forgotten.
+  // Returns the configuration in effect at `index`. REQUIRES: not dropped by forget_below().
   const Configuration& at(Index index) const;
 
   // REQUIRES: index above current_index().
   void append(Index index, Configuration c);
-  // True if the configuration in force changed.
+  // Returns true if the current configuration changed.
   bool truncate_from(Index index);
   // Keeps what is needed for at(i), i >= index.
   void forget_below(Index index);

@@ -1,4 +1,4 @@
-// One test a claim of "In Search of an Understandable Consensus Algorithm" (extended version) and
+// One test per claim of "In Search of an Understandable Consensus Algorithm" (extended version) and
 // of the Raft thesis, named by section.
 #include "pkg/raft/test_group.h"
 

@@ -1,4 +1,4 @@
-// The parts with an algebra of their own: quorum, configuration, log, membership, progress.
+// Unit tests of the core's components: quorum, configuration, log, membership, progress.
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -7,8 +7,8 @@
 namespace narad::raft {
 
 namespace {
-// Heartbeats a replica may answer while something is outstanding before it is sent again: soon when
-// the answers show that it never arrived, late when a slow disk may be the reason.
+// How many heartbeat replies may arrive before an outstanding message is resent: few if the replies
+// show that it never arrived, many if a slow disk may be the reason.
 constexpr int kBeatsShortMax = 2;
 constexpr int kBeatsWaitingMax = 20;
 }  // namespace
@@ -113,8 +113,8 @@ bool Progress::chunk_answered(std::uint64_t answered, std::uint64_t next_offset)
   beats_short_ = 0;
   bool at_end = next_offset == snapshot_offset_;
   snapshot_offset_ = next_offset;
-  // Answered at the same place: damaged on the way (the clock of heartbeats sends it again), or
-  // whole and being installed.
+  // The offset did not advance. Either the chunk was damaged in transit, and a later heartbeat
+  // reply triggers a resend, or the snapshot is complete and being installed.
   return !at_end && next_offset < snapshot_->size_bytes;
 }
 

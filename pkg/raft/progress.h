@@ -1,10 +1,11 @@
 #pragma once
-// What a leader knows of one other replica, and how fast it may send to it. A state machine of
-// three states, without messages: the core asks may_append() and tells what was sent and answered.
+// Progress is the leader's record of one follower: how much of the log it has, and how much may be
+// sent to it. It sends no messages itself. The core calls may_append(), and reports what was sent
+// and acknowledged. There are three states:
 //
-//   probe      the matching position is being looked for: one append at a time
-//   replicate  appends go ahead of their answers, up to a number of bytes and messages
-//   snapshot   the log it needs is gone: chunks of a snapshot go instead
+//   probe      searching for the last matching index, with one append at a time
+//   replicate  appends are pipelined, up to a limit of bytes and messages
+//   snapshot   the entries that the follower needs are compacted, so a snapshot is sent
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -35,27 +36,28 @@ class Progress {
   // REQUIRES: may_append. `last` and `bytes` describe the entries sent (none: last == next - 1).
   void sent(Index last, std::uint64_t bytes);
 
-  // The replica holds everything up to `index`. True if that is news.
+  // Records that the replica has every entry up to `index`. Returns true if match() advanced.
   bool matched(Index index);
-  // It refused an append after `refused`; `retry` is the highest position that may match. True if
-  // the answer belongs to what is outstanding and a new attempt should go out.
+  // Records that the replica rejected an append after index `refused`; `retry` is the highest index
+  // that may match. Returns true if the rejection is not stale and a new append should be sent.
   bool refused(Index refused, Index retry);
 
-  // A heartbeat was answered; the replica had received entries up to `received` by then. True if
-  // something seems lost and should be sent again.
+  // Records a heartbeat reply from a replica that had received entries up to `received`. Returns
+  // true if a message seems to be lost and should be resent.
   bool heard(Index received);
 
   void become_snapshot(std::shared_ptr<const SnapshotMeta> snapshot);
-  // The outstanding chunk at `answered` was answered. True if the next one should go out.
+  // Records the reply to the outstanding chunk at offset `answered`. Returns true if the next chunk
+  // should be sent.
   bool chunk_answered(std::uint64_t answered, std::uint64_t next_offset);
-  // The snapshot is in place, or cannot be had: look for the matching position again.
+  // Goes back to probing, because the snapshot was installed or is unavailable.
   void leave_snapshot();
 
-  // The highest commit index it was told.
+  // The highest commit index that was sent to the replica.
   Index commit_sent() const { return commit_sent_; }
-  void told_commit(Index commit) { commit_sent_ = commit; }
+  void set_commit_sent(Index commit) { commit_sent_ = commit; }
 
-  // Has answered anything within the last election time.
+  // Whether the replica has responded within the last election timeout.
   bool active() const { return active_; }
   void mark_active();
   void tick(int election_ticks);
@@ -64,7 +66,8 @@ class Progress {
   std::uint64_t round() const { return round_; }
   void confirm_round(std::uint64_t round) { round_ = round > round_ ? round : round_; }
 
-  // Ticks that a removed replica is still served, so that it learns of its removal; < 0: a member.
+  // For how many more ticks a removed replica receives messages, so that it learns of its removal.
+  // Negative for a member.
   int departing_ticks = -1;
 
  private:
@@ -81,8 +84,8 @@ class Progress {
   bool probe_sent_ = false;
   bool active_ = false;
   int silent_ticks_ = 0;
-  int beats_waiting_ = 0;  // heartbeats answered since anything outstanding moved
-  int beats_short_ = 0;    // of these, consecutive ones that showed less than was sent
+  int beats_waiting_ = 0;  // heartbeat replies since anything outstanding made progress
+  int beats_short_ = 0;    // of those, consecutive ones that reported less than was sent
   std::deque<Flight> inflight_;
   std::uint64_t inflight_bytes_ = 0;
   std::uint64_t round_ = 0;

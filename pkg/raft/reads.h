@@ -1,7 +1,8 @@
 #pragma once
-// Questions for a read index at the leader: each waits for a round of heartbeats begun after it
-// came, and is answered with the commit index of that beginning once a majority has answered the
-// round. One round serves all that wait (Raft thesis 6.4; no leader lease is relied on).
+// Reads is the leader's queue of read-index requests (Raft thesis 6.4). Each request waits for a
+// heartbeat round that began after it arrived. Once a majority has acknowledged that round, the
+// result is the commit index at the round's start. One round serves all waiting requests, and no
+// leader lease is involved.
 #include <cstdint>
 #include <deque>
 #include <vector>
@@ -11,7 +12,7 @@
 namespace narad::raft {
 
 struct Read {
-  ReplicaId from;  // who asked
+  ReplicaId from;  // the requesting replica
   std::uint64_t context = 0;
 };
 
@@ -25,16 +26,17 @@ class Reads {
   bool has_unasked() const { return !waiting_.empty(); }
 
   void add(Read read) { waiting_.push_back(read); }
-  // Begins a round for all that wait, at this commit index; answers its number.
+  // Starts a round for all waiting requests at this commit index, and returns its number.
   std::uint64_t begin_round(Index commit);
 
   struct Answer {
     Read read;
     Index index;
   };
-  // A majority has answered round `confirmed` or a later one.
+  // Returns the requests that are complete now that a majority has acknowledged round `confirmed`
+  // or a later one.
   std::vector<Answer> confirm(std::uint64_t confirmed);
-  // Leadership is gone: all questions that are open.
+  // Removes and returns all pending requests. Called when leadership is lost.
   std::vector<Read> drop();
 
  private:

@@ -1,13 +1,18 @@
-// Scripts of commands with the transcript they must give: testdata/raft/*.txt. A block is commands,
-// a line
-// "----", the expected output, an empty line. NARAD_WRITE_GOLDEN=1 writes the transcripts anew;
-// review them as a diff. Commands:
-//   group 1 2 3 [/ 4]      voters and learners          start 4 n4      a replica with an empty
-//   disk promote-learners       before group                 chunk BYTES     before group tick N
-//   [TIMES]         deliver [COUNT]              elect N cut A B                messages A to B are
-//   lost     isolate N       heal propose N TEXT         read N CONTEXT               transfer N
-//   TARGET change N add|promote|demote|remove TARGET [NODE] snapshot N [KEEP]      restart N hold
-//   N, release N (its disk) state                  log N
+// Runs the scripts in testdata/raft/*.txt and compares their transcripts. Each block has commands,
+// a line "----", the expected output and an empty line. NARAD_WRITE_GOLDEN=1 rewrites the
+// transcripts; review them as a diff. Commands:
+//
+//   promote-learners, chunk BYTES    options; give them before `group`
+//   group 1 2 3 [/ 4]                start voters [and learners]
+//   start 4 n4                       start a replica with an empty disk
+//   tick N [TIMES], elect N          advance a replica's time
+//   deliver [COUNT], drop            deliver or drop the messages in flight
+//   cut A B, isolate N, heal         lose messages from A to B, or to and from N, or none
+//   hold N, release N                stall and resume a replica's disk
+//   restart N, forget N              restart a replica; reset its disk to the first start
+//   propose N TEXT, read N CONTEXT, transfer N TARGET, snapshot N [KEEP]
+//   change N add|promote|demote|remove TARGET [NODE]
+//   state, log N                     print all replicas, or one log
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>

@@ -1,7 +1,7 @@
 #pragma once
-// A few cores in one test, with a network that the test works by hand: nothing moves until it says
-// so, and what was sent can be looked at, dropped or kept. Storage is perfect unless hold() delays
-// it.
+// A test fixture of several cores with a manually driven network. No message is delivered until the
+// test says so, and sent messages can be inspected, dropped or delayed. Storage completes
+// immediately unless hold() delays it.
 #include <gtest/gtest.h>
 
 #include <deque>

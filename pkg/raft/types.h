@@ -1,11 +1,10 @@
 #pragma once
-// The plain values of the Raft core: what it stores, what it sends and what it hands out.
-// Everything here is a value; payloads are shared and immutable, so that copying an entry costs a
-// reference.
+// The value types of the Raft core: entries, messages and its output, Ready. Payloads are shared
+// and immutable, so copying an entry copies only a pointer.
 //
-// A replica is one life of one disk: its id is drawn at random when the disk is first written, and
-// messages and configurations name replicas, never nodes. A node whose disk was emptied is
-// therefore a stranger to its old votes.
+// A replica id is drawn at random when a node's Raft storage is created, and messages and
+// configurations refer to replicas, never to nodes. A node whose disk was wiped is therefore a new
+// replica, and cannot be confused with the one that cast its earlier votes.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -37,8 +36,8 @@ struct Entry {
   std::uint64_t bytes() const { return payload->size() + 32; }  // its weight in flow control
 };
 
-// What must be durable besides entries. `commit` is advice for the next start: it may be stored
-// lazily.
+// The state that must be durable besides the entries. `commit` is only a hint for the next start,
+// and may be stored lazily.
 struct HardState {
   Term term;
   ReplicaId vote;  // 0: none in this term
@@ -87,8 +86,10 @@ std::string_view to_string(MessageKind kind);
 //   heartbeat          commit (at most what the receiver has acknowledged), round
 //   heartbeat_reply    round, index = last entry received, stored or not
 //   snapshot_chunk     snapshot, offset, length; chunk and chunk_checksum (see fill_chunk)
-//   snapshot_reply     snapshot_index, offset = the chunk answered, next_offset; reject = start
-//   again read_request       context read_reply         context, index; reject
+//   snapshot_reply     snapshot_index, offset = the chunk acknowledged, next_offset;
+//                      reject = start again
+//   read_request       context
+//   read_reply         context, index; reject
 struct Message {
   MessageKind kind = MessageKind::heartbeat;
   ReplicaId from;
@@ -113,24 +114,24 @@ struct Message {
   std::uint64_t chunk_checksum = 0;
 };
 
-// The core names the bytes of a snapshot it wants sent; whoever sends the message reads them from
-// the snapshot's file and puts them in. REQUIRES: m.kind is snapshot_chunk, bytes.size() ==
-// m.length.
+// The core only specifies which bytes of a snapshot to send. The sender reads them from the
+// snapshot's file and adds them with this function. REQUIRES: m.kind is snapshot_chunk and
+// bytes.size() == m.length.
 void fill_chunk(Message& m, Payload bytes);
 std::uint64_t chunk_checksum(ByteView bytes, std::uint64_t offset);
 
-// One line for transcripts and logs.
+// Returns a one-line description for transcripts and logs.
 std::string describe(const Message& m);
 std::string describe(const Entry& e);
 
 enum class Role : std::uint8_t { follower, pre_candidate, candidate, leader };
 std::string_view to_string(Role role);
 
-// What this replica is by the configuration it goes by.
+// This replica's status in its current configuration.
 enum class Standing : std::uint8_t {
   unknown,   // no configuration yet: waiting to be added
   outside,   // not in it: not yet added, or removed
-  replaced,  // its node is configured under another replica id: this disk counts for nothing
+  replaced,  // the configuration lists its node under another replica id
   learner,
   voter,
 };
@@ -150,7 +151,7 @@ struct ProposalId {
   friend auto operator<=>(const ProposalId&, const ProposalId&) = default;
 };
 
-// The answer to read_index(context). Without an index the question is lost: ask again.
+// The result of read_index(context). If `index` is not set, the request failed and can be retried.
 struct ReadResult {
   std::uint64_t context = 0;
   std::optional<Index> index;
@@ -163,29 +164,30 @@ struct SnapshotWrite {
   Payload bytes;
 };
 
-// Everything the core wants done since the last Ready. Readies are stored in order of `id`, each as
-// one transaction: hard_state, entries (after deleting stored ones at and above the first of them),
-// snapshot_writes.
+// The work that the core has produced since the last Ready. Readies must be stored in order of
+// `id`, each in one transaction: hard_state, entries (after deleting stored entries from the first
+// one's index on), and snapshot_writes.
 struct Ready {
   std::uint64_t id = 0;
   std::optional<HardState> hard_state;
   std::vector<Entry> entries;
   std::vector<SnapshotWrite> snapshot_writes;
-  // False: nothing here needs a sync before `messages` may go.
+  // If false, `messages` may be sent without syncing this Ready.
   bool must_sync = false;
   // May be sent at once.
   std::vector<Message> messages_now;
-  // Only after this Ready and all before it are durable.
+  // May be sent only after this Ready and all earlier ones are durable.
   std::vector<Message> messages;
-  // The staged snapshot is whole. After this Ready is durable and all that was handed out is
-  // applied: check its checksum; if it fails call snapshot_done(false) and change nothing; else
-  // replace state and *whole* log by it, durably, and call snapshot_done(true). Neither log nor
-  // state gets anything new meanwhile.
+  // Set when the staged snapshot is complete. Once this Ready is durable and all delivered entries
+  // are applied, verify its checksum. If that fails, change nothing and call snapshot_done(false).
+  // Otherwise durably replace the state and the *whole* log with it and call snapshot_done(true).
+  // The core adds nothing to the log or the state in the meantime.
   std::shared_ptr<const SnapshotMeta> install;
-  // In order, each exactly once in a life of the core, all durable in the log; then call applied().
+  // Entries to apply, in order; call applied() afterwards. Each is durable in the log and is
+  // delivered exactly once per Core object.
   std::vector<Entry> committed;
   std::vector<ReadResult> reads;
-  // Proposals of this replica whose outcome it can no longer tell: neither done nor refused.
+  // This replica's proposals whose outcome it can no longer determine. They may still commit.
   std::vector<ProposalId> unknown;
   std::optional<SoftState> soft_state;  // when changed
 };

@@ -123,7 +123,8 @@ std::optional<std::uint64_t> find_log_damage(ByteView log) {
   LogSum before = LogSum::stored(log, kLogSumAt);
   if (LogSum().with(log.first(kLogSumAt)) != before) {
     const Frame first{log.subspan(kLogHeaderBytes, kFrameBytes)};
-    // Nothing like a header: torn when the log began anew, over frames that the database has.
+    // No valid header: it was torn when the log restarted, over frames that are already
+    // checkpointed.
     if (big_endian(log, 0) != kLogMagic && salt != first.salt()) return std::nullopt;
     bad = 0;
     salt = first.salt();
@@ -148,13 +149,13 @@ Result<void> check_synced_log(FileSystem& fs, const std::string& path) {
   const auto at = find_log_damage(log.value());
   if (!at) return ok();
   if (*at == 0) {
-    // A log that was folded begins anew with its header, and that write may have ended half way.
+    // A checkpointed log restarts by rewriting its header, and that write may have been torn.
     NARAD_TRY(auto database, fs.open(path, OpenMode::read));
     NARAD_TRY(const bool folded, has_all_of(*database, log.value()));
     if (folded) return ok();
   }
-  return Error(Errc::data_loss, cat(log_path, " does not verify at byte ", *at,
-                                    ", and commits that were durable lie behind it"));
+  return Error(Errc::data_loss, cat(log_path, " is damaged at byte ", *at,
+                                    ", and durable commits follow the damage"));
 }
 
 }  // namespace narad::sqlite

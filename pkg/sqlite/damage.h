@@ -1,13 +1,14 @@
 #pragma once
-// Finding the damage that SQLite by itself takes for data. Layouts: sqlite.org/fileformat2.html.
+// Detects damage that SQLite would otherwise accept as valid data. The file formats are described
+// at sqlite.org/fileformat2.html.
 //
-// A database page has no checksum, so a flipped bit is another value, or a row less. Here the last
-// bytes of each page, which SQLite leaves alone if its header says so, hold XXH3 of the rest,
-// seeded with where the page lies. A database of before that is read unchecked; its next copy has
-// them.
+// SQLite's pages have no checksum, so a flipped bit can silently change a value or lose a row. We
+// store an XXH3 hash of each page, seeded with its offset, in the reserved bytes at the page's end.
+// A database that was created without reserved bytes is read unchecked, and its next copy has
+// checksums.
 //
-// A write-ahead log ends for SQLite at the first frame that does not verify, however many commits
-// lie behind it. Here such an end is told from a torn write.
+// SQLite treats the first invalid frame as the end of a write-ahead log, even if commits follow it.
+// find_log_damage() distinguishes such damage from a torn write.
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -22,12 +23,12 @@ namespace narad::sqlite {
 inline constexpr std::size_t kPageBytes = 4096;
 inline constexpr std::size_t kPageChecksumBytes = 8;
 
-// Whether a database file that begins so leaves room for checksums.
+// Whether a database file that begins with these bytes reserves space for checksums.
 bool has_page_checksums(ByteView beginning);
 // `offset`: of the page in its file, in bytes. REQUIRES: a page is longer than its checksum.
 void put_page_checksum(std::span<std::byte> page, std::uint64_t offset);
 bool page_verifies(ByteView page, std::uint64_t offset);
-// For a first page that says there are no checksums: whether only damage makes it say so.
+// For a first page whose header says that there are no checksums: whether damage caused that.
 bool lost_checksum_mark(ByteView first_page);
 
 inline constexpr std::size_t kLogHeaderBytes = 32;
@@ -41,12 +42,12 @@ inline constexpr std::size_t kFrameSumAt = kFrameHeaderBytes - kLogSumBytes;
 void put_frame_checksums(std::span<std::byte, kFrameBytes> frame,
                          std::span<const std::byte, kLogSumBytes> sum_before);
 
-// Of a write-ahead log whose every commit was synced before the next began: the byte at which the
-// header or frame begins that does not verify although a later commit proves that it was durable.
-// The last commit has no such witness, nor has the very end of the one before it.
+// Returns the offset of an invalid header or frame that a later commit proves to have been durable.
+// The log must be one in which every commit was synced before the next began. Damage cannot be
+// proved in the last commit, or at the very end of the one before it.
 std::optional<std::uint64_t> find_log_damage(ByteView log);
-// The same for the log beside the database at `path`, if there is one: data_loss, or what the disk
-// said. Blocking.
+// Runs find_log_damage() on the log of the database at `path`, if it has one. Returns data_loss for
+// damage, or the disk's error. Blocking.
 Result<void> check_synced_log(FileSystem& fs, const std::string& path);
 
 }  // namespace narad::sqlite

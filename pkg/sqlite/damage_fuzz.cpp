@@ -1,5 +1,5 @@
-// Any bytes as a write-ahead log. Holds: no crash; damage that is found lies within the log, and
-// what is before it has none.
+// Fuzzes write-ahead logs. Checks that reported damage lies within the log, and that the bytes
+// before it are undamaged.
 #include <cstdint>
 #include <cstdlib>
 

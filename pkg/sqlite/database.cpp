@@ -14,7 +14,8 @@
 namespace narad::sqlite {
 
 void reseed_randomness(Random& random) {
-  // The generator seeds itself from the default VFS, once; so that is what `random` poses as.
+  // SQLite's generator seeds itself once from the default VFS, so `random` is installed as that
+  // VFS.
   sqlite3_initialize();
   sqlite3_vfs source{};
   source.iVersion = 1;
@@ -53,10 +54,10 @@ struct Database::Connection {
     NARAD_ASSERT(code != SQLITE_BUSY, "a statement outlives its database");
   }
 
-  // The error behind a code that SQLite just answered for `what`.
+  // Converts the code that SQLite just returned for `what` to an Error.
   Error error(int code, std::string_view what) const;
-  // ok() or the error; a failed sync that SQLite kept to itself (a commit may fold the log and say
-  // nothing when that fails) is an error too.
+  // Returns ok() or the error. A failed sync that SQLite did not report is also an error (a commit
+  // may checkpoint the log and ignore a failure in doing so).
   Result<void> outcome(int code, std::string_view what) const;
 
   std::string path;
@@ -91,10 +92,10 @@ constexpr std::size_t kSqlInErrorMax = 120;
 
 Error Database::Connection::error(int code, std::string_view what) const {
   const std::optional<Error>& cause = vfs.sync_failure() ? vfs.sync_failure() : vfs.error();
-  // A page that does not verify, whatever SQLite made of that.
+  // A page with a bad checksum is data_loss, whichever code SQLite returned.
   if (cause && cause->code() == Errc::data_loss) return cause->with_context(path);
   const int primary = code & 0xff;
-  // VACUUM INTO, for one, reports a file it cannot look at as a plain error.
+  // VACUUM INTO, for example, reports an inaccessible file as a generic error.
   const bool disk_behind = primary == SQLITE_ERROR && cause && cause->code() == Errc::unavailable;
   const bool file_trouble = disk_behind || primary == SQLITE_IOERR || primary == SQLITE_CANTOPEN ||
                             primary == SQLITE_FULL;
@@ -219,7 +220,7 @@ Result<void> Database::quick_check() {
   }
   if (found.empty()) return ok();
   if (unread && unread->code() == Errc::data_loss) return unread->with_context(path());
-  // A page that the disk did not give is not a damaged page.
+  // A page that could not be read is an I/O error, not damage.
   if (unread) return connection_->error(SQLITE_IOERR, "PRAGMA quick_check");
   return Error(Errc::data_loss, cat(path(), " is damaged: ", found));
 }

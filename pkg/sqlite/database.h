@@ -1,18 +1,21 @@
 #pragma once
-// SQLite with results instead of codes, and all of its file access through the file door.
+// A C++ wrapper around SQLite that returns Result values and does all file access through the Env's
+// FileSystem interface.
 //
-// A Database is the one connection to its file: exclusive, write-ahead log, no shared memory, no
-// thread safety of its own. Every call blocks: use it from one job at a time (pkg/env/blocking.h).
+// A Database is the only connection to its file. It uses exclusive locking and a write-ahead log
+// without shared memory, and is not thread-safe. Every call blocks, so use it from one job at a
+// time (pkg/env/blocking.h).
 //
-// Durability: a commit under Synchronous::full is durable when it answers ok; under normal it is
-// durable after the next checkpoint() that answers ok. Neither ever leaves half a transaction.
+// Under Synchronous::full a commit is durable when it returns ok. Under normal it is durable after
+// the next successful checkpoint(). Transactions are atomic in both modes.
 //
-// After a failed sync (sync_failed()) nothing may be believed about what the file holds: the object
-// refuses all further work, and its owner ends the process with kExitSyncFailed; the next start
-// copies the file (generation_store.h).
+// After a failed sync (sync_failed()) the file's contents cannot be trusted. The object refuses all
+// further work, and its owner must end the process with kExitSyncFailed. The next start copies the
+// file (generation_store.h).
 //
-// Errors: full disk and I/O failures `unavailable` with os_errno; a damaged file `data_loss`;
-// constraints `conflict`; everything else `internal`. The text holds the SQL and SQLite's words.
+// Errors: `unavailable` with os_errno for a full disk or an I/O failure; `data_loss` for a damaged
+// file; `conflict` for a constraint violation; otherwise `internal`. The text includes the SQL and
+// SQLite's message.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -29,8 +32,8 @@ struct sqlite3_stmt;
 
 namespace narad::sqlite {
 
-// Makes SQLite's own generator, one for the whole process, start afresh from `random`. Called once
-// when a node starts; a simulation calls it at the start of each run, or runs differ.
+// Reseeds SQLite's process-wide random number generator from `random`. A node calls it once at
+// start. A simulation must call it before each run to be deterministic.
 void reseed_randomness(Random& random);
 
 enum class Synchronous : std::uint8_t { normal, full };
@@ -39,8 +42,8 @@ enum class OpenAs : std::uint8_t { create, existing, read_only };
 struct Options {
   OpenAs open_as = OpenAs::create;
   Synchronous synchronous = Synchronous::full;
-  // A commit that leaves more pages (4 KiB) than this in the write-ahead log folds it into the
-  // database. 0: only checkpoint() does.
+  // A commit that leaves more than this many pages (4 KiB) in the write-ahead log checkpoints it.
+  // With 0, only checkpoint() does.
   std::uint32_t checkpoint_pages = 1000;
 };
 
@@ -48,12 +51,13 @@ class Statement;
 
 class Database {
  public:
-  // not_found if absent (unless created). read_only never writes, whatever state the files are in.
+  // Returns not_found if the file is absent and `open_as` is not create. read_only never writes,
+  // whatever state the files are in.
   static Result<Database> open(FileSystem& fs, const std::string& path, const Options& options);
 
   Database(Database&&) noexcept = default;
   Database& operator=(Database&&) noexcept = default;
-  ~Database() = default;  // closes; never folds the log (see checkpoint())
+  ~Database() = default;  // closes without a checkpoint
 
   // One or more statements without parameters; rows are ignored.
   Result<void> exec(const std::string& sql);
@@ -63,13 +67,13 @@ class Database {
   Result<std::int64_t> query_int64(std::string_view sql);
   Result<std::string> query_text(std::string_view sql);
 
-  // Folds the whole log into the database, durably, and empties it. REQUIRES: no transaction and
-  // no statement in mid-step. Everything committed before is durable when it answers ok.
+  // Copies the whole log into the database and empties the log. All earlier commits are durable
+  // when it returns ok. REQUIRES: no transaction and no statement in mid-step.
   Result<void> checkpoint();
-  // data_loss, with what was found, unless the structure of the whole file is sound.
+  // Checks the structure of the whole file. Returns data_loss with the findings if it is damaged.
   Result<void> quick_check();
 
-  // A sync of one of the files failed since open.
+  // Whether a sync of one of the files has failed since open().
   bool sync_failed() const;
   // Rows changed by the last statement that changed any.
   std::int64_t changes() const;
@@ -83,7 +87,7 @@ class Database {
   std::shared_ptr<Connection> connection_;
 };
 
-// A prepared statement. Bound values are copied. Views of columns are good until the next step(),
+// A prepared statement. Bound values are copied. Column views are valid until the next step(),
 // reset() or run().
 class Statement {
  public:
@@ -91,7 +95,7 @@ class Statement {
   Statement& operator=(Statement&& other) noexcept;
   ~Statement();
 
-  // Parameters count from 1. A failure to bind is answered by the next step().
+  // Parameters count from 1. The next step() reports a failure to bind.
   Statement& bind(int index, std::int64_t value);
   Statement& bind(int index, std::uint64_t value) {  // kept as the same 64 bits
     return bind(index, static_cast<std::int64_t>(value));
@@ -111,11 +115,11 @@ class Statement {
     return bind(index, value.value());
   }
 
-  // True: there is a row. False: finished. After an error or false: reset() before the next use.
+  // Returns true for a row and false at the end. After false or an error, reset() before reuse.
   Result<bool> step();
   // Rewinds and forgets the bound values.
   void reset();
-  // reset(), bind all, step to the end, reset(): for statements that answer nothing.
+  // Resets, binds `args`, steps to the end and resets again. For statements that return no rows.
   template <class... Args>
   Result<void> run(const Args&... args) {
     reset();
@@ -147,8 +151,8 @@ class Transaction {
   Transaction(Transaction&& other) noexcept : database_(std::exchange(other.database_, nullptr)) {}
   Transaction& operator=(Transaction&&) = delete;
   ~Transaction();
-  // On an error everything was rolled back, except that after a failed sync (see
-  // Database::sync_failed) a later start may find it done.
+  // On an error the transaction was rolled back, except that after a failed sync
+  // (Database::sync_failed) the next start may find it committed.
   Result<void> commit();
 
  private:

@@ -90,8 +90,8 @@ Result<void> GenerationStore::load() {
     if (!live) {
       return Error(Errc::data_loss,
                    cat(path,
-                       " is damaged, so which database files are live is unknown; run "
-                       "narad fsck, or let this node join again as a new one"));
+                       " is damaged, so it is unknown which database files are live; run narad "
+                       "fsck, or let this node rejoin as a new node"));
     }
     live_ = *live;
     unclean_ = !live_.empty() && !clean_mark_;
@@ -103,14 +103,14 @@ Result<void> GenerationStore::load() {
   for (const std::string& file : files) {
     for (const std::string& name : names_) {
       if (!generation_in(file, name)) continue;
-      return Error(Errc::data_loss, cat(directory_, " holds ", file,
-                                        " but no CURRENT, which every "
-                                        "start writes before the first database; run narad fsck, "
-                                        "or let this node join again as a new one"));
+      return Error(Errc::data_loss,
+                   cat(directory_, " holds ", file,
+                       " but no CURRENT, which is always written before the first database; run "
+                       "narad fsck, or let this node rejoin as a new node"));
     }
   }
   // From here on a database that CURRENT does not name was never finished.
-  NARAD_TRY(spend_clean_mark());
+  NARAD_TRY(remove_clean_mark());
   return write_current({});
 }
 
@@ -136,7 +136,7 @@ Result<void> GenerationStore::write_current(const Generations& next) {
   return ok();
 }
 
-Result<void> GenerationStore::spend_clean_mark() {
+Result<void> GenerationStore::remove_clean_mark() {
   if (!clean_mark_) return ok();
   // Proof: the mark says that nothing was written since; that is about to be false.
   auto r = fs_->remove(join_path(directory_, "CLEAN"));
@@ -172,15 +172,15 @@ Result<void> GenerationStore::remove_files(const std::string& database_path) {
 
 Result<Database> GenerationStore::open_database(std::string_view name, Options options) {
   NARAD_ASSERT(has(name), name);
-  NARAD_TRY(spend_clean_mark());
+  NARAD_TRY(remove_clean_mark());
   const auto stat = fs_->stat(path(name));
   if (!stat && stat.error().code() != Errc::not_found) return stat.error();
   // SQLite would take what is shorter than a page for a new database.
   if (!stat || stat.value().size < kPageBytes) {
     return Error(
         Errc::data_loss,
-        cat(path(name), stat ? " is cut short" : " is missing",
-            ", though CURRENT names it; run narad fsck, or let this node join again as a new one"));
+        cat(path(name), stat ? " is truncated" : " is missing",
+            ", though CURRENT names it; run narad fsck, or let this node rejoin as a new node"));
   }
   const bool trusted = trusted_[std::string(name)];
   if (!trusted && options.synchronous == Synchronous::full) {
@@ -195,7 +195,7 @@ Result<Database> GenerationStore::open_database(std::string_view name, Options o
 
 Result<Database> GenerationStore::begin_generation(std::string_view name, Options options) {
   NARAD_ASSERT(std::find(names_.begin(), names_.end(), name) != names_.end(), name);
-  NARAD_TRY(spend_clean_mark());
+  NARAD_TRY(remove_clean_mark());
   const std::string fresh = path_of(name, generation(name) + 1);
   // Proof: CURRENT does not name this generation; it is an earlier attempt.
   NARAD_TRY(remove_files(fresh));
@@ -221,7 +221,7 @@ Result<void> GenerationStore::install(std::string_view name, Database& fresh) {
 Result<Database> GenerationStore::copy_database(std::string_view name, Database live,
                                                 Options options) {
   NARAD_ASSERT(live.path() == path(name), live.path());
-  NARAD_TRY(spend_clean_mark());
+  NARAD_TRY(remove_clean_mark());
   const std::string fresh = path_of(name, generation(name) + 1);
   // Proof: CURRENT does not name this generation; it is an earlier attempt.
   NARAD_TRY(remove_files(fresh));

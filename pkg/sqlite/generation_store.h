@@ -1,17 +1,18 @@
 #pragma once
-// Databases that are replaced by fresh copies, never in place: a copy renamed over a database would
-// meet the stale `-wal` beside it, which corrupts it (decisions.md, "SQLite never gets a fresh copy
-// renamed over it"). A directory holds, for each name,
+// GenerationStore manages a directory of SQLite databases that are replaced by new copies under new
+// names. A copy is never renamed over a database, because SQLite would apply the old `-wal` file
+// beside it to the copy and corrupt it. The directory holds:
 //
 //   CURRENT        which generation of each name is live: text with a checksum, replaced atomically
 //   <name>.<generation>.db, and SQLite's own files beside it
 //   CLEAN          the last process closed everything durably; removed before the first write
 //
-// What a database file shows after an unclean stop may be in the page cache only (kill -9, a failed
-// sync). So the first open after one copies it to the next generation, syncs that and the
-// directory, writes CURRENT, and only then deletes the old files. Nothing is believed before.
+// After an unclean stop (kill -9, a failed sync), a database file may show data that is only in the
+// page cache. The first open therefore copies it to the next generation, syncs the copy and the
+// directory, writes CURRENT, and only then deletes the old files. No data is trusted before that.
 //
-// Blocking; one job at a time; one process per directory (the caller holds the lock).
+// Every call blocks; use it from one job at a time. The caller must hold a lock that keeps other
+// processes out of the directory.
 #include <map>
 #include <optional>
 #include <string>
@@ -22,19 +23,19 @@
 
 namespace narad::sqlite {
 
-// Which generation of each name the text of a CURRENT file says is live; nothing if it is damaged.
+// Parses a CURRENT file. Returns the live generation of each name, or nothing if it is damaged.
 std::optional<std::map<std::string, std::uint64_t, std::less<>>> decode_current(
     std::string_view text);
 
 class GenerationStore {
  public:
   // Reads CURRENT, or starts an empty store in an existing directory without databases. Removes
-  // what no generation of CURRENT owns. data_loss if CURRENT is damaged, or missing beside
-  // databases: nothing is changed then. `names` are lower-case words.
+  // database files that belong to no live generation. Returns data_loss and changes nothing if
+  // CURRENT is damaged, or is missing although databases exist. `names` are lower-case words.
   static Result<GenerationStore> open(FileSystem& fs, std::string directory,
                                       std::vector<std::string> names);
 
-  // The databases of this name hold something that was finished.
+  // Whether a completely created database of this name is live.
   bool has(std::string_view name) const;
   // The last process did not close with close_clean(). False for an empty store.
   bool unclean() const { return unclean_; }
@@ -46,9 +47,9 @@ class GenerationStore {
   // Opens the live database; after an unclean stop, a fresh copy of it. An error means that it must
   // not be used. REQUIRES: has(name). `options.open_as` is ignored.
   Result<Database> open_database(std::string_view name, Options options);
-  // Makes a new database by `fill` (schema and first rows), durable before it becomes live and
-  // replaces the one of that name, if any. REQUIRES of callers that replace one: proof that it may
-  // go, named in a comment at the call.
+  // Creates a database, calls `fill` for its schema and first rows, makes it durable, and then
+  // makes it the live one of that name. REQUIRES: a caller that replaces a live database has proof
+  // that it may be discarded, and states it in a comment at the call.
   template <class Fill>
   Result<Database> create_database(std::string_view name, Options options, Fill fill) {
     NARAD_TRY(Database fresh, begin_generation(name, options));
@@ -59,8 +60,9 @@ class GenerationStore {
   // Copies the live database to a fresh file and makes that one live.
   Result<Database> copy_database(std::string_view name, Database live, Options options);
 
-  // Folds and closes all of them, then leaves the CLEAN mark. REQUIRES: all open databases of this
-  // store, without transactions. On an error the next start is an unclean one.
+  // Checkpoints and closes the databases, then writes the CLEAN mark. After an error the next start
+  // is unclean. REQUIRES: `databases` are all open databases of this store, and none is in a
+  // transaction.
   Result<void> close_clean(std::vector<Database> databases);
 
  private:
@@ -68,7 +70,7 @@ class GenerationStore {
   Result<void> load();
   Result<void> sweep();
   Result<void> write_current(const std::map<std::string, std::uint64_t, std::less<>>& next);
-  Result<void> spend_clean_mark();
+  Result<void> remove_clean_mark();
   Result<void> remove_files(const std::string& database_path);
   Result<Database> begin_generation(std::string_view name, Options options);
   Result<void> install(std::string_view name, Database& fresh);

@@ -86,9 +86,9 @@ Result<Seen> inspect(GenerationStore& store, std::uint32_t pages, std::vector<Da
   return seen;
 }
 
-// One life of a process: open, append, close. Keeps `acked` up to date. Ends at the first error, as
+// One run of a process: open, append, close. Keeps `acked` up to date. Ends at the first error, as
 // the node does.
-struct Life {
+struct Boot {
   std::uint32_t pages = 8;  // raft's log before it is folded
   std::int64_t acked = 0;
 
@@ -130,8 +130,8 @@ TEST(GenerationStore, FirstStart_CreatesGenerationOne) {
 
 TEST(GenerationStore, CleanStop_OpensInPlace_UncleanStopCopies) {
   auto fs = new_disk();
-  Life life;
-  ASSERT_TRUE(life.run(*fs, 3, true));
+  Boot boot;
+  ASSERT_TRUE(boot.run(*fs, 3, true));
   ASSERT_TRUE(exists(*fs, "/m/CLEAN").value());
   {
     GenerationStore store = open_store(*fs).value();
@@ -154,7 +154,7 @@ TEST(GenerationStore, CleanStop_OpensInPlace_UncleanStopCopies) {
 
 TEST(GenerationStore, MissingCurrentBesideDatabases_IsRefusedAndNothingChanges) {
   auto fs = new_disk();
-  ASSERT_TRUE(Life().run(*fs, 1, true));
+  ASSERT_TRUE(Boot().run(*fs, 1, true));
   ASSERT_TRUE(fs->remove("/m/CURRENT"));
   const std::uint64_t digest = fs->digest();
   auto store = open_store(*fs);
@@ -166,7 +166,7 @@ TEST(GenerationStore, MissingCurrentBesideDatabases_IsRefusedAndNothingChanges) 
 
 TEST(GenerationStore, DamagedCurrent_IsRefused_WhicheverByte) {
   auto fs = new_disk();
-  ASSERT_TRUE(Life().run(*fs, 1, true));
+  ASSERT_TRUE(Boot().run(*fs, 1, true));
   const std::size_t size = fs->seen_bytes("/m/CURRENT")->size();
   for (std::size_t i = 0; i < size; ++i) {
     auto copy = fs->clone();
@@ -184,7 +184,7 @@ TEST(GenerationStore, DamagedCurrent_IsRefused_WhicheverByte) {
 
 TEST(GenerationStore, MissingLiveDatabase_IsDataLoss_NeverAnEmptyOne) {
   auto fs = new_disk();
-  ASSERT_TRUE(Life().run(*fs, 1, true));
+  ASSERT_TRUE(Boot().run(*fs, 1, true));
   ASSERT_TRUE(fs->remove("/m/raft.1.db"));
   GenerationStore store = open_store(*fs).value();
   EXPECT_EQ(store.open_database("raft", {}).error().code(), Errc::data_loss);
@@ -193,7 +193,7 @@ TEST(GenerationStore, MissingLiveDatabase_IsDataLoss_NeverAnEmptyOne) {
 
 TEST(GenerationStore, ForeignFiles_AreLeftAlone_LeftoversGo) {
   auto fs = new_disk();
-  ASSERT_TRUE(Life().run(*fs, 1, true));
+  ASSERT_TRUE(Boot().run(*fs, 1, true));
   for (const char* name : {"raft.7.db", "raft.7.db-wal", "raft.1.db.kept", "notes", "raft.x.db",
                            "state.0.db-journal", "sqlite.tmp-9", "other.3.db"}) {
     ASSERT_TRUE(fs->open(cat("/m/", name), OpenMode::create_new));
@@ -207,7 +207,7 @@ TEST(GenerationStore, ForeignFiles_AreLeftAlone_LeftoversGo) {
 
 TEST(GenerationStore, ReplacedDatabase_StartsFromWhatFillWrote) {
   auto fs = new_disk();
-  ASSERT_TRUE(Life().run(*fs, 2, true));
+  ASSERT_TRUE(Boot().run(*fs, 2, true));
   GenerationStore store = open_store(*fs).value();
   auto failed = store.create_database(
       "state", {}, [](Database&) -> Result<void> { return Error(Errc::unavailable, "not today"); });
@@ -239,7 +239,7 @@ TEST(GenerationStore, Copy_KeepsUserVersionAndQuotesItsPath) {
 
 TEST(GenerationStore, DamagedSource_IsNotCopied) {
   auto fs = new_disk();
-  ASSERT_TRUE(Life().run(*fs, 40, true));
+  ASSERT_TRUE(Boot().run(*fs, 40, true));
   ASSERT_TRUE(fs->remove("/m/CLEAN"));
   const std::uint64_t size = fs->seen_bytes("/m/raft.1.db")->size();
   for (std::uint64_t page = 1; page < size / 4096; ++page) {
@@ -269,9 +269,9 @@ void cut_and_check(std::uint64_t seed, std::uint64_t cut, SimFs::Cut how, Totals
   auto fs = new_disk(seed);
   const std::uint64_t start = fs->ops();
   fs->cut_power_at(start + cut, {}, how);
-  Life life;
+  Boot boot;
   for (int i = 0; i < 3 && !fs->frozen(); ++i) {
-    auto r = life.run(*fs, 3, i == 0);
+    auto r = boot.run(*fs, 3, i == 0);
     if (!fs->frozen()) {
       ASSERT_TRUE(r) << r.error().text();
       fs->process_restart();
@@ -281,7 +281,7 @@ void cut_and_check(std::uint64_t seed, std::uint64_t cut, SimFs::Cut how, Totals
   fs->power_cycle();
   ++totals.runs;
   totals.cuts += *reached ? 1 : 0;
-  auto r = life.run(*fs, 1, true);
+  auto r = boot.run(*fs, 1, true);
   ASSERT_TRUE(r) << r.error().text();
   totals.stats += fs->stats;
 }
@@ -312,9 +312,9 @@ TEST(GenerationStoreCrash, ShortReadsAndWrites_ChangeNothing) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     auto fs = new_disk(seed);
     fs->faults.short_read = fs->faults.short_write = 300'000;
-    Life life;
+    Boot boot;
     for (int i = 0; i < 3; ++i) {
-      auto r = life.run(*fs, 4, i == 1);
+      auto r = boot.run(*fs, 4, i == 1);
       ASSERT_TRUE(r) << r.error().text();
       fs->process_restart();
     }
@@ -331,13 +331,13 @@ void fail_sweep(FsCall kind, bool persistent, int os_errno) {
         cat(to_string(kind), " ", n, persistent ? " for good" : " once", ", errno ", os_errno));
     ASSERT_LT(n, 5000u);
     auto fs = new_disk(n);
-    Life life;
-    ASSERT_TRUE(life.run(*fs, 2, true));
+    Boot boot;
+    ASSERT_TRUE(boot.run(*fs, 2, true));
     fs->process_restart();
     fs->fail_call(kind, n, persistent, os_errno);
     Result<void> r = ok();
     for (int i = 0; i < 2 && r; ++i) {
-      r = life.run(*fs, 3, i == 1);
+      r = boot.run(*fs, 3, i == 1);
       fs->process_restart();
     }
     const bool fired = fs->failure_fired();
@@ -353,7 +353,7 @@ void fail_sweep(FsCall kind, bool persistent, int os_errno) {
       fs->freeze();
       fs->power_cycle();
     }
-    auto after = life.run(*fs, 1, true);
+    auto after = boot.run(*fs, 1, true);
     ASSERT_TRUE(after) << after.error().text();
     if (!fired) break;
   }
@@ -373,7 +373,7 @@ TEST(GenerationStoreCrash, EveryCallFailing_LosesNoAcknowledgedRow) {
 }
 
 // Opens the live database as it stands, without a copy and without a second thought.
-Result<void> careless_life(SimFs& fs, std::uint64_t pairs, std::int64_t& acked) {
+Result<void> careless_boot(SimFs& fs, std::uint64_t pairs, std::int64_t& acked) {
   NARAD_TRY(Database db, Database::open(fs, "/m/raft.1.db", raft_options(1000)));
   NARAD_TRY(std::int64_t next, db.query_int64("SELECT coalesce(max(i),0)+1 FROM log"));
   for (std::uint64_t k = 0; k < pairs; ++k, next += 2) {
@@ -390,20 +390,20 @@ Totals failed_syncs(bool copying) {
   for (std::uint64_t seed = 1; seed <= 150; ++seed) {
     auto fs = new_disk(seed);
     sim::Rng rng(seed);
-    Life life{.pages = 1000};
-    EXPECT_TRUE(life.run(*fs, 2, true));
+    Boot boot{.pages = 1000};
+    EXPECT_TRUE(boot.run(*fs, 2, true));
     for (int i = 0; i < 6; ++i) {
       fs->faults.eio_sync = i < 5 ? 60'000 : 0;
       const std::uint64_t pairs = rng.range(1, 6);
-      const auto r = copying ? life.run(*fs, static_cast<int>(pairs), false)
-                             : careless_life(*fs, pairs, life.acked);
+      const auto r = copying ? boot.run(*fs, static_cast<int>(pairs), false)
+                             : careless_boot(*fs, pairs, boot.acked);
       if (!r && r.error().code() == Errc::data_loss) ++totals.lost;
       fs->process_restart();
     }
     fs->freeze();
     fs->power_cycle();
     ++totals.cuts;
-    const auto r = life.run(*fs, 1, false);
+    const auto r = boot.run(*fs, 1, false);
     if (!r) ++(r.error().code() == Errc::data_loss ? totals.lost : totals.damaged);
     totals.stats += fs->stats;
   }

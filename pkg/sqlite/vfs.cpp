@@ -36,7 +36,7 @@ class EmptyFile final : public File {
 };
 
 // Locks the bytes on which every SQLite takes its locks, so that another program gets "database is
-// locked". It would otherwise fold the write-ahead log and delete it while it is in use here.
+// locked". It would otherwise checkpoint the write-ahead log and delete it while it is in use here.
 Result<void> lock_out_others(File& database, const std::string& path) {
   constexpr std::uint64_t kLockBytesAt = 0x4000'0000, kLockBytes = 512;
   NARAD_TRY(const bool locked, database.try_lock_range(kLockBytesAt, kLockBytes));
@@ -90,7 +90,7 @@ struct Vfs::Calls {
     return me.fs_.open(path, exclusive ? OpenMode::create_new : OpenMode::create);
   }
 
-  // A file without a name of its own, under the next name that nobody has.
+  // Opens a temporary file under the next unused name.
   static Result<std::unique_ptr<File>> open_temporary(Vfs& me, std::string& path) {
     for (;;) {
       path = join_path(parent_path(me.path_), cat(kTemporaryPrefix, ++me.temporaries_));
@@ -210,7 +210,7 @@ struct Vfs::Calls {
     std::memset(out.data() + n.value(), 0, out.size() - n.value());
     if (handle.database && !verify(handle, out, static_cast<std::uint64_t>(offset), n.value())) {
       return handle.vfs->fail(
-          Error(Errc::data_loss, cat("the page at byte ", offset, " does not verify")),
+          Error(Errc::data_loss, cat("the page at byte ", offset, " has a bad checksum")),
           SQLITE_IOERR_DATA);
     }
     return n.value() == out.size() ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
@@ -218,7 +218,7 @@ struct Vfs::Calls {
 
   // What was read of a database: the file had `found` of these bytes.
   static bool verify(Handle& handle, ByteView bytes, std::uint64_t offset, std::size_t found) {
-    // An empty file will have them: Database asks for the room.
+    // An empty file will have checksums, because Database reserves space for them.
     if (offset == 0) handle.checksums = found == 0 || has_page_checksums(bytes);
     // The first page is read in whatever size its header names, rightly or not.
     const bool page = offset == 0 ? bytes.size() >= kSectorBytes : bytes.size() == kPageBytes;
@@ -239,7 +239,7 @@ struct Vfs::Calls {
     std::array<std::byte, kPageBytes> page;
     if (handle.checksums) {
       if (view.size() != kPageBytes || (offset == 0 && !has_page_checksums(view))) {
-        return me.fail(Error(Errc::internal, "a page has no room for its checksum"),
+        return me.fail(Error(Errc::internal, "a page has no space for its checksum"),
                        SQLITE_IOERR_WRITE);
       }
       std::memcpy(page.data(), bytes, kPageBytes);
@@ -284,7 +284,7 @@ struct Vfs::Calls {
     auto r = handle.file->datasync();
     if (!r) return me.fail_sync(r.error(), SQLITE_IOERR_FSYNC);
     if (handle.directory != nullptr) {
-      // Whoever created the file may not have lived to sync its name.
+      // The process that created the file may have ended before syncing its directory entry.
       if (auto d = me.fs_.sync_dir(handle.directory); !d) {
         return me.fail_sync(d.error(), SQLITE_IOERR_DIR_FSYNC);
       }

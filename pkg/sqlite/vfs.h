@@ -1,11 +1,12 @@
 #pragma once
-// SQLite's view of the file door, for one Database. Internal to this directory.
+// Vfs is a SQLite VFS (virtual file system) on top of the Env's FileSystem interface, for one
+// Database. Internal to this directory.
 //
-// Version 1 of the interface: no shared memory, so a write-ahead log needs locking_mode=EXCLUSIVE,
-// which suits one connection per file. Sectors of 512 bytes and no promise about the device, so
-// SQLite assumes the worst. A database that is open for writing is locked against other programs.
-// Sleeps do nothing, and SQL sees the year 1970: nothing here may depend on a clock. Pages of a
-// database get and are held to their checksums (damage.h).
+// It implements version 1 of the interface, which has no shared memory. A write-ahead log therefore
+// needs locking_mode=EXCLUSIVE, which suits one connection per file. It reports 512-byte sectors
+// and no device guarantees, so SQLite assumes the worst. A database that is open for writing is
+// locked against other programs. Sleeps do nothing and SQL sees the year 1970, so that nothing
+// depends on a clock. Page checksums are added on write and verified on read (damage.h).
 #include <sqlite3.h>
 
 #include <optional>
@@ -18,9 +19,9 @@ namespace narad::sqlite {
 
 class Vfs {
  public:
-  // For the database at `path`; with `read_only`, that file and its log are never written (the
-  // target of VACUUM INTO may be). Registers itself under a name of its own. REQUIRES: `fs`
-  // outlives it, and no connection does.
+  // Registers a VFS with a unique name for the database at `path`. With `read_only`, that file and
+  // its log are never written (the target of VACUUM INTO may be). REQUIRES: `fs` outlives it, and
+  // no connection does.
   Vfs(FileSystem& fs, std::string path, bool read_only);
   Vfs(const Vfs&) = delete;
   ~Vfs();
@@ -36,7 +37,7 @@ class Vfs {
  private:
   struct Handle;
   struct Calls;  // the C functions
-  // The database itself or one of SQLite's files beside it, which nothing may change.
+  // Whether `path` is the read-only database or one of SQLite's files beside it.
   bool protects(std::string_view path) const;
   int fail(const Error& error, int code);
   int fail_sync(const Error& error, int code);
@@ -52,8 +53,8 @@ class Vfs {
   std::optional<Error> sync_failure_;
 };
 
-// How the names of temporary files begin. SQLite forgets them when it closes: one left behind
-// belongs to a process that is gone.
+// The name prefix of temporary files. They are removed when SQLite closes them, so a leftover one
+// belongs to a process that has ended.
 inline constexpr std::string_view kTemporaryPrefix = "sqlite.tmp-";
 
 }  // namespace narad::sqlite
