@@ -1,8 +1,8 @@
 #pragma once
-// Whether records are written to this node, so that copying leaves them room. What a copy sends to
-// the disk holds up every sync there for as long as it takes: beside traffic it goes in small
-// pieces, and the disks are left to others for a while after each. Copying alone takes all of them.
-// One for a node, whatever its disks. Pure.
+// CopyPacer makes the copies of incoming moves yield to client writes. Data that a copy sends to a
+// disk delays every sync on that disk. So while records are written to this node, copies write in
+// small pieces and leave the disk idle after each; otherwise they use its full bandwidth. A node
+// has one CopyPacer for all its disks. Pure.
 #include <algorithm>
 #include <cstdint>
 #include <functional>
@@ -14,11 +14,11 @@ namespace narad::moves {
 
 class CopyPacer {
  public:
-  // A number that grows with what is written: records accepted, batches committed. Without one
-  // nobody waits.
+  // `durable` returns a counter that grows with client writes (records accepted, batches
+  // committed). Without it, copies never yield.
   void follow(std::function<std::uint64_t()> durable) { durable_ = std::move(durable); }
 
-  // Whether anything was written in the last kBusyFor, as far as was looked.
+  // Whether a call in the last kBusyFor saw the counter change.
   bool clients_write(Nanos now) {
     if (!durable_) return false;
     const std::uint64_t durable = durable_();
@@ -29,15 +29,15 @@ class CopyPacer {
     return changed_at_ && now - *changed_at_ < kBusyFor;
   }
 
-  // After a piece of a copy the disk is left to others for twenty times as long as that took. Where
-  // every write is slow that would end the copying: there it is a little over once as long. A disk
-  // that hangs is no reason to wait for ever.
+  // Records the write of one piece. Copies then leave the disk idle for twenty times as long as the
+  // write took. On a slow disk that would stall the copy, so the idle time is at most the write's
+  // duration plus kRestBeyond. kRestMax bounds it after a disk has hung.
   void on_synced(Nanos began, Nanos ended) {
     const Nanos took = ended - began;
-    rests_until_ = ended + std::min({took * 20, took + kRestBeyond, kRestMax});
+    idle_until_ = ended + std::min({took * 20, took + kRestBeyond, kRestMax});
   }
-  // Before that, who gives way syncs nothing.
-  Nanos rests_until() const { return rests_until_; }
+  // A copy that yields starts no sync before this time.
+  Nanos idle_until() const { return idle_until_; }
 
   static constexpr Nanos kBusyFor = std::chrono::milliseconds(200);
   static constexpr Nanos kRestBeyond = std::chrono::milliseconds(6);
@@ -47,7 +47,7 @@ class CopyPacer {
   std::function<std::uint64_t()> durable_;
   std::uint64_t seen_ = 0;
   std::optional<Nanos> changed_at_;
-  Nanos rests_until_{0};
+  Nanos idle_until_{0};
 };
 
 }  // namespace narad::moves

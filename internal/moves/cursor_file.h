@@ -1,8 +1,8 @@
 #pragma once
-// A fan-out cursor, `fanout-<child>.offset` in the directory of a parent's partition: how far the
-// records of the partition have gone to the child (storage.md, "Fan-out cursor"). Two alternating
-// slots (pkg/base/two_slot.h) of magic "NRDC", seeded with the incarnation of the parent; the value
-// is {u64 attach epoch, u64 next offset, the child's name}. Pure.
+// The file format of a fan-out cursor. `fanout-<child>.offset`, in the directory of a parent's
+// partition, records how far that partition's records have been sent to the child. It has two
+// alternating slots (pkg/base/two_slot.h) with magic "NRDC", seeded with the parent's incarnation;
+// the value is {u64 attach epoch, u64 next offset, the child's name}. Pure.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,9 +24,9 @@ struct FanoutCursor {
 std::string cursor_file_name(const std::string& child);
 bool is_cursor_file_name(std::string_view name);
 
-// A file with one valid slot.
+// Returns a file with one valid slot.
 Bytes encode_cursor_file(const FanoutCursor& cursor, Incarnation parent);
-// The newest slot that verifies; nothing if none does.
+// Returns the newest slot that verifies, if any.
 std::optional<FanoutCursor> decode_cursor_file(ByteView file, Incarnation parent);
 
 }  // namespace narad::moves

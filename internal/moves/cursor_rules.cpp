@@ -63,7 +63,7 @@ std::vector<wire::Sidecar> with_anchors(std::vector<wire::Sidecar> shipped,
   for (const wire::ChildLink& link : links) {
     const auto epoch = parse_hex16(link.epoch);
     if (!epoch || cursor_of(records, link) != nullptr) continue;
-    // One of an earlier attachment makes way.
+    // Replace the cursor of an earlier attachment.
     std::erase_if(shipped, [&](const wire::Sidecar& s) { return s.child == link.child; });
     if (shipped.size() >= wire::kSidecarsMax) continue;
     const CursorStart start = cursor_start(records, link, oldest, hwm);

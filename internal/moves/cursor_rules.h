@@ -1,7 +1,8 @@
 #pragma once
-// Where the owner of a parent's partition takes up the cursor of a link (CUR-3, CUR-7, CUR-9,
-// CUR-10, G24): rules without a file. Whoever follows links asks them before it follows one; the
-// source of a move asks them for links whose cursor was never written. Pure.
+// Rules for where the fan-out cursor of a link (a parent topic and one attached child) starts, so
+// that a move neither skips records nor sends a new child old ones. A reader of links applies them
+// before following a link; the source of a move applies them to links whose cursor was never
+// written. Pure.
 #include <optional>
 #include <string>
 #include <vector>
@@ -12,43 +13,42 @@
 
 namespace narad::moves {
 
-// The links of a parent by that state, in the order of their attachment.
+// Returns the links of `parent`, in the order in which they were attached.
 std::vector<wire::ChildLink> links_of(const metastore::State& state, const std::string& parent);
 
-// `links` and those of `more` that are not among them.
+// Returns `links`, followed by the entries of `more` that are not among them.
 std::vector<wire::ChildLink> joined_links(std::vector<wire::ChildLink> links,
                                           const std::vector<wire::ChildLink>& more);
 
-// What the files of a partition say of its links. Of one that no move brought: nothing.
+// The link state in a partition's files. The marker fields are empty if no move brought it here.
 struct LinkRecords {
   std::vector<FanoutCursor> cursors;       // of files that verify
   std::vector<std::string> damaged;        // names of those that do not
   std::vector<wire::ChildLink> installed;  // named by the marker
-  bool marker_unreadable = false;          // there is one, and nobody knows whom it names
+  bool marker_unreadable = false;          // a marker exists, but its links are unknown
 };
 
-// The cursor of this very attachment; null if there is none. One of an earlier attachment says
-// nothing of this one.
+// Returns the cursor of this attachment, or null. A cursor of an earlier attachment does not count.
 const FanoutCursor* cursor_of(const LinkRecords& records, const wire::ChildLink& link);
 
 struct CursorStart {
   enum class From : std::uint8_t {
-    cursor,  // goes on where it was; what went out after it was stored goes out again
-    oldest,  // its position is lost: all that is retained goes out again, for less may be a gap
-    tail,    // a fresh attachment: nothing from before
+    cursor,  // resume; records sent after the cursor was stored are sent again
+    oldest,  // the cursor is lost; resend every retained record, to avoid a gap
+    tail,    // a new attachment; send no earlier records
   };
   From from = From::tail;
   Offset next{0};
   friend bool operator==(const CursorStart&, const CursorStart&) = default;
 };
-// `oldest`: what the partition retains; `hwm`: its watermark now. Never past that: an offset behind
-// it may be given to another record.
+// Returns where the link starts. `oldest` is the partition's oldest retained offset. The result
+// never exceeds `hwm`, because a higher offset may still be given to another record.
 CursorStart cursor_start(const LinkRecords& records, const wire::ChildLink& link, Offset oldest,
                          Offset hwm);
 
-// What a source ships: `shipped`, and a cursor for each link that has none of its own, where it
-// would start at the source now (G24). So a fresh link is not taken for one whose cursor was lost,
-// and one whose cursor is lost is not taken for fresh. `hwm`: of the listing.
+// Returns the cursor files for a listing: `shipped`, plus a cursor for each link without one,
+// placed where it would start at the source now. This keeps the destination from mistaking a new
+// link for one with a lost cursor, or the reverse. `hwm` is the listing's.
 std::vector<wire::Sidecar> with_anchors(std::vector<wire::Sidecar> shipped,
                                         const LinkRecords& records,
                                         const std::vector<wire::ChildLink>& links,

@@ -34,19 +34,19 @@ std::string_view to_string(GatePhase phase) {
 namespace {
 
 Error gone_error() {
-  return Error(Errc::not_owner, "the partition has another home now: ask the node that owns it");
+  return Error(Errc::not_owner, "the partition has a new owner; send the request to that node");
 }
 Error unsure_error() {
   return Error(Errc::unavailable,
-               "this node was started and has not yet heard from the leader whether the partition "
-               "is still its own");
+               "this node has not yet confirmed with the leader, since it started, that it still "
+               "owns the partition");
 }
 Error frozen_error() {
   return Error(Errc::unavailable,
                "the partition is frozen for the last step of its move to another node; try again");
 }
 Error over_error() {
-  return Error(Errc::conflict, "that freeze is not in force: ask for a new one");
+  return Error(Errc::conflict, "that freeze is not in force; request a new one");
 }
 
 }  // namespace
@@ -70,7 +70,7 @@ void FreezeGate::see(const Assignment* row, bool known) {
       if (row_armed_) void_epoch(row_epoch_);
       return;
     case GatePhase::arming:
-      return;  // what the row shows may be the entry whose answer is on its way
+      return;  // the row may show our own entry, whose result has not arrived yet
     case GatePhase::rearming:
       // The freeze that kept it closed is over. An armed one may be the one asked for.
       if (row_epoch_ <= epoch_ || row_armed_) return;
@@ -81,7 +81,7 @@ void FreezeGate::see(const Assignment* row, bool known) {
     case GatePhase::settling:
     case GatePhase::shut:
     case GatePhase::voiding:
-      look_at_freeze(*row);
+      check_freeze(*row);
       return;
     case GatePhase::gone:
       return;
@@ -96,9 +96,9 @@ void FreezeGate::begin(const Assignment& row) {
   }
 }
 
-void FreezeGate::look_at_freeze(const Assignment& row) {
+void FreezeGate::check_freeze(const Assignment& row) {
   if (row.freeze_epoch > epoch_) {
-    begin(row);  // whoever armed a later one, nobody holds it
+    begin(row);  // a later freeze, if armed, has no holder
   } else if (phase_ != GatePhase::voiding && row.move_id != move_) {
     void_epoch(epoch_);  // no flip can come any more: do not wait for the time to pass
   }
@@ -148,7 +148,7 @@ Result<FreezeAttempt> FreezeGate::ask(RaftIndex move, bool current) {
 void FreezeGate::armed(FreezeAttempt attempt, Settling settling) {
   if (!is(attempt, GatePhase::arming) && !is(attempt, GatePhase::rearming)) return;
   const bool in_force = row_armed_ && row_epoch_ == settling.epoch && row_move_ == move_;
-  if (!in_force) {  // it was over before its answer arrived
+  if (!in_force) {  // the freeze ended before the proposal's result arrived
     after_proposal();
     return;
   }

@@ -1,12 +1,14 @@
 #pragma once
-// FreezeGate: what may pass at the owner of a partition while it is being moved, for one ownership
-// of it (docs/internals/moves.md, "The freeze at the source": this is that table). Pure: rows, the
-// answers to proposals and the time are told to it; it says what may pass, what to propose, and
-// what to answer. source.h runs it.
+// FreezeGate is the state machine that decides, at the owner of a partition, which commits and
+// message leases are allowed during a move. It covers one Ownership, and implements the table in
+// docs/internals/moves.md, "The freeze at the source". Pure: Source (source.h) passes in rows, the
+// results of proposals and the time, and asks what to allow, propose and respond.
 //
-// Two rules carry it. A gate that was shut under a freeze opens only at the sight of a row with a
-// higher epoch, never because time has passed. And nothing becomes visible behind a listing that
-// was reported under a freeze: whoever reports one has seen the commits end that passed before.
+// Two rules make a freeze safe:
+//  - A gate that was shut under a freeze opens only when it sees a row with a higher epoch, never
+//    because time has passed.
+//  - No record becomes visible after a listing that was reported under a freeze. The caller of
+//    report() must first wait for the commits that have already passed the gate.
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -22,8 +24,8 @@ namespace narad::moves {
 
 using Nanos = std::chrono::nanoseconds;
 
-// One time in which one (node, disk) owns a partition. Never comes again: each flip has a move id
-// of its own, and what was never moved was placed once.
+// One period in which one (node, disk) owns a partition. The value never recurs: each flip has its
+// own move id, and a partition that was never moved was placed only once.
 struct Ownership {
   Incarnation incarnation{0};
   std::string node;
@@ -34,12 +36,12 @@ struct Ownership {
 Ownership ownership_of(const Assignment& row);
 
 enum class GatePhase : std::uint8_t {
-  unsure,    // nothing is known since the start
+  unsure,    // no barrier has been applied since the process started
   open,      // no freeze
   arming,    // arm_freeze is proposed; no earlier freeze can be in force
-  rearming,  // the same, in place of a freeze that may still be in force: it stays closed
-  settling,  // armed; commits under way and leases come to their end
-  shut,      // reported: a flip may come
+  rearming,  // the same, but replacing a freeze that may be in force, so the gate stays closed
+  settling,  // armed; waiting for running commits and message leases to end
+  shut,      // the listing was reported, so a flip may be applied
   voiding,   // void_freeze is proposed until a row shows a higher epoch
   gone,      // this ownership is over
 };
@@ -52,54 +54,58 @@ class FreezeGate {
  public:
   explicit FreezeGate(Ownership ownership) : ownership_(std::move(ownership)) {}
 
-  // ---- the applied state. `row`: as it stands now; null: no such partition, or another life of
-  // the topic. `known`: a barrier that was made after this process started has been applied. To be
-  // called before each of the questions below; rows never go back.
+  // Updates the gate from the applied state. Call before each of the methods below; rows must never
+  // go back in time. `row` is null if there is no such partition in this incarnation of the topic.
+  // `known`: a barrier made after this process started has been applied.
   void see(const Assignment* row, bool known);
 
-  // ---- freezes of a destination
-  // A new freeze, in place of one in force: arm_freeze for that move is to be proposed, and what
-  // came of it told. `current`: this node's state is the leader's (Proposer::caught_up()). Errors:
-  // conflict (the move is not this partition's present one), not_owner, unavailable.
+  // ---- Freezes requested by a destination
+
+  // Starts a new freeze, replacing any that is in force. The caller must propose arm_freeze for
+  // `move`, then call armed() or not_armed(). `current`: this node has caught up with the leader
+  // (Proposer::caught_up()). Errors: conflict (not the partition's current move), not_owner,
+  // unavailable.
   Result<FreezeAttempt> ask(RaftIndex move, bool current);
-  // arm_freeze was done with that epoch. Leases get until `until`, then the listing is taken behind
-  // the commits under way, and report() called. If nobody has by `lapse`, the freeze is voided.
+  // arm_freeze was applied with `epoch`. The caller waits for message leases and running commits,
+  // takes the listing, and calls report(). If it has not done so by `lapse`, the freeze is voided.
   struct Settling {
     std::uint64_t epoch = 0;
     Nanos lapse{0};
   };
   void armed(FreezeAttempt attempt, Settling settling);
-  // arm_freeze was refused, or what came of it is unknown. The row decides: if the entry is applied
-  // later, it shows a freeze that nobody holds, and that is voided.
+  // arm_freeze was refused, or its outcome is unknown. If the entry is applied later, the row shows
+  // a freeze without a holder, and the gate voids it.
   void not_armed(FreezeAttempt attempt);
-  // The listing is there. The token answered names the freeze from now on, until `until`.
-  // conflict: that attempt is over.
+  // The listing was taken. Returns the token that names the freeze, valid until `until`, or
+  // `conflict` if that attempt is over.
   Result<wire::FreezeToken> report(FreezeAttempt attempt, std::string nonce, Nanos until);
-  // The listing could not be had.
+  // The listing failed; voids the freeze.
   void give_up(FreezeAttempt attempt);
 
-  // ok if the token names the freeze in force; otherwise conflict.
+  // Returns ok if the token names the freeze in force, and otherwise `conflict` or `not_owner`.
   Result<void> holds(const wire::FreezeToken& token, Nanos now);
-  // The same, and the freeze is in force until `until`.
+  // Like holds(), and extends the freeze to `until`.
   Result<void> extend(const wire::FreezeToken& token, Nanos now, Nanos until);
 
-  // Time has passed.
+  // Starts voiding the freeze if its time is up.
   void tick(Nanos now);
-  // When it is to be told next; nothing: never.
+  // Returns when tick() must next be called, if at all.
   std::optional<Nanos> due() const;
-  // The epoch that is to be voided, again and again, as long as this answers it.
+  // Returns the epoch to void. The caller keeps proposing void_freeze for as long as it is
+  // returned.
   std::optional<std::uint64_t> to_void() const;
 
-  // ---- what may pass. unavailable: not now, try again; not_owner: never again.
-  // Before an append: nothing is appended in any phase in which a flip may come.
+  // ---- Permissions. Errors: unavailable (try again), not_owner (never again).
+
+  // Checked before an append. Refuses in every phase in which a flip may be applied.
   Result<void> may_append() const;
-  // After the sync of what passed before: it becomes visible, and counts as committed.
+  // Checked after the sync of an allowed append, before it becomes visible and counts as committed.
   Result<void> may_publish() const;
   Result<void> may_lease() const;
   Result<void> may_settle() const;
-  // Whether it takes a move lease to commit: the partition is being moved. (From a listing until
-  // its move ended the row shows that move, since no other listing is served; and before a barrier
-  // was made after the start nothing is committed at all.)
+  // Whether commits need the move lease, which they do while the partition is being moved. The row
+  // shows a move from its first listing to its end, since its listings are served only then; and
+  // nothing is committed before the first barrier after a start.
   bool needs_lease() const { return row_move_ != RaftIndex(0); }
 
   GatePhase phase() const { return phase_; }
@@ -113,7 +119,7 @@ class FreezeGate {
     return phase_ == phase && attempt == attempt_;
   }
   void begin(const Assignment& row);
-  void look_at_freeze(const Assignment& row);
+  void check_freeze(const Assignment& row);
   void after_proposal();
   void open();
   void void_epoch(std::uint64_t epoch);
@@ -121,15 +127,15 @@ class FreezeGate {
 
   const Ownership ownership_;
   GatePhase phase_ = GatePhase::unsure;
-  // Of the row as last seen.
+  // From the last row seen.
   RaftIndex row_move_{0};
   std::uint64_t row_epoch_ = 0;
   bool row_armed_ = false;
 
   std::uint64_t epoch_ = 0;  // of the freeze that keeps it closed
-  RaftIndex move_{0};        // whose freeze that is, or is to be
+  RaftIndex move_{0};        // the move that holds or requests that freeze
   FreezeAttempt attempt_{0};
-  bool reported_ = false;  // somebody may hold a listing that was taken under epoch_
+  bool reported_ = false;  // a destination may hold a listing that was taken under epoch_
   std::string nonce_;      // while shut
   Nanos until_{0};         // while settling or shut
 };

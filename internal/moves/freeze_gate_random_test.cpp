@@ -86,7 +86,7 @@ class Chaos {
     std::string id;
     metastore::ViewPtr view;  // what is applied here
     RaftIndex known_at{0};    // the barrier after the start; known once the view is there
-    std::uint64_t life = 1;
+    std::uint64_t boot = 1;
     std::optional<FreezeGate> gate;
     bool under_way = false;  // a commit that passed the first check
     std::optional<std::pair<FreezeAttempt, std::uint64_t>> listing;  // taken, not yet reported
@@ -101,7 +101,7 @@ class Chaos {
     CommandResult result;
     RaftIndex at{0};
     std::size_t node = 0;
-    std::uint64_t life = 0;
+    std::uint64_t boot = 0;
   };
 
   static metastore::RegisterMember member(std::string id) {
@@ -207,7 +207,7 @@ class Chaos {
     flight.command = std::move(command);
     flight.answer = std::move(answer);
     flight.node = index_of(n);
-    flight.life = n.life;
+    flight.boot = n.boot;
     flights_.push_back(std::move(flight));
   }
 
@@ -279,7 +279,7 @@ class Chaos {
         nullptr);
   }
 
-  // ---- liveness, as the leader's desk does it
+  // ---- liveness, as the leader's MembershipService decides it
   void heartbeat(Node& n) {
     const Nanos sent = clock_of(n);
     if (rng_.chance(200'000)) pass_time();  // on its way
@@ -291,7 +291,7 @@ class Chaos {
     if (rng_.chance(200'000)) pass_time();
     n.proof = LeaseProof{sent, index};
   }
-  void judge(Node& n) {
+  void check_liveness(Node& n) {
     const auto* m = state_.members.find(n.id);
     if (m->status == metastore::MemberStatus::alive && now_ - n.heard >= kDeadAfter) {
       run(metastore::MarkDead{n.id, m->stamp});
@@ -332,7 +332,7 @@ class Chaos {
     Flight& f = flights_[i];
     const auto answer = std::exchange(f.answer, nullptr);
     Node& n = nodes_[f.node];
-    const bool here = n.life == f.life;
+    const bool here = n.boot == f.boot;
     if (f.applied) {
       const CommandResult result = f.result;
       const bool lost = rng_.chance(150'000);
@@ -355,7 +355,7 @@ class Chaos {
     if (to->applied > n.view->applied) n.view = to;
   }
   void restart(Node& n) {
-    ++n.life;
+    ++n.boot;
     n.gate.reset();
     n.under_way = false;
     n.listing.reset();
@@ -446,7 +446,7 @@ class Chaos {
   void cut_off(Node& n) {
     if (rng_.chance(500'000)) begin_commit(n);
     now_ += kDeadAfter + milliseconds(rng_.below(5000));
-    judge(n);
+    check_liveness(n);
     force_promote(other());
     if (rng_.chance(500'000)) apply_one();
   }
@@ -462,7 +462,7 @@ class Chaos {
         if (!f.applied) f.result = run(f.command);
         Node& n = nodes_[f.node];
         n.view = now_applied();
-        if (f.answer && n.life == f.life) f.answer(*this, &f.result);
+        if (f.answer && n.boot == f.boot) f.answer(*this, &f.result);
       }
       for (Node& n : nodes_) {
         n.view = now_applied();

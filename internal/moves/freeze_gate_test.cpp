@@ -166,7 +166,7 @@ TEST(FreezeGate, FRZ_2_FRZ_3_CommitsAndNewLeasesPassInOpenAndArmingOnly) {
     EXPECT_TRUE(at.w.gate.may_lease());
   });
   in_each({kUnsure, kRearming, kSettling, kShut, kVoiding}, [](At& at) {
-    EXPECT_EQ(code(at.w.gate.may_append()), Errc::unavailable);  // try again: not "not owner" (G9)
+    EXPECT_EQ(code(at.w.gate.may_append()), Errc::unavailable);  // try again: not "not owner"
     EXPECT_EQ(code(at.w.gate.may_lease()), Errc::unavailable);
   });
 }

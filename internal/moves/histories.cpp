@@ -12,7 +12,9 @@ Task<Result<std::string>> compare_block(Env& env, SourceCalls& owners, const Cop
   NARAD_CO_TRY(std::string read,
                co_await owners.chunk(copy.owner, copy.move, block.base, block.from, block.bytes));
   auto compare = [&fs = env.fs, directory = copy.directory, log = copy.log, block,
-                  read = std::move(read)] { return parting(fs, directory, log, block, read); };
+                  read = std::move(read)] {
+    return find_divergence(fs, directory, log, block, read);
+  };
   co_return co_await blocking(env, "compare a block", std::move(compare));
 }
 
@@ -25,7 +27,7 @@ class DamageList {
     NARAD_CO_TRY(std::string read,
                  co_await owners.chunk(copy.owner, copy.move, block.base, block.from, block.bytes));
     if (read.size() != block.bytes) {
-      co_return Error(Errc::unavailable, cat("the owner answered ", read.size(), " of ",
+      co_return Error(Errc::unavailable, cat("the owner returned ", read.size(), " of ",
                                              block.bytes, " bytes of segment ", block.base));
     }
     auto compare = [&fs = env.fs, directory = copy.directory, log = copy.log, block,
@@ -66,13 +68,13 @@ Task<Result<std::string>> compare_histories(Env& env, SourceCalls& owners, CopyI
                                             std::function<bool()> go_on) {
   DamageList damage;
   for (const StagedSegment& segment : copy.segments) {
-    if (!go_on()) co_return Error(Errc::cancelled, "it is of no use any more");
+    if (!go_on()) co_return Error(Errc::cancelled, "the comparison is no longer needed");
     auto digests = co_await owners.digests(copy.owner, copy.move, segment.base);
     // Retention took it, or an older owner has none.
     if (!digests && digests.error().code() == Errc::not_found) continue;
     if (!digests) co_return digests.error();
     const auto damaged =
-        copy.goes ? damaged_there(segment, digests.value()) : std::vector<BlockInDoubt>();
+        copy.may_be_deleted ? damaged_there(segment, digests.value()) : std::vector<BlockInDoubt>();
     for (const BlockInDoubt& block : damaged) {
       NARAD_CO_TRY(co_await damage.add(env, owners, copy, block));
       if (damage.full()) co_return damage.text();

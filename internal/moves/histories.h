@@ -1,7 +1,7 @@
 #pragma once
-// Asks an owner whether it still has the history of a copy (staging_history.h): of what is staged,
-// before more is copied or it is removed; of a copy that nobody owns any more, before that is
-// removed. Lives on the node's loop.
+// Checks with a partition's owner that it still has the history of a local copy (staging_history.h
+// explains why it might not). Used before a staged copy is extended or removed, and before a stale
+// copy is removed. Runs on the node's loop.
 #include <functional>
 #include <string>
 #include <vector>
@@ -18,11 +18,12 @@ struct CopyInQuestion {
   std::string directory;  // of the copy
   LogId log{0};
   std::vector<StagedSegment> segments;  // in the order in which they are asked about
-  bool goes = false;  // it is removed if the owner has all of it: also what is damaged there counts
+  bool may_be_deleted = false;  // the copy may be deleted next, so damage at the owner counts too
 };
 
-// Where the histories part, or nothing if the owner has all of it. `go_on` is asked before each
-// segment; cancelled if it says no. Other errors are the owner's, or the disk's.
+// Returns a description of the difference, or an empty string if the owner has all of the copy.
+// Calls `go_on` before each segment and returns `cancelled` if it returns false. Other errors come
+// from the owner or the disk.
 Task<Result<std::string>> compare_histories(Env& env, SourceCalls& owners, CopyInQuestion copy,
                                             std::function<bool()> go_on);
 

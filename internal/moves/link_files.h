@@ -1,6 +1,5 @@
 #pragma once
-// What lies beside the log of a partition and speaks of its links: cursor files and the marker of
-// the move that brought it. Synchronous, over the file door: run in a job.
+// Reads the files in a partition's directory that describe its fan-out links: the cursor files, and the marker of the move that brought the partition here. Blocking: call from a job.
 #include <string>
 #include <vector>
 
@@ -11,13 +10,11 @@ namespace narad::moves {
 
 struct LinkFiles {
   LinkRecords records;
-  std::vector<wire::Sidecar> cursors;  // the same files, as they are shipped (CUR-1)
+  std::vector<wire::Sidecar> cursors;  // the raw cursor files, as sent in a listing
   std::optional<wire::MoveMarker> marker;
 };
 
-// Cursor files are overwritten in place: one that is caught in the middle of it is read once more,
-// and one that does not verify then is left out (CUR-4). Errors: what the disk says of the
-// directory or of the marker.
+// Cursor files are overwritten in place, so one that does not verify is read a second time. If it fails again, it is left out and named in `records.damaged`. Errors: disk errors from listing the directory or reading the marker.
 Result<LinkFiles> read_link_files(FileSystem& fs, const std::string& directory, Incarnation parent);
 
 }  // namespace narad::moves

@@ -1,5 +1,5 @@
 #pragma once
-// What a partition directory holds, read without changing anything. Blocks: call from a job.
+// Reads a summary of a partition directory for the sweep, without changing it. Blocking: call from a job.
 #include <string>
 
 #include "internal/moves/sweep_rules.h"
@@ -7,9 +7,7 @@
 
 namespace narad::moves {
 
-// The log's identity, its segments, and where recovery would go on: at the end of the last intact
-// frame of the last segment, at its base, or at the persisted high watermark, whichever is highest.
-// Errors: what the disk said; unavailable if a newer release wrote it.
+// Returns the log id, the segments, and the offset at which recovery would continue: the highest of the end of the last segment's last intact frame, that segment's base, and the persisted high watermark. Errors: disk errors; `unavailable` if a newer release wrote the files.
 Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory);
 
 }  // namespace narad::moves

@@ -9,16 +9,16 @@ Result<void> check_lease(const std::optional<LeaseProof>& proof, LeaseRule rule,
   if (!proof) {
     return Error(Errc::unavailable,
                  "the partition is being moved, and no leader has answered a heartbeat of this "
-                 "node since it started; it takes records again once one does");
+                 "node since it started; it accepts records again once one does");
   }
   const auto age = moment.now_boot - proof->sent_boot;
-  // One that seems to come from the future says nothing about now.
+  // A proof that appears to come from the future is not trusted.
   if (age < decltype(age)(0) || age >= rule.length) {
     return Error(Errc::unavailable,
                  cat("the partition is being moved, and the last heartbeat that a leader answered "
                      "was sent ",
                      format_duration(age), " ago (at most ", format_duration(rule.length),
-                     "); it takes records again once one is answered"));
+                     "); it accepts records again once one is answered"));
   }
   if (moment.applied < proof->index) {
     return Error(

@@ -1,10 +1,7 @@
 #pragma once
-// The lease under which a partition that is being moved may be committed to (moves.md, "Move
-// lease"). It rests on the heartbeats of this node: the leader lets nobody take the partition from
-// this node before it has not heard of it for twice as long as a lease lasts. Pure.
+// The move lease decides whether the owner may commit to a partition that is being moved. Without it, an owner that is cut off from the cluster could keep committing after the destination was force-promoted. The lease is renewed by this node's heartbeats, and the leader lets no node take the partition until the heartbeat age is twice the length of a lease. Pure.
 //
-// The one assumption about clocks: their rates differ by less than a factor of two, suspended time
-// included.
+// The only assumption about clocks is that their rates differ by less than a factor of two, including suspended time.
 #include <chrono>
 #include <optional>
 
@@ -13,8 +10,7 @@
 
 namespace narad::moves {
 
-// The last heartbeat of this node that was answered: when it was sent (Clock::boot(), which counts
-// suspended time), and the index that the answer named.
+// This node's last heartbeat that the leader responded to: when it was sent (Clock::boot(), which counts suspended time), and the log index in the response.
 struct LeaseProof {
   std::chrono::nanoseconds sent_boot{0};
   RaftIndex index{0};
@@ -25,14 +21,13 @@ struct LeaseRule {
   std::chrono::nanoseconds length = std::chrono::seconds(15);
 };
 
-// What this node knows at the moment of the check.
+// This node's clock and applied index at the time of the check.
 struct LeaseMoment {
   std::chrono::nanoseconds now_boot{0};
   RaftIndex applied{0};
 };
 
-// ok while the lease holds: sent less than `length` ago, and all that the leader knew when it
-// answered is applied here. Otherwise unavailable, saying why.
+// Returns ok if the heartbeat was sent less than `rule.length` ago and this node has applied the index in its response. Otherwise returns `unavailable` with the reason.
 Result<void> check_lease(const std::optional<LeaseProof>& proof, LeaseRule rule,
                          LeaseMoment moment);
 

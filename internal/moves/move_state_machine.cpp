@@ -17,9 +17,9 @@ std::uint64_t millis(Nanos d) {
 
 std::string_view to_string(Action what) {
   switch (what) {
-    case Action::look:
+    case Action::check_installed:
       return "look";
-    case Action::settle:
+    case Action::sync_rename:
       return "settle";
     case Action::resolve:
       return "resolve";
@@ -77,17 +77,15 @@ AssignmentView assignment_view(const metastore::State& state, const MoveKey& key
 }
 
 FlipStatus classify_flip(const MoveKey& key, const AssignmentView& seen, const Proposal& proposal) {
-  // Whatever lies at the path went with its topic's directory.
+  // The copy at the partition's path is removed or quarantined with its topic's directory.
   if (!seen.row) return FlipStatus::elsewhere;
   const Assignment& row = *seen.row;
   if (row.owned_by_move == key.move_id && row.owner_node == key.self) return FlipStatus::done;
-  // A later move has flipped. Ours may have before it; then the copy was this node's own for a
-  // while, and it is for the sweep to say what becomes of it.
+  // A later move has flipped. Ours may have flipped before it; then this node owned the copy for a while, and the sweep decides what happens to it.
   if (row.owned_by_move > key.move_id || row.owned_by_move == key.move_id) {
     return FlipStatus::elsewhere;
   }
-  // No flip of a move as late as ours has applied. Ours names a move and an epoch (or a dead mark)
-  // that the row must show, and neither ever comes again.
+  // Neither our flip nor a later one has applied. Ours names a move and an epoch (or a dead mark) that the row must show, and neither is ever reused.
   if (row.move_id != key.move_id) return FlipStatus::ended;
   if (proposal.forced) {
     const bool dead = !seen.source_is_member || seen.source_dead;
@@ -101,7 +99,7 @@ FlipStatus classify_flip(const MoveKey& key, const AssignmentView& seen, const P
 
 MoveStateMachine::MoveStateMachine(RunnerTiming timing, MoveKey key, Nanos now)
     : timing_(std::move(timing)), key_(std::move(key)), began_(now) {
-  at_path_ = true;  // for all it knows
+  at_path_ = true;  // assumed until check_installed shows otherwise
 }
 
 Step MoveStateMachine::next(Nanos now) {
@@ -109,7 +107,7 @@ Step MoveStateMachine::next(Nanos now) {
   step.what = Action::done;
   if (flipped_ || stage_ == Action::done) return step;
   if (over_ && stage_ != Action::dispose) {
-    const bool finds_out = stage_ == Action::look || stage_ == Action::settle ||
+    const bool finds_out = stage_ == Action::check_installed || stage_ == Action::sync_rename ||
                            stage_ == Action::resolve || stage_ == Action::uninstall;
     if (!at_path_) {
       // The entry that ended the move ended its freeze.
@@ -117,13 +115,13 @@ Step MoveStateMachine::next(Nanos now) {
       stage_ = Action::dispose;
       wait_until_ = Nanos(0);
     } else if (!finds_out) {
-      stage_ = proposal_ ? Action::resolve : Action::look;
+      stage_ = proposal_ ? Action::resolve : Action::check_installed;
       wait_until_ = Nanos(0);
     }
   }
   const bool unpromotable = forced_ && !at_path_ && (!dead_ || dead_mark_ != forced_mark_);
-  if (unpromotable && stage_ != Action::look) begin_attempt(now);  // the source came back
-  if (rest(now)) {
+  if (unpromotable && stage_ != Action::check_installed) begin_attempt(now);  // the source came back
+  if (suspend_if_paused(now)) {
     step.what = Action::wait;
     step.until = Nanos::max();
     return step;
@@ -155,7 +153,7 @@ void MoveStateMachine::on_view(Nanos now, const AssignmentView& seen) {
   over_ = !seen.row || seen.row->move_id != key_.move_id || seen.row->target_node != key_.self;
   const bool dead = !seen.source_is_member || seen.source_dead;
   const RaftIndex mark = seen.source_is_member ? seen.dead_mark : RaftIndex(0);
-  if (dead && (!dead_ || mark != dead_mark_)) dead_since_ = now;  // SRC-4
+  if (dead && (!dead_ || mark != dead_mark_)) dead_since_ = now;  // counts from first sight
   if (!dead) {
     behind_ = false;
     behind_noted_.reset();
@@ -165,36 +163,33 @@ void MoveStateMachine::on_view(Nanos now, const AssignmentView& seen) {
   dead_mark_ = mark;
 }
 
-// True while there is nothing to do but to wait for the end of a pause. A freeze is let go first;
-// what is staged stays, and the move is taken up at the look, or at the throwing away that was due.
-bool MoveStateMachine::rest(Nanos now) {
-  resting_ = false;
-  if (!must_rest() || stage_ == Action::unfreeze || stage_ == Action::dispose) return false;
-  checks_hold_ = false;
+// Returns true while the move only waits for a pause to end. A freeze is released first. The staged copy stays, and the move resumes at check_installed, or at a start_over that was due.
+bool MoveStateMachine::suspend_if_paused(Nanos now) {
+  suspended_ = false;
+  if (!must_suspend() || stage_ == Action::unfreeze || stage_ == Action::dispose) return false;
+  confirming_freeze_ = false;
   if (freeze_) {
     stage_ = Action::unfreeze;
-    after_unfreeze_ = Action::look;
+    after_unfreeze_ = Action::check_installed;
     resume_at_ = now;
     wait_until_ = Nanos(0);
     return false;
   }
   if (stage_ != Action::start_over && stage_ != Action::wait) begin_attempt(now);
   forced_tried_ = false;
-  resting_ = true;
+  suspended_ = true;
   return true;
 }
 
 // ---- attempts
-// ------------------------------------------------------------------------------------
 
 void MoveStateMachine::begin_attempt(Nanos now) {
-  stage_ = Action::look;
+  stage_ = Action::check_installed;
   wait_until_ = now;
   forced_ = false;
 }
 
-// Failures that already have a reason of their own to be shown as blocked are not counted: a dead
-// source, and those of blocked().
+// Failures that are already reported under a reason of their own are not counted: a dead source, and the reasons in blocked().
 void MoveStateMachine::count_failure(const std::string& why) {
   step_failed_ = true;
   if (dead_ || over_ || blocked_went_back_) {
@@ -222,8 +217,8 @@ void MoveStateMachine::retry_from(Action what, Nanos now, Nanos jitter, std::str
   wait_until_ = now + timing_.retry + jitter;
 }
 
-// The attempt failed: the freeze is not held while nothing comes of it.
-void MoveStateMachine::pause(Nanos now, Nanos jitter, std::string why) {
+// Releases the freeze, if any, so that traffic does not wait, and schedules the next attempt.
+void MoveStateMachine::fail_attempt(Nanos now, Nanos jitter, std::string why) {
   count_failure(why);
   last_error_ = std::move(why);
   forced_ = false;
@@ -231,12 +226,12 @@ void MoveStateMachine::pause(Nanos now, Nanos jitter, std::string why) {
   const Nanos resume = now + timing_.retry + jitter;
   if (freeze_) {
     stage_ = Action::unfreeze;
-    after_unfreeze_ = Action::look;
+    after_unfreeze_ = Action::check_installed;
     resume_at_ = resume;
     wait_until_ = Nanos(0);
     return;
   }
-  stage_ = Action::look;
+  stage_ = Action::check_installed;
   wait_until_ = resume;
 }
 
@@ -253,17 +248,17 @@ void MoveStateMachine::on_unfrozen(Nanos now) {
   if (stage_ == Action::wait || stage_ == Action::start_over) wait_until_ = Nanos(0);
 }
 
-void MoveStateMachine::on_looked(Nanos now, std::optional<Found> installed) {
-  const bool first = std::exchange(first_look_, false);
+void MoveStateMachine::on_install_checked(Nanos now, std::optional<Found> installed) {
+  const bool first = std::exchange(first_install_check_, false);
   if (installed) {
     at_path_ = true;
     if (!proposal_) {
       proposal_ = Proposal{installed->forced, installed->epoch, std::nullopt};
       first_proposal_ = now;
-      // What an earlier process proposed, and when, nobody knows.
+      // An earlier process may have proposed the flip at any time.
       if (first) last_unknown_ = now;
     }
-    stage_ = Action::settle;
+    stage_ = Action::sync_rename;
     return;
   }
   at_path_ = false;
@@ -293,13 +288,12 @@ void MoveStateMachine::start_copying() {
   least_lack_ = UINT64_MAX;
 }
 
-void MoveStateMachine::on_settled(Nanos now) {
+void MoveStateMachine::on_rename_synced(Nanos now) {
   stage_ = Action::resolve;
   wait_until_ = now;
 }
 
 // ---- copying and draining
-// --------------------------------------------------------------------------
 
 void MoveStateMachine::on_pass(Nanos now, std::uint64_t bytes, Offset hwm) {
   ++passes_total_;
@@ -325,17 +319,17 @@ void MoveStateMachine::on_overtaken(Nanos now, std::uint64_t lacks) {
   } else if (freeze_gone()) {
     freeze_again(now, Nanos(0), "the freeze ended during the drain");
   } else {
-    // No cap: a frozen log only shrinks, and keep() ends a drain in which nothing lands.
+    // No limit on passes: a frozen log only shrinks, and keep() ends a drain without progress.
     last_pass_quiet_ = false;
     wait_until_ = now + timing_.between_passes;
   }
 }
 
-void MoveStateMachine::on_broken_off(Nanos now) {
+void MoveStateMachine::on_interrupted(Nanos now) {
   if (!freeze_) begin_attempt(now);
 }
 
-// G15: the first pass copies what was there, the later ones what has come since.
+// The first pass copies the existing data and each later one the data written since, so only the later ones show whether the copy converges.
 void MoveStateMachine::after_copy_pass(Nanos now, std::uint64_t bytes) {
   if (round_passes_ >= 2) {
     if (bytes <= timing_.lag_bytes) {
@@ -360,7 +354,7 @@ void MoveStateMachine::pass_again_or_stop(Nanos now) {
   wait_until_ = now + timing_.between_passes;
 }
 
-// CPY-8: one quiet pass may have listed before an append whose HWM it saw.
+// The drain ends after two empty passes with the same high watermark. One is not enough: it may have listed the segments before an append whose high watermark it saw.
 void MoveStateMachine::after_drain_pass(Nanos now, std::uint64_t bytes, Offset hwm) {
   if (freeze_gone()) {
     freeze_again(now, Nanos(0), "the freeze ended during the drain");
@@ -377,28 +371,28 @@ void MoveStateMachine::after_drain_pass(Nanos now, std::uint64_t bytes, Offset h
   }
   stage_ = Action::pass;
   if (round_passes_ > timing_.passes_max) {
-    pause(now, Nanos(0), "the drain did not come to an end: the source goes on changing");
+    fail_attempt(now, Nanos(0), "the drain did not finish: the source keeps changing under the freeze");
   }
 }
 
 void MoveStateMachine::on_went_back(Nanos now, Nanos jitter, std::string why) {
   if (!blocked_went_back_) note(Note::went_back);
   blocked_went_back_ = true;
-  pause(now, jitter, std::move(why));
+  fail_attempt(now, jitter, std::move(why));
 }
 
-void MoveStateMachine::on_no_room(Nanos now, Nanos jitter, std::string why) {
+void MoveStateMachine::on_disk_full(Nanos now, Nanos jitter, std::string why) {
   if (dead_ || proposal_) {
     on_failed(now, jitter, std::move(why));
     return;
   }
-  if (!std::exchange(no_room_noted_, true)) note(Note::no_room);
+  if (!std::exchange(disk_full_noted_, true)) note(Note::disk_full);
   last_error_ = std::move(why);
   stage_ = Action::abandon;
   wait_until_ = Nanos(0);
 }
 
-void MoveStateMachine::on_abandoned(Nanos now, Nanos jitter) { pause(now, jitter, last_error_); }
+void MoveStateMachine::on_abandoned(Nanos now, Nanos jitter) { fail_attempt(now, jitter, last_error_); }
 
 void MoveStateMachine::on_prepared(Nanos now) {
   prepare_noted_ = false;
@@ -417,12 +411,12 @@ void MoveStateMachine::on_frozen(Nanos now, std::uint64_t epoch, bool token, Nan
   wait_until_ = Nanos(0);
 }
 
-// FEN-6.
+// The freeze ended too early. The first time, freeze and drain again at once; if it happens again or the drain was hung, fail the attempt.
 void MoveStateMachine::freeze_again(Nanos now, Nanos jitter, std::string why) {
   const bool hung = freeze_ && freeze_->hung;
   ++fences_refused_;
   if (hung || fences_refused_ > 1) {
-    pause(now, jitter, std::move(why));
+    fail_attempt(now, jitter, std::move(why));
     return;
   }
   last_error_ = std::move(why);
@@ -431,7 +425,6 @@ void MoveStateMachine::freeze_again(Nanos now, Nanos jitter, std::string why) {
 }
 
 // ---- verifying
-// ---------------------------------------------------------------------------------------
 
 void MoveStateMachine::on_verified(Nanos now, Nanos jitter, std::string problem, Offset end,
                                    std::optional<Offset> highest_hwm) {
@@ -443,7 +436,7 @@ void MoveStateMachine::on_verified(Nanos now, Nanos jitter, std::string problem,
     return;
   }
   if (freeze_gone()) {
-    freeze_again(now, jitter, "the freeze ended during the verify");  // VER-9
+    freeze_again(now, jitter, "the freeze ended during the verify");  // not a failed verification
     return;
   }
   if (problem.empty()) {
@@ -451,12 +444,12 @@ void MoveStateMachine::on_verified(Nanos now, Nanos jitter, std::string problem,
     return;
   }
   last_error_ = std::move(problem);
-  checks_hold_ = true;
+  confirming_freeze_ = true;
   stage_ = Action::fence;
   if (!freeze_->token) count_verify_failure(now);
 }
 
-// SRC-8 to SRC-11.
+// Decides a force-promote. The copy must pass verification and reach the highest high watermark that the source ever reported. A refusal blocks the move and is logged once per death.
 void MoveStateMachine::classify_without_source(std::string problem, Offset end,
                                                std::optional<Offset> highest_hwm) {
   if (problem.empty() && highest_hwm && end >= *highest_hwm) {
@@ -474,9 +467,9 @@ void MoveStateMachine::classify_without_source(std::string problem, Offset end,
   start_copying();
 }
 
-// The freeze held, and what was copied under it is not what the source listed.
+// Counts a real verification failure: the copy is damaged, or it differs from the listing although the freeze held.
 void MoveStateMachine::count_verify_failure(Nanos now) {
-  checks_hold_ = false;
+  confirming_freeze_ = false;
   ++verify_failures_;
   stage_ = Action::unfreeze;
   wait_until_ = Nanos(0);
@@ -491,14 +484,14 @@ void MoveStateMachine::count_verify_failure(Nanos now) {
   after_unfreeze_ = Action::wait;
 }
 
-// No freeze has to vouch for this finding: it does not depend on what the source lists.
+// This needs no fence to confirm it, because it does not depend on the source's listing.
 void MoveStateMachine::on_copy_damaged(Nanos now, Nanos jitter, std::string why) {
   const bool known = std::exchange(copy_damaged_, true);
   if (dead_) {
     // It may be the last copy, so it stays. It is fetched anew if the source returns.
     if (!known) note(Note::unverifiable);
     if (!forced_) {
-      pause(now, jitter, std::move(why));
+      fail_attempt(now, jitter, std::move(why));
       return;
     }
     last_error_ = std::move(why);
@@ -517,7 +510,6 @@ void MoveStateMachine::on_started_over(Nanos now) {
 }
 
 // ---- fence, install, flip
-// ------------------------------------------------------------------------------
 
 void MoveStateMachine::on_finished(Nanos now) {
   on_progress(now);
@@ -533,8 +525,8 @@ void MoveStateMachine::on_finished(Nanos now) {
 }
 
 void MoveStateMachine::on_fenced(Nanos now) {
-  if (freeze_) freeze_->armed_at = now;  // FEN-5
-  if (checks_hold_) {
+  if (freeze_) freeze_->armed_at = now;  // a fence also renews the freeze
+  if (confirming_freeze_) {
     count_verify_failure(now);
     return;
   }
@@ -558,16 +550,16 @@ void MoveStateMachine::on_proposed(Nanos now, Nanos jitter, ProposalOutcome outc
     return;
   }
   if (outcome == ProposalOutcome::refused) {
-    // By what stood in the row when it was applied; an earlier proposal may still be on its way.
-    last_error_ = "the flip was refused";
+    // The row rejected this proposal, but an earlier one may still be in flight.
+    last_error_ = "the metastore refused the ownership change";
     refused_ = true;
     stage_ = Action::resolve;
     wait_until_ = now;
     return;
   }
-  // FLP-4: an error is no evidence of failure.
+  // An error does not prove that the entry will not be applied.
   if (outcome == ProposalOutcome::unknown) last_unknown_ = now;
-  retry_from(Action::resolve, now, jitter, "what became of the flip is not known yet");
+  retry_from(Action::resolve, now, jitter, "the outcome of the ownership change is not known yet");
 }
 
 void MoveStateMachine::on_row(Nanos now, Nanos began, const AssignmentView& seen) {
@@ -594,7 +586,7 @@ void MoveStateMachine::on_row(Nanos now, Nanos began, const AssignmentView& seen
   }
 }
 
-// FLP-9, FLP-10. The row shows the freeze in force, so the source has committed nothing since.
+// Proposes the same flip again, for at most `propose_again_for` unless it is forced. This is safe: the row shows the freeze in force, so the source has committed nothing since.
 void MoveStateMachine::propose_again(Nanos now) {
   if (std::exchange(refused_, false)) wait_until_ = now + timing_.retry;
   if (proposal_->forced) {
@@ -625,8 +617,7 @@ void MoveStateMachine::stop_proposing() {
   after_unfreeze_ = Action::resolve;
 }
 
-// FLP-13, FLP-14: the row shows that no flip of this copy can apply any more. The pause is kept all
-// the same.
+// The row shows that no flip of this copy can apply any more. As a precaution, the uninstall still waits for `quiet_before_undo` after a proposal with an unknown outcome.
 void MoveStateMachine::undo(Nanos now, Nanos began) {
   if (last_unknown_ && began < *last_unknown_ + timing_.quiet_before_undo) {
     stage_ = Action::resolve;
@@ -638,18 +629,17 @@ void MoveStateMachine::undo(Nanos now, Nanos began) {
 
 void MoveStateMachine::on_uninstalled(Nanos now) {
   at_path_ = false;
-  took_off_ = true;
+  uninstalled_ = true;
   proposal_.reset();
   last_unknown_.reset();
   proposing_stopped_ = false;
   end_freeze(now);
-  begin_attempt(now);  // FLP-18; next() disposes if the move is over
+  begin_attempt(now);  // the move continues; if it is over, next() disposes of the copy
 }
 
 void MoveStateMachine::on_disposed(Nanos) { stage_ = Action::done; }
 
-// ---- without the source
-// ----------------------------------------------------------------------------------
+// ---- force-promote
 
 bool MoveStateMachine::promotable(Nanos now) const {
   return dead_ && now - dead_since_ > timing_.force_promote_after;
@@ -674,22 +664,21 @@ void MoveStateMachine::on_heartbeat_age(Nanos now, Nanos silent) {
 }
 
 // ---- refusals and failures
-// ---------------------------------------------------------------------------------
 
 void MoveStateMachine::on_refused(Nanos now, Nanos jitter, std::string why) {
   if (stage_ == Action::uninstall) {
-    // INS-8: it travelled with its topic's directory, and is the sweep's business.
+    // The copy was moved with its topic's directory, so it is left to the sweep.
     note(Note::uninstall_refused);
     at_path_ = false;
     proposal_.reset();
     end_freeze(now);
-    pause(now, jitter, std::move(why));
+    fail_attempt(now, jitter, std::move(why));
     return;
   }
   if (stage_ == Action::start_over) {
-    // What is staged may be the last copy, and stays. It has not been made anew yet.
+    // The staged copy may be the last one, so it stays. It was not fetched again, so the failure does not count.
     verify_failures_ = 0;
-    pause(now, jitter, std::move(why));
+    fail_attempt(now, jitter, std::move(why));
     return;
   }
   if (stage_ != Action::fence) {
@@ -697,8 +686,8 @@ void MoveStateMachine::on_refused(Nanos now, Nanos jitter, std::string why) {
     return;
   }
   if (freeze_) freeze_->lost = true;
-  if (std::exchange(checks_hold_, false)) {
-    pause(now, jitter, std::move(why));  // VER-9: not counted
+  if (std::exchange(confirming_freeze_, false)) {
+    fail_attempt(now, jitter, std::move(why));  // the freeze lapsed, so the failure does not count
   } else if (proposal_) {
     stop_proposing();
   } else {
@@ -715,8 +704,8 @@ void MoveStateMachine::on_data_missing(Nanos now, Nanos jitter, std::string why)
 void MoveStateMachine::on_failed(Nanos now, Nanos jitter, std::string why) {
   data_missing_ = false;
   switch (stage_) {
-    case Action::look:
-    case Action::settle:
+    case Action::check_installed:
+    case Action::sync_rename:
     case Action::resolve:
     case Action::start_over:
     case Action::dispose:
@@ -726,7 +715,7 @@ void MoveStateMachine::on_failed(Nanos now, Nanos jitter, std::string why) {
       retry_from(Action::resolve, now, jitter, std::move(why));
       return;
     case Action::fence:
-      if (proposal_ && !checks_hold_) {
+      if (proposal_ && !confirming_freeze_) {
         // The source cannot be asked; the row shows the freeze, and the flip names it.
         stage_ = Action::flip;
         return;
@@ -754,12 +743,11 @@ void MoveStateMachine::on_failed(Nanos now, Nanos jitter, std::string why) {
     default:
       break;
   }
-  checks_hold_ = false;
-  pause(now, jitter, std::move(why));
+  confirming_freeze_ = false;
+  fail_attempt(now, jitter, std::move(why));
 }
 
-// ---- the freeze
-// --------------------------------------------------------------------------------------------
+// ---- renewal of the freeze
 
 MoveStateMachine::Keeping MoveStateMachine::keep(Nanos now) {
   if (freeze_gone() || flipped_ || over_ || stage_ == Action::unfreeze) return {};
@@ -770,7 +758,7 @@ MoveStateMachine::Keeping MoveStateMachine::keep(Nanos now) {
   } else if (now > hung_at) {
     freeze_->hung = true;
     note(Note::hung);
-    last_error_ = "nothing advanced for too long: the freeze was let go";
+    last_error_ = "no progress for too long; the freeze was released";
     return {Keep::unfreeze, Nanos(0), freeze_->epoch};
   }
   const Nanos due = freeze_->armed_at + freeze_->ttl / 4;
@@ -797,12 +785,11 @@ void MoveStateMachine::on_progress(Nanos now) {
 }
 
 // ---- reports
-// -------------------------------------------------------------------------------------------------
 
 std::string_view MoveStateMachine::phase() const {
   if (flipped_) return "done";
   if (over_ || stage_ == Action::done) return "aborted";
-  if (resting_) return "paused";
+  if (suspended_) return "paused";
   if (!blocked().empty()) return "blocked";
   if (proposal_) return "flipping";
   switch (stage_) {
@@ -832,7 +819,7 @@ std::string_view MoveStateMachine::blocked() const {
   if (behind_) return "source_dead_copy_behind";
   if (blocked_went_back_) return "source_went_back";
   if (waits_for_source_ && data_missing_) return "source_data_missing";
-  if (failures_.count == kSameFailuresMax && !dead_ && !resting_) return "repeated_failure";
+  if (failures_.count == kSameFailuresMax && !dead_ && !suspended_) return "repeated_failure";
   return {};
 }
 
@@ -852,7 +839,7 @@ wire::Receipt MoveStateMachine::receipt(Nanos now) const {
 }
 
 wire::Receipt MoveStateMachine::receipt_of_flip(Nanos now, wire::Receipt marked) const {
-  // One that an earlier process made ready: it alone knew.
+  // This worker has no timings for a force-promote, or for a copy installed by an earlier process.
   if (forced_ || !freeze_ || verify_ended_ == Nanos(0)) return marked;
   marked.frozen_ms = millis(frozen_for(now));
   marked.install_ms = millis(now - verify_ended_);

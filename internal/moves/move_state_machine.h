@@ -1,12 +1,25 @@
 #pragma once
-// One move as its destination sees it: what to do next, and what each outcome means (moves.md,
-// "Worker"; docs/internals/moves.md, "The destination"). A step machine: the worker (worker.h) asks
-// next(), does that one thing, reports its outcome, and asks again; keep() is asked beside it while
-// a freeze is held. Knows no clock, file or call. Pure.
+// MoveStateMachine makes every decision about one move at its destination: which step comes next, and what the outcome of a step means. The worker (worker.h) calls next(), performs that one step, reports the outcome through an on_...() method, and calls next() again. While a freeze is held, a second task calls keep() to renew it. Pure: no clock, file or network access. None of this state survives a crash; a new worker recovers from the staging directory, the move marker and the metastore. See docs/internals/moves.md, "The destination".
 //
-// What it promises: a flip is proposed only for a copy that was verified under a freeze that held,
-// is durable and installed; an installed copy leaves its path only when the row, read behind a
-// barrier, shows that no flip of it can ever apply; a failed attempt never ends a move.
+// The steps of a move without failures:
+//
+//   check_installed, pass..., prepare, freeze, pass..., verify, finish, fence, install, flip
+//
+// Terms:
+//  - pass: fetch a listing from the source, then every listed byte that is not staged yet.
+//  - drain: the passes under a freeze. Traffic of the partition waits for them.
+//  - fence: the source confirms that the freeze is in force and its high watermark is unchanged.
+//  - flip: the metastore entry that makes this node the owner.
+//  - row: the partition's Assignment in the metastore.
+//  - attempt: one run through the steps. A failed attempt is retried and keeps what is staged.
+//
+// Guarantees:
+//  - A flip is proposed only for a copy that is durable, is installed, and was verified under a
+//    freeze that held. (A force-promote has no freeze: its copy must reach the highest high
+//    watermark that the source ever reported.)
+//  - An installed copy is uninstalled only after the row, read behind a barrier, shows that no
+//    flip of that copy can ever apply.
+//  - A failed attempt never ends a move. The destination abandons a move only for lack of space.
 #include <chrono>
 #include <optional>
 #include <string>
@@ -20,163 +33,173 @@
 
 namespace narad::moves {
 
+// Timeouts and limits of the destination's side. host/move_timing.h derives them from the configuration.
 struct RunnerTiming {
-  Nanos tick = std::chrono::seconds(1);
+  Nanos tick = std::chrono::seconds(1);  // period of the runner's loop
+  // The runner reads all assignments at least this often, even if their version is unchanged.
   Nanos full_pass = std::chrono::seconds(30);
-  Nanos retry = std::chrono::seconds(2);  // with jitter
+  Nanos retry = std::chrono::seconds(2);  // delay after a failure; jitter is added
   Nanos between_passes = std::chrono::milliseconds(50);
-  Nanos freeze_ttl =
-      std::chrono::seconds(30);  // unless the owner names another; re-armed every quarter
+  // Used if the source names no TTL. A freeze is renewed after each quarter of its TTL.
+  Nanos freeze_ttl = std::chrono::seconds(30);
+  // How long the source must be dead, by this node's clock and by the leader's heartbeat age.
   Nanos force_promote_after = std::chrono::minutes(2);
+  // How long a flip is proposed again before its freeze is ended instead.
   Nanos propose_again_for = std::chrono::minutes(2);
+  // Minimum time from a proposal with an unknown outcome to the barrier that permits an uninstall.
   Nanos quiet_before_undo = std::chrono::seconds(15);
-  Nanos hung_after = std::chrono::seconds(30);  // a freeze is let go when nothing advances
+  // A freeze is released after this long without progress.
+  Nanos hung_after = std::chrono::seconds(30);
   Nanos barrier_deadline = std::chrono::seconds(5);
+  // The copy has converged once a pass other than the first fetches no more than this.
   std::uint64_t lag_bytes = 4u << 20;
+  // The source is frozen without convergence once either of these limits is reached.
   std::uint32_t passes_max = 20;
   std::uint32_t passes_without_progress_max = 3;
-  std::uint64_t bytes_per_second = 0;  // 0: as fast as clients leave room for (pace.h)
-  std::uint32_t max_disk_percent = 90;
-  // Small ones stay in the caches on their way, and use memory again that was just given back.
+  // Rate limit of all incoming moves. 0: none; copies yield to client writes (copy_pacer.h).
+  std::uint64_t bytes_per_second = 0;
+  std::uint32_t max_disk_percent = 90;  // a copy does not start if it would fill the disk further
+  // Small chunks stay in the caches and reuse memory that was just freed.
   std::uint64_t chunk_bytes = 256u << 10;
   std::size_t chunks_in_flight = 12;
-  // What of a copy is left to one sync; a quarter of it while records are written to this node,
-  // whose syncs wait behind it.
+  // Copied bytes per sync. A quarter of this while records are written to this node, because their syncs queue behind it.
   std::uint64_t sync_every_bytes = 4u << 20;
-  // What is fetched, and goes to the disk, at once while a copy gives way (pace.h).
-  std::uint64_t piece_bytes_giving_way = 64u << 10;
-  // Tests strike while a phase is held open: the first time that a worker is about to act in the
-  // phase of that name, it waits so long. 0: never.
+  // Bytes fetched and written at once while a copy yields to client writes (copy_pacer.h).
+  std::uint64_t piece_bytes_yielding = 64u << 10;
+  // Lets tests inject a fault in a chosen phase: a worker waits for `hold` before its first step in the phase named `hold_phase`. 0: never.
   Nanos hold{0};
   std::string hold_phase;
-  // A bug that simulation plants to see it found: a source that went back is believed. Never set
-  // outside of it.
+  // A bug that the simulation plants to check that it is detected: accept the listing of a source that has lost data. Never set outside the simulation.
   bool plant_believes_less = false;
 };
 
-// Which move, for whom.
+// Identifies one move and its two ends.
 struct MoveKey {
   TopicPartition partition;
   Incarnation incarnation{0};
   RaftIndex move_id{0};
-  std::string source;  // node
-  std::string self;    // node
-  std::string disk;    // of the target
+  std::string source;  // node id of the owner
+  std::string self;    // node id of the destination
+  std::string disk;    // disk id at the destination
   friend bool operator==(const MoveKey&, const MoveKey&) = default;
 };
 
-// What a state says of the move.
+// The facts about one move in one version of the metastore's state.
 struct AssignmentView {
-  // Of that topic's present life; nothing if there is no such partition in this incarnation.
+  // Empty if the move's incarnation of the topic has no such partition.
   std::optional<Assignment> row;
   bool source_is_member = false;
   bool source_dead = false;
-  RaftIndex dead_mark{0};
-  bool paused = false;  // by itself, or with others
+  RaftIndex dead_mark{0};  // the source's Member::dead_mark
+  bool paused = false;  // by any pause that covers this move
 };
 AssignmentView assignment_view(const metastore::State& state, const MoveKey& key);
 
-// A flip that may have been proposed: by the source's freeze, or without it.
+// A flip that may have been proposed: under a freeze of the source, or as a force-promote.
 struct Proposal {
   bool forced = false;
   std::uint64_t epoch = 0;             // of the freeze, unless forced
-  std::optional<RaftIndex> dead_mark;  // if forced; nothing: proposed by an earlier process
+  std::optional<RaftIndex> dead_mark;  // if forced; empty if an earlier process proposed it
 };
 enum class FlipStatus : std::uint8_t {
   done,       // this node owns the partition through this move
   open,       // it may still apply
   lapsed,     // it can never apply, the move goes on
   ended,      // it can never apply, the move is over, and it never did apply
-  elsewhere,  // the move is over, and the copy is not this move's business any more
+  elsewhere,  // the move is over, and the sweep or the topic's deletion handles the copy
 };
-// What `row`, read behind a barrier, makes of it.
+// Returns the status of a proposed flip. REQUIRES: `seen` was read behind a barrier.
 FlipStatus classify_flip(const MoveKey& key, const AssignmentView& seen, const Proposal& proposal);
 
-// What the worker is to do. Ends with the event in brackets, or on_failed().
+// A step for the worker. It ends with one of the events in brackets, or with on_failed().
 enum class Action : std::uint8_t {
-  look,           // is a copy of this very move at the partition's path? [on_looked]
-  settle,         // make sure that its rename is on the disk [on_settled]
-  resolve,        // a barrier, then the row [on_row]
-  pass,           // list, and fetch what lacks [on_pass, on_overtaken, on_went_back]
-  prepare,        // the topic's directory, of this incarnation [on_prepared]
-  freeze,         // read the copy back, then freeze [on_frozen, on_refused, on_copy_damaged]
-  verify,         // [on_verified]
-  fence,          // [on_fenced, on_refused]
-  start_over,     // throw away what is staged, if the source has it [on_started_over, on_refused]
-  finish,         // make the copy whole and durable [on_finished]
-  install,        // [on_installed]
-  flip,           // propose complete_move [on_proposed]
-  heartbeat_age,  // ask the leader how long it has not heard of the source [on_heartbeat_age]
-  promote,        // propose force_promote [on_proposed]
-  unfreeze,       // propose void_freeze; whatever comes of it [on_unfrozen]
-  uninstall,      // rename the install back to staging [on_uninstalled, on_refused]
-  wait,           // until Step::until, or until something changes
-  abandon,        // propose clear_target: there is no room here [on_abandoned]
-  dispose,        // of what is staged [on_disposed]
-  done,           // nothing: the worker ends
+  check_installed,  // is this move's copy at the partition's path? [on_install_checked]
+  sync_rename,  // make the rename of that copy durable [on_rename_synced]
+  resolve,  // read the row behind a barrier [on_row]
+  pass,  // list, and fetch the missing bytes [on_pass, on_overtaken, on_went_back]
+  prepare,  // make the topic's directory for this incarnation [on_prepared]
+  freeze,  // read the copy back, then freeze [on_frozen, on_refused, on_copy_damaged]
+  verify,  // compare the copy with the newest listing [on_verified]
+  fence,  // confirm the freeze with the source [on_fenced, on_refused]
+  start_over,  // discard the copy if the source has it all [on_started_over, on_refused]
+  finish,  // make the copy a complete, durable partition [on_finished]
+  install,  // rename the copy to the partition's path [on_installed]
+  flip,  // propose complete_move [on_proposed]
+  heartbeat_age,  // ask the leader for the source's heartbeat age [on_heartbeat_age]
+  promote,  // propose force_promote [on_proposed]
+  unfreeze,  // propose void_freeze and ignore the outcome [on_unfrozen]
+  uninstall,  // rename the installed copy back to staging [on_uninstalled, on_refused]
+  wait,  // until Step::until, or until the metastore changes
+  abandon,  // propose clear_target, because the disk is full [on_abandoned]
+  dispose,  // remove, quarantine or keep the staging directory [on_disposed]
+  done,  // the worker ends
 };
 std::string_view to_string(Action what);
 
 struct Step {
   Action what = Action::wait;
-  Nanos until{0};
-  bool frozen = false;      // pass: the first one under a freeze takes the listing of its answer
+  Nanos until{0};  // wait
+  bool frozen = false;  // pass: the first of a drain; uses the freeze response's listing
   std::uint64_t epoch = 0;  // finish, flip, unfreeze; 0 for a force-promote
   RaftIndex dead_mark{0};   // promote
 };
 
-// Things to be told to people, once each.
+// Events that the worker logs for the operator. Each note is returned once by take_notes().
 enum class Note : std::uint8_t {
-  not_converged,      // CPY-7
-  no_token,           // FEN-7
-  hung,               // a freeze was let go because nothing advanced
-  verify_failed,      // the first time (VER-2)
-  unverifiable,       // the second time (VER-3)
-  copy_behind,        // SRC-9
-  went_back,          // source_went_back
-  no_room,            // given back
-  prepare_refused,    // INC-4
-  flip_unresolved,    // FLP-10: no more proposals
-  uninstall_refused,  // INS-8
+  not_converged,  // the source is frozen although the passes did not converge
+  no_token,  // the source runs an older release without freeze tokens
+  hung,  // a freeze was released for lack of progress
+  verify_failed,  // the first failed verification: everything is copied again
+  unverifiable,  // the second one, or one while the source is dead
+  copy_behind,  // the source is dead and the copy is too short to force-promote
+  went_back,  // the source no longer has data that was copied from it
+  disk_full,  // the move is abandoned for lack of space
+  prepare_refused,  // the topic's directory could not be prepared
+  flip_unresolved,  // the flip is not proposed again
+  uninstall_refused,  // the installed copy stays where it is
   keeps_failing,      // the same step failed in the same way kSameFailuresMax times
 };
 
 inline constexpr std::uint32_t kSameFailuresMax = 5;
 
+// `refused`: applied and rejected. `unknown`: may still be applied. `not_applied`: never will be.
 enum class ProposalOutcome : std::uint8_t { done, refused, unknown, not_applied };
 
 class MoveStateMachine {
  public:
   MoveStateMachine(RunnerTiming timing, MoveKey key, Nanos now);
 
+  // Returns the step to perform now.
   Step next(Nanos now);
 
-  // ---- what the applied state of this node shows (no barrier): before each step
+  // Reports this node's applied state, read without a barrier. Call before each step.
   void on_view(Nanos now, const AssignmentView& seen);
 
-  // ---- outcomes; `jitter` is added to the pause before the next attempt
+  // ---- Outcomes of steps. `jitter` is added to the delay before the next attempt.
+
+  // From the marker of an installed copy.
   struct Found {
     bool forced = false;
     std::uint64_t epoch = 0;
   };
-  void on_looked(Nanos now, std::optional<Found> installed);
-  void on_settled(Nanos now);
-  // `began`: when the barrier was asked for.
+  void on_install_checked(Nanos now, std::optional<Found> installed);
+  void on_rename_synced(Nanos now);
+  // `began`: when the barrier was requested.
   void on_row(Nanos now, Nanos began, const AssignmentView& seen);
   void on_pass(Nanos now, std::uint64_t bytes, Offset hwm);
-  // Retention took a segment before the pass had fetched it (G14); so many bytes still lack.
+  // Retention deleted a segment before the pass fetched it. `lacks` bytes are still missing.
   void on_overtaken(Nanos now, std::uint64_t lacks);
-  // A pass was broken off since must_rest(), which may be over by now: what it brought is kept.
-  void on_broken_off(Nanos now);
+  // A step was interrupted because of must_suspend(). The pause may be over by now. The bytes already fetched are kept.
+  void on_interrupted(Nanos now);
+  // The source no longer has data that was copied from it.
   void on_went_back(Nanos now, Nanos jitter, std::string why);
-  // The disk has no room for the rest. The move is given back while the source lives, since all of
-  // it is there; else it is tried again: what is staged may be the last copy.
-  void on_no_room(Nanos now, Nanos jitter, std::string why);
-  void on_abandoned(Nanos now, Nanos jitter);  // whatever came of it: the row tells
+  // The disk has no space for the rest. If the source is alive the move is abandoned, since the source has all the data. Otherwise it is retried, since the staged copy may be the last one.
+  void on_disk_full(Nanos now, Nanos jitter, std::string why);
+  void on_abandoned(Nanos now, Nanos jitter);  // for any outcome; the row shows the result
   void on_prepared(Nanos now);
-  // `epoch` of the token, or what was armed in the name of an older source that gives none.
+  // `epoch` is the token's. An older source returns no token; then it is the epoch that the worker armed on the source's behalf.
   void on_frozen(Nanos now, std::uint64_t epoch, bool token, Nanos ttl);
-  // `highest_hwm`: that the source ever named; nothing if it was never reached.
+  // `problem` is empty on success. `highest_hwm` is the highest high watermark that the source ever reported, or empty if the source was never reached.
   void on_verified(Nanos now, Nanos jitter, std::string problem, Offset end,
                    std::optional<Offset> highest_hwm);
   // A staged file differs from the bytes that were received. It ends a pass, the freeze step before
@@ -191,38 +214,38 @@ class MoveStateMachine {
   void on_unfrozen(Nanos now);
   void on_uninstalled(Nanos now);
   void on_disposed(Nanos now);
-  // It was refused for good in the present state of things (409): freeze, fence, uninstall,
-  // start_over.
+  // A freeze, fence, uninstall or start_over was refused (409), and repeating it would not help.
   void on_refused(Nanos now, Nanos jitter, std::string why);
   void on_failed(Nanos now, Nanos jitter, std::string why);
-  // A failure for which the source gives the reason that its files are gone.
+  // The step failed because the source reports that its files are gone.
   void on_data_missing(Nanos now, Nanos jitter, std::string why);
 
-  // After the outcome of each step. A step that did not fail ends its own series of failures.
+  // Call after the outcome of each step. A step that did not fail resets its own failure count.
   void on_step_ended();
 
-  // ---- the freeze, kept beside the steps
+  // ---- Renewal of the freeze, concurrent with the steps
   enum class Keep : std::uint8_t { nothing, wait, rearm, unfreeze };
   struct Keeping {
     Keep what = Keep::nothing;
     Nanos until{0};           // wait
     std::uint64_t epoch = 0;  // unfreeze
   };
+  // Returns the next action of the renewal task. `nothing` ends that task.
   Keeping keep(Nanos now);
   void on_rearmed(Nanos now);
   void on_rearm_refused(Nanos now);
-  // Bytes landed, a sync ended: the drain lives.
+  // Bytes were written or a sync ended, so the drain is not hung.
   void on_progress(Nanos now);
   // The copy has grown, so a pass that fails next does not fail at the same place as before.
   void on_copied(Nanos now);
 
-  // ---- what is reported
+  // ---- State for reports and for the worker
   std::string_view phase() const;
   std::string_view blocked() const;  // reason, or empty
   const std::string& last_error() const { return last_error_; }
   std::uint32_t attempts() const { return attempts_; }
   std::uint32_t passes() const { return passes_total_; }
-  // The first pass of a round, over all that is missing, unless retention has overtaken one.
+  // Whether this is the first pass of an attempt, which copies the bulk of the data. False once retention has overtaken a pass.
   bool bulk() const { return !draining_ && round_passes_ == 0 && least_lack_ == UINT64_MAX; }
   Nanos frozen_for(Nanos now) const;           // the freeze in force, or the last one
   bool draining() const { return draining_; }  // traffic waits for the present pass
@@ -230,31 +253,31 @@ class MoveStateMachine {
   bool forced() const { return forced_; }
   bool flipped() const { return flipped_; }
   bool ended() const { return flipped_ || over_; }
-  // The move is paused and nothing is in the way of that: what is being done is to be broken off. A
-  // flip that may apply is in the way, until it is resolved.
-  bool must_rest() const { return paused_ && !ended() && !at_path_ && !proposal_; }
-  bool rests() const { return resting_; }
+  // Whether the move is paused and the current step must be interrupted. A flip that may still apply is resolved first, so this is false until then.
+  bool must_suspend() const { return paused_ && !ended() && !at_path_ && !proposal_; }
+  bool suspended() const { return suspended_; }
   bool source_dead() const { return dead_; }
   bool converged() const { return converged_; }
-  bool took_off() const { return took_off_; }
+  bool uninstalled() const { return uninstalled_; }
   Offset copy_end() const { return copy_end_; }
-  // As the marker of the copy has it.
+  // Returns the counts and durations to store in the copy's marker.
   wire::Receipt receipt(Nanos now) const;
-  // The same as the flip that is proposed now has it: what was to be done since is in it.
+  // Returns `marked`, the marker's receipt, updated with the time spent since, for the flip entry.
   wire::Receipt receipt_of_flip(Nanos now, wire::Receipt marked) const;
   std::vector<Note> take_notes();
 
  private:
   struct Freeze {
-    std::uint64_t epoch = 0;
-    bool token = true;
+    std::uint64_t epoch = 0;  // the row's freeze_epoch; the flip names it
+    bool token = true;  // false for an older source, which cannot be fenced
+    // `since`: when it was first requested. `armed_at`: when the last successful renewal was sent. `progress_at`: the last sign of progress.
     Nanos ttl{0}, since{0}, armed_at{0}, progress_at{0};
     bool lost = false;  // the source refused to extend it
-    bool hung = false;  // let go
+    bool hung = false;  // released for lack of progress
   };
   // A step, and whether it runs under a freeze.
   using StepKind = std::pair<Action, bool>;
-  // Consecutive failures of one kind of step with one message, numbers aside.
+  // Consecutive failures of one kind of step with the same message, ignoring digits.
   struct Failures {
     StepKind step;
     std::string message;
@@ -262,14 +285,14 @@ class MoveStateMachine {
   };
   void count_failure(const std::string& why);
   void begin_attempt(Nanos now);
-  void pause(Nanos now, Nanos jitter, std::string why);
+  void fail_attempt(Nanos now, Nanos jitter, std::string why);
   void retry_from(Action what, Nanos now, Nanos jitter, std::string why);
   void after_drain_pass(Nanos now, std::uint64_t bytes, Offset hwm);
   void after_copy_pass(Nanos now, std::uint64_t bytes);
   void pass_again_or_stop(Nanos now);
   void freeze_again(Nanos now, Nanos jitter, std::string why);
   void end_freeze(Nanos now);
-  bool rest(Nanos now);
+  bool suspend_if_paused(Nanos now);
   bool promotable(Nanos now) const;
   void count_verify_failure(Nanos now);
   void start_copying();
@@ -282,65 +305,127 @@ class MoveStateMachine {
 
   const RunnerTiming timing_;
   const MoveKey key_;
-  Action stage_ = Action::look;
-  Nanos wait_until_{0};
-  Action after_unfreeze_ = Action::look;
-  Nanos resume_at_{0};
-  bool first_look_ = true;
-  bool over_ = false;  // the row names this move no more
-  bool paused_ = false;
-  bool resting_ = false;
-  bool flipped_ = false;
-  bool at_path_ = false;  // a copy of this move is, or may be, at the partition's path
-  bool took_off_ = false;
 
+  // ---- Position in the move
+
+  // The step that next() returns once `wait_until_` has passed. `wait` means blocked until the move ends.
+  Action stage_ = Action::check_installed;
+  // No step starts before this time.
+  Nanos wait_until_{0};
+  // The step that follows an unfreeze, and its earliest start if it begins a new attempt. Meaningful only while `stage_` is `unfreeze`.
+  Action after_unfreeze_ = Action::check_installed;
+  Nanos resume_at_{0};
+  // No check_installed step has completed yet. A copy found by the first one was installed by an earlier worker, which may have proposed its flip at any time.
+  bool first_install_check_ = true;
+  // The last row seen does not name this move with this node as its target. Move ids are never reused, so the move cannot come back.
+  bool over_ = false;
+  // The last state seen has a pause that covers this move.
+  bool paused_ = false;
+  // The last call of next() returned `wait` because of a pause. No freeze is held then.
+  bool suspended_ = false;
+  // This node owns the partition through this move. Final: next() returns only `done`.
+  bool flipped_ = false;
+  // A copy of this move is, or may be, at the partition's path. The constructor sets it, and so does next() before an install starts. While it is true, the move is not suspended and the `dispose` step does not start.
+  bool at_path_ = false;
+  // This worker has uninstalled a copy, so the staging directory may hold records that the partition's path lacks (see decide_disposal()). Never reset.
+  bool uninstalled_ = false;
+
+  // ---- Passes
+
+  // Attempts that started copying, and passes that completed or were overtaken. Both only grow.
   std::uint32_t attempts_ = 0;
   std::uint32_t passes_total_ = 0;
-  // Of the present round of passes.
+  // Passes run under a freeze. Implies that `freeze_` is set.
   bool draining_ = false;
+  // In this attempt, a pass after the first fetched at most `lag_bytes`.
   bool converged_ = false;
+  // Completed passes of the current round. A round starts with each attempt and with each freeze.
   std::uint32_t round_passes_ = 0;
+  // Consecutive passes before the freeze that did not improve on `best_pass_` or `least_lack_`.
   std::uint32_t stale_passes_ = 0;
+  // The fewest bytes that a pass of this attempt fetched before the freeze, ignoring the first pass.
   std::optional<std::uint64_t> best_pass_;
-  std::uint64_t least_lack_ = UINT64_MAX;  // of the passes of this round that were overtaken
+  // The fewest bytes missing after a pass of this attempt that retention overtook before the freeze. UINT64_MAX if there was no such pass.
+  std::uint64_t least_lack_ = UINT64_MAX;
+  // Whether the previous drain pass fetched nothing, and the high watermark that it listed. The drain ends after two consecutive such passes with the same high watermark.
   bool last_pass_quiet_ = false;
   Offset last_hwm_{0};
 
+  // ---- Freeze and verification
+
+  // The freeze that this worker obtained, until end_freeze(). It may already be lost or hung; see freeze_gone().
   std::optional<Freeze> freeze_;
+  // Duration of the last freeze that ended. For reports only.
   Nanos last_frozen_{0};
-  std::uint32_t fences_refused_ = 0;  // in a row
-  bool checks_hold_ = false;  // the fence is to tell whether the freeze of a failed verify held
+  // Freezes that ended too early since the last fence that led to an install or flip. After the first, the source is frozen again at once; later ones fail the attempt.
+  std::uint32_t fences_refused_ = 0;
+  // Verification failed, and the next fence only checks whether the freeze held meanwhile. The failure counts only if it did.
+  bool confirming_freeze_ = false;
+  // Counted verification failures. The first discards the copy; the second blocks the move. Reset if start_over is refused.
   std::uint32_t verify_failures_ = 0;
+  // Verification failed twice, and this worker never freezes the source again. Never reset.
   bool blocked_unverifiable_ = false;
-  bool copy_damaged_ = false;  // until it is thrown away
+  // A staged file differs from the bytes received. True until the copy is discarded.
+  bool copy_damaged_ = false;
+  // The source lacks data that was copied from it. True until a pass completes or is overtaken.
   bool blocked_went_back_ = false;
-  bool no_room_noted_ = false;
+  // Note::disk_full was issued. It is issued once per worker.
+  bool disk_full_noted_ = false;
 
+  // ---- The flip
+
+  // The flip that may have been proposed for the installed copy. Set when the copy is installed or found installed. Always set in the steps resolve, flip, promote and uninstall.
   std::optional<Proposal> proposal_;
+  // When `proposal_` was set. `propose_again_for` counts from here.
   Nanos first_proposal_{0};
+  // The last time that a proposal of this flip had an unknown outcome. An uninstall needs a barrier requested at least `quiet_before_undo` later.
   std::optional<Nanos> last_unknown_;
+  // This flip is not proposed again; its freeze is voided so that it can never apply.
   bool proposing_stopped_ = false;
-  bool refused_ = false;  // the last proposal, for certain
+  // The last proposal was definitely refused, so the next one waits for `retry`.
+  bool refused_ = false;
 
+  // ---- Force-promote
+
+  // In the last state seen, the source is marked dead or is not a member.
   bool dead_ = false;
+  // The source's dead mark in that state; 0 if it is not a member.
   RaftIndex dead_mark_{0};
+  // When this worker first saw the source dead with that mark. Meaningful only while `dead_`.
   Nanos dead_since_{0};
-  bool forced_ = false;  // the present attempt goes without the source
+  // The current attempt is a force-promote: it uses no freeze and no fence.
+  bool forced_ = false;
+  // The dead mark for which the leader's heartbeat age was checked. Until the install, a forced attempt is dropped as soon as the source is alive or `dead_mark_` differs from this.
   RaftIndex forced_mark_{0};
-  bool forced_tried_ = false;  // since the last pause
+  // A force-promote was considered since the last failed attempt or pause, so the next attempt tries the source first.
+  bool forced_tried_ = false;
+  // Why the last force-promote was refused: the copy does not reach the source's highest high watermark, or it does but fails verification. At most one is true. Both are reset when the source is alive again.
   bool behind_ = false;
   bool unverifiable_without_source_ = false;
+
+  // ---- Reports
+
+  // A pass failed, and there has been no progress since.
   bool waits_for_source_ = false;
-  bool data_missing_ = false;  // was the last failure
+  // The last failure was the source reporting that its files are gone.
+  bool data_missing_ = false;
+  // The dead mark for which a refused force-promote was noted, so that it is logged once per death.
   std::optional<RaftIndex> behind_noted_;
+  // Note::prepare_refused was issued, and no prepare has succeeded since.
   bool prepare_noted_ = false;
+  // The end offset of the copy at its last verification.
   Offset copy_end_{0};
 
+  // The step that is running or ran last, and whether it has failed. on_step_ended() resets the flag.
   StepKind acting_;
   bool step_failed_ = false;
+  // The current series of failures. Its count stops at kSameFailuresMax, where the move is reported as blocked but is still retried.
   Failures failures_;
+  // The most recent error. A later success does not clear it.
   std::string last_error_;
+  // Notes that take_notes() has not returned yet.
   std::vector<Note> notes_;
+  // Times for the receipt: the construction of this object, the first prepare for a freeze, and the latest freeze, end of a drain and verification. 0 if it has not happened.
   Nanos began_;
   Nanos copy_ended_{0}, drain_began_{0}, drain_ended_{0}, verify_ended_{0};
 };

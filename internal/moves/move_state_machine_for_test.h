@@ -1,5 +1,5 @@
 #pragma once
-// For tests of the mover: rows as they are seen, and a mover that is led from step to step.
+// Test helpers for MoveStateMachine: sample rows, and a fixture that drives it from step to step.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -81,8 +81,8 @@ class MoveStateMachineTest : public ::testing::Test {
     return static_cast<std::size_t>(std::count(notes.begin(), notes.end(), n));
   }
   void nothing_installed() {
-    ASSERT_EQ(after_wait(), Action::look);
-    m.on_looked(now, std::nullopt);
+    ASSERT_EQ(after_wait(), Action::check_installed);
+    m.on_install_checked(now, std::nullopt);
   }
   void converge() {
     nothing_installed();
@@ -141,7 +141,7 @@ class MoveStateMachineTest : public ::testing::Test {
   void expect_rest() {
     ASSERT_EQ(what(), Action::wait);
     EXPECT_EQ(step().until, Nanos::max()) << "nothing but the end of the pause ends it";
-    EXPECT_TRUE(m.rests());
+    EXPECT_TRUE(m.suspended());
     EXPECT_EQ(m.phase(), "paused");
     EXPECT_EQ(m.keep(now).what, MoveStateMachine::Keep::nothing) << "no freeze is held";
     now += 1h;
@@ -152,8 +152,8 @@ class MoveStateMachineTest : public ::testing::Test {
     m.on_view(now, dead(mark));
     now += 121s;
     m.on_view(now, dead(mark));
-    ASSERT_EQ(after_wait(), Action::look);
-    m.on_looked(now, std::nullopt);
+    ASSERT_EQ(after_wait(), Action::check_installed);
+    m.on_install_checked(now, std::nullopt);
     ASSERT_EQ(what(), Action::heartbeat_age);
   }
 

@@ -1,4 +1,4 @@
-// A mover whose move is paused: where it rests, and what it brings to an end before.
+// MoveStateMachine under a pause: where it suspends, and which steps it completes first.
 #include <gtest/gtest.h>
 
 #include "internal/moves/move_state_machine_for_test.h"
@@ -11,13 +11,13 @@ using namespace testing;
 TEST_F(MoveStateMachineTest, Paused_InACopyPass_IsBrokenOffAndTakenUpAgain) {
   nothing_installed();
   ASSERT_EQ(after_wait(), Action::pass);
-  EXPECT_FALSE(m.must_rest());
+  EXPECT_FALSE(m.must_suspend());
   m.on_view(now, paused());
-  EXPECT_TRUE(m.must_rest());
-  m.on_broken_off(now);
+  EXPECT_TRUE(m.must_suspend());
+  m.on_interrupted(now);
   expect_rest();
   m.on_view(now, running());
-  EXPECT_FALSE(m.must_rest());
+  EXPECT_FALSE(m.must_suspend());
   nothing_installed();
   EXPECT_EQ(what(), Action::pass);
   EXPECT_EQ(m.phase(), "copying");
@@ -73,7 +73,7 @@ TEST_F(MoveStateMachineTest, Paused_BetweenFenceAndInstall_NothingIsInstalled) {
 TEST_F(MoveStateMachineTest, Paused_WithAFlipUnderWay_ItIsResolvedFirst) {
   to_flip();
   m.on_view(now, paused(running(5, true)));
-  EXPECT_FALSE(m.must_rest());
+  EXPECT_FALSE(m.must_suspend());
   ASSERT_EQ(what(), Action::flip);
   m.on_proposed(now, 0s, ProposalOutcome::unknown);
   ASSERT_EQ(after_wait(), Action::resolve);

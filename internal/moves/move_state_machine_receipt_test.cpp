@@ -1,4 +1,4 @@
-// What a flip says of its move.
+// The receipt that a flip records for its move.
 #include <gtest/gtest.h>
 
 #include "internal/moves/move_state_machine.h"

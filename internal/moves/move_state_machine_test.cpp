@@ -1,4 +1,4 @@
-// The rules of a move's destination, one by one (the ids are those of the requirement list).
+// The rules of a move's destination, one by one. The ids in test names are defined in testdata/requirements.txt.
 #include "internal/moves/move_state_machine.h"
 
 #include <gtest/gtest.h>
@@ -20,14 +20,14 @@ void expect_blocked(const MoveStateMachine& m, std::string_view word) {
 TEST_F(MoveStateMachineTest, NoRoom_GivesTheMoveBackWhileTheSourceLives) {
   nothing_installed();
   ASSERT_EQ(what(), Action::pass);
-  m.on_no_room(now, 0s, "7 bytes left");
-  EXPECT_EQ(times(Note::no_room), 1u);
+  m.on_disk_full(now, 0s, "7 bytes left");
+  EXPECT_EQ(times(Note::disk_full), 1u);
   ASSERT_EQ(what(), Action::abandon);
   m.on_abandoned(now, 0s);  // the entry was lost
-  ASSERT_EQ(after_wait(), Action::look) << "tried again";
-  m.on_looked(now, std::nullopt);
-  m.on_no_room(now, 0s, "7 bytes left");
-  EXPECT_EQ(times(Note::no_room), 1u);
+  ASSERT_EQ(after_wait(), Action::check_installed) << "tried again";
+  m.on_install_checked(now, std::nullopt);
+  m.on_disk_full(now, 0s, "7 bytes left");
+  EXPECT_EQ(times(Note::disk_full), 1u);
   ASSERT_EQ(what(), Action::abandon);
   m.on_view(now, aborted());
   EXPECT_EQ(what(), Action::dispose);
@@ -37,7 +37,7 @@ TEST_F(MoveStateMachineTest, NoRoomUnderAFreeze_LetsItGoAfterwards) {
   converge();
   freeze();
   ASSERT_EQ(what(), Action::pass);
-  m.on_no_room(now, 0s, "7 bytes left");
+  m.on_disk_full(now, 0s, "7 bytes left");
   ASSERT_EQ(what(), Action::abandon);
   m.on_abandoned(now, 0s);
   EXPECT_EQ(what(), Action::unfreeze);
@@ -46,9 +46,9 @@ TEST_F(MoveStateMachineTest, NoRoomUnderAFreeze_LetsItGoAfterwards) {
 TEST_F(MoveStateMachineTest, NoRoomAndADeadSource_KeepsTheMove) {
   nothing_installed();
   m.on_view(now, dead(9));
-  m.on_no_room(now, 0s, "7 bytes left");
-  EXPECT_EQ(after_wait(), Action::look) << "what is staged may be the last copy";
-  EXPECT_EQ(times(Note::no_room), 0u);
+  m.on_disk_full(now, 0s, "7 bytes left");
+  EXPECT_EQ(after_wait(), Action::check_installed) << "what is staged may be the last copy";
+  EXPECT_EQ(times(Note::disk_full), 0u);
 }
 
 TEST_F(MoveStateMachineTest, CPY_9_PhasesFollowEachOther) {
@@ -230,7 +230,7 @@ TEST_F(MoveStateMachineTest, FreezeIsNotHeld_BetweenAttempts) {
   EXPECT_EQ(step().epoch, 5u);
   EXPECT_EQ(m.keep(now).what, MoveStateMachine::Keep::nothing);
   m.on_unfrozen(now);
-  EXPECT_EQ(after_wait(), Action::look);
+  EXPECT_EQ(after_wait(), Action::check_installed);
 }
 
 // ---- fence
@@ -322,8 +322,8 @@ TEST_F(MoveStateMachineTest, VER_7_RestartedDestination_TriesABlockedMoveOnceMor
   fail_twice();
   MoveStateMachine fresh(RunnerTiming{}, kKey, now);
   fresh.on_view(now, running());
-  EXPECT_EQ(fresh.next(now).what, Action::look);
-  fresh.on_looked(now, std::nullopt);
+  EXPECT_EQ(fresh.next(now).what, Action::check_installed);
+  fresh.on_install_checked(now, std::nullopt);
   EXPECT_EQ(fresh.next(now).what, Action::pass);
   EXPECT_EQ(fresh.blocked(), "");
 }
@@ -359,7 +359,7 @@ TEST_F(MoveStateMachineTest, FLP_4_FLP_5_FLP_8_ErrorIsNoEvidence_TheInstallStays
   m.on_row(now, now, flipped());
   EXPECT_EQ(what(), Action::done);
   EXPECT_TRUE(m.flipped());
-  EXPECT_FALSE(m.took_off());
+  EXPECT_FALSE(m.uninstalled());
 }
 
 TEST_F(MoveStateMachineTest, FLP_9_OpenFlip_IsProposedAgainWhileTheFreezeHolds) {
@@ -504,8 +504,8 @@ TEST_F(MoveStateMachineTest, INS_8_RefusedRenameBack_LeavesEverythingInPlace) {
   ASSERT_EQ(what(), Action::uninstall);
   m.on_refused(now, 0s, "the topic directory is of another incarnation");
   EXPECT_TRUE(noted(Note::uninstall_refused));
-  EXPECT_EQ(after_wait(), Action::look);
-  EXPECT_FALSE(m.took_off());
+  EXPECT_EQ(after_wait(), Action::check_installed);
+  EXPECT_FALSE(m.uninstalled());
 }
 
 TEST_F(MoveStateMachineTest, INS_7_RefusedInstall_FailsTheAttemptOnly) {
@@ -518,16 +518,16 @@ TEST_F(MoveStateMachineTest, INS_7_RefusedInstall_FailsTheAttemptOnly) {
   m.on_failed(now, 0s, "the topic directory is of another incarnation");
   ASSERT_EQ(what(), Action::unfreeze);
   m.on_unfrozen(now);
-  ASSERT_EQ(after_wait(), Action::look) << "it may be there all the same";
-  m.on_looked(now, std::nullopt);
+  ASSERT_EQ(after_wait(), Action::check_installed) << "it may be there all the same";
+  m.on_install_checked(now, std::nullopt);
   EXPECT_EQ(what(), Action::pass);
 }
 
 TEST_F(MoveStateMachineTest, InstallFoundAtTheStart_IsResolvedFirst) {
-  ASSERT_EQ(what(), Action::look);
-  m.on_looked(now, MoveStateMachine::Found{false, 5});
-  ASSERT_EQ(what(), Action::settle) << "a rename that is seen need not be on the disk";
-  m.on_settled(now);
+  ASSERT_EQ(what(), Action::check_installed);
+  m.on_install_checked(now, MoveStateMachine::Found{false, 5});
+  ASSERT_EQ(what(), Action::sync_rename) << "a rename that is seen need not be on the disk";
+  m.on_rename_synced(now);
   ASSERT_EQ(what(), Action::resolve);
   m.on_row(now, now, running(5, true));
   ASSERT_EQ(what(), Action::flip) << "its token is lost, its epoch is not";
@@ -535,8 +535,8 @@ TEST_F(MoveStateMachineTest, InstallFoundAtTheStart_IsResolvedFirst) {
 }
 
 TEST_F(MoveStateMachineTest, InstallFoundAtTheStart_IsNotUndoneBeforeTheQuietTime) {
-  m.on_looked(now, MoveStateMachine::Found{false, 5});
-  m.on_settled(now);
+  m.on_install_checked(now, MoveStateMachine::Found{false, 5});
+  m.on_rename_synced(now);
   const Nanos start = now;
   m.on_row(now, now, running(7, true));  // another freeze is in force by now
   ASSERT_EQ(after_wait(), Action::resolve);
@@ -625,18 +625,18 @@ TEST_F(MoveStateMachineTest, SRC_3_SRC_4_SRC_5_OldStampOnTheFirstLook_DoesNotPro
   now += 120s;
   m.on_view(now, dead(60));
   m.on_failed(now, 0s, "");
-  ASSERT_EQ(after_wait(), Action::look);
+  ASSERT_EQ(after_wait(), Action::check_installed);
   m.on_view(now, running());  // it came back, and died again
   m.on_view(now, dead(77));
   now += 60s;
   m.on_view(now, dead(77));
-  m.on_looked(now, std::nullopt);
+  m.on_install_checked(now, std::nullopt);
   EXPECT_EQ(what(), Action::pass);
   now += 61s;
   m.on_view(now, dead(77));
   m.on_failed(now, 0s, "");
-  ASSERT_EQ(after_wait(), Action::look);
-  m.on_looked(now, std::nullopt);
+  ASSERT_EQ(after_wait(), Action::check_installed);
+  m.on_install_checked(now, std::nullopt);
   EXPECT_EQ(what(), Action::heartbeat_age);
 }
 
@@ -644,8 +644,8 @@ TEST_F(MoveStateMachineTest, SRC_8_SRC_9_SRC_10_CopyBehind_IsSaidOnceADeathAndWa
   for (int i = 0; i < 5; ++i) {
     if (i == 0) to_promotion();
     if (i > 0) {
-      ASSERT_EQ(after_wait(), Action::look);
-      m.on_looked(now, std::nullopt);
+      ASSERT_EQ(after_wait(), Action::check_installed);
+      m.on_install_checked(now, std::nullopt);
       ASSERT_EQ(what(), Action::heartbeat_age);
     }
     m.on_heartbeat_age(now, 300s);
@@ -768,7 +768,7 @@ TEST_F(MoveStateMachineTest, RandomOutcomes_KeepTheOrder) {
       const bool bad = dice(5) == 0;
       if (bad && s.what != Action::wait && s.what != Action::done && s.what != Action::flip &&
           s.what != Action::promote) {
-        if (s.what == Action::look || dice(2) == 0)
+        if (s.what == Action::check_installed || dice(2) == 0)
           machine.on_failed(now, 0s, "x");
         else if (s.what == Action::fence || s.what == Action::freeze)
           machine.on_refused(now, 0s, "x");
@@ -779,14 +779,14 @@ TEST_F(MoveStateMachineTest, RandomOutcomes_KeepTheOrder) {
         continue;
       }
       switch (s.what) {
-        case Action::look:
+        case Action::check_installed:
           if (in_place)
-            machine.on_looked(now, MoveStateMachine::Found{installed == 0, installed});
+            machine.on_install_checked(now, MoveStateMachine::Found{installed == 0, installed});
           else
-            machine.on_looked(now, std::nullopt);
+            machine.on_install_checked(now, std::nullopt);
           break;
-        case Action::settle:
-          machine.on_settled(now);
+        case Action::sync_rename:
+          machine.on_rename_synced(now);
           break;
         case Action::resolve: {
           const Proposal p{installed == 0, installed, RaftIndex(promoted_under)};
@@ -796,7 +796,7 @@ TEST_F(MoveStateMachineTest, RandomOutcomes_KeepTheOrder) {
         }
         case Action::pass:
           if (dice(8) == 0)
-            machine.on_no_room(now, 0s, "x");
+            machine.on_disk_full(now, 0s, "x");
           else
             machine.on_pass(now, dice(3) * 8 * kMiB, Offset(100));
           break;

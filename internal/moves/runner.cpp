@@ -43,21 +43,21 @@ struct Runner::Impl {
   std::vector<std::function<void()>> listeners;
   using Seen = std::pair<RaftIndex, RaftIndex>;  // versions of topics and assignments
   metastore::PassGate<Seen> gate{context.timing.full_pass};
-  metastore::Receivers receivers;  // as the assignments had it that were read last
+  metastore::Receivers receivers;  // from the last read of the assignments
   Nanos next_tick{0};
-  std::vector<MoveKey> leftovers;  // moves of which an earlier process left something staged
-  std::vector<MoveDisk> unseen;    // disks whose staging could not be looked at wholly
-  Nanos look_again{0};             // at those
-  bool idle = false;               // after the last look
+  std::vector<MoveKey> leftovers;  // moves whose staging directory an earlier process left
+  std::vector<MoveDisk> unseen;    // disks whose staging directories could not all be read
+  Nanos next_staging_scan{0};             // when those disks are scanned again
+  bool idle = false;               // as of the last iteration of run()
   TaskGroup tasks;
 
   Task<void> run();
-  Task<void> take_stock(std::vector<MoveDisk> disks);
-  Task<bool> take_stock_of(MoveDisk disk);
+  Task<void> scan_staging(std::vector<MoveDisk> disks);
+  Task<bool> scan_staging_of(MoveDisk disk);
   bool at_work(const MoveDisk& disk, const std::string& directory) const;
-  Task<bool> dispose_nameless(StagingPlace place);
+  Task<bool> dispose_unidentified(StagingPlace place);
   Task<void> take_up_leftovers();
-  void look(bool is_tick);
+  void scan_assignments(bool is_tick);
   Seen versions() const;
   void set_throttle();
   bool read_assignments();
@@ -70,16 +70,15 @@ Runner::Impl::Seen Runner::Impl::versions() const {
   return {view->versions.topics, view->versions.assignments};
 }
 
-// What each worker holds in memory bounds how many there are: twice what the planner ever begins,
-// so that an operator's orders stand in nobody's way. Blocked and paused ones hold nothing.
+// Bounds the memory of workers. It is twice the number of moves that the planner ever starts, so that moves requested by an operator do not block others. Blocked and paused workers hold no buffers and do not count.
 constexpr std::ptrdiff_t kWorkersMax = 16;
 
-// One move after the other of which this node is the target. False if one of them has to wait.
+// Starts a worker for each move to this node that has none. Returns false if a move has to wait.
 bool Runner::Impl::read_assignments() {
   const metastore::ViewPtr view = context.metastore.view();
   bool all = true;
   receivers = {};
-  std::ptrdiff_t room = kWorkersMax - std::count_if(workers.begin(), workers.end(),
+  std::ptrdiff_t free_slots = kWorkersMax - std::count_if(workers.begin(), workers.end(),
                                                     [](auto& w) { return !w.second->idle(); });
   view->topics.for_each([&](const metastore::TopicRowPtr& row) {
     for (std::size_t p = 0; p < row->assignments.size(); ++p) {
@@ -88,7 +87,7 @@ bool Runner::Impl::read_assignments() {
       const bool here = a.move_id.value() != 0 && a.target_node == context.node_id &&
                         !(a.owner_node == context.node_id && a.owner_disk == a.target_disk);
       if (!here || a.owner_node.empty() || workers.contains(a.move_id)) continue;
-      if (room <= 0) {
+      if (free_slots <= 0) {
         all = false;
         continue;
       }
@@ -100,14 +99,14 @@ bool Runner::Impl::read_assignments() {
       key.self = context.node_id;
       key.disk = a.target_disk;
       const bool begun = start_worker(std::move(key));
-      if (begun) --room;
+      if (begun) --free_slots;
       all = begun && all;
     }
   });
   return all;
 }
 
-// False if a worker of an earlier move of that partition has not ended yet.
+// Returns false if the worker of an earlier move of that partition has not ended yet.
 bool Runner::Impl::start_worker(MoveKey key) {
   for (const auto& [id, worker] : workers) {
     if (worker->key().partition == key.partition) return false;
@@ -125,12 +124,12 @@ Task<void> Runner::Impl::work(std::shared_ptr<Worker> worker) {
   co_await worker->stop();
   context.reserved.erase(worker->key().move_id);
   workers.erase(worker->key().move_id);
-  gate.reset();  // RUN-5
-  // One that waited for it starts at once.
+  gate.reset();  // read the assignments again
+  // A move that waited for this worker starts at once.
   context.metastore.changed().notify_all();
 }
 
-void Runner::Impl::look(bool is_tick) {
+void Runner::Impl::scan_assignments(bool is_tick) {
   const Seen at = versions();
   if (gate.may_skip(at, env.clock.mono())) {
     if (is_tick) ++context.stats.skipped_ticks;
@@ -138,23 +137,23 @@ void Runner::Impl::look(bool is_tick) {
   }
   ++context.stats.full_passes;
   gate.reset();
-  if (!read_assignments()) return;  // RUN-4
+  if (!read_assignments()) return;  // a move is waiting, so the next scan must not be skipped
   gate.passed(at, env.clock.mono());
 }
 
-// What an earlier process left in staging. No worker begins meanwhile.
-Task<void> Runner::Impl::take_stock(std::vector<MoveDisk> disks) {
+// Finds the staging directories that an earlier process left. The runner's loop starts no worker meanwhile.
+Task<void> Runner::Impl::scan_staging(std::vector<MoveDisk> disks) {
   for (MoveDisk& disk : disks) {
-    if (disk.usable && !co_await take_stock_of(disk)) unseen.push_back(std::move(disk));
+    if (disk.usable && !co_await scan_staging_of(disk)) unseen.push_back(std::move(disk));
   }
-  look_again = env.clock.mono() + context.timing.full_pass;
+  next_staging_scan = env.clock.mono() + context.timing.full_pass;
   if (!leftovers.empty()) tasks.spawn("leftover staging", take_up_leftovers());
 }
 
-// False if some of it could not be read: that may be over the next time.
-Task<bool> Runner::Impl::take_stock_of(MoveDisk disk) {
+// Returns false if something could not be read or disposed of, so that the disk is scanned again.
+Task<bool> Runner::Impl::scan_staging_of(MoveDisk disk) {
   const auto unread = [&](const std::string& path, const Error& why) {
-    NARAD_LOG_WARN(env.log, "move: staging of earlier moves could not be looked at; trying again",
+    NARAD_LOG_WARN(env.log, "move: cannot read the staging directories of earlier moves; retrying",
                    {"path", path}, {"why", why});
   };
   auto find = [&fs = env.fs, path = disk.path] { return find_staging(fs, path); };
@@ -172,14 +171,14 @@ Task<bool> Runner::Impl::take_stock_of(MoveDisk disk) {
     } else if (const auto& record = place.found.value().record) {
       leftovers.push_back({record->partition, record->incarnation, record->move_id, record->source,
                            context.node_id, disk.id});
-    } else if (!co_await dispose_nameless(std::move(place))) {
+    } else if (!co_await dispose_unidentified(std::move(place))) {
       all = false;
     }
   }
   co_return all;
 }
 
-// Whether the place is a living worker's own: that one sees to what it finds there.
+// Whether the directory belongs to a running worker, which handles its contents itself.
 bool Runner::Impl::at_work(const MoveDisk& disk, const std::string& directory) const {
   return std::any_of(workers.begin(), workers.end(), [&](const auto& w) {
     const MoveKey& key = w.second->key();
@@ -187,8 +186,8 @@ bool Runner::Impl::at_work(const MoveDisk& disk, const std::string& directory) c
   });
 }
 
-// Nobody can tell which move it was of. False if it stays.
-Task<bool> Runner::Impl::dispose_nameless(StagingPlace place) {
+// Disposes of a staging directory without a readable staging.json. Returns false if it stays.
+Task<bool> Runner::Impl::dispose_unidentified(StagingPlace place) {
   auto dispose = [&fs = env.fs, place]() -> Result<std::string> {
     if (place.found.value().holds_records) return quarantine_staging(fs, place.directory);
     // Proof: it holds no record.
@@ -197,38 +196,36 @@ Task<bool> Runner::Impl::dispose_nameless(StagingPlace place) {
   };
   auto disposed = co_await blocking(env, "dispose of staging", std::move(dispose));
   if (!disposed) {
-    NARAD_LOG_WARN(env.log, "move: staging of an unknown move stays", {"path", place.directory},
+    NARAD_LOG_WARN(env.log, "move: cannot clean up the staging directory of an unknown move", {"path", place.directory},
                    {"why", disposed.error()});
   } else if (!disposed.value().empty()) {
     ++context.stats.quarantine;
     NARAD_LOG_ERROR(env.log,
-                    "move: what was staged may hold records that are nowhere else; set aside",
+                    "move: the staged copy may hold records that exist nowhere else; quarantined",
                     {"path", disposed.value()}, {"end", place.found.value().end});
   }
   co_return disposed.has_value();
 }
 
-// A move that ended while this node was away has left its staging: a worker finds out, and
-// disposes of it. One that goes on has a worker anyway.
+// Starts a worker for each move that ended while this node was down, to dispose of its staging directory. A move that is still running gets a worker anyway.
 Task<void> Runner::Impl::take_up_leftovers() {
   const auto taken_up = [this](const MoveKey& key) {
     const AssignmentView seen = assignment_view(*context.metastore.view(), key);
     if (seen.row && seen.row->move_id == key.move_id) return true;
-    // A later move of the partition sees to what lies on its own disk only.
+    // A later move of the partition handles only the staging directory on its own disk.
     return start_worker(key) || std::any_of(workers.begin(), workers.end(), [&](const auto& w) {
              return w.second->key().partition == key.partition && w.second->key().disk == key.disk;
            });
   };
   while (!leftovers.empty()) {
-    // By a state older than a move that move has ended.
+    // Without a barrier, a state older than the move would make it appear to have ended.
     const auto current = co_await context.metastore.barrier(context.timing.barrier_deadline);
     if (current) std::erase_if(leftovers, taken_up);
     if (!leftovers.empty()) co_await sleep_for(env, context.timing.retry);
   }
 }
 
-// What the cluster has agreed on comes before this node's own configuration. A source that sends to
-// this node alone is held to what this node may receive.
+// The cluster-wide rate overrides this node's configuration. A source that sends only to this node needs no limit beyond this node's receiving rate.
 void Runner::Impl::set_throttle() {
   const std::uint64_t budget =
       context.metastore.view()->move_rate.value_or(context.timing.bytes_per_second);
@@ -241,16 +238,16 @@ void Runner::Impl::set_throttle() {
 
 Task<void> Runner::Impl::run() {
   set_throttle();
-  co_await take_stock(context.place.disks());
+  co_await scan_staging(context.place.disks());
   next_tick = env.clock.mono();
   for (;;) {
     const bool is_tick = env.clock.mono() >= next_tick;
     if (is_tick) next_tick = env.clock.mono() + context.timing.tick;
     for (const auto& [id, worker] : workers) worker->poke();
-    if (!unseen.empty() && env.clock.mono() >= look_again) {
-      co_await take_stock(std::exchange(unseen, {}));
+    if (!unseen.empty() && env.clock.mono() >= next_staging_scan) {
+      co_await scan_staging(std::exchange(unseen, {}));
     }
-    look(is_tick);
+    scan_assignments(is_tick);
     idle = workers.empty() && leftovers.empty() && unseen.empty();
     set_throttle();  // a worker that has just begun acts after this
     if (is_tick) {
@@ -272,7 +269,7 @@ void Runner::start() { impl_->tasks.spawn("move runner", impl_->run()); }
 
 Task<void> Runner::stop() {
   co_await impl_->tasks.stop();
-  // Their tasks were cancelled; what they had started beside themselves ends here.
+  // The workers were cancelled; stop their background tasks.
   for (auto& [id, worker] : impl_->workers) co_await worker->stop();
   impl_->workers.clear();
 }

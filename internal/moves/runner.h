@@ -1,7 +1,5 @@
 #pragma once
-// The move runner of a node: finds the moves whose target this node is, and works on each until it
-// is the owner or the move has ended (RUN, CPY, FLP; moves.md, "Worker"). The decisions are
-// mover.h; the files are staging.h. Lives on the node's loop.
+// Runner finds the moves whose destination is this node and runs one Worker (worker.h) for each, until this node owns the partition or the move ends. At start it also finds the staging directories that an earlier process left, and resumes or disposes of them. A node has one Runner, on its loop. The decisions are in move_state_machine.h and the files in staging.h.
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -16,15 +14,14 @@
 
 namespace narad::moves {
 
-// Where a copy may be put on this node.
+// A disk of this node that may receive a copy.
 struct MoveDisk {
   std::string id;
   std::string path;
   bool usable = false;
 };
 
-// What the runner needs of the node's partitions and disks (internal/node). Each of these runs
-// under the topic's lock, with the partition closed.
+// The runner's interface to this node's disks and partitions, implemented in host/partition_installer.h. prepare(), install() and uninstall() run under the topic's lock, with the partition closed.
 class Installer {
  public:
   virtual ~Installer() = default;
@@ -32,28 +29,21 @@ class Installer {
   virtual std::vector<MoveDisk> disks() const = 0;
   virtual std::string partition_directory(const std::string& disk_id,
                                           const TopicPartition& partition) const = 0;
-  // Makes the topic directory carry `incarnation`, which the applied state still shows (INC-1,
-  // INC-2). The directory of another life of the name is removed if its deletion is known, else set
-  // aside. Also makes room at the partition's path as install() does, before traffic has to wait
-  // for it, and answers the same.
+  // Makes the topic's directory belong to `incarnation`, which the applied state must still show. The directory of another incarnation is removed if its deletion is known, and quarantined otherwise. Also clears the partition's path as install() does, so that this work is done before the freeze, and returns the same value as install().
   virtual Task<Result<std::string>> prepare(TopicPartition partition, Incarnation incarnation,
                                             std::string disk_id) = 0;
-  // Renames `staged` onto the partition's path. What is there is set aside if it holds records
-  // (INS-2), with its consumer state. Answers where it was put, or nothing.
+  // Renames `staged` to the partition's path. An existing directory that holds records is quarantined with its consumer state. Returns its quarantine path, or an empty string.
   virtual Task<Result<std::string>> install(TopicPartition partition, Incarnation incarnation,
                                             std::string disk_id, std::string staged) = 0;
-  // Renames the install of this very move back to `staged` (FLP-15, INS-5, INS-6); conflict if the
-  // path holds anything else. REQUIRES (proof): a barrier made after the last proposal of this flip
-  // showed that it can never apply.
+  // Renames this move's installed copy back to `staged`. Returns `conflict` if the path holds anything else. REQUIRES (proof): a barrier made after the last proposal of this flip showed that it can never apply.
   virtual Task<Result<void>> uninstall(TopicPartition partition, Incarnation incarnation,
                                        std::string disk_id, std::string staged,
                                        RaftIndex move_id) = 0;
 };
 
-// What moves leave free on a disk: a twentieth of it, and no more than 256 MiB.
+// Returns the bytes that moves leave free on a disk: 5% of it, but at most 256 MiB.
 std::uint64_t spare_of(const DiskSpace& space);
-// What a move must leave free to be begun. More than that: the copy is not given up near its end
-// because the partition has grown a little.
+// Returns the bytes that must remain free for a copy to start. This is at least spare_of(), and usually more, so that a copy is not abandoned near its end because the partition grew a little.
 std::uint64_t spare_at_admission(const DiskSpace& space, std::uint32_t max_disk_percent);
 
 // Bytes that a move has yet to write to a disk of this node.
@@ -84,13 +74,13 @@ class Runner {
 
   std::vector<wire::MoveReport> reports() const;
   RunnerStats stats() const;
-  // No move is worked on, and what ended ones had staged is removed or set aside.
+  // Whether no move is running and every staging directory of an ended move has been disposed of.
   bool idle() const;
-  // Of the moves that have seen what they are to copy.
+  // Returns the reserved space of each move that has received a listing.
   std::vector<Promise> promises() const;
-  // Copying leaves room to others while that number grows (pace.h).
+  // Copies yield to client writes while the number that `written` returns grows (copy_pacer.h).
   void yield_to(std::function<std::uint64_t()> written);
-  // After each tick, for what runs with them (the sweep counts ticks: RUN-8).
+  // Calls `listener` after each tick. The sweep uses this for its schedule.
   void on_tick(std::function<void()> listener);
 
  private:

@@ -1,5 +1,5 @@
 #pragma once
-// For tests of whole moves: a destination over plain files, with all that is asked of its runner.
+// Test fixture for whole moves: a destination over plain files, with the interfaces that its runner needs.
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// A phase that is held open, for those who strike in it (timing.move_hold).
+// timing.move_hold, which holds a phase open so that tests can inject a fault in it.
 #include <gtest/gtest.h>
 
 #include <array>

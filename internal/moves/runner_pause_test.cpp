@@ -1,4 +1,4 @@
-// Moves that are held back: by the throttle, as it changes, and by pauses.
+// Moves that are slowed by a changing throttle, or paused.
 #include <gtest/gtest.h>
 
 #include "internal/moves/copy_pacer.h"
@@ -330,7 +330,7 @@ TEST_F(PausedMove, ThatIsAborted_IsDisposedOf) {
 Nanos copy_beside(std::function<std::uint64_t()> durable) {
   World world{make_file_site};
   world.log.append(100, 1000);
-  world.timing.piece_bytes_giving_way /= 2;  // half of the simulated write-backs take no time
+  world.timing.piece_bytes_yielding /= 2;  // half of the simulated write-backs take no time
   EXPECT_TRUE(world.boot());
   world.machine.disk().faults.sync_latency = 10ms;
   world.node().runner->yield_to(std::move(durable));
@@ -352,12 +352,12 @@ TEST(CopyPacer, BulkOfACopy_LeavesTheDiskToClientsWhileTheyWrite) {
   EXPECT_GT(busy, alone * 8 / 5);
 }
 
-// A copy that gives way shows by the size of its chunks.
+// The chunk size shows whether a copy yields to client writes.
 struct GivingWay : RunnerTest {
   static constexpr std::size_t kPiece = 100;
   void begin(std::uint64_t rate = 0) {
     world.log.append(300);
-    world.timing.piece_bytes_giving_way = kPiece;
+    world.timing.piece_bytes_yielding = kPiece;
     world.source.faults.latency = 10ms;
     ASSERT_TRUE(world.boot());
     world.node().runner->yield_to([this] { return written += clients_write; });
@@ -427,13 +427,13 @@ TEST(CopyPacer, ClientsWrite_UntilNothingMoreIsWrittenForAWhile) {
   EXPECT_TRUE(pacer.clients_write(5s));
   EXPECT_TRUE(pacer.clients_write(5s + CopyPacer::kBusyFor - 1ms));
   EXPECT_FALSE(pacer.clients_write(5s + CopyPacer::kBusyFor));
-  EXPECT_LT(pacer.rests_until(), 1s);
+  EXPECT_LT(pacer.idle_until(), 1s);
   pacer.on_synced(5s, 5s + 3ms);
-  EXPECT_EQ(pacer.rests_until(), 5s + 12ms);
+  EXPECT_EQ(pacer.idle_until(), 5s + 12ms);
   pacer.on_synced(6s, 6s + 100us);
-  EXPECT_EQ(pacer.rests_until(), 6s + 2100us);
+  EXPECT_EQ(pacer.idle_until(), 6s + 2100us);
   pacer.on_synced(6s, 66s);
-  EXPECT_EQ(pacer.rests_until(), 66s + CopyPacer::kRestMax);
+  EXPECT_EQ(pacer.idle_until(), 66s + CopyPacer::kRestMax);
 }
 
 }  // namespace

@@ -539,7 +539,7 @@ TEST_F(RunnerTest, NoRoom_TheMoveIsGivenBackBeforeAByteIsCopied) {
   world.set_target();
   ASSERT_TRUE(world.until([&] { return world.row().target_node.empty(); }, 30s));
   EXPECT_EQ(world.source.chunk_bytes, 0u);
-  EXPECT_EQ(world.logged("move: there is no room for it here; it is given back"), 1u);
+  EXPECT_EQ(world.logged("move: not enough free space on this node; abandoning the move"), 1u);
   EXPECT_TRUE(world.until([&] { return !exists(kStaged); }, 30s));
   disk.faults.capacity_bytes = sim::FsFaults{}.capacity_bytes;
   world.set_target();
@@ -624,7 +624,7 @@ TEST_F(RunnerTest, StagingThatADiskDoesNotGiveAtTheStart_IsLookedAtAgain) {
   world.pass(1s);
   EXPECT_FALSE(exists(other)) << "one that cannot be read keeps no other waiting";
   EXPECT_TRUE(exists(kStaged));
-  EXPECT_EQ(world.logged("move: staging of earlier moves could not be looked at; trying again"),
+  EXPECT_EQ(world.logged("move: cannot read the staging directories of earlier moves; retrying"),
             1u);
   world.machine.disk().clear_failures();
   EXPECT_TRUE(world.until([&] { return !exists(kStaged); }, world.timing.full_pass + 30s));
@@ -791,8 +791,7 @@ TEST_F(RunnerTest, DrainThatDoesNotAdvance_LetsTheFreezeGo) {
   EXPECT_LT(world.sim.now() - frozen, 40s);
   EXPECT_GE(world.source.extended, 3u);
   EXPECT_EQ(
-      world.logged("move: nothing advanced under the freeze; it was let go, so that the source "
-                   "serves on"),
+      world.logged("move: no progress under the freeze; it was released so that the source can serve again"),
       1u);
   world.source.faults.more.clear();
   ASSERT_TRUE(arrives(20min));

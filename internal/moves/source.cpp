@@ -17,7 +17,7 @@ using metastore::ViewPtr;
 
 namespace {
 
-// The row of that life of the topic, or null.
+// Returns the partition's row in that incarnation of the topic, or null.
 const Assignment* row_of(const metastore::State& state, const TopicPartition& id,
                          Incarnation incarnation) {
   const Assignment* row = state.assignment(id.topic, id.partition);
@@ -31,15 +31,15 @@ Error lives_elsewhere(const TopicPartition& id) {
 }  // namespace
 
 struct Source::Impl {
-  // The gate of one ownership, and what this node does about it.
+  // The gate of one ownership, and this node's bookkeeping for it.
   struct Entry {
     Entry(TopicPartition i, Ownership o) : id(std::move(i)), gate(std::move(o)) {}
     const TopicPartition id;
     FreezeGate gate;
-    // What it was last shown: nothing else can have changed while these stand.
+    // The versions last passed to the gate. While they are current, the row is unchanged.
     RaftIndex topics_seen{0}, assignments_seen{0};
     bool known_seen = false;
-    bool voiding = false;  // a task does it
+    bool voiding = false;  // void_until_over() is running
     std::optional<Nanos> closed_since;
     std::optional<Nanos> due_seen;
   };
@@ -60,18 +60,18 @@ struct Source::Impl {
         shield(e),
         tasks(e) {}
 
-  // ---- looking
+  // ---- updating gates
   EntryPtr entry_of(const TopicPartition& id, Incarnation incarnation);
-  void look(const EntryPtr& entry);
+  void refresh(const EntryPtr& entry);
   void act(const EntryPtr& entry);
   Result<void> lease_holds(const Entry& entry) const;
 
-  // ---- what follows
+  // ---- background tasks
   Task<void> follow();
   Task<void> become_known();
   Task<void> close_moved();
-  void look_at_changes(const metastore::State& before, const metastore::State& now);
-  void look_at_row(const TopicPartition& id, const Assignment* before, const Assignment* now);
+  void on_state_change(const metastore::State& before, const metastore::State& now);
+  void on_assignment_change(const TopicPartition& id, const Assignment* before, const Assignment* now);
   Task<void> watch_time();
   Task<void> void_until_over(EntryPtr entry);
 
@@ -80,10 +80,10 @@ struct Source::Impl {
   Result<EntryPtr> owned(const wire::MoveRef& move);
   Result<void> served(const wire::MoveRef& move);
   bool knows(const wire::MoveRef& move) const;
-  Task<void> hear_of(RaftIndex move);
+  Task<void> wait_for_move(RaftIndex move);
   Task<Result<wire::FreezeAnswer>> arm(wire::MoveRef move);
   Task<Result<void>> propose_arm(EntryPtr entry, FreezeAttempt attempt, RaftIndex move);
-  Task<Result<wire::FreezeAnswer>> settle(EntryPtr entry, FreezeAttempt attempt,
+  Task<Result<wire::FreezeAnswer>> quiesce_and_report(EntryPtr entry, FreezeAttempt attempt,
                                           wire::MoveRef move);
   Task<Result<wire::FreezeAnswer>> extend(wire::FreezeRequest request);
 
@@ -97,16 +97,15 @@ struct Source::Impl {
   const std::function<std::optional<LeaseProof>()> lease;
   const SourceTiming timing;
   SourcePartitions* partitions = nullptr;
-  // A barrier made after this start has been applied. A group of one has applied all it ever
-  // answered when its metastore opens.
+  // A barrier made after this process started has been applied. A single node needs none: its metastore has applied every acknowledged entry by the time it opens.
   bool known;
   std::map<TopicPartition, EntryPtr> entries;
   std::set<TopicPartition> closed;  // those of the entries that take no commits
   Event closed_changed;
-  bool moved = false;  // some partition has another home: what is open here may have to close
+  bool moved = false;  // an owner changed, so an open partition may have to be closed
   Event moved_away;
   SourceStats counters;
-  Shield shield;  // freezes: a caller that goes away does not leave one half made
+  Shield shield;  // lets a freeze complete even if its caller is cancelled
   TaskGroup tasks;
 };
 
@@ -118,7 +117,7 @@ class Source::Impl::Gate final : public CommitGate {
   Gate(Impl& source, EntryPtr entry) : source_(source), entry_(std::move(entry)) {}
 
   Result<void> before_append(const CommitBatch&) override {
-    NARAD_TRY(look());
+    NARAD_TRY(refresh());
     if (auto may = entry_->gate.may_append(); !may) {
       ++source_.counters.refused_gate;
       return may;
@@ -130,7 +129,7 @@ class Source::Impl::Gate final : public CommitGate {
 
   Result<void> after_sync() override {
     ++source_.counters.commits;
-    NARAD_TRY(look());
+    NARAD_TRY(refresh());
     auto may = entry_->gate.may_publish();
     if (may) may = source_.lease_holds(*entry_);
     if (!may) ++source_.counters.commits_failed_late;
@@ -138,9 +137,9 @@ class Source::Impl::Gate final : public CommitGate {
   }
 
  private:
-  Result<void> look() {
-    if (!entry_) return Error(Errc::not_owner, "the partition has another home now");
-    source_.look(entry_);
+  Result<void> refresh() {
+    if (!entry_) return Error(Errc::not_owner, "the partition has a new owner");
+    source_.refresh(entry_);
     return ok();
   }
 
@@ -154,8 +153,8 @@ Result<void> Source::Impl::lease_holds(const Entry& entry) const {
   return check_lease(lease(), LeaseRule{timing.move_lease}, moment);
 }
 
-// Shows the gate what is applied and what time it is, and does what follows from it.
-void Source::Impl::look(const EntryPtr& entry) {
+// Passes the applied state and the time to the gate, and acts on the result.
+void Source::Impl::refresh(const EntryPtr& entry) {
   const ViewPtr view = metastore.view();
   const bool news = view->versions.topics != entry->topics_seen ||
                     view->versions.assignments != entry->assignments_seen ||
@@ -195,11 +194,11 @@ void Source::Impl::act(const EntryPtr& entry) {
   if (partitions != nullptr) partitions->wake(entry->id);
 }
 
-// The present ownership's, if it is this node's; else null.
+// Returns the entry of the current ownership, or null if this node is not the owner.
 Source::Impl::EntryPtr Source::Impl::entry_of(const TopicPartition& id, Incarnation incarnation) {
   if (auto it = entries.find(id); it != entries.end()) {
     const EntryPtr entry = it->second;
-    look(entry);
+    refresh(entry);
     const bool over = entry->gate.phase() == GatePhase::gone;
     if (!over) return entry->gate.ownership().incarnation == incarnation ? entry : nullptr;
     entries.erase(id);
@@ -209,7 +208,7 @@ Source::Impl::EntryPtr Source::Impl::entry_of(const TopicPartition& id, Incarnat
   if (row == nullptr || row->owner_node != node_id) return nullptr;
   auto entry = std::make_shared<Entry>(id, ownership_of(*row));
   entries.emplace(id, entry);
-  look(entry);
+  refresh(entry);
   return entry;
 }
 
@@ -223,7 +222,7 @@ Task<void> Source::Impl::become_known() {
   }
 }
 
-// From the start on, so that a partition that is never used again is thawed, too.
+// Runs from the start, so that a partition is unfrozen even if it is never used again.
 Task<void> Source::Impl::follow() {
   co_await become_known();
   moved = true;  // what was opened before may live elsewhere
@@ -234,13 +233,13 @@ Task<void> Source::Impl::follow() {
     const ViewPtr before = std::exchange(seen, view);
     if (view->versions.assignments != before->versions.assignments ||
         view->versions.topics != before->versions.topics) {
-      look_at_changes(*before, *view);
+      on_state_change(*before, *view);
     }
     if (metastore.view() == seen) co_await metastore.changed().wait();
   }
 }
 
-void Source::Impl::look_at_changes(const metastore::State& before, const metastore::State& now) {
+void Source::Impl::on_state_change(const metastore::State& before, const metastore::State& now) {
   const auto at = [](const metastore::TopicRow* row, std::size_t p) {
     return row != nullptr && p < row->assignments.size() ? &row->assignments[p] : nullptr;
   };
@@ -252,19 +251,19 @@ void Source::Impl::look_at_changes(const metastore::State& before, const metasto
       const Assignment* was = at(old_row, p);
       const Assignment* is = at(new_row, p);
       if (was != nullptr && is != nullptr && *was == *is) continue;
-      look_at_row({any->topic.name, PartitionId(static_cast<std::uint32_t>(p))}, was, is);
+      on_assignment_change({any->topic.name, PartitionId(static_cast<std::uint32_t>(p))}, was, is);
     }
   });
 }
 
-void Source::Impl::look_at_row(const TopicPartition& id, const Assignment* before,
+void Source::Impl::on_assignment_change(const TopicPartition& id, const Assignment* before,
                                const Assignment* now) {
   if (auto it = entries.find(id); it != entries.end()) {
     const EntryPtr entry = it->second;
-    look(entry);
+    refresh(entry);
     if (entry->gate.phase() == GatePhase::gone) entries.erase(id);
   }
-  // Armed by an earlier process of this node: voided before anybody asks for the partition.
+  // A freeze armed by an earlier process is voided without waiting for a request to the partition.
   if (now != nullptr && now->owner_node == node_id && now->freeze_armed) {
     (void)entry_of(id, now->incarnation);
   }
@@ -288,7 +287,7 @@ Task<void> Source::Impl::watch_time() {
       const auto it = entries.find(id);
       if (it == entries.end()) continue;
       const EntryPtr entry = it->second;
-      look(entry);
+      refresh(entry);
       const auto due = entry->gate.due();
       if (due && (!next || *due < *next)) next = due;
     }
@@ -301,10 +300,10 @@ Task<void> Source::Impl::watch_time() {
   }
 }
 
-// A proposal that was lost, or met no leader, is made again; only the row ends it.
+// Repeats the proposal if it is lost or there is no leader. Only a change of the row ends the loop.
 Task<void> Source::Impl::void_until_over(EntryPtr entry) {
   for (;;) {
-    look(entry);
+    refresh(entry);
     const auto epoch = entry->gate.to_void();
     if (!epoch) break;
     metastore::VoidFreeze freeze;
@@ -315,7 +314,7 @@ Task<void> Source::Impl::void_until_over(EntryPtr entry) {
     freeze.epoch = *epoch;
     Command command = std::move(freeze);
     auto result = co_await metastore.propose(std::move(command));
-    look(entry);
+    refresh(entry);
     if (entry->gate.to_void() != epoch) {
       if (result && result.value().done()) ++counters.voids;
       continue;
@@ -327,12 +326,12 @@ Task<void> Source::Impl::void_until_over(EntryPtr entry) {
 
 // ---- calls -------------------------------------------------------------------------------------
 
-// The gate of a partition that lives here.
+// Returns the gate of a partition that this node owns.
 Result<Source::Impl::EntryPtr> Source::Impl::owned(const wire::MoveRef& move) {
   if (EntryPtr entry = entry_of(move.partition, move.incarnation)) return entry;
   if (!metastore.caught_up()) {
     return Error(Errc::unavailable,
-                 "this node does not know that partition as its own, and hears of no leader");
+                 "this node is not the partition's owner in its local metadata, and is not caught up with a leader");
   }
   const ViewPtr view = metastore.view();
   const auto* topic = view->topics.find(move.partition.topic);
@@ -346,27 +345,26 @@ Result<Source::Impl::EntryPtr> Source::Impl::owned(const wire::MoveRef& move) {
   return lives_elsewhere(move.partition);
 }
 
-// Of a node that follows its leader at all.
-constexpr Nanos kHearing = std::chrono::seconds(1);
+// Long enough for a node that is following its leader.
+constexpr Nanos kWaitForMove = std::chrono::seconds(1);
 
-// Whether what is seen here can say that the move is over: its id is the entry that began it.
+// Whether the local state is recent enough to show that the move is over. A move's id is the index of the entry that started it.
 bool Source::Impl::knows(const wire::MoveRef& move) const {
   return metastore.caught_up() && metastore.view()->applied >= move.move_id;
 }
 
-// The destination may have heard of its move before this node has.
-Task<void> Source::Impl::hear_of(RaftIndex move) {
-  const Deadline end = Deadline::after(env, kHearing);
+// The destination may apply the start of a move before this node does.
+Task<void> Source::Impl::wait_for_move(RaftIndex move) {
+  const Deadline end = Deadline::after(env, kWaitForMove);
   while (metastore.view()->applied < move && !end.passed(env)) {
     (void)co_await metastore.changed().wait_for(end.left(env));
   }
 }
 
-// The same, and the move is its present one. Whoever is served under it has a row here that asks
-// for a move lease.
+// Like owned(), and `move` must be the partition's current move. So whenever a destination is served, the local row shows its move, and commits need the move lease.
 Result<Source::Impl::EntryPtr> Source::Impl::named(const wire::MoveRef& move) {
   NARAD_TRY(EntryPtr entry, owned(move));
-  NARAD_TRY(entry->gate.may_settle());  // it knows what it shows
+  NARAD_TRY(entry->gate.may_settle());  // fails before the first barrier
   const RaftIndex present = entry->gate.present_move();
   if (move.move_id == present && present != RaftIndex(0)) return entry;
   if (!knows(move)) {
@@ -377,7 +375,7 @@ Result<Source::Impl::EntryPtr> Source::Impl::named(const wire::MoveRef& move) {
                cat("move ", move.move_id, " of partition ", to_string(move.partition), " is over"));
 }
 
-// Whether what is here may be shown: to the present move, or outside of any (id 0).
+// Whether the partition may be read: by its current move, or outside of any move (id 0).
 Result<void> Source::Impl::served(const wire::MoveRef& move) {
   NARAD_TRY(move.move_id == RaftIndex(0) ? owned(move) : named(move));
   return ok();
@@ -393,7 +391,7 @@ Task<Result<void>> Source::Impl::propose_arm(EntryPtr entry, FreezeAttempt attem
   freeze.move_id = move;
   Command command = std::move(freeze);
   auto result = co_await metastore.propose(std::move(command));
-  look(entry);
+  refresh(entry);
   if (result && result.value().done()) {
     const auto& row = std::get<metastore::AssignmentRow>(result.value().row).assignment;
     entry->gate.armed(attempt, {row.freeze_epoch, now() + timing.freeze_ttl});
@@ -411,16 +409,16 @@ Task<Result<wire::FreezeAnswer>> Source::Impl::arm(wire::MoveRef move) {
   NARAD_CO_TRY(FreezeAttempt attempt, entry->gate.ask(move.move_id, knows(move)));
   act(entry);
   NARAD_CO_TRY(co_await propose_arm(entry, attempt, move.move_id));
-  co_return co_await settle(std::move(entry), attempt, std::move(move));
+  co_return co_await quiesce_and_report(std::move(entry), attempt, std::move(move));
 }
 
-// Leases come to their end, and so do commits that passed before; what there is then is reported.
-Task<Result<wire::FreezeAnswer>> Source::Impl::settle(EntryPtr entry, FreezeAttempt attempt,
+// Waits for message leases and for commits that already passed the gate, then reports the listing.
+Task<Result<wire::FreezeAnswer>> Source::Impl::quiesce_and_report(EntryPtr entry, FreezeAttempt attempt,
                                                       wire::MoveRef move) {
   const Nanos drain = std::min(timing.lease_drain, timing.freeze_ttl / 4);
   co_await partitions->wait_for_leases(entry->id, drain);
   auto listing = co_await partitions->list(move, true);
-  look(entry);
+  refresh(entry);
   if (!listing) {
     entry->gate.give_up(attempt);
     act(entry);
@@ -437,13 +435,13 @@ Task<Result<wire::FreezeAnswer>> Source::Impl::settle(EntryPtr entry, FreezeAtte
   co_return answer;
 }
 
-// Extends, and with an expected watermark is the fence.
+// Renews a freeze. With `expect_hwm`, this is the fence.
 Task<Result<wire::FreezeAnswer>> Source::Impl::extend(wire::FreezeRequest request) {
   NARAD_CO_TRY(EntryPtr entry, owned(request.move));
   if (request.expect_hwm) {
     NARAD_CO_TRY(entry->gate.holds(*request.token, now()));
     NARAD_CO_TRY(Offset hwm, co_await partitions->quiesced_hwm(request.move));
-    look(entry);
+    refresh(entry);
     NARAD_CO_TRY(entry->gate.holds(*request.token, now()));
     if (hwm != *request.expect_hwm) {
       co_return Error(Errc::conflict, cat("partition ", to_string(request.move.partition),
@@ -501,11 +499,11 @@ Result<void> Source::may_settle(const TopicPartition& partition, Incarnation inc
 }
 
 Task<Result<wire::Listing>> Source::listing(wire::MoveRef move) {
-  co_await impl_->hear_of(move.move_id);
+  co_await impl_->wait_for_move(move.move_id);
   NARAD_CO_TRY(impl_->served(move));
   auto listing = co_await impl_->partitions->list(move, false);
   if (!listing) co_return listing.error();
-  // Served only if it is still so: the row that is seen now asks for the lease.
+  // Check again: a move's listing is served only while the local row requires the move lease.
   NARAD_CO_TRY(impl_->served(move));
   co_return std::move(listing.value());
 }

@@ -1,9 +1,7 @@
 #pragma once
-// The owner's side of moves: gates in front of commits and leases, freezes, the lease under which a
-// partition that is being moved may be committed to, and what a destination copies (moves.md,
-// "Fenced by the log, not by a clock"; docs/internals/moves.md, "The freeze at the source"). The
-// decisions are freeze_gate.h and move_lease.h; this runs them: it follows the metastore, proposes
-// arm_freeze and void_freeze, and serves the calls of SourceCalls. Lives on the node's loop.
+// Source is the owner's side of moves. It serves listings, chunks and freezes to destinations (the other end of SourceCalls), and it gates this node's commits and message leases so that a frozen partition does not change. The decisions are in freeze_gate.h and move_lease.h; Source feeds them the metastore's state and proposes arm_freeze and void_freeze.
+//
+// A node has one Source, on its loop. It persists nothing itself: a freeze is recorded in the metastore, and one that an earlier process armed is voided after a restart. See docs/internals/moves.md, "The freeze at the source".
 #include <functional>
 #include <memory>
 #include <optional>
@@ -25,24 +23,22 @@ struct SourceTiming {
   Nanos retry = std::chrono::seconds(1);
 };
 
-// What the source needs of the partitions of its node (internal/moves/host/source_partitions.h).
+// The source's interface to this node's partitions, implemented in host/source_partitions.h.
 class SourcePartitions {
  public:
   virtual ~SourcePartitions() = default;
-  // What the partition holds now. `settled`: behind every commit that is under way (a commit that
-  // passed the gate before ends first), so that with the gate shut nothing can land behind it.
-  // Opens the partition if it was used and is not open; one never used answers an empty listing.
-  virtual Task<Result<wire::Listing>> list(wire::MoveRef move, bool settled) = 0;
-  // Its watermark, behind every commit that is under way.
+  // Returns the partition's current listing. With `quiesced`, first waits for the commits that have already passed the gate, so that nothing can follow the listing while the gate is shut. Opens the partition if needed; a partition that was never used has an empty listing.
+  virtual Task<Result<wire::Listing>> list(wire::MoveRef move, bool quiesced) = 0;
+  // Returns the high watermark after the commits in progress have ended.
   virtual Task<Result<Offset>> quiesced_hwm(wire::MoveRef move) = 0;
   virtual Task<Result<std::string>> read(wire::MoveRef move, Offset base, std::uint64_t from,
                                          std::uint64_t length) = 0;
   virtual Task<Result<wire::SegmentDigests>> digests(wire::MoveRef move, Offset base) = 0;
-  // Until no lease of the partition is out, at most so long; at once if it is not open.
+  // Waits up to `at_most` for the partition's message leases to end. Returns at once if it is not open.
   virtual Task<void> wait_for_leases(TopicPartition partition, Nanos at_most) = 0;
-  // Long-polls of the topic look again: leases are given again, or the owner changed.
+  // Wakes the topic's long polls, because leases are granted again or the owner changed.
   virtual void wake(const TopicPartition& partition) = 0;
-  // Closes what is open here and lives elsewhere by the applied state.
+  // Closes the open partitions that the applied state assigns elsewhere.
   virtual Task<void> close_elsewhere() = 0;
 };
 
@@ -60,8 +56,7 @@ struct SourceStats {
 
 class Source {
  public:
-  // `lease`: the newest proof; nothing if no heartbeat of this process was answered. `has_peers`
-  // false: a lone node, which needs no lease. References outlive this.
+  // `lease` returns the newest proof, or nothing if the leader has not responded to a heartbeat of this process. `has_peers` is false for a single node, which needs no lease. The references must outlive this object.
   Source(Env& env, std::string node_id, metastore::Proposer& metastore, bool has_peers,
          std::function<std::optional<LeaseProof>()> lease, SourceTiming timing = {});
   ~Source();  // REQUIRES: stop() has returned, or the node was killed
@@ -70,13 +65,11 @@ class Source {
   void start();                               // follows the metastore
   Task<void> stop();
 
-  // ---- gates, asked by partitions and the local broker
-  // Of the ownership that `row` shows, under which the partition is opened. It looks at the applied
-  // state each time it is asked, refuses for good once that ownership is over, and must not be
-  // asked after this object is gone.
+  // ---- Gates, for partitions and the local broker
+
+  // Returns the commit gate of the ownership in `row`, under which the partition is being opened. The gate checks the applied state on every call, and refuses permanently once that ownership has ended. It must not be used after this object is destroyed.
   std::shared_ptr<CommitGate> gate(const TopicPartition& partition, const Assignment& row);
-  // `unavailable` with the reason if no new lease may be given now, or nothing may be settled;
-  // not_owner if the partition lives elsewhere.
+  // Whether a message may be leased, or settled (ack, nack, extend). Returns `unavailable` with the reason if not now, and `not_owner` if the partition is owned elsewhere.
   Result<void> may_lease(const TopicPartition& partition, Incarnation incarnation);
   Result<void> may_settle(const TopicPartition& partition, Incarnation incarnation);
 

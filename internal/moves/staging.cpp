@@ -1,4 +1,4 @@
-// Staging: what is there, what a listing changes of it, and bytes that arrive.
+// Staging: opening and recovering the directory, accepting listings, and writing and syncing data.
 #include "internal/moves/staging.h"
 
 #include <algorithm>
@@ -16,7 +16,7 @@ namespace narad::moves {
 namespace {
 
 constexpr std::uint64_t kReadBytes = 256u << 10;
-// What a restart may have to fetch again although it was on the disk.
+// Bounds the synced bytes that staging.json does not record yet, which a restart fetches again.
 constexpr std::uint64_t kRecordEveryBytes = 256u << 20;
 
 Result<void> remove_if_there(FileSystem& fs, const std::string& path) {
@@ -25,7 +25,7 @@ Result<void> remove_if_there(FileSystem& fs, const std::string& path) {
   return ok();
 }
 
-// Whether both lists name the same bytes (times aside).
+// Whether both listings name the same bytes, ignoring times.
 bool same_bytes(const wire::Listing& a, const wire::Listing& b) {
   const auto equal = [](const wire::ListedSegment& x, const wire::ListedSegment& y) {
     return x.base == y.base && x.bytes == y.bytes && x.sealed == y.sealed;
@@ -97,7 +97,7 @@ Result<void> Staging::load() {
                     record->incarnation == owner_.incarnation &&
                     record->move_id == owner_.move_id && record->source == owner_.source;
   if (!ours) {
-    return Error(Errc::conflict, cat(directory_, " holds what was staged by another move"));
+    return Error(Errc::conflict, cat(directory_, " holds the staged copy of another move"));
   }
   record_ = std::move(*record);
   if (reached_source()) log_ = newest().listing.log;
@@ -184,7 +184,7 @@ void Staging::add_digests(Segment& segment, ByteView bytes) {
   segment.blocks.resize(segment.digests.size() + (segment.tail ? 1 : 0));
 }
 
-Result<void> Staging::look_again() {
+Result<void> Staging::rescan() {
   std::vector<Offset> changed;
   for (const auto& [base, segment] : segments_) {
     auto stat = fs_.stat(path(base));
@@ -208,7 +208,7 @@ Result<void> Staging::write_record() {
   return ok();
 }
 
-// The record forgets them first: it must not vouch for the files that come in their place.
+// Updates staging.json first, so that it never describes the files that replace these.
 Result<void> Staging::drop(const std::vector<Offset>& bases) {
   for (const Offset base : bases) segments_.erase(base);
   NARAD_TRY(write_record());
@@ -230,8 +230,7 @@ Result<void> Staging::cut(Offset base, std::uint64_t to) {
   segment.summed = false;
   segment.walked = 0;
   NARAD_TRY(write_record());
-  // Proof: the source does not list these bytes as committed (any more), and is an older one,
-  // which lists what it may take back. Any other with less is not recognised (lacks()).
+  // Proof: the source does not list these bytes as committed (any more), and it runs an older release, which lists bytes that it may truncate. A newer source with fewer bytes is refused by lacks().
   NARAD_TRY(auto file, fs_.open(path(base), OpenMode::read_write));
   NARAD_TRY(file->truncate(to));
   segment.bytes = to;
@@ -247,13 +246,13 @@ const wire::ListedSegment* Staging::listed(Offset base) const {
   return at != all.end() && at->base == base ? &*at : nullptr;
 }
 
-Result<void> Staging::heed(const wire::Listing& listing) {
+Result<void> Staging::record_hwm(const wire::Listing& listing) {
   if (!reached_source() || !went_back(&newest(), highest_hwm(), listing).empty()) return ok();
   if (std::exchange(record_.highest_hwm, listing.hwm) != listing.hwm) record_stale_ = true;
   return sync();
 }
 
-Result<void> Staging::unheed() {
+Result<void> Staging::revert_hwm() {
   const Offset accepted = newest().listing.hwm;
   if (std::exchange(record_.highest_hwm, accepted) != accepted) record_stale_ = true;
   return sync();
@@ -285,7 +284,7 @@ Result<void> Staging::accept(wire::Listing listing, UnixMillis arrived_at, Recor
     NARAD_TRY(write_record());
   }
   if (!gone.empty()) {
-    // Proof: retention took them at the source, whose log is the partition (G14).
+    // Proof: retention deleted them at the source, whose log is authoritative.
     NARAD_TRY(drop(gone));
   }
   for (const wire::ListedSegment& s : newest().listing.segments) {
@@ -301,10 +300,10 @@ Result<void> Staging::accept(wire::Listing listing, UnixMillis arrived_at, Recor
   return ok();
 }
 
-std::vector<StagedSegment> Staging::to_be_recognised(const wire::Listing& now) const {
+std::vector<StagedSegment> Staging::segments_to_confirm(const wire::Listing& now) const {
   std::vector<StagedSegment> out;
   if (!opened_anew(now)) return out;
-  // What accept() refuses needs no second look.
+  // A listing that accept() refuses needs no comparison.
   if (!went_back(&newest(), record_.highest_hwm, now).empty()) return out;
   for (auto s = segments_.rbegin(); s != segments_.rend(); ++s) {
     const Segment& segment = s->second;
@@ -344,8 +343,7 @@ std::uint64_t Staging::listed_bytes() const {
 Result<std::unique_ptr<File>> Staging::new_file(Offset base) {
   auto file = fs_.open(path(base), OpenMode::create_new);
   if (file || file.error().code() != Errc::exists) return file;
-  // Proof: it is none of the staged segments, so the record does not vouch for it: what an attempt
-  // left whose file could not be removed.
+  // Proof: it is not a staged segment, so staging.json does not describe it. An earlier attempt failed to remove it.
   NARAD_TRY(fs_.remove(path(base)));
   return fs_.open(path(base), OpenMode::create_new);
 }
@@ -396,7 +394,7 @@ Result<void> Staging::after_sync(Offset base, bool whole, Result<void> outcome) 
   return sync_sealed(base, segment);
 }
 
-// Its bytes are durable: its sums, and now and then the record that says so.
+// Called once a sealed segment is durable. Writes its .sum file, and periodically staging.json.
 Result<void> Staging::sync_sealed(Offset base, Segment& segment) {
   if (!segment.summed) {
     NARAD_TRY(write_sum(base, segment));
@@ -451,7 +449,7 @@ void Staging::count_synced(Segment& segment) {
   segment.dirty = false;
 }
 
-// Only of what is known to be what the source wrote: a digest of rotten bytes would hide the rot.
+// Writes the .sum file only if every block matches the source's digest. A digest of corrupt bytes would hide the corruption.
 Result<void> Staging::write_sum(Offset base, Segment& segment) {
   if (!segment.confirmed()) return ok();
   seglog::Sum sum;
@@ -469,7 +467,7 @@ Result<void> Staging::start_over() {
   NARAD_TRY(std::vector<std::string> names, fs_.list(directory_));
   for (const std::string& name : names) {
     if (name == kStagingRecordName) continue;
-    // Proof: ours REQUIRES; all of it is fetched again.
+    // Proof: this function's REQUIRES; all of it is fetched again.
     NARAD_TRY(fs_.remove(join_path(directory_, name)));
   }
   return ok();

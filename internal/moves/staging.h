@@ -1,13 +1,15 @@
 #pragma once
-// The files of a move that arrives: `<disk>/.moves/<topic>-<p>/` (moves.md, "Worker"), a
-// partition's directory in the making. Synchronous, over the file door: every call runs in a job,
-// one at a time.
+// Staging manages the staging directory of an incoming move, `<disk>/.moves/<topic>-<p>/`, in which the copy of a partition is built before it is renamed into place. The move's Worker owns it. Blocking: every call runs in a job, one at a time.
 //
-// Promises: never more bytes of a segment than a listing named (CMT-5); of what a crash leaves only
-// what `staging.json` records as synced is believed, everything else is fetched again; a file whose
-// sync failed is never used again (storage.md); a listing that is not of the staged log changes
-// nothing. After finish() the directory is a copy that SegmentedLog::open() takes as it is,
-// durable.
+// Guarantees:
+//  - A segment never gets more bytes than a listing named.
+//  - After a crash, only the bytes that `staging.json` records as synced are trusted. The rest is
+//    fetched again.
+//  - A file whose sync failed is never used again.
+//  - A listing that is not of the staged log changes nothing.
+//  - After finish(), the directory is durable and SegmentedLog::open() accepts it as it is.
+//
+// staging.cpp writes the copy, staging_check.cpp verifies it, and staging_finish.cpp completes, removes or quarantines it.
 #include <map>
 #include <memory>
 #include <optional>
@@ -37,126 +39,108 @@ struct StagingOwner {
   std::string source;
 };
 
-// What a directory holds that may be the staging of any move.
+// The contents of a directory that may be the staging directory of any move.
 struct StagingFound {
   bool present = false;
   std::optional<StagingRecord> record;  // nothing if it is unreadable or absent
-  bool holds_records = false;           // one intact frame with records (G53)
-  LogId log{0};                         // of those
+  bool holds_records = false;           // has an intact frame with records, or may have
+  LogId log{0};                         // of the segments; 0 if unknown
   Offset end{0};                        // of the last intact frame, or the highest base
   std::uint64_t bytes = 0;              // of segments
 };
 Result<StagingFound> inspect_staging(FileSystem& fs, const std::string& directory);
 
-// Where a partition is staged on a disk: on the volume of its topic's directory, so that it can be
-// renamed there (work_directories.h). With `left_behind`, a staging directory of the partition that
-// exists on any volume comes first.
+// Returns the staging path of a partition on a disk. It is on the same volume as the topic's directory, so that it can be renamed there (internal/datadir/work_directories.h). With `left_behind`, an existing staging directory of the partition on any volume takes precedence.
 Result<std::string> locate_staging(FileSystem& fs, const std::string& disk,
                                    const TopicPartition& partition, bool left_behind);
 
-// Every staging directory of a disk, by its path; what was set aside is none. An error only if a
-// list cannot be read.
+// find_staging() returns every staging directory of a disk, except quarantined ones. It fails only if a parent directory cannot be listed.
 struct StagingPlace {
   std::string directory;
   Result<StagingFound> found;
 };
 Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string& disk);
 
-// Renames it to `<directory>.quarantine[.N]`; answers the new path. Keeps every byte (QUA-4).
+// Renames the directory to `<directory>.quarantine[.N]` and returns the new path. Deletes nothing.
 Result<std::string> quarantine_staging(FileSystem& fs, const std::string& directory);
-// REQUIRES (proof): the present owner, asked after the move had ended, listed an HWM at or above
-// the end of what is staged, of the same log; or the staging holds no record; or this life of the
-// topic was deleted.
+// REQUIRES (proof): the current owner, queried after the move had ended, listed the same log with a high watermark at or above the end of the staged copy; or the directory holds no record; or this incarnation of the topic was deleted.
 Result<void> remove_staging(FileSystem& fs, const std::string& directory);
 
-// The marker of an installed copy at `directory`; nothing if there is none that can be read.
+// Returns the marker of an installed copy at `directory`, or nothing if there is no valid one.
 Result<std::optional<wire::MoveMarker>> read_marker(FileSystem& fs, const std::string& directory);
-// Makes sure that an install which is seen is also on the disk (a process may have ended between
-// the rename and its sync): both directories are synced.
+// Makes the rename of an install durable by syncing both parent directories. A process may have ended between the rename and its sync.
 Result<void> sync_install(FileSystem& fs, const std::string& directory, const std::string& staged);
-// Removes staging.json from an installed copy that the flip has made the partition's own.
+// Removes staging.json from an installed copy after its flip.
 Result<void> tidy_install(FileSystem& fs, const std::string& directory);
 
-// Of a file that is closed. What it answers is all that is known of it.
+// Opens and syncs a file that is closed. The result is the only evidence of its durability.
 Result<void> sync_file(FileSystem& fs, const std::string& path);
 
 class Staging {
  public:
-  // Takes up what is there of this very move, or makes the directory. conflict: it holds something
-  // of another move (dispose of that first).
+  // Resumes this move's staging directory, or creates it. Returns `conflict` if it belongs to another move; dispose of it first.
   static Result<std::unique_ptr<Staging>> open(FileSystem& fs, std::string directory,
                                                StagingOwner owner);
 
-  // Reads one segment that was found at open(), so that its digests are known; false if none is
-  // left. REQUIRED before accept() and everything behind it.
+  // Reads one segment that open() found, to compute its digests. Returns false if none is left. REQUIRED before accept() and the calls that follow it.
   Result<bool> read_back_one();
   bool all_read_back() const;
-  // Sizes again from the files (G27): what is not as it was left is dropped, and fetched anew.
-  Result<void> look_again();
+  // Checks the size of each file. A segment that changed is dropped, to be fetched again.
+  Result<void> rescan();
 
   bool reached_source() const { return record_.newest.has_value(); }
   Offset highest_hwm() const { return record_.highest_hwm; }
   // REQUIRES: reached_source().
   const TakenListing& newest() const { return *record_.newest; }
 
-  // The source has opened its log anew since the newest listing.
+  // Whether the source has reopened its log since the newest listing.
   bool opened_anew(const wire::Listing& now) const {
     return reached_source() && now.opening != newest().listing.opening;
   }
-  // What is to be held against the source once more then, before `now` is accepted, the newest
-  // segment first. Empty if there is no need. REQUIRES: all_read_back().
-  std::vector<StagedSegment> to_be_recognised(const wire::Listing& now) const;
+  // Returns the segments to compare with a reopened source before `now` is accepted, newest first. Empty if no comparison is needed. REQUIRES: all_read_back().
+  std::vector<StagedSegment> segments_to_confirm(const wire::Listing& now) const;
 
-  // Records the watermark of a listing that is not accepted yet, and may never be: no copy that
-  // ends below it is promoted (SRC-8). One that accept() would refuse changes nothing.
-  Result<void> heed(const wire::Listing& listing);
-  // Takes that back: it was of another history.
-  Result<void> unheed();
+  // Persists the high watermark of a listing that is not accepted yet and may never be, so that no copy that ends below it is force-promoted. Ignores a listing that accept() would refuse.
+  Result<void> record_hwm(const wire::Listing& listing);
+  // Undoes record_hwm() after the listing turned out to be of a different history.
+  Result<void> revert_hwm();
 
+  // When accept() writes the listing to staging.json.
   enum class Recorded : std::uint8_t {
     now,
-    with_the_copy,  // by sync() or finish() at the latest: traffic waits for what comes next
+    with_the_copy,  // by the next sync() or finish(); saves a sync under the freeze
   };
-  // Takes over a listing. conflict, with the reason, if it is not of the log that is staged:
-  // nothing was changed then. Drops segments that retention took at the source, cuts back what is
-  // longer than listed (CMT-6), makes a file for each segment (G12).
+  // Makes `listing` the newest listing. Drops segments that retention deleted at the source, truncates those that are longer than listed, and creates a file for each empty one. Returns `conflict` with the reason, and changes nothing, if it is not of the staged log.
   Result<void> accept(wire::Listing listing, UnixMillis arrived_at,
                       Recorded recorded = Recorded::now, bool plant_believes_less = false);
 
-  // What the newest listing has and the files lack, in order: one range a segment.
+  // Returns the listed bytes that are not staged, in order, as one range per segment.
   std::vector<SegmentRange> missing() const;
   std::uint64_t bytes() const;         // staged
   std::uint64_t listed_bytes() const;  // of the newest listing
   // REQUIRES: `range` begins where the file ends, and lies within what is listed.
   Result<void> append(SegmentRange range, const std::string& bytes);
 
-  // Whether blocks of the segment have not been held against the source's digests: those that can
-  // still grow do not count unless `all`.
+  // Whether the segment has blocks that were not compared with the source's digests. A block that can still grow counts only with `all`.
   bool wants_digests(Offset base, bool all) const;
   std::vector<Offset> undigested(bool all) const;
-  // Holds its blocks against them. Answers those that differ and are to be fetched once more.
+  // Compares the segment with the source's digests. Returns the blocks that must be fetched again.
   std::vector<SegmentRange> compare(Offset base, const wire::SegmentDigests& digests);
-  // The second reading of a block that differed. If it differs again, the source's disk has rotted
-  // there: of the two readings the one stays of which more frames verify. conflict, with nothing
-  // changed: it shows another history than what is staged.
+  // Takes the second fetch of a block that differed. If that differs too, the source's disk is corrupt there, and the version in which more frames verify is kept. Returns `conflict`, and changes nothing, if the bytes show a different history from the staged one.
   Result<void> replace(SegmentRange block, const std::string& bytes);
   std::uint64_t damaged_blocks() const;
 
-  // Takes down a sync of the file at path() that was made beside other jobs, with that outcome. If
-  // it failed the file is dropped, and the error answered. `whole`: nothing changed it since the
-  // sync began, and all of it had landed by then: a sealed segment is made durable so as soon as
-  // that is so (DUR-2), which is recorded now and then, and by sync(). Else a good one counts for
-  // nothing.
+  // Records the outcome of a background sync of the file at path(). If it failed, drops the file and returns the error. `whole`: the segment was sealed and fully written when the sync began, and has not changed since. It then counts as durable, which staging.json records periodically and at sync(). A successful sync without `whole` counts for nothing.
   Result<void> after_sync(Offset base, bool whole, Result<void> outcome);
-  // Whether it is sealed, and all of it has landed.
+  // Whether the segment is sealed and fully written.
   bool whole(Offset base) const;
   std::string path(Offset base) const;
-  // Makes everything durable that is not, and records it. Here as there: a file whose sync failed
-  // is gone, and is fetched anew.
+  // Syncs every modified file and records that in staging.json. As in after_sync(), a file whose sync fails is dropped, to be fetched again.
   Result<void> sync();
 
   // ---- Reading the copy back (read_check.h). A mismatch stays until the segment is fetched anew.
-  // The check of one segment that still lies ahead, to be run beside other jobs, and its outcome.
+
+  // begin_check() returns the remaining check of one segment, which may run concurrently with other jobs; end_check() takes its outcome.
   // REQUIRES: the segment does not change in between.
   ReadCheck begin_check(Offset base) const;
   void end_check(Offset base, ReadCheck check);
@@ -167,49 +151,43 @@ class Staging {
   // Describes the first mismatch found; empty if there is none.
   std::string mismatch() const;
 
-  // Walks the headers of the last segment as far as they are intact now, so that verify() begins
-  // there: it is called under a freeze.
+  // Scans the intact frame headers of the last segment in advance, so that verify(), which runs under the freeze, can start from there.
   Result<void> walk_ahead();
 
-  // Cuts frames at or past the HWM off the last segment: an older source lists file sizes (CMT-7).
+  // Truncates frames at or past the high watermark from the last segment. An older source lists file sizes, which may include uncommitted frames.
   Result<void> cut_to_hwm();
-  // Why the copy is not the newest listing, or empty; a mismatch() counts. Read-only; reads headers
-  // of the last segment alone. `digests`: blocks that were never compared count as a reason.
+  // verify() checks that the copy matches the newest listing. `problem` is empty if it does; a mismatch() is a problem. It changes nothing, and reads only the headers of the last segment. With `digests`, a block that was never compared with the source is a problem too.
   struct Verdict {
     std::string problem;
     Offset end{0};         // of the last intact frame, or the highest base
     bool damaged = false;  // the problem is that a file differs from what was received
   };
   Result<Verdict> verify(bool digests) const;
-  // The end that verify() would find, whatever is listed.
+  // Returns the end offset that verify() would find, regardless of the listing.
   Result<Offset> end() const;
 
   struct FinishPlan {
     std::string self;         // node id
     std::uint64_t epoch = 0;  // of the flip; 0: a force-promote
-    LogId fresh_log{0};       // random: of the empty log, if the source has none
+    LogId fresh_log{0};       // random id for the empty log, if the source has none
     UnixMillis now{0};
-    std::vector<wire::ChildLink> links;  // known here: an older source names none (CUR-9)
-    wire::Receipt receipt;               // what the mover knows; the rest is filled in
+    std::vector<wire::ChildLink> links;  // from the local state; an older source lists none
+    wire::Receipt receipt;               // the state machine's part; finish() adds the rest
   };
   struct Finished {
-    bool frontier_capped = false;  // CON-6
+    bool frontier_capped = false;  // the consumer frontier was past the high watermark
     Offset frontier_listed{0};
-    std::uint32_t cursors_dropped = 0;  // that did not verify here (CUR-5)
+    std::uint32_t cursors_dropped = 0;  // cursor files that did not verify
     wire::MoveMarker marker;
   };
-  // Makes a partition of it, durably (DUR): segments with their ages, hwm, consumer state, cursors,
-  // marker; then their directory. What has been taken off again counts whole after a restart.
+  // Turns the copy into a durable partition. Sets the segments' modification times, writes the hwm file, consumer state, cursors and marker, and syncs the files and then the directory. A copy that is later uninstalled counts as fully synced after a restart.
   // REQUIRES: verify() found no problem.
   Result<Finished> finish(const FinishPlan& plan);
-  // The same in parts, for who can sync many files at once. begin_finish() writes everything, and
-  // answers the files that sync_file() is to be called for; with what came of each, in that order,
-  // end_finish() puts them in place, if all went well. Nothing else of this class in between.
+  // finish() in two parts, for a caller that syncs files concurrently. begin_finish() writes everything and returns the files on which to call sync_file(). end_finish() takes the results in the same order and, if all succeeded, renames the files into place. No other method may be called in between.
   Result<std::vector<std::string>> begin_finish(const FinishPlan& plan);
   Result<Finished> end_finish(const std::vector<Result<void>>& synced);
 
-  // Throws away all that was copied, to begin again. REQUIRES (proof): the opening of the
-  // source's log from which it was copied has just listed all of it again (VER-2).
+  // Discards everything that was copied. REQUIRES (proof): the opening of the source's log from which it was copied has just listed all of it again.
   Result<void> start_over();
 
   const std::string& directory() const { return directory_; }
@@ -219,17 +197,17 @@ class Staging {
   struct Block {
     enum class State : std::uint8_t { open, differs, confirmed, unknown, damaged };
     State state = State::open;
-    std::uint32_t bytes = 0;     // of the block when it was settled
+    std::uint32_t bytes = 0;     // size of the block when it was compared
     std::uint64_t expected = 0;  // if it differs
   };
   struct Segment {
     std::uint64_t bytes = 0;   // in the file
     std::uint64_t synced = 0;  // of them, as recorded or to be recorded
-    bool dirty = false;        // something since the last sync
-    bool read_back = true;     // `digests` is of all `bytes`
+    bool dirty = false;        // modified since the last sync
+    bool read_back = true;     // `digests` covers all `bytes`
     bool cut_to_hwm = false;   // shorter than listed on purpose
-    bool summed = false;       // its .sum is there
-    // What of it was walked: so many bytes are intact headers and what belongs to them.
+    bool summed = false;       // its .sum file is written
+    // The length of the prefix that walk_ahead() found to be frames with intact headers.
     std::uint64_t walked = 0;
     Offset walked_end{0};                // of the last frame among them
     std::vector<std::uint64_t> digests;  // of blocks, as they lie in the file
@@ -282,14 +260,14 @@ class Staging {
   LogId log_{0};  // as listed
   std::map<Offset, Segment> segments_;
   std::uint64_t unrecorded_ = 0;  // bytes synced since the record was written
-  bool record_stale_ = false;     // it does not have the newest listing
+  bool record_stale_ = false;     // staging.json lacks the newest listing or high watermark
   struct Finishing {
     Finished out;
     std::vector<Offset> segments;    // to be synced
-    std::vector<std::string> names;  // of files that lie there as `.tmp`
+    std::vector<std::string> names;  // files written with the suffix `.tmp`
   };
   std::unique_ptr<Finishing> finishing_;
-  // The record that the last finish has replaced: its blocks are freed when no traffic waits.
+  // The staging.json that the last finish replaced, kept open so that its blocks are not freed during the freeze.
   std::unique_ptr<File> replaced_;
 };
 

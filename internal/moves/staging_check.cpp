@@ -1,4 +1,4 @@
-// Staging: whether what arrived is what the source wrote, and all that it listed.
+// Staging: verification that the copy has the bytes that the source wrote, and all that it listed.
 #include <algorithm>
 
 #include "internal/moves/staging.h"
@@ -21,7 +21,7 @@ std::uint64_t block_bytes(std::uint64_t segment_bytes, std::size_t block) {
   return begin >= segment_bytes ? 0 : std::min(seglog::kBlockBytes, segment_bytes - begin);
 }
 
-// A file, with one range of it read otherwise.
+// A file with one byte range replaced by other bytes.
 class OverlaidSource final : public seglog::ByteSource {
  public:
   OverlaidSource(File& file, std::uint64_t end, std::uint64_t from, const std::string& bytes)
@@ -56,9 +56,9 @@ bool Staging::wants_digests(Offset base, bool all) const {
     const std::uint64_t size = block_bytes(segment.bytes, b);
     if (size < seglog::kBlockBytes && !whole) continue;
     const Block& block = segment.blocks[b];
-    const bool settled = block.bytes == size && block.state != Block::State::open &&
+    const bool already_compared = block.bytes == size && block.state != Block::State::open &&
                          block.state != Block::State::differs;
-    if (!settled) return true;
+    if (!already_compared) return true;
   }
   return false;
 }
@@ -81,11 +81,10 @@ std::vector<SegmentRange> Staging::compare(Offset base, const wire::SegmentDiges
     Block& block = segment.blocks[b];
     const std::uint64_t size = block_bytes(segment.bytes, b);
     if (block_bytes(digests.segment_bytes, b) != size || b >= digests.blocks.size()) continue;
-    // One that was held against what the source wrote is not judged again: a source that started
-    // anew reads its digests off its disk.
-    const bool settled = block.bytes == size && block.state != Block::State::open &&
+    // A block is compared only once: a source that has restarted computes its digests from its disk, and no longer from the bytes as written.
+    const bool already_compared = block.bytes == size && block.state != Block::State::open &&
                          block.state != Block::State::differs;
-    if (settled) continue;
+    if (already_compared) continue;
     block.bytes = static_cast<std::uint32_t>(size);
     const auto& theirs = digests.blocks[b];
     const std::uint64_t ours =
@@ -103,7 +102,7 @@ std::vector<SegmentRange> Staging::compare(Offset base, const wire::SegmentDiges
   return again;
 }
 
-// How many bytes of the segment are no frames of the log, if `block` reads so.
+// Returns how many bytes of the segment would not be valid frames if `block` held `bytes`.
 Result<std::uint64_t> Staging::damage_with(Offset base, SegmentRange block,
                                            const std::string& bytes) const {
   const Segment& segment = segments_.at(base);
@@ -132,13 +131,13 @@ Result<void> Staging::replace(SegmentRange range, const std::string& bytes) {
   if (block.state != Block::State::differs || block.bytes != range.bytes) return ok();
   if (bytes.size() != range.bytes) {
     return Error(Errc::unavailable,
-                 cat("the source answered ", bytes.size(), " bytes of block ", range.from,
+                 cat("the source returned ", bytes.size(), " bytes of block ", range.from,
                      " of segment ", range.base, ", not ", range.bytes));
   }
-  // An older source lists bytes that are not committed, and gives their place to others.
+  // Not for an older source: it lists uncommitted bytes, which it may overwrite later.
   if (newest().listing.opening != 0) {
     const BlockInDoubt other{range.base, range.from, range.bytes, block.expected};
-    NARAD_TRY(const std::string why, parting(fs_, directory_, log_, other, bytes));
+    NARAD_TRY(const std::string why, find_divergence(fs_, directory_, log_, other, bytes));
     if (!why.empty()) return Error(Errc::conflict, why);
   }
   seglog::BlockDigester second(log_);
@@ -164,7 +163,7 @@ Result<void> Staging::replace(SegmentRange range, const std::string& bytes) {
     NARAD_TRY(auto file, fs_.open(path(range.base), OpenMode::read_write));
     if (auto written = write_all(*file, as_bytes(bytes), range.from); !written) {
       const Error error = written.error();
-      NARAD_TRY(drop({range.base}));  // neither reading is there whole
+      NARAD_TRY(drop({range.base}));  // the file holds neither version in full
       return error;
     }
     if (b < segment.digests.size()) {
@@ -225,14 +224,13 @@ std::uint64_t Staging::damaged_blocks() const {
   return n;
 }
 
-// The end of the last intact header, or the base, of the last segment; `*at`: the first byte of a
-// frame with records at or past `cut_at`, or the end of the file.
+// Returns the end offset of the last intact header in the last segment, or the segment's base. Sets `*at` to the position of the first frame with records at or past `cut_at`, or to the end of the file.
 Result<Offset> Staging::walk_last(std::optional<Offset> cut_at, std::uint64_t* at) const {
   if (segments_.empty()) return Offset(0);
   const auto& [base, segment] = *segments_.rbegin();
   if (at != nullptr) *at = segment.bytes;
   NARAD_TRY(seglog::ScanOptions options, scan_of(base, segment));
-  // Not past what is looked for.
+  // Resume after walk_ahead(), unless that has passed `cut_at`.
   if (segment.walked > 0 && (!cut_at || segment.walked_end <= *cut_at)) {
     options.at = segment.walked;
     options.expected = segment.walked_end;
@@ -255,7 +253,7 @@ Result<Offset> Staging::walk_last(std::optional<Offset> cut_at, std::uint64_t* a
   }
 }
 
-// Of the headers of a segment, from its beginning.
+// Returns the options for scanning a segment's headers from its beginning.
 Result<seglog::ScanOptions> Staging::scan_of(Offset base, const Segment& segment) const {
   seglog::ScanOptions options;
   NARAD_TRY(options.log, known_log());
@@ -279,7 +277,7 @@ Result<void> Staging::walk_ahead() {
   seglog::SegmentScanner scanner(source, options);
   while (true) {
     const auto more = scanner.next();
-    // What is no frame, perhaps the beginning of one, is looked at again when it counts.
+    // Stop at anything but a frame (it may be the start of one); verify() scans it again.
     if (!more || !more.value()) return ok();
     if (scanner.item().kind != seglog::ScanItem::Kind::frame) return ok();
     segment.walked = scanner.position();
@@ -309,7 +307,7 @@ Result<void> Staging::cut_to_hwm() {
   NARAD_TRY(cut(base, at));
   Segment& segment = segments_.at(base);
   segment.cut_to_hwm = true;
-  // An older source has no digests to hold it against, and none fits what was cut.
+  // An older source has no digests to compare with, and none would match the truncated block.
   for (std::size_t b = 0; b < segment.blocks.size(); ++b) {
     segment.blocks[b].state = Block::State::unknown;
     segment.blocks[b].bytes = static_cast<std::uint32_t>(block_bytes(segment.bytes, b));
@@ -346,7 +344,7 @@ Result<Staging::Verdict> Staging::verify(bool digests) const {
       return wrong(cat("segment ", s.base, " has ", stat.size, " bytes, not ", s.bytes));
     }
     if (digests && wants_digests(s.base, true)) {
-      return wrong(cat("segment ", s.base, " was not held against the source's digests"));
+      return wrong(cat("segment ", s.base, " was not compared with the source's digests"));
     }
   }
   // The last frames are unreadable at the source too: opening the copy reports them as lost.

@@ -1,4 +1,4 @@
-// Staging: a partition made of what was copied, and what becomes of staging that nobody wants.
+// Staging: turning the copy into a partition, and finding, removing and quarantining staging directories.
 #include <algorithm>
 
 #include "internal/datadir/names.h"
@@ -92,7 +92,7 @@ Result<StagingFound> inspect_staging(FileSystem& fs, const std::string& director
   if (segments.empty()) return found;
   std::sort(segments.begin(), segments.end());
   found.end = segments.back().first;
-  // Without a control frame nobody can tell what the frames are: that is no proof of their absence.
+  // Without a control frame the frames cannot be verified, so assume that they hold records.
   if (found.log == LogId(0)) found.holds_records = found.bytes > 0;
   if (found.log == LogId(0)) return found;
   for (auto s = segments.rbegin(); s != segments.rend() && !found.holds_records; ++s) {
@@ -146,7 +146,7 @@ Result<std::string> quarantine_staging(FileSystem& fs, const std::string& direct
   NARAD_TRY(fs.rename(directory, to));
   NARAD_TRY(fs.sync_dir(parent_path(directory)));
   datadir::note_quarantine(fs, to,
-                           "a move ended without it, and what it holds may be nowhere else");
+                           "its move ended without an ownership change, and it may hold records that exist nowhere else");
   return to;
 }
 
@@ -174,7 +174,7 @@ Result<void> sync_install(FileSystem& fs, const std::string& directory, const st
 }
 
 Result<void> tidy_install(FileSystem& fs, const std::string& directory) {
-  // Proof: the flip was applied; the file said how the copy came about, and nothing reads it now.
+  // Proof: the flip was applied, and nothing reads the file after that.
   auto removed = fs.remove(join_path(directory, kStagingRecordName));
   if (!removed && removed.error().code() != Errc::not_found) return removed.error();
   return ok();
@@ -190,7 +190,7 @@ Result<void> Staging::set_ages(UnixMillis now) {
   return ok();
 }
 
-// For end_finish() to put in place.
+// Writes `<name>.tmp`, which end_finish() renames into place.
 Result<void> Staging::write_beside(const std::string& name, ByteView content) {
   const std::string temporary = join_path(directory_, name) + ".tmp";
   // A temporary that was left was never renamed: nothing relies on it.
@@ -201,7 +201,7 @@ Result<void> Staging::write_beside(const std::string& name, ByteView content) {
   return ok();
 }
 
-// CUR-2, CUR-5, CUR-6.
+// Writes the listed cursors. Drops those that do not verify, and lowers those past the high watermark.
 Result<void> Staging::write_cursors() {
   const Offset hwm = newest().listing.hwm;
   for (const wire::Sidecar& sidecar : newest().listing.cursors) {
@@ -217,8 +217,7 @@ Result<void> Staging::write_cursors() {
   return ok();
 }
 
-// What an earlier finish() wrote and the source does not ship any more: a link without a cursor
-// begins at the oldest record (CUR-9), and a stale one might skip.
+// Removes cursors that an earlier finish() wrote and the source no longer lists. A link without a cursor restarts at the oldest record, whereas a stale cursor might skip records.
 Result<void> Staging::remove_stale_cursors(const std::vector<std::string>& written) {
   NARAD_TRY(std::vector<std::string> names, fs_.list(directory_));
   for (const std::string& name : names) {
@@ -233,7 +232,7 @@ Result<void> Staging::remove_stale_cursors(const std::vector<std::string>& writt
 Result<void> Staging::write_small_files(const FinishPlan& plan) {
   const wire::Listing& listing = newest().listing;
   if (listing.segments.empty()) {
-    // Nothing was ever there; whoever owns a used partition must find its log.
+    // The source has no log. Create an empty one: the owner of a used partition must find a log.
     seglog::SegmentedLog::OpenOptions options;
     options.directory = directory_;
     options.create_if_missing = true;
@@ -281,7 +280,7 @@ Result<Staging::Finished> Staging::finish(const FinishPlan& plan) {
 Result<std::vector<std::string>> Staging::begin_finish(const FinishPlan& plan) {
   NARAD_ASSERT(reached_source());
   if (segments_.size() != newest().listing.segments.size()) {
-    return Error(Errc::unavailable, cat(directory_, ": a file had to be dropped; copying goes on"));
+    return Error(Errc::unavailable, cat(directory_, ": a staged segment was dropped and will be fetched again"));
   }
   finishing_ = std::make_unique<Finishing>();
   NARAD_TRY(set_ages(plan.now));
@@ -349,8 +348,7 @@ Result<Staging::Finished> Staging::end_finish(const std::vector<Result<void>>& s
   unrecorded_ = 0;
   record_stale_ = false;
   NARAD_TRY(remove_stale_cursors(f.names));
-  // Once for all of them, and before this directory gets its new name: whoever finds the marker
-  // there finds the rest. The name of this directory was synced when it was made, or renamed back.
+  // One sync covers all the renames. It precedes the install, so an installed directory with a marker has all the other files. The directory's own name was synced when it was created or renamed back.
   NARAD_TRY(fs_.sync_dir(directory_));
   return f.out;
 }

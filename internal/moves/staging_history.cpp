@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::size_t kScanWindow = 256u << 10;
 
-// What both have of a block.
+// The local bytes and the owner's bytes of one block.
 struct Readings {
   std::uint64_t from = 0;
   std::string staged, owner;
@@ -94,7 +94,7 @@ Result<std::optional<seglog::LostRange>> intact_only_here(FileSystem& fs,
   return frames.differing;
 }
 
-Result<std::string> parting(FileSystem& fs, const std::string& directory, LogId log,
+Result<std::string> find_divergence(FileSystem& fs, const std::string& directory, LogId log,
                             const BlockInDoubt& block, const std::string& read) {
   seglog::BlockDigester digester(log);
   digester.update(as_bytes(read));

@@ -1,13 +1,7 @@
 #pragma once
-// Whether an owner still has the history that is staged. A disk that was set back to an older state
-// (a snapshot of a machine) and written on since may list as much as before, or more: its log has
-// the same name, and other records at the same offsets. What is staged may then be the only copy of
-// what was there. So it is held against the owner again whenever another opening of the log
-// answers.
+// Compares the files of a local copy with blocks from the owner, to detect diverged histories. If the owner's disk was restored to an older state (such as a machine snapshot) and then written to, its log has the same id and may be as long as before, but has different records at the same offsets. The staged copy may then hold the only copy of the original records. It is therefore compared with the owner again whenever the owner has reopened its log.
 //
-// Two histories part where the owner shows bytes that it can vouch for (they fit its own digest),
-// and what is staged has an intact frame that reads otherwise. What is damaged on one of the two
-// sides proves nothing.
+// Two histories diverge where the owner's bytes match its own digest and the local copy has an intact frame with different bytes. Damage on either side proves nothing. All functions here block; histories.h makes the calls to the owner.
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,20 +12,17 @@
 
 namespace narad::moves {
 
-// Where the histories part within a block, as text; empty if they do not, or it cannot be told.
-// `read`: what the owner has there. Reads the staged file. Blocks.
-Result<std::string> parting(FileSystem& fs, const std::string& directory, LogId log,
+// Returns a description of where the histories diverge within a block, or an empty string if they do not or it cannot be determined. `read` holds the owner's bytes of the block.
+Result<std::string> find_divergence(FileSystem& fs, const std::string& directory, LogId log,
                             const BlockInDoubt& block, const std::string& read);
 
-// For a block that the owner calls damaged, and for which it has sent `read`: the offsets that may
-// be intact only in `directory`. Nothing if both have the same damage. Blocks.
+// For a block that the owner reports as damaged and has sent as `read`, returns the offsets that may be intact only in `directory`. Returns nothing if both have the same damage.
 Result<std::optional<seglog::LostRange>> intact_only_here(FileSystem& fs,
                                                           const std::string& directory, LogId log,
                                                           const BlockInDoubt& block,
                                                           const std::string& read);
 
-// The segments that lie in a staging directory, as inspect_staging() finds it: read, not changed.
-// Blocks.
+// Returns the segments in a directory with their block digests. Changes nothing.
 Result<std::vector<StagedSegment>> read_staged(FileSystem& fs, const std::string& directory,
                                                LogId log);
 

@@ -103,7 +103,7 @@ std::string lacks(const wire::Listing& now, const std::vector<StagedSegment>& st
 std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const wire::SegmentDigests& now) {
   std::vector<BlockInDoubt> out;
   for (std::size_t b = 0; b < staged.blocks.size() && b < now.blocks.size(); ++b) {
-    if (!now.blocks[b]) continue;  // nothing that it can vouch for
+    if (!now.blocks[b]) continue;  // the owner has no valid digest for it
     const std::uint64_t size = block_bytes(now.segment_bytes, b);
     const bool same = size == block_bytes(staged.bytes, b) && staged.blocks[b] == now.blocks[b];
     if (!same) out.push_back({staged.base, b * seglog::kBlockBytes, size, *now.blocks[b]});
@@ -124,12 +124,12 @@ std::vector<BlockInDoubt> damaged_there(const StagedSegment& here,
 Disposal decide_disposal(const DisposalCase& c) {
   if (!c.holds_records || c.topic_deleted) return Disposal::remove;
   if (c.owned_here) {
-    return c.installed_from_source && !c.took_off ? Disposal::remove : Disposal::keep;
+    return c.installed_from_source && !c.uninstalled ? Disposal::remove : Disposal::keep;
   }
   if (!c.row_exists || c.source_gone) return Disposal::quarantine;
   if (!c.owner) return Disposal::ask_owner;
   const bool same_log = c.log == LogId(0) || c.owner->log == LogId(0) || c.log == c.owner->log;
-  const bool has_all = same_log && c.owner->hwm >= c.end && c.owner->parts.empty();
+  const bool has_all = same_log && c.owner->hwm >= c.end && c.owner->divergence.empty();
   return has_all ? Disposal::remove : Disposal::quarantine;
 }
 

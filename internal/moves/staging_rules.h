@@ -1,6 +1,5 @@
 #pragma once
-// What the destination of a move makes of a listing, of the owner's positions and of the files it
-// staged: rules without a file (staging.h runs them). Pure.
+// The destination's rules about a staged copy: whether a listing continues the staged log, which times and consumer positions the copy gets, and whether a staging directory is removed or quarantined. Also declares the format of staging.json. Pure; Staging and Worker apply them.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,9 +10,7 @@
 
 namespace narad::moves {
 
-// The directory below `<disk>/.moves` for a partition: "orders-3". The partition follows the last
-// dash; a topic so long that the name (with a quarantine's suffix) would not fit a file system is
-// shortened, with a hash behind a '~', which no topic holds (G17).
+// Returns the name of a partition's directory under `<disk>/.moves`, such as "orders-3". The partition number follows the last dash. If the name plus a quarantine suffix would be too long for a file system, the topic is shortened and followed by '~' and a hash; no topic name contains '~'.
 std::string staging_name(const TopicPartition& partition);
 
 // A listing and when it arrived, by this node's wall clock.
@@ -31,14 +28,13 @@ struct SyncedSegment {
   friend bool operator==(const SyncedSegment&, const SyncedSegment&) = default;
 };
 
-// `staging.json`: whose staging this is, and what of it counts after a restart. Its being there
-// with a listing means that the source was reached.
+// The contents of `staging.json`: which move owns the directory, and which bytes are valid after a restart. If it has a listing, the source was reached.
 struct StagingRecord {
   TopicPartition partition;
   Incarnation incarnation{0};
   RaftIndex move_id{0};
   std::string source;
-  Offset highest_hwm{0};  // that any answer of the source named
+  Offset highest_hwm{0};  // the highest that the source ever reported
   std::vector<SyncedSegment> synced;
   std::optional<TakenListing> newest;
   friend bool operator==(const StagingRecord&, const StagingRecord&) = default;
@@ -46,49 +42,42 @@ struct StagingRecord {
 inline constexpr const char* kStagingRecordName = "staging.json";
 inline constexpr std::uint64_t kStagingRecordBytesMax = 128u << 20;
 std::string encode_staging_record(const StagingRecord& record);
-// Nothing if it is unreadable in any way.
+// Returns nothing if the file is invalid in any way.
 std::optional<StagingRecord> decode_staging_record(std::string_view file);
 
-// Why `now` is not a listing of the log that `before` and everything staged came from: a source can
-// come back with less (an emptied or unmounted disk). Empty if it is one: the HWM does not fall,
-// the log is the same, segments disappear only from the front and appear only at the end, and a
-// sealed one keeps its size.
+// Detects a source that came back with less data, for example from an emptied or unmounted disk. Returns why `now` does not continue `before`, or an empty string if it does: the high watermark has not fallen, the log id is the same, segments disappear only from the front and appear only at the end, and sealed segments keep their size.
 std::string went_back(const TakenListing* before, Offset highest_hwm, const wire::Listing& now);
 
-// The modification time of the copy of a segment: as old on this node's clock as the source's is on
-// its own (AGE-3). Nothing if the copy keeps its write time: an older source says neither time
-// (AGE-6), or the result lies more than an hour in the future (AGE-5).
+// Returns the modification time that makes a copied segment as old on this node's clock as the original is on the source's, so that retention is unaffected. Returns nothing, and the copy keeps its write time, if the listing lacks either time (as from an older source) or the result is more than an hour in the future.
 std::optional<UnixMillis> copied_mtime(const wire::ListedSegment& segment,
                                        std::optional<UnixMillis> listed_at, UnixMillis arrived_at,
                                        UnixMillis now);
 
-// The consumers' positions that the copy starts with: none at or past `hwm` (CON-4, CON-5).
+// The consumer positions that the copy starts with. No offset at or past `hwm` counts as acked.
 struct CopiedPositions {
   delivery::ConsumerPositions positions;
-  bool capped = false;  // the frontier was past it (CON-6)
+  bool capped = false;  // the listed frontier was past `hwm`
 };
 CopiedPositions copied_positions(const wire::Listing& listing, Offset hwm);
 
 // ---- whether an owner still has the history that is staged (staging_history.h)
 
-// A staged segment, block by block; nothing where no digest can be told.
+// The block digests of a staged segment. An entry is empty if the block has no valid digest.
 struct StagedSegment {
   Offset base{0};
   std::uint64_t bytes = 0;
   std::vector<std::optional<std::uint64_t>> blocks;
 };
 
-// Why the owner cannot have what is staged, by what it lists; empty if it can. What lies below its
-// first segment was taken by retention. REQUIRES: `now` names its opening.
+// Returns why the owner's listing cannot contain the staged segments, or an empty string if it can. Segments below the owner's first were deleted by retention and are ignored. REQUIRES: `now` names its opening.
 std::string lacks(const wire::Listing& now, const std::vector<StagedSegment>& staged);
 
-// A block of the owner that has to be read to tell: what is staged of it has another digest, or
-// ends within it.
+// A block that must be fetched from the owner for comparison, because the staged block has a different digest or length.
 struct BlockInDoubt {
   Offset base{0};
   std::uint64_t from = 0;
   std::uint64_t bytes = 0;   // at the owner
-  std::uint64_t digest = 0;  // of these
+  std::uint64_t digest = 0;  // the owner's digest of those bytes
   friend bool operator==(const BlockInDoubt&, const BlockInDoubt&) = default;
 };
 std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const wire::SegmentDigests& now);
@@ -96,33 +85,32 @@ std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const wire::Segm
 // The blocks of a local segment for which the owner has no digest, because they are damaged there.
 std::vector<BlockInDoubt> damaged_there(const StagedSegment& here, const wire::SegmentDigests& now);
 
-// ---- staging that no running move wants (FLP-21, QUA-4 to QUA-6)
+// ---- disposal of a staging directory that no running move needs
 
 struct DisposalCase {
-  bool topic_deleted = false;  // the deletion of this life is applied (behind a barrier)
-  bool row_exists = false;     // of this life
+  bool topic_deleted = false;  // the deletion of this incarnation is applied (behind a barrier)
+  bool row_exists = false;     // in this incarnation
   bool holds_records = false;
-  LogId log{0};   // of what is staged, if it can be told
-  Offset end{0};  // of what is staged
+  LogId log{0};   // of the staged copy; 0 if unknown
+  Offset end{0};  // of the staged copy
   bool owned_here = false;
-  // The partition's path holds what a move from that source installed, and this move took nothing
-  // off it: the flip of an earlier attempt was applied after all.
+  // The partition's path holds a copy that a move from the same source installed. Unless this move has uninstalled a copy (the next field), the flip of an earlier attempt was applied after all.
   bool installed_from_source = false;
-  bool took_off = false;
-  bool source_gone = false;  // dead by its record, or without one
-  // What the present owner listed after the move had ended; nothing if it was not asked yet.
+  bool uninstalled = false;
+  bool source_gone = false;  // the source is marked dead or is not a member
+  // The current owner's listing after the move had ended; empty until it has been queried.
   struct Owner {
     LogId log{0};
     Offset hwm{0};
-    std::string parts;  // why its history is another one than what is staged; empty: it is the same
+    std::string divergence;  // how its history differs from the staged one; empty if it does not
   };
   std::optional<Owner> owner;
 };
 enum class Disposal : std::uint8_t {
   remove,
   quarantine,
-  keep,       // where it is, for an operator (QUA-5)
-  ask_owner,  // nothing can be said before it has answered
+  keep,       // leave it in place for an operator
+  ask_owner,  // fill in DisposalCase::owner and decide again
 };
 Disposal decide_disposal(const DisposalCase& c);
 

@@ -251,7 +251,7 @@ TEST_F(StagingTest, RecordedFile_ThatIsNotThereAnyMore_IsFetchedAgain) {
   reopen();
   ASSERT_TRUE(pass());
   ASSERT_TRUE(disk.remove(file(Offset(0))));
-  ASSERT_TRUE(staging->look_again());  // G27: sizes come from the files
+  ASSERT_TRUE(staging->rescan());  // sizes come from the files
   EXPECT_FALSE(pieces(*staging, 100000).empty());
   ASSERT_TRUE(drain());
   EXPECT_EQ(problem(), "");
@@ -454,7 +454,7 @@ TEST_F(StagingTest, VER_1_CopyThatIsShortOrLong_IsNamed) {
     ASSERT_TRUE(f.value()->truncate(size - 1));
   }
   EXPECT_NE(problem().find("bytes, not"), std::string::npos);
-  ASSERT_TRUE(staging->look_again());
+  ASSERT_TRUE(staging->rescan());
   EXPECT_NE(problem().find("is missing"), std::string::npos);
   ASSERT_TRUE(drain());
   EXPECT_EQ(problem(), "");
@@ -681,9 +681,9 @@ TEST(Disposal, FLP_21_QUA_4_QUA_5_OnlyWhatIsElsewhereIsRemoved) {
   EXPECT_EQ(decide_disposal(c), Disposal::ask_owner);
   c.owner = DisposalCase::Owner{LogId(7), Offset(90), {}};
   EXPECT_EQ(decide_disposal(c), Disposal::remove);
-  c.owner->parts = "its records are others";
+  c.owner->divergence = "its records are others";
   EXPECT_EQ(decide_disposal(c), Disposal::quarantine) << "it was set back";
-  c.owner->parts.clear();
+  c.owner->divergence.clear();
   c.owner->hwm = Offset(89);
   EXPECT_EQ(decide_disposal(c), Disposal::quarantine) << "the owner does not have all of it";
   c.owner->hwm = Offset(500);
@@ -707,7 +707,7 @@ TEST(Disposal, QUA_6_FLP_16_CopyOfAnEarlierAttemptAtThePath_MakesTheStagingRedun
   c.row_exists = c.holds_records = c.owned_here = true;
   c.installed_from_source = true;
   EXPECT_EQ(decide_disposal(c), Disposal::remove);
-  c.took_off = true;
+  c.uninstalled = true;
   EXPECT_EQ(decide_disposal(c), Disposal::keep) << "this move removed its own install";
 }
 

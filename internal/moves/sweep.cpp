@@ -30,7 +30,7 @@ Task<Result<std::size_t>> Sweep::run() {
   NARAD_CO_TRY(auto copies, co_await place_.stale_copies());
   std::size_t left = 0;
   for (StaleCopy& copy : copies) {
-    if (!co_await look_at(std::move(copy))) ++left;
+    if (!co_await sweep_one(std::move(copy))) ++left;
   }
   co_return left;
 }
@@ -47,22 +47,21 @@ SweepTerms Sweep::terms(const StaleCopy& copy) const {
   return terms;
 }
 
-// What the verdict rests on is confirmed after everything has been read; the acts check the row
-// once more.
-Task<Classification> Sweep::judge(StaleCopy copy, LocalCopy& seen) {
-  Classification judged;
+// Makes a barrier after everything has been read. reclaim() and quarantine() then check the row against that newer state.
+Task<Classification> Sweep::classify(StaleCopy copy, LocalCopy& seen) {
+  Classification decision;
   if (copy.used) {
-    judged = co_await classify_by_owner(copy, seen);
+    decision = co_await classify_by_owner(copy, seen);
   } else {
     auto local = co_await place_.inspect(copy);
     if (!local) co_return unreadable(local.error());
     seen = std::move(local.value());
-    judged = classify_unused_copy(seen);
+    decision = classify_unused_copy(seen);
   }
-  if (judged.verdict == SweepVerdict::defer) co_return judged;
+  if (decision.verdict == SweepVerdict::defer) co_return decision;
   auto barrier = co_await metastore_.barrier(kBarrierDeadline);
   if (!barrier) co_return Classification{SweepVerdict::defer, barrier.error().text()};
-  co_return judged;
+  co_return decision;
 }
 
 // The owner is asked before anything is read here.
@@ -71,25 +70,23 @@ Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
   auto owner = co_await owners_.listing(copy.owner, outside);
   if (!owner) {
     co_return Classification{SweepVerdict::defer,
-                             cat("owner ", copy.owner, " cannot be asked: ", owner.error().text())};
+                             cat("cannot query owner ", copy.owner, ": ", owner.error().text())};
   }
   if (owner.value().incarnation != copy.incarnation) {
-    co_return Classification{SweepVerdict::defer, "the owner serves another life of the topic"};
+    co_return Classification{SweepVerdict::defer, "the owner has a different incarnation of the topic"};
   }
   auto local = co_await place_.inspect(copy);
   if (!local) co_return unreadable(local.error());
   seen = std::move(local.value());
-  Classification judged = classify_stale_copy(seen, owner.value(), terms(copy));
-  if (judged.verdict != SweepVerdict::reclaim || owner.value().opening == 0) co_return judged;
-  co_return co_await confirm_history(std::move(copy), seen, std::move(judged));
+  Classification decision = classify_stale_copy(seen, owner.value(), terms(copy));
+  if (decision.verdict != SweepVerdict::reclaim || owner.value().opening == 0) co_return decision;
+  co_return co_await confirm_history(std::move(copy), seen, std::move(decision));
 }
 
-// What the owner lists may be as long and have other records in it: this disk was set back to an
-// earlier state and written on, and the owner was promoted without it. Or it was damaged after it
-// arrived: to answer, the owner reads its segments from the device again.
+// The owner's log may be as long as the copy and still hold different records: this disk was restored to an earlier state and written to, and the owner was promoted without those writes. Or the owner's files were damaged after they arrived; it rereads them from its device to respond.
 Task<Classification> Sweep::confirm_history(StaleCopy copy, const LocalCopy& seen,
-                                            Classification judged) {
-  if (!seen.log || !holds_wanted_records(seen, terms(copy))) co_return judged;
+                                            Classification decision) {
+  if (!seen.log || !holds_wanted_records(seen, terms(copy))) co_return decision;
   auto read = [&fs = env_.fs, directory = copy.directory, log = *seen.log] {
     return read_staged(fs, directory, log);
   };
@@ -99,49 +96,46 @@ Task<Classification> Sweep::confirm_history(StaleCopy copy, const LocalCopy& see
   CopyInQuestion question{
       copy.owner, outside, copy.directory, *seen.log, std::move(segments.value()), true};
   const auto go_on = [] { return true; };
-  auto parts = co_await compare_histories(env_, owners_, std::move(question), go_on);
-  if (!parts) co_return Classification{SweepVerdict::defer, std::string(parts.error().text())};
-  if (parts.value().empty()) co_return judged;
+  auto divergence = co_await compare_histories(env_, owners_, std::move(question), go_on);
+  if (!divergence) co_return Classification{SweepVerdict::defer, std::string(divergence.error().text())};
+  if (divergence.value().empty()) co_return decision;
   co_return Classification{SweepVerdict::quarantine,
-                           cat("the owner's copy differs: ", parts.value())};
+                           cat("the owner's copy differs: ", divergence.value())};
 }
 
-Task<bool> Sweep::look_at(StaleCopy copy) {
+Task<bool> Sweep::sweep_one(StaleCopy copy) {
   LocalCopy seen;
-  const Classification judged = co_await judge(copy, seen);
+  const Classification decision = co_await classify(copy, seen);
   const std::string name = to_string(copy.partition);
   Result<std::string> acted = std::string();
-  if (judged.verdict == SweepVerdict::reclaim) {
-    // Proof: the owner's own listing shows all of it that is wanted (or: it holds no record, and
-    // its partition was never used), and a barrier made after that has let the state show whether
-    // the owner is still the same; the place checks the row once more under the topic's lock.
+  if (decision.verdict == SweepVerdict::reclaim) {
+    // Proof: the owner's listing shows every record of the copy that retention keeps (or the copy holds no record and its partition was never used). A barrier followed, and the store checks under the topic's lock that the row still shows the same owner.
     auto gone = co_await place_.reclaim(copy, std::move(seen));
     if (!gone) acted = gone.error();
-  } else if (judged.verdict == SweepVerdict::quarantine) {
-    acted = co_await place_.quarantine(copy, judged.why);
+  } else if (decision.verdict == SweepVerdict::quarantine) {
+    acted = co_await place_.quarantine(copy, decision.why);
   }
-  if (judged.verdict == SweepVerdict::defer || !acted) {
+  if (decision.verdict == SweepVerdict::defer || !acted) {
     ++stats_.deferred;
-    const std::string why = acted ? judged.why : acted.error().text();
-    if (std::exchange(told_[copy.partition], why) != why) {
+    const std::string why = acted ? decision.why : acted.error().text();
+    if (std::exchange(logged_[copy.partition], why) != why) {
       NARAD_LOG_INFO(env_.log, "stale copy stays for now", {"partition", name},
                      {"directory", copy.directory}, {"why", why});
     }
     co_return false;
   }
-  told_.erase(copy.partition);
-  if (judged.verdict == SweepVerdict::reclaim) {
+  logged_.erase(copy.partition);
+  if (decision.verdict == SweepVerdict::reclaim) {
     ++stats_.reclaimed;
     NARAD_LOG_INFO(env_.log, "stale copy reclaimed", {"partition", name},
-                   {"directory", copy.directory}, {"owner", copy.owner}, {"why", judged.why});
+                   {"directory", copy.directory}, {"owner", copy.owner}, {"why", decision.why});
     co_return true;
   }
   ++stats_.quarantined;
   NARAD_LOG_ERROR(env_.log,
-                  "stale copy quarantined: the owner cannot vouch for all of it. Check the owner, "
-                  "then bring its records back or remove it",
+                  "stale copy quarantined: cannot confirm that the owner has all of its records. Check the owner, then restore the records or remove the copy",
                   {"partition", name}, {"path", acted.value()}, {"owner", copy.owner},
-                  {"why", judged.why});
+                  {"why", decision.why});
   co_return true;
 }
 

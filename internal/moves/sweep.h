@@ -1,7 +1,5 @@
 #pragma once
-// The stale-copy sweep of a node: finds partition directories that this node does not own any more,
-// asks the owner, and reclaims or sets aside (sweep_rules.h). Runs with every 30th tick of the move
-// runner. Lives on the node's loop.
+// Sweep removes stale copies: partition directories that remain on this node after their partition has moved away. It queries the current owner, then deletes or quarantines each copy as sweep_rules.h decides. It runs on the node's loop, on every 30th tick of the Runner, and persists no state of its own.
 #include <cstdint>
 #include <map>
 #include <string>
@@ -14,33 +12,29 @@
 
 namespace narad::moves {
 
-// A partition directory of this node, of the life of its topic that the metastore shows, whose
-// partition is another node's, or on another disk of this one, and not on its way back here. It may
-// be of a partition that was never used: made for a first record whose MarkUsed came to nothing.
+// A local partition directory, of the topic's current incarnation, whose partition is owned by another node or another disk of this node and is not being moved back here. The partition may never have been used: the directory was created for a first record whose MarkUsed failed.
 struct StaleCopy {
   TopicPartition partition;
   Incarnation incarnation{0};
   std::string disk_id;
   std::string directory;
-  std::string owner;  // by the state that was looked at
+  std::string owner;  // in the state in which the copy was found
   bool used = true;   // likewise
 };
 
-// What the sweep needs of the node's disks and partitions. Both acts run under the topic's lock
-// with the partition closed, and are refused (conflict) unless the applied state still shows the
-// incarnation, the owner and the use of `copy`, no target here, and the directory carries that
-// incarnation (SWP-10 to SWP-13).
+// The sweep's interface to this node's disks and partitions, implemented in host/stale_copies.h. reclaim() and quarantine() run under the topic's lock with the partition closed. They return `conflict` unless the applied state still shows the incarnation, owner and `used` flag of `copy`, no move of it targets this node, and the topic's directory has that incarnation.
 class StaleCopyStore {
  public:
   virtual ~StaleCopyStore() = default;
   virtual Task<Result<std::vector<StaleCopy>>> stale_copies() = 0;
   virtual Task<Result<LocalCopy>> inspect(StaleCopy copy) = 0;
-  // Deletes it if it still ends where `seen` does. REQUIRES (proof): classify_stale_copy() answered
-  // `reclaim` for `seen` and what the owner listed, whose records are the same, and a barrier made
-  // after that listing has shown the same owner; or classify_unused_copy() did, and a barrier made
-  // after that look has shown that the partition is another node's and still not used.
+  // Deletes the copy if it still ends where `seen` does. REQUIRES (proof), one of:
+  //  - classify_stale_copy() returned `reclaim` for `seen` and the owner's listing, the owner has
+  //    the same records, and a barrier made after that listing showed the same owner.
+  //  - classify_unused_copy() returned `reclaim`, and a barrier made after the copy was read
+  //    showed that the partition is another node's and still unused.
   virtual Task<Result<void>> reclaim(StaleCopy copy, LocalCopy seen) = 0;
-  // Answers where it is now.
+  // Returns the copy's new path.
   virtual Task<Result<std::string>> quarantine(StaleCopy copy, std::string why) = 0;
   virtual bool clock_trusted() const = 0;
 };
@@ -57,20 +51,19 @@ class Sweep {
   Sweep(Env& env, std::string node_id, metastore::Proposer& metastore, SourceCalls& owners,
         StaleCopyStore& place);
 
-  // One look at every stale copy; answers how many are left as they are for now. Errors: what kept
-  // it from finding them.
+  // Checks every stale copy once. Returns how many were left in place for now, or an error if the copies could not be listed.
   Task<Result<std::size_t>> run();
-  // Counts a tick of the runner; true with every 30th (RUN-8).
+  // Counts a tick of the runner. Returns true when a sweep is due.
   bool tick() { return ++ticks_ % kTicks == 0; }
   SweepStats stats() const { return stats_; }
 
  private:
-  // False if it stays for now.
-  Task<bool> look_at(StaleCopy copy);
-  Task<Classification> judge(StaleCopy copy, LocalCopy& seen);
+  // Returns false if the copy stays for now.
+  Task<bool> sweep_one(StaleCopy copy);
+  Task<Classification> classify(StaleCopy copy, LocalCopy& seen);
   Task<Classification> classify_by_owner(StaleCopy copy, LocalCopy& seen);
   Task<Classification> confirm_history(StaleCopy copy, const LocalCopy& seen,
-                                       Classification judged);
+                                       Classification decision);
   SweepTerms terms(const StaleCopy& copy) const;
 
   Env& env_;
@@ -78,7 +71,7 @@ class Sweep {
   metastore::Proposer& metastore_;
   SourceCalls& owners_;
   StaleCopyStore& place_;
-  std::map<TopicPartition, std::string> told_;  // why it waits, as it was logged
+  std::map<TopicPartition, std::string> logged_;  // the last logged reason for deferring
   SweepStats stats_;
   std::uint64_t ticks_ = 0;
 };

@@ -10,9 +10,9 @@ namespace narad::moves {
 namespace {
 
 // A marker without the durable stamp comes from an older destination, whose copy may be in its page
-// cache only (DUR-5).
+// cache only.
 constexpr std::uint64_t kUndurableGraceMs = 5 * 60 * 1000;
-// What expires so soon may be gone at the owner already (G49).
+// A segment this close to expiry may already have been deleted at the owner.
 constexpr std::int64_t kNearExpiryMs = 5 * 60 * 1000;
 // Two headers: the control frame, and a frame behind it.
 constexpr std::uint64_t kBytesBeforeARecord = 2 * seglog::kHeaderBytes;
@@ -42,18 +42,18 @@ const wire::ListedSegment* listed(const wire::Listing& owner, Offset base) {
 
 Classification keep(std::string why) { return {SweepVerdict::quarantine, std::move(why)}; }
 
-// SWP-6a to 6c, and that it is one log: what the owner has came from here.
+// Returns why the owner's log cannot be shown to have come from this copy, or an empty string.
 std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
                           const SweepTerms& terms) {
   if (!owner_has_records(owner)) return "the owner holds no records";
-  if (!owner.marker) return "the owner holds records that no move brought it";
+  if (!owner.marker) return "the owner's records did not come from a move";
   if (owner.marker->incarnation != owner.incarnation) {
-    return "the owner's move marker is of another life of the topic";
+    return "the owner's move marker is from a different incarnation of the topic";
   }
   if (owner.marker->source != terms.self) {
     return cat("the owner got its records from node ", owner.marker->source);
   }
-  if (!copy.log) return "no file of this copy says which log it is";
+  if (!copy.log) return "no file of this copy has a readable log id";
   if (owner.log != LogId(0) && owner.log != *copy.log) {
     return cat("the owner serves log ", to_hex16(owner.log.value()), ", this copy is of log ",
                to_hex16(copy.log->value()));
@@ -61,7 +61,7 @@ std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
   return {};
 }
 
-// SWP-6d.
+// Describes a segment below `vouched` that is missing or shorter at the owner, if there is one.
 std::string missing_there(const LocalCopy& copy, const wire::Listing& owner, Offset vouched,
                           const SweepTerms& terms) {
   for (std::size_t i = 0; i < copy.segments.size(); ++i) {
@@ -112,7 +112,7 @@ Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& o
   const Offset vouched = std::min(owner.hwm, owner.marker->promoted_hwm);
   std::string missing = missing_there(copy, owner, vouched, terms);
   if (copy.end > vouched) {
-    return keep(cat("it goes on to offset ", copy.end, ", the owner vouches only up to ", vouched,
+    return keep(cat("it extends to offset ", copy.end, ", but the owner confirms only up to ", vouched,
                     "; records stranded above that: ", copy.end.minus(vouched),
                     missing.empty() ? "" : "; and ", missing));
   }

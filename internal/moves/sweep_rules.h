@@ -1,11 +1,7 @@
 #pragma once
-// What becomes of a copy of a partition on a node that does not own it (SWP-2 to SWP-9, G49, G50;
-// moves.md, "Sweep, quarantine, salvage"). Pure.
+// The rules that decide whether a stale copy (a partition's directory on a node that does not own it) is deleted or quarantined. Pure. See docs/internals/moves.md, "The sweep".
 //
-// A copy is deleted only if the owner, asked after this node lost the partition, shows that it has
-// everything of it that is still wanted: it took its records from this very node in its last move,
-// and neither has anything gone missing there since, nor does the copy go on past what was handed
-// over. In every other case it is kept, in quarantine.
+// A copy with records that retention keeps is deleted only if the owner, queried after this node lost the partition, shows that it has all of them: its last move took its records from this node, none of them is missing there, and the copy does not extend past the end of that move. Otherwise the copy is quarantined.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -26,9 +22,9 @@ struct LocalSegment {
 
 // A partition directory, read without changing it (local_copy.h).
 struct LocalCopy {
-  std::optional<LogId> log;            // nothing: no file of it says which log it is
+  std::optional<LogId> log;            // empty if no file names the log
   std::vector<LocalSegment> segments;  // ascending base, the last one is not sealed
-  Offset end{0};                       // what recovery would go on from
+  Offset end{0};                       // the offset at which recovery would continue
   bool empty_directory = false;        // not a single file in it
 };
 
@@ -40,9 +36,9 @@ struct SweepTerms {
 };
 
 enum class SweepVerdict : std::uint8_t {
-  reclaim,     // proven: everything in it that is wanted is at the owner
-  quarantine,  // kept aside, for an operator
-  defer,       // cannot be told now: ask again later
+  reclaim,     // delete: the owner has every record that retention keeps
+  quarantine,  // keep for an operator
+  defer,       // cannot be decided now; retry in the next sweep
 };
 struct Classification {
   SweepVerdict verdict = SweepVerdict::defer;
@@ -50,12 +46,11 @@ struct Classification {
   friend bool operator==(const Classification&, const Classification&) = default;
 };
 
-// `owner` is what the present owner has listed. REQUIRES: it is of the same incarnation.
+// `owner` is the current owner's listing. REQUIRES: it is of the same incarnation.
 Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& owner,
                                    const SweepTerms& terms);
 
-// Of a partition that nobody has used yet, as the metastore has it: no record of it was ever
-// acknowledged, so there is no owner to ask. What holds no record goes, anything else is kept.
+// Classifies the copy of a partition that the metastore shows as never used. No record of it was ever acknowledged, so the owner is not queried. A copy without records is reclaimed, and any other is quarantined.
 Classification classify_unused_copy(const LocalCopy& copy);
 
 // Whether it holds a record that retention keeps.

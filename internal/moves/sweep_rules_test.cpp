@@ -105,7 +105,7 @@ TEST(SweepRules, SWP_6d_a_missing_or_shorter_segment_is_quarantined) {
   wire::Listing shorter = owner();
   shorter.segments[0].bytes -= 1;
   EXPECT_EQ(verdict(copy(), shorter), SweepVerdict::quarantine);
-  wire::Listing active_shorter = owner();  // its size is not compared (G50)
+  wire::Listing active_shorter = owner();  // its size is not compared
   active_shorter.segments[2].bytes = 10;
   EXPECT_EQ(verdict(copy(), active_shorter), SweepVerdict::reclaim);
   active_shorter.segments[2].sealed = true;  // as recovery leaves a file that has lost its end

@@ -179,7 +179,7 @@ class FakePlace final : public StaleCopyStore {
   }
   Task<Result<std::string>> quarantine(StaleCopy, std::string reason) override {
     why = std::move(reason);
-    events.emplace_back("set aside");
+    events.emplace_back("quarantine");
     if (refuse) co_return *refuse;
     co_return std::string("/d/orders/3.quarantine");
   }
@@ -236,7 +236,7 @@ TEST(Sweep, SWP_2_QUA_3_what_the_owner_cannot_vouch_for_is_set_aside) {
   World world;
   world.place.copy.end = Offset(11);
   world.run();
-  EXPECT_EQ(world.place.events, (World::Events{"inspect", "set aside"}));
+  EXPECT_EQ(world.place.events, (World::Events{"inspect", "quarantine"}));
   EXPECT_EQ(world.sweep.stats().quarantined, 1u);
 }
 
@@ -262,7 +262,7 @@ TEST(Sweep, CopyOfAnotherHistoryOrOfWhatIsDamagedThere_IsSetAside) {
     }
     world.run();
     EXPECT_EQ(world.place.events,
-              (World::Events{"inspect", there == same ? "reclaim" : "set aside"}))
+              (World::Events{"inspect", there == same ? "reclaim" : "quarantine"}))
         << world.place.why;
   }
 }
@@ -291,7 +291,7 @@ TEST(Sweep, NeverUsedPartition_NeedsNoOwnerButABarrier) {
   world.place.used = false;
   world.owner.error = Error(Errc::unreachable, "no answer");
   world.run();
-  EXPECT_EQ(world.place.events, (World::Events{"inspect", "set aside"})) << "it holds records";
+  EXPECT_EQ(world.place.events, (World::Events{"inspect", "quarantine"})) << "it holds records";
   world.place.copy.end = Offset(0);
   world.metastore.leader_there = false;
   world.run();

@@ -5,7 +5,7 @@
 namespace narad::moves {
 namespace {
 
-// By so much a wait may end late without a loss.
+// A wait may end this much too late without losing bandwidth.
 constexpr Nanos kOversleptMax = std::chrono::milliseconds(250);
 
 Nanos cost_of(std::uint64_t bytes, std::uint64_t rate) {
@@ -47,7 +47,7 @@ Task<void> Throttle::take(std::uint64_t bytes) {
     take_now(bytes);
     co_return;
   }
-  // A busy machine wakes people late: what they could have had by then is not lost to them.
+  // A busy machine wakes tasks late, so credit the time that was overslept.
   free_at_ = std::max(env_.clock.mono() - kOversleptMax, free_at_) + cost_of(bytes, rate_);
 }
 

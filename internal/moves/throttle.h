@@ -1,6 +1,5 @@
 #pragma once
-// One budget of bytes for several moves: all that arrive at a node, or those of them from one
-// source. What one move does not use the others may.
+// Throttle is a rate limit in bytes per second, for one move or shared by several: all moves to a node, or all moves to it from one source. Bandwidth that one move does not use is available to the others. Runs on the node's loop.
 #include "pkg/async/event.h"
 #include "pkg/async/task.h"
 
@@ -8,28 +7,25 @@ namespace narad::moves {
 
 class Throttle {
  public:
-  // In bytes per second; 0: as fast as it goes.
+  // `rate` is in bytes per second; 0 means unlimited.
   Throttle(Env& env, std::uint64_t rate) : env_(env), rate_(rate), changed_(env), turn_(env) {}
 
-  // From now on. What was taken and is not paid for yet is paid for at the new rate, and who waits
-  // for it waits so much shorter or longer.
+  // Takes effect at once. Bytes that were taken but not yet waited for are charged at the new rate, which shortens or lengthens current waits.
   void set_rate(std::uint64_t rate);
   std::uint64_t rate() const { return rate_; }
 
-  // Waits until `bytes` more may be asked for, first come first served. Who is cancelled while it
-  // waits has taken nothing.
+  // Waits until `bytes` more may be requested, first come first served. A caller that is cancelled while waiting is not charged.
   Task<void> take(std::uint64_t bytes);
-  // Takes them without waiting: a partition that is frozen has traffic waiting for it. The others
-  // wait so much longer.
+  // Charges `bytes` without waiting, for a frozen partition whose traffic is blocked. Other callers wait correspondingly longer.
   void take_now(std::uint64_t bytes);
-  // At most about a second's worth, so that a slow budget is not asked for minutes at once.
+  // Returns `wanted`, limited to one second's worth or 64 KiB, whichever is more, so that one request does not use minutes of a low rate.
   std::uint64_t at_once(std::uint64_t wanted) const;
 
  private:
   Env& env_;
   std::uint64_t rate_;
-  Nanos free_at_{0};          // when what was taken so far has been paid for
-  Nanos in_demand_until_{0};  // somebody has had to wait just before
+  Nanos free_at_{0};          // when the bytes taken so far have been waited for
+  Nanos in_demand_until_{0};  // before this time, a caller has recently had to wait
   Event changed_;
   Mutex turn_;
 };

@@ -61,7 +61,7 @@ void Worker::refuse_or_fail(const Error& error) {
   }
 }
 
-void Worker::look_at_row() {
+void Worker::refresh_assignment() {
   const AssignmentView seen = assignment_view(*context_.metastore.view(), key_);
   const bool ours = seen.row && seen.row->move_id == key_.move_id;
   own_.set_rate(ours ? seen.row->move_rate : 0);
@@ -69,7 +69,7 @@ void Worker::look_at_row() {
 }
 
 void Worker::poke() {
-  look_at_row();
+  refresh_assignment();
   wake_.notify_all();
 }
 
@@ -81,9 +81,9 @@ Task<void> Worker::run() {
   NARAD_LOG_INFO(env_.log, "move: begins", {"partition", to_string(key_.partition)},
                  {"move", key_.move_id}, {"source", key_.source});
   for (;;) {
-    look_at_row();
+    refresh_assignment();
     const Step step = machine_.next(now());
-    tell_notes();
+    log_notes();
     if (step.what == Action::done) break;
     if (drain_unrecorded_ && !machine_.holds_freeze() && !machine_.ended()) {
       co_await record_drain();
@@ -98,10 +98,10 @@ Task<void> Worker::run() {
     const Nanos began = now();
     co_await act(step);
     machine_.on_step_ended();
-    NARAD_LOG_DEBUG(env_.log, "move: a step is over", {"partition", to_string(key_.partition)},
+    NARAD_LOG_DEBUG(env_.log, "move: step finished", {"partition", to_string(key_.partition)},
                     {"step", to_string(step.what)},
                     {"took_us", (now() - began) / std::chrono::microseconds(1)});
-    tell_notes();
+    log_notes();
   }
   co_await done();
 }
@@ -112,16 +112,16 @@ Task<bool> Worker::hold() {
     co_return false;
   held_ = true;
   const Nanos until = now() + length;
-  while (!broken_off() && now() < until) (void)co_await wake_.wait_for(until - now());
+  while (!interrupted() && now() < until) (void)co_await wake_.wait_for(until - now());
   co_return true;
 }
 
 Task<void> Worker::act(Step step) {
   switch (step.what) {
-    case Action::look:
-      return look();
-    case Action::settle:
-      return settle();
+    case Action::check_installed:
+      return check_installed();
+    case Action::sync_rename:
+      return sync_rename();
     case Action::resolve:
       return resolve();
     case Action::pass:
@@ -161,14 +161,12 @@ Task<void> Worker::act(Step step) {
   NARAD_ASSERT(false, "not a step to be done");
 }
 
-// ---- where the copy is
-// -----------------------------------------------------------------------------
+// ---- locating the copy
 
-Task<void> Worker::look() {
+Task<void> Worker::check_installed() {
   const MoveDisk disk = context_.place.disk(key_.disk);
   if (!disk.usable && machine_.ended()) {
-    // It is not there as long as this process runs. The start that finds it disposes of what lies
-    // there; until then later moves of the partition are not to wait for this one.
+    // The disk stays unusable for as long as this process runs. The next start that finds it disposes of the copy. Later moves of the partition must not wait for that.
     machine_.on_disposed(now());
     co_return;
   }
@@ -176,7 +174,7 @@ Task<void> Worker::look() {
     fail(Error(Errc::unavailable, cat("disk ", key_.disk, " of this node cannot be used now")));
     co_return;
   }
-  look_again_ = true;
+  rescan_staging_ = true;
   auto locate = [&fs = env_.fs, disk = disk.path, partition = key_.partition,
                  ended = machine_.ended()] { return locate_staging(fs, disk, partition, ended); };
   auto located = co_await blocking(env_, "locate staging", std::move(locate));
@@ -195,23 +193,23 @@ Task<void> Worker::look() {
   const bool ours =
       found && found->move_id == key_.move_id && found->incarnation == key_.incarnation;
   if (!ours) {
-    machine_.on_looked(now(), std::nullopt);
+    machine_.on_install_checked(now(), std::nullopt);
     co_return;
   }
   receipt_ = found->receipt;
-  machine_.on_looked(now(), MoveStateMachine::Found{found->force_promoted, found->epoch});
+  machine_.on_install_checked(now(), MoveStateMachine::Found{found->force_promoted, found->epoch});
 }
 
-Task<void> Worker::settle() {
+Task<void> Worker::sync_rename() {
   auto sync = [&fs = env_.fs, path = path(), staged = staged_path()] {
     return sync_install(fs, path, staged);
   };
-  auto settled = co_await blocking(env_, "settle install", std::move(sync));
-  if (!settled) {
-    fail(settled.error());
+  auto synced = co_await blocking(env_, "settle install", std::move(sync));
+  if (!synced) {
+    fail(synced.error());
     co_return;
   }
-  machine_.on_settled(now());
+  machine_.on_rename_synced(now());
 }
 
 Task<void> Worker::resolve() {
@@ -225,7 +223,6 @@ Task<void> Worker::resolve() {
 }
 
 // ---- freeze, verify, fence
-// ----------------------------------------------------------------------------
 
 Task<void> Worker::prepare() {
   auto prepared = co_await context_.place.prepare(key_.partition, key_.incarnation, key_.disk);
@@ -238,7 +235,7 @@ Task<void> Worker::prepare() {
 }
 
 Task<void> Worker::freeze() {
-  // Before traffic has to wait: under the freeze only what arrives from now on is read back.
+  // Read the copy back first, so that under the freeze only the bytes that arrive later are read.
   if (auto checked = co_await check_copy(true); !checked) {
     end_pass(checked.error());
     co_return;
@@ -260,7 +257,7 @@ Task<void> Worker::freeze() {
   drain_unrecorded_ = true;
   std::uint64_t epoch = token_ ? token_->epoch : 0;
   if (!token_) {
-    // An older source knows no epochs: the flip needs one all the same.
+    // An older source does not arm an epoch, but the flip needs one.
     metastore::Command arm =
         metastore::ArmFreeze{key_.partition.topic, key_.incarnation, key_.partition.partition,
                              key_.source, key_.move_id};
@@ -285,7 +282,7 @@ Task<void> Worker::keep_frozen(std::uint64_t number) {
       continue;
     }
     if (keeping.what == MoveStateMachine::Keep::unfreeze) {
-      tell_notes();
+      log_notes();
       metastore::Command entry =
           metastore::VoidFreeze{key_.partition.topic, key_.incarnation, key_.partition.partition,
                                 key_.source, keeping.epoch};
@@ -296,7 +293,7 @@ Task<void> Worker::keep_frozen(std::uint64_t number) {
   }
 }
 
-// False if the source could not be asked.
+// Returns false if the source neither renewed nor refused the freeze.
 Task<bool> Worker::rearm() {
   const std::uint64_t number = freeze_number_;
   const Nanos sent = now();
@@ -361,9 +358,9 @@ Task<void> Worker::fence() {
   machine_.on_fenced(sent);
 }
 
-// VER-2.
+// Discards a copy that failed verification, provided that the source still has all of it.
 Task<void> Worker::start_over() {
-  // The fence may be long ago: a pause can lie between.
+  // Take a new listing: the move may have been paused since the fence.
   const auto listing = co_await take_listing(Step{});
   if (!listing) {
     machine_.on_refused(now(), jitter(), listing.error().text());
@@ -374,7 +371,7 @@ Task<void> Worker::start_over() {
     machine_.on_refused(now(), jitter(), "the source's log has changed since the verify");
     co_return;
   }
-  // Proof: that listing, of the opening from which all of it was copied.
+  // Proof: that listing shows all of the copy, and is of the opening from which it was copied.
   auto work = [](Staging& staging) { return staging.start_over(); };
   auto cleared = co_await job("start over", std::move(work));
   if (!cleared) {
@@ -399,7 +396,7 @@ Task<void> Worker::sync_one(Env& env, std::shared_ptr<Syncs> syncs, std::size_t 
   if (--syncs->left == 0) syncs->ended.notify_all();
 }
 
-// All files at once: traffic waits, and a disk that is asked for several syncs makes one of them.
+// Syncs all files concurrently: traffic is waiting, and the disk can merge concurrent syncs.
 Task<Result<Staging::Finished>> Worker::finish_copy(Staging::FinishPlan plan) {
   auto write = [plan = std::move(plan)](Staging& staging) { return staging.begin_finish(plan); };
   NARAD_CO_TRY(const auto files, co_await job("write what lies beside a copy", std::move(write)));
@@ -437,15 +434,13 @@ Task<void> Worker::finish(Step step) {
   if (made.cursors_dropped > 0) {
     NARAD_LOG_WARN(
         env_.log,
-        "move: fan-out cursors that do not verify were left out; those children begin at "
-        "the oldest record",
+        "move: damaged fan-out cursors were dropped; those children restart at the oldest record",
         {"partition", to_string(key_.partition)}, {"cursors", made.cursors_dropped});
   }
   machine_.on_finished(now());
 }
 
 // ---- install and flip
-// --------------------------------------------------------------------------------------
 
 Task<void> Worker::install() {
   auto installed =
@@ -509,7 +504,7 @@ Task<void> Worker::ask_heartbeat_age() {
   auto silent = co_await context_.leader.heartbeat_age(key_.source);
   const AssignmentView seen = assignment_view(*context_.metastore.view(), key_);
   if (!silent && silent.error().code() == Errc::not_found && !seen.source_is_member) {
-    // It was removed, and nobody waits for it any more.
+    // The source was removed from the cluster, so it will not return.
     silent = Nanos::max();
   }
   if (!silent) {
@@ -526,7 +521,7 @@ Task<void> Worker::unfreeze(Step step) {
   machine_.on_unfrozen(now());
 }
 
-// Nothing is lost by it: the source, which lives, has all of it.
+// Nothing is lost: the source is alive and has all the data.
 Task<void> Worker::abandon() {
   metastore::Command entry =
       metastore::ClearTarget{key_.partition.topic,
@@ -553,9 +548,8 @@ Task<void> Worker::uninstall() {
 }
 
 // ---- reports
-// -------------------------------------------------------------------------------------------------
 
-void Worker::tell_notes() {
+void Worker::log_notes() {
   const std::string partition = to_string(key_.partition);
   for (const Note note : machine_.take_notes()) {
     switch (note) {
@@ -566,14 +560,13 @@ void Worker::tell_notes() {
         break;
       case Note::no_token:
         NARAD_LOG_WARN(env_.log,
-                       "move: the source is of an older release and names no freeze: no fence",
+                       "move: the source runs an older release without freeze tokens; continuing without a fence",
                        {"partition", partition}, {"source", key_.source});
         break;
       case Note::hung:
         NARAD_LOG_ERROR(
             env_.log,
-            "move: nothing advanced under the freeze; it was let go, so that the source "
-            "serves on",
+            "move: no progress under the freeze; it was released so that the source can serve again",
             {"partition", partition}, {"why", machine_.last_error()});
         break;
       case Note::verify_failed:
@@ -595,13 +588,12 @@ void Worker::tell_notes() {
       case Note::went_back:
         NARAD_LOG_ERROR(
             env_.log,
-            "move: the source does not have what was copied from it any more; nothing staged is "
-            "touched (is the right disk mounted there?)",
+            "move: the source no longer has data that was copied from it; the staged copy is kept (is the right disk mounted on the source?)",
             {"partition", partition}, {"source", key_.source}, {"staged_hwm", figures_.highest_hwm},
             {"why", machine_.last_error()});
         break;
-      case Note::no_room:
-        NARAD_LOG_WARN(env_.log, "move: there is no room for it here; it is given back",
+      case Note::disk_full:
+        NARAD_LOG_WARN(env_.log, "move: not enough free space on this node; abandoning the move",
                        {"partition", partition}, {"disk", context_.place.disk(key_.disk).path},
                        {"why", machine_.last_error()});
         break;
@@ -610,7 +602,7 @@ void Worker::tell_notes() {
                        {"partition", partition}, {"why", machine_.last_error()});
         break;
       case Note::flip_unresolved:
-        NARAD_LOG_WARN(env_.log, "move: the flip is not proposed any more; its freeze is ended",
+        NARAD_LOG_WARN(env_.log, "move: the ownership change is unconfirmed; no longer proposing it, and ending the freeze",
                        {"partition", partition});
         break;
       case Note::keeps_failing:
@@ -619,7 +611,7 @@ void Worker::tell_notes() {
                         {"why", machine_.last_error()});
         break;
       case Note::uninstall_refused:
-        NARAD_LOG_WARN(env_.log, "move: the installed copy is left where it is",
+        NARAD_LOG_WARN(env_.log, "move: cannot uninstall the copy; leaving it in place",
                        {"partition", partition}, {"why", machine_.last_error()});
         break;
     }
@@ -645,8 +637,7 @@ std::uint64_t Worker::bytes_per_second() const {
   }
   const std::uint64_t age = millis(now() - landing_since_);
   if (landed_.size() < 2 || age >= millis(kRateWindow)) return recent / kRateSeconds;
-  // The window is not full yet. A throttle lets a chunk through and waits afterwards, so the last
-  // one counts only once the next is overdue.
+  // The window is not full yet. A throttle admits a chunk and waits afterwards, so the last chunk counts only once the next is overdue.
   const std::uint64_t to_last = millis(last_landed_ - landing_since_);
   const auto rate = [](std::uint64_t bytes, std::uint64_t ms) {
     return bytes * 1000 / std::max<std::uint64_t>(ms, 1);

@@ -1,7 +1,7 @@
 #pragma once
-// Works on one move until this node owns the partition or the move has ended: does what the mover
-// (mover.h) says, one step at a time, with the source's calls, the staging's jobs, the node's
-// partitions and the metastore. Decides nothing. Lives on the node's loop; its runner owns it.
+// Worker performs one move at its destination, until this node owns the partition or the move ends. It makes no decisions: it runs the steps that MoveStateMachine returns, one at a time, by calling the source, the staging directory, the Installer and the metastore. The Runner owns it, and it runs on the node's loop.
+//
+// worker_copy.cpp has the passes, worker_end.cpp the cleanup, and worker.cpp the other steps.
 #include <deque>
 #include <map>
 #include <memory>
@@ -22,7 +22,7 @@ struct Reserved {
   std::uint64_t bytes = 0;
 };
 
-// What all workers of a node share. Outlives them.
+// State shared by all workers of a node. Outlives them.
 struct WorkerContext {
   Env& env;
   std::string node_id;
@@ -31,15 +31,13 @@ struct WorkerContext {
   LeaderCalls& leader;
   Installer& place;
   RunnerTiming timing;
-  Throttle throttle;  // of what arrives at this node
+  Throttle throttle;  // limits all moves to this node
   RunnerStats stats;
   std::map<RaftIndex, Reserved> reserved{};  // by move id
-  // Held by a worker while it syncs what it copies: one file after the other reaches the disk, so
-  // that a commit of this node never waits behind more than one piece.
+  // Held while a worker syncs copied data. Files reach the disk one at a time, so a commit on this node never waits behind more than one piece.
   Mutex syncing{env};
   CopyPacer pacer{};
-  // This node's share of what each source may send (metastore/move_budget.h). Never removed: those
-  // who wait in one hold on to it.
+  // By source node: this node's share of that source's sending rate (metastore/move_budget.h). Entries are never removed, because workers hold references to them.
   std::map<std::string, Throttle> from{};
 
   Throttle& from_source(const std::string& node) {
@@ -52,29 +50,28 @@ class Worker {
   Worker(WorkerContext& context, MoveKey key);
   ~Worker();  // REQUIRES: stop() has returned, or the node was killed
 
-  // Until the move is over, here or for good. May be cancelled anywhere; what is staged and
-  // installed stays, and the next worker of the move takes it up.
+  // Returns when the move has flipped or ended. May be cancelled at any point: staged and installed files stay, and the move's next worker resumes from them.
   Task<void> run();
-  // Ends what run() left behind. REQUIRES: run() has returned, or was cancelled and awaited.
+  // Stops the background tasks of run(). REQUIRES: run() has returned, or was cancelled and awaited.
   Task<void> stop();
 
-  // The applied state has changed.
+  // Notifies the worker that the applied state may have changed.
   void poke();
 
   const MoveKey& key() const { return key_; }
   wire::MoveReport report() const;
   std::string_view blocked() const { return machine_.blocked(); }
-  // It has nothing in hand: what it is blocked by, or its pause, ends by itself or not at all.
-  bool idle() const { return machine_.rests() || !machine_.blocked().empty(); }
+  // Whether the move is paused or blocked. An idle worker does not count against kWorkersMax.
+  bool idle() const { return machine_.suspended() || !machine_.blocked().empty(); }
 
  private:
   struct Fetch;
 
-  // Waits in a phase that is to be held open; true if it did, and the step may be another one now.
+  // Waits once in RunnerTiming::hold_phase. Returns true if it waited; the next step may then differ.
   Task<bool> hold();
   Task<void> act(Step step);
-  Task<void> look();
-  Task<void> settle();
+  Task<void> check_installed();
+  Task<void> sync_rename();
   Task<void> resolve();
   Task<void> pass(Step step);
   Task<void> prepare();
@@ -100,17 +97,15 @@ class Worker {
   // ---- parts of a pass (worker_copy.cpp)
   Task<Result<void>> open_staging();
   Task<Result<void>> read_back();
-  // Compares what was not compared yet with the bytes as received; Staging::mismatch() tells the
-  // outcome. `modified_too`: files that were modified since their check are read again.
+  // Compares the unchecked bytes of the files with the bytes as received; Staging::mismatch() has the outcome. With `modified_too`, files modified since their check are read again.
   Task<Result<void>> check_copy(bool modified_too);
-  // Reports a mismatch to the mover; false if there is none.
+  // Reports a mismatch to the state machine. Returns false if there is none.
   bool report_mismatch();
   Task<Result<wire::Listing>> take_listing(Step step);
-  Task<Result<void>> reserve_room();
-  // Before a listing of another opening of the source's log is accepted: whether that is still the
-  // log that is staged. Answers a later listing of that opening.
-  Task<Result<wire::Listing>> recognise(wire::Listing listing);
-  Task<Result<void>> heed(wire::Listing listing);
+  Task<Result<void>> reserve_space();
+  // Checks that the source, which has reopened its log, still has the staged history. Must precede accepting a listing of the new opening. Returns a later listing of that opening.
+  Task<Result<wire::Listing>> confirm_history(wire::Listing listing);
+  Task<Result<void>> record_hwm(wire::Listing listing);
   Task<Result<void>> record_staging();
   Task<void> record_drain();
   Error chunk_failed(Error answer);
@@ -119,55 +114,52 @@ class Worker {
   Task<Result<std::uint64_t>> copy_ranges(std::shared_ptr<Fetch> fetch);
   Task<Result<void>> take_chunk(SegmentRange range, std::string bytes, bool frozen);
   Task<Result<void>> segment_landed(Offset base);
-  // Syncs a staged file beside what goes on; one at a time. `whole`: all of it has landed, and
-  // it is read back too, unless traffic waits.
+  // Starts a background sync of a staged file; one runs at a time. `whole`: the segment is fully written, and is also read back unless the source is frozen.
   Task<Result<void>> begin_sync(Offset base, bool whole);
-  // The bulk of the copy is under way while records are written to this node, and nobody has named
-  // a rate. The passes that follow have to overtake the partition's own traffic: they wait for
-  // nobody.
+  // Whether the bulk pass is running while records are written to this node and no rate is configured. Later passes never yield: they must outrun the partition's own traffic.
   bool yields_to_clients();
-  std::uint64_t piece_bytes();  // that go to the disk at once
-  std::uint64_t chunk_bytes();  // that are asked for at once
+  std::uint64_t piece_bytes();  // bytes per write-back or sync
+  std::uint64_t chunk_bytes();  // bytes per request to the source
   Task<Result<void>> end_sync();
   struct Sync;
   static Task<void> sync_beside(Worker* self, std::shared_ptr<Sync> sync);
-  Task<Result<void>> hold_against_digests(Offset base);
+  Task<Result<void>> compare_with_source(Offset base);
   void start_fetching(std::shared_ptr<Fetch> fetch);
   bool must_stop(Fetch& fetch);
   Task<void> fetch_some(std::shared_ptr<Fetch> fetch);
   struct Chunk;
   Task<Result<Chunk>> next_chunk(std::shared_ptr<Fetch> fetch);
   void count_landed(std::uint64_t bytes);
-  void take_figures();
+  void update_figures();
   std::uint64_t bytes_per_second() const;
 
-  // ---- ends of staging (worker_end.cpp)
-  Task<Result<void>> dispose_of(std::string source, RaftIndex move_id, bool took_off);
-  Task<Result<DisposalCase>> look_at_staging(std::string source, RaftIndex move_id, bool took_off);
+  // ---- disposal of the staging directory (worker_end.cpp)
+  Task<Result<void>> dispose_of(std::string source, RaftIndex move_id, bool uninstalled);
+  Task<Result<DisposalCase>> gather_disposal_case(std::string source, RaftIndex move_id, bool uninstalled);
   Task<Result<DisposalCase::Owner>> ask_owner(std::string node, wire::MoveRef move,
                                               StagingFound found);
 
-  // Keeps the freeze of that number alive beside the steps.
+  // Renews freeze number `number`, concurrently with the steps.
   Task<void> keep_frozen(std::uint64_t number);
   Task<bool> rearm();
 
-  // The answer, or `cancelled` once the move is over: an answer is of no use then.
+  // Returns the call's result, or `cancelled` as soon as the move is over.
   template <class T>
   Task<Result<T>> unless_over(Task<Result<T>> call);
   Task<void> over();
-  // A job on the staging; one at a time, since the steps are.
+  // Runs `work` on the Staging as a blocking job. Jobs never overlap, because steps do not.
   template <class F>
   auto job(const char* name, F work) -> Task<std::invoke_result_t<F&, Staging&>>;
 
   ProposalOutcome outcome_of(const Result<metastore::CommandResult>& result);
-  // The applied state may have changed.
-  void look_at_row();
+  // Passes the applied state to the state machine, and the move's rate to its throttle.
+  void refresh_assignment();
   void fail(const Error& error);
   void fail_pass(const Error& error);
-  // What is under way is of no use any more, or is to wait.
-  bool broken_off() const { return machine_.ended() || machine_.must_rest(); }
+  // Whether the current step must stop because the move has ended or is paused.
+  bool interrupted() const { return machine_.ended() || machine_.must_suspend(); }
   void refuse_or_fail(const Error& error);
-  void tell_notes();
+  void log_notes();
   Nanos now() const { return env_.clock.mono(); }
   Nanos jitter();
   wire::MoveRef ref() const { return {key_.partition, key_.incarnation, key_.move_id}; }
@@ -178,37 +170,37 @@ class Worker {
   Env& env_;
   const MoveKey key_;
   MoveStateMachine machine_;
-  Throttle own_;    // the move's, beside that of all moves to this node
-  Throttle& from_;  // and that of all from its source to this node
+  Throttle own_;    // limits this move
+  Throttle& from_;  // limits all moves from its source to this node
   Event wake_;
-  std::string staged_path_;  // found by look(), which is the first step
+  std::string staged_path_;  // set by check_installed(), which is the first step
   std::shared_ptr<Staging> staging_;
-  bool held_ = false;        // the phase that tests hold open was
-  bool look_again_ = false;  // the files may have changed since the staging was opened
-  std::string went_back_;    // why this pass ends: the source has another history
-  bool overtaken_ = false;   // or: a listed segment is gone
-  std::optional<std::uint64_t> other_history_;  // the opening that was last found to have one
+  bool held_ = false;        // hold() has waited
+  bool rescan_staging_ = false;  // the files may have changed since the staging was opened
+  std::string went_back_;    // if set, the pass ends: how the source's history differs
+  bool overtaken_ = false;   // the pass ends: retention deleted a listed segment
+  std::optional<std::uint64_t> other_history_;  // the last opening with a different history
 
   std::optional<wire::FreezeToken> token_;
   std::optional<wire::Listing> frozen_listing_;
   UnixMillis frozen_listing_at_{0};
   std::uint64_t freeze_number_ = 0;
-  bool drain_unrecorded_ = false;  // what the last freeze brought may be in memory alone
+  bool drain_unrecorded_ = false;  // the last freeze's listing and data may not be durable
 
-  std::shared_ptr<Sync> sync_;  // under way, or ended and not looked at
-  std::uint64_t unsynced_ = 0;  // bytes that landed since the last one began
+  std::shared_ptr<Sync> sync_;  // running, or ended and not yet collected by end_sync()
+  std::uint64_t unsynced_ = 0;  // bytes written since the last sync began
 
-  wire::Receipt receipt_;  // as the marker has it
-  // Of the staging, which a job may be at, for reports.
+  wire::Receipt receipt_;  // from the copy's marker
+  // Cached for reports, because a job may be using the Staging on another thread.
   struct Figures {
     std::uint64_t staged = 0, listed = 0;
     std::uint64_t write_rate = 0;
     Offset highest_hwm{0};
   };
   Figures figures_;
-  Nanos last_landed_ = now();                           // or the worker began
-  Nanos landing_since_{0};                              // without a long gap
-  std::deque<std::pair<Nanos, std::uint64_t>> landed_;  // of late, for the rate
+  Nanos last_landed_ = now();  // the last write, or the worker's start
+  Nanos landing_since_{0};  // the first write after a long gap
+  std::deque<std::pair<Nanos, std::uint64_t>> landed_;  // recent writes, for the rate
   TaskGroup tasks_;
 };
 

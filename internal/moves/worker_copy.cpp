@@ -11,7 +11,7 @@
 namespace narad::moves {
 namespace {
 
-// ENOSPC if `bytes` more would go into what is left free.
+// Fails with ENOSPC if writing `bytes` more would use the disk's reserve.
 Result<void> check_spare(FileSystem& fs, const std::string& disk, std::uint64_t bytes) {
   NARAD_TRY(const DiskSpace space, fs.space(disk));
   if (space.available >= bytes + spare_of(space)) return ok();
@@ -34,19 +34,17 @@ struct Worker::Chunk {
   std::string bytes;
 };
 
-// Chunks of one pass, fetched a few at a time, taken in order. Shared by those who fetch and the
-// pass, either of which may end before the other.
+// The chunks of one pass, fetched concurrently and consumed in order. Shared by the fetch tasks and the pass, since either may end first.
 struct Worker::Fetch {
   explicit Fetch(Env& env) : changed(env), paying(env) {}
-  // Of each segment, what nobody has asked for. Chunks are cut off as they are wanted: how large
-  // they should be changes meanwhile, and a terabyte has millions.
+  // The part of each segment that has not been requested. Chunks are cut on demand: their size changes during a pass, and a terabyte has millions of them.
   std::deque<SegmentRange> left;
   std::size_t window = 1;
   std::size_t next = 0;   // to be fetched
   std::size_t taken = 0;  // by the pass
-  bool frozen = false;    // traffic waits for it
+  bool frozen = false;    // the pass runs under a freeze
   bool stopped = false;
-  bool broken_off = false;  // by a pause, perhaps one that is over by now: nobody fetches on
+  bool interrupted = false;  // fetching stopped for a pause, which may be over by now
   std::map<std::size_t, Result<Chunk>> landed;
   Event changed;
   Mutex paying;  // one chunk of each move waits for a budget, so that moves take turns
@@ -66,7 +64,7 @@ struct Worker::Fetch {
   }
 };
 
-void Worker::take_figures() {
+void Worker::update_figures() {
   if (!staging_ || !staging_->reached_source()) return;
   figures_.staged = staging_->bytes();
   figures_.listed = staging_->listed_bytes();
@@ -74,14 +72,14 @@ void Worker::take_figures() {
   figures_.highest_hwm = staging_->highest_hwm();
 }
 
-// Takes up what is there, which may be what another move left behind.
+// Opens the staging directory, first disposing of one that another move left behind.
 Task<Result<void>> Worker::open_staging() {
-  if (std::exchange(look_again_, false) && staging_) {
-    auto look = [](Staging& staging) { return staging.look_again(); };
-    auto looked = co_await job("look at staging", std::move(look));
-    // Not there any more at all: it was installed, and left where that is.
-    if (!looked && looked.error().code() != Errc::not_found) co_return looked.error();
-    if (!looked) staging_.reset();
+  if (std::exchange(rescan_staging_, false) && staging_) {
+    auto rescan = [](Staging& staging) { return staging.rescan(); };
+    auto rescanned = co_await job("look at staging", std::move(rescan));
+    // not_found: the directory was installed and has not been renamed back.
+    if (!rescanned && rescanned.error().code() != Errc::not_found) co_return rescanned.error();
+    if (!rescanned) staging_.reset();
   }
   if (!staging_) {
     auto open = [&fs = env_.fs, directory = staged_path(),
@@ -101,14 +99,14 @@ Task<Result<void>> Worker::open_staging() {
   if (auto read = co_await read_back(); !read && read.error().code() != Errc::cancelled) {
     co_return read;
   }
-  take_figures();
+  update_figures();
   co_return ok();
 }
 
-// The digests of what lies in the files; cancelled if that is of no use any more.
+// Computes the digests of the staged files. Returns `cancelled` if the move ends or is paused.
 Task<Result<void>> Worker::read_back() {
   auto read = [](Staging& staging) { return staging.read_back_one(); };
-  while (!broken_off()) {
+  while (!interrupted()) {
     if (staging_->all_read_back()) co_return ok();
     NARAD_CO_TRY(co_await job("read staging back", read));
   }
@@ -122,7 +120,7 @@ Task<Result<void>> Worker::check_copy(bool modified_too) {
     NARAD_CO_TRY(co_await job("look at staging", std::move(recheck)));
   }
   auto check = [](Staging& staging) { return staging.check_one(); };
-  while (!broken_off()) {
+  while (!interrupted()) {
     NARAD_CO_TRY(const bool more, co_await job("check staged segment", check));
     if (!more) co_return ok();
     machine_.on_progress(now());
@@ -147,12 +145,12 @@ Task<Result<wire::Listing>> Worker::take_listing(Step step) {
   co_return co_await unless_over(std::move(call));
 }
 
-Task<Result<void>> Worker::heed(wire::Listing listing) {
+Task<Result<void>> Worker::record_hwm(wire::Listing listing) {
   if (listing.incarnation != key_.incarnation || listing.opening == other_history_) co_return ok();
-  auto work = [listing = std::move(listing)](Staging& staging) { return staging.heed(listing); };
-  auto heeded = co_await job("record watermark", std::move(work));
-  take_figures();
-  co_return heeded;
+  auto work = [listing = std::move(listing)](Staging& staging) { return staging.record_hwm(listing); };
+  auto recorded = co_await job("record watermark", std::move(work));
+  update_figures();
+  co_return recorded;
 }
 
 Task<Result<void>> Worker::record_staging() {
@@ -160,28 +158,27 @@ Task<Result<void>> Worker::record_staging() {
   co_return co_await job("sync staging", std::move(sync));
 }
 
-// A freeze has ended without a flip, and no traffic waits any more: a restart is to know what the
-// source named under it (SRC-8). What the disk refuses now, the next pass tries again, and reports.
+// Called when a freeze has ended without a flip and traffic no longer waits. Persists the high watermark reported under the freeze, so that no shorter copy is force-promoted after a restart. A disk error is ignored here; the next pass retries and reports it.
 Task<void> Worker::record_drain() {
   drain_unrecorded_ = false;
   std::optional<wire::Listing> unused = std::exchange(frozen_listing_, std::nullopt);
   if (!staging_) co_return;
-  if (unused) (void)co_await heed(std::move(*unused));
+  if (unused) (void)co_await record_hwm(std::move(*unused));
   (void)co_await record_staging();
 }
 
-Task<Result<wire::Listing>> Worker::recognise(wire::Listing listing) {
-  // This very one is to be refused: nothing of it would be compared, and the next may have grown.
+Task<Result<wire::Listing>> Worker::confirm_history(wire::Listing listing) {
+  // Return this listing for accept() to refuse. A later one may have grown enough to be accepted without any comparison.
   if (!went_back(&staging_->newest(), staging_->highest_hwm(), listing).empty()) co_return listing;
-  NARAD_CO_TRY(co_await heed(listing));  // the source may die before this is over
+  NARAD_CO_TRY(co_await record_hwm(listing));  // the source may die before this is over
   NARAD_CO_TRY(co_await read_back());
   CopyInQuestion copy{key_.source, ref(), staged_path(), listing.log,
-                      staging_->to_be_recognised(listing)};
+                      staging_->segments_to_confirm(listing)};
   const auto go_on = [this] {
     machine_.on_progress(now());
-    return !broken_off();
+    return !interrupted();
   };
-  // An older source lists bytes that it may take back (CMT-6).
+  // An older source also lists uncommitted bytes, which it may truncate later.
   const bool committed = listing.opening != 0 && staging_->newest().listing.opening != 0;
   if (committed) went_back_ = lacks(listing, copy.segments);
   if (went_back_.empty()) {
@@ -189,19 +186,19 @@ Task<Result<wire::Listing>> Worker::recognise(wire::Listing listing) {
                  co_await compare_histories(env_, context_.source, std::move(copy), go_on));
   }
   if (went_back_.empty()) {
-    // Digests and bytes do not say which opening has answered.
+    // Digest and chunk responses do not name the opening, so check that it is still the same.
     NARAD_CO_TRY(wire::Listing after, co_await take_listing(Step{}));
     if (after.opening == listing.opening) co_return after;
-    co_return Error(Errc::unavailable, "the source has opened its log anew once more");
+    co_return Error(Errc::unavailable, "the source reopened its log again during the comparison");
   }
   other_history_ = listing.opening;
-  auto unheed = [](Staging& staging) { return staging.unheed(); };
-  NARAD_CO_TRY(co_await job("record watermark", std::move(unheed)));
-  take_figures();
+  auto revert_hwm = [](Staging& staging) { return staging.revert_hwm(); };
+  NARAD_CO_TRY(co_await job("record watermark", std::move(revert_hwm)));
+  update_figures();
   co_return Error(Errc::conflict, went_back_);
 }
 
-// By its code alone the source's answer could not be told from a file that is missing here.
+// Notes here that the source returned not_found: later, the code alone could also mean a missing local file.
 Error Worker::chunk_failed(Error answer) {
   overtaken_ = answer.code() == Errc::not_found;
   return answer;
@@ -215,7 +212,7 @@ void Worker::end_pass(const Error& error) {
   } else if (std::exchange(overtaken_, false)) {
     machine_.on_overtaken(now(), figures_.listed - std::min(figures_.staged, figures_.listed));
   } else if (error.code() == Errc::cancelled && !machine_.ended()) {
-    machine_.on_broken_off(now());
+    machine_.on_interrupted(now());
   } else {
     fail_pass(error);
   }
@@ -223,15 +220,14 @@ void Worker::end_pass(const Error& error) {
 
 void Worker::fail_pass(const Error& error) {
   if (is_disk_full(error)) {
-    machine_.on_no_room(now(), jitter(), error.text());
+    machine_.on_disk_full(now(), jitter(), error.text());
   } else {
     fail(error);
   }
 }
 
-// Room for what is listed and not here, beside what the other workers have yet to write, and some
-// for what this node takes from clients (trap 66).
-Task<Result<void>> Worker::reserve_room() {
+// Reserves space for the listed bytes that are not staged yet. The disk must also hold the other workers' reservations and a reserve for client writes.
+Task<Result<void>> Worker::reserve_space() {
   const std::uint64_t lacks = figures_.listed - std::min(figures_.staged, figures_.listed);
   context_.reserved[key_.move_id] = {key_.disk, lacks};
   const std::string disk = staged_path();
@@ -246,8 +242,8 @@ Task<Result<void>> Worker::reserve_room() {
       begins ? spare_at_admission(space, context_.timing.max_disk_percent) : spare_of(space);
   if (space.available >= lacks + promised + spare) co_return ok();
   co_return Error(Errc::unavailable,
-                  cat(disk, " has ", space.available, " bytes left; ", lacks, " are to come, ",
-                      promised, " are promised to other moves, and ", spare, " are kept free",
+                  cat(disk, " has ", space.available, " bytes left; ", lacks, " remain to be copied, ",
+                      promised, " are reserved for other moves, and ", spare, " are kept free",
                       spare > spare_of(space) ? " (moves.max_disk_percent)" : ""),
                   ENOSPC);
 }
@@ -263,17 +259,17 @@ Task<void> Worker::pass(Step step) {
     co_return;
   }
   if (listing.value().incarnation != key_.incarnation) {
-    fail(Error(Errc::gone, "the source lists another life of the topic"));
+    fail(Error(Errc::gone, "the source has a different incarnation of the topic"));
     co_return;
   }
   if (staging_->opened_anew(listing.value())) {
     if (machine_.draining()) {
-      // To recognise a log takes as long as it is large: not while traffic waits for it.
+      // Comparing histories takes time in proportion to the log's size, so not under a freeze.
       frozen_listing_ = std::move(listing.value());  // for record_drain()
-      fail(Error(Errc::unavailable, "the source has opened its log anew under the freeze"));
+      fail(Error(Errc::unavailable, "the source reopened its log during the freeze"));
       co_return;
     }
-    listing = co_await recognise(std::move(listing.value()));
+    listing = co_await confirm_history(std::move(listing.value()));
     if (!listing) {
       end_pass(listing.error());
       co_return;
@@ -293,16 +289,16 @@ Task<void> Worker::pass(Step step) {
   }
   auto copied = accepted ? Result<std::uint64_t>(0) : Result<std::uint64_t>(accepted.error());
   if (accepted) {
-    take_figures();
-    // No room is reserved under a freeze: each chunk leaves free what is kept free.
+    update_figures();
+    // No space is reserved under a freeze; each chunk still checks the disk's reserve.
     Result<void> ready = ok();
     if (!machine_.draining()) {
-      ready = co_await reserve_room();
+      ready = co_await reserve_space();
     } else if (figures_.listed > figures_.staged + context_.timing.lag_bytes) {
-      ready = co_await record_staging();  // a long drain: much to forget, and one sync adds little
+      ready = co_await record_staging();  // a long drain: one more sync costs little
     }
     copied = ready ? co_await copy_missing() : Result<std::uint64_t>(ready.error());
-    take_figures();
+    update_figures();
   }
   if (accepted && went_back_.empty() && report_mismatch()) {
     overtaken_ = false;
@@ -315,9 +311,9 @@ Task<void> Worker::pass(Step step) {
   machine_.on_pass(now(), copied.value(), staging_->newest().listing.hwm);
 }
 
-// What was listed and is not here; answers how many bytes that were.
+// Fetches the listed bytes that are not staged. Returns how many it fetched.
 Task<Result<std::uint64_t>> Worker::copy_missing() {
-  // More than a listing read before: a restart of the source may have made more of it readable.
+  // Accepting a listing with a different log id invalidates the digests of the staged files.
   NARAD_CO_TRY(co_await read_back());
   auto fetch = std::make_shared<Fetch>(env_);
   for (const SegmentRange& range : staging_->missing()) fetch->left.push_back(range);
@@ -328,14 +324,14 @@ Task<Result<std::uint64_t>> Worker::copy_missing() {
   unsynced_ = 0;
   auto copied = co_await copy_ranges(fetch);
   fetch->stop();
-  // Whatever came of it: no sync goes on beside the next step.
+  // Also after an error: no sync may overlap the next step.
   auto synced = co_await end_sync();
   if (!copied) co_return copied;
   if (!synced) co_return synced.error();
   const std::vector<Offset> open = staging_->undigested(draining);
   for (const Offset base : open) {
-    if (broken_off()) co_return Error(Errc::cancelled, "the move is over, or paused");
-    NARAD_CO_TRY(co_await hold_against_digests(base));
+    if (interrupted()) co_return Error(Errc::cancelled, "the move is over, or paused");
+    NARAD_CO_TRY(co_await compare_with_source(base));
   }
   if (!draining) {
     auto sync = [](Staging& staging) -> Result<void> {
@@ -378,13 +374,13 @@ Task<Result<void>> Worker::take_chunk(SegmentRange range, std::string bytes, boo
   co_return co_await begin_sync(range.base, false);
 }
 
-// ---- syncs beside the copying -------------------------------------------------------------------
+// ---- background syncs
 
 struct Worker::Sync {
   Sync(Env& env, Offset b, bool w, std::string p)
       : base(b), whole(w), path(std::move(p)), ended(env) {}
   const Offset base;
-  const bool whole;  // all of it had landed when it began
+  const bool whole;  // the segment was fully written when the sync began
   const std::string path;
   std::optional<Result<void>> outcome;
   std::shared_ptr<ReadCheck> check;  // of a whole segment, after its sync
@@ -405,12 +401,12 @@ Task<Result<void>> Worker::begin_sync(Offset base, bool whole) {
 bool Worker::yields_to_clients() {
   const bool rate_given = own_.rate() != 0 || context_.throttle.rate() != 0 ||
                           context_.metastore.view()->move_rate.has_value();  // "off" too
-  return machine_.bulk() && !rate_given && !broken_off() && context_.pacer.clients_write(now());
+  return machine_.bulk() && !rate_given && !interrupted() && context_.pacer.clients_write(now());
 }
 
 std::uint64_t Worker::piece_bytes() {
   const RunnerTiming& t = context_.timing;
-  if (yields_to_clients()) return t.piece_bytes_giving_way;
+  if (yields_to_clients()) return t.piece_bytes_yielding;
   return context_.pacer.clients_write(now()) ? t.sync_every_bytes / 4 : t.sync_every_bytes;
 }
 
@@ -423,10 +419,10 @@ std::uint64_t Worker::chunk_bytes() {
 Task<void> Worker::sync_beside(Worker* self, std::shared_ptr<Sync> sync) {
   CopyPacer& pacer = self->context_.pacer;
   Mutex::Guard guard = co_await self->context_.syncing.lock();
-  while (self->yields_to_clients() && pacer.rests_until() > self->now()) {
-    // Not under the lock: a move that is frozen waits for nobody's rest.
+  while (self->yields_to_clients() && pacer.idle_until() > self->now()) {
+    // Sleep without the lock: a frozen move must not wait for another move's idle time.
     guard.release();
-    co_await sleep_for(self->env_, pacer.rests_until() - self->now());
+    co_await sleep_for(self->env_, pacer.idle_until() - self->now());
     guard = co_await self->context_.syncing.lock();
   }
   const bool yields_to_clients = self->yields_to_clients();
@@ -446,7 +442,7 @@ Task<void> Worker::sync_beside(Worker* self, std::shared_ptr<Sync> sync) {
   sync->ended.notify_all();
 }
 
-// Waits for the one under way, if any, and takes down what came of it.
+// Waits for the running sync, if any, and records its outcome.
 Task<Result<void>> Worker::end_sync() {
   const std::shared_ptr<Sync> sync = std::exchange(sync_, nullptr);
   if (!sync) co_return ok();
@@ -466,11 +462,10 @@ void Worker::start_fetching(std::shared_ptr<Fetch> fetch) {
   }
 }
 
-// Whoever leaves tells the pass, which would wait for it otherwise: a pause may be over before the
-// pass looks.
+// A fetch task that stops must notify the pass, which would otherwise wait forever: the pause may be over before the pass checks for it.
 bool Worker::must_stop(Fetch& fetch) {
-  if (!fetch.stopped && broken_off()) {
-    fetch.broken_off = true;
+  if (!fetch.stopped && interrupted()) {
+    fetch.interrupted = true;
     fetch.stop();
   }
   return fetch.stopped;
@@ -513,12 +508,12 @@ Task<void> Worker::fetch_some(std::shared_ptr<Fetch> fetch) {
 
 Task<Result<Worker::Chunk>> Worker::next_chunk(std::shared_ptr<Fetch> fetch) {
   for (;;) {
-    if (fetch->broken_off || broken_off()) {
+    if (fetch->interrupted || interrupted()) {
       co_return Error(Errc::cancelled, "the move is over, or paused");
     }
     auto at = fetch->landed.find(fetch->taken);
     if (at == fetch->landed.end()) {
-      // One before this one may have failed, and nobody fetches on.
+      // Another chunk may have failed, which stops all fetching.
       for (const auto& [index, answer] : fetch->landed) {
         if (!answer) co_return chunk_failed(answer.error());
       }
@@ -533,8 +528,8 @@ Task<Result<Worker::Chunk>> Worker::next_chunk(std::shared_ptr<Fetch> fetch) {
     const SegmentRange& range = chunk.value().range;
     const std::uint64_t n = chunk.value().bytes.size();
     if (n == 0 || n > range.bytes) {
-      co_return Error(Errc::unavailable, cat("the source answered ", n, " bytes of ", range.bytes,
-                                             " that it lists in segment ", range.base));
+      co_return Error(Errc::unavailable, cat("the source returned ", n, " of the ", range.bytes,
+                                             " bytes requested from segment ", range.base));
     }
     co_return chunk;
   }
@@ -542,13 +537,13 @@ Task<Result<Worker::Chunk>> Worker::next_chunk(std::shared_ptr<Fetch> fetch) {
 
 Task<Result<void>> Worker::segment_landed(Offset base) {
   if (staging_->wants_digests(base, false)) {
-    NARAD_CO_TRY(co_await hold_against_digests(base));
+    NARAD_CO_TRY(co_await compare_with_source(base));
   }
   if (!staging_->whole(base)) co_return ok();
   co_return co_await begin_sync(base, true);
 }
 
-Task<Result<void>> Worker::hold_against_digests(Offset base) {
+Task<Result<void>> Worker::compare_with_source(Offset base) {
   Task<Result<wire::SegmentDigests>> call = context_.source.digests(key_.source, ref(), base);
   auto digests = co_await unless_over(std::move(call));
   if (!digests && digests.error().code() == Errc::not_found) {

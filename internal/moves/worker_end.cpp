@@ -1,4 +1,4 @@
-// Worker: what becomes of the staging of a move that is over, or of one before it.
+// Worker: the end of a move, and the disposal of staging directories that no move needs.
 #include "internal/moves/histories.h"
 #include "internal/moves/staging_history.h"
 #include "internal/moves/worker.h"
@@ -10,7 +10,7 @@ namespace narad::moves {
 Task<void> Worker::done() {
   if (!machine_.flipped()) {
     ++context_.stats.ended_without_flip;
-    NARAD_LOG_INFO(env_.log, "move: ended without a flip", {"partition", to_string(key_.partition)},
+    NARAD_LOG_INFO(env_.log, "move: ended without an ownership change", {"partition", to_string(key_.partition)},
                    {"move", key_.move_id});
     co_return;
   }
@@ -24,14 +24,14 @@ Task<void> Worker::done() {
             {"frozen_ms", receipt_.frozen_ms});
   auto tidy = [&fs = env_.fs, path = path()] { return tidy_install(fs, path); };
   if (auto tidied = co_await blocking(env_, "tidy install", std::move(tidy)); !tidied) {
-    NARAD_LOG_WARN(env_.log, "move: staging.json of the installed copy not removed",
+    NARAD_LOG_WARN(env_.log, "move: cannot remove staging.json from the installed copy",
                    {"partition", to_string(key_.partition)}, {"why", tidied.error()});
   }
 }
 
 Task<void> Worker::dispose() {
   staging_.reset();
-  auto disposed = co_await dispose_of(key_.source, key_.move_id, machine_.took_off());
+  auto disposed = co_await dispose_of(key_.source, key_.move_id, machine_.uninstalled());
   if (!disposed) {
     fail(disposed.error());
     co_return;
@@ -39,9 +39,9 @@ Task<void> Worker::dispose() {
   machine_.on_disposed(now());
 }
 
-// By what holds now, behind a barrier, of the staging that lies there, if any.
-Task<Result<DisposalCase>> Worker::look_at_staging(std::string source, RaftIndex move_id,
-                                                   bool took_off) {
+// Collects, behind a barrier, the facts that decide_disposal() needs about the staging directory.
+Task<Result<DisposalCase>> Worker::gather_disposal_case(std::string source, RaftIndex move_id,
+                                                   bool uninstalled) {
   NARAD_CO_TRY(co_await context_.metastore.barrier(context_.timing.barrier_deadline));
   auto inspect = [&fs = env_.fs, directory = staged_path()] {
     return inspect_staging(fs, directory);
@@ -51,19 +51,19 @@ Task<Result<DisposalCase>> Worker::look_at_staging(std::string source, RaftIndex
   c.holds_records = found.holds_records;
   c.log = found.log;
   c.end = found.end;
-  c.took_off = took_off;
+  c.uninstalled = uninstalled;
   Incarnation incarnation = key_.incarnation;
   if (found.record) {
     source = found.record->source;
     incarnation = found.record->incarnation;
-    // This worker's hands have touched only its own move's.
-    if (found.record->move_id != move_id) c.took_off = false;
+    // This worker can only have uninstalled the copy of its own move.
+    if (found.record->move_id != move_id) c.uninstalled = false;
   }
   const metastore::ViewPtr view = context_.metastore.view();
   c.topic_deleted = view->was_deleted(key_.partition.topic, incarnation);
   const Assignment* row = view->assignment(key_.partition.topic, key_.partition.partition);
   c.row_exists = row != nullptr && row->incarnation == incarnation;
-  // A marker on this disk says nothing of a partition on another: that is asked like any owner.
+  // A marker on this disk says nothing about a partition on another disk of this node, which is therefore queried like any other owner.
   c.owned_here = c.row_exists && row->owner_node == key_.self && row->owner_disk == key_.disk;
   const metastore::Member* member = view->members.find(source);
   c.source_gone = member == nullptr || member->status == metastore::MemberStatus::dead;
@@ -95,23 +95,22 @@ Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, wire::Move
     return read_staged(fs, directory, log);
   };
   NARAD_CO_TRY(auto staged, co_await blocking(env_, "read staging", std::move(read)));
-  owner.parts = lacks(listing, staged);
-  if (!owner.parts.empty()) co_return owner;
+  owner.divergence = lacks(listing, staged);
+  if (!owner.divergence.empty()) co_return owner;
   CopyInQuestion copy{std::move(node), std::move(move),   staged_path(),
                       found.log,       std::move(staged), true};
   const auto go_on = [] { return true; };
-  NARAD_CO_TRY(owner.parts,
+  NARAD_CO_TRY(owner.divergence,
                co_await compare_histories(env_, context_.source, std::move(copy), go_on));
   co_return owner;
 }
 
-Task<Result<void>> Worker::dispose_of(std::string source, RaftIndex move_id, bool took_off) {
-  NARAD_CO_TRY(const DisposalCase c, co_await look_at_staging(source, move_id, took_off));
+Task<Result<void>> Worker::dispose_of(std::string source, RaftIndex move_id, bool uninstalled) {
+  NARAD_CO_TRY(const DisposalCase c, co_await gather_disposal_case(source, move_id, uninstalled));
   const std::string directory = staged_path();
   switch (decide_disposal(c)) {
     case Disposal::remove: {
-      // Proof: decide_disposal() of what a barrier, and the present owner asked after it, have
-      // shown.
+      // Proof: decide_disposal(), on the state behind a barrier and on the listing that the current owner returned after it.
       auto remove = [&fs = env_.fs, directory] { return remove_staging(fs, directory); };
       co_return co_await blocking(env_, "remove staging", std::move(remove));
     }
@@ -121,21 +120,20 @@ Task<Result<void>> Worker::dispose_of(std::string source, RaftIndex move_id, boo
                    co_await blocking(env_, "set staging aside", std::move(rename)));
       ++context_.stats.quarantine;
       NARAD_LOG_ERROR(env_.log,
-                      "move: what was staged may hold records that are nowhere else; set aside",
+                      "move: the staged copy may hold records that exist nowhere else; quarantined",
                       {"partition", to_string(key_.partition)}, {"path", to}, {"end", c.end});
       co_return ok();
     }
     case Disposal::keep:
       NARAD_LOG_ERROR(env_.log,
-                      "move: what was staged may hold records that the partition here does not "
-                      "have; left where it is",
+                      "move: the staged copy may hold records that this node's partition lacks; leaving it in place",
                       {"partition", to_string(key_.partition)}, {"path", directory},
                       {"end", c.end});
       co_return ok();
     case Disposal::ask_owner:
       break;
   }
-  co_return Error(Errc::unavailable, "the present owner has not been asked");
+  co_return Error(Errc::unavailable, "the current owner has not been queried");
 }
 
 }  // namespace narad::moves

@@ -275,7 +275,7 @@ class Site {
 };
 using MakeSite = std::function<std::shared_ptr<Site>(Env&)>;
 
-// One life of the destination's process.
+// One run of the destination's process.
 class Destination {
  public:
   Destination(Env& env, FakeSource& source, const MakeSite& make, RunnerTiming timing,
@@ -368,7 +368,7 @@ class World {
     timing.chunk_bytes = 1500;
     timing.chunks_in_flight = 3;
     timing.sync_every_bytes = 4000;
-    timing.piece_bytes_giving_way = 2000;
+    timing.piece_bytes_yielding = 2000;
     machine.set_on_down([this](sim::Machine::Kill) { source.attach(nullptr, nullptr); });
   }
   ~World() {

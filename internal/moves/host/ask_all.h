@@ -1,6 +1,6 @@
 #pragma once
-// Asks several nodes the same, all at once, and waits for nobody beyond a deadline. Lives on the
-// node's loop.
+// AskAll sends the same query to several nodes concurrently and collects the responses that arrive
+// before a deadline. Runs on the node's loop.
 #include <functional>
 #include <map>
 #include <memory>
@@ -18,14 +18,14 @@ namespace narad::moves::host {
 template <class T>
 class AskAll {
  public:
-  // What one node answers. What it refers to outlives this up to stop().
+  // Queries one node. Anything that it refers to must stay valid until stop() returns.
   using Ask = std::function<Task<Result<T>>(std::string node, Nanos deadline)>;
   using Answers = std::map<std::string, Result<T>>;
 
   AskAll(Env& env, Ask ask) : env_(env), ask_(std::move(ask)), tasks_(env) {}
 
-  // One entry per node asked. unreachable: no answer within `deadline`. Answers as soon as all
-  // have.
+  // Returns one entry per node, as soon as all have responded. A node that does not respond within
+  // `deadline` gets the error `unreachable`.
   Task<Answers> ask(std::vector<std::string> nodes, Nanos deadline) {
     const Deadline end = Deadline::after(env_, deadline);
     auto round = std::make_shared<Round>(env_);

@@ -139,7 +139,7 @@ TEST(MoveOntoANode, CON_1_CON_9_ArrivesWhole_AndIsServedFromWhereItsConsumersWer
   expect_everything_here(world, "undisturbed");
 }
 
-// Boots it again until the move has arrived, with another crash in the second life if `again`.
+// Reboots until the move has completed, with another crash in the second boot if `again`.
 void finish_after_crashes(World& world, std::uint64_t again, const std::string& when) {
   for (int life = 2; life < 5; ++life) {
     ASSERT_FALSE(world.machine.up()) << "stuck: " << when;
@@ -154,8 +154,8 @@ void finish_after_crashes(World& world, std::uint64_t again, const std::string& 
   FAIL() << "never arrived: " << when;
 }
 
-// One crash before (or in) each disk call of the destination, and one more at some call of the life
-// after it.
+// One crash before (or in) each disk call of the destination, and one more at some call of the next
+// boot.
 void sweep(SimFs::Cut how, Machine::Kill kill) {
   std::uint64_t crashes = 0;
   for (std::uint64_t n = 1; !::testing::Test::HasFailure(); ++n) {

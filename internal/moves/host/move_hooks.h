@@ -1,6 +1,6 @@
 #pragma once
-// For simulation: where a planted bug takes the place of a part of moves (internal/simtest/
-// defects.h). Empty in the product.
+// MoveHooks lets the simulation replace parts of moves with planted bugs
+// (internal/simtest/defects.h). All hooks are empty in production.
 #include <functional>
 #include <memory>
 #include <optional>
@@ -17,8 +17,8 @@ struct MoveHooks {
   WrapMetastore source_metastore;  // as the owner's side sees it
   WrapMetastore runner_metastore;  // as the destination's side sees it
   std::function<std::shared_ptr<CommitGate>(std::shared_ptr<CommitGate> inner)> gate;
-  std::optional<Nanos> move_lease;  // in place of what follows from the configuration
-  bool believes_less = false;       // a source that came back with less is believed
+  std::optional<Nanos> move_lease;  // overrides the length derived from the configuration
+  bool believes_less = false;       // accept the listing of a source that has lost data
 };
 
 }  // namespace narad::moves::host

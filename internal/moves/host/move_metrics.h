@@ -1,6 +1,6 @@
 #pragma once
-// Publishes what moves of this node count, as metrics (OBS-5). Gauges are set each time, so that
-// one that is over becomes 0.
+// MoveMetrics publishes the counters of this node's incoming moves as metrics. Every call sets all
+// gauges, so a condition that has ended reads 0.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -14,16 +14,16 @@ namespace narad::moves::host {
 class MoveMetrics {
  public:
   explicit MoveMetrics(metrics::Registry& registry) : registry_(registry) {}
-  // `in_flight`: moves to this node that it works on now.
+  // `in_flight`: the moves that this node is receiving now.
   void publish(const RunnerStats& stats, const std::vector<wire::MoveReport>& in_flight,
                const metastore::ViewPtr& state, const std::string& self);
 
  private:
-  // Moves to this node that have ended since the last time.
+  // Counts the moves to this node that have completed since the last call.
   void count_ended(const metastore::ViewPtr& state, const std::string& self);
 
   metrics::Registry& registry_;
-  metastore::ViewPtr seen_;  // null before the first time: what ended earlier is not counted
+  metastore::ViewPtr seen_;  // null before the first call; earlier moves are not counted
   std::uint64_t bytes_ = 0;
 };
 

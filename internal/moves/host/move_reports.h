@@ -1,5 +1,6 @@
 #pragma once
-// Asks the destinations of moves what they work on, all at once. Lives on the node's loop.
+// MoveReportCollector fetches progress reports from the destinations of moves, concurrently. Runs
+// on the node's loop.
 #include <functional>
 #include <string>
 #include <vector>
@@ -12,8 +13,9 @@ namespace narad::moves::host {
 
 class MoveReportCollector {
  public:
-  // `self` is asked through `own` (empty: it works on none), the others through `peers`, which is
-  // null on a node without any, and otherwise outlives this up to stop().
+  // `own` returns the reports of node `self`; if it is empty, that node has none. Other nodes are
+  // called through `peers`, which is null on a single node and must otherwise stay valid until
+  // stop() returns.
   MoveReportCollector(Env& env, peer::Caller* peers, std::string self,
                       std::function<wire::MoveReports()> own);
 

@@ -12,7 +12,7 @@
 namespace narad::moves::host {
 namespace {
 
-using MembershipService = std::shared_ptr<const MoveHandlers>;
+using HandlersPtr = std::shared_ptr<const MoveHandlers>;
 
 http::Response answer(std::string body, std::string_view type = "application/json") {
   http::Response response;
@@ -66,8 +66,8 @@ Result<Offset> base_of(const http::Request& request) {
   return Offset(base);
 }
 
-// How many segments the other end wants in a page, and before which one this is to end. An older
-// one puts none together: it gets everything in one answer, or none if that is too long.
+// The caller's page size in segments, and the base offset before which the page ends. An older
+// caller does not page: it gets the whole listing in one response, or none if that is too long.
 struct Paging {
   std::size_t most = 0;
   std::optional<Offset> before;
@@ -85,7 +85,7 @@ Result<Paging> paging_of(const http::Request& request) {
   return paging;
 }
 
-Task<http::Response> listing(MembershipService handlers, http::Request request) {
+Task<http::Response> listing(HandlersPtr handlers, http::Request request) {
   auto move = move_of(request);
   if (!move) co_return refuse(move.error());
   const auto paging = paging_of(request);
@@ -103,19 +103,19 @@ struct Range {
   std::uint64_t from = 0;
   std::uint64_t length = 0;
 };
-// Checked before anything is allocated for it; at most a chunk.
+// Validates the range before anything is allocated for it, and limits it to one chunk.
 Result<Range> range_of(const http::Request& request) {
   Range range;
   NARAD_TRY(range.base, base_of(request));
   const http::Query query(request.query());
   NARAD_TRY(range.from, number(query, "from", wire::kSegmentBytesMax));
   NARAD_TRY(range.length, number(query, "len", wire::kSegmentBytesMax));
-  if (range.length == 0) return Error(Errc::invalid_argument, "len: nothing was asked for");
+  if (range.length == 0) return Error(Errc::invalid_argument, "len: must not be 0");
   range.length = std::min(range.length, wire::kChunkBytesMax);
   return range;
 }
 
-Task<http::Response> segment(MembershipService handlers, http::Request request) {
+Task<http::Response> segment(HandlersPtr handlers, http::Request request) {
   auto move = move_of(request);
   if (!move) co_return refuse(move.error());
   const auto range = range_of(request);
@@ -127,7 +127,7 @@ Task<http::Response> segment(MembershipService handlers, http::Request request) 
   co_return answer(std::move(bytes.value()), "application/octet-stream");
 }
 
-Task<http::Response> digests(MembershipService handlers, http::Request request) {
+Task<http::Response> digests(HandlersPtr handlers, http::Request request) {
   auto move = move_of(request);
   if (!move) co_return refuse(move.error());
   const auto base = base_of(request);
@@ -137,13 +137,13 @@ Task<http::Response> digests(MembershipService handlers, http::Request request) 
   co_return answer(wire::encode(found.value()));
 }
 
-Task<http::Response> freeze(MembershipService handlers, http::Request request) {
+Task<http::Response> freeze(HandlersPtr handlers, http::Request request) {
   const auto partition = partition_of(request);
   if (!partition) co_return refuse(partition.error());
   auto call = wire::decode_freeze_request(request.body);
   if (!call) co_return refuse(call.error());
   if (call.value().move.partition != partition.value()) {
-    const Error error(Errc::invalid_argument, "the body names another partition than the path");
+    const Error error(Errc::invalid_argument, "the body and the path name different partitions");
     co_return refuse(error);
   }
   const auto paging = paging_of(request);
@@ -156,17 +156,17 @@ Task<http::Response> freeze(MembershipService handlers, http::Request request) {
   co_return answer(wire::encode(frozen.value()));
 }
 
-Task<http::Response> reports(MembershipService handlers, http::Request) {
+Task<http::Response> reports(HandlersPtr handlers, http::Request) {
   co_return answer(wire::encode(handlers->reports()));
 }
 
-Task<http::Response> quarantine(MembershipService handlers, http::Request) {
+Task<http::Response> quarantine(HandlersPtr handlers, http::Request) {
   auto found = co_await handlers->quarantine();
   if (!found) co_return refuse(found.error());
   co_return answer(wire::encode(found.value()));
 }
 
-Task<http::Response> heartbeat_age(MembershipService handlers, http::Request request) {
+Task<http::Response> heartbeat_age(HandlersPtr handlers, http::Request request) {
   std::string node(request.match.param("id"));
   auto silent = co_await handlers->heartbeat_age(std::move(node));
   if (!silent) co_return refuse(silent.error());
@@ -177,8 +177,8 @@ Task<http::Response> heartbeat_age(MembershipService handlers, http::Request req
 
 void add_move_routes(peer::Server& server, MoveHandlers handlers) {
   using peer::Lane;
-  const MembershipService shared = std::make_shared<const MoveHandlers>(std::move(handlers));
-  using Answer = Task<http::Response> (*)(MembershipService, http::Request);
+  const HandlersPtr shared = std::make_shared<const MoveHandlers>(std::move(handlers));
+  using Answer = Task<http::Response> (*)(HandlersPtr, http::Request);
   const auto add = [&](std::string_view pattern, Lane lane, Answer handler,
                        peer::RouteOptions options = {}) {
     server.route(

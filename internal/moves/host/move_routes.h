@@ -1,8 +1,8 @@
 #pragma once
-// What other nodes may ask of this one about moves: a destination (or a sweep) about a partition
-// that lives here, anybody about the moves that this node works on and what it keeps aside, a
-// destination about a silent member if this node leads. The other end is remote_source.h. Listed
-// with lanes and deadlines in docs/internals/peer-protocol.md.
+// The server side of the peer routes for moves: listings, chunks, digests and freezes of partitions
+// that this node owns; reports on its incoming moves and quarantined copies; and, on the leader, a
+// member's heartbeat age. The client side is remote_source.h. docs/internals/peer-protocol.md lists
+// the routes with their lanes and deadlines.
 #include <functional>
 #include <string>
 
@@ -13,7 +13,7 @@
 namespace narad::moves::host {
 
 struct MoveHandlers {
-  // This node as an owner; what it is given for `node` does not count.
+  // This node as an owner. It ignores the `node` argument.
   SourceCalls* source = nullptr;
   std::function<wire::MoveReports()> reports;
   // not_leader if this node does not lead.
@@ -21,7 +21,8 @@ struct MoveHandlers {
   std::function<Task<Result<wire::QuarantinedCopies>>()> quarantine = {};
 };
 
-// What `desk` refers to outlives `server`. REQUIRES: `server` does not listen yet.
+// Anything that `handlers` refers to must outlive `server`. REQUIRES: `server` is not listening
+// yet.
 void add_move_routes(peer::Server& server, MoveHandlers handlers);
 
 }  // namespace narad::moves::host

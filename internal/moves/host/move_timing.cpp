@@ -9,8 +9,8 @@ SourceTiming source_timing(const Config& config) {
   SourceTiming timing;
   timing.freeze_ttl = t.freeze_ttl;
   timing.lease_drain = std::min(timing.lease_drain, t.freeze_ttl / 4);
-  // Half of what must pass before a silent owner is replaced: clocks may run twice as fast as each
-  // other (moves.md, "Fenced by the log").
+  // Half of the heartbeat age at which an owner can be replaced, because one node's clock may run
+  // twice as fast as another's (internal/moves/move_lease.h).
   timing.move_lease = t.dead_after / 2;
   timing.retry = t.move_tick;
   return timing;

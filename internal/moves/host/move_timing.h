@@ -1,6 +1,6 @@
 #pragma once
-// How long the steps of moves take, from the few times of the configuration, in the proportions of
-// the defaults (docs/internals/moves.md). Pure.
+// Derives the timeouts of moves from the few durations in the configuration, keeping the
+// proportions of the defaults (docs/internals/moves.md). Pure.
 #include "internal/moves/runner.h"
 #include "internal/moves/source.h"
 #include "pkg/config/config.h"

@@ -1,7 +1,7 @@
 #pragma once
-// For tests: the owner's side of moves on one simulated machine, with a real metastore, real
-// partitions and nothing between them but the reins of the test. Node "here" owns every partition
-// of topic "orders"; "there" and "away" are members to whom they may be moved.
+// Test fixture: the owner's side of moves on one simulated machine, with a real metastore, real
+// partitions and a fake link to the leader. Node "here" owns every partition of topic "orders";
+// "there" and "away" are members to which they may be moved.
 #include <gtest/gtest.h>
 
 #include <boost/asio/co_spawn.hpp>
@@ -71,7 +71,7 @@ using Slot = std::shared_ptr<std::optional<T>>;
 
 class MoveWorld : public ::testing::Test {
  protected:
-  // What one life of the node consists of; goes with it, in this order from below.
+  // The objects of one process of the node, destroyed with it in reverse order.
   struct Life {
     std::unique_ptr<datadir::DataDir> data;
     std::unique_ptr<metastore::Metastore> store;

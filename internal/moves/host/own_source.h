@@ -1,5 +1,6 @@
 #pragma once
-// The owner's side of moves on this node, asked as that of any other. Lives on the node's loop.
+// OwnSource adapts this node's Source to the SourceCalls interface, so that it can be called like a
+// remote one. Runs on the node's loop.
 #include <string>
 
 #include "internal/moves/calls.h"
@@ -7,7 +8,7 @@
 
 namespace narad::moves::host {
 
-// Whatever `node` says: it is this one.
+// Ignores the `node` argument of every call.
 class OwnSource final : public SourceCalls {
  public:
   // `source` outlives this.

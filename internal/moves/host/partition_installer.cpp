@@ -8,14 +8,14 @@
 namespace narad::moves::host {
 namespace {
 
-// INS-5, INC-6: the directory may have become another life's since the state was looked at.
-Result<void> check_life(FileSystem& fs, const datadir::Disk& disk, const std::string& topic,
+// The directory may have passed to another incarnation since the state was read.
+Result<void> check_incarnation(FileSystem& fs, const datadir::Disk& disk, const std::string& topic,
                         Incarnation incarnation) {
-  NARAD_TRY(auto life, datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic)));
-  if (life == incarnation) return ok();
+  NARAD_TRY(auto on_disk, datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic)));
+  if (on_disk == incarnation) return ok();
   return Error(Errc::conflict,
                cat(datadir::topic_path(disk, topic), " belongs to incarnation ",
-                   to_hex16(life.value()), " of the topic, not ", to_hex16(incarnation.value())));
+                   to_hex16(on_disk.value()), " of the topic, not ", to_hex16(incarnation.value())));
 }
 
 // Whether the directory is the copy that this move makes.
@@ -24,16 +24,15 @@ Result<bool> is_copy_of(FileSystem& fs, const std::string& directory, RaftIndex 
   return marker && marker->move_id == move_id;
 }
 
-// What an earlier ownership left at the path makes room: set aside if it holds any record, whatever
-// the incoming copy holds (INS-2, INS-3). Answers where it is now, or nothing.
-Result<std::string> make_room(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
+// Clears the partition's path of a directory that an earlier ownership left. If that holds any record it is quarantined, regardless of what the incoming copy holds. Returns the quarantine path, or an empty string.
+Result<std::string> clear_path(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
                               const TopicPartition& tp) {
   const std::string path = datadir::partition_path(disk, tp);
   NARAD_TRY(auto found, inspect_staging(fs, path));
   if (!found.present) return std::string();
   if (found.holds_records) {
     return datadir::quarantine_partition(fs, disk, tp,
-                                         "it lay at the path of a copy that a move has brought");
+                                         "it was at the path where a move installs its copy");
   }
   // Proof: its headers were walked, and no frame of it holds a record.
   NARAD_TRY(datadir::delete_partition_data(fs, log, disk, tp));
@@ -82,7 +81,7 @@ Result<datadir::Disk> PartitionInstaller::usable(const std::string& disk_id) con
   return *disk;
 }
 
-Result<void> PartitionInstaller::still_this_life(const TopicPartition& partition,
+Result<void> PartitionInstaller::still_this_incarnation(const TopicPartition& partition,
                                                  Incarnation incarnation) const {
   const auto view = metastore_.view();
   const auto* row = view->topics.find(partition.topic);
@@ -93,7 +92,7 @@ Result<void> PartitionInstaller::still_this_life(const TopicPartition& partition
   for (const auto& open : partitions_.open_now()) {
     if (open->id.topic == partition.topic && open->incarnation != incarnation) {
       return Error(Errc::unavailable,
-                   cat("an earlier life of topic ", partition.topic, " is still being removed"));
+                   cat("an earlier incarnation of topic ", partition.topic, " is still being removed"));
     }
   }
   return ok();
@@ -111,24 +110,24 @@ Task<Result<std::string>> PartitionInstaller::prepare(TopicPartition partition,
                                                       Incarnation incarnation,
                                                       std::string disk_id) {
   NARAD_CO_TRY(const datadir::Disk disk, usable(disk_id));
-  auto may = [this, partition, incarnation] { return still_this_life(partition, incarnation); };
+  auto may = [this, partition, incarnation] { return still_this_incarnation(partition, incarnation); };
   auto work = [&log = env_.log, disk, topic = partition.topic, incarnation,
                view = metastore_.view()](FileSystem& fs) -> Result<std::string> {
-    std::string aside;
-    const auto life = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
-    if (life && life.value() != incarnation) {
-      NARAD_TRY(aside, storage::clear_incarnation(fs, log, disk, topic, life.value(), *view));
-    } else if (!life && life.error().code() != Errc::not_found) {
-      return life.error();
+    std::string quarantined;
+    const auto on_disk = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
+    if (on_disk && on_disk.value() != incarnation) {
+      NARAD_TRY(quarantined, storage::clear_incarnation(fs, log, disk, topic, on_disk.value(), *view));
+    } else if (!on_disk && on_disk.error().code() != Errc::not_found) {
+      return on_disk.error();
     }
     NARAD_TRY(datadir::make_topic_directory(fs, disk, topic, incarnation));
-    return aside;
+    return quarantined;
   };
-  NARAD_CO_TRY(const std::string aside,
+  NARAD_CO_TRY(const std::string quarantined,
                co_await partitions_.with_closed(partition, std::move(may), std::move(work)));
-  if (!aside.empty()) {
-    NARAD_LOG_WARN(env_.log, "directory of an earlier life of the topic set aside",
-                   {"topic", partition.topic}, {"path", aside});
+  if (!quarantined.empty()) {
+    NARAD_LOG_WARN(env_.log, "quarantined the directory of an earlier incarnation of the topic",
+                   {"topic", partition.topic}, {"path", quarantined});
   }
   co_return co_await put(std::move(partition), incarnation, disk, std::string());
 }
@@ -144,25 +143,24 @@ Task<Result<std::string>> PartitionInstaller::put(TopicPartition partition, Inca
                                                   datadir::Disk disk, std::string staged) {
   auto may = [this, partition, incarnation, disk_id = disk.id]() -> Result<void> {
     NARAD_TRY(not_the_owner(partition, disk_id));
-    return still_this_life(partition, incarnation);
+    return still_this_incarnation(partition, incarnation);
   };
   auto work = [&log = env_.log, disk, partition, incarnation,
                staged](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(check_life(fs, disk, partition.topic, incarnation));
-    if (staged.empty()) return make_room(fs, log, disk, partition);
+    NARAD_TRY(check_incarnation(fs, disk, partition.topic, incarnation));
+    if (staged.empty()) return clear_path(fs, log, disk, partition);
     NARAD_TRY(bool there, exists(fs, staged));
-    if (!there) return Error(Errc::not_found, cat(staged, " is not there"));
-    NARAD_TRY(const std::string aside, make_room(fs, log, disk, partition));
+    if (!there) return Error(Errc::not_found, cat(staged, " does not exist"));
+    NARAD_TRY(const std::string quarantined, clear_path(fs, log, disk, partition));
     const std::string path = datadir::partition_path(disk, partition);
     NARAD_TRY(fs.rename(staged, path));
     NARAD_TRY(sync_install(fs, path, staged));
-    return aside;
+    return quarantined;
   };
   auto done = co_await partitions_.with_closed(partition, std::move(may), std::move(work));
   if (done && !done.value().empty()) {
     NARAD_LOG_ERROR(env_.log,
-                    "move: a copy from an earlier ownership lay at the partition's path and holds "
-                    "records; set aside",
+                    "move: the partition's path held records from an earlier ownership; quarantined",
                     {"partition", to_string(partition)}, {"path", done.value()});
   }
   co_return done;
@@ -174,13 +172,13 @@ Task<Result<void>> PartitionInstaller::uninstall(TopicPartition partition, Incar
   NARAD_CO_TRY(const datadir::Disk disk, usable(disk_id));
   auto may = [this, partition, incarnation, disk_id]() -> Result<void> {
     NARAD_TRY(not_the_owner(partition, disk_id));
-    return still_this_life(partition, incarnation);
+    return still_this_incarnation(partition, incarnation);
   };
   auto work = [disk, partition, incarnation, staged,
                move_id](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(check_life(fs, disk, partition.topic, incarnation));
+    NARAD_TRY(check_incarnation(fs, disk, partition.topic, incarnation));
     const std::string path = datadir::partition_path(disk, partition);
-    // INS-6: move ids never come again, so the marker names the very directory that was put there.
+    // Move ids are never reused, so the marker identifies the directory that this move installed.
     NARAD_TRY(const bool at_path, is_copy_of(fs, path, move_id));
     NARAD_TRY(const bool at_staged, is_copy_of(fs, staged, move_id));
     if (!at_path && !at_staged) {

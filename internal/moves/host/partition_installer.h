@@ -1,8 +1,5 @@
 #pragma once
-// Where moves put the copies that arrive at this node: the partition directories of its disks
-// (internal/moves/runner.h). Each act runs under the topic's lock with the partition closed, and
-// looks at the applied state and at the directory's incarnation again there (INS-4, INS-5, INC-2).
-// Lives on the node's loop.
+// PartitionInstaller implements Installer (internal/moves/runner.h): it renames staged copies into this node's partition directories, and back. Each operation runs under the topic's lock with the partition closed, and there checks the applied state and the directory's incarnation again. Runs on the node's loop.
 #include <string>
 
 #include "internal/datadir/data_dir.h"
@@ -21,8 +18,7 @@ class PartitionInstaller final : public Installer {
   std::vector<MoveDisk> disks() const override;
   std::string partition_directory(const std::string& disk_id,
                                   const TopicPartition& partition) const override;
-  // Errors, here and below: conflict (another incarnation, another copy at the path), unavailable
-  // (the disk; an earlier life of the topic is still being removed), and what the disk said.
+  // Errors of the next three methods: conflict (another incarnation, or another copy at the path), unavailable (the disk is unusable, or an earlier incarnation of the topic is still being removed), and disk errors.
   Task<Result<std::string>> prepare(TopicPartition partition, Incarnation incarnation,
                                     std::string disk_id) override;
   Task<Result<std::string>> install(TopicPartition partition, Incarnation incarnation,
@@ -31,12 +27,11 @@ class PartitionInstaller final : public Installer {
                                std::string disk_id, std::string staged, RaftIndex move_id) override;
 
  private:
-  // The state still shows this life of the topic, and nothing of another one is open here.
-  Result<void> still_this_life(const TopicPartition& partition, Incarnation incarnation) const;
+  // Fails unless the state still shows this incarnation and no partition of another one is open.
+  Result<void> still_this_incarnation(const TopicPartition& partition, Incarnation incarnation) const;
   Result<void> not_the_owner(const TopicPartition& partition, const std::string& disk_id) const;
   Result<datadir::Disk> usable(const std::string& disk_id) const;
-  // Sets aside or removes what an earlier ownership left at the path, and renames `staged` there
-  // unless it is empty. Answers where that is now, or nothing.
+  // Quarantines or removes a directory that an earlier ownership left at the path. Then, unless `staged` is an empty string, renames it there. Returns the quarantine path, or an empty string.
   Task<Result<std::string>> put(TopicPartition partition, Incarnation incarnation,
                                 datadir::Disk disk, std::string staged);
 

@@ -1,5 +1,4 @@
-// Putting an arrived copy to its place and taking it off again: what lies there is set aside, and
-// another life of the topic is never touched.
+// Installing and uninstalling a copy: records already at the path are quarantined, and another incarnation of the topic is never touched.
 #include "internal/moves/host/partition_installer.h"
 
 #include <gtest/gtest.h>

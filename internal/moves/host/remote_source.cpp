@@ -15,8 +15,7 @@ using peer::Lane;
 
 constexpr Nanos kLeaderDeadline = 5s;
 
-// What the caller should do about a status; the code in the body only where the status leaves it
-// open. A refusal of the plane itself (an older release, a stranger, its deadline) carries none.
+// Maps an HTTP status to an error code, using the code in the body only where the status is ambiguous. A refusal by the peer layer itself (older release, unknown sender, deadline) has no code in its body.
 Errc code_of(int status, Errc said) {
   if (status == 503 || status == 403 || status == 429) return Errc::unavailable;
   if (said != Errc::internal && api::status_of(said) == status) return said;
@@ -33,8 +32,8 @@ Error refusal(const std::string& node, const http::Response& response) {
   return Error(code_of(response.status, said.code()), cat("node ", node, ": ", said.text()),
                said.os_errno());
 }
-Error senseless(const std::string& node, std::string_view why) {
-  return Error(Errc::internal, cat("node ", node, " answered what makes no sense: ", why));
+Error invalid_response(const std::string& node, std::string_view why) {
+  return Error(Errc::internal, cat("node ", node, " sent an invalid response: ", why));
 }
 
 struct Asked {
@@ -63,18 +62,18 @@ std::string move_query(const wire::MoveRef& move) {
   return cat("?move=", move.move_id, "&incarnation=", to_hex16(move.incarnation.value()));
 }
 
-// What was understood; or that it was not.
+// Turns a decoding error into an `internal` error that names the node.
 template <class T>
 Result<T> understood(const std::string& node, Result<T> read) {
-  if (!read) return senseless(node, read.error().text());
+  if (!read) return invalid_response(node, read.error().text());
   return read;
 }
 
 Result<wire::Listing> about(const std::string& node, const wire::MoveRef& move,
                             Result<wire::Listing> listing) {
-  if (!listing) return senseless(node, listing.error().text());
+  if (!listing) return invalid_response(node, listing.error().text());
   if (listing.value().move_id != move.move_id || listing.value().incarnation != move.incarnation) {
-    return senseless(node, "a listing for another move");
+    return invalid_response(node, "a listing for another move");
   }
   return listing;
 }
@@ -103,21 +102,21 @@ Task<Result<wire::Listing>> ask_for_page(peer::Caller& caller, std::string node,
   co_return about(node, move, wire::decode_listing(body));
 }
 
-// The older segments of what has come so far.
+// Fetches the remaining pages of `listing`, which hold its older segments.
 Task<Result<wire::Listing>> complete(peer::Caller& caller, std::string node, wire::MoveRef move,
                                      wire::Listing listing, std::size_t most, Nanos deadline) {
   while (listing.older_left_out) {
     if (listing.segments.empty() || listing.segments.size() > wire::kListedSegmentsMax) {
-      co_return senseless(node, "a listing without an end");
+      co_return invalid_response(node, "a listing without an end");
     }
     Page next{most, cat("&before=", listing.segments.front().base)};
     NARAD_CO_TRY(wire::Listing page,
                  co_await ask_for_page(caller, node, move, std::move(next), deadline));
     if (page.segments.empty() && page.older_left_out) {
-      co_return senseless(node, "a page with nothing on it that is not the last");
+      co_return invalid_response(node, "an empty page that is not the last");
     }
     if (!page.segments.empty() && page.segments.back().base >= listing.segments.front().base) {
-      co_return senseless(node, "segments that it has listed already");
+      co_return invalid_response(node, "segments that it has listed already");
     }
     NARAD_CO_TRY(wire::put_before(listing, std::move(page)));
   }
@@ -141,7 +140,7 @@ Task<Result<std::string>> RemoteSource::chunk(std::string node, wire::MoveRef mo
                             "&from=", from, "&len=", length));
   const Asked how{Lane::bulk, kChunkDeadline};
   NARAD_CO_TRY(auto body, co_await ask_node(caller_, node, how, std::move(call)));
-  if (body.size() > length) co_return senseless(node, "more bytes than were asked for");
+  if (body.size() > length) co_return invalid_response(node, "more bytes than were asked for");
   co_return body;
 }
 

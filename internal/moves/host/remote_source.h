@@ -1,10 +1,7 @@
 #pragma once
-// Asks the owner of a partition, and the leader, on behalf of moves: encodes, calls, decodes, and
-// turns what the plane says into errors. What concerns this node itself is asked without the
-// network. The other end is move_routes.h. Lives on the node's loop.
+// The client side of the peer routes for moves. RemoteSource and RemoteLeader encode a call, send it to a partition's owner or to the leader, decode the response, and map its status to an error code. Calls to this node bypass the network. The server side is move_routes.h. Runs on the node's loop.
 //
-// Errors: `unreachable` if the node did not answer whole in time (whether it acted is unknown);
-// `internal` if what it answered makes no sense; otherwise as moves/calls.h lists them.
+// Errors: `unreachable` if no complete response arrived in time (the call may have taken effect); `internal` if the response is invalid; otherwise as listed in internal/moves/calls.h.
 #include <functional>
 #include <string>
 
@@ -16,8 +13,7 @@ namespace narad::moves::host {
 
 class RemoteSource final : public SourceCalls {
  public:
-  // `self` is asked through `own`. Both references outlive this. `page`: so many segments of a
-  // listing are taken in one answer.
+  // Calls to `self` go to `own`. Both references must outlive this object. `page` is the number of segments requested per page of a listing.
   RemoteSource(peer::Caller& caller, std::string self, SourceCalls& own,
                std::size_t page = wire::kSegmentsPerPage)
       : caller_(caller), self_(std::move(self)), own_(own), page_(page) {}
@@ -35,12 +31,11 @@ class RemoteSource final : public SourceCalls {
   const std::size_t page_;
 };
 
-// How long the leader has not heard of a node, whoever leads.
+// Asks the current leader for a node's heartbeat age.
 class RemoteLeader final : public LeaderCalls {
  public:
   using HeartbeatAge = std::function<Task<Result<wire::HeartbeatAgeAnswer>>(std::string node)>;
-  // `leader`: the node that leads as far as this one knows, or empty. `own`: this node as the
-  // leader. `caller` outlives this.
+  // `leader` returns the leader as known to this node, or an empty string. `own` is called when that is this node. `caller` must outlive this object.
   RemoteLeader(peer::Caller& caller, std::string self, std::function<std::string()> leader,
                HeartbeatAge own)
       : caller_(caller), self_(std::move(self)), leader_(std::move(leader)), own_(std::move(own)) {}
@@ -56,16 +51,16 @@ class RemoteLeader final : public LeaderCalls {
   const HeartbeatAge own_;
 };
 
-// What `node` lists of a partition that it owns (move_id 0: outside of any move).
+// Returns the listing of a partition that `node` owns (move_id 0: outside of any move).
 Task<Result<wire::Listing>> ask_for_listing(peer::Caller& caller, std::string node,
                                             wire::MoveRef move, Nanos deadline = kListingDeadline,
                                             std::size_t page = wire::kSegmentsPerPage);
 
-// The moves that `node` works on.
+// Returns the reports of the moves that `node` is receiving.
 Task<Result<wire::MoveReports>> ask_for_moves(peer::Caller& caller, std::string node,
                                               Nanos deadline = std::chrono::seconds(5));
 
-// What `node` keeps in quarantine.
+// Returns the copies that `node` has in quarantine.
 Task<Result<wire::QuarantinedCopies>> ask_for_quarantine(peer::Caller& caller, std::string node,
                                                          Nanos deadline);
 

@@ -12,10 +12,10 @@
 namespace narad::moves::host {
 namespace {
 
-// Nothing that a disk answers here is proof that something is gone.
+// A disk error here does not prove that the data is gone, so the caller should retry.
 Error as_unavailable(const Error& e) { return Error(Errc::unavailable, e.text(), e.os_errno()); }
 
-// Frontier and acked-ahead, nothing of it at or above the watermark.
+// Sets the frontier and the acked-ahead runs, cut off at the high watermark.
 void set_positions(wire::Listing& listing, const delivery::ConsumerPositions& positions) {
   listing.frontier = std::min(positions.frontier, listing.hwm);
   for (const delivery::OffsetRun& run : positions.acked_ahead) {
@@ -47,8 +47,7 @@ Error segment_gone(const wire::MoveRef& move, Offset base) {
                                     base, " any more: list again"));
 }
 
-// What was last written while the clock was behind is younger than its time says, and only this
-// node knows it. Without a time the copy keeps its write time (AGE-6).
+// A segment last written while the clock was behind is younger than its time says, and only this node knows that. If the listing has no time, the copy keeps its own write time.
 void leave_out_misdated(wire::Listing& listing, const storage::TrustedClock::Misdated& misdated) {
   if (misdated.by == Nanos(0)) return;
   for (wire::ListedSegment& segment : listing.segments) {
@@ -58,7 +57,7 @@ void leave_out_misdated(wire::Listing& listing, const storage::TrustedClock::Mis
   }
 }
 
-// What a listing needs of the disk, read in one job: under a freeze traffic waits for each.
+// The files that a listing needs, read in a single job because traffic waits for each job under a freeze.
 struct OnDisk {
   LinkFiles beside;
   Result<FileStat> active;
@@ -75,7 +74,7 @@ Task<Result<storage::Pin>> SourcePartitions::open(wire::MoveRef move) {
                                       storage::OpenFor::read);
 }
 
-Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool settled) {
+Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quiesced) {
   wire::Listing listing;
   listing.move_id = move.move_id;
   listing.incarnation = move.incarnation;
@@ -86,7 +85,7 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool sett
     co_return listing;
   }
   NARAD_CO_TRY(storage::Pin pin, co_await open(move));
-  if (settled) {
+  if (quiesced) {
     NARAD_CO_TRY(co_await pin->log->quiesced_view());
   }
   const auto now = metastore_.view();
@@ -103,7 +102,7 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool sett
   listing.cursors = std::move(found.cursors);
   listing.marker = std::move(found.marker);
 
-  // From memory, and in one go: positions, then the watermark, then segments (CON-3, FRZ-14).
+  // From memory, without suspending: positions, then the high watermark, then segments.
   const delivery::ConsumerPositions positions = pin->delivery->positions();
   const seglog::LogViewPtr log = pin->log->view();
   listing.hwm = log->hwm;
@@ -190,8 +189,7 @@ Task<Result<wire::SegmentDigests>> SourcePartitions::digests(wire::MoveRef move,
     out.blocks.resize((out.segment_bytes + seglog::kBlockBytes - 1) / seglog::kBlockBytes);
     co_return out;
   }
-  // Asked again under the freeze, they are not read again from the whole file. What fails here
-  // shows there.
+  // Keep the digests, so that a request under the freeze does not read the whole file again. A failure here is ignored, and shows up in that request.
   if (read.value().digester) {
     (void)co_await pin->log->adopt_digests(base, std::move(*read.value().digester));
   }
@@ -199,8 +197,7 @@ Task<Result<wire::SegmentDigests>> SourcePartitions::digests(wire::MoveRef move,
   co_return out;
 }
 
-// Retention removes a file before the view shows that, so the view is taken behind it. If the
-// active segment is gone too, the disk may merely be unmounted, and the move has to wait.
+// Retention removes a file before the view shows that, so wait for a quiesced view. If the active segment is gone too, the disk may merely be unmounted, and the move has to wait.
 Task<Result<void>> SourcePartitions::confirm_lost(const storage::Pin& pin, wire::MoveRef move,
                                                   Offset base, Error why) {
   NARAD_CO_TRY(const seglog::LogViewPtr view, co_await pin->log->quiesced_view());

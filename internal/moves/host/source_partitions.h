@@ -1,7 +1,5 @@
 #pragma once
-// What the owner's side of moves (internal/moves/source.h) sees of this node's partitions: listings
-// in an order in which nothing is ahead of what is listed after it, committed bytes, digests. Lives
-// on the node's loop.
+// SourcePartitions gives Source (internal/moves/source.h) access to this node's partitions: listings, committed bytes and digests. A listing reads the consumer positions, then the high watermark, then the segments, so that none of them is ahead of the next. Runs on the node's loop.
 #include <functional>
 #include <string>
 #include <utility>
@@ -20,13 +18,13 @@ class SourcePartitions final : public moves::SourcePartitions {
         metastore_(metastore),
         first_opening_(env.random.next()) {}
 
-  // What the times of files here may be off by.
+  // `misdated` returns which file times were written while this node's clock was behind. Listings omit those times.
   void know_misdated(std::function<storage::TrustedClock::Misdated()> misdated) {
     misdated_ = std::move(misdated);
   }
 
-  // Errors: as Partitions::open, and unavailable for what the disk says.
-  Task<Result<wire::Listing>> list(wire::MoveRef move, bool settled) override;
+  // Errors: as Partitions::open(); disk errors become `unavailable`.
+  Task<Result<wire::Listing>> list(wire::MoveRef move, bool quiesced) override;
   Task<Result<Offset>> quiesced_hwm(wire::MoveRef move) override;
   // not_found: the segment is gone (retention); invalid_argument: `from` is beyond what is
   // committed.
@@ -40,14 +38,14 @@ class SourcePartitions final : public moves::SourcePartitions {
  private:
   Task<Result<storage::Pin>> open(wire::MoveRef move);
   // Succeeds if the read error `why` means that this one sealed segment has vanished, which a move
-  // carries along as damage. Otherwise returns the error to answer with.
+  // carries along as damage. Otherwise returns the error for the response.
   Task<Result<void>> confirm_lost(const storage::Pin& pin, wire::MoveRef move, Offset base,
                                   Error why);
 
   Env& env_;
   storage::Partitions& partitions_;
   metastore::Proposer& metastore_;
-  // OpenPartition::opening counts from here on, so that no other process names one alike.
+  // A random base added to OpenPartition::opening, so that openings differ between processes.
   const std::uint64_t first_opening_;
   std::function<storage::TrustedClock::Misdated()> misdated_;
 };

@@ -1,5 +1,4 @@
-// What the owner lists and ships of a partition: committed bytes, in an order in which nothing is
-// ahead of what is listed after it.
+// The listings, chunks and digests that an owner serves: committed bytes only, with positions, high watermark and segments read in that order.
 #include "internal/moves/host/source_partitions.h"
 
 #include "internal/moves/cursor_file.h"
@@ -152,7 +151,7 @@ TEST_F(MoveListing, Chunk_OfWhatIsNotThere) {
   expect_error(run(life->source->chunk(other, Offset(0), 0, 10)), Errc::conflict);
   expect_error(run(life->source->digests(other, Offset(0))), Errc::conflict);
   expect_error(run(life->source->listing(other)), Errc::conflict);
-  other.move_id = RaftIndex(0);  // outside of a move: a sweep, or whoever disposes of staging
+  other.move_id = RaftIndex(0);  // outside of a move: a sweep, or the disposal of a staging directory
   EXPECT_TRUE(run(life->source->chunk(other, Offset(0), 0, 10)));
   EXPECT_TRUE(run(life->source->digests(other, Offset(0))));
   EXPECT_TRUE(run(life->source->listing(other)));
@@ -281,7 +280,7 @@ TEST_F(MoveListing, AGE_1_TimesOfItsFiles_AreTheAgesThatRetentionSees) {
   ASSERT_TRUE(removed) << removed.error().text();
   ASSERT_EQ(removed.value().size(), 2u);
   for (const auto& item : removed.value()) EXPECT_EQ(item.outcome.segments, 1u);
-  EXPECT_FALSE(opened(1)) << "it was judged as it lay there";
+  EXPECT_FALSE(opened(1)) << "it was checked without being opened";
   for (const std::uint32_t p : {0u, 1u}) {
     EXPECT_EQ(list(p).value().segments.front().base, before[p][1].base);
   }
@@ -392,7 +391,7 @@ TEST_F(MoveListing, MRK_6_TheMarkerOfItsOwnCopyIsListedWithItsAge) {
   EXPECT_GE(*listed.marker_age_ms, 10'000u);
   EXPECT_LT(*listed.marker_age_ms, 11'000u);
   write_file(wire::kMoveMarkerFileName, "torn");
-  EXPECT_FALSE(list().value().marker) << "unreadable counts as none (G22)";
+  EXPECT_FALSE(list().value().marker) << "unreadable counts as none";
   EXPECT_FALSE(list().value().marker_age_ms);
 }
 

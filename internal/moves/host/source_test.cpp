@@ -28,7 +28,7 @@ TEST_F(MoveSource, FRZ_1_FRZ_2_AFreezeRefusesCommitsOfThatPartitionOnly) {
   EXPECT_TRUE(row().freeze_armed);
   ASSERT_TRUE(frozen.value().listing);
   EXPECT_EQ(frozen.value().listing->hwm, Offset(5));
-  // Retryable, and neither "not the owner" nor "the topic is gone" (G9).
+  // Retryable, and neither "not the owner" nor "the topic is gone".
   expect_error(produce(0, 1), Errc::unavailable);
   EXPECT_TRUE(produce(1, 1));
   EXPECT_EQ(life->source->stats().frozen, 1u);

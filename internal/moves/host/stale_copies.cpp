@@ -8,25 +8,22 @@
 namespace narad::moves::host {
 namespace {
 
-// A directory on that disk is for certain not the partition, and the partition is not on its way
-// here.
+// Whether the partition is definitely owned somewhere other than that disk, and is not being moved to this node.
 bool elsewhere(const Assignment& a, const std::string& self, const std::string& disk) {
   const bool here = a.owner_node == self && (a.owner_disk.empty() || a.owner_disk == disk);
   return !a.owner_node.empty() && !here && a.target_node != self;
 }
 
-// The directories of one topic. Incarnation and ownership come from one state, and the directory's
-// own incarnation has to be the same (SWP-15).
+// Finds the stale copies of one topic. Incarnation and ownership come from the same state, and the directory must have that incarnation.
 Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk,
                            const metastore::TopicRow& row, const std::string& self,
                            std::vector<StaleCopy>& found) {
   const std::string& topic = row.topic.name;
-  const auto life = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
-  if (!life && life.error().code() == Errc::not_found) return ok();
-  // Under a damaged file nothing is done to them (check_life), but they are listed: a node does not
-  // leave while one is left.
-  if (!life && life.error().code() != Errc::data_loss) return life.error();
-  if (life && life.value() != row.topic.incarnation) return ok();  // swept apart (SWP-14)
+  const auto on_disk = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
+  if (!on_disk && on_disk.error().code() == Errc::not_found) return ok();
+  // If the incarnation file is damaged, check_incarnation() keeps the copies untouched. They are still listed, because a node must not leave the cluster while it has one.
+  if (!on_disk && on_disk.error().code() != Errc::data_loss) return on_disk.error();
+  if (on_disk && on_disk.value() != row.topic.incarnation) return ok();  // left to topic cleanup
   NARAD_TRY(auto partitions, datadir::list_partition_directories(fs, disk, topic));
   for (const PartitionId p : partitions) {
     if (p.value() >= row.assignments.size()) continue;
@@ -39,15 +36,15 @@ Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk,
   return ok();
 }
 
-Error other_life(const StaleCopy& copy) {
+Error other_incarnation(const StaleCopy& copy) {
   return Error(Errc::conflict, cat("the directory of topic ", copy.partition.topic,
-                                   " belongs to another life of it by now"));
+                                   " now belongs to a different incarnation"));
 }
 
-Result<void> check_life(FileSystem& fs, const datadir::Disk& disk, const StaleCopy& copy) {
-  NARAD_TRY(auto life,
+Result<void> check_incarnation(FileSystem& fs, const datadir::Disk& disk, const StaleCopy& copy) {
+  NARAD_TRY(auto on_disk,
             datadir::read_topic_incarnation(fs, datadir::topic_path(disk, copy.partition.topic)));
-  if (life != copy.incarnation) return other_life(copy);
+  if (on_disk != copy.incarnation) return other_incarnation(copy);
   return ok();
 }
 
@@ -89,30 +86,30 @@ Task<Result<LocalCopy>> StaleCopies::inspect(StaleCopy copy) {
 Result<void> StaleCopies::still_stale(const StaleCopy& copy) const {
   const auto view = metastore_.view();
   const auto* row = view->topics.find(copy.partition.topic);
-  if (row == nullptr || row->topic.incarnation != copy.incarnation) return other_life(copy);
+  if (row == nullptr || row->topic.incarnation != copy.incarnation) return other_incarnation(copy);
   const std::uint32_t p = copy.partition.partition.value();
-  if (p >= row->assignments.size()) return other_life(copy);
+  if (p >= row->assignments.size()) return other_incarnation(copy);
   const Assignment& a = row->assignments[p];
   if (!elsewhere(a, node_id_, copy.disk_id) || a.owner_node != copy.owner) {
-    return Error(Errc::conflict, "the partition has another owner, or comes back here");
+    return Error(Errc::conflict, "the partition has a new owner or is being moved back to this node");
   }
   if (a.used != copy.used) {
-    return Error(Errc::conflict, "the partition has been used since this copy was looked at");
+    return Error(Errc::conflict, "the partition has been used since this copy was checked");
   }
   return ok();
 }
 
 Task<Result<void>> StaleCopies::reclaim(StaleCopy copy, LocalCopy seen) {
   const datadir::Disk* disk = data_.disk(copy.disk_id);
-  if (disk == nullptr) co_return Error(Errc::unavailable, "the disk is not there");
+  if (disk == nullptr) co_return Error(Errc::unavailable, "the copy's disk is missing");
   auto may = [this, copy] { return still_stale(copy); };
   auto work = [&log = env_.log, disk = *disk, copy, seen](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(check_life(fs, disk, copy));
+    NARAD_TRY(check_incarnation(fs, disk, copy));
     NARAD_TRY(LocalCopy now, read_local_copy(fs, copy.directory));
     if (now.end != seen.end || now.log != seen.log) {
-      return Error(Errc::conflict, "the copy has changed since it was looked at");
+      return Error(Errc::conflict, "the copy has changed since it was checked");
     }
-    // Proof: our REQUIRES; the state shows the same owner, and the copy is what was judged.
+    // Proof: our REQUIRES; the state shows the same owner, and the copy is as it was classified.
     NARAD_TRY(datadir::delete_partition_data(fs, log, disk, copy.partition));
     return std::string();
   };
@@ -123,10 +120,10 @@ Task<Result<void>> StaleCopies::reclaim(StaleCopy copy, LocalCopy seen) {
 
 Task<Result<std::string>> StaleCopies::quarantine(StaleCopy copy, std::string why) {
   const datadir::Disk* disk = data_.disk(copy.disk_id);
-  if (disk == nullptr) co_return Error(Errc::unavailable, "the disk is not there");
+  if (disk == nullptr) co_return Error(Errc::unavailable, "the copy's disk is missing");
   auto may = [this, copy] { return still_stale(copy); };
   auto work = [disk = *disk, copy, why = std::move(why)](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(check_life(fs, disk, copy));
+    NARAD_TRY(check_incarnation(fs, disk, copy));
     return datadir::quarantine_partition(fs, disk, copy.partition, why);
   };
   co_return co_await partitions_.with_closed(copy.partition, std::move(may), std::move(work),

@@ -1,6 +1,5 @@
 #pragma once
-// Where the sweep of moves finds and touches copies: the partition directories of this node
-// (internal/moves/sweep.h). Lives on the node's loop.
+// StaleCopies implements StaleCopyStore (internal/moves/sweep.h): it finds, reads, deletes and quarantines partition directories on this node's disks for the sweep. Runs on the node's loop.
 #include <functional>
 #include <string>
 
@@ -24,7 +23,7 @@ class StaleCopies final : public StaleCopyStore {
   bool clock_trusted() const override { return clock_trusted_(); }
 
  private:
-  // conflict unless the applied state still shows what the copy was judged by (SWP-13, SWP-16).
+  // Returns `conflict` unless the applied state still shows the facts that classified the copy.
   Result<void> still_stale(const StaleCopy& copy) const;
 
   Env& env_;

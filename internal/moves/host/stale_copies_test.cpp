@@ -1,5 +1,4 @@
-// What is left of a partition on a node that owns it no more: found, reclaimed, set aside, and let
-// be wherever something has changed meanwhile.
+// Stale copies on a former owner: finding, reclaiming and quarantining them, and leaving them alone if anything has changed meanwhile.
 #include "internal/moves/host/stale_copies.h"
 
 #include <gtest/gtest.h>
@@ -327,7 +326,7 @@ Task<void> other_life(World& w) {
   co_await w.flip();
   auto found = co_await w.copies->stale_copies();
   auto copy = found.value().front();
-  // The directory says another life than the metastore.
+  // The directory has a different incarnation from the metastore.
   const std::string file = join_path(datadir::topic_path(w.disk(), "orders"), "topic.incarnation");
   EXPECT_TRUE(replace_file(w.env.fs, file, as_bytes(std::string("00000000000000aa\n"))));
   auto none = co_await w.copies->stale_copies();
@@ -411,7 +410,7 @@ Task<void> never_used(World& w) {
   auto other = copy;
   other.used = true;
   auto refused = co_await w.copies->reclaim(other, seen.value());
-  EXPECT_EQ(refused.error().code(), Errc::conflict) << "judged by another state";
+  EXPECT_EQ(refused.error().code(), Errc::conflict) << "classified under another state";
   auto gone = co_await w.copies->reclaim(copy, seen.value());
   EXPECT_TRUE(gone) << gone.error().text();
   EXPECT_FALSE(exists(w.env.fs, w.directory()).value());
@@ -449,8 +448,7 @@ Task<void> unknown_topics(World& w) {
 }
 TEST(TopicDirectories, SWP_18_OnlyTheDeletionOfThatLife_RemovesOne) { in_world(unknown_topics); }
 
-// One bit of the file is another life, and a missing file is none: with messages beside it, that is
-// damage and no leftover.
+// A flipped bit in the file reads as another incarnation, and a missing file as none. With messages beside it, that is damage and not a leftover.
 Task<void> damaged_file(World& w) {
   co_await w.commit();
   co_await w.partitions->close_all();
@@ -489,7 +487,7 @@ Task<void> served_again(World& w) {
 TEST(TopicDirectories, SWP_19_TopicThatIsServedAgain_Survives) { in_world(served_again); }
 
 // The successor has fewer partitions, and is used before the deletion was carried out: one of the
-// former life is still open, under a directory that the successor needs.
+// former incarnation is still open, under a directory that the successor needs.
 Task<void> used_before_the_purge(World& w) {
   metastore::Command drain = metastore::SetDraining{"there", true};
   co_await w.propose(std::move(drain));
@@ -513,7 +511,7 @@ TEST(TopicDirectories, SuccessorUsedBeforeThePurge_FindsNothingOfTheFormerLifeOp
   in_world(used_before_the_purge);
 }
 
-// The metastore does not know how the life that lies there ended.
+// The metastore does not know how the incarnation on the disk ended.
 Task<void> unknown_life(World& w) {
   EXPECT_TRUE(datadir::make_topic_directory(w.env.fs, w.disk(), "orders", Incarnation(0xaa)));
   co_await w.commit();
