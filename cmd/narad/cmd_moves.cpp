@@ -223,7 +223,7 @@ Task<Result<int>> abort(Session& s) {
   if (!partition) co_return kUsage;
   const std::string& topic = s.args.operand(0);
   std::string target = abort_target(topic, *partition, s.args.text("target"));
-  auto answer = co_await s.client.call(client::kOk, Method::post, std::move(target));
+  auto answer = co_await s.client.call(client::kAccepted, Method::post, std::move(target));
   if (!answer) co_return with_hint(answer.error(), see_moves_of(topic));
   co_return show_response(s, std::move(answer.value().body), read_started, aborted_text);
 }

@@ -109,7 +109,9 @@ void for_each_path(const CommandPath& path, const F& visit) {
 
 // Lists the settings of `narad serve`, from the same table that parses them.
 std::string settings_table() {
-  std::string out = "\nSettings (key in the --config file, environment variable, default):\n";
+  std::string out =
+      "\nSettings (key in the --config file, environment variable, default).\n'narad man' explains "
+      "each of them.\n";
   for (const SettingInfo& setting : describe_settings()) {
     std::string path = setting.path;
     path.resize(std::max<std::size_t>(path.size() + 1, 40), ' ');
@@ -227,6 +229,15 @@ std::string zsh_completion() {
   return cat("#compdef narad\nautoload -U +X bashcompinit && bashcompinit\n", bash_completion());
 }
 
+std::string fish_quoted(std::string_view text) {
+  std::string out = "'";
+  for (const char c : text) {
+    if (c == '\'' || c == '\\') out += '\\';
+    out += c;
+  }
+  return out + "'";
+}
+
 std::string fish_completion() {
   std::string out =
       "# fish completion for narad: install it as ~/.config/fish/completions/narad.fish\n";
@@ -240,7 +251,7 @@ std::string fish_completion() {
     }
     out += before.empty() ? cat("complete -c narad -n __fish_use_subcommand -a ", command.name)
                           : cat("complete -c narad -n '", before, "' -a ", command.name);
-    out += cat(" -d '", command.summary, "'\n");
+    out += cat(" -d ", fish_quoted(command.summary), "\n");
     const std::string inside =
         cat(before, before.empty() ? "" : "; and ", "__fish_seen_subcommand_from ", command.name);
     for (const std::string& word : completions_of(command)) {
@@ -293,13 +304,13 @@ std::string manual_page() {
       "commands have further exit codes, which their sections above list.\n";
   out +=
       ".SH SETTINGS\nThese settings configure\n.BR \"narad serve\" .\n"
-      "Each entry gives the key in the \\-\\-config file, the environment variable and the "
-      "default.\n";
+      "Each entry gives the key in the \\-\\-config file, the environment variable, the "
+      "default and the meaning.\n";
   for (const SettingInfo& setting : describe_settings()) {
     out += cat(".TP\n.B ", roff(setting.path), "\n");
     if (!setting.env.empty()) out += cat(roff(setting.env), "; ");
     out += cat("default ", setting.default_value.empty() ? "empty" : roff(setting.default_value),
-               "\n");
+               "\n.br\n", roff(setting.meaning), "\n");
   }
   out += ".SH FILES\n.TP\n.I ~/.config/narad/contexts.json\nSaved connections (contexts).\n";
   return out;

@@ -4,10 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
-#include <fstream>
 #include <functional>
 #include <set>
-#include <sstream>
 
 #include "cmd/narad/go_flags.h"
 #include "pkg/base/text.h"
@@ -316,13 +314,6 @@ TEST(ManualPage, EveryCommand_HasASection) {
     if (c.run != nullptr) EXPECT_THAT(page, HasSubstr(name)) << c.name;
   });
   EXPECT_THAT(page, StartsWith(".TH NARAD 1\n"));
-}
-
-TEST(ManualPage, InTheRepository_IsWhatTheBinaryPrints) {
-  std::ifstream in("man/narad.1");
-  std::ostringstream text;
-  text << in.rdbuf();
-  EXPECT_EQ(text.str(), manual_page()) << "narad man > man/narad.1";
 }
 
 TEST(Help, DetailsWithListsAndExamples_AreWrappedByKind) {

@@ -370,7 +370,7 @@ Result<Resources::Target> Resources::follow_pointer(std::uint32_t resource,
       const auto index = parse_number<std::uint32_t>(token);
       if (index && *index < at.size()) next = at.element(*index);
     }
-    if (!next) return refused("there is nothing at that place");
+    if (!next) return refused("its target does not exist");
     at = *next;
     // Schemas on the way may begin a resource of their own.
     if (const auto owner = owner_.find(at.id()); owner != owner_.end()) resource = owner->second;

@@ -289,7 +289,7 @@ Result<void> RealFs::sync_dir(const std::string& directory) {
 Result<DiskSpace> RealFs::space(const std::string& path) {
   struct statvfs st;
   if (uninterrupted([&] { return ::statvfs(path.c_str(), &st); }) < 0)
-    return failed("ask for the free space of", path);
+    return failed("read the free space of", path);
   DiskSpace out;
   out.total = static_cast<std::uint64_t>(st.f_blocks) * st.f_frsize;
   out.available = static_cast<std::uint64_t>(st.f_bavail) * st.f_frsize;
