@@ -308,7 +308,7 @@ TEST(Planner, NeverUsed_TakeNoPlaceOfAMoveAndLeaveInAFewPasses) {
   metastore::check_invariants(c.state);
 }
 
-// A dead owner's partitions stay only if they have data that would have to be copied.
+// When a dead owner is drained, only the partitions that have data to copy stay on it.
 TEST(Planner, NeverUsedOfADeadNodeThatIsToGo_AreGivenAway) {
   Cluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
