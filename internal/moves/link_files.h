@@ -1,5 +1,6 @@
 #pragma once
-// Reads the files in a partition's directory that describe its fan-out links: the cursor files, and the marker of the move that brought the partition here. Blocking: call from a job.
+// Reads the files in a partition's directory that describe its fan-out links: the cursor files, and
+// the marker of the move that brought the partition here. Blocking: call from a job.
 #include <string>
 #include <vector>
 
@@ -14,7 +15,9 @@ struct LinkFiles {
   std::optional<wire::MoveMarker> marker;
 };
 
-// Cursor files are overwritten in place, so one that does not verify is read a second time. If it fails again, it is left out and named in `records.damaged`. Errors: disk errors from listing the directory or reading the marker.
+// Cursor files are overwritten in place, so one that does not verify is read a second time. If it
+// fails again, it is left out and named in `records.damaged`. Errors: disk errors from listing the
+// directory or reading the marker.
 Result<LinkFiles> read_link_files(FileSystem& fs, const std::string& directory, Incarnation parent);
 
 }  // namespace narad::moves

@@ -81,11 +81,13 @@ FlipStatus classify_flip(const MoveKey& key, const AssignmentView& seen, const P
   if (!seen.row) return FlipStatus::elsewhere;
   const Assignment& row = *seen.row;
   if (row.owned_by_move == key.move_id && row.owner_node == key.self) return FlipStatus::done;
-  // A later move has flipped. Ours may have flipped before it; then this node owned the copy for a while, and the sweep decides what happens to it.
+  // A later move has flipped. Ours may have flipped before it; then this node owned the copy for a
+  // while, and the sweep decides what happens to it.
   if (row.owned_by_move > key.move_id || row.owned_by_move == key.move_id) {
     return FlipStatus::elsewhere;
   }
-  // Neither our flip nor a later one has applied. Ours names a move and an epoch (or a dead mark) that the row must show, and neither is ever reused.
+  // Neither our flip nor a later one has applied. Ours names a move and an epoch (or a dead mark)
+  // that the row must show, and neither is ever reused.
   if (row.move_id != key.move_id) return FlipStatus::ended;
   if (proposal.forced) {
     const bool dead = !seen.source_is_member || seen.source_dead;
@@ -120,7 +122,8 @@ Step MoveStateMachine::next(Nanos now) {
     }
   }
   const bool unpromotable = forced_ && !at_path_ && (!dead_ || dead_mark_ != forced_mark_);
-  if (unpromotable && stage_ != Action::check_installed) begin_attempt(now);  // the source came back
+  if (unpromotable && stage_ != Action::check_installed)
+    begin_attempt(now);  // the source came back
   if (suspend_if_paused(now)) {
     step.what = Action::wait;
     step.until = Nanos::max();
@@ -163,7 +166,8 @@ void MoveStateMachine::on_view(Nanos now, const AssignmentView& seen) {
   dead_mark_ = mark;
 }
 
-// Returns true while the move only waits for a pause to end. A freeze is released first. The staged copy stays, and the move resumes at check_installed, or at a start_over that was due.
+// Returns true while the move only waits for a pause to end. A freeze is released first. The staged
+// copy stays, and the move resumes at check_installed, or at a start_over that was due.
 bool MoveStateMachine::suspend_if_paused(Nanos now) {
   suspended_ = false;
   if (!must_suspend() || stage_ == Action::unfreeze || stage_ == Action::dispose) return false;
@@ -189,7 +193,8 @@ void MoveStateMachine::begin_attempt(Nanos now) {
   forced_ = false;
 }
 
-// Failures that are already reported under a reason of their own are not counted: a dead source, and the reasons in blocked().
+// Failures that are already reported under a reason of their own are not counted: a dead source,
+// and the reasons in blocked().
 void MoveStateMachine::count_failure(const std::string& why) {
   step_failed_ = true;
   if (dead_ || over_ || blocked_went_back_) {
@@ -329,7 +334,8 @@ void MoveStateMachine::on_interrupted(Nanos now) {
   if (!freeze_) begin_attempt(now);
 }
 
-// The first pass copies the existing data and each later one the data written since, so only the later ones show whether the copy converges.
+// The first pass copies the existing data and each later one the data written since, so only the
+// later ones show whether the copy converges.
 void MoveStateMachine::after_copy_pass(Nanos now, std::uint64_t bytes) {
   if (round_passes_ >= 2) {
     if (bytes <= timing_.lag_bytes) {
@@ -354,7 +360,8 @@ void MoveStateMachine::pass_again_or_stop(Nanos now) {
   wait_until_ = now + timing_.between_passes;
 }
 
-// The drain ends after two empty passes with the same high watermark. One is not enough: it may have listed the segments before an append whose high watermark it saw.
+// The drain ends after two empty passes with the same high watermark. One is not enough: it may
+// have listed the segments before an append whose high watermark it saw.
 void MoveStateMachine::after_drain_pass(Nanos now, std::uint64_t bytes, Offset hwm) {
   if (freeze_gone()) {
     freeze_again(now, Nanos(0), "the freeze ended during the drain");
@@ -371,7 +378,8 @@ void MoveStateMachine::after_drain_pass(Nanos now, std::uint64_t bytes, Offset h
   }
   stage_ = Action::pass;
   if (round_passes_ > timing_.passes_max) {
-    fail_attempt(now, Nanos(0), "the drain did not finish: the source keeps changing under the freeze");
+    fail_attempt(now, Nanos(0),
+                 "the drain did not finish: the source keeps changing under the freeze");
   }
 }
 
@@ -392,7 +400,9 @@ void MoveStateMachine::on_disk_full(Nanos now, Nanos jitter, std::string why) {
   wait_until_ = Nanos(0);
 }
 
-void MoveStateMachine::on_abandoned(Nanos now, Nanos jitter) { fail_attempt(now, jitter, last_error_); }
+void MoveStateMachine::on_abandoned(Nanos now, Nanos jitter) {
+  fail_attempt(now, jitter, last_error_);
+}
 
 void MoveStateMachine::on_prepared(Nanos now) {
   prepare_noted_ = false;
@@ -411,7 +421,8 @@ void MoveStateMachine::on_frozen(Nanos now, std::uint64_t epoch, bool token, Nan
   wait_until_ = Nanos(0);
 }
 
-// The freeze ended too early. The first time, freeze and drain again at once; if it happens again or the drain was hung, fail the attempt.
+// The freeze ended too early. The first time, freeze and drain again at once; if it happens again
+// or the drain was hung, fail the attempt.
 void MoveStateMachine::freeze_again(Nanos now, Nanos jitter, std::string why) {
   const bool hung = freeze_ && freeze_->hung;
   ++fences_refused_;
@@ -449,7 +460,8 @@ void MoveStateMachine::on_verified(Nanos now, Nanos jitter, std::string problem,
   if (!freeze_->token) count_verify_failure(now);
 }
 
-// Decides a force-promote. The copy must pass verification and reach the highest high watermark that the source ever reported. A refusal blocks the move and is logged once per death.
+// Decides a force-promote. The copy must pass verification and reach the highest high watermark
+// that the source ever reported. A refusal blocks the move and is logged once per death.
 void MoveStateMachine::classify_without_source(std::string problem, Offset end,
                                                std::optional<Offset> highest_hwm) {
   if (problem.empty() && highest_hwm && end >= *highest_hwm) {
@@ -467,7 +479,8 @@ void MoveStateMachine::classify_without_source(std::string problem, Offset end,
   start_copying();
 }
 
-// Counts a real verification failure: the copy is damaged, or it differs from the listing although the freeze held.
+// Counts a real verification failure: the copy is damaged, or it differs from the listing although
+// the freeze held.
 void MoveStateMachine::count_verify_failure(Nanos now) {
   confirming_freeze_ = false;
   ++verify_failures_;
@@ -586,7 +599,8 @@ void MoveStateMachine::on_row(Nanos now, Nanos began, const AssignmentView& seen
   }
 }
 
-// Proposes the same flip again, for at most `propose_again_for` unless it is forced. This is safe: the row shows the freeze in force, so the source has committed nothing since.
+// Proposes the same flip again, for at most `propose_again_for` unless it is forced. This is safe:
+// the row shows the freeze in force, so the source has committed nothing since.
 void MoveStateMachine::propose_again(Nanos now) {
   if (std::exchange(refused_, false)) wait_until_ = now + timing_.retry;
   if (proposal_->forced) {
@@ -617,7 +631,8 @@ void MoveStateMachine::stop_proposing() {
   after_unfreeze_ = Action::resolve;
 }
 
-// The row shows that no flip of this copy can apply any more. As a precaution, the uninstall still waits for `quiet_before_undo` after a proposal with an unknown outcome.
+// The row shows that no flip of this copy can apply any more. As a precaution, the uninstall still
+// waits for `quiet_before_undo` after a proposal with an unknown outcome.
 void MoveStateMachine::undo(Nanos now, Nanos began) {
   if (last_unknown_ && began < *last_unknown_ + timing_.quiet_before_undo) {
     stage_ = Action::resolve;
@@ -676,7 +691,8 @@ void MoveStateMachine::on_refused(Nanos now, Nanos jitter, std::string why) {
     return;
   }
   if (stage_ == Action::start_over) {
-    // The staged copy may be the last one, so it stays. It was not fetched again, so the failure does not count.
+    // The staged copy may be the last one, so it stays. It was not fetched again, so the failure
+    // does not count.
     verify_failures_ = 0;
     fail_attempt(now, jitter, std::move(why));
     return;

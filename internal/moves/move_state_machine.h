@@ -1,5 +1,10 @@
 #pragma once
-// MoveStateMachine makes every decision about one move at its destination: which step comes next, and what the outcome of a step means. The worker (worker.h) calls next(), performs that one step, reports the outcome through an on_...() method, and calls next() again. While a freeze is held, a second task calls keep() to renew it. Pure: no clock, file or network access. None of this state survives a crash; a new worker recovers from the staging directory, the move marker and the metastore. See docs/internals/moves.md, "The destination".
+// MoveStateMachine makes every decision about one move at its destination: which step comes next,
+// and what the outcome of a step means. The worker (worker.h) calls next(), performs that one step,
+// reports the outcome through an on_...() method, and calls next() again. While a freeze is held, a
+// second task calls keep() to renew it. Pure: no clock, file or network access. None of this state
+// survives a crash; a new worker recovers from the staging directory, the move marker and the
+// metastore. See docs/internals/moves.md, "The destination".
 //
 // The steps of a move without failures:
 //
@@ -33,7 +38,8 @@
 
 namespace narad::moves {
 
-// Timeouts and limits of the destination's side. host/move_timing.h derives them from the configuration.
+// Timeouts and limits of the destination's side. host/move_timing.h derives them from the
+// configuration.
 struct RunnerTiming {
   Nanos tick = std::chrono::seconds(1);  // period of the runner's loop
   // The runner reads all assignments at least this often, even if their version is unchanged.
@@ -62,14 +68,17 @@ struct RunnerTiming {
   // Small chunks stay in the caches and reuse memory that was just freed.
   std::uint64_t chunk_bytes = 256u << 10;
   std::size_t chunks_in_flight = 12;
-  // Copied bytes per sync. A quarter of this while records are written to this node, because their syncs queue behind it.
+  // Copied bytes per sync. A quarter of this while records are written to this node, because their
+  // syncs queue behind it.
   std::uint64_t sync_every_bytes = 4u << 20;
   // Bytes fetched and written at once while a copy yields to client writes (copy_pacer.h).
   std::uint64_t piece_bytes_yielding = 64u << 10;
-  // Lets tests inject a fault in a chosen phase: a worker waits for `hold` before its first step in the phase named `hold_phase`. 0: never.
+  // Lets tests inject a fault in a chosen phase: a worker waits for `hold` before its first step in
+  // the phase named `hold_phase`. 0: never.
   Nanos hold{0};
   std::string hold_phase;
-  // A bug that the simulation plants to check that it is detected: accept the listing of a source that has lost data. Never set outside the simulation.
+  // A bug that the simulation plants to check that it is detected: accept the listing of a source
+  // that has lost data. Never set outside the simulation.
   bool plant_believes_less = false;
 };
 
@@ -91,7 +100,7 @@ struct AssignmentView {
   bool source_is_member = false;
   bool source_dead = false;
   RaftIndex dead_mark{0};  // the source's Member::dead_mark
-  bool paused = false;  // by any pause that covers this move
+  bool paused = false;     // by any pause that covers this move
 };
 AssignmentView assignment_view(const metastore::State& state, const MoveKey& key);
 
@@ -114,48 +123,48 @@ FlipStatus classify_flip(const MoveKey& key, const AssignmentView& seen, const P
 // A step for the worker. It ends with one of the events in brackets, or with on_failed().
 enum class Action : std::uint8_t {
   check_installed,  // is this move's copy at the partition's path? [on_install_checked]
-  sync_rename,  // make the rename of that copy durable [on_rename_synced]
-  resolve,  // read the row behind a barrier [on_row]
-  pass,  // list, and fetch the missing bytes [on_pass, on_overtaken, on_went_back]
-  prepare,  // make the topic's directory for this incarnation [on_prepared]
-  freeze,  // read the copy back, then freeze [on_frozen, on_refused, on_copy_damaged]
-  verify,  // compare the copy with the newest listing [on_verified]
-  fence,  // confirm the freeze with the source [on_fenced, on_refused]
-  start_over,  // discard the copy if the source has it all [on_started_over, on_refused]
-  finish,  // make the copy a complete, durable partition [on_finished]
-  install,  // rename the copy to the partition's path [on_installed]
-  flip,  // propose complete_move [on_proposed]
-  heartbeat_age,  // ask the leader for the source's heartbeat age [on_heartbeat_age]
-  promote,  // propose force_promote [on_proposed]
-  unfreeze,  // propose void_freeze and ignore the outcome [on_unfrozen]
-  uninstall,  // rename the installed copy back to staging [on_uninstalled, on_refused]
-  wait,  // until Step::until, or until the metastore changes
-  abandon,  // propose clear_target, because the disk is full [on_abandoned]
-  dispose,  // remove, quarantine or keep the staging directory [on_disposed]
-  done,  // the worker ends
+  sync_rename,      // make the rename of that copy durable [on_rename_synced]
+  resolve,          // read the row behind a barrier [on_row]
+  pass,             // list, and fetch the missing bytes [on_pass, on_overtaken, on_went_back]
+  prepare,          // make the topic's directory for this incarnation [on_prepared]
+  freeze,           // read the copy back, then freeze [on_frozen, on_refused, on_copy_damaged]
+  verify,           // compare the copy with the newest listing [on_verified]
+  fence,            // confirm the freeze with the source [on_fenced, on_refused]
+  start_over,       // discard the copy if the source has it all [on_started_over, on_refused]
+  finish,           // make the copy a complete, durable partition [on_finished]
+  install,          // rename the copy to the partition's path [on_installed]
+  flip,             // propose complete_move [on_proposed]
+  heartbeat_age,    // ask the leader for the source's heartbeat age [on_heartbeat_age]
+  promote,          // propose force_promote [on_proposed]
+  unfreeze,         // propose void_freeze and ignore the outcome [on_unfrozen]
+  uninstall,        // rename the installed copy back to staging [on_uninstalled, on_refused]
+  wait,             // until Step::until, or until the metastore changes
+  abandon,          // propose clear_target, because the disk is full [on_abandoned]
+  dispose,          // remove, quarantine or keep the staging directory [on_disposed]
+  done,             // the worker ends
 };
 std::string_view to_string(Action what);
 
 struct Step {
   Action what = Action::wait;
-  Nanos until{0};  // wait
-  bool frozen = false;  // pass: the first of a drain; uses the freeze response's listing
+  Nanos until{0};           // wait
+  bool frozen = false;      // pass: the first of a drain; uses the freeze response's listing
   std::uint64_t epoch = 0;  // finish, flip, unfreeze; 0 for a force-promote
   RaftIndex dead_mark{0};   // promote
 };
 
 // Events that the worker logs for the operator. Each note is returned once by take_notes().
 enum class Note : std::uint8_t {
-  not_converged,  // the source is frozen although the passes did not converge
-  no_token,  // the source runs an older release without freeze tokens
-  hung,  // a freeze was released for lack of progress
-  verify_failed,  // the first failed verification: everything is copied again
-  unverifiable,  // the second one, or one while the source is dead
-  copy_behind,  // the source is dead and the copy is too short to force-promote
-  went_back,  // the source no longer has data that was copied from it
-  disk_full,  // the move is abandoned for lack of space
-  prepare_refused,  // the topic's directory could not be prepared
-  flip_unresolved,  // the flip is not proposed again
+  not_converged,      // the source is frozen although the passes did not converge
+  no_token,           // the source runs an older release without freeze tokens
+  hung,               // a freeze was released for lack of progress
+  verify_failed,      // the first failed verification: everything is copied again
+  unverifiable,       // the second one, or one while the source is dead
+  copy_behind,        // the source is dead and the copy is too short to force-promote
+  went_back,          // the source no longer has data that was copied from it
+  disk_full,          // the move is abandoned for lack of space
+  prepare_refused,    // the topic's directory could not be prepared
+  flip_unresolved,    // the flip is not proposed again
   uninstall_refused,  // the installed copy stays where it is
   keeps_failing,      // the same step failed in the same way kSameFailuresMax times
 };
@@ -189,17 +198,21 @@ class MoveStateMachine {
   void on_pass(Nanos now, std::uint64_t bytes, Offset hwm);
   // Retention deleted a segment before the pass fetched it. `lacks` bytes are still missing.
   void on_overtaken(Nanos now, std::uint64_t lacks);
-  // A step was interrupted because of must_suspend(). The pause may be over by now. The bytes already fetched are kept.
+  // A step was interrupted because of must_suspend(). The pause may be over by now. The bytes
+  // already fetched are kept.
   void on_interrupted(Nanos now);
   // The source no longer has data that was copied from it.
   void on_went_back(Nanos now, Nanos jitter, std::string why);
-  // The disk has no space for the rest. If the source is alive the move is abandoned, since the source has all the data. Otherwise it is retried, since the staged copy may be the last one.
+  // The disk has no space for the rest. If the source is alive the move is abandoned, since the
+  // source has all the data. Otherwise it is retried, since the staged copy may be the last one.
   void on_disk_full(Nanos now, Nanos jitter, std::string why);
   void on_abandoned(Nanos now, Nanos jitter);  // for any outcome; the row shows the result
   void on_prepared(Nanos now);
-  // `epoch` is the token's. An older source returns no token; then it is the epoch that the worker armed on the source's behalf.
+  // `epoch` is the token's. An older source returns no token; then it is the epoch that the worker
+  // armed on the source's behalf.
   void on_frozen(Nanos now, std::uint64_t epoch, bool token, Nanos ttl);
-  // `problem` is empty on success. `highest_hwm` is the highest high watermark that the source ever reported, or empty if the source was never reached.
+  // `problem` is empty on success. `highest_hwm` is the highest high watermark that the source ever
+  // reported, or empty if the source was never reached.
   void on_verified(Nanos now, Nanos jitter, std::string problem, Offset end,
                    std::optional<Offset> highest_hwm);
   // A staged file differs from the bytes that were received. It ends a pass, the freeze step before
@@ -245,7 +258,8 @@ class MoveStateMachine {
   const std::string& last_error() const { return last_error_; }
   std::uint32_t attempts() const { return attempts_; }
   std::uint32_t passes() const { return passes_total_; }
-  // Whether this is the first pass of an attempt, which copies the bulk of the data. False once retention has overtaken a pass.
+  // Whether this is the first pass of an attempt, which copies the bulk of the data. False once
+  // retention has overtaken a pass.
   bool bulk() const { return !draining_ && round_passes_ == 0 && least_lack_ == UINT64_MAX; }
   Nanos frozen_for(Nanos now) const;           // the freeze in force, or the last one
   bool draining() const { return draining_; }  // traffic waits for the present pass
@@ -253,7 +267,8 @@ class MoveStateMachine {
   bool forced() const { return forced_; }
   bool flipped() const { return flipped_; }
   bool ended() const { return flipped_ || over_; }
-  // Whether the move is paused and the current step must be interrupted. A flip that may still apply is resolved first, so this is false until then.
+  // Whether the move is paused and the current step must be interrupted. A flip that may still
+  // apply is resolved first, so this is false until then.
   bool must_suspend() const { return paused_ && !ended() && !at_path_ && !proposal_; }
   bool suspended() const { return suspended_; }
   bool source_dead() const { return dead_; }
@@ -269,8 +284,9 @@ class MoveStateMachine {
  private:
   struct Freeze {
     std::uint64_t epoch = 0;  // the row's freeze_epoch; the flip names it
-    bool token = true;  // false for an older source, which cannot be fenced
-    // `since`: when it was first requested. `armed_at`: when the last successful renewal was sent. `progress_at`: the last sign of progress.
+    bool token = true;        // false for an older source, which cannot be fenced
+    // `since`: when it was first requested. `armed_at`: when the last successful renewal was sent.
+    // `progress_at`: the last sign of progress.
     Nanos ttl{0}, since{0}, armed_at{0}, progress_at{0};
     bool lost = false;  // the source refused to extend it
     bool hung = false;  // released for lack of progress
@@ -308,16 +324,20 @@ class MoveStateMachine {
 
   // ---- Position in the move
 
-  // The step that next() returns once `wait_until_` has passed. `wait` means blocked until the move ends.
+  // The step that next() returns once `wait_until_` has passed. `wait` means blocked until the move
+  // ends.
   Action stage_ = Action::check_installed;
   // No step starts before this time.
   Nanos wait_until_{0};
-  // The step that follows an unfreeze, and its earliest start if it begins a new attempt. Meaningful only while `stage_` is `unfreeze`.
+  // The step that follows an unfreeze, and its earliest start if it begins a new attempt.
+  // Meaningful only while `stage_` is `unfreeze`.
   Action after_unfreeze_ = Action::check_installed;
   Nanos resume_at_{0};
-  // No check_installed step has completed yet. A copy found by the first one was installed by an earlier worker, which may have proposed its flip at any time.
+  // No check_installed step has completed yet. A copy found by the first one was installed by an
+  // earlier worker, which may have proposed its flip at any time.
   bool first_install_check_ = true;
-  // The last row seen does not name this move with this node as its target. Move ids are never reused, so the move cannot come back.
+  // The last row seen does not name this move with this node as its target. Move ids are never
+  // reused, so the move cannot come back.
   bool over_ = false;
   // The last state seen has a pause that covers this move.
   bool paused_ = false;
@@ -325,9 +345,12 @@ class MoveStateMachine {
   bool suspended_ = false;
   // This node owns the partition through this move. Final: next() returns only `done`.
   bool flipped_ = false;
-  // A copy of this move is, or may be, at the partition's path. The constructor sets it, and so does next() before an install starts. While it is true, the move is not suspended and the `dispose` step does not start.
+  // A copy of this move is, or may be, at the partition's path. The constructor sets it, and so
+  // does next() before an install starts. While it is true, the move is not suspended and the
+  // `dispose` step does not start.
   bool at_path_ = false;
-  // This worker has uninstalled a copy, so the staging directory may hold records that the partition's path lacks (see decide_disposal()). Never reset.
+  // This worker has uninstalled a copy, so the staging directory may hold records that the
+  // partition's path lacks (see decide_disposal()). Never reset.
   bool uninstalled_ = false;
 
   // ---- Passes
@@ -343,25 +366,32 @@ class MoveStateMachine {
   std::uint32_t round_passes_ = 0;
   // Consecutive passes before the freeze that did not improve on `best_pass_` or `least_lack_`.
   std::uint32_t stale_passes_ = 0;
-  // The fewest bytes that a pass of this attempt fetched before the freeze, ignoring the first pass.
+  // The fewest bytes that a pass of this attempt fetched before the freeze, ignoring the first
+  // pass.
   std::optional<std::uint64_t> best_pass_;
-  // The fewest bytes missing after a pass of this attempt that retention overtook before the freeze. UINT64_MAX if there was no such pass.
+  // The fewest bytes missing after a pass of this attempt that retention overtook before the
+  // freeze. UINT64_MAX if there was no such pass.
   std::uint64_t least_lack_ = UINT64_MAX;
-  // Whether the previous drain pass fetched nothing, and the high watermark that it listed. The drain ends after two consecutive such passes with the same high watermark.
+  // Whether the previous drain pass fetched nothing, and the high watermark that it listed. The
+  // drain ends after two consecutive such passes with the same high watermark.
   bool last_pass_quiet_ = false;
   Offset last_hwm_{0};
 
   // ---- Freeze and verification
 
-  // The freeze that this worker obtained, until end_freeze(). It may already be lost or hung; see freeze_gone().
+  // The freeze that this worker obtained, until end_freeze(). It may already be lost or hung; see
+  // freeze_gone().
   std::optional<Freeze> freeze_;
   // Duration of the last freeze that ended. For reports only.
   Nanos last_frozen_{0};
-  // Freezes that ended too early since the last fence that led to an install or flip. After the first, the source is frozen again at once; later ones fail the attempt.
+  // Freezes that ended too early since the last fence that led to an install or flip. After the
+  // first, the source is frozen again at once; later ones fail the attempt.
   std::uint32_t fences_refused_ = 0;
-  // Verification failed, and the next fence only checks whether the freeze held meanwhile. The failure counts only if it did.
+  // Verification failed, and the next fence only checks whether the freeze held meanwhile. The
+  // failure counts only if it did.
   bool confirming_freeze_ = false;
-  // Counted verification failures. The first discards the copy; the second blocks the move. Reset if start_over is refused.
+  // Counted verification failures. The first discards the copy; the second blocks the move. Reset
+  // if start_over is refused.
   std::uint32_t verify_failures_ = 0;
   // Verification failed twice, and this worker never freezes the source again. Never reset.
   bool blocked_unverifiable_ = false;
@@ -374,11 +404,13 @@ class MoveStateMachine {
 
   // ---- The flip
 
-  // The flip that may have been proposed for the installed copy. Set when the copy is installed or found installed. Always set in the steps resolve, flip, promote and uninstall.
+  // The flip that may have been proposed for the installed copy. Set when the copy is installed or
+  // found installed. Always set in the steps resolve, flip, promote and uninstall.
   std::optional<Proposal> proposal_;
   // When `proposal_` was set. `propose_again_for` counts from here.
   Nanos first_proposal_{0};
-  // The last time that a proposal of this flip had an unknown outcome. An uninstall needs a barrier requested at least `quiet_before_undo` later.
+  // The last time that a proposal of this flip had an unknown outcome. An uninstall needs a barrier
+  // requested at least `quiet_before_undo` later.
   std::optional<Nanos> last_unknown_;
   // This flip is not proposed again; its freeze is voided so that it can never apply.
   bool proposing_stopped_ = false;
@@ -395,11 +427,15 @@ class MoveStateMachine {
   Nanos dead_since_{0};
   // The current attempt is a force-promote: it uses no freeze and no fence.
   bool forced_ = false;
-  // The dead mark for which the leader's heartbeat age was checked. Until the install, a forced attempt is dropped as soon as the source is alive or `dead_mark_` differs from this.
+  // The dead mark for which the leader's heartbeat age was checked. Until the install, a forced
+  // attempt is dropped as soon as the source is alive or `dead_mark_` differs from this.
   RaftIndex forced_mark_{0};
-  // A force-promote was considered since the last failed attempt or pause, so the next attempt tries the source first.
+  // A force-promote was considered since the last failed attempt or pause, so the next attempt
+  // tries the source first.
   bool forced_tried_ = false;
-  // Why the last force-promote was refused: the copy does not reach the source's highest high watermark, or it does but fails verification. At most one is true. Both are reset when the source is alive again.
+  // Why the last force-promote was refused: the copy does not reach the source's highest high
+  // watermark, or it does but fails verification. At most one is true. Both are reset when the
+  // source is alive again.
   bool behind_ = false;
   bool unverifiable_without_source_ = false;
 
@@ -416,16 +452,19 @@ class MoveStateMachine {
   // The end offset of the copy at its last verification.
   Offset copy_end_{0};
 
-  // The step that is running or ran last, and whether it has failed. on_step_ended() resets the flag.
+  // The step that is running or ran last, and whether it has failed. on_step_ended() resets the
+  // flag.
   StepKind acting_;
   bool step_failed_ = false;
-  // The current series of failures. Its count stops at kSameFailuresMax, where the move is reported as blocked but is still retried.
+  // The current series of failures. Its count stops at kSameFailuresMax, where the move is reported
+  // as blocked but is still retried.
   Failures failures_;
   // The most recent error. A later success does not clear it.
   std::string last_error_;
   // Notes that take_notes() has not returned yet.
   std::vector<Note> notes_;
-  // Times for the receipt: the construction of this object, the first prepare for a freeze, and the latest freeze, end of a drain and verification. 0 if it has not happened.
+  // Times for the receipt: the construction of this object, the first prepare for a freeze, and the
+  // latest freeze, end of a drain and verification. 0 if it has not happened.
   Nanos began_;
   Nanos copy_ended_{0}, drain_began_{0}, drain_ended_{0}, verify_ended_{0};
 };

@@ -1,4 +1,5 @@
-// The rules of a move's destination, one by one. The ids in test names are defined in testdata/requirements.txt.
+// The rules of a move's destination, one by one. The ids in test names are defined in
+// testdata/requirements.txt.
 #include "internal/moves/move_state_machine.h"
 
 #include <gtest/gtest.h>

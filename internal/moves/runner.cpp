@@ -47,7 +47,7 @@ struct Runner::Impl {
   Nanos next_tick{0};
   std::vector<MoveKey> leftovers;  // moves whose staging directory an earlier process left
   std::vector<MoveDisk> unseen;    // disks whose staging directories could not all be read
-  Nanos next_staging_scan{0};             // when those disks are scanned again
+  Nanos next_staging_scan{0};      // when those disks are scanned again
   bool idle = false;               // as of the last iteration of run()
   TaskGroup tasks;
 
@@ -70,7 +70,9 @@ Runner::Impl::Seen Runner::Impl::versions() const {
   return {view->versions.topics, view->versions.assignments};
 }
 
-// Bounds the memory of workers. It is twice the number of moves that the planner ever starts, so that moves requested by an operator do not block others. Blocked and paused workers hold no buffers and do not count.
+// Bounds the memory of workers. It is twice the number of moves that the planner ever starts, so
+// that moves requested by an operator do not block others. Blocked and paused workers hold no
+// buffers and do not count.
 constexpr std::ptrdiff_t kWorkersMax = 16;
 
 // Starts a worker for each move to this node that has none. Returns false if a move has to wait.
@@ -78,8 +80,9 @@ bool Runner::Impl::read_assignments() {
   const metastore::ViewPtr view = context.metastore.view();
   bool all = true;
   receivers = {};
-  std::ptrdiff_t free_slots = kWorkersMax - std::count_if(workers.begin(), workers.end(),
-                                                    [](auto& w) { return !w.second->idle(); });
+  std::ptrdiff_t free_slots =
+      kWorkersMax -
+      std::count_if(workers.begin(), workers.end(), [](auto& w) { return !w.second->idle(); });
   view->topics.for_each([&](const metastore::TopicRowPtr& row) {
     for (std::size_t p = 0; p < row->assignments.size(); ++p) {
       const Assignment& a = row->assignments[p];
@@ -141,7 +144,8 @@ void Runner::Impl::scan_assignments(bool is_tick) {
   gate.passed(at, env.clock.mono());
 }
 
-// Finds the staging directories that an earlier process left. The runner's loop starts no worker meanwhile.
+// Finds the staging directories that an earlier process left. The runner's loop starts no worker
+// meanwhile.
 Task<void> Runner::Impl::scan_staging(std::vector<MoveDisk> disks) {
   for (MoveDisk& disk : disks) {
     if (disk.usable && !co_await scan_staging_of(disk)) unseen.push_back(std::move(disk));
@@ -196,8 +200,8 @@ Task<bool> Runner::Impl::dispose_unidentified(StagingPlace place) {
   };
   auto disposed = co_await blocking(env, "dispose of staging", std::move(dispose));
   if (!disposed) {
-    NARAD_LOG_WARN(env.log, "move: cannot clean up the staging directory of an unknown move", {"path", place.directory},
-                   {"why", disposed.error()});
+    NARAD_LOG_WARN(env.log, "move: cannot clean up the staging directory of an unknown move",
+                   {"path", place.directory}, {"why", disposed.error()});
   } else if (!disposed.value().empty()) {
     ++context.stats.quarantine;
     NARAD_LOG_ERROR(env.log,
@@ -207,7 +211,8 @@ Task<bool> Runner::Impl::dispose_unidentified(StagingPlace place) {
   co_return disposed.has_value();
 }
 
-// Starts a worker for each move that ended while this node was down, to dispose of its staging directory. A move that is still running gets a worker anyway.
+// Starts a worker for each move that ended while this node was down, to dispose of its staging
+// directory. A move that is still running gets a worker anyway.
 Task<void> Runner::Impl::take_up_leftovers() {
   const auto taken_up = [this](const MoveKey& key) {
     const AssignmentView seen = assignment_view(*context.metastore.view(), key);
@@ -225,7 +230,8 @@ Task<void> Runner::Impl::take_up_leftovers() {
   }
 }
 
-// The cluster-wide rate overrides this node's configuration. A source that sends only to this node needs no limit beyond this node's receiving rate.
+// The cluster-wide rate overrides this node's configuration. A source that sends only to this node
+// needs no limit beyond this node's receiving rate.
 void Runner::Impl::set_throttle() {
   const std::uint64_t budget =
       context.metastore.view()->move_rate.value_or(context.timing.bytes_per_second);

@@ -1,5 +1,8 @@
 #pragma once
-// Runner finds the moves whose destination is this node and runs one Worker (worker.h) for each, until this node owns the partition or the move ends. At start it also finds the staging directories that an earlier process left, and resumes or disposes of them. A node has one Runner, on its loop. The decisions are in move_state_machine.h and the files in staging.h.
+// Runner finds the moves whose destination is this node and runs one Worker (worker.h) for each,
+// until this node owns the partition or the move ends. At start it also finds the staging
+// directories that an earlier process left, and resumes or disposes of them. A node has one Runner,
+// on its loop. The decisions are in move_state_machine.h and the files in staging.h.
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -21,7 +24,9 @@ struct MoveDisk {
   bool usable = false;
 };
 
-// The runner's interface to this node's disks and partitions, implemented in host/partition_installer.h. prepare(), install() and uninstall() run under the topic's lock, with the partition closed.
+// The runner's interface to this node's disks and partitions, implemented in
+// host/partition_installer.h. prepare(), install() and uninstall() run under the topic's lock, with
+// the partition closed.
 class Installer {
  public:
   virtual ~Installer() = default;
@@ -29,13 +34,19 @@ class Installer {
   virtual std::vector<MoveDisk> disks() const = 0;
   virtual std::string partition_directory(const std::string& disk_id,
                                           const TopicPartition& partition) const = 0;
-  // Makes the topic's directory belong to `incarnation`, which the applied state must still show. The directory of another incarnation is removed if its deletion is known, and quarantined otherwise. Also clears the partition's path as install() does, so that this work is done before the freeze, and returns the same value as install().
+  // Makes the topic's directory belong to `incarnation`, which the applied state must still show.
+  // The directory of another incarnation is removed if its deletion is known, and quarantined
+  // otherwise. Also clears the partition's path as install() does, so that this work is done before
+  // the freeze, and returns the same value as install().
   virtual Task<Result<std::string>> prepare(TopicPartition partition, Incarnation incarnation,
                                             std::string disk_id) = 0;
-  // Renames `staged` to the partition's path. An existing directory that holds records is quarantined with its consumer state. Returns its quarantine path, or an empty string.
+  // Renames `staged` to the partition's path. An existing directory that holds records is
+  // quarantined with its consumer state. Returns its quarantine path, or an empty string.
   virtual Task<Result<std::string>> install(TopicPartition partition, Incarnation incarnation,
                                             std::string disk_id, std::string staged) = 0;
-  // Renames this move's installed copy back to `staged`. Returns `conflict` if the path holds anything else. REQUIRES (proof): a barrier made after the last proposal of this flip showed that it can never apply.
+  // Renames this move's installed copy back to `staged`. Returns `conflict` if the path holds
+  // anything else. REQUIRES (proof): a barrier made after the last proposal of this flip showed
+  // that it can never apply.
   virtual Task<Result<void>> uninstall(TopicPartition partition, Incarnation incarnation,
                                        std::string disk_id, std::string staged,
                                        RaftIndex move_id) = 0;
@@ -43,7 +54,8 @@ class Installer {
 
 // Returns the bytes that moves leave free on a disk: 5% of it, but at most 256 MiB.
 std::uint64_t spare_of(const DiskSpace& space);
-// Returns the bytes that must remain free for a copy to start. This is at least spare_of(), and usually more, so that a copy is not abandoned near its end because the partition grew a little.
+// Returns the bytes that must remain free for a copy to start. This is at least spare_of(), and
+// usually more, so that a copy is not abandoned near its end because the partition grew a little.
 std::uint64_t spare_at_admission(const DiskSpace& space, std::uint32_t max_disk_percent);
 
 // Bytes that a move has yet to write to a disk of this node.

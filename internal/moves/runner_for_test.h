@@ -1,5 +1,6 @@
 #pragma once
-// Test fixture for whole moves: a destination over plain files, with the interfaces that its runner needs.
+// Test fixture for whole moves: a destination over plain files, with the interfaces that its runner
+// needs.
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -791,7 +791,8 @@ TEST_F(RunnerTest, DrainThatDoesNotAdvance_LetsTheFreezeGo) {
   EXPECT_LT(world.sim.now() - frozen, 40s);
   EXPECT_GE(world.source.extended, 3u);
   EXPECT_EQ(
-      world.logged("move: no progress under the freeze; it was released so that the source can serve again"),
+      world.logged(
+          "move: no progress under the freeze; it was released so that the source can serve again"),
       1u);
   world.source.faults.more.clear();
   ASSERT_TRUE(arrives(20min));

@@ -71,7 +71,8 @@ struct Source::Impl {
   Task<void> become_known();
   Task<void> close_moved();
   void on_state_change(const metastore::State& before, const metastore::State& now);
-  void on_assignment_change(const TopicPartition& id, const Assignment* before, const Assignment* now);
+  void on_assignment_change(const TopicPartition& id, const Assignment* before,
+                            const Assignment* now);
   Task<void> watch_time();
   Task<void> void_until_over(EntryPtr entry);
 
@@ -84,7 +85,7 @@ struct Source::Impl {
   Task<Result<wire::FreezeAnswer>> arm(wire::MoveRef move);
   Task<Result<void>> propose_arm(EntryPtr entry, FreezeAttempt attempt, RaftIndex move);
   Task<Result<wire::FreezeAnswer>> quiesce_and_report(EntryPtr entry, FreezeAttempt attempt,
-                                          wire::MoveRef move);
+                                                      wire::MoveRef move);
   Task<Result<wire::FreezeAnswer>> extend(wire::FreezeRequest request);
 
   Nanos now() const { return env.clock.mono(); }
@@ -97,7 +98,8 @@ struct Source::Impl {
   const std::function<std::optional<LeaseProof>()> lease;
   const SourceTiming timing;
   SourcePartitions* partitions = nullptr;
-  // A barrier made after this process started has been applied. A single node needs none: its metastore has applied every acknowledged entry by the time it opens.
+  // A barrier made after this process started has been applied. A single node needs none: its
+  // metastore has applied every acknowledged entry by the time it opens.
   bool known;
   std::map<TopicPartition, EntryPtr> entries;
   std::set<TopicPartition> closed;  // those of the entries that take no commits
@@ -257,7 +259,7 @@ void Source::Impl::on_state_change(const metastore::State& before, const metasto
 }
 
 void Source::Impl::on_assignment_change(const TopicPartition& id, const Assignment* before,
-                               const Assignment* now) {
+                                        const Assignment* now) {
   if (auto it = entries.find(id); it != entries.end()) {
     const EntryPtr entry = it->second;
     refresh(entry);
@@ -331,7 +333,8 @@ Result<Source::Impl::EntryPtr> Source::Impl::owned(const wire::MoveRef& move) {
   if (EntryPtr entry = entry_of(move.partition, move.incarnation)) return entry;
   if (!metastore.caught_up()) {
     return Error(Errc::unavailable,
-                 "this node is not the partition's owner in its local metadata, and is not caught up with a leader");
+                 "this node is not the partition's owner in its local metadata, and is not caught "
+                 "up with a leader");
   }
   const ViewPtr view = metastore.view();
   const auto* topic = view->topics.find(move.partition.topic);
@@ -348,7 +351,8 @@ Result<Source::Impl::EntryPtr> Source::Impl::owned(const wire::MoveRef& move) {
 // Long enough for a node that is following its leader.
 constexpr Nanos kWaitForMove = std::chrono::seconds(1);
 
-// Whether the local state is recent enough to show that the move is over. A move's id is the index of the entry that started it.
+// Whether the local state is recent enough to show that the move is over. A move's id is the index
+// of the entry that started it.
 bool Source::Impl::knows(const wire::MoveRef& move) const {
   return metastore.caught_up() && metastore.view()->applied >= move.move_id;
 }
@@ -361,7 +365,8 @@ Task<void> Source::Impl::wait_for_move(RaftIndex move) {
   }
 }
 
-// Like owned(), and `move` must be the partition's current move. So whenever a destination is served, the local row shows its move, and commits need the move lease.
+// Like owned(), and `move` must be the partition's current move. So whenever a destination is
+// served, the local row shows its move, and commits need the move lease.
 Result<Source::Impl::EntryPtr> Source::Impl::named(const wire::MoveRef& move) {
   NARAD_TRY(EntryPtr entry, owned(move));
   NARAD_TRY(entry->gate.may_settle());  // fails before the first barrier
@@ -413,8 +418,9 @@ Task<Result<wire::FreezeAnswer>> Source::Impl::arm(wire::MoveRef move) {
 }
 
 // Waits for message leases and for commits that already passed the gate, then reports the listing.
-Task<Result<wire::FreezeAnswer>> Source::Impl::quiesce_and_report(EntryPtr entry, FreezeAttempt attempt,
-                                                      wire::MoveRef move) {
+Task<Result<wire::FreezeAnswer>> Source::Impl::quiesce_and_report(EntryPtr entry,
+                                                                  FreezeAttempt attempt,
+                                                                  wire::MoveRef move) {
   const Nanos drain = std::min(timing.lease_drain, timing.freeze_ttl / 4);
   co_await partitions->wait_for_leases(entry->id, drain);
   auto listing = co_await partitions->list(move, true);

@@ -1,7 +1,12 @@
 #pragma once
-// Source is the owner's side of moves. It serves listings, chunks and freezes to destinations (the other end of SourceCalls), and it gates this node's commits and message leases so that a frozen partition does not change. The decisions are in freeze_gate.h and move_lease.h; Source feeds them the metastore's state and proposes arm_freeze and void_freeze.
+// Source is the owner's side of moves. It serves listings, chunks and freezes to destinations (the
+// other end of SourceCalls), and it gates this node's commits and message leases so that a frozen
+// partition does not change. The decisions are in freeze_gate.h and move_lease.h; Source feeds them
+// the metastore's state and proposes arm_freeze and void_freeze.
 //
-// A node has one Source, on its loop. It persists nothing itself: a freeze is recorded in the metastore, and one that an earlier process armed is voided after a restart. See docs/internals/moves.md, "The freeze at the source".
+// A node has one Source, on its loop. It persists nothing itself: a freeze is recorded in the
+// metastore, and one that an earlier process armed is voided after a restart. See
+// docs/internals/moves.md, "The freeze at the source".
 #include <functional>
 #include <memory>
 #include <optional>
@@ -27,14 +32,17 @@ struct SourceTiming {
 class SourcePartitions {
  public:
   virtual ~SourcePartitions() = default;
-  // Returns the partition's current listing. With `quiesced`, first waits for the commits that have already passed the gate, so that nothing can follow the listing while the gate is shut. Opens the partition if needed; a partition that was never used has an empty listing.
+  // Returns the partition's current listing. With `quiesced`, first waits for the commits that have
+  // already passed the gate, so that nothing can follow the listing while the gate is shut. Opens
+  // the partition if needed; a partition that was never used has an empty listing.
   virtual Task<Result<wire::Listing>> list(wire::MoveRef move, bool quiesced) = 0;
   // Returns the high watermark after the commits in progress have ended.
   virtual Task<Result<Offset>> quiesced_hwm(wire::MoveRef move) = 0;
   virtual Task<Result<std::string>> read(wire::MoveRef move, Offset base, std::uint64_t from,
                                          std::uint64_t length) = 0;
   virtual Task<Result<wire::SegmentDigests>> digests(wire::MoveRef move, Offset base) = 0;
-  // Waits up to `at_most` for the partition's message leases to end. Returns at once if it is not open.
+  // Waits up to `at_most` for the partition's message leases to end. Returns at once if it is not
+  // open.
   virtual Task<void> wait_for_leases(TopicPartition partition, Nanos at_most) = 0;
   // Wakes the topic's long polls, because leases are granted again or the owner changed.
   virtual void wake(const TopicPartition& partition) = 0;
@@ -56,7 +64,9 @@ struct SourceStats {
 
 class Source {
  public:
-  // `lease` returns the newest proof, or nothing if the leader has not responded to a heartbeat of this process. `has_peers` is false for a single node, which needs no lease. The references must outlive this object.
+  // `lease` returns the newest proof, or nothing if the leader has not responded to a heartbeat of
+  // this process. `has_peers` is false for a single node, which needs no lease. The references must
+  // outlive this object.
   Source(Env& env, std::string node_id, metastore::Proposer& metastore, bool has_peers,
          std::function<std::optional<LeaseProof>()> lease, SourceTiming timing = {});
   ~Source();  // REQUIRES: stop() has returned, or the node was killed
@@ -67,9 +77,12 @@ class Source {
 
   // ---- Gates, for partitions and the local broker
 
-  // Returns the commit gate of the ownership in `row`, under which the partition is being opened. The gate checks the applied state on every call, and refuses permanently once that ownership has ended. It must not be used after this object is destroyed.
+  // Returns the commit gate of the ownership in `row`, under which the partition is being opened.
+  // The gate checks the applied state on every call, and refuses permanently once that ownership
+  // has ended. It must not be used after this object is destroyed.
   std::shared_ptr<CommitGate> gate(const TopicPartition& partition, const Assignment& row);
-  // Whether a message may be leased, or settled (ack, nack, extend). Returns `unavailable` with the reason if not now, and `not_owner` if the partition is owned elsewhere.
+  // Whether a message may be leased, or settled (ack, nack, extend). Returns `unavailable` with the
+  // reason if not now, and `not_owner` if the partition is owned elsewhere.
   Result<void> may_lease(const TopicPartition& partition, Incarnation incarnation);
   Result<void> may_settle(const TopicPartition& partition, Incarnation incarnation);
 

@@ -230,7 +230,9 @@ Result<void> Staging::cut(Offset base, std::uint64_t to) {
   segment.summed = false;
   segment.walked = 0;
   NARAD_TRY(write_record());
-  // Proof: the source does not list these bytes as committed (any more), and it runs an older release, which lists bytes that it may truncate. A newer source with fewer bytes is refused by lacks().
+  // Proof: the source does not list these bytes as committed (any more), and it runs an older
+  // release, which lists bytes that it may truncate. A newer source with fewer bytes is refused by
+  // lacks().
   NARAD_TRY(auto file, fs_.open(path(base), OpenMode::read_write));
   NARAD_TRY(file->truncate(to));
   segment.bytes = to;
@@ -343,7 +345,8 @@ std::uint64_t Staging::listed_bytes() const {
 Result<std::unique_ptr<File>> Staging::new_file(Offset base) {
   auto file = fs_.open(path(base), OpenMode::create_new);
   if (file || file.error().code() != Errc::exists) return file;
-  // Proof: it is not a staged segment, so staging.json does not describe it. An earlier attempt failed to remove it.
+  // Proof: it is not a staged segment, so staging.json does not describe it. An earlier attempt
+  // failed to remove it.
   NARAD_TRY(fs_.remove(path(base)));
   return fs_.open(path(base), OpenMode::create_new);
 }
@@ -449,7 +452,8 @@ void Staging::count_synced(Segment& segment) {
   segment.dirty = false;
 }
 
-// Writes the .sum file only if every block matches the source's digest. A digest of corrupt bytes would hide the corruption.
+// Writes the .sum file only if every block matches the source's digest. A digest of corrupt bytes
+// would hide the corruption.
 Result<void> Staging::write_sum(Offset base, Segment& segment) {
   if (!segment.confirmed()) return ok();
   seglog::Sum sum;

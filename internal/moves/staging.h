@@ -1,5 +1,7 @@
 #pragma once
-// Staging manages the staging directory of an incoming move, `<disk>/.moves/<topic>-<p>/`, in which the copy of a partition is built before it is renamed into place. The move's Worker owns it. Blocking: every call runs in a job, one at a time.
+// Staging manages the staging directory of an incoming move, `<disk>/.moves/<topic>-<p>/`, in which
+// the copy of a partition is built before it is renamed into place. The move's Worker owns it.
+// Blocking: every call runs in a job, one at a time.
 //
 // Guarantees:
 //  - A segment never gets more bytes than a listing named.
@@ -9,7 +11,8 @@
 //  - A listing that is not of the staged log changes nothing.
 //  - After finish(), the directory is durable and SegmentedLog::open() accepts it as it is.
 //
-// staging.cpp writes the copy, staging_check.cpp verifies it, and staging_finish.cpp completes, removes or quarantines it.
+// staging.cpp writes the copy, staging_check.cpp verifies it, and staging_finish.cpp completes,
+// removes or quarantines it.
 #include <map>
 #include <memory>
 #include <optional>
@@ -50,11 +53,14 @@ struct StagingFound {
 };
 Result<StagingFound> inspect_staging(FileSystem& fs, const std::string& directory);
 
-// Returns the staging path of a partition on a disk. It is on the same volume as the topic's directory, so that it can be renamed there (internal/datadir/work_directories.h). With `left_behind`, an existing staging directory of the partition on any volume takes precedence.
+// Returns the staging path of a partition on a disk. It is on the same volume as the topic's
+// directory, so that it can be renamed there (internal/datadir/work_directories.h). With
+// `left_behind`, an existing staging directory of the partition on any volume takes precedence.
 Result<std::string> locate_staging(FileSystem& fs, const std::string& disk,
                                    const TopicPartition& partition, bool left_behind);
 
-// find_staging() returns every staging directory of a disk, except quarantined ones. It fails only if a parent directory cannot be listed.
+// find_staging() returns every staging directory of a disk, except quarantined ones. It fails only
+// if a parent directory cannot be listed.
 struct StagingPlace {
   std::string directory;
   Result<StagingFound> found;
@@ -63,12 +69,15 @@ Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string
 
 // Renames the directory to `<directory>.quarantine[.N]` and returns the new path. Deletes nothing.
 Result<std::string> quarantine_staging(FileSystem& fs, const std::string& directory);
-// REQUIRES (proof): the current owner, queried after the move had ended, listed the same log with a high watermark at or above the end of the staged copy; or the directory holds no record; or this incarnation of the topic was deleted.
+// REQUIRES (proof): the current owner, queried after the move had ended, listed the same log with a
+// high watermark at or above the end of the staged copy; or the directory holds no record; or this
+// incarnation of the topic was deleted.
 Result<void> remove_staging(FileSystem& fs, const std::string& directory);
 
 // Returns the marker of an installed copy at `directory`, or nothing if there is no valid one.
 Result<std::optional<wire::MoveMarker>> read_marker(FileSystem& fs, const std::string& directory);
-// Makes the rename of an install durable by syncing both parent directories. A process may have ended between the rename and its sync.
+// Makes the rename of an install durable by syncing both parent directories. A process may have
+// ended between the rename and its sync.
 Result<void> sync_install(FileSystem& fs, const std::string& directory, const std::string& staged);
 // Removes staging.json from an installed copy after its flip.
 Result<void> tidy_install(FileSystem& fs, const std::string& directory);
@@ -78,11 +87,13 @@ Result<void> sync_file(FileSystem& fs, const std::string& path);
 
 class Staging {
  public:
-  // Resumes this move's staging directory, or creates it. Returns `conflict` if it belongs to another move; dispose of it first.
+  // Resumes this move's staging directory, or creates it. Returns `conflict` if it belongs to
+  // another move; dispose of it first.
   static Result<std::unique_ptr<Staging>> open(FileSystem& fs, std::string directory,
                                                StagingOwner owner);
 
-  // Reads one segment that open() found, to compute its digests. Returns false if none is left. REQUIRED before accept() and the calls that follow it.
+  // Reads one segment that open() found, to compute its digests. Returns false if none is left.
+  // REQUIRED before accept() and the calls that follow it.
   Result<bool> read_back_one();
   bool all_read_back() const;
   // Checks the size of each file. A segment that changed is dropped, to be fetched again.
@@ -97,10 +108,12 @@ class Staging {
   bool opened_anew(const wire::Listing& now) const {
     return reached_source() && now.opening != newest().listing.opening;
   }
-  // Returns the segments to compare with a reopened source before `now` is accepted, newest first. Empty if no comparison is needed. REQUIRES: all_read_back().
+  // Returns the segments to compare with a reopened source before `now` is accepted, newest first.
+  // Empty if no comparison is needed. REQUIRES: all_read_back().
   std::vector<StagedSegment> segments_to_confirm(const wire::Listing& now) const;
 
-  // Persists the high watermark of a listing that is not accepted yet and may never be, so that no copy that ends below it is force-promoted. Ignores a listing that accept() would refuse.
+  // Persists the high watermark of a listing that is not accepted yet and may never be, so that no
+  // copy that ends below it is force-promoted. Ignores a listing that accept() would refuse.
   Result<void> record_hwm(const wire::Listing& listing);
   // Undoes record_hwm() after the listing turned out to be of a different history.
   Result<void> revert_hwm();
@@ -110,7 +123,9 @@ class Staging {
     now,
     with_the_copy,  // by the next sync() or finish(); saves a sync under the freeze
   };
-  // Makes `listing` the newest listing. Drops segments that retention deleted at the source, truncates those that are longer than listed, and creates a file for each empty one. Returns `conflict` with the reason, and changes nothing, if it is not of the staged log.
+  // Makes `listing` the newest listing. Drops segments that retention deleted at the source,
+  // truncates those that are longer than listed, and creates a file for each empty one. Returns
+  // `conflict` with the reason, and changes nothing, if it is not of the staged log.
   Result<void> accept(wire::Listing listing, UnixMillis arrived_at,
                       Recorded recorded = Recorded::now, bool plant_believes_less = false);
 
@@ -121,27 +136,34 @@ class Staging {
   // REQUIRES: `range` begins where the file ends, and lies within what is listed.
   Result<void> append(SegmentRange range, const std::string& bytes);
 
-  // Whether the segment has blocks that were not compared with the source's digests. A block that can still grow counts only with `all`.
+  // Whether the segment has blocks that were not compared with the source's digests. A block that
+  // can still grow counts only with `all`.
   bool wants_digests(Offset base, bool all) const;
   std::vector<Offset> undigested(bool all) const;
   // Compares the segment with the source's digests. Returns the blocks that must be fetched again.
   std::vector<SegmentRange> compare(Offset base, const wire::SegmentDigests& digests);
-  // Takes the second fetch of a block that differed. If that differs too, the source's disk is corrupt there, and the version in which more frames verify is kept. Returns `conflict`, and changes nothing, if the bytes show a different history from the staged one.
+  // Takes the second fetch of a block that differed. If that differs too, the source's disk is
+  // corrupt there, and the version in which more frames verify is kept. Returns `conflict`, and
+  // changes nothing, if the bytes show a different history from the staged one.
   Result<void> replace(SegmentRange block, const std::string& bytes);
   std::uint64_t damaged_blocks() const;
 
-  // Records the outcome of a background sync of the file at path(). If it failed, drops the file and returns the error. `whole`: the segment was sealed and fully written when the sync began, and has not changed since. It then counts as durable, which staging.json records periodically and at sync(). A successful sync without `whole` counts for nothing.
+  // Records the outcome of a background sync of the file at path(). If it failed, drops the file
+  // and returns the error. `whole`: the segment was sealed and fully written when the sync began,
+  // and has not changed since. It then counts as durable, which staging.json records periodically
+  // and at sync(). A successful sync without `whole` counts for nothing.
   Result<void> after_sync(Offset base, bool whole, Result<void> outcome);
   // Whether the segment is sealed and fully written.
   bool whole(Offset base) const;
   std::string path(Offset base) const;
-  // Syncs every modified file and records that in staging.json. As in after_sync(), a file whose sync fails is dropped, to be fetched again.
+  // Syncs every modified file and records that in staging.json. As in after_sync(), a file whose
+  // sync fails is dropped, to be fetched again.
   Result<void> sync();
 
   // ---- Reading the copy back (read_check.h). A mismatch stays until the segment is fetched anew.
 
-  // begin_check() returns the remaining check of one segment, which may run concurrently with other jobs; end_check() takes its outcome.
-  // REQUIRES: the segment does not change in between.
+  // begin_check() returns the remaining check of one segment, which may run concurrently with other
+  // jobs; end_check() takes its outcome. REQUIRES: the segment does not change in between.
   ReadCheck begin_check(Offset base) const;
   void end_check(Offset base, ReadCheck check);
   // Marks segments whose files were modified since their check as unchecked.
@@ -151,12 +173,16 @@ class Staging {
   // Describes the first mismatch found; empty if there is none.
   std::string mismatch() const;
 
-  // Scans the intact frame headers of the last segment in advance, so that verify(), which runs under the freeze, can start from there.
+  // Scans the intact frame headers of the last segment in advance, so that verify(), which runs
+  // under the freeze, can start from there.
   Result<void> walk_ahead();
 
-  // Truncates frames at or past the high watermark from the last segment. An older source lists file sizes, which may include uncommitted frames.
+  // Truncates frames at or past the high watermark from the last segment. An older source lists
+  // file sizes, which may include uncommitted frames.
   Result<void> cut_to_hwm();
-  // verify() checks that the copy matches the newest listing. `problem` is empty if it does; a mismatch() is a problem. It changes nothing, and reads only the headers of the last segment. With `digests`, a block that was never compared with the source is a problem too.
+  // verify() checks that the copy matches the newest listing. `problem` is empty if it does; a
+  // mismatch() is a problem. It changes nothing, and reads only the headers of the last segment.
+  // With `digests`, a block that was never compared with the source is a problem too.
   struct Verdict {
     std::string problem;
     Offset end{0};         // of the last intact frame, or the highest base
@@ -180,14 +206,20 @@ class Staging {
     std::uint32_t cursors_dropped = 0;  // cursor files that did not verify
     wire::MoveMarker marker;
   };
-  // Turns the copy into a durable partition. Sets the segments' modification times, writes the hwm file, consumer state, cursors and marker, and syncs the files and then the directory. A copy that is later uninstalled counts as fully synced after a restart.
-  // REQUIRES: verify() found no problem.
+  // Turns the copy into a durable partition. Sets the segments' modification times, writes the hwm
+  // file, consumer state, cursors and marker, and syncs the files and then the directory. A copy
+  // that is later uninstalled counts as fully synced after a restart. REQUIRES: verify() found no
+  // problem.
   Result<Finished> finish(const FinishPlan& plan);
-  // finish() in two parts, for a caller that syncs files concurrently. begin_finish() writes everything and returns the files on which to call sync_file(). end_finish() takes the results in the same order and, if all succeeded, renames the files into place. No other method may be called in between.
+  // finish() in two parts, for a caller that syncs files concurrently. begin_finish() writes
+  // everything and returns the files on which to call sync_file(). end_finish() takes the results
+  // in the same order and, if all succeeded, renames the files into place. No other method may be
+  // called in between.
   Result<std::vector<std::string>> begin_finish(const FinishPlan& plan);
   Result<Finished> end_finish(const std::vector<Result<void>>& synced);
 
-  // Discards everything that was copied. REQUIRES (proof): the opening of the source's log from which it was copied has just listed all of it again.
+  // Discards everything that was copied. REQUIRES (proof): the opening of the source's log from
+  // which it was copied has just listed all of it again.
   Result<void> start_over();
 
   const std::string& directory() const { return directory_; }
@@ -267,7 +299,8 @@ class Staging {
     std::vector<std::string> names;  // files written with the suffix `.tmp`
   };
   std::unique_ptr<Finishing> finishing_;
-  // The staging.json that the last finish replaced, kept open so that its blocks are not freed during the freeze.
+  // The staging.json that the last finish replaced, kept open so that its blocks are not freed
+  // during the freeze.
   std::unique_ptr<File> replaced_;
 };
 

@@ -57,7 +57,7 @@ bool Staging::wants_digests(Offset base, bool all) const {
     if (size < seglog::kBlockBytes && !whole) continue;
     const Block& block = segment.blocks[b];
     const bool already_compared = block.bytes == size && block.state != Block::State::open &&
-                         block.state != Block::State::differs;
+                                  block.state != Block::State::differs;
     if (!already_compared) return true;
   }
   return false;
@@ -81,9 +81,10 @@ std::vector<SegmentRange> Staging::compare(Offset base, const wire::SegmentDiges
     Block& block = segment.blocks[b];
     const std::uint64_t size = block_bytes(segment.bytes, b);
     if (block_bytes(digests.segment_bytes, b) != size || b >= digests.blocks.size()) continue;
-    // A block is compared only once: a source that has restarted computes its digests from its disk, and no longer from the bytes as written.
+    // A block is compared only once: a source that has restarted computes its digests from its
+    // disk, and no longer from the bytes as written.
     const bool already_compared = block.bytes == size && block.state != Block::State::open &&
-                         block.state != Block::State::differs;
+                                  block.state != Block::State::differs;
     if (already_compared) continue;
     block.bytes = static_cast<std::uint32_t>(size);
     const auto& theirs = digests.blocks[b];
@@ -224,7 +225,9 @@ std::uint64_t Staging::damaged_blocks() const {
   return n;
 }
 
-// Returns the end offset of the last intact header in the last segment, or the segment's base. Sets `*at` to the position of the first frame with records at or past `cut_at`, or to the end of the file.
+// Returns the end offset of the last intact header in the last segment, or the segment's base. Sets
+// `*at` to the position of the first frame with records at or past `cut_at`, or to the end of the
+// file.
 Result<Offset> Staging::walk_last(std::optional<Offset> cut_at, std::uint64_t* at) const {
   if (segments_.empty()) return Offset(0);
   const auto& [base, segment] = *segments_.rbegin();

@@ -1,4 +1,5 @@
-// Staging: turning the copy into a partition, and finding, removing and quarantining staging directories.
+// Staging: turning the copy into a partition, and finding, removing and quarantining staging
+// directories.
 #include <algorithm>
 
 #include "internal/datadir/names.h"
@@ -146,7 +147,8 @@ Result<std::string> quarantine_staging(FileSystem& fs, const std::string& direct
   NARAD_TRY(fs.rename(directory, to));
   NARAD_TRY(fs.sync_dir(parent_path(directory)));
   datadir::note_quarantine(fs, to,
-                           "its move ended without an ownership change, and it may hold records that exist nowhere else");
+                           "its move ended without an ownership change, and it may hold records "
+                           "that exist nowhere else");
   return to;
 }
 
@@ -201,7 +203,8 @@ Result<void> Staging::write_beside(const std::string& name, ByteView content) {
   return ok();
 }
 
-// Writes the listed cursors. Drops those that do not verify, and lowers those past the high watermark.
+// Writes the listed cursors. Drops those that do not verify, and lowers those past the high
+// watermark.
 Result<void> Staging::write_cursors() {
   const Offset hwm = newest().listing.hwm;
   for (const wire::Sidecar& sidecar : newest().listing.cursors) {
@@ -217,7 +220,8 @@ Result<void> Staging::write_cursors() {
   return ok();
 }
 
-// Removes cursors that an earlier finish() wrote and the source no longer lists. A link without a cursor restarts at the oldest record, whereas a stale cursor might skip records.
+// Removes cursors that an earlier finish() wrote and the source no longer lists. A link without a
+// cursor restarts at the oldest record, whereas a stale cursor might skip records.
 Result<void> Staging::remove_stale_cursors(const std::vector<std::string>& written) {
   NARAD_TRY(std::vector<std::string> names, fs_.list(directory_));
   for (const std::string& name : names) {
@@ -280,7 +284,8 @@ Result<Staging::Finished> Staging::finish(const FinishPlan& plan) {
 Result<std::vector<std::string>> Staging::begin_finish(const FinishPlan& plan) {
   NARAD_ASSERT(reached_source());
   if (segments_.size() != newest().listing.segments.size()) {
-    return Error(Errc::unavailable, cat(directory_, ": a staged segment was dropped and will be fetched again"));
+    return Error(Errc::unavailable,
+                 cat(directory_, ": a staged segment was dropped and will be fetched again"));
   }
   finishing_ = std::make_unique<Finishing>();
   NARAD_TRY(set_ages(plan.now));
@@ -348,7 +353,9 @@ Result<Staging::Finished> Staging::end_finish(const std::vector<Result<void>>& s
   unrecorded_ = 0;
   record_stale_ = false;
   NARAD_TRY(remove_stale_cursors(f.names));
-  // One sync covers all the renames. It precedes the install, so an installed directory with a marker has all the other files. The directory's own name was synced when it was created or renamed back.
+  // One sync covers all the renames. It precedes the install, so an installed directory with a
+  // marker has all the other files. The directory's own name was synced when it was created or
+  // renamed back.
   NARAD_TRY(fs_.sync_dir(directory_));
   return f.out;
 }

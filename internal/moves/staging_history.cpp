@@ -95,7 +95,7 @@ Result<std::optional<seglog::LostRange>> intact_only_here(FileSystem& fs,
 }
 
 Result<std::string> find_divergence(FileSystem& fs, const std::string& directory, LogId log,
-                            const BlockInDoubt& block, const std::string& read) {
+                                    const BlockInDoubt& block, const std::string& read) {
   seglog::BlockDigester digester(log);
   digester.update(as_bytes(read));
   const bool vouched =

@@ -1,5 +1,7 @@
 #pragma once
-// The destination's rules about a staged copy: whether a listing continues the staged log, which times and consumer positions the copy gets, and whether a staging directory is removed or quarantined. Also declares the format of staging.json. Pure; Staging and Worker apply them.
+// The destination's rules about a staged copy: whether a listing continues the staged log, which
+// times and consumer positions the copy gets, and whether a staging directory is removed or
+// quarantined. Also declares the format of staging.json. Pure; Staging and Worker apply them.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,7 +12,10 @@
 
 namespace narad::moves {
 
-// Returns the name of a partition's directory under `<disk>/.moves`, such as "orders-3". The partition number follows the last dash. If the name plus a quarantine suffix would be too long for a file system, the topic is shortened and followed by '~' and a hash; no topic name contains '~'.
+// Returns the name of a partition's directory under `<disk>/.moves`, such as "orders-3". The
+// partition number follows the last dash. If the name plus a quarantine suffix would be too long
+// for a file system, the topic is shortened and followed by '~' and a hash; no topic name contains
+// '~'.
 std::string staging_name(const TopicPartition& partition);
 
 // A listing and when it arrived, by this node's wall clock.
@@ -28,7 +33,8 @@ struct SyncedSegment {
   friend bool operator==(const SyncedSegment&, const SyncedSegment&) = default;
 };
 
-// The contents of `staging.json`: which move owns the directory, and which bytes are valid after a restart. If it has a listing, the source was reached.
+// The contents of `staging.json`: which move owns the directory, and which bytes are valid after a
+// restart. If it has a listing, the source was reached.
 struct StagingRecord {
   TopicPartition partition;
   Incarnation incarnation{0};
@@ -45,10 +51,16 @@ std::string encode_staging_record(const StagingRecord& record);
 // Returns nothing if the file is invalid in any way.
 std::optional<StagingRecord> decode_staging_record(std::string_view file);
 
-// Detects a source that came back with less data, for example from an emptied or unmounted disk. Returns why `now` does not continue `before`, or an empty string if it does: the high watermark has not fallen, the log id is the same, segments disappear only from the front and appear only at the end, and sealed segments keep their size.
+// Detects a source that came back with less data, for example from an emptied or unmounted disk.
+// Returns why `now` does not continue `before`, or an empty string if it does: the high watermark
+// has not fallen, the log id is the same, segments disappear only from the front and appear only at
+// the end, and sealed segments keep their size.
 std::string went_back(const TakenListing* before, Offset highest_hwm, const wire::Listing& now);
 
-// Returns the modification time that makes a copied segment as old on this node's clock as the original is on the source's, so that retention is unaffected. Returns nothing, and the copy keeps its write time, if the listing lacks either time (as from an older source) or the result is more than an hour in the future.
+// Returns the modification time that makes a copied segment as old on this node's clock as the
+// original is on the source's, so that retention is unaffected. Returns nothing, and the copy keeps
+// its write time, if the listing lacks either time (as from an older source) or the result is more
+// than an hour in the future.
 std::optional<UnixMillis> copied_mtime(const wire::ListedSegment& segment,
                                        std::optional<UnixMillis> listed_at, UnixMillis arrived_at,
                                        UnixMillis now);
@@ -69,10 +81,13 @@ struct StagedSegment {
   std::vector<std::optional<std::uint64_t>> blocks;
 };
 
-// Returns why the owner's listing cannot contain the staged segments, or an empty string if it can. Segments below the owner's first were deleted by retention and are ignored. REQUIRES: `now` names its opening.
+// Returns why the owner's listing cannot contain the staged segments, or an empty string if it can.
+// Segments below the owner's first were deleted by retention and are ignored. REQUIRES: `now` names
+// its opening.
 std::string lacks(const wire::Listing& now, const std::vector<StagedSegment>& staged);
 
-// A block that must be fetched from the owner for comparison, because the staged block has a different digest or length.
+// A block that must be fetched from the owner for comparison, because the staged block has a
+// different digest or length.
 struct BlockInDoubt {
   Offset base{0};
   std::uint64_t from = 0;
@@ -94,7 +109,8 @@ struct DisposalCase {
   LogId log{0};   // of the staged copy; 0 if unknown
   Offset end{0};  // of the staged copy
   bool owned_here = false;
-  // The partition's path holds a copy that a move from the same source installed. Unless this move has uninstalled a copy (the next field), the flip of an earlier attempt was applied after all.
+  // The partition's path holds a copy that a move from the same source installed. Unless this move
+  // has uninstalled a copy (the next field), the flip of an earlier attempt was applied after all.
   bool installed_from_source = false;
   bool uninstalled = false;
   bool source_gone = false;  // the source is marked dead or is not a member

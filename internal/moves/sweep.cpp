@@ -47,7 +47,8 @@ SweepTerms Sweep::terms(const StaleCopy& copy) const {
   return terms;
 }
 
-// Makes a barrier after everything has been read. reclaim() and quarantine() then check the row against that newer state.
+// Makes a barrier after everything has been read. reclaim() and quarantine() then check the row
+// against that newer state.
 Task<Classification> Sweep::classify(StaleCopy copy, LocalCopy& seen) {
   Classification decision;
   if (copy.used) {
@@ -73,7 +74,8 @@ Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
                              cat("cannot query owner ", copy.owner, ": ", owner.error().text())};
   }
   if (owner.value().incarnation != copy.incarnation) {
-    co_return Classification{SweepVerdict::defer, "the owner has a different incarnation of the topic"};
+    co_return Classification{SweepVerdict::defer,
+                             "the owner has a different incarnation of the topic"};
   }
   auto local = co_await place_.inspect(copy);
   if (!local) co_return unreadable(local.error());
@@ -83,7 +85,9 @@ Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
   co_return co_await confirm_history(std::move(copy), seen, std::move(decision));
 }
 
-// The owner's log may be as long as the copy and still hold different records: this disk was restored to an earlier state and written to, and the owner was promoted without those writes. Or the owner's files were damaged after they arrived; it rereads them from its device to respond.
+// The owner's log may be as long as the copy and still hold different records: this disk was
+// restored to an earlier state and written to, and the owner was promoted without those writes. Or
+// the owner's files were damaged after they arrived; it rereads them from its device to respond.
 Task<Classification> Sweep::confirm_history(StaleCopy copy, const LocalCopy& seen,
                                             Classification decision) {
   if (!seen.log || !holds_wanted_records(seen, terms(copy))) co_return decision;
@@ -97,7 +101,8 @@ Task<Classification> Sweep::confirm_history(StaleCopy copy, const LocalCopy& see
       copy.owner, outside, copy.directory, *seen.log, std::move(segments.value()), true};
   const auto go_on = [] { return true; };
   auto divergence = co_await compare_histories(env_, owners_, std::move(question), go_on);
-  if (!divergence) co_return Classification{SweepVerdict::defer, std::string(divergence.error().text())};
+  if (!divergence)
+    co_return Classification{SweepVerdict::defer, std::string(divergence.error().text())};
   if (divergence.value().empty()) co_return decision;
   co_return Classification{SweepVerdict::quarantine,
                            cat("the owner's copy differs: ", divergence.value())};
@@ -109,7 +114,9 @@ Task<bool> Sweep::sweep_one(StaleCopy copy) {
   const std::string name = to_string(copy.partition);
   Result<std::string> acted = std::string();
   if (decision.verdict == SweepVerdict::reclaim) {
-    // Proof: the owner's listing shows every record of the copy that retention keeps (or the copy holds no record and its partition was never used). A barrier followed, and the store checks under the topic's lock that the row still shows the same owner.
+    // Proof: the owner's listing shows every record of the copy that retention keeps (or the copy
+    // holds no record and its partition was never used). A barrier followed, and the store checks
+    // under the topic's lock that the row still shows the same owner.
     auto gone = co_await place_.reclaim(copy, std::move(seen));
     if (!gone) acted = gone.error();
   } else if (decision.verdict == SweepVerdict::quarantine) {
@@ -133,7 +140,8 @@ Task<bool> Sweep::sweep_one(StaleCopy copy) {
   }
   ++stats_.quarantined;
   NARAD_LOG_ERROR(env_.log,
-                  "stale copy quarantined: cannot confirm that the owner has all of its records. Check the owner, then restore the records or remove the copy",
+                  "stale copy quarantined: cannot confirm that the owner has all of its records. "
+                  "Check the owner, then restore the records or remove the copy",
                   {"partition", name}, {"path", acted.value()}, {"owner", copy.owner},
                   {"why", decision.why});
   co_return true;

@@ -1,5 +1,8 @@
 #pragma once
-// Sweep removes stale copies: partition directories that remain on this node after their partition has moved away. It queries the current owner, then deletes or quarantines each copy as sweep_rules.h decides. It runs on the node's loop, on every 30th tick of the Runner, and persists no state of its own.
+// Sweep removes stale copies: partition directories that remain on this node after their partition
+// has moved away. It queries the current owner, then deletes or quarantines each copy as
+// sweep_rules.h decides. It runs on the node's loop, on every 30th tick of the Runner, and persists
+// no state of its own.
 #include <cstdint>
 #include <map>
 #include <string>
@@ -12,7 +15,9 @@
 
 namespace narad::moves {
 
-// A local partition directory, of the topic's current incarnation, whose partition is owned by another node or another disk of this node and is not being moved back here. The partition may never have been used: the directory was created for a first record whose MarkUsed failed.
+// A local partition directory, of the topic's current incarnation, whose partition is owned by
+// another node or another disk of this node and is not being moved back here. The partition may
+// never have been used: the directory was created for a first record whose MarkUsed failed.
 struct StaleCopy {
   TopicPartition partition;
   Incarnation incarnation{0};
@@ -22,7 +27,10 @@ struct StaleCopy {
   bool used = true;   // likewise
 };
 
-// The sweep's interface to this node's disks and partitions, implemented in host/stale_copies.h. reclaim() and quarantine() run under the topic's lock with the partition closed. They return `conflict` unless the applied state still shows the incarnation, owner and `used` flag of `copy`, no move of it targets this node, and the topic's directory has that incarnation.
+// The sweep's interface to this node's disks and partitions, implemented in host/stale_copies.h.
+// reclaim() and quarantine() run under the topic's lock with the partition closed. They return
+// `conflict` unless the applied state still shows the incarnation, owner and `used` flag of `copy`,
+// no move of it targets this node, and the topic's directory has that incarnation.
 class StaleCopyStore {
  public:
   virtual ~StaleCopyStore() = default;
@@ -51,7 +59,8 @@ class Sweep {
   Sweep(Env& env, std::string node_id, metastore::Proposer& metastore, SourceCalls& owners,
         StaleCopyStore& place);
 
-  // Checks every stale copy once. Returns how many were left in place for now, or an error if the copies could not be listed.
+  // Checks every stale copy once. Returns how many were left in place for now, or an error if the
+  // copies could not be listed.
   Task<Result<std::size_t>> run();
   // Counts a tick of the runner. Returns true when a sweep is due.
   bool tick() { return ++ticks_ % kTicks == 0; }

@@ -112,8 +112,8 @@ Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& o
   const Offset vouched = std::min(owner.hwm, owner.marker->promoted_hwm);
   std::string missing = missing_there(copy, owner, vouched, terms);
   if (copy.end > vouched) {
-    return keep(cat("it extends to offset ", copy.end, ", but the owner confirms only up to ", vouched,
-                    "; records stranded above that: ", copy.end.minus(vouched),
+    return keep(cat("it extends to offset ", copy.end, ", but the owner confirms only up to ",
+                    vouched, "; records stranded above that: ", copy.end.minus(vouched),
                     missing.empty() ? "" : "; and ", missing));
   }
   if (!missing.empty()) return keep(std::move(missing));

@@ -1,7 +1,11 @@
 #pragma once
-// The rules that decide whether a stale copy (a partition's directory on a node that does not own it) is deleted or quarantined. Pure. See docs/internals/moves.md, "The sweep".
+// The rules that decide whether a stale copy (a partition's directory on a node that does not own
+// it) is deleted or quarantined. Pure. See docs/internals/moves.md, "The sweep".
 //
-// A copy with records that retention keeps is deleted only if the owner, queried after this node lost the partition, shows that it has all of them: its last move took its records from this node, none of them is missing there, and the copy does not extend past the end of that move. Otherwise the copy is quarantined.
+// A copy with records that retention keeps is deleted only if the owner, queried after this node
+// lost the partition, shows that it has all of them: its last move took its records from this node,
+// none of them is missing there, and the copy does not extend past the end of that move. Otherwise
+// the copy is quarantined.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -50,7 +54,9 @@ struct Classification {
 Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& owner,
                                    const SweepTerms& terms);
 
-// Classifies the copy of a partition that the metastore shows as never used. No record of it was ever acknowledged, so the owner is not queried. A copy without records is reclaimed, and any other is quarantined.
+// Classifies the copy of a partition that the metastore shows as never used. No record of it was
+// ever acknowledged, so the owner is not queried. A copy without records is reclaimed, and any
+// other is quarantined.
 Classification classify_unused_copy(const LocalCopy& copy);
 
 // Whether it holds a record that retention keeps.

@@ -166,7 +166,8 @@ Task<void> Worker::act(Step step) {
 Task<void> Worker::check_installed() {
   const MoveDisk disk = context_.place.disk(key_.disk);
   if (!disk.usable && machine_.ended()) {
-    // The disk stays unusable for as long as this process runs. The next start that finds it disposes of the copy. Later moves of the partition must not wait for that.
+    // The disk stays unusable for as long as this process runs. The next start that finds it
+    // disposes of the copy. Later moves of the partition must not wait for that.
     machine_.on_disposed(now());
     co_return;
   }
@@ -560,14 +561,15 @@ void Worker::log_notes() {
         break;
       case Note::no_token:
         NARAD_LOG_WARN(env_.log,
-                       "move: the source runs an older release without freeze tokens; continuing without a fence",
+                       "move: the source runs an older release without freeze tokens; continuing "
+                       "without a fence",
                        {"partition", partition}, {"source", key_.source});
         break;
       case Note::hung:
-        NARAD_LOG_ERROR(
-            env_.log,
-            "move: no progress under the freeze; it was released so that the source can serve again",
-            {"partition", partition}, {"why", machine_.last_error()});
+        NARAD_LOG_ERROR(env_.log,
+                        "move: no progress under the freeze; it was released so that the source "
+                        "can serve again",
+                        {"partition", partition}, {"why", machine_.last_error()});
         break;
       case Note::verify_failed:
         NARAD_LOG_WARN(env_.log, "move: staged copy cannot be verified; copying all of it again",
@@ -586,11 +588,11 @@ void Worker::log_notes() {
                         {"next_offset", machine_.copy_end()}, {"source_hwm", figures_.highest_hwm});
         break;
       case Note::went_back:
-        NARAD_LOG_ERROR(
-            env_.log,
-            "move: the source no longer has data that was copied from it; the staged copy is kept (is the right disk mounted on the source?)",
-            {"partition", partition}, {"source", key_.source}, {"staged_hwm", figures_.highest_hwm},
-            {"why", machine_.last_error()});
+        NARAD_LOG_ERROR(env_.log,
+                        "move: the source no longer has data that was copied from it; the staged "
+                        "copy is kept (is the right disk mounted on the source?)",
+                        {"partition", partition}, {"source", key_.source},
+                        {"staged_hwm", figures_.highest_hwm}, {"why", machine_.last_error()});
         break;
       case Note::disk_full:
         NARAD_LOG_WARN(env_.log, "move: not enough free space on this node; abandoning the move",
@@ -602,7 +604,9 @@ void Worker::log_notes() {
                        {"partition", partition}, {"why", machine_.last_error()});
         break;
       case Note::flip_unresolved:
-        NARAD_LOG_WARN(env_.log, "move: the ownership change is unconfirmed; no longer proposing it, and ending the freeze",
+        NARAD_LOG_WARN(env_.log,
+                       "move: the ownership change is unconfirmed; no longer proposing it, and "
+                       "ending the freeze",
                        {"partition", partition});
         break;
       case Note::keeps_failing:
@@ -637,7 +641,8 @@ std::uint64_t Worker::bytes_per_second() const {
   }
   const std::uint64_t age = millis(now() - landing_since_);
   if (landed_.size() < 2 || age >= millis(kRateWindow)) return recent / kRateSeconds;
-  // The window is not full yet. A throttle admits a chunk and waits afterwards, so the last chunk counts only once the next is overdue.
+  // The window is not full yet. A throttle admits a chunk and waits afterwards, so the last chunk
+  // counts only once the next is overdue.
   const std::uint64_t to_last = millis(last_landed_ - landing_since_);
   const auto rate = [](std::uint64_t bytes, std::uint64_t ms) {
     return bytes * 1000 / std::max<std::uint64_t>(ms, 1);

@@ -1,5 +1,8 @@
 #pragma once
-// Worker performs one move at its destination, until this node owns the partition or the move ends. It makes no decisions: it runs the steps that MoveStateMachine returns, one at a time, by calling the source, the staging directory, the Installer and the metastore. The Runner owns it, and it runs on the node's loop.
+// Worker performs one move at its destination, until this node owns the partition or the move ends.
+// It makes no decisions: it runs the steps that MoveStateMachine returns, one at a time, by calling
+// the source, the staging directory, the Installer and the metastore. The Runner owns it, and it
+// runs on the node's loop.
 //
 // worker_copy.cpp has the passes, worker_end.cpp the cleanup, and worker.cpp the other steps.
 #include <deque>
@@ -34,10 +37,12 @@ struct WorkerContext {
   Throttle throttle;  // limits all moves to this node
   RunnerStats stats;
   std::map<RaftIndex, Reserved> reserved{};  // by move id
-  // Held while a worker syncs copied data. Files reach the disk one at a time, so a commit on this node never waits behind more than one piece.
+  // Held while a worker syncs copied data. Files reach the disk one at a time, so a commit on this
+  // node never waits behind more than one piece.
   Mutex syncing{env};
   CopyPacer pacer{};
-  // By source node: this node's share of that source's sending rate (metastore/move_budget.h). Entries are never removed, because workers hold references to them.
+  // By source node: this node's share of that source's sending rate (metastore/move_budget.h).
+  // Entries are never removed, because workers hold references to them.
   std::map<std::string, Throttle> from{};
 
   Throttle& from_source(const std::string& node) {
@@ -50,9 +55,11 @@ class Worker {
   Worker(WorkerContext& context, MoveKey key);
   ~Worker();  // REQUIRES: stop() has returned, or the node was killed
 
-  // Returns when the move has flipped or ended. May be cancelled at any point: staged and installed files stay, and the move's next worker resumes from them.
+  // Returns when the move has flipped or ended. May be cancelled at any point: staged and installed
+  // files stay, and the move's next worker resumes from them.
   Task<void> run();
-  // Stops the background tasks of run(). REQUIRES: run() has returned, or was cancelled and awaited.
+  // Stops the background tasks of run(). REQUIRES: run() has returned, or was cancelled and
+  // awaited.
   Task<void> stop();
 
   // Notifies the worker that the applied state may have changed.
@@ -67,7 +74,8 @@ class Worker {
  private:
   struct Fetch;
 
-  // Waits once in RunnerTiming::hold_phase. Returns true if it waited; the next step may then differ.
+  // Waits once in RunnerTiming::hold_phase. Returns true if it waited; the next step may then
+  // differ.
   Task<bool> hold();
   Task<void> act(Step step);
   Task<void> check_installed();
@@ -97,13 +105,15 @@ class Worker {
   // ---- parts of a pass (worker_copy.cpp)
   Task<Result<void>> open_staging();
   Task<Result<void>> read_back();
-  // Compares the unchecked bytes of the files with the bytes as received; Staging::mismatch() has the outcome. With `modified_too`, files modified since their check are read again.
+  // Compares the unchecked bytes of the files with the bytes as received; Staging::mismatch() has
+  // the outcome. With `modified_too`, files modified since their check are read again.
   Task<Result<void>> check_copy(bool modified_too);
   // Reports a mismatch to the state machine. Returns false if there is none.
   bool report_mismatch();
   Task<Result<wire::Listing>> take_listing(Step step);
   Task<Result<void>> reserve_space();
-  // Checks that the source, which has reopened its log, still has the staged history. Must precede accepting a listing of the new opening. Returns a later listing of that opening.
+  // Checks that the source, which has reopened its log, still has the staged history. Must precede
+  // accepting a listing of the new opening. Returns a later listing of that opening.
   Task<Result<wire::Listing>> confirm_history(wire::Listing listing);
   Task<Result<void>> record_hwm(wire::Listing listing);
   Task<Result<void>> record_staging();
@@ -114,9 +124,11 @@ class Worker {
   Task<Result<std::uint64_t>> copy_ranges(std::shared_ptr<Fetch> fetch);
   Task<Result<void>> take_chunk(SegmentRange range, std::string bytes, bool frozen);
   Task<Result<void>> segment_landed(Offset base);
-  // Starts a background sync of a staged file; one runs at a time. `whole`: the segment is fully written, and is also read back unless the source is frozen.
+  // Starts a background sync of a staged file; one runs at a time. `whole`: the segment is fully
+  // written, and is also read back unless the source is frozen.
   Task<Result<void>> begin_sync(Offset base, bool whole);
-  // Whether the bulk pass is running while records are written to this node and no rate is configured. Later passes never yield: they must outrun the partition's own traffic.
+  // Whether the bulk pass is running while records are written to this node and no rate is
+  // configured. Later passes never yield: they must outrun the partition's own traffic.
   bool yields_to_clients();
   std::uint64_t piece_bytes();  // bytes per write-back or sync
   std::uint64_t chunk_bytes();  // bytes per request to the source
@@ -135,7 +147,8 @@ class Worker {
 
   // ---- disposal of the staging directory (worker_end.cpp)
   Task<Result<void>> dispose_of(std::string source, RaftIndex move_id, bool uninstalled);
-  Task<Result<DisposalCase>> gather_disposal_case(std::string source, RaftIndex move_id, bool uninstalled);
+  Task<Result<DisposalCase>> gather_disposal_case(std::string source, RaftIndex move_id,
+                                                  bool uninstalled);
   Task<Result<DisposalCase::Owner>> ask_owner(std::string node, wire::MoveRef move,
                                               StagingFound found);
 
@@ -175,10 +188,10 @@ class Worker {
   Event wake_;
   std::string staged_path_;  // set by check_installed(), which is the first step
   std::shared_ptr<Staging> staging_;
-  bool held_ = false;        // hold() has waited
+  bool held_ = false;            // hold() has waited
   bool rescan_staging_ = false;  // the files may have changed since the staging was opened
-  std::string went_back_;    // if set, the pass ends: how the source's history differs
-  bool overtaken_ = false;   // the pass ends: retention deleted a listed segment
+  std::string went_back_;        // if set, the pass ends: how the source's history differs
+  bool overtaken_ = false;       // the pass ends: retention deleted a listed segment
   std::optional<std::uint64_t> other_history_;  // the last opening with a different history
 
   std::optional<wire::FreezeToken> token_;
@@ -198,8 +211,8 @@ class Worker {
     Offset highest_hwm{0};
   };
   Figures figures_;
-  Nanos last_landed_ = now();  // the last write, or the worker's start
-  Nanos landing_since_{0};  // the first write after a long gap
+  Nanos last_landed_ = now();                           // the last write, or the worker's start
+  Nanos landing_since_{0};                              // the first write after a long gap
   std::deque<std::pair<Nanos, std::uint64_t>> landed_;  // recent writes, for the rate
   TaskGroup tasks_;
 };

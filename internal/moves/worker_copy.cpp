@@ -34,10 +34,12 @@ struct Worker::Chunk {
   std::string bytes;
 };
 
-// The chunks of one pass, fetched concurrently and consumed in order. Shared by the fetch tasks and the pass, since either may end first.
+// The chunks of one pass, fetched concurrently and consumed in order. Shared by the fetch tasks and
+// the pass, since either may end first.
 struct Worker::Fetch {
   explicit Fetch(Env& env) : changed(env), paying(env) {}
-  // The part of each segment that has not been requested. Chunks are cut on demand: their size changes during a pass, and a terabyte has millions of them.
+  // The part of each segment that has not been requested. Chunks are cut on demand: their size
+  // changes during a pass, and a terabyte has millions of them.
   std::deque<SegmentRange> left;
   std::size_t window = 1;
   std::size_t next = 0;   // to be fetched
@@ -147,7 +149,9 @@ Task<Result<wire::Listing>> Worker::take_listing(Step step) {
 
 Task<Result<void>> Worker::record_hwm(wire::Listing listing) {
   if (listing.incarnation != key_.incarnation || listing.opening == other_history_) co_return ok();
-  auto work = [listing = std::move(listing)](Staging& staging) { return staging.record_hwm(listing); };
+  auto work = [listing = std::move(listing)](Staging& staging) {
+    return staging.record_hwm(listing);
+  };
   auto recorded = co_await job("record watermark", std::move(work));
   update_figures();
   co_return recorded;
@@ -158,7 +162,9 @@ Task<Result<void>> Worker::record_staging() {
   co_return co_await job("sync staging", std::move(sync));
 }
 
-// Called when a freeze has ended without a flip and traffic no longer waits. Persists the high watermark reported under the freeze, so that no shorter copy is force-promoted after a restart. A disk error is ignored here; the next pass retries and reports it.
+// Called when a freeze has ended without a flip and traffic no longer waits. Persists the high
+// watermark reported under the freeze, so that no shorter copy is force-promoted after a restart. A
+// disk error is ignored here; the next pass retries and reports it.
 Task<void> Worker::record_drain() {
   drain_unrecorded_ = false;
   std::optional<wire::Listing> unused = std::exchange(frozen_listing_, std::nullopt);
@@ -168,7 +174,8 @@ Task<void> Worker::record_drain() {
 }
 
 Task<Result<wire::Listing>> Worker::confirm_history(wire::Listing listing) {
-  // Return this listing for accept() to refuse. A later one may have grown enough to be accepted without any comparison.
+  // Return this listing for accept() to refuse. A later one may have grown enough to be accepted
+  // without any comparison.
   if (!went_back(&staging_->newest(), staging_->highest_hwm(), listing).empty()) co_return listing;
   NARAD_CO_TRY(co_await record_hwm(listing));  // the source may die before this is over
   NARAD_CO_TRY(co_await read_back());
@@ -198,7 +205,8 @@ Task<Result<wire::Listing>> Worker::confirm_history(wire::Listing listing) {
   co_return Error(Errc::conflict, went_back_);
 }
 
-// Notes here that the source returned not_found: later, the code alone could also mean a missing local file.
+// Notes here that the source returned not_found: later, the code alone could also mean a missing
+// local file.
 Error Worker::chunk_failed(Error answer) {
   overtaken_ = answer.code() == Errc::not_found;
   return answer;
@@ -226,7 +234,8 @@ void Worker::fail_pass(const Error& error) {
   }
 }
 
-// Reserves space for the listed bytes that are not staged yet. The disk must also hold the other workers' reservations and a reserve for client writes.
+// Reserves space for the listed bytes that are not staged yet. The disk must also hold the other
+// workers' reservations and a reserve for client writes.
 Task<Result<void>> Worker::reserve_space() {
   const std::uint64_t lacks = figures_.listed - std::min(figures_.staged, figures_.listed);
   context_.reserved[key_.move_id] = {key_.disk, lacks};
@@ -241,11 +250,12 @@ Task<Result<void>> Worker::reserve_space() {
   const std::uint64_t spare =
       begins ? spare_at_admission(space, context_.timing.max_disk_percent) : spare_of(space);
   if (space.available >= lacks + promised + spare) co_return ok();
-  co_return Error(Errc::unavailable,
-                  cat(disk, " has ", space.available, " bytes left; ", lacks, " remain to be copied, ",
-                      promised, " are reserved for other moves, and ", spare, " are kept free",
-                      spare > spare_of(space) ? " (moves.max_disk_percent)" : ""),
-                  ENOSPC);
+  co_return Error(
+      Errc::unavailable,
+      cat(disk, " has ", space.available, " bytes left; ", lacks, " remain to be copied, ",
+          promised, " are reserved for other moves, and ", spare, " are kept free",
+          spare > spare_of(space) ? " (moves.max_disk_percent)" : ""),
+      ENOSPC);
 }
 
 Task<void> Worker::pass(Step step) {
@@ -462,7 +472,8 @@ void Worker::start_fetching(std::shared_ptr<Fetch> fetch) {
   }
 }
 
-// A fetch task that stops must notify the pass, which would otherwise wait forever: the pause may be over before the pass checks for it.
+// A fetch task that stops must notify the pass, which would otherwise wait forever: the pause may
+// be over before the pass checks for it.
 bool Worker::must_stop(Fetch& fetch) {
   if (!fetch.stopped && interrupted()) {
     fetch.interrupted = true;

@@ -10,8 +10,8 @@ namespace narad::moves {
 Task<void> Worker::done() {
   if (!machine_.flipped()) {
     ++context_.stats.ended_without_flip;
-    NARAD_LOG_INFO(env_.log, "move: ended without an ownership change", {"partition", to_string(key_.partition)},
-                   {"move", key_.move_id});
+    NARAD_LOG_INFO(env_.log, "move: ended without an ownership change",
+                   {"partition", to_string(key_.partition)}, {"move", key_.move_id});
     co_return;
   }
   ++context_.stats.done;
@@ -41,7 +41,7 @@ Task<void> Worker::dispose() {
 
 // Collects, behind a barrier, the facts that decide_disposal() needs about the staging directory.
 Task<Result<DisposalCase>> Worker::gather_disposal_case(std::string source, RaftIndex move_id,
-                                                   bool uninstalled) {
+                                                        bool uninstalled) {
   NARAD_CO_TRY(co_await context_.metastore.barrier(context_.timing.barrier_deadline));
   auto inspect = [&fs = env_.fs, directory = staged_path()] {
     return inspect_staging(fs, directory);
@@ -63,7 +63,8 @@ Task<Result<DisposalCase>> Worker::gather_disposal_case(std::string source, Raft
   c.topic_deleted = view->was_deleted(key_.partition.topic, incarnation);
   const Assignment* row = view->assignment(key_.partition.topic, key_.partition.partition);
   c.row_exists = row != nullptr && row->incarnation == incarnation;
-  // A marker on this disk says nothing about a partition on another disk of this node, which is therefore queried like any other owner.
+  // A marker on this disk says nothing about a partition on another disk of this node, which is
+  // therefore queried like any other owner.
   c.owned_here = c.row_exists && row->owner_node == key_.self && row->owner_disk == key_.disk;
   const metastore::Member* member = view->members.find(source);
   c.source_gone = member == nullptr || member->status == metastore::MemberStatus::dead;
@@ -110,7 +111,8 @@ Task<Result<void>> Worker::dispose_of(std::string source, RaftIndex move_id, boo
   const std::string directory = staged_path();
   switch (decide_disposal(c)) {
     case Disposal::remove: {
-      // Proof: decide_disposal(), on the state behind a barrier and on the listing that the current owner returned after it.
+      // Proof: decide_disposal(), on the state behind a barrier and on the listing that the current
+      // owner returned after it.
       auto remove = [&fs = env_.fs, directory] { return remove_staging(fs, directory); };
       co_return co_await blocking(env_, "remove staging", std::move(remove));
     }
@@ -126,7 +128,8 @@ Task<Result<void>> Worker::dispose_of(std::string source, RaftIndex move_id, boo
     }
     case Disposal::keep:
       NARAD_LOG_ERROR(env_.log,
-                      "move: the staged copy may hold records that this node's partition lacks; leaving it in place",
+                      "move: the staged copy may hold records that this node's partition lacks; "
+                      "leaving it in place",
                       {"partition", to_string(key_.partition)}, {"path", directory},
                       {"end", c.end});
       co_return ok();

@@ -10,12 +10,12 @@ namespace {
 
 // The directory may have passed to another incarnation since the state was read.
 Result<void> check_incarnation(FileSystem& fs, const datadir::Disk& disk, const std::string& topic,
-                        Incarnation incarnation) {
+                               Incarnation incarnation) {
   NARAD_TRY(auto on_disk, datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic)));
   if (on_disk == incarnation) return ok();
-  return Error(Errc::conflict,
-               cat(datadir::topic_path(disk, topic), " belongs to incarnation ",
-                   to_hex16(on_disk.value()), " of the topic, not ", to_hex16(incarnation.value())));
+  return Error(Errc::conflict, cat(datadir::topic_path(disk, topic), " belongs to incarnation ",
+                                   to_hex16(on_disk.value()), " of the topic, not ",
+                                   to_hex16(incarnation.value())));
 }
 
 // Whether the directory is the copy that this move makes.
@@ -24,9 +24,11 @@ Result<bool> is_copy_of(FileSystem& fs, const std::string& directory, RaftIndex 
   return marker && marker->move_id == move_id;
 }
 
-// Clears the partition's path of a directory that an earlier ownership left. If that holds any record it is quarantined, regardless of what the incoming copy holds. Returns the quarantine path, or an empty string.
+// Clears the partition's path of a directory that an earlier ownership left. If that holds any
+// record it is quarantined, regardless of what the incoming copy holds. Returns the quarantine
+// path, or an empty string.
 Result<std::string> clear_path(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
-                              const TopicPartition& tp) {
+                               const TopicPartition& tp) {
   const std::string path = datadir::partition_path(disk, tp);
   NARAD_TRY(auto found, inspect_staging(fs, path));
   if (!found.present) return std::string();
@@ -82,7 +84,7 @@ Result<datadir::Disk> PartitionInstaller::usable(const std::string& disk_id) con
 }
 
 Result<void> PartitionInstaller::still_this_incarnation(const TopicPartition& partition,
-                                                 Incarnation incarnation) const {
+                                                        Incarnation incarnation) const {
   const auto view = metastore_.view();
   const auto* row = view->topics.find(partition.topic);
   if (row == nullptr || row->topic.incarnation != incarnation) {
@@ -91,8 +93,8 @@ Result<void> PartitionInstaller::still_this_incarnation(const TopicPartition& pa
   }
   for (const auto& open : partitions_.open_now()) {
     if (open->id.topic == partition.topic && open->incarnation != incarnation) {
-      return Error(Errc::unavailable,
-                   cat("an earlier incarnation of topic ", partition.topic, " is still being removed"));
+      return Error(Errc::unavailable, cat("an earlier incarnation of topic ", partition.topic,
+                                          " is still being removed"));
     }
   }
   return ok();
@@ -110,13 +112,16 @@ Task<Result<std::string>> PartitionInstaller::prepare(TopicPartition partition,
                                                       Incarnation incarnation,
                                                       std::string disk_id) {
   NARAD_CO_TRY(const datadir::Disk disk, usable(disk_id));
-  auto may = [this, partition, incarnation] { return still_this_incarnation(partition, incarnation); };
+  auto may = [this, partition, incarnation] {
+    return still_this_incarnation(partition, incarnation);
+  };
   auto work = [&log = env_.log, disk, topic = partition.topic, incarnation,
                view = metastore_.view()](FileSystem& fs) -> Result<std::string> {
     std::string quarantined;
     const auto on_disk = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
     if (on_disk && on_disk.value() != incarnation) {
-      NARAD_TRY(quarantined, storage::clear_incarnation(fs, log, disk, topic, on_disk.value(), *view));
+      NARAD_TRY(quarantined,
+                storage::clear_incarnation(fs, log, disk, topic, on_disk.value(), *view));
     } else if (!on_disk && on_disk.error().code() != Errc::not_found) {
       return on_disk.error();
     }
@@ -159,9 +164,9 @@ Task<Result<std::string>> PartitionInstaller::put(TopicPartition partition, Inca
   };
   auto done = co_await partitions_.with_closed(partition, std::move(may), std::move(work));
   if (done && !done.value().empty()) {
-    NARAD_LOG_ERROR(env_.log,
-                    "move: the partition's path held records from an earlier ownership; quarantined",
-                    {"partition", to_string(partition)}, {"path", done.value()});
+    NARAD_LOG_ERROR(
+        env_.log, "move: the partition's path held records from an earlier ownership; quarantined",
+        {"partition", to_string(partition)}, {"path", done.value()});
   }
   co_return done;
 }

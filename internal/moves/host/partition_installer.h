@@ -1,5 +1,8 @@
 #pragma once
-// PartitionInstaller implements Installer (internal/moves/runner.h): it renames staged copies into this node's partition directories, and back. Each operation runs under the topic's lock with the partition closed, and there checks the applied state and the directory's incarnation again. Runs on the node's loop.
+// PartitionInstaller implements Installer (internal/moves/runner.h): it renames staged copies into
+// this node's partition directories, and back. Each operation runs under the topic's lock with the
+// partition closed, and there checks the applied state and the directory's incarnation again. Runs
+// on the node's loop.
 #include <string>
 
 #include "internal/datadir/data_dir.h"
@@ -18,7 +21,9 @@ class PartitionInstaller final : public Installer {
   std::vector<MoveDisk> disks() const override;
   std::string partition_directory(const std::string& disk_id,
                                   const TopicPartition& partition) const override;
-  // Errors of the next three methods: conflict (another incarnation, or another copy at the path), unavailable (the disk is unusable, or an earlier incarnation of the topic is still being removed), and disk errors.
+  // Errors of the next three methods: conflict (another incarnation, or another copy at the path),
+  // unavailable (the disk is unusable, or an earlier incarnation of the topic is still being
+  // removed), and disk errors.
   Task<Result<std::string>> prepare(TopicPartition partition, Incarnation incarnation,
                                     std::string disk_id) override;
   Task<Result<std::string>> install(TopicPartition partition, Incarnation incarnation,
@@ -28,10 +33,12 @@ class PartitionInstaller final : public Installer {
 
  private:
   // Fails unless the state still shows this incarnation and no partition of another one is open.
-  Result<void> still_this_incarnation(const TopicPartition& partition, Incarnation incarnation) const;
+  Result<void> still_this_incarnation(const TopicPartition& partition,
+                                      Incarnation incarnation) const;
   Result<void> not_the_owner(const TopicPartition& partition, const std::string& disk_id) const;
   Result<datadir::Disk> usable(const std::string& disk_id) const;
-  // Quarantines or removes a directory that an earlier ownership left at the path. Then, unless `staged` is an empty string, renames it there. Returns the quarantine path, or an empty string.
+  // Quarantines or removes a directory that an earlier ownership left at the path. Then, unless
+  // `staged` is an empty string, renames it there. Returns the quarantine path, or an empty string.
   Task<Result<std::string>> put(TopicPartition partition, Incarnation incarnation,
                                 datadir::Disk disk, std::string staged);
 

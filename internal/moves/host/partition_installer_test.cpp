@@ -1,4 +1,5 @@
-// Installing and uninstalling a copy: records already at the path are quarantined, and another incarnation of the topic is never touched.
+// Installing and uninstalling a copy: records already at the path are quarantined, and another
+// incarnation of the topic is never touched.
 #include "internal/moves/host/partition_installer.h"
 
 #include <gtest/gtest.h>

@@ -15,7 +15,9 @@ using peer::Lane;
 
 constexpr Nanos kLeaderDeadline = 5s;
 
-// Maps an HTTP status to an error code, using the code in the body only where the status is ambiguous. A refusal by the peer layer itself (older release, unknown sender, deadline) has no code in its body.
+// Maps an HTTP status to an error code, using the code in the body only where the status is
+// ambiguous. A refusal by the peer layer itself (older release, unknown sender, deadline) has no
+// code in its body.
 Errc code_of(int status, Errc said) {
   if (status == 503 || status == 403 || status == 429) return Errc::unavailable;
   if (said != Errc::internal && api::status_of(said) == status) return said;

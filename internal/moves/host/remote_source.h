@@ -1,7 +1,11 @@
 #pragma once
-// The client side of the peer routes for moves. RemoteSource and RemoteLeader encode a call, send it to a partition's owner or to the leader, decode the response, and map its status to an error code. Calls to this node bypass the network. The server side is move_routes.h. Runs on the node's loop.
+// The client side of the peer routes for moves. RemoteSource and RemoteLeader encode a call, send
+// it to a partition's owner or to the leader, decode the response, and map its status to an error
+// code. Calls to this node bypass the network. The server side is move_routes.h. Runs on the node's
+// loop.
 //
-// Errors: `unreachable` if no complete response arrived in time (the call may have taken effect); `internal` if the response is invalid; otherwise as listed in internal/moves/calls.h.
+// Errors: `unreachable` if no complete response arrived in time (the call may have taken effect);
+// `internal` if the response is invalid; otherwise as listed in internal/moves/calls.h.
 #include <functional>
 #include <string>
 
@@ -13,7 +17,8 @@ namespace narad::moves::host {
 
 class RemoteSource final : public SourceCalls {
  public:
-  // Calls to `self` go to `own`. Both references must outlive this object. `page` is the number of segments requested per page of a listing.
+  // Calls to `self` go to `own`. Both references must outlive this object. `page` is the number of
+  // segments requested per page of a listing.
   RemoteSource(peer::Caller& caller, std::string self, SourceCalls& own,
                std::size_t page = wire::kSegmentsPerPage)
       : caller_(caller), self_(std::move(self)), own_(own), page_(page) {}
@@ -35,7 +40,8 @@ class RemoteSource final : public SourceCalls {
 class RemoteLeader final : public LeaderCalls {
  public:
   using HeartbeatAge = std::function<Task<Result<wire::HeartbeatAgeAnswer>>(std::string node)>;
-  // `leader` returns the leader as known to this node, or an empty string. `own` is called when that is this node. `caller` must outlive this object.
+  // `leader` returns the leader as known to this node, or an empty string. `own` is called when
+  // that is this node. `caller` must outlive this object.
   RemoteLeader(peer::Caller& caller, std::string self, std::function<std::string()> leader,
                HeartbeatAge own)
       : caller_(caller), self_(std::move(self)), leader_(std::move(leader)), own_(std::move(own)) {}

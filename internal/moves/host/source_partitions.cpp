@@ -47,7 +47,8 @@ Error segment_gone(const wire::MoveRef& move, Offset base) {
                                     base, " any more: list again"));
 }
 
-// A segment last written while the clock was behind is younger than its time says, and only this node knows that. If the listing has no time, the copy keeps its own write time.
+// A segment last written while the clock was behind is younger than its time says, and only this
+// node knows that. If the listing has no time, the copy keeps its own write time.
 void leave_out_misdated(wire::Listing& listing, const storage::TrustedClock::Misdated& misdated) {
   if (misdated.by == Nanos(0)) return;
   for (wire::ListedSegment& segment : listing.segments) {
@@ -57,7 +58,8 @@ void leave_out_misdated(wire::Listing& listing, const storage::TrustedClock::Mis
   }
 }
 
-// The files that a listing needs, read in a single job because traffic waits for each job under a freeze.
+// The files that a listing needs, read in a single job because traffic waits for each job under a
+// freeze.
 struct OnDisk {
   LinkFiles beside;
   Result<FileStat> active;
@@ -189,7 +191,8 @@ Task<Result<wire::SegmentDigests>> SourcePartitions::digests(wire::MoveRef move,
     out.blocks.resize((out.segment_bytes + seglog::kBlockBytes - 1) / seglog::kBlockBytes);
     co_return out;
   }
-  // Keep the digests, so that a request under the freeze does not read the whole file again. A failure here is ignored, and shows up in that request.
+  // Keep the digests, so that a request under the freeze does not read the whole file again. A
+  // failure here is ignored, and shows up in that request.
   if (read.value().digester) {
     (void)co_await pin->log->adopt_digests(base, std::move(*read.value().digester));
   }
@@ -197,7 +200,8 @@ Task<Result<wire::SegmentDigests>> SourcePartitions::digests(wire::MoveRef move,
   co_return out;
 }
 
-// Retention removes a file before the view shows that, so wait for a quiesced view. If the active segment is gone too, the disk may merely be unmounted, and the move has to wait.
+// Retention removes a file before the view shows that, so wait for a quiesced view. If the active
+// segment is gone too, the disk may merely be unmounted, and the move has to wait.
 Task<Result<void>> SourcePartitions::confirm_lost(const storage::Pin& pin, wire::MoveRef move,
                                                   Offset base, Error why) {
   NARAD_CO_TRY(const seglog::LogViewPtr view, co_await pin->log->quiesced_view());

@@ -1,5 +1,7 @@
 #pragma once
-// SourcePartitions gives Source (internal/moves/source.h) access to this node's partitions: listings, committed bytes and digests. A listing reads the consumer positions, then the high watermark, then the segments, so that none of them is ahead of the next. Runs on the node's loop.
+// SourcePartitions gives Source (internal/moves/source.h) access to this node's partitions:
+// listings, committed bytes and digests. A listing reads the consumer positions, then the high
+// watermark, then the segments, so that none of them is ahead of the next. Runs on the node's loop.
 #include <functional>
 #include <string>
 #include <utility>
@@ -18,7 +20,8 @@ class SourcePartitions final : public moves::SourcePartitions {
         metastore_(metastore),
         first_opening_(env.random.next()) {}
 
-  // `misdated` returns which file times were written while this node's clock was behind. Listings omit those times.
+  // `misdated` returns which file times were written while this node's clock was behind. Listings
+  // omit those times.
   void know_misdated(std::function<storage::TrustedClock::Misdated()> misdated) {
     misdated_ = std::move(misdated);
   }

@@ -1,4 +1,5 @@
-// The listings, chunks and digests that an owner serves: committed bytes only, with positions, high watermark and segments read in that order.
+// The listings, chunks and digests that an owner serves: committed bytes only, with positions, high
+// watermark and segments read in that order.
 #include "internal/moves/host/source_partitions.h"
 
 #include "internal/moves/cursor_file.h"
@@ -151,7 +152,8 @@ TEST_F(MoveListing, Chunk_OfWhatIsNotThere) {
   expect_error(run(life->source->chunk(other, Offset(0), 0, 10)), Errc::conflict);
   expect_error(run(life->source->digests(other, Offset(0))), Errc::conflict);
   expect_error(run(life->source->listing(other)), Errc::conflict);
-  other.move_id = RaftIndex(0);  // outside of a move: a sweep, or the disposal of a staging directory
+  other.move_id =
+      RaftIndex(0);  // outside of a move: a sweep, or the disposal of a staging directory
   EXPECT_TRUE(run(life->source->chunk(other, Offset(0), 0, 10)));
   EXPECT_TRUE(run(life->source->digests(other, Offset(0))));
   EXPECT_TRUE(run(life->source->listing(other)));

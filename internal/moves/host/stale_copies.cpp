@@ -8,20 +8,23 @@
 namespace narad::moves::host {
 namespace {
 
-// Whether the partition is definitely owned somewhere other than that disk, and is not being moved to this node.
+// Whether the partition is definitely owned somewhere other than that disk, and is not being moved
+// to this node.
 bool elsewhere(const Assignment& a, const std::string& self, const std::string& disk) {
   const bool here = a.owner_node == self && (a.owner_disk.empty() || a.owner_disk == disk);
   return !a.owner_node.empty() && !here && a.target_node != self;
 }
 
-// Finds the stale copies of one topic. Incarnation and ownership come from the same state, and the directory must have that incarnation.
+// Finds the stale copies of one topic. Incarnation and ownership come from the same state, and the
+// directory must have that incarnation.
 Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk,
                            const metastore::TopicRow& row, const std::string& self,
                            std::vector<StaleCopy>& found) {
   const std::string& topic = row.topic.name;
   const auto on_disk = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
   if (!on_disk && on_disk.error().code() == Errc::not_found) return ok();
-  // If the incarnation file is damaged, check_incarnation() keeps the copies untouched. They are still listed, because a node must not leave the cluster while it has one.
+  // If the incarnation file is damaged, check_incarnation() keeps the copies untouched. They are
+  // still listed, because a node must not leave the cluster while it has one.
   if (!on_disk && on_disk.error().code() != Errc::data_loss) return on_disk.error();
   if (on_disk && on_disk.value() != row.topic.incarnation) return ok();  // left to topic cleanup
   NARAD_TRY(auto partitions, datadir::list_partition_directories(fs, disk, topic));
@@ -91,7 +94,8 @@ Result<void> StaleCopies::still_stale(const StaleCopy& copy) const {
   if (p >= row->assignments.size()) return other_incarnation(copy);
   const Assignment& a = row->assignments[p];
   if (!elsewhere(a, node_id_, copy.disk_id) || a.owner_node != copy.owner) {
-    return Error(Errc::conflict, "the partition has a new owner or is being moved back to this node");
+    return Error(Errc::conflict,
+                 "the partition has a new owner or is being moved back to this node");
   }
   if (a.used != copy.used) {
     return Error(Errc::conflict, "the partition has been used since this copy was checked");

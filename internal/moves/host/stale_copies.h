@@ -1,5 +1,6 @@
 #pragma once
-// StaleCopies implements StaleCopyStore (internal/moves/sweep.h): it finds, reads, deletes and quarantines partition directories on this node's disks for the sweep. Runs on the node's loop.
+// StaleCopies implements StaleCopyStore (internal/moves/sweep.h): it finds, reads, deletes and
+// quarantines partition directories on this node's disks for the sweep. Runs on the node's loop.
 #include <functional>
 #include <string>
 

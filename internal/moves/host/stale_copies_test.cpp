@@ -1,4 +1,5 @@
-// Stale copies on a former owner: finding, reclaiming and quarantining them, and leaving them alone if anything has changed meanwhile.
+// Stale copies on a former owner: finding, reclaiming and quarantining them, and leaving them alone
+// if anything has changed meanwhile.
 #include "internal/moves/host/stale_copies.h"
 
 #include <gtest/gtest.h>
@@ -448,7 +449,8 @@ Task<void> unknown_topics(World& w) {
 }
 TEST(TopicDirectories, SWP_18_OnlyTheDeletionOfThatLife_RemovesOne) { in_world(unknown_topics); }
 
-// A flipped bit in the file reads as another incarnation, and a missing file as none. With messages beside it, that is damage and not a leftover.
+// A flipped bit in the file reads as another incarnation, and a missing file as none. With messages
+// beside it, that is damage and not a leftover.
 Task<void> damaged_file(World& w) {
   co_await w.commit();
   co_await w.partitions->close_all();
