@@ -14,7 +14,7 @@ namespace {
 constexpr Nanos kReportDeadline = std::chrono::milliseconds(1500);
 
 // Returns a 409 that includes the partition's current owner and destination.
-http::Response refuse_move_request(const metastore::OrderRefusal& why, const Assignment& now) {
+http::Response refuse_move_request(const metastore::MoveRefusal& why, const Assignment& now) {
   Refusal refusal;
   refusal.text = why.detail;
   refusal.code = why.rule;

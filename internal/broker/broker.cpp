@@ -326,7 +326,7 @@ Task<Result<Broker::Messages>> Broker::poll(const api::ConsumeRequest& request,
   if (!request.local_only && !found_here()) {
     bool all_answered = true;
     Messages there =
-        co_await poll_remote_owners(request, ticket.told_by(), all_answered, unavailable);
+        co_await poll_remote_owners(request, ticket.notified_by(), all_answered, unavailable);
     // If no node has messages, the wake-up need not be passed on to other waiters.
     if (!there.empty() || (here && all_answered)) ticket.used();
     if (!there.empty()) co_return there;

@@ -72,7 +72,7 @@ Task<void> Balancer::wait_for_work(std::uint64_t term) {
 bool Balancer::any_move_ended() const {
   const metastore::ViewPtr view = consensus_.view();
   if (view->versions.assignments == seen_assignments_) return false;
-  return std::any_of(watched_.begin(), watched_.end(), [&](const MoveUnderWay& m) {
+  return std::any_of(watched_.begin(), watched_.end(), [&](const MoveInFlight& m) {
     const Assignment* a = view->assignment(m.partition.topic, m.partition.partition);
     return a == nullptr || a->move_id != m.move_id;
   });
@@ -283,7 +283,7 @@ Task<bool> Balancer::remove_member(std::string id) {
 
 void Balancer::report_blocked_moves() {
   report_.blocked.clear();
-  for (const MoveUnderWay& m : moves_under_way(*consensus_.view())) {
+  for (const MoveInFlight& m : moves_under_way(*consensus_.view())) {
     if (m.blocks.empty()) continue;
     report_.blocked.push_back(m);
     for (const std::string_view block : m.blocks) {

@@ -38,7 +38,7 @@ struct BalancerOptions {
 
 // The leader's view of blocked moves and drains; empty on other nodes.
 struct BalancerReport {
-  std::vector<MoveUnderWay> blocked;
+  std::vector<MoveInFlight> blocked;
   std::vector<DrainVerdict> drains;  // one per draining member, sorted by id
 };
 
@@ -91,7 +91,7 @@ class Balancer {
   AskSize ask_size_;
   Mutex placement_;
   BalancerReport report_;
-  std::vector<MoveUnderWay> watched_;  // moves in flight after the last pass
+  std::vector<MoveInFlight> watched_;  // moves in flight after the last pass
   std::set<std::string> logged_;       // keys of the messages logged in this term
   RaftIndex seen_members_{0};          // versions at the start of the last pass
   RaftIndex seen_assignments_{0};

@@ -54,7 +54,7 @@ class Balance : public ::testing::Test {
   void empty(const std::string& id) {
     w().node(id).drain = {w().member(id)->drain_id, true, 0, true, 0};
   }
-  std::vector<MoveUnderWay> moves() { return moves_under_way(state()); }
+  std::vector<MoveInFlight> moves() { return moves_under_way(state()); }
   std::size_t owned(const std::string& id) {
     std::size_t n = 0;
     state().topics.for_each([&](const metastore::TopicRowPtr& row) {
@@ -94,7 +94,7 @@ TEST_F(Balance, PLN_10_OWN_4_NodeThatJoins_GetsTargetsAndNothingElseIsWritten) {
   w().raft_group.proposals.clear();
   join("n4");
   ASSERT_TRUE(until([&] { return moves().size() == 3; }, 3s)) << "the tick is ten seconds away";
-  for (const MoveUnderWay& m : moves()) EXPECT_EQ(m.to, "n4");
+  for (const MoveInFlight& m : moves()) EXPECT_EQ(m.to, "n4");
   w().sim.run_for(30s);
   EXPECT_EQ(moves().size(), 3u) << "nobody copies, so nothing changes";
   EXPECT_THAT(w().raft_group.proposals,
@@ -206,7 +206,7 @@ TEST_F(Balance, TGT_3_TGT_4_DeadTarget_IsClearedAfterTwoMinutesOfThisLeadersCloc
   if (target == "n1") target = "n4";
   const auto aimed = [&] {
     std::size_t n = 0;
-    for (const MoveUnderWay& m : moves()) n += m.to == target ? 1 : 0;
+    for (const MoveInFlight& m : moves()) n += m.to == target ? 1 : 0;
     return n;
   };
   if (aimed() == 0) target = "n4";
@@ -250,7 +250,7 @@ TEST_F(Balance, TGT_1_TGT_8_SlotsOfClearedMoves_AreRefilledInTheSamePass) {
   w().raft_group.proposals.clear();
   const auto to_dead = [&] {
     std::size_t n = 0;
-    for (const MoveUnderWay& m : moves()) n += m.to == "n6" ? 1 : 0;
+    for (const MoveInFlight& m : moves()) n += m.to == "n6" ? 1 : 0;
     return n;
   };
   ASSERT_GT(to_dead(), 0u);
@@ -313,7 +313,7 @@ TEST_F(Balance, DEC_12_LastHolder_KeepsItsMoveAndSaysWhy) {
   empty("n5");
   w().sim.run_for(30s);
   std::size_t kept = 0;
-  for (const MoveUnderWay& m : moves()) kept += m.from == source && m.to == "n5" ? 1 : 0;
+  for (const MoveInFlight& m : moves()) kept += m.from == source && m.to == "n5" ? 1 : 0;
   EXPECT_EQ(kept, 1u);
   ASSERT_EQ(report().drains.size(), 1u);
   EXPECT_TRUE(report().drains[0].has(DrainRule::move_target));
@@ -419,16 +419,16 @@ TEST_F(Balance, ABT_5_AbortedMove_IsPlannedAgainOnlyLater) {
   create("orders", 12);
   join("n4");
   ASSERT_TRUE(until([&] { return moves().size() == 3; }, 5s));
-  const MoveUnderWay aborted = moves().front();
+  const MoveInFlight aborted = moves().front();
   const Incarnation incarnation = state().topics.find("orders")->topic.incarnation;
   w().raft_group.apply(metastore::ClearTarget{"orders", incarnation, aborted.partition.partition,
                                               aborted.to, aborted.move_id, "aborted by admin",
                                               w().machine("n1").clock().wall_millis()});
   w().sim.run_for(60s);
-  for (const MoveUnderWay& m : moves()) EXPECT_NE(m.partition, aborted.partition);
+  for (const MoveInFlight& m : moves()) EXPECT_NE(m.partition, aborted.partition);
   EXPECT_EQ(moves().size(), 3u) << "another one goes in its place";
   // Once nothing else is left to choose, its time comes.
-  for (const MoveUnderWay& m : moves()) {
+  for (const MoveInFlight& m : moves()) {
     w().raft_group.apply(metastore::ClearTarget{"orders", incarnation, m.partition.partition, m.to,
                                                 m.move_id, "aborted by admin"});
     w().sim.run_for(1s);

@@ -48,7 +48,7 @@ class Heartbeater {
   }
   // Sets the source of the wall time in heartbeats. None is reported until then, or if it returns
   // 0.
-  void tell_time(std::function<UnixMillis()> time) { time_ = std::move(time); }
+  void report_time(std::function<UnixMillis()> time) { time_ = std::move(time); }
   void start();
   Task<void> stop() { return tasks_.stop(); }
 

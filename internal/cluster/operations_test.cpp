@@ -60,7 +60,7 @@ class Operate : public ::testing::Test {
   // Destinations take their partitions over until nothing is left on `id`.
   void empty_by_moves(const std::string& id) {
     ASSERT_TRUE(w().until([&] {
-      for (const MoveUnderWay& m : moves_under_way(state())) {
+      for (const MoveInFlight& m : moves_under_way(state())) {
         const auto& [topic, p] = m.partition;
         const Assignment a = *state().assignment(topic, p);
         w().raft_group.apply(
@@ -287,7 +287,7 @@ TEST_F(Operate, Cancelled_ADrainLeavesAnOperatorsMoveAlone) {
   create("orders", 8);
   ASSERT_TRUE(decommission("n1", "n4").value().accepted);
   ASSERT_TRUE(w().until([&] { return moves_under_way(state()).size() == 2; }));
-  const MoveUnderWay first = moves_under_way(state()).front();
+  const MoveInFlight first = moves_under_way(state()).front();
   const Assignment& a = row("orders", first.partition.partition.value());
   ASSERT_TRUE(w().raft_group
                   .apply(metastore::SetTarget{"orders", a.incarnation, first.partition.partition,

@@ -110,8 +110,8 @@ bool occupies_move_slot(const State& state, const Assignment& move) {
   return !lost(state, move.owner_node) || !lost(state, move.target_node);
 }
 
-std::vector<MoveUnderWay> moves_under_way(const State& state) {
-  std::vector<MoveUnderWay> moves;
+std::vector<MoveInFlight> moves_under_way(const State& state) {
+  std::vector<MoveInFlight> moves;
   for_each_move(state, [&](const TopicPartition& tp, const Assignment& a) {
     moves.push_back({tp, a.move_id, a.owner_node, a.target_node, metastore::blocks_of(state, a)});
   });

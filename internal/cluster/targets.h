@@ -60,12 +60,12 @@ PlannerLimits with_orders(PlannerLimits limits, const metastore::State& state, U
 bool occupies_move_slot(const metastore::State& state, const Assignment& move);
 
 // A move in flight, with the codes of the conditions that block it.
-struct MoveUnderWay {
+struct MoveInFlight {
   TopicPartition partition;
   RaftIndex move_id{0};
   std::string from, to;
   std::vector<std::string_view> blocks;
 };
-std::vector<MoveUnderWay> moves_under_way(const metastore::State& state);
+std::vector<MoveInFlight> moves_under_way(const metastore::State& state);
 
 }  // namespace narad::cluster

@@ -22,7 +22,7 @@ Result<std::optional<Bytes>> read_state(FileSystem& fs, const std::string& path)
 
 constexpr const char* kAllAgain = "; all retained records are delivered again";
 constexpr const char* kSinceSnapshot =
-    "; acks that are not in consumer.offset (which is at most 30 s old) may be forgotten, and "
+    "; acks that are not in consumer.offset may be forgotten, and "
     "their records delivered again";
 
 // Reports a damaged or torn journal. Acks that are in consumer.offset are not affected.

@@ -41,7 +41,7 @@ bool Waiters::wake_first(Row& row, const WakeUp& wake_up) {
   ticket->woken_ = true;
   ticket->passing_ = wake_up.rank;
   ticket->from_here_ = wake_up.from_here;
-  ticket->told_by_ = wake_up.told_by;
+  ticket->notified_by_ = wake_up.notified_by;
   ticket->event_.notify_all();
   return true;
 }
@@ -69,7 +69,7 @@ void Waiters::Ticket::enrol() {
 void Waiters::Ticket::pass_on() {
   const std::uint64_t rank = std::exchange(passing_, 0);
   if (rank == 0) return;
-  const WakeUp wake_up{rank, from_here_, told_by_};
+  const WakeUp wake_up{rank, from_here_, notified_by_};
   if (waiters_->wake_first(waiters_->sleeping_, wake_up)) return;
   // Notify no one while the node is being destroyed: its components may be gone.
   if (from_here_ && waiters_->watched_ && !env_.parking.dead()) waiters_->listener_(1);
@@ -90,7 +90,7 @@ void Waiters::Ticket::move(Row& from, Row& to) {
 Task<bool> Waiters::Ticket::wait(Deadline deadline) {
   if (!woken_) {
     pass_on();  // this waiter could not use the wake-up
-    told_by_.clear();
+    notified_by_.clear();
     move(waiters_->busy_, waiters_->sleeping_);
     sleeping_ = true;
   }

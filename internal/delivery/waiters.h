@@ -69,7 +69,7 @@ class Waiters {
     bool woken() const { return woken_; }
     // Returns the node whose notification caused the last wake-up. Empty if the wake-up had another
     // cause, or none is outstanding.
-    const std::string& told_by() const { return told_by_; }
+    const std::string& notified_by() const { return notified_by_; }
 
    private:
     friend class Waiters;
@@ -86,7 +86,7 @@ class Waiters {
     bool sleeping_ = false;       // inside wait(); in Waiters::sleeping_ unless woken
     std::uint64_t passing_ = 0;   // a wake-up to pass on reaches ranks up to it; 0: none
     bool from_here_ = false;      // the last wake-up was for a message of this node
-    std::string told_by_;         // of the last wake-up
+    std::string notified_by_;     // of the last wake-up
     Row::iterator place_;         // valid unless woken
   };
 
@@ -94,7 +94,7 @@ class Waiters {
   struct WakeUp {
     std::uint64_t rank = 0;  // only tickets up to this rank may receive it
     bool from_here = false;
-    std::string told_by;
+    std::string notified_by;
   };
   // Wakes the first ticket of `row` if its rank qualifies. Returns whether it did.
   bool wake_first(Row& row, const WakeUp& wake_up);

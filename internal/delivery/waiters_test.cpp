@@ -132,15 +132,15 @@ TEST_F(WaitersTest, WokenAndGone_IsPassedOnHereOrToldElsewhere) {
 TEST_F(WaitersTest, WordFromElsewhere_NamesItsSenderAndDoesNotGoBackOut) {
   waiters->set_watched(true);
   auto one = poll();
-  EXPECT_EQ(one->ticket.told_by(), "");
+  EXPECT_EQ(one->ticket.notified_by(), "");
   doze(*one);
   waiters->wake_for("node-2", 4);
   settle();
   ASSERT_TRUE(woken(*one));
-  EXPECT_EQ(one->ticket.told_by(), "node-2");
+  EXPECT_EQ(one->ticket.notified_by(), "node-2");
   doze(*one);
   EXPECT_TRUE(one->sleeps);
-  EXPECT_EQ(one->ticket.told_by(), "") << "that word is used up";
+  EXPECT_EQ(one->ticket.notified_by(), "") << "that word is used up";
   EXPECT_TRUE(told.empty());
   waiters->wake_all(false);
   settle();

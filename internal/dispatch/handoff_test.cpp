@@ -227,7 +227,7 @@ class World final : public Routing {
       for (auto& [home, waiting] : backlog.homes) waiting.from = waiting.from.next();
     }
     for (std::size_t i = rng_.below(wal_.size() + 1); i < wal_.size(); ++i) {
-      if (backlog.settled(Sequence(i + 1), *wal_[i].message)) wal_[i].compacted = true;
+      if (backlog.dispatched(Sequence(i + 1), *wal_[i].message)) wal_[i].compacted = true;
     }
   }
 

@@ -46,7 +46,7 @@ bool Compactor::add(const SegmentInfo& segment, ByteView file) {
   NARAD_ASSERT(added_ == 0 || (segment.first == segment_.end && segment.origin == segment_.origin));
   const std::size_t before = file_.size();
   const SegmentScan scan = scan_segment(file, [&](const Frame& frame, ByteView bytes) {
-    if (backlog_.settled(frame.sequence, frame.message)) return;
+    if (backlog_.dispatched(frame.sequence, frame.message)) return;
     file_.insert(file_.end(), bytes.begin(), bytes.end());
   });
   const SegmentHeader& found = scan.header.header;

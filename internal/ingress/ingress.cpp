@@ -799,7 +799,7 @@ Task<Result<void>> Ingress::close() {
 }
 
 bool Ingress::is_open() const { return impl_->was_opened; }
-DispatchedRecords Ingress::handed_over() const {
+DispatchedRecords Ingress::dispatched() const {
   DispatchedRecords out;
   out.origins = impl_->origins;
   if (impl_->was_opened) out.origins.push_back(impl_->active.origin);

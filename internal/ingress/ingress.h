@@ -110,7 +110,7 @@ class Ingress {
   bool is_open() const;  // the WAL was opened (it may be refusing right now)
 
   // Returns the records that this node knows to be dispatched.
-  DispatchedRecords handed_over() const;
+  DispatchedRecords dispatched() const;
 
   // ---- for the dispatcher; documented in internal/dispatch/source.h ---------------------------
   Sequence checkpoint() const;

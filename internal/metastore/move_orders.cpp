@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::string_view kCheckMovesHint = "check with narad cluster moves";
 
-Error to_error(const OrderRefusal& refusal) { return Error(refusal.code, refusal.detail); }
+Error to_error(const MoveRefusal& refusal) { return Error(refusal.code, refusal.detail); }
 
 // After this succeeds, the local view includes everything that the leader had committed.
 Task<Result<void>> catch_up(Proposer& proposer) {

@@ -22,7 +22,7 @@ enum class StartOutcome : std::uint8_t {
 };
 struct StartAnswer {
   StartOutcome outcome = StartOutcome::refused;
-  OrderRefusal refusal;
+  MoveRefusal refusal;
   RaftIndex move_id{0};  // started, given, on_its_way
   Assignment before;     // when the request was checked
   Assignment now;        // afterwards
@@ -33,9 +33,9 @@ Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest r
 
 struct AbortAnswer {
   bool aborted = false;
-  OrderRefusal refusal;  // set if not aborted
-  Assignment read;       // before the abort; has no target if there was no move
-  Assignment now;        // afterwards, as confirmed by the leader
+  MoveRefusal refusal;  // set if not aborted
+  Assignment read;      // before the abort; has no target if there was no move
+  Assignment now;       // afterwards, as confirmed by the leader
 };
 // Clears the target of the move that was read, then reads the outcome back from the leader.
 // `aborted` is true exactly if the owner is unchanged and that target is no longer set. `why` is
@@ -55,8 +55,8 @@ Task<Result<RateAnswer>> set_move_rate(Proposer& proposer, std::optional<std::ui
 
 struct PauseAnswer {
   bool changed = false;
-  std::optional<OrderRefusal> refusal;  // only for a single move; nothing was changed
-  Assignment now;                       // the current assignment, if a partition was named
+  std::optional<MoveRefusal> refusal;  // only for a single move; nothing was changed
+  Assignment now;                      // the current assignment, if a partition was named
 };
 // Pauses or resumes moves. Errors: not_found (topic, partition or member); unavailable (nothing was
 // changed); unknown_outcome.

@@ -9,14 +9,14 @@
 namespace narad::metastore {
 namespace {
 
-OrderRefusal not_found(std::string rule, std::string detail) {
+MoveRefusal not_found(std::string rule, std::string detail) {
   return {Errc::not_found, std::move(rule), std::move(detail)};
 }
-OrderRefusal conflict(std::string rule, std::string detail) {
+MoveRefusal conflict(std::string rule, std::string detail) {
   return {Errc::conflict, std::move(rule), std::move(detail)};
 }
 
-OrderRefusal no_move(const TopicPartition& partition, const Assignment& row) {
+MoveRefusal no_move(const TopicPartition& partition, const Assignment& row) {
   return conflict("no_move",
                   cat("no move of ", to_string(partition), " is in progress: its owner is ",
                       row.owner_node.empty() ? "not assigned yet" : row.owner_node));
@@ -26,7 +26,7 @@ OrderRefusal no_move(const TopicPartition& partition, const Assignment& row) {
 struct Found {
   const TopicRow* topic = nullptr;
   const Assignment* row = nullptr;
-  std::optional<OrderRefusal> refusal;
+  std::optional<MoveRefusal> refusal;
 };
 Found find(const State& state, const TopicPartition& partition) {
   Found found;
@@ -47,7 +47,7 @@ bool is_at(const MoveRequest& request, const std::string& node, const std::strin
   return node == request.to && (request.disk.empty() || request.disk == disk);
 }
 
-std::optional<OrderRefusal> not_a_receiver(const Member& m, const std::string& disk) {
+std::optional<MoveRefusal> not_a_receiver(const Member& m, const std::string& disk) {
   if (m.status == MemberStatus::dead) {
     return conflict("target_dead",
                     cat("node ", m.id, " is dead: start it, or choose another node"));
@@ -88,7 +88,7 @@ std::string emptiest_disk(const State& state, const Member& m) {
                            [&](const auto& a, const auto& b) { return load[a] < load[b]; });
 }
 
-StartVerdict refused(const Assignment& row, OrderRefusal refusal) {
+StartVerdict refused(const Assignment& row, MoveRefusal refusal) {
   StartVerdict verdict;
   verdict.row = row;
   verdict.refusal = std::move(refusal);

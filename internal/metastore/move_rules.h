@@ -24,7 +24,7 @@ std::vector<std::string_view> blocks_of(const State& state, const Assignment& mo
 std::vector<std::string_view> pauses_of(const State& state, const Assignment& move);
 
 // Why a request is refused: `rule` is a machine-readable code, `detail` a sentence for operators.
-struct OrderRefusal {
+struct MoveRefusal {
   Errc code = Errc::conflict;  // or not_found
   std::string rule;
   std::string detail;
@@ -50,9 +50,9 @@ struct MoveRequest {
 enum class StartDecision : std::uint8_t { start, there, on_its_way, refused };
 struct StartVerdict {
   StartDecision decision = StartDecision::refused;
-  OrderRefusal refusal;  // set if refused
-  SetTarget order;       // the command to propose if `start`; the caller sets `now`
-  Assignment row;        // the current assignment; empty if there is no such partition
+  MoveRefusal refusal;  // set if refused
+  SetTarget order;      // the command to propose if `start`; the caller sets `now`
+  Assignment row;       // the current assignment; empty if there is no such partition
 };
 // A running move to another destination is replaced in a single entry.
 StartVerdict decide_start(const State& state, const MoveRequest& request);
@@ -68,7 +68,7 @@ struct AbortRequest {
   std::optional<std::string> target;  // if set, abort only a move to this node
 };
 struct AbortVerdict {
-  std::optional<OrderRefusal> refusal;
+  std::optional<MoveRefusal> refusal;
   ClearTarget order;  // the command to propose; the caller sets `now` and `reason`
   Assignment row;     // the current assignment; empty if there is no such partition
 };
@@ -94,7 +94,7 @@ struct PauseRequest {
   bool pause = false;                       // false: resume
 };
 struct PauseVerdict {
-  std::optional<OrderRefusal> refusal;
+  std::optional<MoveRefusal> refusal;
   bool holds = false;  // already paused or resumed as requested
   Command order;       // the PauseMove or PauseMoves to propose, unless refused or `holds`
   Assignment row;      // the current assignment, if a partition was named

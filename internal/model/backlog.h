@@ -45,7 +45,7 @@ struct Backlog {
   // Returns true only if the WAL no longer needs the record: it was committed in its home partition
   // or a sibling, or was discarded with the leader's confirmation.
   template <class AnyMessage>
-  bool settled(Sequence sequence, const AnyMessage& m) const {
+  bool dispatched(Sequence sequence, const AnyMessage& m) const {
     const Waiting* waiting = find(m);
     return sequence < (waiting == nullptr ? end : waiting->from);
   }

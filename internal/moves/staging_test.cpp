@@ -903,7 +903,7 @@ TEST_F(StagingTest, PowerCutAtEveryDiskCall_ResumesToTheSameCopy) {
       ASSERT_TRUE(make_directories(fs, kMoves));
       fs.cut_power_at(fs.ops() + n, {}, how);
       bool whole = false;
-      for (int life = 0; life < 2 && !whole; ++life) {
+      for (int boot = 0; boot < 2 && !whole; ++boot) {
         whole = [&]() -> bool {
           auto opened = Staging::open(fs, staged_path(), owner());
           if (!opened) return false;
@@ -927,7 +927,7 @@ TEST_F(StagingTest, PowerCutAtEveryDiskCall_ResumesToTheSameCopy) {
           EXPECT_EQ(verdict.value().problem, "") << "cut " << n;
           return s.finish(plan()).has_value();
         }();
-        if (life == 0 && whole) break;
+        if (boot == 0 && whole) break;
         if (!whole) fs.power_cycle();
       }
       ASSERT_TRUE(whole) << "cut " << n;

@@ -21,7 +21,7 @@ void BalanceMetrics::publish(const cluster::BalancerReport& report) {
 void BalanceMetrics::publish_moves(const cluster::BalancerReport& report) {
   std::map<std::string_view, std::uint64_t> counts;
   for (const std::string_view block : kBlocks) counts[block] = 0;
-  for (const cluster::MoveUnderWay& move : report.blocked) {
+  for (const cluster::MoveInFlight& move : report.blocked) {
     for (const std::string_view block : move.blocks) ++counts[block];
   }
   for (const auto& [block, count] : counts) {

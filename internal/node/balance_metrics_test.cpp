@@ -8,7 +8,7 @@ namespace narad::node {
 namespace {
 
 using cluster::BalancerReport;
-using cluster::MoveUnderWay;
+using cluster::MoveInFlight;
 
 struct Published {
   Published() { metrics::declare_narad_metrics(registry); }
@@ -20,8 +20,8 @@ struct Published {
   BalanceMetrics publisher{registry};
 };
 
-MoveUnderWay blocked_by(std::vector<std::string_view> blocks) {
-  MoveUnderWay move;
+MoveInFlight blocked_by(std::vector<std::string_view> blocks) {
+  MoveInFlight move;
   move.blocks = std::move(blocks);
   return move;
 }

@@ -78,7 +78,7 @@ void MoveParts::attach(storage::Partitions& partitions, std::function<bool()> cl
                        std::function<storage::TrustedClock::Misdated()> misdated) {
   parts_->source_partitions = std::make_unique<moves::host::SourcePartitions>(
       env_, partitions, source_metastore_ ? *source_metastore_ : metastore_);
-  parts_->source_partitions->know_misdated(std::move(misdated));
+  parts_->source_partitions->set_misdated_source(std::move(misdated));
   parts_->own = std::make_unique<moves::host::OwnSource>(*source_);
   source_->attach(*parts_->source_partitions);
   source_->start();

@@ -438,7 +438,7 @@ Task<void> Node::Impl::start_clock() {
   clock = std::make_unique<storage::ClockWatch>(env, data->root(), alone_now, heard);
   co_await clock->start(cleanup->found_any());
   if (plane) {
-    plane->membership().heartbeats().tell_time([this] { return clock->reported_time(); });
+    plane->membership().heartbeats().report_time([this] { return clock->reported_time(); });
   }
 }
 
@@ -460,8 +460,8 @@ Task<Result<void>> Node::Impl::open_parts() {
   partition_options.open_max = [this] {
     return descriptors.partitions_max(server ? server->stats().connections : 0);
   };
-  partition_options.handed_over = [this](OriginId origin, Sequence sequence) {
-    return ingress && ingress->handed_over().covers(origin, sequence);
+  partition_options.dispatched = [this](OriginId origin, Sequence sequence) {
+    return ingress && ingress->dispatched().covers(origin, sequence);
   };
   partition_options.timed = std::bind_front(&NodeMetrics::timed, &publisher);
   partition_options.retained = std::bind_front(&NodeMetrics::retained, &publisher);
@@ -649,7 +649,7 @@ Task<void> Node::Impl::serve_anyway() {
 // Returns why this node must not accept messages; empty if it may.
 std::string Node::Impl::why_unfit() const {
   // No owner accepts commits from a replaced node, and no decommission would wait for its WAL.
-  if (replaced()) return cat("another data directory has replaced this one as node ", node_id());
+  if (replaced()) return cat("node id ", node_id(), " is now registered to another data directory");
   return storage ? storage->data_dir_lost() : std::string();
 }
 
@@ -697,7 +697,8 @@ api::Readiness Node::Impl::readiness() const {
     r.waiting_for.push_back("metastore cannot write: " + replica.trouble);
   } else if (replaced()) {
     r.waiting_for.emplace_back(
-        "another data directory has replaced this one: stop the process that uses the wrong one");
+        "this node id is now registered to another data directory: stop the process that uses the "
+        "wrong one");
   } else if (plane) {
     r.waiting_for = plane->why_not_ready();
   }

@@ -160,7 +160,7 @@ TEST_F(Replica, ReplacedWhileItWasPaused_TakesNoMessagesUntilItIsLetInAgain) {
   ASSERT_TRUE(votes(4));
   EXPECT_FALSE(on(follower, broker(follower).produce(message)));
   EXPECT_FALSE(broker(follower).readiness().ready);
-  EXPECT_THAT(says(follower), Contains(HasSubstr("another data directory has replaced this one")));
+  EXPECT_THAT(says(follower), Contains(HasSubstr("is now registered to another data directory")));
   machine(4).kill(sim::Machine::Kill::process_exit);
   EXPECT_TRUE(sim.run_until([&] { return votes(follower); }, 30s));
   EXPECT_TRUE(on(follower, broker(follower).produce(message)));

@@ -52,11 +52,11 @@ void log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
                    {"partition", name}, {"hwm", log.hwm()});
   }
   if (report.cut_bytes > 0) {
-    bool handed_over = false;
+    bool dispatched = false;
     for (const seglog::OriginMark& mark : report.cut_origins) {
-      handed_over |= options.handed_over && options.handed_over(mark.origin, mark.last);
+      dispatched |= options.dispatched && options.dispatched(mark.origin, mark.last);
     }
-    if (handed_over) {
+    if (dispatched) {
       NARAD_LOG_ERROR(
           env.log,
           "recovery truncated damaged records that the ingress WAL had already dispatched; they "

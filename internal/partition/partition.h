@@ -58,7 +58,7 @@ struct PartitionOptions {
   // Returns whether the ingress WAL counts a record as dispatched, to this partition or another. If
   // recovery truncates such a record, it logs possible data loss instead of an ordinary torn write.
   // May be empty.
-  std::function<bool(OriginId, Sequence)> handed_over;
+  std::function<bool(OriginId, Sequence)> dispatched;
   std::shared_ptr<CommitGate> gate;       // null: always open
   std::shared_ptr<CacheBudget> cache;     // null: a private budget of tail_bytes_max
   std::size_t tail_bytes_max = 4u << 20;  // recent records kept in memory

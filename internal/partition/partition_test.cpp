@@ -123,21 +123,21 @@ class PartitionTest : public ::testing::Test {
 TEST_F(PartitionTest, LastCommitDamagedThoughHandedOver_IsAnErrorInTheLog) {
   open();
   ASSERT_TRUE(commit(batch(1, 1, 2)));
-  for (const bool handed_over : {false, true}) {
+  for (const bool dispatched : {false, true}) {
     ASSERT_TRUE(commit(batch(1, 3, 4)));
     const std::uint64_t end = partition->view()->active.bytes;
     crash(sim::Machine::Kill::power_cut);
     ASSERT_TRUE(
         disk.corrupt("/data/p00003/" + seglog::segment_name(Offset(0)), end - 3, std::byte{1}));
-    options.handed_over = [handed_over](OriginId origin, Sequence last) {
-      return handed_over && origin == OriginId(1) && last == Sequence(4);
+    options.dispatched = [dispatched](OriginId origin, Sequence last) {
+      return dispatched && origin == OriginId(1) && last == Sequence(4);
     };
     open();
     EXPECT_EQ(partition->hwm(), Offset(2));
     const std::size_t errors = solo.machine.log().count(
         "recovery truncated damaged records that the ingress WAL had already dispatched; they are "
         "lost unless they went to another partition (bytes kept in the .cut file)");
-    EXPECT_EQ(errors, handed_over ? 1u : 0u);
+    EXPECT_EQ(errors, dispatched ? 1u : 0u);
   }
 }
 

@@ -326,7 +326,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
 
   PartitionOptions options;
   options.durable_below = durable_below.value();
-  options.handed_over = options_.handed_over;
+  options.dispatched = options_.dispatched;
   options.directory = opened->directory;
   options.name = id;
   options.incarnation = row.incarnation;

@@ -71,7 +71,7 @@ struct PartitionsOptions {
   // Returns the current limit on open partitions. Idle ones are closed to stay within it. Empty: no
   // limit.
   std::function<std::uint64_t()> open_max;
-  std::function<bool(OriginId, Sequence)> handed_over;  // PartitionOptions::handed_over
+  std::function<bool(OriginId, Sequence)> dispatched;  // PartitionOptions::dispatched
   // Returns the commit gate for the ownership in the assignment. Empty: partitions have no gate.
   std::function<std::shared_ptr<CommitGate>(const TopicPartition&, const Assignment&)> gate;
   DiskTimer timed;  // PartitionOptions::timed

@@ -15,7 +15,7 @@ class FirstUse : public MoveWorld {
   Slot<Result<CommitOutcome>> wait_for_the_entry() {
     begin(2, 0);
     EXPECT_TRUE(produce(0, 3));
-    life->leader_link->first_use_takes = 5s;
+    booted->leader_link->first_use_takes = 5s;
     auto first = spawn(committing(1, 1));
     settle(1s);
     EXPECT_FALSE(first->has_value());
@@ -24,7 +24,7 @@ class FirstUse : public MoveWorld {
   Result<std::string> work_on(std::uint32_t p, std::string disk = {}) {
     const auto may = [] { return Result<void>(ok()); };
     const auto work = [](FileSystem&) { return Result<std::string>("done"); };
-    return run(life->partitions->with_closed({"orders", PartitionId(p)}, may, work, disk));
+    return run(booted->partitions->with_closed({"orders", PartitionId(p)}, may, work, disk));
   }
 };
 
@@ -36,13 +36,13 @@ TEST_F(FirstUse, WhileItsEntryIsOnItsWay_OthersOfTheTopicOpenAndClose) {
   EXPECT_LT(env.clock.mono() - began, 1s);
   ASSERT_TRUE(wait_for([&] { return first->has_value(); }));
   expect_error(**first, Errc::unknown_outcome);
-  life->leader_link->first_use_takes = Nanos(0);
+  booted->leader_link->first_use_takes = Nanos(0);
   EXPECT_TRUE(produce(1, 1)) << "it was applied, and the log is there";
 }
 
 TEST_F(FirstUse, WhoComesMeanwhile_WaitsAndReadersFindNothing) {
   const auto first = wait_for_the_entry();
-  life->leader_link->first_use_takes = Nanos(0);
+  booted->leader_link->first_use_takes = Nanos(0);
   const auto second = spawn(committing(1, 1));
   settle(1s);
   EXPECT_FALSE(second->has_value());
@@ -57,7 +57,7 @@ TEST_F(FirstUse, WhatIsClosedMeanwhile_IsNotUsedOn) {
   EXPECT_EQ(opened(1), nullptr);
   ASSERT_TRUE(wait_for([&] { return first->has_value(); }));
   expect_error(**first, Errc::unavailable);
-  life->leader_link->first_use_takes = Nanos(0);
+  booted->leader_link->first_use_takes = Nanos(0);
   EXPECT_TRUE(produce(1, 1));
 }
 
@@ -65,10 +65,10 @@ TEST_F(FirstUse, DirectoryOfAnUnknownLife_StaysWhileThisNodeIsBehind) {
   begin();
   EXPECT_TRUE(produce(0, 1));
   EXPECT_TRUE(work_on(0));
-  const datadir::Disk& disk = life->data->disks()[0];
+  const datadir::Disk& disk = booted->data->disks()[0];
   ASSERT_TRUE(remove_tree(env.fs, datadir::topic_path(disk, "orders")));
   ASSERT_TRUE(datadir::make_topic_directory(env.fs, disk, "orders", Incarnation(99)));
-  life->leader_link->reachable = false;
+  booted->leader_link->reachable = false;
   expect_error(run(committing(0, 1)), Errc::unavailable);
   EXPECT_TRUE(exists(env.fs, datadir::topic_path(disk, "orders")).value());
 }

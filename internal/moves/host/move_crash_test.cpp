@@ -141,14 +141,14 @@ TEST(MoveOntoANode, CON_1_CON_9_ArrivesWhole_AndIsServedFromWhereItsConsumersWer
 
 // Reboots until the move has completed, with another crash in the second boot if `again`.
 void finish_after_crashes(World& world, std::uint64_t again, const std::string& when) {
-  for (int life = 2; life < 5; ++life) {
+  for (int boot = 2; boot < 5; ++boot) {
     ASSERT_FALSE(world.machine.up()) << "stuck: " << when;
     (void)world.source.commit(3);  // if it is not frozen, it does not wait for anybody
     if (!world.boot()) {
       ASSERT_FALSE(world.machine.up()) << when << ": " << world.node().failed;
       continue;
     }
-    if (life == 2 && again > 0) world.machine.kill_at_disk_call(again, Machine::Kill::power_cut);
+    if (boot == 2 && again > 0) world.machine.kill_at_disk_call(again, Machine::Kill::power_cut);
     if (arrives(world)) return;
   }
   FAIL() << "never arrived: " << when;

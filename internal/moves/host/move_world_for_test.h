@@ -72,7 +72,7 @@ using Slot = std::shared_ptr<std::optional<T>>;
 class MoveWorld : public ::testing::Test {
  protected:
   // The objects of one process of the node, destroyed with it in reverse order.
-  struct Life {
+  struct Booted {
     std::unique_ptr<datadir::DataDir> data;
     std::unique_ptr<metastore::Metastore> store;
     std::unique_ptr<FakeLeaderLink> leader_link;
@@ -84,12 +84,12 @@ class MoveWorld : public ::testing::Test {
   // What the node holds goes when it dies: after its frames, before its loop.
   struct Held {
     explicit Held(MoveWorld& w) : world(w) {}
-    ~Held() { world.life.reset(); }
+    ~Held() { world.booted.reset(); }
     MoveWorld& world;
   };
 
   ~MoveWorld() override {
-    if (life) stop();
+    if (booted) stop();
   }
 
   Env& boot() {
@@ -97,12 +97,12 @@ class MoveWorld : public ::testing::Test {
     return solo.machine.env();
   }
   void start() {
-    life = std::make_unique<Life>();
+    booted = std::make_unique<Booted>();
     run(open(*this));
   }
   static Task<void> open(MoveWorld& w) {
     Env& env = w.env;
-    Life& l = *w.life;
+    Booted& l = *w.booted;
     datadir::DataDirOptions where;
     where.data_dir = "/data";
     where.default_node_id = "here";
@@ -137,12 +137,12 @@ class MoveWorld : public ::testing::Test {
   }
   void stop() {
     run(close(*this));
-    life.reset();
+    booted.reset();
   }
   static Task<void> close(MoveWorld& w) {
-    co_await w.life->source->stop();
-    co_await w.life->partitions->close_all();
-    co_await w.life->store->close();
+    co_await w.booted->source->stop();
+    co_await w.booted->partitions->close_all();
+    co_await w.booted->store->close();
   }
   void crash() {
     solo.kill();
@@ -159,7 +159,7 @@ class MoveWorld : public ::testing::Test {
     spec.visibility_timeout_ms = 30'000;
     spec.max_in_flight_per_partition = 100;
     spec.max_acked_ahead_per_partition = 100;
-    topic = run(metastore::create_topic(env, *life->store, spec)).value();
+    topic = run(metastore::create_topic(env, *booted->store, spec)).value();
     join("there");
     join("away");
     for (std::uint32_t p = 0; p < partitions && records > 0; ++p) {
@@ -168,10 +168,10 @@ class MoveWorld : public ::testing::Test {
   }
   void join(std::string id) {
     propose(metastore::RegisterMember{
-        id, "h:1", "c:1", "boot", {life->data->disks()[0].id}, UnixMillis(1)});
+        id, "h:1", "c:1", "boot", {booted->data->disks()[0].id}, UnixMillis(1)});
   }
   metastore::CommandResult propose(metastore::Command command) {
-    auto result = run(life->store->propose(std::move(command)));
+    auto result = run(booted->store->propose(std::move(command)));
     EXPECT_TRUE(result);
     if (!result) return {};
     EXPECT_TRUE(result.value().done()) << result.value().text;
@@ -199,7 +199,7 @@ class MoveWorld : public ::testing::Test {
 
   // ---- the partition
   Assignment row(std::uint32_t p = 0) {
-    return *life->store->view()->assignment("orders", PartitionId(p));
+    return *booted->store->view()->assignment("orders", PartitionId(p));
   }
   // The next `count` records of a partition, as one batch.
   CommitBatch batch(std::uint32_t p, std::uint64_t count, std::size_t bytes = 20) {
@@ -220,7 +220,7 @@ class MoveWorld : public ::testing::Test {
   }
   Task<Result<CommitOutcome>> committing(std::uint32_t p, std::uint64_t count,
                                          std::size_t bytes = 20) {
-    return life->broker->commit({"orders", PartitionId(p)}, batch(p, count, bytes));
+    return booted->broker->commit({"orders", PartitionId(p)}, batch(p, count, bytes));
   }
   Result<CommitOutcome> produce(std::uint32_t p, std::uint64_t count, std::size_t bytes = 20) {
     return run(committing(p, count, bytes));
@@ -228,7 +228,7 @@ class MoveWorld : public ::testing::Test {
   std::vector<ReceiptHandle> consume(std::uint32_t max, std::optional<std::uint32_t> p = 0) {
     std::optional<PartitionId> pinned;
     if (p) pinned = PartitionId(*p);
-    auto got = run(life->broker->consume("orders", topic.incarnation, pinned, max));
+    auto got = run(booted->broker->consume("orders", topic.incarnation, pinned, max));
     std::vector<ReceiptHandle> handles;
     EXPECT_TRUE(got) << got.error().text();
     if (!got) return handles;
@@ -237,20 +237,21 @@ class MoveWorld : public ::testing::Test {
   }
   Result<void> settle_one(ReceiptHandle handle, SettleMode mode = SettleMode::ack) {
     std::vector<ReceiptHandle> handles{handle};
-    return run(life->broker->settle("orders", topic.incarnation, std::move(handles), mode)).front();
+    return run(booted->broker->settle("orders", topic.incarnation, std::move(handles), mode))
+        .front();
   }
   std::shared_ptr<storage::OpenPartition> opened(std::uint32_t p = 0) {
-    return life->partitions->find_open({"orders", PartitionId(p)});
+    return booted->partitions->find_open({"orders", PartitionId(p)});
   }
   std::string path(std::uint32_t p, const std::string& name) {
-    return join_path(datadir::partition_path(life->data->disks()[0], {"orders", PartitionId(p)}),
+    return join_path(datadir::partition_path(booted->data->disks()[0], {"orders", PartitionId(p)}),
                      name);
   }
 
   // ---- its move
   RaftIndex set_target(const std::string& to = "there", std::uint32_t p = 0) {
     propose(metastore::SetTarget{"orders", topic.incarnation, PartitionId(p), "here",
-                                 row(p).move_id, to, life->data->disks()[0].id, "operator"});
+                                 row(p).move_id, to, booted->data->disks()[0].id, "operator"});
     return row(p).move_id;
   }
   void clear_target(std::uint32_t p = 0) {
@@ -260,11 +261,11 @@ class MoveWorld : public ::testing::Test {
   wire::MoveRef move(std::uint32_t p = 0) {
     return {{"orders", PartitionId(p)}, topic.incarnation, row(p).move_id};
   }
-  Result<wire::Listing> list(std::uint32_t p = 0) { return run(life->source->listing(move(p))); }
+  Result<wire::Listing> list(std::uint32_t p = 0) { return run(booted->source->listing(move(p))); }
   Result<wire::FreezeAnswer> freeze(std::uint32_t p = 0) {
     wire::FreezeRequest request;
     request.move = move(p);
-    return run(life->source->freeze(std::move(request)));
+    return run(booted->source->freeze(std::move(request)));
   }
   Result<wire::FreezeAnswer> extend(const wire::FreezeToken& token,
                                     std::optional<Offset> expect = std::nullopt,
@@ -273,14 +274,14 @@ class MoveWorld : public ::testing::Test {
     request.move = move(p);
     request.token = token;
     request.expect_hwm = expect;
-    return run(life->source->freeze(std::move(request)));
+    return run(booted->source->freeze(std::move(request)));
   }
   void flip(const wire::FreezeToken& token, std::uint32_t p = 0) {
     propose(metastore::CompleteMove{"orders", topic.incarnation, PartitionId(p), "here",
                                     row(p).move_id, token.epoch});
   }
   // A heartbeat that was answered just now.
-  void renew_lease() { proof = LeaseProof{env.clock.boot(), life->store->view()->applied}; }
+  void renew_lease() { proof = LeaseProof{env.clock.boot(), booted->store->view()->applied}; }
 
   template <class T>
   static void expect_error(const Result<T>& result, Errc code) {
@@ -288,7 +289,7 @@ class MoveWorld : public ::testing::Test {
     EXPECT_EQ(result.error().code(), code) << result.error().text();
   }
 
-  std::unique_ptr<Life> life;
+  std::unique_ptr<Booted> booted;
   sim::Solo solo;
   Env& env = boot();
   Topic topic;

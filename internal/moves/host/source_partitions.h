@@ -22,7 +22,7 @@ class SourcePartitions final : public moves::SourcePartitions {
 
   // `misdated` returns which file times were written while this node's clock was behind. Listings
   // omit those times.
-  void know_misdated(std::function<storage::TrustedClock::Misdated()> misdated) {
+  void set_misdated_source(std::function<storage::TrustedClock::Misdated()> misdated) {
     misdated_ = std::move(misdated);
   }
 

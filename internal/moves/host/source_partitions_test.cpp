@@ -17,7 +17,7 @@ class MoveListing : public MoveWorld {
  protected:
   Result<std::string> chunk(Offset base, std::uint64_t from, std::uint64_t length,
                             std::uint32_t p = 0) {
-    return run(life->source->chunk(move(p), base, from, length));
+    return run(booted->source->chunk(move(p), base, from, length));
   }
   // All that is listed of a segment, in pieces.
   std::string whole(const wire::ListedSegment& segment, std::uint64_t piece = 1000) {
@@ -86,7 +86,7 @@ TEST_F(MoveListing, AGE_6_WhatWasWrittenWhileTheClockWasBehind_HasNoTime) {
     settle(1s);
   }
   storage::TrustedClock::Misdated misdated{env.clock.wall(), 0s};
-  life->seen->know_misdated([&misdated] { return misdated; });
+  booted->seen->set_misdated_source([&misdated] { return misdated; });
   for (int i = 0; i < 10; ++i) {
     ASSERT_TRUE(produce(0, 5, 100));
     settle(1s);
@@ -149,14 +149,14 @@ TEST_F(MoveListing, Chunk_OfWhatIsNotThere) {
   expect_error(chunk(Offset(1), 0, 100), Errc::not_found);
   wire::MoveRef other = move();
   other.move_id = RaftIndex(1);
-  expect_error(run(life->source->chunk(other, Offset(0), 0, 10)), Errc::conflict);
-  expect_error(run(life->source->digests(other, Offset(0))), Errc::conflict);
-  expect_error(run(life->source->listing(other)), Errc::conflict);
+  expect_error(run(booted->source->chunk(other, Offset(0), 0, 10)), Errc::conflict);
+  expect_error(run(booted->source->digests(other, Offset(0))), Errc::conflict);
+  expect_error(run(booted->source->listing(other)), Errc::conflict);
   other.move_id =
       RaftIndex(0);  // outside of a move: a sweep, or the disposal of a staging directory
-  EXPECT_TRUE(run(life->source->chunk(other, Offset(0), 0, 10)));
-  EXPECT_TRUE(run(life->source->digests(other, Offset(0))));
-  EXPECT_TRUE(run(life->source->listing(other)));
+  EXPECT_TRUE(run(booted->source->chunk(other, Offset(0), 0, 10)));
+  EXPECT_TRUE(run(booted->source->digests(other, Offset(0))));
+  EXPECT_TRUE(run(booted->source->listing(other)));
 }
 
 TEST_F(MoveListing, Chunk_OfASegmentThatRetentionTook_IsNotFound) {
@@ -176,23 +176,23 @@ TEST_F(MoveListing, OfAMoveThatIsNotKnownHere_IsRefused) {
   begin();
   wire::MoveRef unknown = move();
   unknown.move_id = RaftIndex(1);
-  expect_error(run(life->source->listing(unknown)), Errc::conflict);
-  life->leader_link->reachable = false;
-  expect_error(run(life->source->listing(unknown)), Errc::unavailable);
+  expect_error(run(booted->source->listing(unknown)), Errc::conflict);
+  booted->leader_link->reachable = false;
+  expect_error(run(booted->source->listing(unknown)), Errc::unavailable);
   unknown.incarnation = Incarnation(1);
-  life->leader_link->reachable = true;
-  expect_error(run(life->source->listing(unknown)), Errc::gone);
+  booted->leader_link->reachable = true;
+  expect_error(run(booted->source->listing(unknown)), Errc::gone);
   unknown = move();
   unknown.partition.topic = "nothing";
-  expect_error(run(life->source->listing(unknown)), Errc::not_found);
+  expect_error(run(booted->source->listing(unknown)), Errc::not_found);
 }
 
 // The destination has applied the entry that began its move before this node has.
 TEST_F(MoveListing, OfAMoveThatHasJustBegun_WaitsUntilItIsKnownHere) {
   begin();
   wire::MoveRef next = move();
-  next.move_id = life->store->view()->applied.next();
-  const auto asked = spawn(life->source->listing(next));
+  next.move_id = booted->store->view()->applied.next();
+  const auto asked = spawn(booted->source->listing(next));
   settle();
   EXPECT_FALSE(asked->has_value());
   set_target();
@@ -201,7 +201,7 @@ TEST_F(MoveListing, OfAMoveThatHasJustBegun_WaitsUntilItIsKnownHere) {
   EXPECT_TRUE(**asked) << (*asked)->error().text();
   // One that nobody hears of is no reason to say that a move is over.
   next.move_id = RaftIndex(99);
-  expect_error(run(life->source->listing(next)), Errc::unavailable);
+  expect_error(run(booted->source->listing(next)), Errc::unavailable);
 }
 
 TEST_F(MoveListing, OfAPartitionThatWasNeverUsed_IsEmpty) {
@@ -260,7 +260,7 @@ TEST_F(MoveListing, AGE_1_TimesOfItsFiles_AreTheAgesThatRetentionSees) {
   begin(2, 0);
   metastore::TopicPatch patch;
   patch.retention_ms = 3'600'000;
-  ASSERT_TRUE(run(metastore::alter_topic(*life->store, "orders", patch)));
+  ASSERT_TRUE(run(metastore::alter_topic(*booted->store, "orders", patch)));
   std::vector<std::vector<wire::ListedSegment>> before;
   for (const std::uint32_t p : {0u, 1u}) {
     for (int i = 0; i < 20; ++i) ASSERT_TRUE(produce(p, 5, 100));
@@ -278,7 +278,7 @@ TEST_F(MoveListing, AGE_1_TimesOfItsFiles_AreTheAgesThatRetentionSees) {
   EXPECT_EQ(list(0).value().segments.front().mtime, old);
   ASSERT_TRUE(opened(0));
   ASSERT_FALSE(opened(1));
-  const auto removed = run(life->partitions->apply_retention(now, true));
+  const auto removed = run(booted->partitions->apply_retention(now, true));
   ASSERT_TRUE(removed) << removed.error().text();
   ASSERT_EQ(removed.value().size(), 2u);
   for (const auto& item : removed.value()) EXPECT_EQ(item.outcome.segments, 1u);
@@ -305,7 +305,7 @@ TEST_F(MoveListing, CON_1_CON_3_PositionsAreNeverAheadOfTheWatermark) {
   set_target();
   for (int round = 0; round < 40; ++round) {
     const auto commit = spawn(committing(0, 4));
-    const auto listed = spawn(life->source->listing(move()));
+    const auto listed = spawn(booted->source->listing(move()));
     const auto leases = consume(3);
     // Out of order, so that some are acked ahead.
     for (std::size_t i = leases.size(); i > 0; --i) {
@@ -338,7 +338,7 @@ TEST_F(MoveListing, Digests_AreThoseOfWhatIsListed) {
   ASSERT_GT(listed.segments.size(), 2u);
   for (const bool reopened : {false, true}) {
     for (const wire::ListedSegment& s : listed.segments) {
-      const auto digests = run(life->source->digests(move(), s.base));
+      const auto digests = run(booted->source->digests(move(), s.base));
       ASSERT_TRUE(digests) << digests.error().text();
       EXPECT_EQ(digests.value().segment_bytes, s.bytes);
       seglog::BlockDigester expected(listed.log);
@@ -347,7 +347,7 @@ TEST_F(MoveListing, Digests_AreThoseOfWhatIsListed) {
       ASSERT_EQ(digests.value().blocks.size(), 1u);
       EXPECT_EQ(digests.value().blocks.front(), expected.digests().front());
     }
-    expect_error(run(life->source->digests(move(), Offset(1))), Errc::not_found);
+    expect_error(run(booted->source->digests(move(), Offset(1))), Errc::not_found);
     if (reopened) break;
     // After a clean close the digests of the active segment are not known: read from the disk.
     stop();
@@ -362,13 +362,13 @@ TEST_F(MoveListing, Digests_OfTheActiveSegmentAreReadFromTheDiskOnce) {
   start();
   set_target();
   const wire::ListedSegment active = list().value().segments.back();
-  const auto first = run(life->source->digests(move(), active.base));
+  const auto first = run(booted->source->digests(move(), active.base));
   ASSERT_TRUE(first) << first.error().text();
   ASSERT_TRUE(first.value().blocks.front());
   // What the disk does from here on does not change what was written.
   const std::string file = path(0, seglog::segment_name(active.base));
   ASSERT_TRUE(solo.machine.disk().corrupt(file, active.bytes - 3, std::byte{1}));
-  const auto second = run(life->source->digests(move(), active.base));
+  const auto second = run(booted->source->digests(move(), active.base));
   ASSERT_TRUE(second) << second.error().text();
   EXPECT_EQ(second.value().blocks, first.value().blocks);
 }
@@ -422,7 +422,7 @@ TEST_F(MoveListing, CUR_7_EveryLinkIsShippedACursor) {
   const wire::ChildLink lost{"orders.lost", "000000000000000a"};
   const wire::ChildLink torn{"orders.torn", "000000000000000b"};
   const wire::ChildLink fresh{"orders.fresh", "000000000000000c"};
-  life->leader_link->links->links = {kept, lost, torn, fresh};
+  booted->leader_link->links->links = {kept, lost, torn, fresh};
   const Bytes file = encode_cursor_file({1, 9, Offset(3), kept.child}, topic.incarnation);
   write_file(cursor_file_name(kept.child), as_chars(file));
   write_file(cursor_file_name(torn.child), "torn");
@@ -448,7 +448,7 @@ TEST_F(MoveListing, CUR_7_EveryLinkIsShippedACursor) {
   ASSERT_TRUE(produce(0, 2));
   wire::FreezeAnswer answer = freeze().value();
   for (const wire::Listing& l : {*answer.listing, list().value()}) {
-    EXPECT_EQ(l.links, life->leader_link->links->links);
+    EXPECT_EQ(l.links, booted->leader_link->links->links);
     ASSERT_TRUE(l.marker);
     EXPECT_EQ(l.hwm, Offset(10));
     EXPECT_EQ(next_of(l, kept), Offset(3));

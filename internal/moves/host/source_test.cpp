@@ -31,8 +31,8 @@ TEST_F(MoveSource, FRZ_1_FRZ_2_AFreezeRefusesCommitsOfThatPartitionOnly) {
   // Retryable, and neither "not the owner" nor "the topic is gone".
   expect_error(produce(0, 1), Errc::unavailable);
   EXPECT_TRUE(produce(1, 1));
-  EXPECT_EQ(life->source->stats().frozen, 1u);
-  EXPECT_EQ(life->source->stats().refused_gate, 1u);
+  EXPECT_EQ(booted->source->stats().frozen, 1u);
+  EXPECT_EQ(booted->source->stats().refused_gate, 1u);
 }
 
 // Commits go on while the freeze is asked for; each is either in the listing or refused.
@@ -46,7 +46,7 @@ TEST_F(MoveSource, FRZ_12_FRZ_13_FRZ_16_CommitsUnderWay_AreListedOrRefused) {
   }
   wire::FreezeRequest request;
   request.move = move();
-  const auto frozen = spawn(life->source->freeze(std::move(request)));
+  const auto frozen = spawn(booted->source->freeze(std::move(request)));
   for (int i = 0; i < 2000 && !*frozen; ++i) {
     if (i % 10 == 0) commits.push_back(spawn(committing(0, 3)));
     solo.sim.run_for(Nanos(50us));
@@ -96,7 +96,7 @@ TEST_F(MoveSource, FRZ_10_FRZ_11_FRZ_14_LeasesGetHalfASecondAndTheirAcksAreListe
   const Nanos began = env.clock.mono();
   wire::FreezeRequest request;
   request.move = move();
-  const auto frozen = spawn(life->source->freeze(std::move(request)));
+  const auto frozen = spawn(booted->source->freeze(std::move(request)));
   settle(200ms);
   EXPECT_FALSE(*frozen);
   ASSERT_TRUE(settle_one(leases[0]));
@@ -142,8 +142,8 @@ TEST_F(MoveSource, FRZ_5_FRZ_6_WhenTheTtlHasPassed_TheFreezeIsVoidedByTheLog) {
   EXPECT_FALSE(row().freeze_armed);
   EXPECT_EQ(row().freeze_epoch, token.epoch + 1);
   EXPECT_TRUE(produce(0, 1));
-  EXPECT_EQ(life->source->stats().voids, 1u);
-  EXPECT_GE(life->source->stats().last_frozen, kTtl);
+  EXPECT_EQ(booted->source->stats().voids, 1u);
+  EXPECT_GE(booted->source->stats().last_frozen, kTtl);
   expect_error(extend(token), Errc::conflict);
   EXPECT_TRUE(freeze()) << "and may be frozen anew";
 }
@@ -152,14 +152,14 @@ TEST_F(MoveSource, FRZ_5_WithoutALeader_ItStaysShutHoweverLongAndThenOpens) {
   begin();
   set_target();
   const auto token = *freeze().value().token;
-  life->leader_link->reachable = false;
+  booted->leader_link->reachable = false;
   for (int i = 0; i < 20; ++i) {
     settle(1min);
     expect_error(produce(0, 1), Errc::unavailable);
   }
   EXPECT_TRUE(row().freeze_armed);
   expect_error(extend(token), Errc::conflict);
-  life->leader_link->reachable = true;
+  booted->leader_link->reachable = true;
   settle(2s);
   EXPECT_TRUE(produce(0, 1));
   EXPECT_EQ(row().freeze_epoch, token.epoch + 1);
@@ -169,7 +169,7 @@ TEST_F(MoveSource, WhenItsMoveEnds_TheGateOpensAtOnceAndWaitersAreWoken) {
   begin();
   set_target();
   ASSERT_TRUE(freeze());
-  delivery::Waiters::Ticket ticket(env, life->partitions->topic_waiters("orders"));
+  delivery::Waiters::Ticket ticket(env, booted->partitions->topic_waiters("orders"));
   const auto woken = spawn(ticket.wait(Deadline::after(env, 1h)));
   settle();
   EXPECT_FALSE(*woken);
@@ -184,19 +184,19 @@ TEST_F(MoveSource, AFreezeOfAnotherMoveOrOfNone_IsAConflict) {
   begin();
   wire::FreezeRequest request;
   request.move = move();
-  expect_error(run(life->source->freeze(request)), Errc::conflict);  // no move at all
+  expect_error(run(booted->source->freeze(request)), Errc::conflict);  // no move at all
   set_target();
   request.move.move_id = RaftIndex(1);
-  expect_error(run(life->source->freeze(request)), Errc::conflict);
-  life->leader_link->reachable = false;  // perhaps it only has not heard of it yet
-  expect_error(run(life->source->freeze(request)), Errc::unavailable);
+  expect_error(run(booted->source->freeze(request)), Errc::conflict);
+  booted->leader_link->reachable = false;  // perhaps it only has not heard of it yet
+  expect_error(run(booted->source->freeze(request)), Errc::unavailable);
   EXPECT_TRUE(produce(0, 1));
 }
 
 TEST_F(MoveSource, NoLeaderToArmIt_NothingIsFrozen) {
   begin();
   set_target();
-  life->leader_link->reachable = false;
+  booted->leader_link->reachable = false;
   expect_error(freeze(), Errc::unavailable);
   EXPECT_TRUE(produce(0, 1));
 }
@@ -205,10 +205,10 @@ TEST_F(MoveSource, NoLeaderToArmIt_NothingIsFrozen) {
 TEST_F(MoveSource, AnArmWhoseAnswerIsLost_IsVoidedAndCommitsGoOn) {
   begin();
   set_target();
-  life->leader_link->lose_answers = true;
+  booted->leader_link->lose_answers = true;
   expect_error(freeze(), Errc::unavailable);
   settle(3s);
-  life->leader_link->lose_answers = false;
+  booted->leader_link->lose_answers = false;
   EXPECT_FALSE(row().freeze_armed);
   EXPECT_EQ(row().freeze_epoch, 2u);
   EXPECT_TRUE(produce(0, 1));
@@ -220,7 +220,7 @@ TEST_F(MoveSource, CallerWalksAway_TheFreezeEndsByItself) {
   ASSERT_EQ(consume(1).size(), 1u);
   wire::FreezeRequest request;
   request.move = move();
-  auto call = life->source->freeze(std::move(request));
+  auto call = booted->source->freeze(std::move(request));
   EXPECT_FALSE(run(with_timeout(env, 100ms, std::move(call))));
   expect_error(produce(0, 1), Errc::unavailable);
   settle(kTtl + 2s);
@@ -274,7 +274,7 @@ TEST_F(MoveSource, FEN_3_FEN_4_FEN_5_TheFenceWantsThatFreezeAndThatWatermark) {
   ASSERT_TRUE(produce(0, 1));
   expect_error(extend(token, Offset(5)), Errc::conflict);
   expect_error(extend(token, Offset(6)), Errc::conflict);
-  EXPECT_EQ(life->source->stats().fences, 1u);
+  EXPECT_EQ(booted->source->stats().fences, 1u);
 }
 
 // ---- the flip ----------------------------------------------------------------------------------
@@ -284,7 +284,7 @@ TEST_F(MoveSource, OWN_7_CLI_6_AfterTheFlip_TheOwnerServesNothingOfItAnyMore) {
   const auto leases = consume(1);
   set_target();
   const auto token = *freeze().value().token;
-  delivery::Waiters::Ticket ticket(env, life->partitions->topic_waiters("orders"));
+  delivery::Waiters::Ticket ticket(env, booted->partitions->topic_waiters("orders"));
   const auto woken = spawn(ticket.wait(Deadline::after(env, 1h)));
   const auto held = opened();
   flip(token);
@@ -340,7 +340,7 @@ TEST_F(MoveSource, OwnedAgain_ItIsOpenedAnewAndTakesCommits) {
   const auto before = opened()->opening;
   flip(token);
   propose(metastore::SetTarget{"orders", topic.incarnation, PartitionId(0), "there", RaftIndex(0),
-                               "here", life->data->disks()[0].id, "operator"});
+                               "here", booted->data->disks()[0].id, "operator"});
   propose(
       metastore::ArmFreeze{"orders", topic.incarnation, PartitionId(0), "there", row().move_id});
   propose(metastore::CompleteMove{"orders", topic.incarnation, PartitionId(0), "there",
@@ -366,11 +366,11 @@ TEST_F(MoveSource, ARestartedOwner_VoidsTheFreezeBeforeItsFirstCommit) {
   settle(10s);
   expect_error(produce(0, 1), Errc::unavailable);  // it knows nothing yet
   expect_error(produce(1, 1), Errc::unavailable);  // of any partition
-  expect_error(run(life->broker->consume("orders", topic.incarnation, PartitionId(1), 1)),
+  expect_error(run(booted->broker->consume("orders", topic.incarnation, PartitionId(1), 1)),
                Errc::unavailable);
   expect_error(extend(token), Errc::conflict);
   EXPECT_TRUE(row().freeze_armed);
-  life->leader_link->reachable = true;
+  booted->leader_link->reachable = true;
   settle(3s);
   EXPECT_EQ(row().freeze_epoch, token.epoch + 1) << "voided, though nobody asked for it";
   EXPECT_FALSE(row().freeze_armed);
@@ -399,14 +399,14 @@ TEST_F(MoveSource, MoveLease_IsAskedForWhileAPartitionIsBeingMovedOnly) {
   set_target();
   expect_error(produce(0, 1), Errc::unavailable);
   EXPECT_TRUE(produce(1, 1));
-  EXPECT_EQ(life->source->stats().refused_lease, 1u);
+  EXPECT_EQ(booted->source->stats().refused_lease, 1u);
   renew_lease();
   EXPECT_TRUE(produce(0, 1));
   settle(16s);
   expect_error(produce(0, 1), Errc::unavailable);
   // Answered, but what the leader knew then is not applied here.
   renew_lease();
-  proof->index = life->store->view()->applied.next();
+  proof->index = booted->store->view()->applied.next();
   expect_error(produce(0, 1), Errc::unavailable);
   renew_lease();
   EXPECT_TRUE(produce(0, 1));
@@ -429,7 +429,7 @@ TEST_F(MoveSource, MoveLease_ThatRunsOutDuringTheSync_FailsTheCommit) {
   ASSERT_TRUE(wait_for([&] { return commit->has_value(); }));
   expect_error(**commit, Errc::unavailable);
   EXPECT_EQ(opened()->log->hwm(), Offset(1));
-  EXPECT_EQ(life->source->stats().commits_failed_late, 1u);
+  EXPECT_EQ(booted->source->stats().commits_failed_late, 1u);
   renew_lease();
   EXPECT_EQ(produce(0, 1).value().first, Offset(1));
 }
