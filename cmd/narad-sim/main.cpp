@@ -1,20 +1,24 @@
 // narad-sim: runs whole nodes in the simulator.
 //
-//   narad-sim --seed 7 [--trace] [--log]   one seed: its plan, what it did, the last steps
-//   narad-sim --seeds 2000 [--from 1]      many; the first failure is shrunk and printed
-//   narad-sim --scenario cluster ...       clusters of three to five nodes in place of one
-//   narad-sim --scenario members ...       four to six: one joins, one leaves, segments rot
-//   narad-sim --scenario moves ...         one partition that moves under load, struck at its steps
-//   narad-sim --scenario walk --every K    one move, something done at each step that matters and
-//                                          at every K-th of the others (simulation.md)
-//   narad-sim --seed-list FILE             the seeds that FILE lists for the scenario, on all
-//                                          processors; every required mark must be reached
-//   narad-sim --seconds 600 [--from 1]     as many seeds as fit that time, on all processors
-//   narad-sim --plan FILE                  a plan from a file instead of one drawn from a seed
-//   --defect NAME plants a bug (--defects lists them; with --scenario moves those of moves only).
+//   narad-sim --seed 7 [--trace] [--log]   run one seed; print its plan, results and last steps
+//   narad-sim --seeds 2000 [--from 1]      run many seeds; shrink and print the first failure
+//   narad-sim --scenario cluster ...       three to five nodes instead of one
+//   narad-sim --scenario members ...       four to six nodes: one joins, one leaves, segments rot
+//   narad-sim --scenario moves ...         one partition moves under load, with faults in each
+//   phase narad-sim --scenario walk --every K    one move, with a fault at each important step and
+//   at
+//                                          every K-th other step (docs/internals/simulation.md)
+//   narad-sim --seed-list FILE             run the scenario's seeds in FILE on all processors;
+//                                          every required coverage mark must be reached
+//   narad-sim --seconds 600 [--from 1]     run seeds on all processors for that long
+//   narad-sim --plan FILE                  run a plan from a file instead of generating one
+//   --defect NAME plants a bug. --defects lists them (with --scenario moves, only those of moves).
 //
-// Exit status: 0 all held, 1 a promise was broken or a run did not repeat, 2 usage, 4 a mark was
-// never reached.
+// Exit status:
+//   0  every check passed
+//   1  a guarantee was violated, or a run was not reproducible
+//   2  usage error
+//   4  a required mark was never reached
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -49,7 +53,7 @@ struct Arguments {
   std::string mark;  // seeds that reach it are printed
   std::optional<std::uint64_t> every;
   std::uint64_t start = 0;
-  std::optional<simtest::Deed> deed;
+  std::optional<simtest::WalkFault> fault;
   bool trace = false, echo = false;
   std::string scenario = "single-node";
   simtest::Defect defect = simtest::Defect::none;
@@ -95,11 +99,11 @@ Arguments parse(int argc, char** argv) {
       a.every = number();
     } else if (word == "--deed") {
       const std::string name = value();
-      for (auto d = simtest::Deed::none; d <= simtest::Deed::abort;
-           d = static_cast<simtest::Deed>(static_cast<int>(d) + 1)) {
-        if (simtest::to_string(d) == name) a.deed = d;
+      for (auto d = simtest::WalkFault::none; d <= simtest::WalkFault::abort;
+           d = static_cast<simtest::WalkFault>(static_cast<int>(d) + 1)) {
+        if (simtest::to_string(d) == name) a.fault = d;
       }
-      if (!a.deed) usage(cat("no deed is called \"", name, "\""));
+      if (!a.fault) usage(cat("no deed is called \"", name, "\""));
     } else if (word == "--start") {
       a.start = number();
     } else if (word == "--plan") {
@@ -169,8 +173,8 @@ sim::Plan (*plans_of(const Arguments& a))(std::uint64_t) {
 }
 
 sim::Scenario scenario_of(const Arguments& a) {
-  return [defect = a.defect](const sim::Plan& plan, const sim::RunRequest& wish) {
-    return simtest::run(plan, wish, defect).outcome;
+  return [defect = a.defect](const sim::Plan& plan, const sim::RunRequest& request) {
+    return simtest::run(plan, request, defect).outcome;
   };
 }
 
@@ -191,9 +195,9 @@ int run_single(const Arguments& a) {
     if (!parsed) usage(parsed.error().text());
     plan = std::move(parsed.value());
   }
-  sim::RunRequest wish;
-  wish.trace_lines = a.trace ? 20000 : 0;
-  const simtest::RunResult r = simtest::run(plan, wish, a.defect, a.echo);
+  sim::RunRequest request;
+  request.trace_lines = a.trace ? 20000 : 0;
+  const simtest::RunResult r = simtest::run(plan, request, a.defect, a.echo);
   for (const std::string& line : r.outcome.trace_lines) std::printf("  %s\n", line.c_str());
   std::printf("%s%s\n", sim::plan_text(plan).c_str(), r.options.c_str());
   const auto& c = r.counts;
@@ -367,8 +371,8 @@ int run_walk(const Arguments& a) {
     return 1;
   }
   auto points = simtest::walk_points(steps, *a.every, a.start);
-  if (a.deed) {
-    std::erase_if(points, [&](const auto& p) { return p.deed != *a.deed; });
+  if (a.fault) {
+    std::erase_if(points, [&](const auto& p) { return p.fault != *a.fault; });
   }
   std::printf("seed %s: %zu messages, %zu + %zu + %zu disk calls, leader %s: %zu points\n",
               cat(seed).c_str(), steps.messages.size(), steps.calls[0].size(),
@@ -388,7 +392,7 @@ int run_walk(const Arguments& a) {
       if (outcome.violation.empty()) continue;
       ++failures;
       std::printf("FAILED at step %s (%s, %s%s): %s\n%s\n", cat(points[i].step).c_str(),
-                  cat(simtest::to_string(points[i].deed)).c_str(),
+                  cat(simtest::to_string(points[i].fault)).c_str(),
                   cat(simtest::to_string(points[i].role)).c_str(),
                   points[i].lasting ? ", lasting" : "", outcome.violation.c_str(),
                   sim::plan_text(plan).c_str());

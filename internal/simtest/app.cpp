@@ -1,4 +1,4 @@
-// What runs on a machine in one life: a node, and clients that use it.
+// App: the node and its clients on one machine, during one boot.
 #include <algorithm>
 
 #include "internal/simtest/parts.h"
@@ -93,7 +93,7 @@ Task<void> App::main() {
     clients_.spawn("producer", producer(i));
   for (std::uint32_t i = 0; i < world_.knobs_.consumers; ++i)
     clients_.spawn("consumer", consumer(i));
-  if (index_ < 2 && world_.knobs_.brakes) clients_.spawn("brakes", brakes());
+  if (index_ < 2 && world_.knobs_.pauses_moves) clients_.spawn("brakes", pause_workload());
   if (world_.knobs_.under_load) {
     if (index_ == 0) clients_.spawn("make topic", make_topic());
     co_return;
@@ -216,16 +216,16 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
     const auto owner = world_.owner_of(log);
     if (!owner) continue;  // the topic was deleted meanwhile
     const auto at = static_cast<std::size_t>(*owner);
-    // What was answered by a life that has ended since, or by a former owner, is known to nobody.
-    const auto life = [&] {
+    // A response from a boot that has since ended, or from a former owner, proves nothing.
+    const auto owner_boot = [&] {
       world_.look();
-      return sees_owner(log) ? world_.life_since(at, log, settled) : -1;
+      return sees_owner(log) ? world_.boot_id_since(at, log, settled) : -1;
     };
     const std::uint64_t dice = drain ? 0 : random.below(100);
     if (dice < 80) {
       auto r =
           co_await broker.settle(topic.name, topic.incarnation, message.handle, SettleMode::ack);
-      if (const int by = r ? life() : -1; by >= 0) {
+      if (const int by = r ? owner_boot() : -1; by >= 0) {
         world_.oracle_.acked(log, message.handle.offset, by, world_.mono_of(at));
       }
     } else if (dice < 87) {
@@ -238,7 +238,7 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
     } else if (dice < 92) {
       auto r =
           co_await broker.settle(topic.name, topic.incarnation, message.handle, SettleMode::extend);
-      if (r && life() >= 0) {
+      if (r && owner_boot() >= 0) {
         world_.oracle_.extended(log, message.handle.offset, settled.mono[at], visibility);
       }
     } else {
@@ -255,8 +255,8 @@ void App::note_delivery(const LogName& log, const StoredRecord& record, const Wo
   const auto owner = world_.owner_of(log);
   if (!owner) return world_.oracle_.seen(log, record);
   const auto at = static_cast<std::size_t>(*owner);
-  const int life = sees_owner(log) ? world_.life_since(at, log, asked) : -1;
-  world_.oracle_.delivered(log, record, life, asked.mono[at], world_.mono_of(at), visibility);
+  const int owner_boot = sees_owner(log) ? world_.boot_id_since(at, log, asked) : -1;
+  world_.oracle_.delivered(log, record, owner_boot, asked.mono[at], world_.mono_of(at), visibility);
   if (*owner != index_) world_.reach_.hit("delivered by another node than the owner");
 }
 
@@ -283,9 +283,9 @@ Task<void> App::ack_all(Topic topic, std::vector<api::LeasedMessage> messages) {
     const auto owner = world_.owner_of(log);
     if (!results[i] || !owner) continue;
     const auto at = static_cast<std::size_t>(*owner);
-    const int life = sees_owner(log) ? world_.life_since(at, log, settled) : -1;
-    if (life < 0) continue;
-    world_.oracle_.acked(log, handles[i].offset, life, world_.mono_of(at));
+    const int owner_boot = sees_owner(log) ? world_.boot_id_since(at, log, settled) : -1;
+    if (owner_boot < 0) continue;
+    world_.oracle_.acked(log, handles[i].offset, owner_boot, world_.mono_of(at));
   }
 }
 
@@ -304,7 +304,7 @@ Task<void> App::script() {
   auto& broker = node_.broker();
   auto& oracle = world_.oracle_;
   const std::string name = kTopics[0];
-  for (int life = 1; life <= 2; ++life) {
+  for (int round = 1; round <= 2; ++round) {
     metastore::TopicSpec spec;
     spec.name = name;
     spec.partitions = 2;
@@ -314,7 +314,7 @@ Task<void> App::script() {
     auto created = co_await broker.create_topic(std::move(spec));
     if (!created) co_return;
     const Topic topic = created.value();
-    for (int n = 0; n < (life == 1 ? 30 : 6); ++n) {
+    for (int n = 0; n < (round == 1 ? 30 : 6); ++n) {
       auto message = std::make_shared<Message>();
       const std::uint64_t id = oracle.sent(name, topic.incarnation);
       message->topic = name;
@@ -338,7 +338,7 @@ Task<void> App::script() {
     const Nanos asked = env_.clock.mono();
     auto got = co_await broker.consume(request);
     if (!got) co_return;
-    const int boot = world_.life_of(0, machine().boots());
+    const int boot = world_.boot_id(0, machine().boots());
     for (const auto& m : got.value()) {
       oracle.delivered({{name, m.handle.partition}, topic.incarnation}, m.record, boot, asked,
                        env_.clock.mono(), 5s);
@@ -354,7 +354,7 @@ Task<void> App::script() {
     }
     co_await sleep_for(env_, 300ms);  // three ticks of the ack journal
     note_durable_acks();
-    if (life == 2) break;
+    if (round == 2) break;
     metastore::TopicPatch patch;
     patch.retention_ms = 2'000;
     world_.expires(name, topic.incarnation, 2s);
@@ -461,8 +461,8 @@ Task<void> App::drain() {
   world_.drained_ = true;
 }
 
-// Shows `look` the state of each partition that this node owns as far as it knows; null for one
-// that is not open. What is open of former lives and ownerships is not shown: it waits to be
+// Calls `look` with the state of each partition that this node believes it owns; null if it is not
+// open. Partitions of former incarnations and ownerships are skipped: they are waiting to be
 // closed.
 void App::each_owned(
     const std::function<void(const LogName&, const delivery::DeliveryStats*)>& look) {
@@ -540,7 +540,7 @@ Task<void> App::read_log(LogName name, Partition& log) {
   for (Offset at = oldest; at < hwm;) {
     auto part = co_await log.read(at, 100, 1 << 20);
     if (!part && part.error().code() == Errc::gone && log.oldest() > at) {
-      // Retention came first. Whether it was too early is judged where it removes (expiry.cpp).
+      // Retention removed it first. expiry.cpp checks that this was not too early.
       at = oldest = log.oldest();
       records.clear();
       continue;

@@ -1,5 +1,5 @@
-// The planner, left to itself with whatever the faults and the operator have made of the cluster:
-// it comes to rest, and does so again after a join and after a decommission.
+// Checks that the balance planner converges from the state that the faults and the operator left,
+// and again after a join and after a decommission.
 #include "internal/cluster/targets.h"
 #include "internal/simtest/parts.h"
 

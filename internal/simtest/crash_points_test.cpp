@@ -1,5 +1,5 @@
-// Every crash point of one scripted life of a node: its disk calls are counted once, then the power
-// goes before each of them, and in the middle of each of them.
+// Visits every crash point of a scripted run of one node. The disk calls are counted once; then the
+// power is cut before each of them, and in the middle of each.
 #include <gtest/gtest.h>
 
 #include "internal/simtest/world.h"

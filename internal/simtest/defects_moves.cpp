@@ -1,4 +1,5 @@
-// Planted bugs of moves: what a node believes or says of the log, and the gate in front of commits.
+// Planted bugs in moves: in a node's view of the Raft log, in its proposals, and in the commit
+// gate.
 #include <map>
 #include <utility>
 

@@ -1,5 +1,5 @@
-// Faults that take data with them for good, or hide it for a while. The oracle is told what is
-// gone, and demands the rest.
+// Faults that destroy data or hide it for a while. The oracle is told which records are gone, and
+// requires the rest.
 #include "internal/simtest/disks.h"
 
 #include <algorithm>
@@ -50,7 +50,7 @@ std::vector<std::string> sealed_segments(const sim::SimFs& disk) {
   return sealed;
 }
 
-// Every directory that may be a copy of that partition: in its place, staged, or set aside.
+// Returns every directory that may be a copy of the partition: installed, staged or quarantined.
 std::vector<std::string> copies_of(const sim::SimFs& disk, const TopicPartition& id) {
   const std::string placed = cat("/topics/", id.topic, "/", partition_directory_name(id.partition));
   const std::string staged = cat("/.moves/", moves::staging_name(id));
@@ -195,7 +195,7 @@ void World::check_only_copies() {
 void World::check_surviving_disks() {
   look();
   std::set<std::uint64_t> ids;
-  std::set<Incarnation> lives;
+  std::set<Incarnation> incarnations;
   const auto found = [&](Offset, std::string_view payload) {
     if (const auto id = Oracle::id_of(payload)) ids.insert(*id);
   };
@@ -207,18 +207,18 @@ void World::check_surviving_disks() {
     for (const DurableRecord& record : pending.value()) found(Offset(0), record.message->payload);
     each_log(ownership_.newest(), [&](const LogName& log, const Topic& topic, const Assignment&) {
       if (oracle_.deleted(log) || expires_after_.contains(topic.name)) return;
-      lives.insert(log.incarnation);
+      incarnations.insert(log.incarnation);
       for (const std::string& directory : copies_of(*image, log.partition)) {
         read_copy(*image, directory, found);
       }
     });
   }
-  for (const Incarnation life : lives) oracle_.found_on_disks(life, ids);
+  for (const Incarnation incarnation : incarnations) oracle_.found_on_disks(incarnation, ids);
 }
 
 // The node keeps its partitions and its WAL, and knows nothing of them. It excuses nothing.
 void World::empty_raft(int node) {
-  // A cluster that is being founded may be in that one store alone.
+  // While the cluster bootstraps, this store may hold the only record of it.
   const metastore::ViewPtr& state = ownership_.newest();
   if (state == nullptr || state->members.size() < present_.size()) return;
   sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];

@@ -1,5 +1,6 @@
 #pragma once
-// Reading a node's disk from outside, for what the oracle may demand after it was damaged or lost.
+// Reads a partition directly from a simulated disk. This tells the oracle which records it may
+// still require after a disk was damaged or lost.
 #include <functional>
 #include <string>
 #include <string_view>
@@ -9,7 +10,8 @@
 
 namespace narad::simtest {
 
-// Every record of a copy of a partition that verifies, whatever became of its directory.
+// Calls `found` for each intact record in a copy of a partition, whatever the state of the
+// directory.
 void read_copy(FileSystem& fs, const std::string& directory,
                const std::function<void(Offset, std::string_view payload)>& found);
 

@@ -1,5 +1,5 @@
-// Retention, seen from the disk: every segment that goes is held against the time that has really
-// passed, and against what the clocks of its node were set to.
+// Checks retention at the disk: every removed segment is compared with the true elapsed time and
+// with the settings of its node's clocks.
 #include <algorithm>
 
 #include "internal/simtest/parts.h"

@@ -1,4 +1,4 @@
-// What a plan's faults do to the machines and to the network between them.
+// Applies a plan's faults to the machines and the network.
 #include <algorithm>
 
 #include "internal/simtest/parts.h"
@@ -133,7 +133,7 @@ void World::apply_to_network(const sim::Fault& fault) {
   } else if (fault.kind == "ambush") {
     ambush(number);
   } else if (fault.kind == "strike") {
-    strikes_.push_back({draw_strike(number), static_cast<int>(node), sim_.now() + 10s});
+    move_faults_.push_back({draw_move_fault(number), static_cast<int>(node), sim_.now() + 10s});
   } else if (fault.kind == "pause") {
     pause(node, length, false);
   } else if (fault.kind == "suspend") {
@@ -232,12 +232,12 @@ void World::watch_for_freezes(std::uint64_t number, int looks) {
   }
   if (frozen != nullptr) {
     const Nanos delay = std::chrono::milliseconds(number / 12 % 100);
-    return later(delay, [this, number, a = *frozen] { strike(a, number); });
+    return later(delay, [this, number, a = *frozen] { hit_frozen_move(a, number); });
   }
   if (looks > 0) later(10ms, [this, number, looks] { watch_for_freezes(number, looks - 1); });
 }
 
-void World::strike(const Assignment& frozen, std::uint64_t number) {
+void World::hit_frozen_move(const Assignment& frozen, std::uint64_t number) {
   const std::string& who = number % 3 == 0 ? frozen.owner_node : frozen.target_node;
   if (number % 3 != 2 && who.empty()) return;
   const int node = number % 3 == 2 ? leader() : node_of(who);

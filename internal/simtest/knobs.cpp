@@ -27,7 +27,7 @@ void set_nodes(Knobs& k, int nodes) {
 void draw_cluster(const sim::Sim& sim, Knobs& k) {
   Rng r = sim.stream("cluster knobs");
   const int nodes = r.below(3) == 0 ? 5 : r.below(4) == 0 ? 4 : 3;
-  // At 50 ms the heartbeats alone cost more than the work (decisions.md).
+  // At 50 ms, simulating the heartbeats alone costs more than the workload.
   k.config.timing.raft_tick = std::chrono::milliseconds(r.below(10) == 0 ? 50 : 500);
   k.config.cluster.addr = ":7943";
   k.config.cluster.secret = "the secret of the simulation";
@@ -47,7 +47,7 @@ void draw_moves(const sim::Sim& sim, Knobs& k) {
   // Slower ones (2,000 a second, seed 11) get there too, but not within the time that a run waits.
   const std::int64_t rates[] = {0, 0, 20'000, 100'000};
   k.config.moves.max_bytes_per_second = rates[r.below(std::size(rates))];
-  k.brakes = sim.stream("brake knobs").below(3) == 0;
+  k.pauses_moves = sim.stream("brake knobs").below(3) == 0;
 }
 
 // Elections and moves within seconds; fewer clusters of five, which cost twice as much as three.
@@ -104,7 +104,7 @@ Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick, int 
           k.ingress.segment_bytes_max, ", batch ", k.dispatch.plan.batch_records_max, ", message ",
           k.message_bytes_max, ", producers ", k.producers, ", consumers ", k.consumers,
           k.reroutes ? ", reroutes" : "", k.nodes > 1 ? cat(", nodes ", k.nodes) : "",
-          k.moves ? ", moves" : "", k.brakes ? ", brakes" : "", k.quick ? ", quick" : "");
+          k.moves ? ", moves" : "", k.pauses_moves ? ", brakes" : "", k.quick ? ", quick" : "");
   return k;
 }
 
@@ -141,7 +141,7 @@ Knobs draw_load_knobs(const sim::Sim& sim) {
                k.dispatch.plan.batch_records_max, ", message ", k.message_bytes_max, ", producers ",
                k.producers, ", freeze ", format_duration(timing.freeze_ttl), ", rate ",
                k.config.moves.max_bytes_per_second, ", slow disks ",
-               format_duration(k.slow_disk_max), k.brakes ? ", brakes" : "");
+               format_duration(k.slow_disk_max), k.pauses_moves ? ", brakes" : "");
   return k;
 }
 
@@ -154,7 +154,7 @@ Knobs walk_knobs(const sim::Sim& sim) {
   k.config.timing.freeze_ttl = 1s;
   k.config.timing.dispatch_retry = 300ms;
   k.config.moves.max_bytes_per_second = 0;
-  k.brakes = false;
+  k.pauses_moves = false;
   k.producers = 1;
   k.message_bytes_max = 200;
   k.slow_disk_max = Nanos(0);

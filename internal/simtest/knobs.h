@@ -1,5 +1,5 @@
 #pragma once
-// What a run draws from its seed before it begins.
+// Knobs: the settings of a simulated run, chosen from its seed before it starts.
 #include <string>
 
 #include "internal/dispatch/dispatcher.h"
@@ -10,7 +10,7 @@
 
 namespace narad::simtest {
 
-// Sizes and odds drawn per seed: small and odd ones, so that rolls, splits and caps happen often.
+// Sizes and probabilities are small and irregular, so that rolls, splits and limits are hit often.
 struct Knobs {
   seglog::Knobs log;
   ingress::Options ingress;
@@ -20,30 +20,29 @@ struct Knobs {
   std::size_t message_bytes_max = 200;
   bool reroutes = false;
   int nodes = 1;
-  bool joiner = false;  // the last of them is no founder, and starts later
-  bool quick = false;   // the faults last for seconds, not for a minute
-  bool moves = false;   // an operator moves partitions about
-  bool volume = false;  // each node has a second disk
-  bool brakes = false;  // which somebody holds back meanwhile, and lets go on
-  // One partition under constant load, which is moved about; whoever takes part is struck.
+  bool joiner = false;        // the last node is not a bootstrap member and starts later
+  bool quick = false;         // the faults last for seconds instead of a minute
+  bool moves = false;         // an operator moves partitions
+  bool volume = false;        // each node has a second disk
+  bool pauses_moves = false;  // an operator pauses, throttles and resumes moves
+  // One partition moves under constant load, and faults hit the participants of the move.
   bool under_load = false;
-  Nanos slow_disk_max{0};  // every tenth disk call takes up to so long
+  Nanos slow_disk_max{0};  // one disk call in ten takes up to this long
   std::string text;
 };
 
-// The name of a node of a cluster, and of its machine.
+// Returns the name of a cluster node, which is also the name of its machine.
 std::string host_of(int index);
-// `quick`: for a run of a few seconds, in which there have to be elections and moves all the same.
-// `nodes`: 0 leaves it to the seed.
+// `quick` shortens the timings so that a run of a few seconds still has elections and moves. If
+// `nodes` is 0, the seed chooses the cluster size.
 Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick = false, int nodes = 0);
-// Of the scenario "members": a quick cluster with moves, and one node more.
+// For the scenario "members": a quick cluster with moves, and one extra node.
 Knobs draw_member_knobs(const sim::Sim& sim);
-// Of the scenario "moves": four nodes, one partition, everything that moves wait for is short.
+// For the scenario "moves": four nodes, one partition, and short move timeouts.
 Knobs draw_load_knobs(const sim::Sim& sim);
-// Of the scenario "walk": three nodes, one partition, nothing left to chance that a step could
-// differ by.
+// For the scenario "walk": three nodes, one partition, and no randomness that could change a step.
 Knobs walk_knobs(const sim::Sim& sim);
-// Small enough that the script rolls segments and WAL files, with nothing left to chance.
+// Fixed settings, small enough that the script rolls segments and WAL files.
 Knobs script_knobs();
 
 }  // namespace narad::simtest

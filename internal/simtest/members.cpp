@@ -15,14 +15,14 @@ void World::join() {
   if (machines_.back()->boots() == 0) boot(knobs_.nodes - 1);
 }
 
-// One node a run, and never the first: the run is ended through that one.
+// At most one node per run, and never the first, which the final checks use.
 void World::decommission(int node) {
   if (leaver_) return;
   leaver_ = 1 + node % (knobs_.nodes - 1);
   insist();
 }
 
-// Until it has left: an order may be lost, refused for now, or taken back by somebody else.
+// Repeats the request until the node has left: it may be lost, refused for now, or cancelled.
 void World::insist() {
   if (left_) return;
   look();
@@ -35,8 +35,8 @@ void World::cancel_decommission() {
   if (leaver_ && app != nullptr) app->start_decommission(host_of(*leaver_), true);
 }
 
-// It never starts again. Of its disk only copies in quarantine still count, which its verdict has
-// named: whatever else only it had is lost, and the oracle will say so.
+// The node never starts again. Of its disk, only the quarantined copies named in its drain verdict
+// still count. The oracle reports any other data that only this node had as lost.
 void World::was_removed(int node) {
   if (leaver_ != node) oracle_.violation(cat(host_of(node), " was removed, and nobody had asked"));
   left_ = true;

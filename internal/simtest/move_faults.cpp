@@ -1,5 +1,5 @@
-// One partition that moves under load: at the step of the move that a strike names, one who takes
-// part in it is paused, cut off or killed.
+// The scenario "moves": one partition moves under load, and in the phase that a MoveFault names, a
+// participant is paused, cut off or killed.
 #include <algorithm>
 
 #include "internal/simtest/parts.h"
@@ -18,33 +18,33 @@ T pick(Rng& random, std::initializer_list<T> from) {
   return *(from.begin() + static_cast<std::ptrdiff_t>(random.below(from.size())));
 }
 
-std::string_view name_of(Strike::Victim victim) {
+std::string_view name_of(MoveFault::Victim victim) {
   switch (victim) {
-    case Strike::Victim::source:
+    case MoveFault::Victim::source:
       return "source";
-    case Strike::Victim::target:
+    case MoveFault::Victim::target:
       return "target";
-    case Strike::Victim::leader:
+    case MoveFault::Victim::leader:
       return "leader";
-    case Strike::Victim::source_target:
+    case MoveFault::Victim::source_target:
       return "source from target";
-    case Strike::Victim::source_leader:
+    case MoveFault::Victim::source_leader:
       return "source from leader";
-    case Strike::Victim::target_leader:
+    case MoveFault::Victim::target_leader:
       return "target from leader";
   }
   return "?";
 }
 
-std::string_view name_of(Strike::Action action) {
+std::string_view name_of(MoveFault::Action action) {
   switch (action) {
-    case Strike::Action::pause:
+    case MoveFault::Action::pause:
       return "paused";
-    case Strike::Action::cut_off:
+    case MoveFault::Action::cut_off:
       return "cut off";
-    case Strike::Action::power_cut:
+    case MoveFault::Action::power_cut:
       return "power cut";
-    case Strike::Action::kill9:
+    case MoveFault::Action::kill9:
       return "killed";
   }
   return "?";
@@ -53,12 +53,12 @@ std::string_view name_of(Strike::Action action) {
 }  // namespace
 
 // Everything follows from the number.
-Strike World::draw_strike(std::uint64_t number) const {
-  using Victim = Strike::Victim;
-  using Action = Strike::Action;
+MoveFault World::draw_move_fault(std::uint64_t number) const {
+  using Victim = MoveFault::Victim;
+  using Action = MoveFault::Action;
   Rng random(sim::derive(number, "strike"));
   const Config::Timing& timing = knobs_.config.timing;
-  Strike s;
+  MoveFault s;
   s.phase = pick<const char*>(random, {"copying", "freezing", "draining", "fencing", "installing",
                                        "installing", "flipping"});
   // Most soon after it was seen, some up to 20 ms later.
@@ -121,17 +121,17 @@ int World::leader() {
 void World::watch_moves() {
   look();
   if (!former_owners_.empty()) check_former_owners();
-  if (strikes_.empty()) return;
-  const AwaitedStrike first = strikes_.front();
+  if (move_faults_.empty()) return;
+  const PendingMoveFault first = move_faults_.front();
   if (sim_.now() > first.until) {
     reach_.hit("strike: never came");
-  } else if (!watch_for(first.strike, first.node)) {
+  } else if (!watch_for(first.fault, first.node)) {
     return;
   }
-  strikes_.erase(strikes_.begin());
+  move_faults_.erase(move_faults_.begin());
 }
 
-bool World::watch_for(const Strike& strike, int node) {
+bool World::watch_for(const MoveFault& fault, int node) {
   if (ownership_.newest() == nullptr) return false;
   const Assignment* row = ownership_.newest()->assignment(kTopics[0], PartitionId(0));
   if (row == nullptr || !row->used) return false;
@@ -142,11 +142,11 @@ bool World::watch_for(const Strike& strike, int node) {
   const auto& machine = machines_[static_cast<std::size_t>(node_of(row->target_node))];
   if (!machine->up() || !machine->component<App>().started()) return false;
   for (const wire::MoveReport& report : machine->component<App>().node().move_reports()) {
-    if (report.move.move_id != row->move_id || report.phase != strike.phase) continue;
-    if (strike.whole && (report.bytes_total == 0 || report.bytes_done < report.bytes_total))
+    if (report.move.move_id != row->move_id || report.phase != fault.phase) continue;
+    if (fault.whole && (report.bytes_total == 0 || report.bytes_done < report.bytes_total))
       continue;
-    if (strike.in_commit && !commits_now(node_of(row->owner_node))) continue;
-    later(strike.delay, [this, a = *row, strike] { strike_at(a, strike); });
+    if (fault.in_commit && !commits_now(node_of(row->owner_node))) continue;
+    later(fault.delay, [this, a = *row, fault] { inject_move_fault(a, fault); });
     return true;
   }
   return false;
@@ -190,80 +190,80 @@ void World::move_to(App& app, const Assignment& row, const metastore::Member& to
   app.propose(std::move(set));
 }
 
-void World::strike_at(const Assignment& row, Strike strike) {
-  using Victim = Strike::Victim;
+void World::inject_move_fault(const Assignment& row, MoveFault fault) {
+  using Victim = MoveFault::Victim;
   const int source = node_of(row.owner_node), target = node_of(row.target_node);
   const int leads = leader();
-  if (leads < 0 && strike.victim != Victim::source && strike.victim != Victim::target) return;
+  if (leads < 0 && fault.victim != Victim::source && fault.victim != Victim::target) return;
   const std::string what =
-      cat(name_of(strike.action), " at ", strike.phase, ": ", name_of(strike.victim));
+      cat(name_of(fault.action), " at ", fault.phase, ": ", name_of(fault.victim));
   reach_.hit(cat("strike: ", what));
-  knobs_.text +=
-      cat("\n  at ", format_duration(sim_.now()), " for ", format_duration(strike.length), ", ",
-          what, strike.retargeted ? ", retargeted" : "",
-          strike.source_returns ? ", returns when it would be replaced" : "",
-          strike.replaces ? ", the source is back" : "");
-  if (strike.replaces) bring_back(source);
-  switch (strike.victim) {
+  knobs_.text += cat("\n  at ", format_duration(sim_.now()), " for ", format_duration(fault.length),
+                     ", ", what, fault.retargeted ? ", retargeted" : "",
+                     fault.source_returns ? ", returns when it would be replaced" : "",
+                     fault.replaces ? ", the source is back" : "");
+  if (fault.replaces) bring_back(source);
+  switch (fault.victim) {
     case Victim::source:
-      hold(source, strike);
+      hold(source, fault);
       break;
     case Victim::target:
-      hold(target, strike);
+      hold(target, fault);
       break;
     case Victim::leader:
-      hold(leads, strike);
+      hold(leads, fault);
       break;
     case Victim::source_target:
-      separate(source, target, strike.length);
+      separate(source, target, fault.length);
       break;
     case Victim::source_leader:
-      separate(source, leads, strike.length);
+      separate(source, leads, fault.length);
       break;
     case Victim::target_leader:
-      separate(target, leads, strike.length);
+      separate(target, leads, fault.length);
       break;
   }
-  if (strike.source_returns) await_replacement(target, strike);
-  if (!strike.retargeted) return;
-  // So late that the other move is under way, and not done, when the strike ends.
-  later(strike.length - std::min(strike.length / 2, kOtherMoveFor), [this, move = row.move_id] {
+  if (fault.source_returns) await_replacement(target, fault);
+  if (!fault.retargeted) return;
+  // Timed so that the second move has started, but not finished, when the fault ends.
+  later(fault.length - std::min(fault.length / 2, kOtherMoveFor), [this, move = row.move_id] {
     const Assignment* now = ownership_.newest()->assignment(kTopics[0], PartitionId(0));
     if (now != nullptr && now->move_id == move) move_on(*now, 0);
   });
 }
 
-void World::hold(int node, const Strike& strike) {
+void World::hold(int node, const MoveFault& fault) {
   sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
   if (!machine.up() || machine.paused()) return;
-  switch (strike.action) {
-    case Strike::Action::pause:
-      return pause(node, strike.length, strike.suspends);
-    case Strike::Action::cut_off:
+  switch (fault.action) {
+    case MoveFault::Action::pause:
+      return pause(node, fault.length, fault.suspends);
+    case MoveFault::Action::cut_off:
       cut_off_.insert(node);
       heal_network();
-      return later(strike.length, [this, node] {
+      return later(fault.length, [this, node] {
         cut_off_.erase(node);
         heal_network();
       });
-    case Strike::Action::power_cut:
-    case Strike::Action::kill9:
-      down_until_[static_cast<std::size_t>(node)] = sim_.now() + strike.length;
-      return machine.kill(strike.action == Strike::Action::kill9 ? sim::Machine::Kill::process_exit
-                                                                 : sim::Machine::Kill::power_cut);
+    case MoveFault::Action::power_cut:
+    case MoveFault::Action::kill9:
+      down_until_[static_cast<std::size_t>(node)] = sim_.now() + fault.length;
+      return machine.kill(fault.action == MoveFault::Action::kill9
+                              ? sim::Machine::Kill::process_exit
+                              : sim::Machine::Kill::power_cut);
   }
 }
 
 // The target is about to take the place of a source that was away for long: now that one is back,
 // and the target stands still for a while.
-void World::await_replacement(int target, const Strike& strike) {
-  Strike next;
+void World::await_replacement(int target, const MoveFault& fault) {
+  MoveFault next;
   next.phase = "installing";
-  next.victim = Strike::Victim::target;
-  next.action = Strike::Action::pause;
+  next.victim = MoveFault::Victim::target;
+  next.action = MoveFault::Action::pause;
   next.length = knobs_.config.timing.freeze_ttl * 2 + 500ms;
   next.replaces = true;
-  strikes_.insert(strikes_.begin(), {next, target, sim_.now() + strike.length});
+  move_faults_.insert(move_faults_.begin(), {next, target, sim_.now() + fault.length});
 }
 
 void World::bring_back(int node) {

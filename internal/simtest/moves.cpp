@@ -1,5 +1,5 @@
-// Partitions on the move: an operator who moves them about, what must hold of owners and former
-// owners, and what must be left of it all in the end.
+// A simulated operator who moves partitions, and the checks on owners, former owners, and the files
+// that moves leave behind.
 #include <algorithm>
 
 #include "internal/datadir/quarantine.h"
@@ -162,7 +162,7 @@ void World::note_promotions(const metastore::State& before, const metastore::Sta
 
 // An owner is replaced only after it has counted as dead for four times dead_after, by a clock that
 // is less than half too fast. One that was alive just now may have committed what nobody copied.
-void World::check_silence(const Ownership::Change& change) {
+void World::check_promotion_delay(const Ownership::Change& change) {
   const auto died = died_at_.find(change.from);
   const bool counts_as_dead = died != died_at_.end();
   const Nanos dead_for = counts_as_dead ? sim_.now() - died->second : Nanos(0);
@@ -176,7 +176,7 @@ void World::look_regularly() {
   look();
   check_former_owners();
   check_leases();
-  if (phase_ != Phase::faults) release_brakes();
+  if (phase_ != Phase::faults) resume_moves();
   sim_.after(kLookEvery, sim::kWorld, "look", [this](bool) { look_regularly(); });
 }
 
@@ -190,12 +190,12 @@ void World::changed_hands(const Ownership::Change& change) {
   const auto at = static_cast<std::size_t>(from);
   sim::Machine& machine = *machines_[at];
   if (change.how == MoveOutcome::moved) {
-    // What a life knew that ended just now, perhaps between the freeze and the flip, is not told.
-    const bool same_life = sim_.now() - went_down_at_[at] > 15s;
-    oracle_.moved(change.log, same_life ? change.armed_after : Nanos(0),
-                  life_of(at, machine.boots()));
+    // After a recent crash, perhaps between the freeze and the flip, acks in memory may be lost.
+    const bool same_boot = sim_.now() - went_down_at_[at] > 15s;
+    oracle_.moved(change.log, same_boot ? change.armed_after : Nanos(0),
+                  boot_id(at, machine.boots()));
   } else if (change.how == MoveOutcome::promoted) {
-    check_silence(change);
+    check_promotion_delay(change);
   }
   if (change.from == change.to) return;  // it owns it again
   if (!machine.up() || !machine.component<App>().started()) return;
@@ -336,7 +336,7 @@ std::vector<std::string> World::leftovers() const {
   return found;
 }
 
-// What a dead owner committed last is in its own copy, which somebody has set aside by now.
+// A dead owner's last commits are only in its own copy, which has been quarantined by now.
 // Only copies count that an operator is shown, under the name of their partition.
 void World::read_quarantined_copies() {
   for (const auto& machine : machines_) {

@@ -113,7 +113,7 @@ void Oracle::seen(const LogName& log, const StoredRecord& record) {
   // What a dead owner wrote last may stand where its successor wrote something else.
   if (p.id != 0 && p.id != *id) {
     if (contested(log) && record.offset >= contested_.at(log)) {
-      lives_[{m.topic, m.incarnation}].rivals.emplace(p.id, *id);
+      incarnations_[{m.topic, m.incarnation}].rivals.emplace(p.id, *id);
     } else {
       violation(cat(where(), " was message ", p.id, " and is now ", *id));
     }
@@ -137,9 +137,9 @@ void Oracle::delivered(const LogName& log, const StoredRecord& record, int boot,
   if (p.ack_durable && boot >= 0 && (boot != p.lease_boot || judges(p, boot, asked))) {
     violation(cat(where(), " was delivered although its ack was on disk"));
   }
-  const bool same_life = judges(p, boot, asked);
-  if (p.acked && same_life) violation(cat(where(), " was delivered after it was acked"));
-  if (!p.acked && same_life && now < p.lease_until) {
+  const bool same_boot = judges(p, boot, asked);
+  if (p.acked && same_boot) violation(cat(where(), " was delivered after it was acked"));
+  if (!p.acked && same_boot && now < p.lease_until) {
     violation(cat(where(), " was delivered while another lease was live for ",
                   format_duration(p.lease_until - now)));
   }
@@ -207,12 +207,12 @@ bool Oracle::is_stranded(const Sent& m, std::uint64_t id) const {
 }
 
 // Of two messages at one offset, one is the replaced owner's, whose copy stays until it expires.
-void Oracle::check_rivals(const Life& life) {
-  if (life.retention) return;
+void Oracle::check_rivals(const IncarnationState& state) {
+  if (state.retention) return;
   const auto explained = [&](std::uint64_t id) {
     return messages_.at(id).may_be_lost || is_stranded(messages_.at(id), id);
   };
-  for (const auto& [one, other] : life.rivals) {
+  for (const auto& [one, other] : state.rivals) {
     if (explained(one) || explained(other)) continue;
     violation(cat("messages ", one, " and ", other, " had one offset, and neither was set aside"));
   }
@@ -225,11 +225,11 @@ void Oracle::destroyed(std::string_view payload) {
 void Oracle::rotted(Offset offset, std::string_view payload) {
   destroyed(payload);
   const Sent& m = messages_.at(id_of(payload).value());
-  lives_[{m.topic, m.incarnation}].rotted.insert(offset);
+  incarnations_[{m.topic, m.incarnation}].rotted.insert(offset);
 }
 
 bool Oracle::all_rotted(const LogName& log, Offset from, Offset to) {
-  while (from < to && lives_[{log.partition.topic, log.incarnation}].rotted.contains(from)) {
+  while (from < to && incarnations_[{log.partition.topic, log.incarnation}].rotted.contains(from)) {
     from = from.next();
   }
   return from == to;
@@ -240,14 +240,14 @@ void Oracle::hole(const LogName& log, Offset from, Offset to) {
 }
 
 void Oracle::topic_deleted(const std::string& topic, Incarnation incarnation) {
-  lives_[{topic, incarnation}].deleted = true;
+  incarnations_[{topic, incarnation}].deleted = true;
   ++counts_.topics_deleted;
 }
 
 void Oracle::retention(const std::string& topic, Incarnation incarnation, Nanos retention) {
-  auto& life = lives_[{topic, incarnation}];
+  auto& state = incarnations_[{topic, incarnation}];
   // The shortest that ever held counts: what it allowed to delete may be gone.
-  if (!life.retention || retention < *life.retention) life.retention = retention;
+  if (!state.retention || retention < *state.retention) state.retention = retention;
 }
 
 void Oracle::drained() {
@@ -277,8 +277,8 @@ void Oracle::log_read(const LogName& log, Offset oldest, Offset hwm,
 
 void Oracle::topic_read(const std::string& topic, Incarnation incarnation, Nanos now,
                         Reroutes reroutes) {
-  const Life& life = lives_[{topic, incarnation}];
-  check_rivals(life);
+  const IncarnationState& state = incarnations_[{topic, incarnation}];
+  check_rivals(state);
   std::map<std::uint64_t, std::uint64_t> times;
   for (const auto& [log, held] : held_) {
     if (log.partition.topic != topic || log.incarnation != incarnation) continue;
@@ -288,7 +288,8 @@ void Oracle::topic_read(const std::string& topic, Incarnation incarnation, Nanos
     if (m.topic != topic || m.incarnation != incarnation) continue;
     const auto it = times.find(id);
     const std::uint64_t n = it == times.end() ? 0 : it->second;
-    const bool aged = life.retention && (clocks_unsure_ || now - m.accepted_at >= *life.retention);
+    const bool aged =
+        state.retention && (clocks_unsure_ || now - m.accepted_at >= *state.retention);
     if (m.state == State::accepted && n == 0 && !aged && !m.may_be_lost) {
       if (is_stranded(m, id)) {
         ++counts_.stranded;
@@ -319,19 +320,19 @@ void Oracle::topic_read(const std::string& topic, Incarnation incarnation, Nanos
   }
 }
 
-void Oracle::lives_left(const std::set<Incarnation>& lives) {
+void Oracle::lives_left(const std::set<Incarnation>& incarnations) {
   for (const auto& [id, m] : messages_) {
-    if (m.state != State::accepted || lives.contains(m.incarnation)) continue;
-    if (lives_[{m.topic, m.incarnation}].deleted) continue;
+    if (m.state != State::accepted || incarnations.contains(m.incarnation)) continue;
+    if (incarnations_[{m.topic, m.incarnation}].deleted) continue;
     return violation(
         cat("topic ", m.topic, " is gone with message ", id, ", and nobody deleted it"));
   }
 }
 
-void Oracle::found_on_disks(Incarnation life, std::set<std::uint64_t> ids) {
+void Oracle::found_on_disks(Incarnation incarnation, std::set<std::uint64_t> ids) {
   for (const auto& [log, aside] : aside_) ids.insert(aside.begin(), aside.end());
   for (const auto& [id, m] : messages_) {
-    if (m.incarnation != life || m.state != State::accepted || m.may_be_lost) continue;
+    if (m.incarnation != incarnation || m.state != State::accepted || m.may_be_lost) continue;
     if (!ids.contains(id)) violation(cat("message ", id, " of ", m.topic, " is on no disk"));
   }
 }

@@ -25,13 +25,13 @@ void Ownership::look_at(const metastore::TopicRow& row, const metastore::State& 
     const Assignment& a = row.assignments[p];
     const LogName log{{row.topic.name, PartitionId(p)}, row.topic.incarnation};
     Known& known = logs_[log];
-    // Whoever was asked before did not know of this freeze.
+    // No node knew of this freeze at the previous poll.
     const Nanos armed_after = known.armed ? known.armed_after : asked_all_;
     const bool other_freeze = a.freeze_armed && (!known.armed || known.epoch != a.freeze_epoch);
     if (other_freeze) known.armed_after = asked_all_;
     known.armed = a.freeze_armed;
     known.epoch = a.freeze_epoch;
-    // It may have been away and come back since the last look: another move gave it.
+    // A different move id shows that it moved away and back since the last poll.
     const bool same_owner = a.owner_node == known.owner;
     const bool another_move =
         std::exchange(known.owned_by_move, a.owned_by_move) != a.owned_by_move;

@@ -1,6 +1,7 @@
 #pragma once
-// Who owns which log, as the nodes themselves show it: by the newest state that any of them has
-// applied. Pure; outlives every crash of the nodes under test.
+// Ownership: tracks the owner of each log, according to the newest metastore state that any node
+// has applied. The oracle needs this to know when leases and acks may be lost. It does no I/O, is
+// owned by the World, and survives every crash of the nodes.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -16,23 +17,24 @@ class Ownership {
  public:
   struct Change {
     LogName log;
-    std::string from;  // empty: nobody owned it
-    std::string to;    // the same: it was elsewhere in between
-    metastore::MoveOutcome how = metastore::MoveOutcome::running;  // running: it was assigned anew
-    // Of a move: the freeze under which it flipped was armed after this; acks that were known
-    // before it are in the copy.
+    std::string from;  // empty if the log had no owner
+    std::string to;    // equals `from` if the log moved away and back
+    metastore::MoveOutcome how = metastore::MoveOutcome::running;  // running: a new assignment
+    // For a move: the freeze of its flip was armed after this time, so acks confirmed earlier are
+    // in the copy.
     Nanos armed_after{0};
   };
 
-  // A state that some node shows now. Answers what changed hands since the newest one before it;
-  // nothing if it is older.
+  // Takes a node's current state and returns the ownership changes since the newest state seen
+  // before. Returns none if `view` is not newer.
   std::vector<Change> shown(const metastore::ViewPtr& view);
-  // Every node that is up has been asked.
+  // Records that every running node has been polled.
   void asked_all(Nanos now) { asked_all_ = now; }
 
-  // The owner as far as it is known; nothing while nobody is.
+  // Returns the last known owner, or nullopt if there is none.
   std::optional<std::string> owner(const LogName& log) const;
-  // How often anything changed hands so far, and whether that log did after it was that often.
+  // changes() counts all ownership changes so far. changed_since() returns true if `log` changed
+  // owner after the count was `changes`.
   std::uint64_t changes() const { return changes_; }
   bool changed_since(const LogName& log, std::uint64_t changes) const;
   // The newest state seen; null before the first.

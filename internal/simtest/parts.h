@@ -1,6 +1,7 @@
 #pragma once
-// The two halves of a simulated run, for the sources of this directory: the world, which survives
-// every crash, and what runs on a machine in one life. world.h is what others use.
+// World and App, the two halves of a simulated run. World owns the machines, injects faults and
+// survives every crash. App is the software on one machine during one boot: a node and its clients.
+// Private to this directory; other code includes world.h.
 #include <functional>
 #include <map>
 #include <memory>
@@ -21,35 +22,36 @@ using sim::Rng;
 
 inline constexpr const char* kTopics[] = {"orders", "clicks", "audit", "short"};
 
-// What the rate of a clock is drawn from, where partitions move.
+// The range of clock rates in runs with moves. Any two clocks differ by less than a factor of two.
 inline constexpr sim::Ppm kSlowestClock = 700'000, kFastestClock = 1'350'000;
 
-// What is done to whom in the middle of a move (strikes.cpp).
-struct Strike {
+// A fault that is injected in a given phase of a move (move_faults.cpp). Plans and marks call it a
+// "strike".
+struct MoveFault {
   enum class Victim { source, target, leader, source_target, source_leader, target_leader };
   enum class Action { pause, cut_off, power_cut, kill9 };
-  std::string phase;  // of the move, as its target reports it
+  std::string phase;  // of the move, as its destination reports it
   Nanos delay{0};     // after that phase was first seen
   Victim victim = Victim::source;
   Action action = Action::pause;
   Nanos length{0};
-  bool retargeted = false;  // meanwhile the operator sends it elsewhere
-  // The source comes back just when it would be replaced, and the target is paused.
+  bool retargeted = false;  // the operator changes the destination during the fault
+  // The source returns just before a force-promote, and the destination is paused.
   bool source_returns = false;
-  bool whole = false;      // only while all that was listed is copied
-  bool in_commit = false;  // only while the source writes a commit
-  bool suspends = false;   // a pause is one of the whole machine
-  bool replaces = false;   // the second half of that
+  bool whole = false;      // inject only while every listed byte has been copied
+  bool in_commit = false;  // inject only while the source writes a commit
+  bool suspends = false;   // a pause suspends the whole machine
+  bool replaces = false;   // the follow-up fault of source_returns
 };
 
 enum class Phase { faults, calm, read_back };
 
 class App;
 
-// The world's side: survives every crash.
+// Owns the machines, the network and the oracle. Survives every crash.
 class World {
  public:
-  World(const sim::Plan& plan, const sim::RunRequest& wish, Defect defect, bool echo_log);
+  World(const sim::Plan& plan, const sim::RunRequest& request, Defect defect, bool echo_log);
   RunResult run();
 
  private:
@@ -65,22 +67,22 @@ class World {
   std::optional<int> source_of_whole_copy();
   void ambush(std::uint64_t number);
   void watch_for_freezes(std::uint64_t number, int looks);
-  void strike(const Assignment& frozen, std::uint64_t number);
+  void hit_frozen_move(const Assignment& frozen, std::uint64_t number);
 
-  // The highest entry that anybody was seen to have applied.
+  // Returns the highest Raft index that any node was seen to have applied.
   RaftIndex newest_applied() const {
     return ownership_.newest() ? ownership_.newest()->applied : RaftIndex(0);
   }
 
-  // ---- nodes that nobody hears (silence.cpp)
+  // ---- paused, suspended and isolated nodes (silence.cpp)
   void pause(int node, Nanos length, bool suspended);
   void suspend(int node, Nanos length);
   Nanos mono_of(std::size_t node) const;
-  // To be called whenever a node may have been let out of a cut or a pause.
+  // Call this whenever a network cut or a pause may have ended.
   void check_leases();
   void check_standstill(std::size_t node);
 
-  // ---- data that is gone, for good or for a while (disks.cpp)
+  // ---- permanent and temporary data loss (disks.cpp)
   void wipe(int node);
   void note_copies_lost(int node);
   void note_only_copies(int source, sim::Machine& holder);
@@ -89,11 +91,11 @@ class World {
   void empty_raft(int node);
   void unmount(int node, Nanos length);
   void mount();
-  std::vector<std::string> volumes_of(int node) const;  // beside its data directory
+  std::vector<std::string> volumes_of(int node) const;  // excluding its data directory
   void rot(int node, std::uint64_t number);
   void rot_staging(std::uint64_t number);
 
-  // ---- who belongs to the cluster (members.cpp)
+  // ---- cluster membership (members.cpp)
   void boot(int node);  // for the first time
   void join();
   void decommission(int node);
@@ -102,16 +104,16 @@ class World {
   void was_removed(int node);
   bool end_decommission();
 
-  // ---- the planner, undisturbed (balance.cpp)
+  // ---- the balance planner, without faults (balance.cpp)
   bool changes_in_calm() const { return plan_.option("calm_changes", 0) != 0; }
   bool come_to_rest(const char* what);
   bool check_one_change(const char* what, const std::function<void()>& change);
   void check_planner();
 
   // ---- retention and clocks (expiry.cpp)
-  // From now on records of that life of the topic may go when they are so old.
+  // From now on, records of this incarnation may be removed once they are `after` old.
   void expires(const std::string& topic, Incarnation incarnation, Nanos after);
-  // Of the topic "short".
+  // Returns the retention of the topic "short".
   Nanos short_retention() const {
     return knobs_.quick ? std::chrono::seconds(2) : std::chrono::seconds(8);
   }
@@ -120,17 +122,17 @@ class World {
   void watch_expiry(std::size_t node);
   void check_expiry(std::size_t node, const std::string& path, Nanos after);
 
-  // ---- one partition under load (strikes.cpp)
-  Strike draw_strike(std::uint64_t number) const;
-  // After each step of the simulation.
+  // ---- one moving partition under load (move_faults.cpp)
+  MoveFault draw_move_fault(std::uint64_t number) const;
+  // Runs after each step of the simulation.
   void watch_moves();
-  // True if the move is where the strike is to come.
-  bool watch_for(const Strike& strike, int node);
+  // Schedules the fault and returns true if the move has reached the fault's phase.
+  bool watch_for(const MoveFault& fault, int node);
   bool commits_now(int node);
-  void strike_at(const Assignment& row, Strike strike);
-  void hold(int node, const Strike& strike);
+  void inject_move_fault(const Assignment& row, MoveFault fault);
+  void hold(int node, const MoveFault& fault);
   void bring_back(int node);
-  void await_replacement(int target, const Strike& strike);
+  void await_replacement(int target, const MoveFault& fault);
   void separate(int a, int b, Nanos length);
   void move_on(const Assignment& row, int node);
   void move_to(App& app, const Assignment& row, const metastore::Member& to);
@@ -138,7 +140,7 @@ class World {
   int leader();
 
   // ---- one move, step by step (walk.cpp)
-  // After each step of the simulation. True when the faults are over.
+  // Runs after each step of the simulation. Returns true once the faults are over.
   bool watch_walk();
   void start_walk();
   void count_message();
@@ -146,10 +148,10 @@ class World {
   sim::Machine& of_role(Role role) {
     return *machines_[static_cast<std::size_t>(walk_.nodes[static_cast<std::size_t>(role)])];
   }
-  void walk_strikes();
+  void inject_walk_fault();
   void revert(sim::Machine& machine);
-  // What is produced from now on would hide what the source has lost.
-  bool quiet() const { return walk_.struck && walk_.point.deed == Deed::reverted; }
+  // Returns true if producers must stop: new records would hide the source's data loss.
+  bool quiet() const { return walk_.struck && walk_.point.fault == WalkFault::reverted; }
   void walk_abort_answered(const Result<metastore::AbortAnswer>& answer);
   void check_walk_abort();
   void walk_went_down(int node);
@@ -157,13 +159,13 @@ class World {
   bool each_node(const std::function<bool(App&)>& holds);
   std::uint64_t undispatched();
   bool has_disk(int node, const std::string& disk);
-  // Each node of a cluster does its share of the work that a lone node does.
+  // Stretches an interval so that a cluster does as much work in total as a single node.
   Nanos share(Nanos of_a_lone_node) const { return of_a_lone_node * knobs_.nodes; }
-  // What is rare, or takes long, in a run of a minute: in a shorter one it is less so.
+  // Scales an interval that suits a one-minute run: it is halved in a quick run.
   Nanos in_time(Nanos of_a_minute) const { return knobs_.quick ? of_a_minute / 2 : of_a_minute; }
   void later(Nanos delay, std::function<void()> what);
   void heal();
-  // `holds`, asked no more often than that: the answer costs more than a step.
+  // Wraps `holds` so that it runs at most once per `pause`; it costs more than a simulation step.
   std::function<bool()> every(Nanos pause, std::function<bool()> holds);
   bool settle(const char* what, const std::function<bool()>& done);
   void read_back(const char* when);
@@ -172,8 +174,8 @@ class World {
   Config config_of(int node) const;
   void stop_all_cleanly();
 
-  // ---- who owns what (moves.cpp)
-  // Asks every node that is up what it has applied. Cheap if nothing is new.
+  // ---- partition ownership (moves.cpp)
+  // Polls the applied state of every running node. Cheap if nothing has changed.
   void look();
   void look_regularly();
   Oracle::Reroutes reroutes() const {
@@ -181,20 +183,20 @@ class World {
   }
   void note_deaths(const metastore::State& state);
   void note_promotions(const metastore::State& before, const metastore::State& now);
-  void check_silence(const Ownership::Change& change);
+  void check_promotion_delay(const Ownership::Change& change);
   void changed_hands(const Ownership::Change& change);
   void check_former_owners();
   bool moves_ended();
   void abort_moves();
-  void release_brakes();  // brakes.cpp
+  void resume_moves();  // pause_workload.cpp
   std::string standing_of(const Assignment& move);
-  void name_moves();  // those that do not end, as violations
+  void name_moves();  // reports unfinished moves as violations
   bool end_moves();
   std::vector<std::string> leftovers() const;
   void read_quarantined_copies();
 
   sim::Plan plan_;
-  sim::RunRequest wish_;
+  sim::RunRequest request_;
   Defect defect_;
   std::int64_t workload_percent_;
   bool scripted_;
@@ -211,9 +213,9 @@ class World {
   int read_backs_done_ = 0;
   bool drained_ = false;
   std::optional<int> wiped_;  // the node that lost its disk
-  std::string wiped_disk_;    // what its disk.id said
+  std::string wiped_disk_;    // the contents of its disk.id
   bool gave_up_ = false;
-  bool replica_lost_ = false;     // once a run: a majority that lost theirs is another story
+  bool replica_lost_ = false;     // at most once per run: Raft cannot survive losing a majority
   std::optional<int> unmounted_;  // the node that started without its volume
   bool mounted_again_ = false;
   std::set<int> syncs_failed_;  // nodes
@@ -223,18 +225,19 @@ class World {
     std::set<std::string> payloads;
   };
   std::vector<OnlyCopy> only_copies_;  // staged when their source lost its disk
-  struct Silence {
+  struct Unreachable {
     Nanos since{0};
     bool cut_off = false;  // else only paused
-    // By opening of the log and move, when the lease had run out.
+    // High watermarks at the time the move lease expired, by log opening and move id.
     std::map<std::pair<std::uint64_t, RaftIndex>, Offset> hwms;
   };
-  std::map<std::size_t, Silence> silent_;
-  std::map<std::size_t, Nanos> suspended_at_;  // by the node's own clock, if its last pause is such
+  std::map<std::size_t, Unreachable> unreachable_;
+  // For nodes whose last pause was a suspend: when it began, on the node's own clock.
+  std::map<std::size_t, Nanos> suspended_at_;
   Ownership ownership_;
   bool deaths_ = false;                    // a dispatcher was told that an owner is dead
-  std::vector<metastore::ViewPtr> shown_;  // by each node, when it was last asked
-  // One that owned a log until somebody took over: it may not commit to it any more.
+  std::vector<metastore::ViewPtr> shown_;  // each node's state at the last poll
+  // A node that lost ownership of a log. It must not commit to that log again.
   struct FormerOwner {
     LogName log;
     int node = 0;
@@ -246,21 +249,21 @@ class World {
   std::map<std::string, Nanos> died_at_;  // members that count as dead, since when
   struct Written {
     Nanos at{0};
-    Nanos clock_error{0};  // then
+    Nanos clock_error{0};  // at the time of the write
   };
-  // Of segments that may expire: the last write that was tried at each size of the file.
+  // For segments that may expire: the last attempted write at each file size.
   std::map<std::pair<std::size_t, std::string>, std::map<std::uint64_t, Written>> written_;
-  std::map<std::string, Nanos> expires_after_;  // by topic, the least there was
-  std::vector<Nanos> stepped_at_;               // each node's clock, last
+  std::map<std::string, Nanos> expires_after_;  // the shortest retention each topic has had
+  std::vector<Nanos> stepped_at_;               // when each node's clock was last stepped
   Nanos clocks_begin_{0};
   std::vector<Nanos> went_down_at_;
   std::vector<Nanos> down_until_;
-  struct AwaitedStrike {
-    Strike strike;
-    int node = 0;  // says where to
+  struct PendingMoveFault {
+    MoveFault fault;
+    int node = 0;  // selects the destination
     Nanos until{0};
   };
-  std::vector<AwaitedStrike> strikes_;
+  std::vector<PendingMoveFault> move_faults_;
   Nanos operator_rests_until_{0};
   struct Walk {
     bool on = false;
@@ -274,52 +277,53 @@ class World {
     WalkSteps steps;
     std::string abort_answer;
     bool moved_at_answer = false;
-    std::unique_ptr<sim::SimFs> earlier;  // the source's disk as it was
+    std::unique_ptr<sim::SimFs> earlier;  // an earlier state of the source's disk
   };
   Walk walk_;
-  Nanos brakes_looked_at_{0};
+  Nanos resume_checked_at_{0};
   std::set<int> cut_off_;  // from all others, until they are healed one by one
   std::vector<std::unique_ptr<sim::Machine>> machines_;
   std::vector<sim::Machine*> present_;  // all but one that has not joined yet, or has left
   std::optional<int> leaver_;           // the node that is decommissioned
-  std::string keeps_leaver_;            // what its last verdict said
+  std::string keeps_leaver_;            // the reasons in its last drain verdict
   bool left_ = false;
-  std::map<LogName, int> new_owners_;  // since the last change in the calm
+  std::map<LogName, int> new_owners_;  // owner changes since the last join or decommission
 
-  // What a client notes before it asks: an answer about a lease is judged by the life and the clock
-  // that its owner had then.
+  // The state that a client records before a request. A response about a lease is checked against
+  // the boot and the clock that the owner had at that time.
   struct Moment {
     std::vector<int> boots;
     std::vector<Nanos> mono;
     std::uint64_t changes = 0;  // of owners, so far
   };
   Moment moment();
-  // Still the same life as at that moment. An answer may arrive when its sender is dead already.
-  bool still_lives(std::size_t node, const Moment& then) const {
+  // Returns true if the node has stayed up since `then`. A response can arrive after its sender has
+  // died.
+  bool up_since(std::size_t node, const Moment& then) const {
     return machines_[node]->up() && machines_[node]->boots() == then.boots[node];
   }
-  // A number for that life, unlike those of all others.
-  int life_of(std::size_t node, int boots) const {
+  // Returns an id for this boot that is unique across all nodes.
+  int boot_id(std::size_t node, int boots) const {
     return boots * static_cast<int>(machines_.size()) + static_cast<int>(node);
   }
-  // The life that answered what was asked at that moment; negative if nobody can tell.
-  int life_since(std::size_t owner, const LogName& log, const Moment& asked) const {
-    if (!still_lives(owner, asked) || ownership_.changed_since(log, asked.changes)) return -1;
-    // A dead owner that was replaced may not know it yet, and go on answering.
+  // Returns the id of the boot that served a request sent at `asked`, or -1 if it is uncertain.
+  int boot_id_since(std::size_t owner, const LogName& log, const Moment& asked) const {
+    if (!up_since(owner, asked) || ownership_.changed_since(log, asked.changes)) return -1;
+    // An owner that was replaced as dead may not know it yet, and may still respond.
     if (oracle_.contested(log) && phase_ == Phase::faults) return -1;
-    return life_of(owner, asked.boots[owner]);
+    return boot_id(owner, asked.boots[owner]);
   }
   int node_of(const std::string& id) const;
-  // The node that owns the log; nothing while nobody does.
+  // Returns the node that owns the log, or nullopt if it has no owner.
   std::optional<int> owner_of(const LogName& log);
 };
 
-// What runs on the machine in one life: the node, and clients that live and die with it.
+// The software on one machine during one boot: the node, and clients that crash with it.
 class App {
  public:
   App(Env& env, World& world, int index);
   node::Node& node() { return node_; }
-  // Started, and a member that has seen what the others know.
+  // Returns true if the node has started, is a member, and has caught up with the cluster.
   bool ready() { return ready_ && !stopping_ && node_.broker().readiness().ready; }
   bool stopping() const { return stopping_; }
   bool produces() const { return producers_ > 0; }
@@ -332,11 +336,11 @@ class App {
   void start_decommission(std::string node, bool cancel);
   bool has_disk(const std::string& id) const { return node_.has_disk(id); }
   bool all_acked();
-  bool nothing_to_hand_out();  // all that is not settled is leased
+  bool nothing_to_hand_out();  // every unacked message is leased
   void check_lag();
   void each_owned(const std::function<void(const LogName&, const delivery::DeliveryStats*)>& look);
   void start_read_back();
-  // Answers whether nodes may be asked for their state now.
+  // Returns true if the node's state may be read.
   bool started() const { return ready_ && !stopping_; }
   void propose(metastore::Command command);
   void start_aborting();
@@ -350,12 +354,13 @@ class App {
   Task<void> consumer(std::uint32_t index);
   Task<void> administrator();
   Task<void> mover();
-  Task<void> brakes();
-  Task<void> brake(Rng& random);
+  Task<void> pause_workload();
+  Task<void> pause_or_throttle(Rng& random);
   std::optional<metastore::Command> draw_pause(Rng& random);
   Task<void> make_topic();
   const char* draw_topic(Rng& random) const;
-  // An order that is refused for what it says would be a mistake of the workload, and not tested.
+  // Checks that a request was not refused as invalid. That would be a bug in the workload, and
+  // would leave the operation untested.
   void expect_valid(std::string_view what, const Error* refusal);
   Task<void> move_somewhere(Rng& random);
   Task<void> move_away(int node);
@@ -382,8 +387,8 @@ class App {
     return Nanos(static_cast<std::int64_t>(random.below(static_cast<std::uint64_t>(most.count()))));
   }
   Rng stream(const char* purpose, std::uint64_t index) {
-    const std::uint64_t life = index * 1000 + static_cast<std::uint64_t>(machine().boots());
-    return world_.sim_.stream(purpose, life + static_cast<std::uint64_t>(index_) * 1'000'000);
+    const std::uint64_t key = index * 1000 + static_cast<std::uint64_t>(machine().boots());
+    return world_.sim_.stream(purpose, key + static_cast<std::uint64_t>(index_) * 1'000'000);
   }
 
   sim::Machine& machine() const { return *world_.machines_[static_cast<std::size_t>(index_)]; }
@@ -396,8 +401,8 @@ class App {
   bool ready_ = false;
   bool stopping_ = false;
   bool stopped_ = false;
-  int producers_ = 0;  // that have not ended
-  TaskGroup clients_;  // they use the broker, which goes with a clean stop
+  int producers_ = 0;  // still running
+  TaskGroup clients_;  // they use the broker, which a clean stop destroys
   TaskGroup tasks_;
 };
 

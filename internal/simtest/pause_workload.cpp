@@ -1,6 +1,6 @@
-// Somebody who holds moves back and lets them go on: pauses of one move, of a node's, of all, and
-// the throttle of all nodes. Whatever is forgotten with the life of who gave it is taken back in
-// the end.
+// A simulated operator who pauses and resumes moves (one, those of a node, or all) and sets the
+// cluster-wide throttle. Pauses left behind by an operator whose node crashed are lifted at the
+// end.
 #include <iterator>
 
 #include "internal/simtest/parts.h"
@@ -19,7 +19,7 @@ void set_paused(metastore::Command& command, bool paused) {
   if (auto* many = std::get_if<metastore::PauseMoves>(&command)) many->paused = paused;
 }
 
-// What takes back all that holds moves back, and sets that throttle.
+// Returns the commands that lift every pause and set the throttle to `rate`.
 std::vector<metastore::Command> releases(const metastore::State& state,
                                          std::optional<std::uint64_t> rate) {
   std::vector<metastore::Command> out;
@@ -41,15 +41,15 @@ std::vector<metastore::Command> releases(const metastore::State& state,
 
 }  // namespace
 
-Task<void> App::brakes() {
+Task<void> App::pause_workload() {
   Rng random = stream("brakes", 0);
   while (world_.phase_ == Phase::faults) {
     co_await sleep_for(env_, pause(random, world_.in_time(6s)));
-    if (world_.phase_ == Phase::faults) co_await brake(random);
+    if (world_.phase_ == Phase::faults) co_await pause_or_throttle(random);
   }
 }
 
-// Any move that is under way, any node, or all of them.
+// Returns a pause of a random move, a random node's moves, or all moves.
 std::optional<metastore::Command> App::draw_pause(Rng& random) {
   const std::uint64_t dice = random.below(4);
   if (dice == 0) return metastore::PauseMoves{"", true};
@@ -69,7 +69,7 @@ std::optional<metastore::Command> App::draw_pause(Rng& random) {
   return moves[random.below(moves.size())];
 }
 
-Task<void> App::brake(Rng& random) {
+Task<void> App::pause_or_throttle(Rng& random) {
   if (random.below(4) == 0) {
     const std::optional<std::uint64_t> rates[] = {std::nullopt, 0, 20'000, 100'000};
     metastore::Command rate = metastore::SetMoveRate{rates[random.below(std::size(rates))]};
@@ -88,13 +88,13 @@ Task<void> App::brake(Rng& random) {
   if (released && released.value().done()) world_.reach_.hit("operator: let moves go on");
 }
 
-void World::release_brakes() {
+void World::resume_moves() {
   // A short run does not wait for slow copies.
   std::optional<std::uint64_t> rate;
   if (knobs_.quick && knobs_.moves) rate = 0;
-  if (!(knobs_.brakes || rate) || ownership_.newest() == nullptr) return;
-  if (sim_.now() < brakes_looked_at_ + kReleaseEvery) return;
-  brakes_looked_at_ = sim_.now();
+  if (!(knobs_.pauses_moves || rate) || ownership_.newest() == nullptr) return;
+  if (sim_.now() < resume_checked_at_ + kReleaseEvery) return;
+  resume_checked_at_ = sim_.now();
   App* app = anybody();
   if (app == nullptr) return;
   for (metastore::Command& command : releases(*ownership_.newest(), rate)) {

@@ -1,4 +1,5 @@
-// Nodes that nobody hears: paused, suspended or cut off. Their move leases run out.
+// Paused, suspended and isolated nodes. Checks that they stop committing to moving partitions once
+// their move leases expire.
 #include <algorithm>
 
 #include "internal/simtest/parts.h"
@@ -17,7 +18,7 @@ void World::pause(int node, Nanos length, bool suspended) {
   later(length, [&machine] { machine.resume(); });
 }
 
-// It wakes before its network does: for a while it has only its own clocks to go by.
+// The machine wakes before its network does, so for a while it has only its own clocks.
 void World::suspend(int node, Nanos length) {
   later(length, [this, node] {
     for (int other = 0; other < knobs_.nodes; ++other) separate(node, other, 400ms);
@@ -31,7 +32,8 @@ Nanos World::mono_of(std::size_t node) const {
   return suspended ? suspended_at_.at(node) : machines_[node]->clock().mono();
 }
 
-// A lease counts from when an answered heartbeat was sent, which was before the silence began.
+// A lease starts when an acknowledged heartbeat was sent, which was before the node became
+// unreachable.
 void World::check_leases() {
   const Nanos lease = knobs_.config.timing.dead_after / 2 * sim::kAlways / kSlowestClock;
   for (std::size_t node = 0; node < machines_.size(); ++node) {
@@ -40,18 +42,18 @@ void World::check_leases() {
       return other.get() == &machine || net_.blocked(machine.id(), other->id());
     });
     if (!machine.up() || !machine.component<App>().started() || !(cut_off || machine.paused())) {
-      silent_.erase(node);
+      unreachable_.erase(node);
       continue;
     }
-    const Silence fresh{sim_.now(), cut_off, {}};
-    Silence& silence = silent_.emplace(node, fresh).first->second;
+    const Unreachable fresh{sim_.now(), cut_off, {}};
+    Unreachable& unreachable = unreachable_.emplace(node, fresh).first->second;
     // A heartbeat that the cut has held back may be answered while its sender is paused.
-    if (std::exchange(silence.cut_off, cut_off) && !cut_off) silence = fresh;
-    if (sim_.now() - silence.since > lease) check_standstill(node);
+    if (std::exchange(unreachable.cut_off, cut_off) && !cut_off) unreachable = fresh;
+    if (sim_.now() - unreachable.since > lease) check_standstill(node);
   }
 }
 
-// It commits nothing to partitions for which it shows a target.
+// Checks that the node commits nothing to partitions that, in its own view, are moving.
 void World::check_standstill(std::size_t node) {
   node::Node& source = machines_[node]->component<App>().node();
   const metastore::ViewPtr view = source.broker().view();
@@ -60,7 +62,8 @@ void World::check_standstill(std::size_t node) {
     if (row == nullptr || row->incarnation != open->incarnation || row->target_node.empty())
       continue;
     const Offset hwm = open->log->hwm();
-    const auto [known, first] = silent_[node].hwms.insert({{open->opening, row->move_id}, hwm});
+    const auto [known, first] =
+        unreachable_[node].hwms.insert({{open->opening, row->move_id}, hwm});
     if (first) reach_.hit("move lease ran out");
     if (std::exchange(known->second, hwm) == hwm) continue;
     oracle_.violation(cat(source.node_id(), " committed to ", to_string(open->id), " up to ", hwm,

@@ -1,5 +1,5 @@
-// One move, walked through step by step: its steps are counted once, then something is done at each
-// of them in a run of its own.
+// The scenario "walk": the steps of one move are counted once, then a separate run injects a fault
+// at each step.
 #include <algorithm>
 
 #include "internal/simtest/parts.h"
@@ -27,7 +27,9 @@ constexpr std::uint64_t kRaceBefore = 75, kRaceAfter = 6;
 
 constexpr Role kAllRoles[] = {Role::source, Role::target, Role::leader};
 
-bool at_a_disk_call(Deed deed) { return deed == Deed::cut_before || deed == Deed::cut_torn; }
+bool at_a_disk_call(WalkFault fault) {
+  return fault == WalkFault::cut_before || fault == WalkFault::cut_torn;
+}
 
 bool is_marked(sim::FsCall call) {
   using sim::FsCall;
@@ -55,27 +57,27 @@ std::string_view to_string(Role role) {
   return "?";
 }
 
-std::string_view to_string(Deed deed) {
-  switch (deed) {
-    case Deed::none:
+std::string_view to_string(WalkFault fault) {
+  switch (fault) {
+    case WalkFault::none:
       return "none";
-    case Deed::cut_before:
+    case WalkFault::cut_before:
       return "cut-before";
-    case Deed::cut_torn:
+    case WalkFault::cut_torn:
       return "cut-torn";
-    case Deed::kill9:
+    case WalkFault::kill9:
       return "kill9";
-    case Deed::power_cut:
+    case WalkFault::power_cut:
       return "power-cut";
-    case Deed::pause:
+    case WalkFault::pause:
       return "pause";
-    case Deed::separate_all_but:
+    case WalkFault::separate_all_but:
       return "separate-all-but";
-    case Deed::reborn_apart:
+    case WalkFault::reborn_apart:
       return "reborn-apart";
-    case Deed::reverted:
+    case WalkFault::reverted:
       return "reverted";
-    case Deed::abort:
+    case WalkFault::abort:
       return "abort";
   }
   return "?";
@@ -85,8 +87,8 @@ sim::Plan walk_plan(std::uint64_t seed, const WalkPoint& point) {
   sim::Plan plan;
   plan.scenario = kWalkScenario;
   plan.seed = seed;
-  if (point.deed == Deed::none) return plan;
-  plan.options["deed"] = static_cast<std::int64_t>(point.deed);
+  if (point.fault == WalkFault::none) return plan;
+  plan.options["deed"] = static_cast<std::int64_t>(point.fault);
   plan.options["role"] = static_cast<std::int64_t>(point.role);
   plan.options["step"] = static_cast<std::int64_t>(point.step);
   plan.options["lasting"] = point.lasting ? 1 : 0;
@@ -103,10 +105,10 @@ std::vector<WalkPoint> walk_points(const WalkSteps& steps, std::uint64_t every,
   };
   // Where steps are left out, so are most of what lasts.
   std::uint64_t lasting = 0;
-  const auto add = [&](Deed deed, Role role, std::uint64_t step) {
-    out.push_back({deed, role, step, false});
+  const auto add = [&](WalkFault fault, Role role, std::uint64_t step) {
+    out.push_back({fault, role, step, false});
     if (every <= 1 || lasting++ % kLastingOf == start % kLastingOf) {
-      out.push_back({deed, role, step, true});
+      out.push_back({fault, role, step, true});
     }
   };
   const std::vector<Role> roles = roles_of(steps);
@@ -114,27 +116,29 @@ std::vector<WalkPoint> walk_points(const WalkSteps& steps, std::uint64_t every,
     const auto& calls = steps.calls[static_cast<std::size_t>(role)];
     for (std::size_t i = 0; i < calls.size(); ++i) {
       if (!wanted(calls[i])) continue;
-      add(Deed::cut_before, role, i + 1);
-      add(Deed::cut_torn, role, i + 1);
+      add(WalkFault::cut_before, role, i + 1);
+      add(WalkFault::cut_torn, role, i + 1);
     }
   }
   for (std::size_t i = 0; i < steps.messages.size(); ++i) {
     if (!wanted(steps.messages[i])) continue;
     for (const Role role : roles) {
-      for (const Deed deed : {Deed::kill9, Deed::power_cut, Deed::pause}) add(deed, role, i + 1);
+      for (const WalkFault fault : {WalkFault::kill9, WalkFault::power_cut, WalkFault::pause})
+        add(fault, role, i + 1);
     }
-    out.push_back({Deed::reborn_apart, Role::source, i + 1, true});
+    out.push_back({WalkFault::reborn_apart, Role::source, i + 1, true});
     for (const Role spared : kAllRoles) {
       // Of two machines there is one pair.
-      if (steps.leader_apart || spared == Role::leader) add(Deed::separate_all_but, spared, i + 1);
+      if (steps.leader_apart || spared == Role::leader)
+        add(WalkFault::separate_all_but, spared, i + 1);
     }
   }
   for (std::size_t i = 0; i < steps.covered.size(); ++i) {
-    if (steps.covered[i]) out.push_back({Deed::reverted, Role::source, i + 1, false});
+    if (steps.covered[i]) out.push_back({WalkFault::reverted, Role::source, i + 1, false});
   }
   for (std::uint64_t i = steps.flip - std::min(steps.flip, kRaceBefore) + 1;
        i <= std::min<std::uint64_t>(steps.flip + kRaceAfter, steps.messages.size()); ++i) {
-    for (const Role role : roles) out.push_back({Deed::abort, role, i, false});
+    for (const Role role : roles) out.push_back({WalkFault::abort, role, i, false});
   }
   return out;
 }
@@ -176,12 +180,12 @@ void World::start_walk() {
       if (!walk_.steps.whole && phase_ == Phase::faults) calls.push_back(is_marked(call));
     });
   }
-  if (at_a_disk_call(walk_.point.deed)) {
+  if (at_a_disk_call(walk_.point.fault)) {
     using Cut = sim::SimFs::Cut;
     of_role(walk_.point.role)
         .kill_at_disk_call(
             walk_.point.step, sim::Machine::Kill::power_cut,
-            walk_.point.deed == Deed::cut_torn ? Cut::during_call : Cut::before_call);
+            walk_.point.fault == WalkFault::cut_torn ? Cut::during_call : Cut::before_call);
   }
   move_to(*app, *row, *to);
 }
@@ -206,7 +210,7 @@ bool World::watch_walk() {
                 node_of(row->owner_node) != walk_.nodes[0];
   if (walk_.begun && row->target_node.empty() && !row->freeze_armed && leftovers().empty())
     walk_.steps.whole = true;
-  if (walk_.point.deed != Deed::none && !walk_.struck) {
+  if (walk_.point.fault != WalkFault::none && !walk_.struck) {
     // A run that ends before the step comes has no such step.
     if (!walk_.steps.whole) return sim_.now() >= walk_.ends_at;
     // It was the last disk call of all: the machine goes down with the next event.
@@ -247,47 +251,47 @@ void World::count_message() {
   const auto owner = owner_of({{kTopics[0], PartitionId(0)}, walk_.incarnation});
   if (walk_.steps.flip == 0 && owner && *owner != walk_.nodes[0])
     walk_.steps.flip = messages.size();
-  const Deed deed = walk_.point.deed;
-  if (deed != Deed::none && !at_a_disk_call(deed) && messages.size() == walk_.point.step)
-    walk_strikes();
+  const WalkFault fault = walk_.point.fault;
+  if (fault != WalkFault::none && !at_a_disk_call(fault) && messages.size() == walk_.point.step)
+    inject_walk_fault();
 }
 
-void World::walk_strikes() {
+void World::inject_walk_fault() {
   const WalkPoint& point = walk_.point;
   const int* nodes = walk_.nodes;
-  const Nanos length = point.deed == Deed::reborn_apart ? kServesAnyway
-                       : point.lasting                  ? kLasting
-                                                        : kPassing;
+  const Nanos length = point.fault == WalkFault::reborn_apart ? kServesAnyway
+                       : point.lasting                        ? kLasting
+                                                              : kPassing;
   sim::Machine& machine = of_role(point.role);
   walk_.struck = true;
   walk_.heals_at = sim_.now() + length;
   walk_.ends_at = walk_.heals_at + (point.lasting ? Nanos(0) : kRecovery);
-  reach_.hit(cat("walk: ", to_string(point.deed), ": ", to_string(point.role)));
-  switch (point.deed) {
-    case Deed::kill9:
+  reach_.hit(cat("walk: ", to_string(point.fault), ": ", to_string(point.role)));
+  switch (point.fault) {
+    case WalkFault::kill9:
       return machine.kill(sim::Machine::Kill::process_exit);
-    case Deed::power_cut:
+    case WalkFault::power_cut:
       return machine.kill(sim::Machine::Kill::power_cut);
-    case Deed::pause:
+    case WalkFault::pause:
       machine.pause();
       return later(length, [&machine] { machine.resume(); });
-    case Deed::separate_all_but: {
+    case WalkFault::separate_all_but: {
       const auto spared = static_cast<std::size_t>(point.role);
       return separate(nodes[(spared + 1) % kRoles], nodes[(spared + 2) % kRoles], length);
     }
-    case Deed::reborn_apart:
+    case WalkFault::reborn_apart:
       cut_off_.insert(machine.id());
       heal_network();
       return machine.kill(sim::Machine::Kill::power_cut);
-    case Deed::reverted:
+    case WalkFault::reverted:
       return revert(machine);
-    case Deed::abort:
+    case WalkFault::abort:
       walk_.heals_at = sim_.now();
       walk_.abort_answer = "nothing";
       return machine.component<App>().start_aborting();
-    case Deed::none:
-    case Deed::cut_before:
-    case Deed::cut_torn:
+    case WalkFault::none:
+    case WalkFault::cut_before:
+    case WalkFault::cut_torn:
       return;
   }
 }
@@ -319,9 +323,9 @@ void World::revert(sim::Machine& machine) {
 void App::start_aborting() { clients_.spawn("abort", abort_the_move()); }
 
 Task<void> App::abort_the_move() {
-  metastore::AbortRequest wish;
-  wish.partition = {kTopics[0], PartitionId(0)};
-  auto answer = co_await node_.admin().abort_move(std::move(wish), "aborted by an operator");
+  metastore::AbortRequest request;
+  request.partition = {kTopics[0], PartitionId(0)};
+  auto answer = co_await node_.admin().abort_move(std::move(request), "aborted by an operator");
   world_.walk_abort_answered(answer);
 }
 
@@ -348,11 +352,11 @@ void World::check_walk_abort() {
                         moved ? "has moved" : "has not moved"));
 }
 
-// By the deed, at a disk call or not.
+// A node went down because of the walk's fault, at a disk call or otherwise.
 void World::walk_went_down(int node) {
   if (phase_ != Phase::faults || !walk_.started) return;
   if (node != of_role(walk_.point.role).id()) return;
-  if (at_a_disk_call(walk_.point.deed) && !walk_.struck) walk_strikes();
+  if (at_a_disk_call(walk_.point.fault) && !walk_.struck) inject_walk_fault();
   if (walk_.point.lasting && walk_.struck)
     down_until_[static_cast<std::size_t>(node)] = walk_.heals_at;
 }

@@ -37,9 +37,9 @@ bool lacks_a_disk(App& app) {
 
 }  // namespace
 
-World::World(const sim::Plan& plan, const sim::RunRequest& wish, Defect defect, bool echo_log)
+World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defect, bool echo_log)
     : plan_(plan),
-      wish_(wish),
+      request_(request),
       defect_(defect),
       workload_percent_(plan.option("workload", 100)),
       scripted_(plan.option("script", 0) != 0),
@@ -54,7 +54,7 @@ World::World(const sim::Plan& plan, const sim::RunRequest& wish, Defect defect, 
       down_until_(shown_.size(), Nanos(0)) {
   if (plan.scenario == kWalkScenario) {
     walk_.on = true;
-    walk_.point.deed = static_cast<Deed>(plan.option("deed", 0));
+    walk_.point.fault = static_cast<WalkFault>(plan.option("deed", 0));
     walk_.point.role = static_cast<Role>(plan.option("role", 0));
     walk_.point.step = static_cast<std::uint64_t>(plan.option("step", 0));
     walk_.point.lasting = plan.option("lasting", 0) != 0;
@@ -62,8 +62,8 @@ World::World(const sim::Plan& plan, const sim::RunRequest& wish, Defect defect, 
   // SQLite's generator is one for the process: it starts anew with every run.
   sim::Rng sqlite_random = sim_.stream("sqlite");
   sqlite::reseed_randomness(sqlite_random);
-  sim_.set_tracing(wish.trace_lines);
-  sim_.set_recording(wish.record);
+  sim_.set_tracing(request.trace_lines);
+  sim_.set_recording(request.record);
   for (int i = 0; i < knobs_.nodes; ++i) {
     machines_.push_back(
         std::make_unique<sim::Machine>(sim_, net_, static_cast<sim::NodeId>(i), host_of(i)));
@@ -88,7 +88,7 @@ World::World(const sim::Plan& plan, const sim::RunRequest& wish, Defect defect, 
 Config World::config_of(int node) const {
   Config config = knobs_.config;
   if (knobs_.nodes > 1) config.cluster.node_id = host_of(node);
-  // The founders know nothing of who joins later.
+  // The bootstrap members do not know about the node that joins later.
   if (knobs_.joiner && node + 1 < knobs_.nodes) config.cluster.peers.pop_back();
   config.storage.data_dirs = volumes_of(node);
   if (phase_ == Phase::read_back) {
@@ -189,15 +189,15 @@ void World::read_back(const char* when) {
     again = moment().changes != changes;
   }
   if (knobs_.moves) read_quarantined_copies();
-  std::set<Incarnation> lives;
+  std::set<Incarnation> incarnations;
   for (const auto& row : machines_[0]->component<App>().topics()) {
     if (const auto ms = row->topic.retention_ms; ms > 0) {
       expires(row->topic.name, row->topic.incarnation, std::chrono::milliseconds(ms));
     }
     oracle_.topic_read(row->topic.name, row->topic.incarnation, sim_.now(), reroutes());
-    lives.insert(row->topic.incarnation);
+    incarnations.insert(row->topic.incarnation);
   }
-  oracle_.lives_left(lives);
+  oracle_.lives_left(incarnations);
 }
 
 void World::collect_reach() {
@@ -336,8 +336,8 @@ RunResult World::run() {
   return result;
 }
 
-RunResult run(const sim::Plan& plan, const sim::RunRequest& wish, Defect defect, bool echo_log) {
-  return World(plan, wish, defect, echo_log).run();
+RunResult run(const sim::Plan& plan, const sim::RunRequest& request, Defect defect, bool echo_log) {
+  return World(plan, request, defect, echo_log).run();
 }
 
 }  // namespace narad::simtest

@@ -1,9 +1,13 @@
 #pragma once
-// World: one whole node on a simulated machine, under a random workload and a plan of faults,
-// judged by an Oracle. Everything follows from the seed (and the plan, which may be given instead).
+// The entry point of the whole-node simulation. run() starts one node or a cluster on simulated
+// machines, applies a random workload and a plan of faults, and checks the results with an Oracle.
+// A run is single-threaded and is determined by its plan, which is normally generated from a seed.
 //
-//   faults  ->  calm (all healed: progress is demanded)  ->  everything read back  ->  a last power
-//   cut  ->  everything read back again  ->  a clean stop and start  ->  and again.
+// A run has these phases:
+//   1. Faults are injected.
+//   2. The calm: all faults are healed, and the nodes must make progress.
+//   3. Every log is read back: once as it is, once after a power cut, and once after a clean
+//      restart.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -16,92 +20,94 @@
 
 namespace narad::simtest {
 
-// A cluster of three to five nodes in place of one.
+// A cluster of three to five nodes instead of a single node.
 inline constexpr const char* kClusterScenario = "cluster";
-// The same with four to six: one of them joins late, one is decommissioned, and segments rot.
+// A cluster of four to six nodes: one joins late, one is decommissioned, and segments suffer bit
+// rot.
 inline constexpr const char* kMembersScenario = "members";
-// Four nodes and one partition under constant load, moved about; at a step of the move that the
-// seed draws, one who takes part is paused, cut off or killed.
+// Four nodes and one partition that moves under constant load. In a randomly chosen phase of the
+// move, a participant is paused, cut off or killed.
 inline constexpr const char* kMovesScenario = "moves";
 
-// One move of that partition, walked through step by step: each change of a disk of its source, its
-// destination or the leader is a step, and so is each message between the nodes. A plan names one
-// step and what is done there; without a deed the steps are counted.
+// One move of that partition, with a fault at one chosen step. A step is a disk change on the
+// source, the destination or the leader, or a message between nodes. The plan names the step and
+// the fault (option "deed"). A plan without a fault only counts the steps.
 inline constexpr const char* kWalkScenario = "walk";
 
-// How long the faults last, unless a plan says otherwise: "option seconds 10". With "option founded
-// 1" they wait until every node is a member and ready.
+// How long the faults last, unless the plan overrides it with "option seconds 10". With "option
+// founded 1", faults start only once every node is a member and ready.
 inline constexpr std::int64_t kFaultSeconds = 60;
 
-// The faults that `seed` draws.
+// Each returns the plan that `seed` generates for one scenario.
 sim::Plan plan_of(std::uint64_t seed);
 sim::Plan cluster_plan_of(std::uint64_t seed);
 sim::Plan members_plan_of(std::uint64_t seed);
 sim::Plan moves_plan_of(std::uint64_t seed);
 
-// One fixed script instead of the random workload (create, produce across segment rolls, consume,
-// ack out of order, retention, delete, recreate), and, if `call` is not 0, a power cut at that disk
-// call: before it, or (torn) in the middle of it. Run for every call, it visits every crash point.
+// Returns a plan with a fixed script instead of the random workload: create, produce across segment
+// rolls, consume, ack out of order, retention, delete, recreate. If `call` is not 0, the power is
+// cut before that disk call, or in the middle of it if `torn`. Running the plan for every call
+// visits every crash point.
 sim::Plan scripted_plan(std::uint64_t seed, std::uint64_t call = 0, bool torn = false);
 
-// Those who take part in a move.
+// The participants of a move.
 enum class Role : std::uint8_t { source, target, leader };
 inline constexpr std::size_t kRoles = 3;
 
-// What is done at a step. Power goes before or in the middle of a disk call; the others come when a
-// message has arrived.
-enum class Deed : std::uint8_t {
+// The fault that a walk injects at a step. cut_before and cut_torn cut the power before or during a
+// disk call. The others are injected when a message has arrived. Plans store the numeric value.
+enum class WalkFault : std::uint8_t {
   none,
-  cut_before,  // to a role
+  cut_before,
   cut_torn,
   kill9,
   power_cut,
   pause,
-  separate_all_but,  // two roles from each other: all but the one that is named
-  reborn_apart,      // power cut; when it is back it hears of nobody, and nobody of it
-  reverted,          // power cut; when it is back its log is an earlier state of it
-  abort,             // the move, asked of a role: what it answers has to be true (ABT-7)
+  separate_all_but,  // disconnects the other two roles from each other
+  reborn_apart,      // power cut; the node restarts isolated from all others
+  reverted,          // power cut; the node restarts with an earlier state of its log
+  abort,             // asks the role to abort the move; the response must be true
 };
 std::string_view to_string(Role role);
-std::string_view to_string(Deed deed);
+std::string_view to_string(WalkFault fault);
 
-// One point of a walk. `step` counts from 1, of the role's disk calls or of all messages.
+// One fault of a walk. `step` is 1-based and counts the role's disk calls, or all messages.
 struct WalkPoint {
-  Deed deed = Deed::none;
+  WalkFault fault = WalkFault::none;
   Role role = Role::source;
   std::uint64_t step = 0;
-  bool lasting = false;  // until everything heals, else it ends by itself
+  bool lasting = false;  // lasts until the calm instead of ending by itself
 };
 sim::Plan walk_plan(std::uint64_t seed, const WalkPoint& point = {});
 
-// What a walk without a deed has met.
+// The steps that a walk without a fault recorded.
 struct WalkSteps {
-  bool whole = false;               // the move has ended and nothing is left of it
-  bool leader_apart = false;        // it is neither source nor target
-  Role leads = Role::leader;        // else: which of them
-  std::vector<bool> calls[kRoles];  // disk calls; true: one that makes something durable or gone
-  std::uint64_t flip = 0;           // the message at which another owner was first shown
-  std::vector<bool> covered;        // messages while the target is known to have all there is
-  std::vector<bool> messages;       // true: next to one that changed what is shown of the move
+  bool whole = false;               // the move ended and left nothing behind
+  bool leader_apart = false;        // the leader is neither source nor destination
+  Role leads = Role::leader;        // otherwise, which of the two leads
+  std::vector<bool> calls[kRoles];  // per disk call: it makes data durable or removes it
+  std::uint64_t flip = 0;           // the message at which the new owner first appeared
+  std::vector<bool> covered;        // per message: the destination is known to have every record
+  std::vector<bool> messages;       // per message: it is next to a visible change of the move
 };
-// Every point of that walk: those that are marked, and of the others every `every`-th, from the
-// `start`-th on (0: none of them). From 2 on an eighth of them also as lasting ones, else all. An
-// abort races against the flip at each message around it.
+// Returns the faults to try: at every marked step, and at every `every`-th other step (none if 0),
+// beginning with `start`. If `every` is 2 or more, an eighth of them are also tried as lasting
+// faults; otherwise all are. An abort is raced against the flip at each message around it.
 std::vector<WalkPoint> walk_points(const WalkSteps& steps, std::uint64_t every,
                                    std::uint64_t start);
 
 struct RunResult {
-  sim::Outcome outcome;  // violation: every rule that was broken, one a line
+  sim::Outcome outcome;  // its violation lists the broken rules, one per line
   Oracle::Counts counts;
-  std::string options;           // what was drawn from the seed, in words
-  std::uint64_t disk_calls = 0;  // that change the disk, up to the calm
-  WalkSteps walk;                // of a walk
+  std::string options;           // describes the randomly chosen settings
+  std::uint64_t disk_calls = 0;  // calls that changed the disk before the calm
+  WalkSteps walk;                // only in the walk scenario
 };
-// `echo_log`: the node's log on standard error.
-RunResult run(const sim::Plan& plan, const sim::RunRequest& wish = {}, Defect defect = Defect::none,
-              bool echo_log = false);
+// Runs one plan. With `echo_log`, the nodes' logs are copied to standard error.
+RunResult run(const sim::Plan& plan, const sim::RunRequest& request = {},
+              Defect defect = Defect::none, bool echo_log = false);
 
-// What a CI run must have met at least once, over all its seeds.
+// Returns the coverage marks that a CI run must reach at least once across its seeds.
 std::vector<std::string> required_marks(std::string_view scenario);
 
 }  // namespace narad::simtest
