@@ -1,6 +1,6 @@
 narad_directory(DEPS pkg/base TEST_LABELS unit)
 
-# Each header compiles alone, twice included: build target headers_alone (./dev lint, CI).
+# The target headers_alone compiles each header by itself, included twice (./dev lint, ./dev long headers).
 file(GLOB_RECURSE _headers RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS
   ${CMAKE_SOURCE_DIR}/pkg/*.h ${CMAKE_SOURCE_DIR}/internal/*.h ${CMAKE_SOURCE_DIR}/cmd/*.h)
 set(_alone)

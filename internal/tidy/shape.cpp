@@ -83,7 +83,7 @@ void check_test_name(const SourceFile& file, const TestCase& c, Findings& out) {
     out.push_back({file.path, c.line, "test-name", cat(c.suite, ".", c.name, ": ", what)});
   };
   if (c.suite.starts_with("DISABLED_") || c.name.starts_with("DISABLED_")) {
-    complain("a disabled test proves nothing: mend it or delete it");
+    complain("a disabled test proves nothing: fix it or delete it");
   }
   // A sentence: parts joined by '_', or at least three capitalised words.
   auto capital = [](char letter) { return letter >= 'A' && letter <= 'Z'; };

@@ -1,7 +1,7 @@
 #pragma once
-// Rules about the source tree that a compiler does not check, as pure functions from files to
-// findings. tree_test.cpp runs them over the repository; each rule also has a test with a planted
-// violation (docs/CODING.md says why the rules exist).
+// Checks for source tree rules that the compiler does not enforce. Each is a pure function from
+// files to findings. tree_test.cpp runs them over the repository, and rules_test.cpp tests each
+// against a planted violation. docs/CODING.md gives the reasons for the rules.
 #include <map>
 #include <string>
 #include <string_view>
@@ -17,18 +17,18 @@ using Tree = std::vector<SourceFile>;
 
 struct Finding {
   std::string path;
-  std::size_t line = 0;  // from 1; 0 when the file as a whole is meant
+  std::size_t line = 0;  // 1-based; 0 for the whole file
   std::string rule;      // a short fixed name, such as "door"
   std::string text;      // what is wrong and what to do instead
 };
 using Findings = std::vector<Finding>;
-// "path:line: rule: text", one a line.
+// Formats findings as "path:line: rule: text", one per line.
 std::string to_text(const Findings& findings);
 
 // ---- reading C++ ----------------------------------------------------------------------------
 
-// The text with comments and the contents of string and character literals blanked out; every
-// newline stays, so lines keep their numbers.
+// Returns the text with comments and the contents of string and character literals blanked out.
+// Newlines are kept, so line numbers do not change.
 std::string code_only(std::string_view cpp);
 
 struct Token {
@@ -52,10 +52,12 @@ std::string_view directory_of(std::string_view path);
 
 // ---- rules ----------------------------------------------------------------------------------
 
-// Only pkg/env/real and cmd/ name the outside world: clocks, sleeps, files, sockets, threads.
+// Only pkg/env/real and cmd/ may use clocks, sleeps, files, sockets and threads directly. Other
+// code uses the Env interfaces.
 Findings check_banned_calls(const Tree& tree);
 
-// What `link_graph.txt` of a build directory says: "dir: deps | test deps", lists split by ';'.
+// The parsed `link_graph.txt` of a build directory. Lines are "dir: deps | test deps", and lists
+// are separated by ';'.
 struct LinkGraph {
   struct Directory {
     std::vector<std::string> deps;
@@ -65,45 +67,49 @@ struct LinkGraph {
 };
 LinkGraph parse_link_graph(std::string_view text);
 
-// Every include of the project is within its own directory or what that links; pkg never sees
-// internal; nobody sees cmd; pkg/sim and pkg/env/real never meet outside cmd and tests.
+// A file may include project headers only from its own directory or one that it links. pkg never
+// includes internal, neither includes cmd, and only cmd and tests may use both pkg/sim and
+// pkg/env/real.
 Findings check_includes(const Tree& tree, const LinkGraph& graph);
 
-// `cores`: one path a line ('*' at the end for a prefix, '#' comments). A core, and everything of
-// the project that it includes, includes no Asio, Beast or SQLite and no door that waits or stores.
+// A core is pure decision logic. Neither it nor any project header that it includes may include
+// Asio, Beast, SQLite, or an Env interface that waits or stores data. `cores` has one path per
+// line; a trailing '*' makes it a prefix, and '#' starts a comment.
 Findings check_cores(const Tree& tree, std::string_view cores);
 
 // Headers start with #pragma once; files are at most kLinesMax long.
 inline constexpr std::size_t kLinesMax = 1000;
 Findings check_shape(const Tree& tree);
-// Words that mark unfinished work, and paths of somebody's machine.
+// Finds words that mark unfinished work, and paths of a developer's machine.
 Findings check_words(const Tree& tree);
 // Every directory with sources has a README.md of at most a screen.
 Findings check_readmes(const Tree& tree);
-// Subject_Situation_Outcome, at most three requirement ids, nothing disabled.
+// Test names are Subject_Situation_Outcome with at most three requirement ids. No test is disabled.
 Findings check_test_names(const Tree& tree);
 
-// What a node logs at warn and error, `page` names in backticks: the whole message, or its first
-// words (three at least).
+// Every WARN and ERROR log message must appear in backticks in `page`, either whole or by at least
+// its first three words.
 Findings check_log_lines(const Tree& tree, std::string_view page);
 
-// Each family that pkg/metrics/narad_metrics.cpp declares is fed: outside of tests and benchmarks
-// its name is the first argument of counter(), gauge(), histogram() or add(). Those whose names
-// begin with `unfed` (empty: none) are known not to be, and must not be.
+// Every metric family declared in pkg/metrics/narad_metrics.cpp must be updated: outside tests and
+// benchmarks, its name is the first argument of counter(), gauge(), histogram() or add(). Families
+// with the prefix `unfed` (none if empty) are known exceptions, and must not be updated.
 Findings check_metrics(const Tree& tree, std::string_view unfed);
 
 inline constexpr std::size_t kFunctionLinesMax = 70;
-// Advice, never binding: functions longer than a screen.
+// Finds functions longer than kFunctionLinesMax. Advisory only.
 Findings advise_long_functions(const Tree& tree);
 
 // ---- requirements ---------------------------------------------------------------------------
 
 struct Coverage {
   std::vector<std::string> listed;     // ids of the list, in its order
-  std::vector<std::string> uncovered;  // those that no test name carries
-  Findings findings;                   // ids in test names that the list does not know
+  std::vector<std::string> uncovered;  // ids that appear in no test name
+  Findings findings;                   // ids in test names that are not in the list
 };
-// `list`: lines "OWN-1 text"; '#' comments. A test name carries an id as OWN_1.
+// Matches requirement ids to test names. `list` has the format of testdata/requirements.txt: an id
+// and its text on each line, and '#' comments. In a test name, the id's hyphen becomes an
+// underscore.
 Coverage cover_requirements(const Tree& tree, std::string_view list);
 
 }  // namespace narad::tidy

@@ -1,7 +1,7 @@
 narad_directory(DEPS pkg/base pkg/env pkg/async pkg/sim pkg/sqlite pkg/raft internal/model internal/raftnode internal/metastore internal/wire
   OPTIMISED_TESTS TEST_LABELS unit TEST_TIMEOUT 600)
 
-# For `./dev long many-seeds`: an optimised build runs more of them.
+# For `./dev long many-seeds`: more seeds, in the release build only.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   add_test(NAME internal/metastore/sim_test/five_hundred_seeds COMMAND internal_metastore_sim_test_test
     --gtest_filter=Cluster.RandomFaults_*:Cluster.Trap36_*)

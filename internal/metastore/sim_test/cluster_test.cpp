@@ -42,7 +42,8 @@ TEST(Cluster, RandomFaults_KeepMetadataLinearizable) {
   }
 }
 
-// traps.md 36: a change of members with a partition and a kill lost acknowledged writes.
+// A membership change combined with a network partition and a kill must not lose acknowledged
+// writes.
 TEST(Cluster, MembersChangeUnderFaults_NoAnsweredWriteIsLost) {
   const std::uint64_t first = setting("NARAD_METASTORE_FIRST_SEED", 1);
   const std::uint64_t seeds = setting("NARAD_METASTORE_SEEDS", 10) / 2;
@@ -76,7 +77,7 @@ TEST(Cluster, LocalReadServedAsALeaderRead_IsFound) {
   EXPECT_GT(seeds_until_found(Defect::stale_read), 0u);
 }
 
-// traps.md 32: leadership lost is not failure.
+// A proposal may still commit after leadership is lost, so it must not be reported as failed.
 TEST(Cluster, UnknownOutcomeToldAsRefusal_IsFound) {
   EXPECT_GT(seeds_until_found(Defect::early_refusal), 0u);
 }

@@ -1,7 +1,7 @@
 #pragma once
-// What clients saw, and whether one order of all operations explains it: each took effect at one
-// instant between its call and its answer (linearizability). Keys are independent, so each is
-// judged by itself. An operation of unknown outcome took effect at some instant after its call, or
+// History: records client operations and checks that they are linearizable, meaning that each took
+// effect at one instant between its call and its response. Keys are independent, so each is checked
+// separately. An operation with an unknown outcome took effect at some time after its call, or
 // never.
 #include <cstdint>
 #include <optional>
@@ -10,7 +10,8 @@
 
 namespace narad::metastore::simtest {
 
-// A key holds a register, written blindly, and a counter, raised by whoever names the next number.
+// A key holds a register, which is written unconditionally, and a counter, which is incremented by
+// compare-and-set.
 struct KeyState {
   std::int64_t value = 0;
   std::uint32_t count = 0;
@@ -23,29 +24,29 @@ struct Operation {
   int client = 0;
   int key = 0;
   Kind kind = Kind::read;
-  std::int64_t value = 0;      // of write
-  std::uint32_t count = 0;     // of raise: succeeds if the counter is one below
-  std::uint64_t called = 0;    // positions in the history; unique
-  std::uint64_t answered = 0;  // of unknown: meaningless
+  std::int64_t value = 0;      // for write
+  std::uint32_t count = 0;     // for raise: succeeds if the counter is `count` - 1
+  std::uint64_t called = 0;    // position in the history; unique
+  std::uint64_t answered = 0;  // likewise; meaningless if the outcome is unknown
   Outcome outcome = Outcome::unknown;
-  KeyState seen;  // of a read that is done
+  KeyState seen;  // the result of a successful read
 };
 std::string describe(const Operation& op);
 
 class History {
  public:
-  // Begins an operation; answers its number.
+  // Begins an operation and returns its id.
   std::size_t call(Operation op);
   void done(std::size_t id);
-  void refused(std::size_t id);  // of raise: the counter stood elsewhere
+  void refused(std::size_t id);  // for raise: the counter had another value
   void read(std::size_t id, KeyState seen);
-  // It certainly had no effect, or was a read without an answer.
+  // Drops an operation that certainly had no effect, or a read that got no response.
   void forget(std::size_t id);
   void unknown(std::size_t id);
 
   std::size_t size() const;  // without the forgotten
   std::size_t unknowns() const;
-  // What no order explains: the operations of one key; nothing if all is well.
+  // Returns the operations of a key that is not linearizable, or nullopt if every key is.
   std::optional<std::string> violation() const;
 
  private:

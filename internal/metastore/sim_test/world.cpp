@@ -214,7 +214,7 @@ KeyState state_of(const State& state, int key) {
   return {row->topic.retention_ms - kValueBase, static_cast<std::uint32_t>(row->schemas.size())};
 }
 
-// An operation on its way; whoever ends it first counts.
+// An operation in flight. Only the first outcome reported for it counts.
 struct Pending {
   std::size_t id = 0;
   bool ended = false;
@@ -543,7 +543,7 @@ void World::schedule_client(int client, Nanos delay) {
   });
 }
 
-// One operation through a random node; the next one once it has ended, or patience has.
+// Sends one operation through a random node, and the next once it has ended or timed out.
 void World::client_step(int client) {
   Node* n = node(rng_.below(machines_.size()));
   if (n == nullptr) return schedule_client(client, 50ms);
@@ -597,7 +597,7 @@ World::Finding World::compare_states() {
 
 struct Probe {
   std::set<std::size_t> answered;
-  std::map<std::size_t, int> asked;  // node -> the life in which it was asked
+  std::map<std::size_t, int> asked;  // node -> the boot in which it was asked
   // A node may still be on its way down, or leadership on its way: asked until it answers.
   static Task<void> run(Node& node, std::size_t index, std::shared_ptr<Probe> probe) {
     for (;;) {
@@ -820,7 +820,7 @@ RunResult World::run() {
     clients_on_ = false;
     f = settle(kLiveness);
   }
-  // Whatever was still open ends by its own patience.
+  // Operations that are still open end by their own timeouts.
   if (!f) sim_.run_for(kClientPatience + 1s);
   if (!f) f = final_reads();
   if (!f && rng_.below(2) == 0) f = isolate_a_node();

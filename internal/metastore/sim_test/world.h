@@ -1,10 +1,10 @@
 #pragma once
-// A cluster of metastores on simulated machines, under faults that the seed draws, with clients
-// that propose and read through random nodes. Everything follows from the seed.
+// Simulates a cluster of metastores under random faults, with clients that propose and read through
+// random nodes. The seed determines the whole run.
 //
-// Messages and forwarded proposals travel as the bytes of internal/wire, and are lost, doubled,
-// delayed, overtaken and cut off. Machines lose power at random instants and in the middle of disk
-// calls, their processes are killed, syncs fail, clocks run at different rates.
+// Messages and forwarded proposals are encoded with internal/wire, and are dropped, duplicated,
+// delayed, reordered and cut off. Machines lose power at random times, including during disk calls.
+// Processes are killed, syncs fail, and clocks run at different rates.
 #include <map>
 #include <memory>
 #include <optional>
@@ -17,11 +17,11 @@
 
 namespace narad::metastore::simtest {
 
-// Planted in the world to show that it would be found.
+// Planted bugs, which show that the checks would detect them.
 enum class Defect : std::uint8_t {
   none,
   stale_read,     // a local read served as a leader read
-  early_refusal,  // "leadership lost" told as "not done"
+  early_refusal,  // "leadership lost" reported as "not done"
 };
 
 struct Wish {

@@ -1,7 +1,7 @@
 narad_directory(DEPS pkg/base pkg/raft OPTIMISED_TESTS TEST_LABELS unit TEST_TIMEOUT 600)
 
-# For `./dev long many-seeds`: 5,000 seeds of 20,000 steps with five voters, and other seeds with any number:
-# two minutes of an optimised build.
+# For `./dev long many-seeds`: 5,000 seeds of 20,000 steps with five voters, and 2,000 seeds with
+# any number of voters. Release build only.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   add_test(NAME pkg/raft/sim_test/five_thousand_seeds COMMAND pkg_raft_sim_test_test
     --gtest_filter=RaftSim.RandomFaults_KeepSafetyAndComeBackToLife)

@@ -1,6 +1,7 @@
 #pragma once
-// A group of replicas on a network and on disks that misbehave as the seed says, one event at a
-// time. Virtual time: 1,000 units are one tick of the fastest clock; clocks differ by up to 1.9.
+// Cluster: a simulated Raft group whose network and disks fail as the seed dictates. It runs one
+// event at a time on one thread. Time is virtual: 1,000 units are one tick of the fastest clock,
+// and clock rates differ by a factor of up to 1.9.
 #include <map>
 #include <memory>
 #include <optional>
@@ -20,16 +21,16 @@ inline constexpr std::uint64_t kTick = 1'000;
 struct RunResult {
   std::optional<std::string> finding;  // what went wrong, with the seed
   std::uint64_t steps = 0;
-  std::uint64_t trace = 0;  // over everything that happened: equal seeds, equal traces
+  std::uint64_t trace = 0;  // a hash of all events; equal seeds give equal hashes
 };
 
 class Cluster {
  public:
-  // `voters`: at the beginning; 0: as the seed says, from one to five.
+  // `voters` is the initial number of voters. If it is 0, the seed chooses from one to five.
   Cluster(std::uint64_t seed, Counters& counters, std::uint64_t voters = 0);
 
-  // `steps` events under faults, then peace: a leader, a commit and equal members within bounded
-  // time, and nobody disturbs them after that.
+  // Runs `steps` events under faults, then stops the faults. Within a bounded time there must be a
+  // leader, a commit, and equal state on all members, and the group must then stay stable.
   RunResult run(std::uint64_t steps);
 
  private:
@@ -93,20 +94,20 @@ class Cluster {
   std::uint64_t trace_ = 0;
   std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;
   std::map<ReplicaId, Machine> machines_;
-  std::set<ReplicaId> gone_;  // disks that are no more
+  std::set<ReplicaId> gone_;  // replicas whose disks are gone
   std::set<std::pair<ReplicaId, ReplicaId>> blocked_;
   std::uint64_t next_replica_ = 1;
   std::uint64_t next_value_ = 1;
   bool peace_ = false;
 
-  // Weather: what the network and disks do by chance; 0 never.
+  // Random network and disk faults, as "one in N"; 0 disables one.
   std::uint64_t lose_one_in_ = 0;
   std::uint64_t double_one_in_ = 0;
   std::uint64_t slow_one_in_ = 0;
   std::uint64_t latency_max_ = 200;
   std::uint64_t crash_weight_ = 1;
   bool changes_members_ = false;
-  bool restless_ = false;  // clocks jump, and several replicas stand at once
+  bool restless_ = false;  // clocks jump, and several replicas campaign at once
 };
 
 }  // namespace narad::raft::simtest

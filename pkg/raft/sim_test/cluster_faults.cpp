@@ -1,4 +1,4 @@
-// What goes wrong, and what clients and operators do meanwhile.
+// Fault injection, and the actions of clients and operators during the faults.
 #include <algorithm>
 
 #include "pkg/base/text.h"

@@ -1,4 +1,4 @@
-// Faults stop: what must come true then.
+// Liveness checks that run after the faults have stopped.
 #include <algorithm>
 
 #include "pkg/base/text.h"
@@ -32,7 +32,7 @@ Cluster::Finding Cluster::make_peace() {
     if (Finding f = one_event()) return f;
   }
   if (Finding f = settle(deadline)) return f;
-  // Whoever was removed, or never admitted, is still there and disturbs nobody.
+  // Replicas that were removed or never admitted keep running, and must not disrupt the group.
   const Term term = leader()->core().term();
   const ReplicaId who = leader()->core().self();
   const std::uint64_t quiet = now_ + kQuietTime;

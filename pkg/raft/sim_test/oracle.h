@@ -1,6 +1,7 @@
 #pragma once
-// What must hold between replicas, remembered across their crashes. Every call ends in a finding,
-// or in nothing; work per call is proportional to what is new.
+// Oracle: checks Raft's safety properties across replicas, and survives their crashes. Each check
+// returns a description of the violation, or nullopt. Its cost is proportional to what has changed
+// since the last call.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -11,7 +12,7 @@
 
 namespace narad::raft::simtest {
 
-// The state machine: a number folded over all entries applied.
+// The simulated state machine: a hash of all applied entries.
 std::uint64_t fold(std::uint64_t state, const Entry& e);
 std::uint64_t digest(const Entry& e);
 
@@ -19,16 +20,16 @@ class Oracle {
  public:
   using Finding = std::optional<std::string>;
 
-  // A core was looked at after a step.
+  // Checks a core after a step.
   Finding looked_at(const Core& core);
   // A replica's log holds this entry, stored or not. Checks log matching: (index, term) determines
   // the entry and the term before it.
   Finding in_log(const Entry& e, Term previous);
   // A replica, itself in term `now`, applied `e`; its state is now `state`.
   Finding applied(ReplicaId who, Term now, const Entry& e, std::uint64_t state);
-  // A replica took over a snapshot.
+  // A replica installed a snapshot.
   Finding installed(ReplicaId who, Index index, std::uint64_t state) const;
-  // A proposal was answered as done.
+  // A proposal was reported as successful.
   Finding done(const ProposalId& id, std::uint64_t digest_proposed) const;
 
   // The highest index known committed anywhere.
@@ -38,7 +39,7 @@ class Oracle {
  private:
   struct Committed {
     Term term;
-    Term committed_in;  // at the latest: the term of who applied it first
+    Term committed_in;  // an upper bound: the term of the first replica to apply it
     std::uint64_t digest;
     std::uint64_t state;
   };
@@ -49,7 +50,7 @@ class Oracle {
     Term previous;
   };
   std::map<std::pair<Index, Term>, Logged> logged_;
-  // Per leader: how far its log was held against what is committed.
+  // Per leader term: how far its log has been compared with the committed entries.
   std::map<Term, Index> complete_;
 };
 

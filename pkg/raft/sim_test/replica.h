@@ -1,8 +1,8 @@
 #pragma once
-// One replica in the simulator: a core, what its disk holds, and Readies on their way to the disk.
-// The disk stores Readies in order, each whole; a crash keeps some of those on the way and loses
-// the rest. The applied state is stored more lazily than the log and never falls below its
-// snapshot.
+// Replica: one simulated Raft replica, made of a core, a disk, and a queue of Readies waiting to be
+// written. The disk stores Readies atomically and in order; a crash keeps some of the queued ones
+// and loses the rest. The applied state is stored more lazily than the log, but is never older than
+// the snapshot.
 #include <deque>
 #include <map>
 #include <memory>
@@ -22,7 +22,7 @@ struct Counters {
   void hit(const std::string& mark, std::uint64_t n = 1) { all[mark] += n; }
 };
 
-// A snapshot is its index and state, and filler that makes it several chunks long.
+// Returns a snapshot: the index, the state, and padding that makes it several chunks long.
 std::string snapshot_text(Index index, std::uint64_t state);
 
 class Replica {
@@ -40,19 +40,19 @@ class Replica {
 
   Finding boot();
   void crash(Rng& rng);
-  // An empty disk under a new replica id is another Replica; this one is gone.
+  // A wiped disk is modelled as a new Replica with a new id.
 
-  // Takes what the core wants done; sends what may go at once.
+  // Takes the core's pending work, and sends the messages that need not wait for the disk.
   Finding collect(const Sender& send);
   bool has_writes() const { return !writes_.empty(); }
   // The disk finishes the oldest write.
   Finding store_one(const Sender& send);
   void snapshot(std::uint64_t keep_entries);
-  // Once in so many snapshots received is damaged on this disk.
+  // One in this many received snapshots is corrupted on this disk.
   std::uint64_t damage_one_in = 0;
   Rng disk_rng{1};
 
-  // By context: the highest index committed anywhere when it was asked.
+  // By read context: the highest index committed anywhere when the read was requested.
   std::map<std::uint64_t, Index> reads_asked;
   std::map<ProposalId, std::uint64_t> proposed;  // digest of what was proposed
   Index state_index() const { return applied_; }

@@ -1,5 +1,6 @@
 #pragma once
-// The random numbers of a run: splitmix64, the same everywhere.
+// The random number generator of a run. It is splitmix64, so results are the same on every
+// platform.
 #include <cstdint>
 
 namespace narad::raft::simtest {
