@@ -1,5 +1,5 @@
 #pragma once
-// What the demo sends: real bytes that every Debian machine has.
+// The demo's input: text and binary files that exist on every Debian machine.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -13,11 +13,11 @@ struct Item {
   std::string payload;  // never empty, at most 1 MiB
 };
 
-// One item per stanza of dpkg's status file: text, keyed by package name.
+// Returns one text item per stanza of dpkg's status file, keyed by package name.
 std::vector<Item> package_items(std::string_view status, std::string topic);
 
-// Up to `wanted` files below `roots` that are not text, each at most 1 MiB: keyed by path. Spread
-// evenly over what there is, in the order of their paths.
+// Returns up to `wanted` binary files under `roots`, each at most 1 MiB and keyed by path. They are
+// sampled evenly from the sorted paths.
 std::vector<Item> binary_items(const std::vector<std::string>& roots, std::size_t wanted,
                                std::string topic);
 

@@ -1,5 +1,5 @@
-// The demo: real files through a cluster whose nodes die, join and leave meanwhile, and an account
-// of every one of them.
+// The demo sends real files through a cluster while nodes are killed, join and leave, and then
+// checks that every message was delivered intact.
 //
 //   narad-demo [PATH OF narad] [--files N]
 #include <algorithm>
@@ -29,7 +29,8 @@ constexpr Nanos kPatience = seconds(180);
 constexpr std::size_t kNodes = 3;
 constexpr std::size_t kPartitions = 6;  // of each of two topics
 constexpr std::size_t kBarWidth = 20;
-// Moves get so much of the data a second that a person can watch them.
+// Moves are throttled so that a person can watch them: copying all the input would take this many
+// seconds.
 constexpr std::uint64_t kSecondsOfAll = 40;
 constexpr std::uint64_t kRateMin = 256 << 10;
 
@@ -48,7 +49,7 @@ std::string slurp(std::string_view path) {
   return std::move(text).str();
 }
 
-// What a person would make up once and give to every node.
+// Returns a random secret, which all nodes share.
 std::string made_up_secret() {
   std::random_device random;
   std::string text;
@@ -80,7 +81,7 @@ std::string shares(const Members& members) {
   return text;
 }
 
-// One run. Lives in main()'s frame.
+// One run of the demo.
 class Demo {
  public:
   Demo(Env& env, e2e::Cluster& cluster, std::string password, const std::vector<Item>& items)
@@ -96,7 +97,7 @@ class Demo {
     co_return 1;
   }
 
-  // Of nodes that are in the cluster.
+  // Returns true if the node was decommissioned.
   bool has_left(std::size_t node) const { return name(node) == left_; }
 
  private:
@@ -112,9 +113,9 @@ class Demo {
     co_await until_accepted(items_.size() / 2);
     NARAD_CO_TRY(co_await kill_leader());
     co_await until_accepted(items_.size());
-    say("produced", cat("all ", items_.size(), " of them once, after ",
-                        duration_text(env_.clock.mono() - begin_),
-                        "; from here on the texts again and again, while nodes come and go"));
+    say("produced",
+        cat("all ", items_.size(), " messages in ", duration_text(env_.clock.mono() - begin_),
+            "; the text messages are resent to keep up the load while nodes join and leave"));
     NARAD_CO_TRY(co_await join());
     NARAD_CO_TRY(co_await decommission());
     NARAD_CO_TRY(co_await stop_leader());
@@ -137,7 +138,7 @@ class Demo {
     while (traffic_.accepted() < count) (void)co_await traffic_.progress().wait_for(kLook);
   }
 
-  // The first user is made a moment after the first node is ready, so it is tried again.
+  // Retries, because the first user is created shortly after the first node is ready.
   Task<Result<void>> create(std::string topic) {
     client::NewTopic fresh;
     fresh.name = std::move(topic);
@@ -152,14 +153,14 @@ class Demo {
     }
   }
 
-  // ---- what is asked of nodes
+  // ---- queries
 
   Task<Result<Members>> members_by(std::string node) {
     NARAD_CO_TRY(auto answer,
                  co_await traffic_.client(node).call(http::Method::get, "/v1/cluster/members"));
     co_return cli::read_members(std::move(answer.body));
   }
-  // As the leader sees them.
+  // Returns the leader's view of the members.
   Task<Result<Members>> members() {
     const Nanos until = env_.clock.mono() + seconds(20);
     for (;;) {
@@ -168,7 +169,7 @@ class Demo {
         if (seen && leader_of(seen.value()) == node) co_return seen;
       }
       if (env_.clock.mono() > until) {
-        co_return Error(Errc::unavailable, "nobody led the cluster for 20 s");
+        co_return Error(Errc::unavailable, "the cluster had no leader for 20 s");
       }
       co_await sleep_for(env_, kRetryPause);
     }
@@ -186,14 +187,14 @@ class Demo {
       say(i == 0 ? "members" : "",
           cat(name(i), ": pid ", cluster_.node(i).child().pid(), ", http://127.0.0.1:",
               cluster_.node(i).port(), ", owns ", owned_by(members, name(i)), " of ",
-              2 * kPartitions, " partitions", name(i) == leader_of(members) ? ", leads" : ""));
+              2 * kPartitions, " partitions", name(i) == leader_of(members) ? ", leader" : ""));
     }
     co_return ok();
   }
 
-  // ---- what is done to them
+  // ---- faults and membership changes
 
-  // Ends a node in its way, and starts it again.
+  // Stops a node with the signal that `how` names, and restarts it.
   Task<Result<void>> down_and_up(std::string_view how, std::size_t victim, std::string_view when) {
     e2e::Broker* broker = &cluster_.node(victim);
     const bool killed = how == "kill -9";
@@ -205,11 +206,11 @@ class Demo {
       }
       auto exit = broker->terminate(seconds(20));
       if (exit && exit->code == 0) return ok();
-      return Error(Errc::internal, "a node did not end in order after SIGTERM");
+      return Error(Errc::internal, "a node did not shut down cleanly after SIGTERM");
     };
     auto up = [broker]() -> Result<void> {
       if (broker->start()) return ok();
-      return Error(Errc::unavailable, cat("a node did not start again:\n", broker->why()));
+      return Error(Errc::unavailable, cat("a node did not restart:\n", broker->why()));
     };
     (void)traffic_.take_longest_gap();
     auto went = co_await blocking(env_, "end a node", std::move(down));
@@ -220,9 +221,9 @@ class Demo {
     const Nanos ready = env_.clock.mono() - begin;
     NARAD_CO_TRY(const Members members, co_await this->members());
     say(how, cat(name(victim), " (pid ", old, "), ", when, ". ", leader_of(members),
-                 " leads; the longest time without an accepted message was ",
-                 duration_text(traffic_.take_longest_gap()), ". ", name(victim),
-                 " was ready again ", duration_text(ready), " after its new start"));
+                 " is the leader; longest gap between accepted messages: ",
+                 duration_text(traffic_.take_longest_gap()), ". ", name(victim), " was ready ",
+                 duration_text(ready), " after its restart"));
     co_return ok();
   }
   Task<Result<void>> kill_leader() {
@@ -232,10 +233,10 @@ class Demo {
   }
   Task<Result<void>> stop_leader() {
     NARAD_CO_TRY(const Members members, co_await this->members());
-    co_return co_await down_and_up("SIGTERM", number(leader_of(members)), "the leader, once more");
+    co_return co_await down_and_up("SIGTERM", number(leader_of(members)), "the current leader");
   }
 
-  // A node joins and gets its share; a source dies in the middle of its first copy.
+  // Adds a node and waits for the rebalance. One source is killed in the middle of its copy.
   Task<Result<void>> join() {
     const std::size_t fresh = cluster_.size();
     (void)traffic_.take_longest_gap();
@@ -247,9 +248,8 @@ class Demo {
     auto added = co_await blocking(env_, "add a node", std::move(add));
     NARAD_CO_TRY(std::move(added));
     use(fresh);
-    say("join",
-        cat(name(fresh), " is a member and ready after ", duration_text(env_.clock.mono() - begin),
-            ": its share of the partitions follows"));
+    say("join", cat(name(fresh), " joined and was ready after ",
+                    duration_text(env_.clock.mono() - begin), "; partitions are moving to it"));
     may_kill_ = true;
     const auto even = [](const Members& s) {
       std::uint64_t least = 1'000'000, most = 0;
@@ -259,14 +259,16 @@ class Demo {
       }
       return s.size() == kNodes + 1 && most - least <= 1;
     };
-    NARAD_CO_TRY(const Members members, co_await watch(even, "the new node did not get its share"));
-    say("even", cat("partitions: ", shares(members), "; ", duration_text(env_.clock.mono() - begin),
-                    " after its start. The longest time without an accepted message was ",
-                    duration_text(traffic_.take_longest_gap())));
+    NARAD_CO_TRY(const Members members,
+                 co_await watch(even, "the new node did not receive its share of the partitions"));
+    say("balanced",
+        cat("partitions: ", shares(members), "; ", duration_text(env_.clock.mono() - begin),
+            " after the new node started. Longest gap between accepted messages: ",
+            duration_text(traffic_.take_longest_gap())));
     co_return ok();
   }
 
-  // A node that does not lead gives all away and leaves.
+  // Decommissions a node other than the leader, and waits until it has left.
   Task<Result<void>> decommission() {
     NARAD_CO_TRY(const Members before, co_await this->members());
     std::string leaving;
@@ -278,7 +280,8 @@ class Demo {
     NARAD_CO_TRY(
         co_await traffic_.client(leader_of(before))
             .call(http::Method::post, cat("/v1/cluster/members/", leaving, "/decommission")));
-    say("drain", cat(leaving, " is to leave, and owns ", owned_by(before, leaving), " partitions"));
+    say("drain", cat(leaving, " is being decommissioned; it owns ", owned_by(before, leaving),
+                     " partitions"));
     traffic_.leave(leaving);
     const auto gone = [leaving](const Members& s) { return find(s, leaving) == nullptr; };
     NARAD_CO_TRY(const Members members, co_await watch(gone, cat(leaving, " did not leave")));
@@ -287,21 +290,20 @@ class Demo {
     auto end = [broker] { return broker->child().wait(seconds(30)); };
     const auto exit = co_await blocking(env_, "await its end", std::move(end));
     if (!exit) {
-      co_return Error(Errc::internal, cat(leaving, " has left the cluster, but still runs"));
+      co_return Error(Errc::internal, cat(leaving, " left the cluster but is still running"));
     }
-    say("left",
-        cat(leaving, " is no member any more after ", duration_text(env_.clock.mono() - begin),
-            " and ended by itself (exit ", exit->code, "). Partitions: ", shares(members),
-            ". The longest time without an accepted message was ",
-            duration_text(traffic_.take_longest_gap())));
+    say("left", cat(leaving, " left the cluster after ", duration_text(env_.clock.mono() - begin),
+                    " and exited with status ", exit->code, ". Partitions: ", shares(members),
+                    ". Longest gap between accepted messages: ",
+                    duration_text(traffic_.take_longest_gap())));
     co_return ok();
   }
 
-  // Shows moves until no move is under way and `holds` says yes.
+  // Prints move progress until no move is in progress and `holds` returns true.
   Task<Result<Members>> watch(std::function<bool(const Members&)> holds, std::string otherwise) {
     const Nanos until = env_.clock.mono() + kPatience;
     Moves before;
-    std::string standing = "not known";
+    std::string standing = "unknown";
     for (;;) {
       auto now = co_await moves();
       if (now) {
@@ -310,7 +312,7 @@ class Demo {
         before = std::move(now.value().moves);
         NARAD_CO_TRY(Members members, co_await this->members());
         if (before.empty() && holds(members)) co_return members;
-        standing = cat(shares(members), "; ", before.size(), " moves under way");
+        standing = cat(shares(members), "; ", before.size(), " moves in progress");
       }
       if (env_.clock.mono() > until) {
         co_return Error(Errc::unavailable, cat(otherwise, ". Partitions: ", standing));
@@ -333,7 +335,7 @@ class Demo {
       }
     }
   }
-  // The first source that is seen in the middle of a copy dies.
+  // Kills and restarts the first source that is seen in the middle of a copy.
   Task<Result<void>> strike(Moves now) {
     if (!may_kill_) co_return ok();
     for (const cli::MoveView& m : now) {
@@ -342,14 +344,14 @@ class Demo {
       }
       may_kill_ = false;
       co_return co_await down_and_up("kill -9", number(m.from),
-                                     cat("the source of ", m.topic, "/", m.partition, ", of which ",
+                                     cat("the source of ", m.topic, "/", m.partition, ", with ",
                                          format_bytes(m.report->bytes_done), " of ",
-                                         format_bytes(m.report->bytes_total), " were copied"));
+                                         format_bytes(m.report->bytes_total), " copied"));
     }
     co_return ok();
   }
 
-  // ---- what came of it
+  // ---- results
 
   Task<Result<void>> tell_history() {
     NARAD_CO_TRY(const cli::MovesView view, co_await moves());
@@ -365,11 +367,12 @@ class Demo {
       frozen_most = std::max(frozen_most, m.receipt->frozen_ms);
     }
     say("moved", cat(copied, " partitions with ", records, " messages, ", format_bytes(bytes),
-                     "; no longer frozen than ", frozen_most, " ms",
+                     "; longest freeze ", frozen_most, " ms",
                      at_once == 0 ? "" : cat("; ", at_once, " moves without a copy")));
     if (copied == 0) co_return Error(Errc::internal, "no partition was moved");
     if (!may_kill_) co_return ok();
-    co_return Error(Errc::internal, "no source was killed: every copy was done before it was seen");
+    co_return Error(Errc::internal,
+                    "no source was killed: every copy finished before the demo saw it");
   }
 
   int report() {
@@ -377,17 +380,14 @@ class Demo {
     const bool good = t.lost == 0 && t.damaged == 0 && t.delivered >= t.accepted &&
                       t.accepted == traffic_.accepted();
     say("compared", cat(t.delivered, " of ", t.accepted, " messages, ", mib(t.delivered_bytes),
-                        t.damaged == 0 ? ": every one byte for byte what was sent" : ""));
+                        t.damaged == 0 ? ": all byte for byte identical to what was sent" : ""));
     say("duplicate",
         cat(t.duplicates, " deliveries: ", t.duplicates_resent,
-            " stored twice, since a node died before its answer and the message was "
-            "sent again; ",
-            t.duplicates_moved,
-            " stored twice, since an owner died before its answer and the message "
-            "went to another partition; ",
+            " resent by the client (a node died before responding); ", t.duplicates_moved,
+            " also stored in another partition (an owner died before confirming the write); ",
             t.duplicates_unacked,
-            " handed out again, since a node died in the tenth of a second before their ack "
-            "was on disk, or with the answer"));
+            " redelivered (a node died before its response arrived, or in the 0.1 s before the ack "
+            "was on disk)"));
     say("damaged", cat(t.damaged));
     say("lost", cat(t.lost));
     std::cout << (good ? "nothing lost" : "FAILED") << std::endl;
@@ -409,7 +409,7 @@ int run(const std::string& binary, std::size_t files) {
   std::size_t packages = items.size();
   std::vector<Item> binaries = binary_items({"/usr/share/doc", "/usr/lib"}, files, "files");
   std::uint64_t binary_bytes = bytes_of(binaries);
-  // Mixed, so that the crash meets both kinds.
+  // Interleave text and binary items, so that the crash affects both kinds.
   std::size_t every = packages / (binaries.size() + 1) + 1;
   for (std::size_t i = 0; i < binaries.size(); ++i) {
     auto at = std::min(items.size(), (i + 1) * every + i);
@@ -419,7 +419,9 @@ int run(const std::string& binary, std::size_t files) {
     std::cerr << "narad-demo: found neither " << kStatusFile << " nor binary files" << std::endl;
     return 1;
   }
-  std::cout << "narad demo: real files through nodes that are killed, join and leave" << std::endl;
+  std::cout
+      << "narad demo: sends real files through a cluster while nodes are killed, join and leave"
+      << std::endl;
   say("input", cat(packages, " package descriptions (", mib(text_bytes), ", text), ",
                    items.size() - packages, " binary files (", mib(binary_bytes), ")"));
   const std::string password = made_up_secret();
@@ -438,7 +440,7 @@ int run(const std::string& binary, std::size_t files) {
     std::cerr << "narad-demo: the nodes did not start:\n" << cluster.why() << std::endl;
     return 1;
   }
-  say("cluster", cat("three nodes with one secret, formed and ready after ",
+  say("cluster", cat("three nodes with a shared secret, ready after ",
                      duration_text(e2e::Clock::now() - begin), ", data in ", cluster.directory()));
   RuntimeOptions options;
   options.log.level = LogLevel::error;
@@ -451,7 +453,7 @@ int run(const std::string& binary, std::size_t files) {
     if (demo.has_left(i)) continue;
     auto exit = cluster.node(i).terminate(seconds(20));
     if (exit && exit->code == 0) continue;
-    std::cerr << "narad-demo: node " << i << " did not end in order after SIGTERM\n"
+    std::cerr << "narad-demo: node " << i << " did not shut down cleanly after SIGTERM\n"
               << cluster.node(i).child().out() << std::endl;
     return 1;
   }
@@ -462,7 +464,7 @@ int run(const std::string& binary, std::size_t files) {
 }  // namespace narad::demo
 
 int main(int argc, char** argv) {
-  // The binary of the same build.
+  // By default, use the narad binary of the same build.
   std::string binary =
       std::filesystem::read_symlink("/proc/self/exe").parent_path() / "../narad/narad";
   std::size_t files = 300;

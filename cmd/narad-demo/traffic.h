@@ -1,6 +1,6 @@
 #pragma once
-// The load of the demo: workers that produce, consume and ack through every node that is in use,
-// and write down what became of each message. Lives on the runtime's loop.
+// Traffic: the demo's load generator. Its workers produce, consume and ack through every node in
+// use, and record the outcome of each message in a Book. It runs on the runtime's event loop.
 #include <map>
 #include <memory>
 #include <string>
@@ -13,16 +13,16 @@
 
 namespace narad::demo {
 
-// Of a lease: a message that was on its way to a client when a node died comes back after it.
+// The visibility timeout. A message in flight to a client when a node dies is redelivered after it.
 inline constexpr Nanos kLease = std::chrono::seconds(5);
 
 class Traffic {
  public:
-  // `items` are sent first, as fast as it goes; then the texts among them under new keys, at a
-  // steady rate, until finish().
+  // Sends `items` as fast as possible, then resends the text items under new keys at a steady rate
+  // until finish().
   Traffic(Env& env, std::string password, const std::vector<Item>& items);
 
-  // Nodes that clients use. A node that died stays in use: clients find that out.
+  // Adds or removes a node that clients use. A dead node stays in use, so clients see its failure.
   void use(const std::string& node, std::uint16_t port);
   void leave(const std::string& node);
   Client& client(const std::string& node) { return *clients_.at(node); }
@@ -30,16 +30,16 @@ class Traffic {
   std::vector<std::string> nodes() const;
 
   void start();
-  // Ends the producing; returns once all that was accepted came back and nothing more follows, or
-  // nothing has come for a long time.
+  // Stops producing. Returns once every accepted message has been delivered and no more arrive, or
+  // when nothing has arrived for a long time.
   Task<void> finish();
   Task<void> stop() { return tasks_.stop(); }
 
-  // Wakes after every message that was accepted or acked.
+  // Signalled after every accepted or acked message.
   Event& progress() { return progress_; }
   std::uint64_t accepted() const { return accepted_; }
   std::uint64_t acked() const { return acked_; }
-  // Of the longest time in which no message was accepted anywhere, since the last call.
+  // Returns the longest interval since the last call in which no node accepted a message.
   Nanos take_longest_gap();
   Totals totals() const { return book_.totals(); }
 
