@@ -29,7 +29,7 @@ void Broker::launch() {
   if (options_.testing) child.env["NARAD_TESTING"] = "1";
   // Tests of security say so; all others need no users.
   child.env.try_emplace("NARAD_SECURITY_ENABLED", "false");
-  // The disk of whoever runs this may be nearly full.
+  // The disk of the test machine may be nearly full.
   child.env.try_emplace("NARAD_MOVES_MAX_DISK_PERCENT", "100");
   earlier_ = log();
   child_.reset();  // an earlier one frees what the next one takes

@@ -1,5 +1,6 @@
 #pragma once
-// One `narad serve` of a test, on a port of its own, and the few calls that tests make of it.
+// Broker: one `narad serve` process that a test owns, on its own port, with helpers for common
+// requests. All calls block.
 #include <memory>
 #include <string>
 #include <vector>
@@ -10,12 +11,12 @@
 namespace narad::e2e {
 
 struct BrokerOptions {
-  std::vector<std::string> args;           // further flags of serve
-  std::map<std::string, std::string> env;  // further environment; security is off unless it is here
-  std::vector<std::string> wrapper;        // for example strace …, in front of the command
-  std::string addr = "127.0.0.1:0";        // of HTTP; a port of 0: any, another at each start
+  std::vector<std::string> args;           // extra flags for serve
+  std::map<std::string, std::string> env;  // extra variables; security is off unless enabled here
+  std::vector<std::string> wrapper;        // a command prefix, such as strace
+  std::string addr = "127.0.0.1:0";        // for HTTP; port 0 picks a free port at each start
   bool testing = true;                     // NARAD_TESTING=1: timing.* may be set
-  std::string binary{};                    // empty: that of this build
+  std::string binary{};                    // empty: the binary of this build
   std::string host = "127.0.0.1";          // where clients reach it
 };
 
@@ -23,23 +24,23 @@ class Broker {
  public:
   explicit Broker(std::string data_dir, BrokerOptions options = {});
 
-  // Starts the process and waits until it says that it is ready; false (see err()) if it ended
-  // first.
+  // Starts the process and waits until it reports that it is ready. Returns false if it does not;
+  // see why().
   bool start();
   // The same in two steps, for brokers that become ready together.
   void launch();
   bool await_ready(Duration limit = std::chrono::seconds(60));
   void kill9() { child_->kill9(); }
-  // SIGTERM, and the exit within `limit`.
+  // Sends SIGTERM and waits up to `limit` for the exit.
   std::optional<Exit> terminate(Duration limit = std::chrono::seconds(10));
   Child& child() { return *child_; }
   std::uint16_t port() const { return port_; }
   const std::string& host() const { return options_.host; }
   Http client() const { return Http(port_, options_.host); }
-  // Of the next start.
+  // The environment for the next start.
   std::map<std::string, std::string>& env() { return options_.env; }
   void set_binary(std::string path) { options_.binary = std::move(path); }
-  // All that it has printed so far, in all its lives.
+  // Returns everything that the broker has printed, across restarts.
   std::string log();
   std::string why() const { return why_; }  // what it printed instead of becoming ready
 
@@ -52,7 +53,7 @@ class Broker {
   std::unique_ptr<Child> child_;
   std::uint16_t port_ = 0;
   std::string why_;
-  std::string earlier_;  // printed by those before child_
+  std::string earlier_;  // the output of earlier processes
 };
 
 // One record as a replay read shows it.
@@ -62,14 +63,14 @@ struct Record {
   std::string key;
   std::string payload;
 };
-// Every record of every partition of a topic, read by replay; offsets are checked to be dense.
+// Reads every record of a topic by replay, and checks that offsets have no gaps.
 std::vector<Record> read_all(std::uint16_t port, const std::string& topic);
 
-// Partition -> high watermark, as the statistics say now.
+// Returns each partition's high watermark from the topic statistics.
 std::map<int, std::int64_t> high_watermarks(std::uint16_t port, const std::string& topic);
 
-// Waits until the topic's partitions hold `records` records together (the hand-over is done), by
-// asking for the statistics; false after `limit`.
+// Polls the statistics until the topic's partitions hold `records` records in total, meaning that
+// dispatch has finished. Returns false after `limit`.
 bool await_records(std::uint16_t port, const std::string& topic, std::int64_t records,
                    Duration limit);
 

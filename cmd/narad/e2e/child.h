@@ -1,6 +1,6 @@
 #pragma once
-// A child process of a test: started with its own environment, its standard output read line by
-// line, its standard error kept. Killed when the object goes.
+// Child: a child process of a test, with its own environment. Standard output can be read line by
+// line, and standard error is captured. The destructor kills the process.
 #include <sys/types.h>
 
 #include <chrono>
@@ -16,8 +16,8 @@ using Duration = std::chrono::milliseconds;
 
 struct ChildOptions {
   std::map<std::string, std::string> env;  // added to a small fixed environment
-  std::string cwd;                         // empty: a neutral one
-  unsigned run_as = 0;                     // user and group id; 0: as the test
+  std::string cwd;                         // empty: a neutral directory
+  unsigned run_as = 0;                     // user and group id; 0: those of the test
 };
 
 struct Exit {
@@ -32,17 +32,17 @@ class Child {
   ~Child();
 
   pid_t pid() const { return pid_; }
-  // Waits for the next whole line of standard output; nothing at its end or after `limit`.
+  // Waits for the next line of standard output. Returns nullopt at end of file or after `limit`.
   std::optional<std::string> line(Duration limit);
-  // Reads lines until one contains `text`; that line, or nothing.
+  // Reads lines until one contains `text`. Returns that line, or nullopt.
   std::optional<std::string> line_with(const std::string& text, Duration limit);
   void signal(int number);
-  // Waits for the end; nothing after `limit`.
+  // Waits for the process to exit. Returns nullopt after `limit`.
   std::optional<Exit> wait(Duration limit);
   // kill -9 and wait.
   void kill9();
   bool running();
-  // All that was read from standard output so far (drains what is there), and standard error.
+  // Return all standard output and all standard error so far, after reading any that is pending.
   std::string out();
   std::string err();
 
@@ -63,7 +63,7 @@ struct Ran {
   std::string out;
   std::string err;
 };
-// Runs a command to its end (killed after `limit`; then exit.signal is 9).
+// Runs a command to completion. After `limit` it is killed, and exit.signal is 9.
 Ran run(std::vector<std::string> argv, ChildOptions options = {},
         Duration limit = std::chrono::seconds(60));
 
@@ -71,7 +71,7 @@ Ran run(std::vector<std::string> argv, ChildOptions options = {},
 std::string narad_binary();
 std::string build_directory();
 
-// A directory of its own that goes with the object.
+// A temporary directory, which the destructor removes.
 class TempDir {
  public:
   TempDir();

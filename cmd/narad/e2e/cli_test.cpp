@@ -1,4 +1,4 @@
-// The commands against a running broker: outputs and exit status as release 2.x has them.
+// Tests the output and exit status of CLI commands against a running broker.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -163,12 +163,12 @@ TEST_F(Cli, BenchOnATopicInUse_LeavesItsMessagesOrSaysSo) {
   ASSERT_TRUE(await_records(broker_.port(), "b", 1, std::chrono::seconds(10)));
   Ran verify = narad({"bench", "b", "--count", "10", "--verify"});
   EXPECT_EQ(verify.exit.code, 1);
-  EXPECT_THAT(verify.err, HasSubstr("narad: topic b holds messages that are not of this run"));
+  EXPECT_THAT(verify.err, HasSubstr("narad: topic b holds messages that are not from this run"));
   EXPECT_EQ(high_watermarks(broker_.port(), "b")[1], 1) << "nothing was produced";
   Ran consume = narad({"bench", "b", "--count", "10", "--consume"});
   EXPECT_EQ(consume.exit.code, 0) << consume.err;
   EXPECT_THAT(consume.err, HasSubstr("narad: warning: topic b holds messages from before"));
-  EXPECT_THAT(consume.err, HasSubstr("consume: 11 msgs")) << "as release 2.x does it";
+  EXPECT_THAT(consume.err, HasSubstr("consume: 11 msgs")) << "scripts rely on this format";
 }
 
 TEST_F(Cli, BenchVerifyWhileOthersKeepProducing_EndsOnceItsOwnAreBack) {
@@ -181,7 +181,9 @@ TEST_F(Cli, BenchVerifyWhileOthersKeepProducing_EndsOnceItsOwnAreBack) {
   ASSERT_TRUE(exit) << "still waiting for an end of what others send";
   EXPECT_EQ(exit->code, 0) << verify.err();
   EXPECT_THAT(verify.err(), HasSubstr("verify: 300 accepted, 300 delivered, 0 lost"));
-  EXPECT_THAT(verify.err(), HasSubstr("messages of others came in between; they were not acked"));
+  EXPECT_THAT(
+      verify.err(),
+      HasSubstr("messages from other producers arrived during the run; they were not acked"));
   EXPECT_TRUE(others.running());
 }
 
@@ -293,7 +295,7 @@ TEST_F(Cli, ABT_1_OrdersAboutMoves_AnswerByTheirManners) {
   EXPECT_EQ(good({"cluster", "moves", "-o", "text"}), "no moves\n");
   EXPECT_EQ(good({"cluster", "moves", "--history", "-o", "text"}), "no moves have ended\n");
   EXPECT_EQ(good({"cluster", "moves", "start", "orders", "0", "--to", node, "-o", "text"}),
-            cat("orders/0 is on ", node, " already\n"));
+            cat("orders/0 is already on ", node, "\n"));
   const auto refused = [&](int code, std::vector<std::string> words, std::string text) {
     words.insert(words.begin(), {"cluster", "moves"});
     const Ran ran = narad(std::move(words));
@@ -302,22 +304,22 @@ TEST_F(Cli, ABT_1_OrdersAboutMoves_AnswerByTheirManners) {
     EXPECT_EQ(ran.out, "");
   };
   refused(1, {"abort", "orders", "0"},
-          "http 409: no move of orders/0 is under way: its owner is " + node);
+          "http 409: no move of orders/0 is in progress: its owner is " + node);
   refused(1, {"abort", "nope", "0"}, "topic not found; see narad cluster moves --topic nope");
   refused(1, {"start", "orders", "0", "--to", "n9"}, "no member is called n9");
   refused(1, {"show", "9999"}, "http 404: no move 9999 is known");
-  refused(2, {"start", "orders", "0"}, "--to NODE is needed");
-  refused(2, {"start", "orders", "x", "--to", node}, "a partition has a number");
-  refused(2, {"show", "x"}, "a move has a number");
+  refused(2, {"start", "orders", "0"}, "--to NODE is required");
+  refused(2, {"start", "orders", "x", "--to", node}, "invalid partition \"x\": must be a number");
+  refused(2, {"show", "x"}, "invalid move id \"x\": must be a number");
   refused(2, {"abort", "orders"}, "PARTITION");
   refused(2, {"abort"}, "--all");
-  refused(2, {"abort", "orders", "0", "--all"}, "go with no TOPIC");
-  refused(2, {"abort", "--all", "--node", node}, "do not go together");
-  refused(2, {"abort", "--all", "--target", node}, "--target goes with TOPIC");
+  refused(2, {"abort", "orders", "0", "--all"}, "cannot be combined with TOPIC");
+  refused(2, {"abort", "--all", "--node", node}, "--all and --node cannot be combined");
+  refused(2, {"abort", "--all", "--target", node}, "--target needs TOPIC");
   EXPECT_EQ(good({"cluster", "moves", "abort", "--all", "-o", "text"}), "no moves\n")
       << "nothing to ask about";
   EXPECT_EQ(good({"cluster", "moves", "abort", "--node", node}), "{\n  \"moves\": []\n}\n");
-  refused(2, {"--watch", "--history"}, "do not go together");
+  refused(2, {"--watch", "--history"}, "--watch and --history cannot be combined");
 }
 
 TEST_F(Cli, DEC_17_DEC_18_Decommission_AnswersByItsManners) {
@@ -332,7 +334,7 @@ TEST_F(Cli, DEC_17_DEC_18_Decommission_AnswersByItsManners) {
     return ran.out;
   };
   // The only node there is.
-  EXPECT_EQ(answers(1, {node}, "needs 3: add a node first"), "");
+  EXPECT_EQ(answers(1, {node}, "needs at least 3: add a node first"), "");
   EXPECT_EQ(answers(1, {node, "--wait"}, cat("narad cluster decommission ", node, " --dry-run")),
             "");
   EXPECT_THAT(answers(1, {node, "--dry-run", "-o", "text"}, "would be refused"),
@@ -343,20 +345,23 @@ TEST_F(Cli, DEC_17_DEC_18_Decommission_AnswersByItsManners) {
   const Ran alone = narad({"cluster", "safe-to-stop", node, "-o", "text"});
   EXPECT_EQ(alone.exit.code, 1) << alone.err;
   EXPECT_THAT(alone.err, HasSubstr("no_live_majority"));
-  EXPECT_THAT(alone.out, StartsWith(cat(node, " should not be stopped now\n")));
+  EXPECT_THAT(alone.out, StartsWith(cat(node, " is not safe to stop now\n")));
   EXPECT_EQ(narad({"cluster", "safe-to-stop", "n9"}).exit.code, 1);
   EXPECT_EQ(good({"cluster", "quarantine", "-o", "text"}), "nothing is in quarantine\n");
   EXPECT_EQ(narad({"cluster", "quarantine", "--node", "n9"}).exit.code, 1);
-  EXPECT_EQ(answers(2, {node, "--cancel", "--wait"}, "--cancel goes with no other flag"), "");
-  EXPECT_EQ(answers(2, {node, "--dry-run", "--wait"}, "--dry-run begins nothing"), "");
+  EXPECT_EQ(answers(2, {node, "--cancel", "--wait"}, "--cancel cannot be combined with --wait"),
+            "");
+  EXPECT_EQ(answers(2, {node, "--dry-run", "--wait"}, "--dry-run and --wait cannot be combined"),
+            "");
   EXPECT_EQ(good({"cluster", "decommission", node, "--cancel"}), "");
   EXPECT_THAT(good({"cluster", "members"}), Not(HasSubstr("\"drain\"")));
 }
 
 TEST_F(Cli, Plans_OfALoneNode_AreThatEverythingStays) {
   good({"topic", "add", "orders"});
-  EXPECT_EQ(good({"cluster", "rebalance", "-o", "text"}), "nothing is to move\n");
-  EXPECT_EQ(good({"cluster", "rebalance", "--dry-run", "-o", "text"}), "nothing is to move\n");
+  EXPECT_EQ(good({"cluster", "rebalance", "-o", "text"}), "no partitions need to move\n");
+  EXPECT_EQ(good({"cluster", "rebalance", "--dry-run", "-o", "text"}),
+            "no partitions need to move\n");
   EXPECT_THAT(good({"cluster", "explain", "orders", "0", "-o", "text"}), HasSubstr("at_home: "));
   const json::value why = json::parse(good({"cluster", "explain", "orders", "0"}));
   EXPECT_EQ(why.at("verdict").as_string(), "at_home");
@@ -369,9 +374,9 @@ TEST_F(Cli, Throttle_IsSetShownAndCleared) {
     words.insert(words.begin(), {"cluster", "throttle", "-o", "text"});
     return good(std::move(words));
   };
-  EXPECT_EQ(throttle({}), "moves: each node goes by its own configuration\n");
+  EXPECT_EQ(throttle({}), "moves: each node uses its own configured limit\n");
   EXPECT_EQ(throttle({"8MiB/s"}), "moves: at most 8.0MiB/s into each node\n");
-  EXPECT_EQ(throttle({"8MiB/s"}), "moves: at most 8.0MiB/s into each node, as before\n");
+  EXPECT_EQ(throttle({"8MiB/s"}), "moves: at most 8.0MiB/s into each node (no change)\n");
   EXPECT_EQ(good({"cluster", "moves", "-o", "text"}),
             "no moves\nmoves: at most 8.0MiB/s into each node\n");
   EXPECT_EQ(throttle({"set", "4MiB/s"}), "moves: at most 4.0MiB/s into each node\n");
@@ -380,7 +385,7 @@ TEST_F(Cli, Throttle_IsSetShownAndCleared) {
   EXPECT_EQ(throttle({"show"}), "moves: at most 4.0MiB/s into each node\n");
   EXPECT_EQ(throttle({"off"}), "moves: no limit\n");
   EXPECT_EQ(json::parse(good({"cluster", "throttle"})).at("max_bytes_per_second").as_int64(), 0);
-  EXPECT_EQ(throttle({"clear"}), "moves: each node goes by its own configuration\n");
+  EXPECT_EQ(throttle({"clear"}), "moves: each node uses its own configured limit\n");
   EXPECT_EQ(narad({"cluster", "throttle", "fast"}).exit.code, 2);
   EXPECT_EQ(narad({"cluster", "throttle", "7"}).exit.code, 1) << "less than any move could use";
 }
@@ -439,14 +444,14 @@ TEST_F(Cli, Pauses_AreGivenShownAndTakenBack) {
   good({"topic", "add", "orders"});
   EXPECT_EQ(good({"cluster", "moves", "pause", "--all", "-o", "text"}), "all moves are paused\n");
   EXPECT_EQ(good({"cluster", "moves", "pause", "--all", "-o", "text"}),
-            "all moves are paused, as before\n");
+            "all moves are paused (no change)\n");
   EXPECT_EQ(good({"cluster", "moves", "-o", "text"}), "no moves\nmoves: all are paused\n");
-  EXPECT_EQ(good({"cluster", "moves", "resume", "--all", "-o", "text"}), "all moves go on\n");
+  EXPECT_EQ(good({"cluster", "moves", "resume", "--all", "-o", "text"}), "all moves are resumed\n");
   EXPECT_EQ(narad({"cluster", "moves", "pause"}).exit.code, 2);
   EXPECT_EQ(narad({"cluster", "moves", "pause", "orders", "0", "--all"}).exit.code, 2);
   const Ran none = narad({"cluster", "moves", "pause", "orders", "0"});
   EXPECT_EQ(none.exit.code, 1);
-  EXPECT_THAT(none.err, HasSubstr("no move of orders/0 is under way"));
+  EXPECT_THAT(none.err, HasSubstr("no move of orders/0 is in progress"));
   EXPECT_EQ(narad({"cluster", "moves", "resume", "--node", "n9"}).exit.code, 1);
 }
 
@@ -503,7 +508,7 @@ TEST(Serve, Hangup_ReloadsTheLogLevelAndKeepsWhatItCannotRead) {
   EXPECT_THAT(*reloaded, HasSubstr("debug"));
   write_text(config, "{");
   broker.child().signal(SIGHUP);
-  auto line = broker.child().line_with("reload refused", std::chrono::seconds(10));
+  auto line = broker.child().line_with("reload failed", std::chrono::seconds(10));
   ASSERT_TRUE(line);
   EXPECT_THAT(*line, HasSubstr("config"));
   EXPECT_EQ(broker.terminate()->code, 0);

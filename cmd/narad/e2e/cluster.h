@@ -1,6 +1,6 @@
 #pragma once
-// Several `narad serve` of a test that form one cluster, on loopback or in a network of the test's
-// own, and what tests ask of it.
+// Cluster: several `narad serve` processes that a test owns, on loopback or in a private Network.
+// This file also has the load generators and probes that cluster tests use.
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -16,46 +16,46 @@
 
 namespace narad::e2e {
 
-// Ports of 127.0.0.1 that nobody listens on just now, below those that outgoing connections use: a
-// node that is down for a while finds its own again.
+// Returns unused ports of 127.0.0.1. They are below the ephemeral range, so an outgoing connection
+// cannot take the port of a node that is down.
 std::vector<std::uint16_t> free_ports(std::size_t count);
 
 struct ClusterOptions {
   std::size_t nodes = 3;
-  std::map<std::string, std::string> env{};  // of every node, over what the cluster sets
-  bool testing = true;                       // as of BrokerOptions
-  std::string binary{};                      // as of BrokerOptions
-  // Where they run instead of on loopback; outlives the cluster.
+  std::map<std::string, std::string> env{};  // for every node; overrides the cluster's defaults
+  bool testing = true;                       // see BrokerOptions
+  std::string binary{};                      // see BrokerOptions
+  // If set, the nodes run in this network instead of on loopback. It must outlive the cluster.
   Network* network = nullptr;
   bool through_relay = false;  // they reach each other at Network::relay_address() only
 };
 
-// Nodes "n0", "n1", … with ports of their own that they keep.
+// Nodes are named "n0", "n1", … and keep their ports across restarts.
 class Cluster {
  public:
   explicit Cluster(ClusterOptions options);
   explicit Cluster(std::size_t nodes) : Cluster(ClusterOptions{.nodes = nodes}) {}
 
-  // True once all of them are ready.
+  // Starts all nodes. Returns true once they are ready.
   bool start();
-  // One more node, which joins the cluster that runs. True once it is ready.
+  // Adds a node to the running cluster. Returns true once it is ready.
   bool add();
   std::string why() const;  // what nodes printed instead of becoming ready
   std::size_t size() const { return nodes_.size(); }
   Broker& node(std::size_t i) { return *nodes_[i]; }
   static std::string id(std::size_t i);
-  // In a Network: ports of every node for clients and for the others.
+  // In a Network, every node uses these client and peer ports.
   static constexpr std::uint16_t kHttp = 7942, kPlane = 7943;
   std::uint16_t cluster_port(std::size_t i) const { return cluster_ports_[i]; }
   const std::string& peers() const { return peers_; }  // as NARAD_CLUSTER_PEERS
   const std::string& directory() const { return dir_.path(); }
   static constexpr const char* kSecret = "a secret of this test";
 
-  // Who leads, as node `asked` says; nothing if it knows of nobody, or does not answer.
+  // Returns the leader according to node `asked`, or nullopt if it knows none or does not respond.
   std::optional<std::size_t> leader_by(std::size_t asked);
-  // Who leads, as that node itself says too. Waits for it.
+  // Waits for a node that reports itself as the leader, and returns it.
   std::optional<std::size_t> leader(Duration limit = std::chrono::seconds(20));
-  // Topic `name` there and known to every node; fails the test otherwise.
+  // Creates a topic and waits until every node knows it; fails the test otherwise.
   void create_topic(const std::string& name, int partitions);
 
  private:
@@ -70,28 +70,30 @@ class Cluster {
   std::vector<std::unique_ptr<Broker>> nodes_;
 };
 
-// Asks until `holds` says yes: what one node did becomes visible at another a moment later.
+// Polls until `holds` returns true, or returns false after `limit`. A change on one node takes a
+// moment to become visible on another.
 bool soon(const std::function<bool()>& holds, Duration limit = std::chrono::seconds(20),
           Duration look_every = std::chrono::milliseconds(5));
 
 bool knows_topic(Broker& node, const std::string& topic);
 
-// The reasons in a /readyz answer; empty if the node is ready or does not answer.
+// Returns the reasons in a /readyz response; empty if the node is ready or does not respond.
 std::string waiting_for(std::uint16_t port);
 
-// Consumes and acks through the living nodes in turn until `payloads` is empty. Answers what was
-// not seen when none of them came for `limit` any more; messages are acked through another node
-// than the one that gave them.
+// Consumes through the running nodes in turn until every payload has been seen, and acks each
+// message through another node. Returns the payloads that are still missing once none has arrived
+// for `limit`.
 std::set<std::string> consume_all(Cluster& cluster, const std::string& topic,
                                   std::set<std::string> payloads, Duration limit);
 
-// A thread that writes metadata through one node again and again, and knows when that worked.
+// A thread that repeatedly writes metadata through one node and records the successful writes.
 class Prober {
  public:
   explicit Prober(std::uint16_t port);
   ~Prober();
-  // The longest time without a finished write from `since` on; waits until one began and finished
-  // after `since`, and looks on for `watch` after that. Writes that never come again count too.
+  // Returns the longest interval after `since` without a completed write. Waits for a write that
+  // began after `since`, then observes for another `watch`. If writes never resume, that interval
+  // counts too.
   Duration longest_gap(Clock::time_point since, Duration watch = Duration(0));
 
  private:
@@ -105,20 +107,20 @@ class Prober {
   std::thread thread_;
 };
 
-// Threads that produce through every node, without a pause unless they are held to a rate, and
-// remember what was answered 202. A connection that breaks leaves an outcome unknown; an answer
-// other than 202 counts as refused.
+// Threads that produce through every node, as fast as possible unless rate-limited, and record the
+// messages that got a 202. A broken connection leaves the outcome unknown; any other status counts
+// as refused.
 class Producers {
  public:
   Producers(Cluster& cluster, std::string topic, std::size_t threads_per_node = 1);
   ~Producers();
   void stop();
   std::size_t accepted() const { return accepted_count_; }
-  // From now on all of them together send no more than that.
+  // Limits the combined rate of all threads.
   void hold_to(std::size_t per_second);
   int refused() const { return refused_; }
   std::string first_refusal();
-  // What that node has refused with, the different ones.
+  // Returns the distinct error responses of a node.
   std::set<std::string> refusals_of(std::size_t node);
   int broken_by(std::size_t node) const { return by_node_[node].broken; }  // connections
   std::set<std::string> accepted_payloads();                               // REQUIRES: stopped
@@ -152,7 +154,7 @@ class Consumers {
 
   struct OfNode {
     std::set<std::string> payloads;
-    std::set<std::string> refusals;  // the different ones; a lease that has ended is none
+    std::set<std::string> refusals;  // distinct errors, excluding expired leases
   };
   const std::vector<OfNode>& by_node() const { return by_node_; }  // REQUIRES: stopped
 

@@ -1,6 +1,6 @@
-// How fast three nodes on one machine are, beside their load generator: what a relay adds, what
-// they sustain together, what a write of metadata costs, and how a node with 100,000 partitions in
-// its metadata starts. With --check, exits 1 below a threshold.
+// Benchmarks three nodes that share a machine with their load generator: the cost of forwarding,
+// their combined throughput, the cost of a metadata write, and the start time with 100,000
+// partitions. With --check, exits 1 if a threshold is missed.
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>

@@ -1,6 +1,6 @@
-// Three real nodes that die: that another leads, what is refused meanwhile (nothing, by a node
-// that has become ready), and that nothing which was answered 202 is lost. NARAD_KILLS=100 kills
-// more often.
+// Kills nodes of a three-node cluster. Another node must become the leader, a node that has become
+// ready must refuse nothing, and no message that got a 202 may be lost. NARAD_KILLS=100 kills more
+// often.
 #include <gtest/gtest.h>
 #include <signal.h>
 

@@ -1,5 +1,6 @@
-// What strangers do to a cluster: thousands of connections, slow ones, garbage, wrong secrets,
-// nodes of other clusters. They are refused in clear words, and the rest goes on.
+// Tests a cluster against hostile peers: thousands of connections, slow connections, garbage, wrong
+// secrets, and nodes of other clusters. They must be refused with a clear reason while the cluster
+// keeps working.
 #include <arpa/inet.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

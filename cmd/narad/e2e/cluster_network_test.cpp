@@ -1,6 +1,6 @@
-// Three real nodes, each in a network namespace of its own, while the network between them fails:
-// delays, losses, one-way cuts, resets. Nothing that was answered 202 is lost, and once the faults
-// are gone everything goes on by itself. Skipped where namespaces cannot be made.
+// Tests three nodes in separate network namespaces under delays, packet loss, one-way cuts and
+// resets. No message that got a 202 may be lost, and the cluster must recover by itself. Skipped
+// where namespaces cannot be created.
 #include <gtest/gtest.h>
 
 #include <functional>

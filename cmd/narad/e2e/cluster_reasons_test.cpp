@@ -1,6 +1,6 @@
-// Why a node is not ready, or not joined: what /readyz, its log and `narad cluster members` tell a
-// person, for each of the reasons. Another secret and another cluster: cluster_hostile_test.cpp.
-// Removed from the cluster: internal/cluster.
+// Tests how /readyz, the log and `narad cluster members` explain why a node is not ready or has not
+// joined. A wrong secret and a foreign cluster are tested in cluster_hostile_test.cpp, and removal
+// from the cluster in internal/cluster.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -98,7 +98,6 @@ TEST(ClusterReasons, MemberIsDown_TheOthersListItAndGoOn) {
   })) << ran.out;
 }
 
-// http-api 1.0.3 and 1.5.
 TEST(ClusterReasons, OwnerIsDown_WhoNeedsItIsToldWhetherItIsSilentOrDead) {
   ClusterOptions options;
   options.env["NARAD_TIMING_HEARTBEAT"] = "1s";

@@ -1,4 +1,5 @@
-// Users in a cluster: there is one first user, and what is changed through any node counts on all.
+// Tests users in a cluster: exactly one first user is created, and a change through any node
+// applies on all.
 #include <gtest/gtest.h>
 
 #include <regex>

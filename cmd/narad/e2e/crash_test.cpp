@@ -1,5 +1,4 @@
-// The real binary under load, killed: nothing that was answered 202 is lost, nothing is stored
-// twice.
+// Kills the real binary under load. No message that got a 202 may be lost or stored twice.
 #include <gtest/gtest.h>
 #include <signal.h>
 

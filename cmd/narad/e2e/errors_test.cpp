@@ -1,5 +1,5 @@
-// What a person meets when something is wrong: each of these is tried on the real binary, ends with
-// the right exit code, and says what failed, why, and what to do.
+// Tests the errors that users see from the real binary. Each must have the right exit code and say
+// what failed, why, and what to do.
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
@@ -165,8 +165,9 @@ TEST_F(Errors, DamagedMetastore_SaysTheWayOut) {
   }
   auto r = refusal(serve());
   EXPECT_EQ(r.code, 1);
-  expect_says(r, {"metastore", "is damaged", "Nothing was changed",
-                  "narad fsck --quick " + dir / "data", "put back a copy"});
+  expect_says(
+      r, {"metastore", "is damaged", "Nothing was changed", "narad fsck --quick " + dir / "data",
+          "restore the metastore directory from a backup"});
 }
 
 TEST_F(Errors, RotInTheMetastoresLogAfterAKill_IsRefusedAndFsckAgrees) {
@@ -182,7 +183,7 @@ TEST_F(Errors, RotInTheMetastoresLogAfterAKill_IsRefusedAndFsckAgrees) {
   EXPECT_EQ(start.code, 1);
   EXPECT_EQ(check.code, 4);
   for (const Refusal& r : {start, check}) {
-    expect_says(r, {log, "commits that were durable lie behind it"});
+    expect_says(r, {log, "durable commits follow the damage"});
   }
   EXPECT_TRUE(read_text(log) == content);
 }
@@ -198,7 +199,7 @@ TEST_F(Errors, RotInARowOfTheMetastore_IsRepairedFromItsLog) {
   Broker broker(dir / "data");
   ASSERT_TRUE(broker.start()) << broker.why();
   EXPECT_NE(broker.client().get("/v1/topics/t")->body.find("604800000"), std::string::npos);
-  EXPECT_NE(broker.log().find("metastore state was damaged; made anew"), std::string::npos);
+  EXPECT_NE(broker.log().find("metastore state was damaged; it was rebuilt"), std::string::npos);
 }
 
 TEST_F(Errors, DamagedOrMissingIncarnation_Is503AndSaysWhatTheFileHeld) {

@@ -1,5 +1,6 @@
 #pragma once
-// What benchmarks of the binary print: one line per figure with its target, and whether it is met.
+// Measurement and reporting helpers for the end-to-end benchmarks. Each figure is printed on one
+// line with its target and whether the target is met.
 #include <functional>
 #include <optional>
 #include <string>
@@ -10,7 +11,7 @@
 namespace narad::e2e {
 
 double seconds_since(Clock::time_point start);
-// The value below which the share `p` of them lies. Sorts them.
+// Sorts `values` and returns the one below which the fraction `p` of them lies.
 double percentile(std::vector<double>& values, double p);
 
 struct Row {
@@ -23,15 +24,15 @@ struct Row {
 // Prints and remembers one figure.
 void report(const std::string& name, double value, const char* unit, double target,
             bool at_most = false);
-// One without a target.
+// Prints a figure that has no target.
 void state(const std::string& name, double value, const char* unit);
 bool all_good();
 
 // Median time of an fdatasync after a 400-byte append in that directory, in microseconds.
 double sync_baseline(const std::string& directory);
 
-// Calls of fsync and fdatasync while `work` runs, of the node that made the most; of files with
-// `file` in their path. Slows the nodes down. Nothing if strace does not attach.
+// Counts fsync and fdatasync calls on paths that contain `file` while `work` runs, and returns the
+// highest count of any node. Slows the nodes down. Returns nullopt if strace cannot attach.
 std::optional<double> most_syncs_during(const std::vector<Broker*>& nodes,
                                         const std::function<void()>& work,
                                         const std::string& file = "/");

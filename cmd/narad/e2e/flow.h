@@ -1,7 +1,7 @@
 #pragma once
-// The load of benchmarks that follow messages all the way: produced, consumed and acked at the same
-// time, by single calls, each through a node picked at random. One thread drives all clients, as
-// wrk does: a thread for each would take the machine from the nodes that are measured.
+// An end-to-end load generator for benchmarks. It produces, consumes and acks concurrently, one
+// message per request, each through a random node. One thread drives all clients, as in wrk,
+// because a thread per client would take CPU time from the nodes being measured.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -22,9 +22,9 @@ struct FlowRate {
   double cpu_us_per_message = 0;   // of all nodes together
 };
 
-// Sends messages of 256 bytes through `topic`, which is empty, for about ten seconds. Producers are
-// at most 5,000 messages ahead of the acks. An error if any request is refused, or if in the end
-// not as many were acked as accepted. Blocking.
+// Sends 256-byte messages through the empty `topic` for about ten seconds, and blocks meanwhile.
+// Producers stay at most 5,000 messages ahead of the acks. Returns an error if any request is
+// refused, or if the final ack count differs from the accepted count.
 Result<FlowRate> run_flow(const std::vector<Broker*>& nodes, const std::string& topic,
                           FlowClients clients);
 

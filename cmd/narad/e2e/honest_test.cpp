@@ -1,5 +1,5 @@
-// What a node says of files that are gone or damaged: nothing is silent, nothing is taken for
-// another thing, and what can go on goes on.
+// Tests how a node reports missing and damaged files. Every loss must be reported with its real
+// cause, and unaffected data must stay available.
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -105,11 +105,12 @@ TEST_F(Honest, WalGoneBesidePartitions_IsAnErrorInTheLogAndInFsck) {
   fs::remove_all(dir / "data/ingress");
   Ran checked = fsck();
   EXPECT_EQ(checked.exit.code & 4, 4) << checked.out;
-  EXPECT_NE(checked.out.find("not yet handed over are lost"), std::string::npos) << checked.out;
+  EXPECT_NE(checked.out.find("not yet dispatched are lost"), std::string::npos) << checked.out;
   Broker again(dir / "data");
   ASSERT_TRUE(again.start()) << again.why();
   const std::string log = again.child().out();
-  EXPECT_NE(log.find("the ingress WAL is missing beside partitions"), std::string::npos) << log;
+  EXPECT_NE(log.find("the ingress WAL is missing although partitions hold data"), std::string::npos)
+      << log;
   EXPECT_EQ(consume_one(again.port()), 0) << "what was handed over is there";
   EXPECT_EQ(again.terminate()->code, 0);
 }

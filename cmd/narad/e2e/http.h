@@ -1,6 +1,6 @@
 #pragma once
-// A plain blocking HTTP/1.1 client of the tests: its own few lines, so that a bug in the product's
-// client cannot hide one in the server.
+// Http: a minimal blocking HTTP/1.1 client for tests. It shares no code with the product's client,
+// so that a bug there cannot hide one in the server.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -24,25 +24,25 @@ class Http {
   ~Http();
 
   using Headers = std::vector<std::pair<std::string, std::string>>;
-  // Nothing if the connection failed or broke before the whole answer was there: the outcome of the
-  // request is unknown then. Never sends twice.
+  // Returns nullopt if the connection failed or broke before the full response arrived; the outcome
+  // is then unknown. Never retries.
   std::optional<Answer> request(const std::string& method, const std::string& target,
                                 const std::string& body = "", const Headers& headers = {});
   std::optional<Answer> get(const std::string& target) { return request("GET", target); }
   std::optional<Answer> post(const std::string& target, const std::string& body = "") {
     return request("POST", target, body);
   }
-  // The two halves of request(), for whoever waits on socket() between them.
+  // The two halves of request(), for callers that poll socket() in between.
   bool ask(const std::string& method, const std::string& target, const std::string& body = "",
            const Headers& headers = {});
   std::optional<Answer> answer();
   bool connect();                     // done by the first request, if not before
   int socket() const { return fd_; }  // -1 unless connected
-  // How long a call may take in all; 60 s unless it is set.
+  // Sets the total timeout of a call. The default is 60 s.
   void set_limit(int seconds) { limit_s_ = seconds; }
   // Sent with every request, for example a login.
   void set_headers(Headers headers) { headers_ = std::move(headers); }
-  // Raw bytes in, everything until the server closes or `wait_ms` pass out.
+  // Sends raw bytes, and returns everything received until the server closes or `wait_ms` passes.
   std::string raw(const std::string& bytes, int wait_ms);
   void disconnect();
 
@@ -59,7 +59,8 @@ class Http {
 };
 
 std::string url_encode(const std::string& text);
-// The first string field of that name in compact JSON, escapes and all; empty if there is none.
+// Returns the first string field with this name in compact JSON, still escaped; empty if there is
+// none.
 std::string text_field(const std::string& json, const std::string& name);
 
 }  // namespace narad::e2e

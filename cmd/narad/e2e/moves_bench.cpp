@@ -1,7 +1,6 @@
-// How fast partitions move between real nodes on one machine, as ratios to what the same machine
-// does without them in the same run: copying, freezes, what other partitions feel of it, the
-// throttle, memory, and how never-used partitions leave a node. With --check, exits 1 where a limit
-// is missed.
+// Benchmarks moves between real nodes on one machine, relative to baselines from the same run:
+// copying, freezes, the effect on other partitions, the throttle, memory, and draining unused
+// partitions. With --check, exits 1 if a limit is missed.
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>

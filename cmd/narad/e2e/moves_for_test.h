@@ -1,5 +1,6 @@
 #pragma once
-// What tests of partitions that move ask of a cluster; the topic is "orders".
+// Cluster queries that the move tests share. They all use the topic "orders". `asked` is the node
+// whose view is returned.
 #include <cstdint>
 #include <map>
 #include <set>
@@ -9,28 +10,28 @@
 
 namespace narad::e2e {
 
-// Member -> partitions it owns, as node `asked` knows it; empty if it does not answer.
+// Returns the number of partitions that each member owns; empty if the node does not respond.
 std::map<std::string, int> owned_by(Cluster& cluster, std::size_t asked);
 
-// How many, as that node knows it; many if it does not answer.
+// Returns the number of moves in progress; a large number if the node does not respond.
 std::size_t moves_under_way(Cluster& cluster, std::size_t asked);
 
-// Partition -> its owner, as that node knows it; empty if it does not answer.
+// Returns the owner of each partition; empty if the node does not respond.
 std::map<std::int64_t, std::string> owners(Cluster& cluster, std::size_t asked);
 
-// Partition -> the nodes among `nodes` whose disks have its directory.
+// Returns, for each partition, those of `nodes` that have its directory on disk.
 std::map<std::int64_t, std::set<std::string>> holders(Cluster& cluster,
                                                       const std::set<std::string>& nodes);
-// What moves have left on that node's disk beside partitions: staging, copies set aside. Paths.
+// Returns the paths that moves left on the node's disk: staging directories and quarantined copies.
 std::set<std::string> left_behind(Cluster& cluster, const std::string& node);
 
-// Members and moves, for messages.
+// Describes members and moves, for failure messages.
 std::string describe(Cluster& cluster, std::size_t asked);
 
-// The moves that have ended, as that node has them; empty if it does not answer.
+// Returns the history of finished moves; empty if the node does not respond.
 std::string history(Cluster& cluster, std::size_t asked);
 
-// True once that many more are accepted.
+// Waits until `more` further messages are accepted. Returns false on timeout.
 bool accepted_more(const Producers& load, std::size_t more);
 
 }  // namespace narad::e2e

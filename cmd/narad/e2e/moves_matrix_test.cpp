@@ -1,12 +1,13 @@
-// One move of a partition between real nodes under load, held open in one of its phases, and
-// something that happens to the source, the destination, the leader or the network just then.
-// Whatever it is: the move ends and the history says how, the partition has one owner and lies on
-// that one's disk only, every message that was accepted is there, and no client was refused.
+// Holds one move between real nodes in a chosen phase, under load, and injects a fault into the
+// source, the destination, the leader or the network. In every case the move must end with its
+// outcome in the history, the partition must have one owner and exist only on that node's disk,
+// every accepted message must be present, and no client may be refused.
 //
-// The matrix is phases times blows. NARAD_MATRIX: "eight" (unless it is set; always the same,
-// or from NARAD_MATRIX_START on), "all", or a part of a case's name.
-// NARAD_MATRIX_SCALE: of the time constants, 0.1 unless it is set.
-// NARAD_MATRIX_CLIENTS: producers for each node, 1 unless it is set; 16 saturate two cores.
+// The matrix is phases times faults. Environment variables:
+// - NARAD_MATRIX: "eight" (the default), "all", or a substring of case names.
+// - NARAD_MATRIX_START: the first of the eight cases; without it they are always the same.
+// - NARAD_MATRIX_SCALE: the factor for the time constants; the default is 0.1.
+// - NARAD_MATRIX_CLIENTS: producers per node; the default is 1, and 16 saturate two cores.
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <sys/statvfs.h>
@@ -546,7 +547,9 @@ class Drill {
   void check_logs() {
     // Before the copy is at its path, where the flip keeps the freeze for longer.
     if (case_.blow.deed == Deed::outlast && case_.phase != "flipping") {
-      must(cluster_->node(destination_).log().find("it was let go") != std::string::npos,
+      must(cluster_->node(destination_)
+                   .log()
+                   .find("no progress under the freeze; it was released") != std::string::npos,
            "the freeze lasted as long as the phase");
     }
     if (case_.blow.deed != Deed::nothing) return;

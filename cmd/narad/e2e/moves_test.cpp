@@ -1,5 +1,5 @@
-// Partitions that move between real nodes under load: a node joins, a node is drained, and whoever
-// takes part is killed or stopped meanwhile. In the end every message that was accepted is there.
+// Tests moves between real nodes under load: a node joins, a node is drained, and participants are
+// killed or stopped meanwhile. Every accepted message must be present at the end.
 #include <gtest/gtest.h>
 #include <signal.h>
 

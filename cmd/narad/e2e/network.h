@@ -1,10 +1,10 @@
 #pragma once
-// Network namespaces of a test's own, that go when it ends: one for the test and one for each node,
-// joined by a bridge. Faults are rules of nftables in a node's namespace, or a relay in between
-// that delays. Needs root, iproute2, nftables and util-linux.
+// Network: private network namespaces for a test, one for the test and one per node, joined by a
+// bridge and removed when the test ends. Faults are nftables rules in a node's namespace, or a
+// relay that adds delay. Needs root, iproute2, nftables and util-linux.
 //
-// The thread that makes it lives in the test's namespace from then on, and so do the threads and
-// processes it starts: give it a thread of its own.
+// The constructing thread stays in the test's namespace, as do the threads and processes that it
+// starts, so construct a Network on a dedicated thread.
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -16,7 +16,7 @@
 
 namespace narad::e2e {
 
-// Why this machine cannot do it; empty if it can.
+// Returns why this machine cannot create the namespaces; empty if it can.
 std::string no_networks();
 
 class Network {
@@ -27,16 +27,16 @@ class Network {
   static std::string address(std::size_t node);
   // Where others reach node i through the relay: 10.77.0.(i + 101).
   static std::string relay_address(std::size_t node);
-  // In front of a command that is to run in the node's namespace.
+  // Returns the command prefix that runs a command in the node's namespace.
   std::vector<std::string> inside(std::size_t node) const;
 
-  // Nothing that `from` sends arrives at `to`; the other way is open.
+  // Drops all packets from `from` to `to`. The other direction stays open.
   void cut(std::size_t from, std::size_t to);
-  // Every packet that arrives there from another node is lost with this probability.
+  // Drops this percentage of the packets that the node receives from other nodes.
   void lose(std::size_t node, int percent);
   // Connections with other nodes are reset as soon as something arrives on them.
   void reset(std::size_t node);
-  // All faults of that node are gone.
+  // Removes all faults of the node.
   void heal(std::size_t node);
 
  private:
@@ -44,8 +44,8 @@ class Network {
   std::vector<std::unique_ptr<Child>> holders_;  // each keeps a namespace
 };
 
-// Passes TCP on from relay_address(i) to address(i) at one port, each chunk after a delay. Runs in
-// threads of its own, in the namespace of the thread that makes it.
+// Forwards TCP on one port from relay_address(i) to address(i), delaying each chunk. Runs its own
+// threads, in the namespace of the constructing thread.
 class DelayingRelay {
  public:
   DelayingRelay(std::size_t nodes, std::uint16_t port, Duration delay, Duration jitter);

@@ -1,5 +1,5 @@
-// Users, as a person and a client meet them: the first login, wrong passwords, rights, changes that
-// count at once, limits, the record, and the user commands.
+// Tests users end to end: the first login, wrong passwords, permissions, changes that apply
+// immediately, limits, the audit log, and the user commands.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -261,12 +261,13 @@ TEST_F(Security, OtherMachines_AreServedWithUsersAndWarnedAboutWithout) {
   options.args = {"--addr", "0.0.0.0:0"};
   Broker with(data_, options);
   start(with);
-  EXPECT_THAT(with.child().out(), Not(HasSubstr("may do everything")));
+  EXPECT_THAT(with.child().out(), Not(HasSubstr("has full access")));
   ASSERT_EQ(with.terminate()->code, 0);
   options.env["NARAD_SECURITY_ENABLED"] = "false";
   Broker without(directory_ / "open", options);
   ASSERT_TRUE(without.start()) << without.why();
-  EXPECT_THAT(without.child().out(), HasSubstr("whoever reaches this address may do everything"));
+  EXPECT_THAT(without.child().out(),
+              HasSubstr("anyone who can reach this address has full access"));
 }
 
 // The way back in for who has lost every password.

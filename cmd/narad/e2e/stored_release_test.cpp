@@ -1,4 +1,4 @@
-// What each release stored opens whole (testdata/compat/README.md describes the stores).
+// Tests that data written by each earlier release opens intact (see testdata/compat/README.md).
 #include <gtest/gtest.h>
 
 #include <boost/json.hpp>

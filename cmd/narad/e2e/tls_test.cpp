@@ -78,7 +78,8 @@ TEST(TlsOfClients, CertificateRenewedOnSighup_IsShownToThoseWhoComeThen) {
   // One that cannot be used changes nothing.
   write_text(cert, "no certificate");
   broker.child().signal(SIGHUP);
-  auto line = broker.child().line_with("the certificates in force stay", std::chrono::seconds(10));
+  auto line = broker.child().line_with(
+      "cannot reload the TLS certificates; keeping the current ones", std::chrono::seconds(10));
   ASSERT_TRUE(line);
   EXPECT_THAT(*line, HasSubstr(cert));
   EXPECT_EQ(healthz(broker.port(), believes_second), "status 200");

@@ -1,5 +1,5 @@
 #pragma once
-// A small file system in memory, mounted as long as this lives. Needs root.
+// Tmpfs: a small in-memory file system, mounted for the lifetime of the object. Needs root.
 #include <sys/mount.h>
 #include <sys/stat.h>
 
