@@ -327,7 +327,7 @@ TEST(TopicMadeElsewhere, WhatChangesOrUsesIt_FindsIt) {
   }
 }
 
-TEST(TopicMadeElsewhere, RightsOnIt_AreJudgedOnceItIsKnown) {
+TEST(TopicMadeElsewhere, RightsOnIt_AreCheckedOnceItIsKnown) {
   for (const bool owns : {true, false}) {
     Behind f(owns ? "svc" : "somebody");
     f.add("svc", {});

@@ -225,7 +225,7 @@ TEST(ChangeTopic, Schema_MustStayCompatible) {
   EXPECT_EQ(f.broker.view()->topics.find("orders")->schemas.size(), 2u);
 }
 
-TEST(ChangeTopic, SchemaRaced_IsJudgedAgainstTheWinner) {
+TEST(ChangeTopic, SchemaRaced_IsCheckedAgainstTheWinner) {
   Fixture f;
   f.topic("orders");
   const Incarnation incarnation = f.broker.view()->topics.find("orders")->topic.incarnation;

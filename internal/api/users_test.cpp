@@ -266,7 +266,7 @@ TEST(SetPassword, OfAnother_Is403) {
             403);
 }
 
-TEST(Users, RivalThatIsFaster_IsJudgedAgain) {
+TEST(Users, RivalThatIsFaster_IsCheckedAgain) {
   Users f;
   f.proposer.before_apply = [&f] {
     f.broker.apply(metastore::SetUserPassword{"svc", f.row("svc")->changed_at, kHashOfPw, {}});

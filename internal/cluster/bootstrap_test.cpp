@@ -61,7 +61,7 @@ std::string reason(const Decision& d) {
   return w == nullptr ? "" : w->reason;
 }
 
-TEST(Bootstrap, LoneNode_FoundsAlone) {
+TEST(Bootstrap, LoneNode_BootstrapsAlone) {
   const auto rules = rules_of("n1", {}, {}, false);
   EXPECT_EQ(name_of(decide_bootstrap(rules, empty_disk("n1"), {})), "found 0 n1");
 }
@@ -74,21 +74,21 @@ TEST(Bootstrap, RaftStoreWithAPast_GoesOnWhateverPeersSay) {
   EXPECT_EQ(name_of(d), "resume");
 }
 
-TEST(Bootstrap, AllEmpty_TheFirstFoundsAndTheOthersWaitForIt) {
+TEST(Bootstrap, AllEmpty_TheFirstBootstrapsAndTheOthersWaitForIt) {
   EXPECT_EQ(name_of(decide_bootstrap(three("n1"), empty_disk("n1"), {empty("n2"), empty("n3")})),
             "found 0 n1 n2 n3");
   const auto d = decide_bootstrap(three("n2"), empty_disk("n2"), {empty("n1"), empty("n3")});
   EXPECT_EQ(reason(d), "waiting for n1 to bootstrap the cluster");
 }
 
-TEST(Bootstrap, PeerThatFoundedWithThisReplica_IsFollowed) {
+TEST(Bootstrap, PeerThatBootstrappedWithThisReplica_IsFollowed) {
   const std::vector<raft::Member> bootstrap_members{voter("n1"), voter("n2"), voter("n3")};
   const auto d = decide_bootstrap(three("n2"), empty_disk("n2"),
                                   {member("n1", kCluster, bootstrap_members), silent("n3")});
   EXPECT_EQ(name_of(d), cat("found ", kCluster, " n1 n2 n3"));
 }
 
-TEST(Bootstrap, PeerThatFoundedWithAnEarlierLifeOfThisNode_IsJoined) {
+TEST(Bootstrap, PeerThatBootstrappedWithAnEarlierLifeOfThisNode_IsJoined) {
   std::vector<raft::Member> bootstrap_members{voter("n1"), voter("n2"), voter("n3")};
   bootstrap_members[1].replica = ReplicaId(7);
   const auto d = decide_bootstrap(three("n2"), empty_disk("n2"),
@@ -116,7 +116,7 @@ TEST(Bootstrap, ForcedNode_StillJoinsAClusterThatAnswers) {
             "found 0 n1");
 }
 
-TEST(Bootstrap, PeerBeyondTheFounders_IsHeardTooButBeginsOutside) {
+TEST(Bootstrap, PeerBeyondTheInitialMembers_IsHeardTooButBeginsOutside) {
   const auto rules = rules_of("n1", {"n1", "n2", "n3", "n4", "n5"}, {"n1", "n2", "n3"}, false);
   const auto own = empty_disk("n1");
   EXPECT_EQ(
@@ -141,7 +141,7 @@ TEST(Bootstrap, InitialMemberWithoutAnAddress_IsNamed) {
   EXPECT_THAT(reason(d), HasSubstr("n9"));
 }
 
-TEST(Bootstrap, EvenNumberOfFounders_BeginsWithAnOddNumberOfVoters) {
+TEST(Bootstrap, EvenNumberOfInitialMembers_BeginsWithAnOddNumberOfVoters) {
   const auto rules = rules_of("n1", {"n1", "n2", "n3", "n4"}, {}, false);
   EXPECT_EQ(
       name_of(decide_bootstrap(rules, empty_disk("n1"), {empty("n2"), empty("n3"), empty("n4")})),
@@ -156,7 +156,7 @@ TEST(Bootstrap, EvenNumberOfFounders_BeginsWithAnOddNumberOfVoters) {
   EXPECT_EQ(made[6], learner("n7"));
 }
 
-TEST(Bootstrap, MoreFoundersThanOthersCanBeToldOf_TheRestJoins) {
+TEST(Bootstrap, MoreInitialMembersThanOthersCanBeToldOf_TheRestJoins) {
   std::vector<std::string> ids;
   for (int i = 0; i < 70; ++i) ids.push_back(cat("n", 100 + i));
   const auto rules = rules_of(ids.front(), ids, {}, false);
@@ -204,7 +204,7 @@ TEST(Bootstrap, CopiedDirectory_IsNamed) {
               HasSubstr("n2 and n3"));
 }
 
-TEST(Bootstrap, FoundingInterruptedBeforeTheRaftStore_IsFinished) {
+TEST(Bootstrap, BootstrapInterruptedBeforeTheRaftStore_IsFinished) {
   OwnDisk own = empty_disk("n1");
   own.cluster_id = kCluster;
   own.bootstrap_members = {voter("n1"), voter("n2"), voter("n3")};
@@ -212,7 +212,7 @@ TEST(Bootstrap, FoundingInterruptedBeforeTheRaftStore_IsFinished) {
   EXPECT_EQ(name_of(d), cat("found ", kCluster, " n1 n2 n3"));
 }
 
-TEST(Bootstrap, FounderWhoseRaftStoreWasEmptied_OnlyJoins) {
+TEST(Bootstrap, InitialMemberWhoseRaftStoreWasEmptied_OnlyJoins) {
   OwnDisk own = empty_disk("n1");
   own.cluster_id = kCluster;
   own.bootstrap_members = {voter("n1"), voter("n2"), voter("n3")};
@@ -227,7 +227,7 @@ TEST(Bootstrap, FounderWhoseRaftStoreWasEmptied_OnlyJoins) {
   EXPECT_EQ(name_of(decide_bootstrap(rules_of("n1", {}, {}, false), own, {})), "wait");
 }
 
-TEST(Bootstrap, LoneNodeInterruptedWhileFounding_KeepsItsId) {
+TEST(Bootstrap, LoneNodeInterruptedWhileBootstrap_KeepsItsId) {
   OwnDisk own = empty_disk("n1");
   own.cluster_id = kCluster;
   EXPECT_EQ(name_of(decide_bootstrap(rules_of("n1", {}, {}, false), own, {})),

@@ -25,7 +25,7 @@ struct Newcomer : MembersFixture {
   }
 };
 
-TEST(Capacities, WhatIsOnItsWayThere_IsTakenOffOnce) {
+TEST(Capacities, WhatIsOnItsWayThere_IsUninstalledOnce) {
   Newcomer t;
   EXPECT_EQ(t.capacity({}), 100u);
   t.move("a", "n4");

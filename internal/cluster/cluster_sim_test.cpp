@@ -353,7 +353,7 @@ TEST(ClusterSim, ThreeEmptyNodes_AreReadySoon) {
   EXPECT_EQ(c.truth()->cluster_id, to_hex16(*c.cluster_ids().begin()));
 }
 
-TEST(ClusterSim, LoneNode_FoundsAndIsReady) {
+TEST(ClusterSim, LoneNode_BootstrapsAndIsReady) {
   Cluster c(0);
   c.add("n1", {});
   c.boot_all();
@@ -387,7 +387,7 @@ TEST(ClusterSim, EmptiedDisk_RejoinsAsANewReplicaAndVotesAgain) {
   EXPECT_EQ(c.setup(victim).formed, Formed::joined);
 }
 
-TEST(ClusterSim, WipedMajority_FoundsNoSecondCluster) {
+TEST(ClusterSim, WipedMajority_BootstrapsNoSecondCluster) {
   Cluster c(3);
   ASSERT_TRUE(c.form());
   const std::uint64_t id = c.setup("n3").cluster_id;

@@ -33,7 +33,7 @@ Task<bool> hand_over_leadership(Env& env, Consensus& consensus, Nanos limit) {
                    {"to", node}, {"why", handed.error()});
     co_return false;
   }
-  NARAD_LOG_INFO(env.log, "leadership handed over", {"to", node});
+  NARAD_LOG_INFO(env.log, "leadership transferred", {"to", node});
   co_return true;
 }
 
@@ -98,7 +98,7 @@ Task<void> Controller::lead(std::uint64_t term) {
     leadership_.liveness.awake(env_.clock.mono());
   }
   leadership_.term = 0;
-  NARAD_LOG_INFO(env_.log, "leads no longer", {"term", term});
+  NARAD_LOG_INFO(env_.log, "no longer the leader", {"term", term});
 }
 
 Task<void> Controller::propose(metastore::Command entry, const char* what) {

@@ -210,7 +210,7 @@ TEST(Decommission, WalOfADeadNode_IsGivenUpInSoManyWords) {
 }
 
 // Records that only a stale copy has would leave with the node, and nobody would name them.
-TEST(Decommission, SWP_2_CopiesThatAreNotJudgedYet_KeepIt) {
+TEST(Decommission, SWP_2_CopiesThatAreNotCheckedYet_KeepIt) {
   Draining t(4);
   t.drain("n4");
   t.empty_wal("n4");

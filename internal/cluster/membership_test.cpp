@@ -44,7 +44,7 @@ TEST(Membership, SilentPeer_IsWaitedForAndNamed) {
   EXPECT_TRUE(w.until([&] { return w.all_started() && w.all_registered(); }));
 }
 
-TEST(Membership, WipedMajorityThatComesUpFirst_FoundsNothing) {
+TEST(Membership, WipedMajorityThatComesUpFirst_BootstrapsNothing) {
   World w(3);
   ASSERT_TRUE(w.form());
   const std::uint64_t id = w.setup("n3").disk.cluster_id;
@@ -402,7 +402,7 @@ TEST(Membership, AdmissionThatWasNeverCommitted_IsAskedForAgain) {
   ASSERT_TRUE(w.until([&] { return w.node("n4").membership.why_not_ready().empty(); }));
 }
 
-TEST(Membership, ForcedBootstrap_FoundsAloneAndTheOthersJoin) {
+TEST(Membership, ForcedBootstrap_BootstrapsAloneAndTheOthersJoin) {
   World w(3);
   w.setup("n2").forced = true;
   w.boot("n2");

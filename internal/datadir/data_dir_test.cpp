@@ -372,7 +372,7 @@ TEST_F(DataDirTest, EveryCrashPointOfTheFirstStart_LeadsToAStart) {
   }
 }
 
-TEST_F(DataDirTest, TopicOfAnotherLife_IsSetAsideNotRemoved) {
+TEST_F(DataDirTest, TopicOfAnotherIncarnation_IsQuarantinedNotRemoved) {
   auto dir = open(options());
   ASSERT_TRUE(dir);
   const Disk disk = dir.value()->disks()[0];

@@ -132,7 +132,7 @@ TEST(ConsumerFiles, UnknownVersion_IsRefusedAndNotTouched) {
   }
 }
 
-TEST(ConsumerFiles, StateOfAnotherLife_IsNotTakenOver) {
+TEST(ConsumerFiles, StateOfAnotherIncarnation_IsNotTakenOver) {
   auto fs = disk();
   {
     auto opened = ConsumerFiles::open(*fs, kDirectory, kIdentity + 1, Offset(100));

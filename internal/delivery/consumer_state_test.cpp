@@ -110,7 +110,7 @@ TEST(ConsumerJournal, CutAnywhere_KeepsTheWholeEntriesBeforeTheCut) {
   }
 }
 
-TEST(ConsumerJournal, EntryOfAnotherLife_DoesNotVerify) {
+TEST(ConsumerJournal, EntryOfAnotherIncarnation_DoesNotVerify) {
   Bytes bytes = encode_journal_header(kId.identity);
   const Bytes entry = encode_journal_entry({kId.identity + 1, kId.sequence}, kFirstAcks);
   bytes.insert(bytes.end(), entry.begin(), entry.end());

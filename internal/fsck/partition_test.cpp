@@ -288,7 +288,7 @@ TEST(CheckPartition, StraySegmentFile_IsAProblemAndTheRecordsBehindItAreRead) {
   }
 }
 
-TEST(CheckConsumer, StateOfAnotherLife_IsAProblemAndOfALaterReleaseUnchecked) {
+TEST(CheckConsumer, StateOfAnotherIncarnation_IsAProblemAndOfALaterReleaseUnchecked) {
   auto fs = partition();
   auto later = fs->clone();
   testing::must(replace_file(*fs, kSnapshot, delivery::encode_snapshot({5, 1}, {Offset(7), {}})));

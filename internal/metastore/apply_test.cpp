@@ -462,7 +462,7 @@ TEST(Member, DEC_11_OnceItLeaves_NothingLandsOnItAnyMore) {
   EXPECT_FALSE(m.state.partition_naming("b"));
 }
 
-TEST(Member, DEC_13_JudgedDead_DoesNotLeaveOnceItHasReturned) {
+TEST(Member, DEC_13_CheckedDead_DoesNotLeaveOnceItHasReturned) {
   Machine m;
   m.run(member("b"));
   m.run(SetDraining{"b", true});
@@ -599,7 +599,7 @@ TEST(CreateUser, Root_IsOnlyEverTheFirst) {
   EXPECT_EQ(other.run(root).code, ResultCode::exists);
 }
 
-TEST(SetUserGrants, VersionThatWasNotJudged_IsAConflict) {
+TEST(SetUserGrants, VersionThatWasNotChecked_IsAConflict) {
   Machine m;
   m.run(creation_of("svc"));
   EXPECT_TRUE(
@@ -638,7 +638,7 @@ TEST(SetUserPassword, OnlyThePasswordChanges) {
   EXPECT_EQ(m.state.versions.users, m.state.applied);
 }
 
-TEST(DeleteUser, OfTheVersionJudged_AndNeverRoot) {
+TEST(DeleteUser, OfTheVersionChecked_AndNeverRoot) {
   Machine m;
   CreateUser root = creation_of("admin");
   root.root = true;

@@ -76,7 +76,7 @@ TEST_F(Hold, OfAMemberWithRecordsOrAMoveToIt_IsRefused) {
 }
 
 // Two nodes that are checked concurrently are not both held: the second check ignored the first.
-TEST_F(Hold, JudgedBeforeAnotherWasHeld_IsRefused) {
+TEST_F(Hold, CheckedBeforeAnotherWasHeld_IsRefused) {
   const RaftIndex seen = state.versions.members;
   EXPECT_TRUE(run(HoldMember{"a", 600'000, seen, UnixMillis(1)}).done());
   EXPECT_EQ(run(HoldMember{"b", 600'000, seen, UnixMillis(1)}).code, ResultCode::conflict);

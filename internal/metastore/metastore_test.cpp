@@ -321,7 +321,7 @@ TEST(Metastore, LongLog_IsCompactedAndTheRestartShowsTheSame) {
   world.run(store->close());
 }
 
-TEST(Metastore, WaitingForAGroup_RefusesUntilFoundedAndCannotBeFoundedTwice) {
+TEST(Metastore, WaitingForAGroup_RefusesUntilBootstrappedAndCannotBeBootstrappedTwice) {
   World world;
   MetastoreOptions options = alone();
   options.bootstrap_alone = false;

@@ -172,7 +172,7 @@ struct World {
   void damage(std::string_view name) { ASSERT_TRUE(fs.corrupt(live(name), 4096, std::byte{0xff})); }
 };
 
-TEST(Storage, DamagedState_IsMadeAnewFromSnapshotAndLogAndKeptAside) {
+TEST(Storage, DamagedState_IsMadeAnewFromSnapshotAndLogAndQuarantined) {
   for (bool with_snapshot : {true, false}) {
     World w;
     w.make(with_snapshot);

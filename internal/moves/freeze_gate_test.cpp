@@ -447,7 +447,7 @@ TEST(FreezeGate, NothingIsKnownAfterAStart_UntilABarrierWasMade) {
   EXPECT_EQ(at.w.gate.to_void(), 3u);
 }
 
-TEST(FreezeGate, AnotherOwnerAnotherDiskAnotherLifeOrNoRow_IsGoneForGood) {
+TEST(FreezeGate, AnotherOwnerAnotherDiskAnotherIncarnationOrNoRow_IsGoneForGood) {
   std::vector<std::optional<Assignment>> rows(4, row(kMove, 1, false));
   rows[0]->owner_node = "d";
   rows[1]->owner_disk = "d2";  // moved between two disks of this node

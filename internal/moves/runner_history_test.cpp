@@ -99,7 +99,7 @@ TEST_F(SourceSetBack, WhileTheDestinationWasAway_IsNoticedToo) {
   expect_whole_move();
 }
 
-TEST_F(SourceSetBack, ItsMoveIsAborted_WhatWasStagedIsSetAside) {
+TEST_F(SourceSetBack, ItsMoveIsAborted_WhatWasStagedIsQuarantined) {
   be_set_back();
   ASSERT_TRUE(is_blocked());
   world.clear_target();
@@ -218,7 +218,7 @@ TEST_F(LastCopy, SourceIsSetBackAndOutgrowsItBetweenTwoListings_NothingIsCut) {
   EXPECT_EQ(staged(), had);
 }
 
-TEST_F(LastCopy, SourceAnswersDataMissing_BlocksAndIsSetAside) {
+TEST_F(LastCopy, SourceAnswersDataMissing_BlocksAndIsQuarantined) {
   world.source.faults.refusal = wire::data_missing("not mounted");
   ASSERT_TRUE(becomes("blocked"));
   EXPECT_EQ(report().blocked, "source_went_back");
@@ -240,7 +240,7 @@ TEST_F(RunnerTest, DataMissingBeforeAnyListing_BlocksUntilTheFirstBytesLand) {
   expect_whole_move();
 }
 
-TEST_F(LastCopy, WholeWhereTheSameOpeningIsDamaged_IsSetAside) {
+TEST_F(LastCopy, WholeWhereTheSameOpeningIsDamaged_IsQuarantined) {
   world.log.append(100);  // seals it
   const std::string sum = seglog::log_file_name(Offset(0), seglog::kSumSuffix);
   (void)world.log.disk.remove(join_path(SourceLog::kDir, sum));

@@ -426,7 +426,7 @@ TEST_F(RunnerTest, SRC_7_SourceNeverReached_IsNotReplaced) {
   EXPECT_EQ(stats().blocked_copy_behind, 1u);
 }
 
-TEST_F(RunnerTest, QUA_4_SourceDeadAtTheEnd_StagingIsSetAside) {
+TEST_F(RunnerTest, QUA_4_SourceDeadAtTheEnd_StagingIsQuarantined) {
   world.log.append(300);
   ASSERT_TRUE(world.boot());
   world.source.on_chunk = [&](Offset, std::uint64_t, std::string&) {

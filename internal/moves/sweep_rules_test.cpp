@@ -172,7 +172,7 @@ TEST(SweepRules, DUR_5_an_undurable_copy_is_left_five_minutes) {
   EXPECT_EQ(verdict(copy(), undurable), SweepVerdict::reclaim);
 }
 
-TEST(SweepRules, AnotherLogOrAnotherLife_IsNeverReclaimed) {
+TEST(SweepRules, AnotherLogOrAnotherIncarnation_IsNeverReclaimed) {
   wire::Listing other_log = owner();
   other_log.log = LogId(8);
   EXPECT_EQ(verdict(copy(), other_log), SweepVerdict::quarantine);

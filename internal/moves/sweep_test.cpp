@@ -242,7 +242,7 @@ TEST(Sweep, SWP_2_QUA_3_what_the_owner_cannot_vouch_for_is_set_aside) {
 
 // This node's disk was set back and written on before another was promoted without it: as long as
 // the owner's, and other records.
-TEST(Sweep, CopyOfAnotherHistoryOrOfWhatIsDamagedThere_IsSetAside) {
+TEST(Sweep, CopyOfAnotherHistoryOrOfWhatIsDamagedThere_IsQuarantined) {
   enum : std::uint8_t { same, others, damaged };
   for (const auto there : {same, others, damaged}) {
     World world;

@@ -37,7 +37,7 @@ constexpr std::uint64_t kStep = 1;
 constexpr std::uint64_t kStep = 11;
 #endif
 
-TEST(Bootstrapping, CutAtAnyDiskCallOfTheFounder_EndsInOneCluster) {
+TEST(Bootstrapping, CutAtAnyDiskCallOfTheInitialMember_EndsInOneCluster) {
   std::uint64_t call = 1;
   while (call < 200 && cut_while_bootstrapping(1, call)) call += kStep;
   EXPECT_GT(call, 30u);
@@ -50,7 +50,7 @@ TEST(Bootstrapping, CutAtAnyDiskCallOfAFollower_EndsInOneCluster) {
 }
 
 // While it waits for a silent peer to say who it is, the other one asks for its vote.
-TEST(Bootstrapping, VoteBeforeAnInterruptedFoundingIsFinished_LeavesAVoterThatKnowsItsGroup) {
+TEST(Bootstrapping, VoteBeforeAnInterruptedBootstrapIsFinished_LeavesAVoterThatKnowsItsGroup) {
   Cluster w(1);
   for (int i = 1; i <= 3; ++i) w.boot(i);
   ASSERT_TRUE(w.sim.run_until([&] { return w.running(2).outcome.has_value(); }, 1min));

@@ -15,7 +15,7 @@ void put(FileSystem& fs, const std::string& path, std::size_t bytes) {
   ASSERT_TRUE(replace_file(fs, path, as_bytes(std::string(bytes, 'x'))));
 }
 
-TEST(Quarantine, QUA_7_EveryCopyThatIsKeptAside_IsCountedWithItsBytes) {
+TEST(Quarantine, QUA_7_EveryCopyThatIsQuarantined_IsCountedWithItsBytes) {
   sim::Solo solo;
   FileSystem& fs = solo.machine.disk();
   put(fs, "/d/topics/orders/p00003/hwm", 1000);
@@ -72,7 +72,7 @@ TEST(Quarantine, EveryCopy_SaysWhyAndSinceWhen) {
 }
 
 // A disk that accepts no more writes does not prevent a copy from being quarantined.
-TEST(Quarantine, WithoutRoomForItsReason_ACopyIsSetAsideAllTheSame) {
+TEST(Quarantine, WithoutRoomForItsReason_ACopyIsQuarantinedAllTheSame) {
   sim::Solo solo;
   sim::SimFs& fs = solo.machine.disk();
   const datadir::Disk disk{"1", "/d", ""};

@@ -4,7 +4,7 @@ narad_directory(DEPS pkg/base pkg/env pkg/async pkg/sim pkg/sqlite pkg/raft inte
 # For `./dev long many-seeds`: more seeds, in the release build only.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   add_test(NAME internal/metastore/sim_test/five_hundred_seeds COMMAND internal_metastore_sim_test_test
-    --gtest_filter=Cluster.RandomFaults_*:Cluster.Trap36_*)
+    --gtest_filter=Cluster.RandomFaults_*:Cluster.MembersChangeUnderFaults_*)
   set_tests_properties(internal/metastore/sim_test/five_hundred_seeds PROPERTIES LABELS long TIMEOUT 900
     ENVIRONMENT "NARAD_METASTORE_SEEDS=500")
 endif()

@@ -204,7 +204,7 @@ Task<void> sets_aside(World& w) {
   EXPECT_EQ(datadir::list_partition_directories(w.env.fs, w.disk(), "orders").value(),
             std::vector<PartitionId>{kP});
 }
-TEST(PartitionInstaller, INS_2_INS_3_QUA_3_CopyOfAnEarlierOwnership_IsSetAside) {
+TEST(PartitionInstaller, INS_2_INS_3_QUA_3_CopyOfAnEarlierOwnership_IsQuarantined) {
   run_owned_by("here", sets_aside);
 }
 
@@ -314,8 +314,7 @@ Task<void> another_life(World& w) {
   auto put = co_await w.place->install(kOrders, w.topic.incarnation, w.disk().id, w.staged() + "x");
   EXPECT_FALSE(put);
 }
-TEST(PartitionInstaller,
-     INC_1_INC_2_INC_3_AnotherLifeOfTheTopic_IsNeitherSetAsideNorInstalledInto) {
+TEST(PartitionInstaller, INC_1_INC_2_INC_3_AnotherIncarnation_IsLeftUntouched) {
   run_owned_by("there", another_life);
 }
 

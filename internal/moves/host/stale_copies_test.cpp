@@ -241,7 +241,7 @@ Task<void> quarantine(World& w) {
   EXPECT_EQ(second.value(), cat(w.directory(), ".quarantine.1"));
   EXPECT_TRUE(exists(w.env.fs, first.value()).value());
 }
-TEST(StaleCopies, QUA_1_QUA_2_SetAsideKeepsEveryCopyUnderItsOwnName) { in_world(quarantine); }
+TEST(StaleCopies, QUA_1_QUA_2_QuarantineKeepsEveryCopyUnderItsOwnName) { in_world(quarantine); }
 
 // This node was called dead and went on; "there" was promoted at the first record.
 Task<void> cut_off(World& w) {
@@ -299,7 +299,7 @@ Task<void> changed_copy(World& w) {
   EXPECT_EQ(gone.error().code(), Errc::conflict);
   EXPECT_TRUE(exists(w.env.fs, w.directory()).value());
 }
-TEST(StaleCopies, CopyThatIsNotWhatWasJudged_Stays) { in_world(changed_copy); }
+TEST(StaleCopies, CopyThatIsNotWhatWasChecked_Stays) { in_world(changed_copy); }
 
 // The topic was deleted and created again after the copy was found; this node serves its successor.
 Task<void> recreated(World& w) {
@@ -519,7 +519,7 @@ Task<void> unknown_life(World& w) {
   co_await w.commit();
   EXPECT_TRUE(exists(w.env.fs, "/data/.quarantine/orders@00000000000000aa").value());
 }
-TEST(TopicDirectories, LifeThatNobodyDeleted_IsSetAsideWhenAnotherIsUsed) {
+TEST(TopicDirectories, LifeThatNobodyDeleted_IsQuarantinedWhenAnotherIsUsed) {
   in_world(unknown_life);
 }
 
