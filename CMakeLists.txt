@@ -26,8 +26,8 @@ add_compile_options(-Wall -Wextra -Werror -Wno-unused-parameter -ffile-prefix-ma
 add_compile_definitions(
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED
   BOOST_ASIO_DISABLE_BOOST_ARRAY BOOST_ASIO_DISABLE_BOOST_BIND BOOST_ALL_NO_LIB FMT_HEADER_ONLY)
-# Frames and handlers come from plain operator new: Asio's cache of two blocks mostly misses, and the
-# aligned_alloc behind it is tcmalloc's slow path. The sanitizer sees every frame die, too.
+# Allocate coroutine frames and handlers with plain operator new. Asio's two-block cache mostly misses
+# and falls back to aligned_alloc, which is slow in tcmalloc. This also lets sanitizers see every free.
 add_compile_definitions(
   BOOST_ASIO_DISABLE_AWAITABLE_FRAME_RECYCLING BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC BOOST_ASIO_DISABLE_BOOST_ALIGN)
 add_link_options(-fuse-ld=lld)
@@ -52,7 +52,7 @@ if(_san)
   add_link_options(${_san})
 endif()
 
-# ccache always, and useful across checkouts: paths are rewritten to be relative to the root.
+# Use ccache if it is installed. Paths are made relative to the root, so checkouts share the cache.
 find_program(CCACHE ccache)
 if(CCACHE)
   set(_launcher ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1
@@ -72,7 +72,7 @@ if(NARAD_STATIC)
                    -Wl,--gc-sections,--icf=safe,-z,pack-relative-relocs)
 endif()
 find_package(OpenSSL REQUIRED)
-# Always the archive: the shared RE2 hides the hooks that tell when matching leaves linear time.
+# Always link RE2 statically. The shared library does not export the hooks that detect expensive matches.
 find_library(LIB_re2 libre2.a REQUIRED)
 foreach(lib sqlite3 zstd xxhash re2 cares crypt)
   find_library(LIB_${lib} ${lib} REQUIRED)
@@ -83,7 +83,7 @@ target_link_libraries(ext_sqlite3 INTERFACE m ${CMAKE_DL_LIBS} Threads::Threads)
 target_link_libraries(ext_re2 INTERFACE Threads::Threads)
 add_library(ext_json INTERFACE)
 if(NARAD_SANITIZE STREQUAL "asan")
-  # It reads what clients send: the sanitizer must see into it, and a fuzzer find its way there.
+  # Boost.JSON parses client input, so compile it with sanitizer and fuzzer instrumentation.
   file(CONFIGURE OUTPUT boost_json.cpp CONTENT "#include <boost/json/src.hpp>\n")
   add_library(boost_json STATIC ${CMAKE_BINARY_DIR}/boost_json.cpp)
   target_compile_options(boost_json PRIVATE -w)
@@ -101,15 +101,15 @@ target_link_libraries(ext_gtest INTERFACE ${LIB_gmock_main} ${LIB_gmock} ${LIB_g
 
 # Asio and Beast are compiled once.
 add_library(asio_impl STATIC pkg/async/asio_impl.cpp)
-# Much of them is never called, and the linker drops only whole sections.
+# Much of that code is unused, and the linker can drop only whole sections.
 target_compile_options(asio_impl PRIVATE -w -ffunction-sections -fdata-sections)
 add_library(ext_asio INTERFACE)
 target_link_libraries(ext_asio INTERFACE asio_impl OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 
 # ---- precompiled headers -------------------------------------------------------------------
-# What nearly every file includes of other libraries is parsed once, which halves the time that a
-# library's file takes. No header of ours is among it. The debug preset, whose commands clang-tidy
-# uses, does without, so a file that forgot an include is found there.
+# Widely used third-party headers are precompiled, which halves the compile time of a typical source.
+# Project headers are not. The debug preset, which clang-tidy uses, turns this off so that missing
+# includes are detected.
 set(_pch <algorithm> <array> <atomic> <charconv> <chrono> <cstdint> <cstdlib> <cstring> <deque> <functional>
   <map> <memory> <optional> <set> <span> <string> <string_view> <utility> <variant> <vector>
   <boost/asio/any_completion_executor.hpp> <boost/asio/any_completion_handler.hpp> <boost/asio/any_io_executor.hpp>
@@ -124,7 +124,8 @@ function(narad_pch name)
   file(CONFIGURE OUTPUT ${stem}.cpp CONTENT "")
   add_library(${name} OBJECT ${stem}.cpp)
   target_precompile_headers(${name} PRIVATE ${ARGN})
-  # The file itself names this checkout. ccache does not keep it, and knows it by what the headers say.
+  # The precompiled header contains this checkout's path, so it is not cached. ccache identifies it by
+  # a checksum of the preprocessed headers instead.
   set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER "")
   list(JOIN ARGN "\n#include " text)
   file(WRITE ${stem}.h "#include ${text}\n")
@@ -132,8 +133,8 @@ function(narad_pch name)
     OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
   string(SHA256 sum "${text}")
   file(WRITE ${pch}.sum ${sum})
-  # Clang refuses the file once the time of any header in it has changed. A package upgrade installs
-  # headers with times in the past, which Ninja takes for no change, so the times are compared here.
+  # Clang rejects a precompiled header if the mtime of any of its headers has changed. Package upgrades
+  # install headers with old mtimes, which Ninja does not see as a change, so compare the mtimes here.
   file(READ ${stem}.d headers)
   string(REGEX MATCHALL "/[^ \n]+" headers "${headers}")
   list(FILTER headers EXCLUDE REGEX "/${name}\\.h$")
@@ -156,14 +157,14 @@ if(NARAD_PCH)
   narad_pch(pch_test ${_pch} <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>)
   target_compile_options(pch_test PRIVATE ${NARAD_TEST_OPTIONS})
 endif()
-# Asio's headers want its library, so only what has it among its dependencies takes part. The path is
-# relative to the build directory: CMake's own way to reuse the file would tell ccache of this checkout.
+# Asio's headers need its library, so only targets that depend on Asio use the precompiled header. Its path
+# is relative to the build directory, because CMake's REUSE_FROM would put the checkout's path in ccache's key.
 function(narad_use_pch target pch)
   if(NARAD_PCH AND has_asio)
     set(file CMakeFiles/${pch}.dir/cmake_pch.hxx.pch)
     get_target_property(type ${target} TYPE)
     if(type STREQUAL EXECUTABLE)
-      # As the header was compiled, instead of -fPIE.
+      # Use -fPIC instead of -fPIE, to match the precompiled header.
       set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
       target_compile_options(${target} PRIVATE -fPIC)
     endif()
@@ -174,18 +175,18 @@ function(narad_use_pch target pch)
 endfunction()
 
 # ---- one library per directory -------------------------------------------------------------
-# narad_directory(DEPS dir... EXT lib... TEST_DEPS dir... SUFFIX_ONLY)
+# narad_directory(DEPS dir... EXT lib... TEST_DEPS dir... TEST_EXT lib... EXCLUDE file...)
 #   foo.cpp        -> static library <path_with_underscores>
 #   foo_test.cpp   -> one test executable <lib>_test, each case a CTest test, run in the source
 #                     root (testdata/...) with NARAD_BUILD_DIR in its environment; its label is
 #                     unit unless TEST_LABELS (one of unit, sim, e2e) says otherwise. Cases that
 #                     the GoogleTest patterns EXTRA_TESTS match are labelled extra instead and run
 #                     in `./dev ci-extra`; those of LONG_TESTS, long, and run in `./dev long`.
-#                     OPTIMISED_TESTS: for tests that compute for long
+#                     OPTIMISED_TESTS: compile the tests with optimisation, for CPU-heavy tests
 #   foo_fuzz.cpp   -> libFuzzer target <lib>_foo_fuzz (preset fuzz)
 #   foo_bench.cpp  -> benchmark executable <lib>_foo_bench (NARAD_BENCH)
-# DEPS are directories of this repository ("pkg/base"); internal/tidy holds every include
-# against exactly this list (exported to build/link_graph.txt).
+# DEPS are directories of this repository ("pkg/base"); internal/tidy checks every include
+# against this list, which is exported to link_graph.txt in the build directory.
 enable_testing()
 include(GoogleTest)
 set_property(GLOBAL PROPERTY NARAD_GRAPH "")

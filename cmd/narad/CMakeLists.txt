@@ -8,7 +8,7 @@ set_source_files_properties(cmd_version.cpp PROPERTIES COMPILE_DEFINITIONS NARAD
 add_executable(narad main.cpp)
 target_link_libraries(narad PRIVATE cmd_narad)
 if(NARAD_STATIC)
-  # Of the instructions that a request takes, glibc's allocator would be a quarter.
+  # Use tcmalloc: glibc's allocator would take a quarter of a request's instructions.
   find_library(LIB_tcmalloc_minimal tcmalloc_minimal REQUIRED)
   target_link_libraries(narad PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,${LIB_tcmalloc_minimal}>)
 endif()

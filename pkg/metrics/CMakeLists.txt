@@ -1,6 +1,6 @@
 narad_directory(DEPS pkg/base)
 
-# Only where promtool is; .ci/get-promtool brings it.
+# This test exists only if promtool is found. .ci/get-promtool downloads it.
 find_program(PROMTOOL promtool HINTS ${CMAKE_SOURCE_DIR}/build/promtool/usr/bin)
 if(PROMTOOL)
   add_test(NAME pkg/metrics/promtool
