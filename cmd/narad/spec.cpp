@@ -380,7 +380,10 @@ CommandSpec moves_abort_command() {
           .operands_max = 2,
           .summary = "Abort one or more moves",
           .details =
-              "Aborting is safe at any time: the partition stays on its current owner.\n\n"
+              "The partition stays on its current owner. An abort is safe at any stage while that "
+              "owner is healthy. If the move is blocked by source_dead or source_went_back, the "
+              "destination may hold the last copy of some messages: follow the advice that narad "
+              "cluster moves shows.\n\n"
               "With --all or --node, the command lists the moves in progress, asks for "
               "confirmation, and aborts them one at a time. A move that has ended by then is "
               "reported and is not undone.\n\n"

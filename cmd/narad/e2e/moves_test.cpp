@@ -117,6 +117,23 @@ std::vector<std::int64_t> two_elsewhere(Cluster& cluster, const std::string& nod
   return out;
 }
 
+TEST(Moves, AbortOfOneMove_ExitsZeroAndLeavesTheOwner) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  cluster.create_topic("orders", 3);
+  Producers load(cluster, "orders");
+  ASSERT_TRUE(accepted_more(load, 500));
+  const std::int64_t p = two_elsewhere(cluster, Cluster::id(2)).at(0);
+  const std::string owner = owners(cluster, 0).at(p);
+  ASSERT_EQ(narad(cluster, {"pause", "--all"}).exit.code, 0);
+  ASSERT_EQ(narad(cluster, {"start", "orders", cat(p), "--to", Cluster::id(2)}).exit.code, 0);
+  const Ran aborted = narad(cluster, {"abort", "orders", cat(p), "-o", "text"});
+  EXPECT_EQ(aborted.exit.code, 0) << aborted.err;
+  EXPECT_NE(aborted.out.find(cat("orders/", p, ": move ")), std::string::npos) << aborted.out;
+  EXPECT_FALSE(moving(cluster).contains(p));
+  EXPECT_EQ(owners(cluster, 0).at(p), owner);
+}
+
 TEST(Moves, ABT_1_ABT_2_AllOfThem_AreAbortedOnceSomebodyAgrees) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.start()) << cluster.why();
