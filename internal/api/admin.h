@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/metastore/move_orders.h"
+#include "internal/metastore/move_requests.h"
 #include "internal/model/operations.h"
 #include "internal/wire/move_messages.h"
 #include "internal/wire/operation_messages.h"
@@ -37,7 +37,7 @@ class Admin {
  public:
   virtual ~Admin() = default;
 
-  // ---- Moves. metastore/move_orders.h describes the requests and their results.
+  // ---- Moves. metastore/move_requests.h describes the requests and their results.
 
   // Starts moving a partition to a node. If a rule forbids the move, the result's outcome is
   // `refused`. Errors: not_found (topic, partition or member).

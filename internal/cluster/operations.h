@@ -1,7 +1,7 @@
 #pragma once
 // The operator commands on members and plans: decommission, safe-to-stop, rebalance and explain.
 // They work on any node and run on the node's loop. Requests to move a single partition are in
-// internal/metastore/move_orders.h.
+// internal/metastore/move_requests.h.
 //
 // Checks read the metastore after a read barrier. Writes are metastore entries whose preconditions
 // apply() checks again. Heartbeat ages and drain statuses are known only to the leader, so other

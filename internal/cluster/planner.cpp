@@ -127,13 +127,13 @@ class Planner {
     }
     const Member* member = state_.members.find(owner);
     const bool dead = member == nullptr || member->status == MemberStatus::dead;
-    const bool bytes = item.row->used;
-    if (dead && (bytes || member == nullptr || !member->draining)) return Verdict::dead_owner;
+    const bool used = item.row->used;
+    if (dead && (used || member == nullptr || !member->draining)) return Verdict::dead_owner;
     if (held) return Verdict::held;
     if (!dead && lost_disk(item, *member)) return Verdict::disk_missing;
     // The owner is held for a stop. Only its unused partitions move, because their first record
     // would otherwise wait until the member is back.
-    if (!dead && !member->draining && bytes) return Verdict::at_home;
+    if (!dead && !member->draining && used) return Verdict::at_home;
     displaced_.push_back(std::move(item));  // its owner drains, or is held
     return receivers_.empty() ? Verdict::no_receiver : Verdict::waits;
   }

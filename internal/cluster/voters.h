@@ -1,7 +1,8 @@
 #pragma once
 // The policy for voter changes: which non-voter the leader promotes, which replica it removes, and
 // which voter it transfers leadership to. The Raft configuration changes one step at a time. Pure;
-// controller.h applies the decisions. See docs/internals/membership.md.
+// controller.h applies the decisions. The minimum number of voters for a decommission is checked in
+// decommission.h. See docs/internals/membership.md.
 #include <optional>
 #include <set>
 #include <string>

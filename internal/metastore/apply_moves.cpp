@@ -33,12 +33,12 @@ Place place_of(const State& state, const C& c) {
   }
   return p;
 }
-CommandResult in_the_way(const Place& p, std::string why) {
+CommandResult conflict_with(const Place& p, std::string why) {
   return {ResultCode::conflict, cat(to_string(p.tp), ": ", why), AssignmentRow{p.tp, *p.now}};
 }
-CommandResult as_it_stands(const Place& p) { return done(AssignmentRow{p.tp, *p.now}); }
+CommandResult unchanged(const Place& p) { return done(AssignmentRow{p.tp, *p.now}); }
 
-std::string move_now(const Assignment& a) {
+std::string describe_move(const Assignment& a) {
   if (a.target_node.empty()) return "no move is in progress";
   return cat("move ", a.move_id, " to ", a.target_node, " is in progress");
 }
@@ -106,15 +106,15 @@ CommandResult run(State& state, RaftIndex index, const SetTarget& c) {
   if (c.target_node.empty() || c.target_disk.empty())
     return invalid("a move target needs a node and a disk");
   if (p.now->owner_node.empty() || p.now->owner_node != c.owner_node) {
-    return in_the_way(p, describe(p.tp, *p.now));
+    return conflict_with(p, describe(p.tp, *p.now));
   }
-  if (p.now->move_id != c.move_id) return in_the_way(p, move_now(*p.now));
+  if (p.now->move_id != c.move_id) return conflict_with(p, describe_move(*p.now));
   if (c.target_node == p.now->owner_node && c.target_disk == p.now->owner_disk) {
-    return in_the_way(p, "the partition is already on that node and disk");
+    return conflict_with(p, "the partition is already on that node and disk");
   }
   const Member* target = state.members.find(c.target_node);
   if (target == nullptr) return member_not_found(c.target_node);
-  if (auto why = not_a_receiver(*target, c.target_disk); !why.empty()) return in_the_way(p, why);
+  if (auto why = not_a_receiver(*target, c.target_disk); !why.empty()) return conflict_with(p, why);
   Assignment a = *p.now;
   a.paused = false;  // a pause applies only to the move that is being replaced
   begin_move_record(state, a,
@@ -140,9 +140,9 @@ CommandResult run(State& state, RaftIndex index, const SetTarget& c) {
 CommandResult run(State& state, RaftIndex index, const ArmFreeze& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
-  if (p.now->owner_node != c.owner_node) return in_the_way(p, describe(p.tp, *p.now));
+  if (p.now->owner_node != c.owner_node) return conflict_with(p, describe(p.tp, *p.now));
   if (c.move_id.value() == 0 || p.now->move_id != c.move_id) {
-    return in_the_way(p, move_now(*p.now));
+    return conflict_with(p, describe_move(*p.now));
   }
   Assignment a = *p.now;
   ++a.freeze_epoch;
@@ -153,8 +153,8 @@ CommandResult run(State& state, RaftIndex index, const ArmFreeze& c) {
 CommandResult run(State& state, RaftIndex index, const VoidFreeze& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
-  if (p.now->owner_node != c.owner_node) return in_the_way(p, describe(p.tp, *p.now));
-  if (!p.now->freeze_armed || p.now->freeze_epoch != c.epoch) return as_it_stands(p);
+  if (p.now->owner_node != c.owner_node) return conflict_with(p, describe(p.tp, *p.now));
+  if (!p.now->freeze_armed || p.now->freeze_epoch != c.epoch) return unchanged(p);
   Assignment a = *p.now;
   end_freeze(a);
   return put(state, p, index, std::move(a));
@@ -164,14 +164,14 @@ CommandResult run(State& state, RaftIndex index, const CompleteMove& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
   if (c.move_id.value() == 0) return invalid("move_id must not be 0");
-  if (p.now->owned_by_move == c.move_id) return as_it_stands(p);
-  if (p.now->owner_node != c.source_node) return in_the_way(p, describe(p.tp, *p.now));
-  if (p.now->move_id != c.move_id) return in_the_way(p, move_now(*p.now));
+  if (p.now->owned_by_move == c.move_id) return unchanged(p);
+  if (p.now->owner_node != c.source_node) return conflict_with(p, describe(p.tp, *p.now));
+  if (p.now->move_id != c.move_id) return conflict_with(p, describe_move(*p.now));
   if (!p.now->freeze_armed || p.now->freeze_epoch != c.epoch) {
-    return in_the_way(p, "the freeze under which the copy was finished has ended");
+    return conflict_with(p, "the freeze under which the copy was finished has ended");
   }
   if (!state.members.contains(p.now->target_node)) {
-    return in_the_way(p, cat("the destination ", p.now->target_node, " is no longer a member"));
+    return conflict_with(p, cat("the destination ", p.now->target_node, " is no longer a member"));
   }
   Assignment a = *p.now;
   end_move_record(state, a.move_id, {index, MoveOutcome::moved, c.now, {}, c.receipt});
@@ -183,17 +183,17 @@ CommandResult run(State& state, RaftIndex index, const ForcePromote& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
   if (c.move_id.value() == 0) return invalid("move_id must not be 0");
-  if (p.now->owned_by_move == c.move_id) return as_it_stands(p);
-  if (p.now->owner_node != c.source_node) return in_the_way(p, describe(p.tp, *p.now));
-  if (p.now->move_id != c.move_id) return in_the_way(p, move_now(*p.now));
+  if (p.now->owned_by_move == c.move_id) return unchanged(p);
+  if (p.now->owner_node != c.source_node) return conflict_with(p, describe(p.tp, *p.now));
+  if (p.now->move_id != c.move_id) return conflict_with(p, describe_move(*p.now));
   if (!state.members.contains(p.now->target_node)) {
-    return in_the_way(p, cat("the destination ", p.now->target_node, " is no longer a member"));
+    return conflict_with(p, cat("the destination ", p.now->target_node, " is no longer a member"));
   }
   const Member* source = state.members.find(c.source_node);
   const RaftIndex mark = source == nullptr ? RaftIndex(0) : source->dead_mark;
   if (mark != c.dead_mark || (source != nullptr && source->status != MemberStatus::dead)) {
-    return in_the_way(p, cat("source ", c.source_node,
-                             " is alive, or was not marked dead by entry ", c.dead_mark));
+    return conflict_with(p, cat("source ", c.source_node,
+                                " is alive, or was not marked dead by entry ", c.dead_mark));
   }
   Assignment a = *p.now;
   end_move_record(state, a.move_id, {index, MoveOutcome::promoted, c.now, c.reason, c.receipt});
@@ -205,9 +205,9 @@ CommandResult run(State& state, RaftIndex index, const ForcePromote& c) {
 CommandResult run(State& state, RaftIndex index, const ClearTarget& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
-  if (p.now->target_node.empty()) return in_the_way(p, move_now(*p.now));
+  if (p.now->target_node.empty()) return conflict_with(p, describe_move(*p.now));
   if (p.now->target_node != c.target_node || p.now->move_id != c.move_id) {
-    return in_the_way(p, move_now(*p.now));
+    return conflict_with(p, describe_move(*p.now));
   }
   Assignment a = *p.now;
   end_move_record(state, a.move_id, {index, MoveOutcome::cleared, c.now, c.reason, {}});
@@ -227,8 +227,8 @@ CommandResult run(State& state, RaftIndex index, const PauseMove& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
   if (c.move_id.value() == 0) return invalid("move_id must not be 0");
-  if (p.now->move_id != c.move_id) return in_the_way(p, move_now(*p.now));
-  if (p.now->paused == c.paused) return as_it_stands(p);
+  if (p.now->move_id != c.move_id) return conflict_with(p, describe_move(*p.now));
+  if (p.now->paused == c.paused) return unchanged(p);
   Assignment a = *p.now;
   a.paused = c.paused;
   return put(state, p, index, std::move(a));

@@ -1,7 +1,7 @@
 #pragma once
 // The rules for operator requests about moves: the status of a move's two nodes, whether a request
 // to start, abort or pause a move is valid and which command it needs, and whether an abort took
-// effect. Pure; move_orders.h proposes the commands and waits for them.
+// effect. Pure; move_requests.h proposes the commands and waits for them.
 #include <optional>
 #include <string>
 #include <string_view>

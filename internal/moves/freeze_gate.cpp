@@ -72,7 +72,8 @@ void FreezeGate::see(const Assignment* row, bool known) {
     case GatePhase::arming:
       return;  // the row may show our own entry, whose result has not arrived yet
     case GatePhase::rearming:
-      // The freeze that kept it closed is over. An armed one may be the one asked for.
+      // Keep the gate closed until the previous freeze has ended. If the row is armed under a later
+      // epoch, that may be the freeze that we requested, so wait for the result of our proposal.
       if (row_epoch_ <= epoch_ || row_armed_) return;
       phase_ = GatePhase::arming;
       epoch_ = 0;

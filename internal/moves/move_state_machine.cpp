@@ -18,9 +18,9 @@ std::uint64_t millis(Nanos d) {
 std::string_view to_string(Action what) {
   switch (what) {
     case Action::check_installed:
-      return "look";
+      return "check_installed";
     case Action::sync_rename:
-      return "settle";
+      return "sync_rename";
     case Action::resolve:
       return "resolve";
     case Action::pass:
@@ -42,17 +42,17 @@ std::string_view to_string(Action what) {
     case Action::flip:
       return "flip";
     case Action::heartbeat_age:
-      return "silence";
+      return "heartbeat_age";
     case Action::promote:
       return "promote";
     case Action::unfreeze:
-      return "let_go";
+      return "unfreeze";
     case Action::uninstall:
-      return "take_off";
+      return "uninstall";
     case Action::wait:
       return "wait";
     case Action::abandon:
-      return "give_back";
+      return "abandon";
     case Action::dispose:
       return "dispose";
     case Action::done:
@@ -86,8 +86,9 @@ FlipStatus classify_flip(const MoveKey& key, const AssignmentView& seen, const P
   if (row.owned_by_move > key.move_id || row.owned_by_move == key.move_id) {
     return FlipStatus::elsewhere;
   }
-  // Neither our flip nor a later one has applied. Ours names a move and an epoch (or a dead mark)
-  // that the row must show, and neither is ever reused.
+  // Neither our flip nor a later one has applied. Ours can still apply only if the row shows its
+  // move id and its freeze epoch (for a force-promote, the entry that marked the source dead). None
+  // of these is ever reused.
   if (row.move_id != key.move_id) return FlipStatus::ended;
   if (proposal.forced) {
     const bool dead = !seen.source_is_member || seen.source_dead;

@@ -24,7 +24,8 @@ bool expired(const LocalSegment& s, const SweepTerms& t, std::int64_t ahead_ms) 
 }
 
 bool has_records(const LocalCopy& copy, std::size_t i) {
-  // Frames verify only under the id of their log: without it, that none was found proves nothing.
+  // Frame checksums depend on the log id. If that id is unknown, finding no valid frame does not
+  // prove that the segment is empty.
   if (!copy.log && copy.segments[i].bytes > kBytesBeforeARecord) return true;
   return copy.segments[i].sealed || copy.end > copy.segments[i].base;
 }
@@ -40,7 +41,9 @@ const wire::ListedSegment* listed(const wire::Listing& owner, Offset base) {
   return at != owner.segments.end() && at->base == base ? &*at : nullptr;
 }
 
-Classification keep(std::string why) { return {SweepVerdict::quarantine, std::move(why)}; }
+Classification quarantine_because(std::string why) {
+  return {SweepVerdict::quarantine, std::move(why)};
+}
 
 // Returns why the owner's log cannot be shown to have come from this copy, or an empty string.
 std::string not_from_here(const LocalCopy& copy, const wire::Listing& owner,
@@ -89,7 +92,7 @@ bool holds_wanted_records(const LocalCopy& copy, const SweepTerms& terms) {
 Classification classify_unused_copy(const LocalCopy& copy) {
   for (std::size_t i = 0; i < copy.segments.size(); ++i) {
     if (has_records(copy, i)) {
-      return keep("it holds records, though its partition was never used");
+      return quarantine_because("it holds records, though its partition was never used");
     }
   }
   return {SweepVerdict::reclaim, "its partition was never used, and it holds no record"};
@@ -99,7 +102,7 @@ Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& o
                                    const SweepTerms& terms) {
   if (copy.segments.empty()) {
     if (copy.empty_directory) return {SweepVerdict::reclaim, "it holds no file"};
-    return keep("it holds files, but no segment");
+    return quarantine_because("it holds files, but no segment");
   }
   if (!holds_wanted_records(copy, terms)) {
     return {SweepVerdict::reclaim, "it holds no record that retention keeps"};
@@ -108,15 +111,17 @@ Classification classify_stale_copy(const LocalCopy& copy, const wire::Listing& o
       owner.marker_age_ms.value_or(0) < kUndurableGraceMs) {
     return {SweepVerdict::defer, "the owner's copy may not be on its disk yet"};
   }
-  if (auto why = not_from_here(copy, owner, terms); !why.empty()) return keep(std::move(why));
+  if (auto why = not_from_here(copy, owner, terms); !why.empty())
+    return quarantine_because(std::move(why));
   const Offset vouched = std::min(owner.hwm, owner.marker->promoted_hwm);
   std::string missing = missing_there(copy, owner, vouched, terms);
   if (copy.end > vouched) {
-    return keep(cat("it extends to offset ", copy.end, ", but the owner confirms only up to ",
-                    vouched, "; records stranded above that: ", copy.end.minus(vouched),
-                    missing.empty() ? "" : "; and ", missing));
+    return quarantine_because(cat("it extends to offset ", copy.end,
+                                  ", but the owner confirms only up to ", vouched,
+                                  "; records stranded above that: ", copy.end.minus(vouched),
+                                  missing.empty() ? "" : "; and ", missing));
   }
-  if (!missing.empty()) return keep(std::move(missing));
+  if (!missing.empty()) return quarantine_because(std::move(missing));
   return {SweepVerdict::reclaim, cat("the owner has all of it, up to offset ", vouched)};
 }
 

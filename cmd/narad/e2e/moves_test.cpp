@@ -129,7 +129,7 @@ TEST(Moves, AbortOfOneMove_ExitsZeroAndLeavesTheOwner) {
   ASSERT_EQ(narad(cluster, {"start", "orders", cat(p), "--to", Cluster::id(2)}).exit.code, 0);
   const Ran aborted = narad(cluster, {"abort", "orders", cat(p), "-o", "text"});
   EXPECT_EQ(aborted.exit.code, 0) << aborted.err;
-  EXPECT_NE(aborted.out.find(cat("orders/", p, ": move ")), std::string::npos) << aborted.out;
+  EXPECT_NE(aborted.out.find("the partition stays on " + owner), std::string::npos) << aborted.out;
   EXPECT_FALSE(moving(cluster).contains(p));
   EXPECT_EQ(owners(cluster, 0).at(p), owner);
 }

@@ -1,6 +1,6 @@
 // Operator requests about moves: the result of each, and that an abort reports its true outcome
 // whatever else happens to the partition meanwhile.
-#include "internal/metastore/move_orders.h"
+#include "internal/metastore/move_requests.h"
 
 #include <gtest/gtest.h>
 

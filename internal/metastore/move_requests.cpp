@@ -1,4 +1,4 @@
-#include "internal/metastore/move_orders.h"
+#include "internal/metastore/move_requests.h"
 
 #include <utility>
 
