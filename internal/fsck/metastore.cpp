@@ -8,7 +8,8 @@ namespace narad::fsck {
 namespace {
 
 constexpr const char* kRemedy =
-    "restore it from a backup, or let this node join again as a new one";
+    "on a single node, restore the metastore from a backup; in a cluster, move the metastore away, "
+    "and the node rejoins as a new replica";
 
 // The one database whose commits are synced one by one (internal/raftnode).
 constexpr std::string_view kRaftLog = "raft";

@@ -457,7 +457,8 @@ Task<Result<std::unique_ptr<Metastore>>> Metastore::open(Env& env, std::string d
   if (!raft) {
     co_return raft.error().with_context(
         cat("metastore: ", directory,
-            " is inconsistent (nothing was changed; restore the directory from a backup)"));
+            " is inconsistent (nothing was changed; restore the directory from a backup, or in a "
+            "cluster move it away so that the node rejoins)"));
   }
   impl->raft = std::move(raft.value());
   impl->status_changed();

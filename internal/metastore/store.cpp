@@ -83,13 +83,15 @@ struct Statements {
 
 // The error for a damaged file: its path, the damage and the recovery steps.
 Error damaged(const std::string& path, const Error& why) {
-  return Error(Errc::data_loss,
-               cat("metastore: ", path, " is damaged: ", why.text(),
-                   ". Nothing was changed, and messages in topics/ and ingress/ are untouched. "
-                   "Inspect the damage with: narad fsck --quick ",
-                   parent_path(parent_path(path)),
-                   ". Then restore the metastore directory from a backup and start again"),
-               why.os_errno());
+  return Error(
+      Errc::data_loss,
+      cat("metastore: ", path, " is damaged: ", why.text(),
+          ". Nothing was changed, and messages in topics/ and ingress/ are untouched. "
+          "Inspect the damage with: narad fsck --quick ",
+          parent_path(parent_path(path)),
+          ". Then restore the metastore directory from a backup and start again. In a cluster, do "
+          "not restore it: move it away and start again, and the node rejoins as a new replica"),
+      why.os_errno());
 }
 
 Result<std::int64_t> read_version(sqlite::Database& db) {
