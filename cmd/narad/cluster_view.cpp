@@ -488,7 +488,7 @@ std::string explanation_page(const ExplanationView& e) {
                     m.standing.empty() ? std::string("yes") : cat("no: it is ", m.standing)});
   }
   return out +
-         together(align({{"NODE"}, {"PARTITIONS", true}, {"SHARE", true}, {"TAKES MORE"}}, rows));
+         together(align({{"NODE"}, {"PARTITIONS", true}, {"SHARE", true}, {"CAN RECEIVE"}}, rows));
 }
 
 }  // namespace narad::cli

@@ -310,7 +310,7 @@ TEST(ExplanationPage, SaysWhereWhyAndWhoElse) {
             "moving to n4 (disk d2): see narad cluster moves show 4711\n"
             "in_flight: it is on its way\n"
             "\n"
-            "NODE  PARTITIONS  SHARE  TAKES MORE\n"
+            "NODE  PARTITIONS  SHARE  CAN RECEIVE\n"
             "n1            12      5  yes\n"
             "n3             2      0  no: it is draining\n");
   const std::string slow = explanation_page(
@@ -325,7 +325,7 @@ TEST(ExplanationPage, SaysWhereWhyAndWhoElse) {
             "a/0 is on n1 and was never used\n"
             "at_home: it stays\n"
             "\n"
-            "NODE  PARTITIONS  SHARE  TAKES MORE\n");
+            "NODE  PARTITIONS  SHARE  CAN RECEIVE\n");
 }
 
 }  // namespace

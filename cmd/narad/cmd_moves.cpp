@@ -136,7 +136,7 @@ Task<Result<int>> start(Session& s) {
   w.end_object();
   auto answer = co_await s.client.call(client::Success{202, 200}, Method::post, "/v1/cluster/moves",
                                        w.take(), "application/json");
-  if (!answer) co_return with_hint(answer.error(), "narad cluster members");
+  if (!answer) co_return answer.error();
   co_return show_response(s, std::move(answer.value().body), read_started, started_text);
 }
 
@@ -210,7 +210,8 @@ std::string abort_usage_error(const Arguments& a) {
     return "--all and --node cannot be combined with TOPIC and PARTITION";
   if (many && !a.text("target").empty()) return "--target needs TOPIC and PARTITION";
   if (!many && a.operands().size() != 2) {
-    return "no move selected: give TOPIC and PARTITION, --node or --all";
+    return "no move selected: give TOPIC and PARTITION as two arguments (such as orders 3), or "
+           "--node or --all";
   }
   return {};
 }
@@ -236,7 +237,8 @@ std::string pause_usage_error(const Arguments& a) {
   if ((all || node) && !a.operands().empty())
     return "--all and --node cannot be combined with TOPIC and PARTITION";
   if (!all && !node && a.operands().size() != 2) {
-    return "no move selected: give TOPIC and PARTITION, --node or --all";
+    return "no move selected: give TOPIC and PARTITION as two arguments (such as orders 3), or "
+           "--node or --all";
   }
   return {};
 }

@@ -125,7 +125,7 @@ std::string rate_of(std::uint64_t bytes_per_second) {
 
 // Describes the limit on the rate at which each node receives moved data.
 std::string limit_text(std::uint64_t rate) {
-  return rate == 0 ? "no limit" : cat("at most ", rate_of(rate), " into each node");
+  return rate == 0 ? "no limit" : cat("at most ", rate_of(rate), " into and out of each node");
 }
 
 // Rounded down; 100 only when all is done.
@@ -272,7 +272,7 @@ std::string outcome_text(const EndedMoveView& m) {
     return cat("force-promoted on ", m.to, " because ", m.from, " was dead");
   if (m.outcome == "given")
     return cat("reassigned to ", m.to, " without a copy: it was never used");
-  if (m.outcome == "cleared") return cat("cancelled; the partition stays on ", m.from);
+  if (m.outcome == "cleared") return cat("aborted; the partition stays on ", m.from);
   if (m.outcome == "replaced") return "replaced by a later move";
   if (m.outcome == "topic_deleted") return "ended: its topic was deleted";
   return m.outcome;
@@ -465,8 +465,12 @@ std::string pause_text(const PauseView& p) {
   if (!p.node.empty()) text = cat("moves from and to ", p.node);
   if (!p.topic.empty()) text = cat("move ", p.id, " of ", p.topic, '/', p.partition);
   const bool one = !p.topic.empty();
-  text += p.paused ? (one ? " is paused" : " are paused") : (one ? " is resumed" : " are resumed");
-  if (!p.changed) text += p.paused ? " (no change)" : " (no change: there was no such pause)";
+  if (p.paused) {
+    text += cat(one ? " is paused" : " are paused", p.changed ? "" : " (no change)");
+  } else {
+    text = p.changed ? cat("removed the pause of ", text) : cat("no pause was set for ", text);
+    if (!one) text += "; narad cluster moves shows any other pauses";
+  }
   text += "\n";
   if (p.paused) return text;
   for (const std::string& by : p.paused_by) {
@@ -574,7 +578,7 @@ std::string drain_progress(const std::string& node, std::uint64_t owned,
   std::string line =
       cat(node, ": ", moving, " moving, ", copied(all), ", ", rate_of(all.bytes_per_second), ", ");
   line += known ? cat(seconds_text(longest), " left") : "time left unknown";
-  if (owned > moving) line += cat("; ", owned - moving, " more to follow");
+  if (owned > moving) line += cat("; ", owned - moving, " more not started");
   return line;
 }
 

@@ -81,7 +81,7 @@ TEST(DrainProgress, MovesAwayFromTheNode_AreAddedUpAndNothingIsGuessed) {
   moves.push_back(copying());
   moves.back().report->seconds_left = 20;
   EXPECT_EQ(drain_progress("n1", 5, moves),
-            "n1: 2 moving, 2.4GiB of 6.8GiB, 90.2MiB/s, 49s left; 3 more to follow");
+            "n1: 2 moving, 2.4GiB of 6.8GiB, 90.2MiB/s, 49s left; 3 more not started");
   moves.back().report.reset();
   EXPECT_EQ(drain_progress("n1", 2, moves),
             "n1: 2 moving, 1.2GiB of 3.4GiB, 45.1MiB/s, time left unknown");
@@ -316,7 +316,7 @@ TEST(EndLine, EveryOutcome_IsASentence) {
   m.outcome = "cleared";
   m.why = "aborted by ann";
   EXPECT_EQ(end_line(m),
-            "orders/3: move 4711: cancelled; the partition stays on n1 (aborted by ann)");
+            "orders/3: move 4711: aborted; the partition stays on n1 (aborted by ann)");
   m.why.clear();
   const auto said = [&](std::string outcome) {
     m.outcome = std::move(outcome);
@@ -348,7 +348,7 @@ TEST(ThrottleView, IsASentence) {
   EXPECT_EQ(said(R"({"set":false})"), "moves: each node uses its own configured limit\n");
   EXPECT_EQ(said(R"({"set":true,"max_bytes_per_second":0})"), "moves: no limit\n");
   EXPECT_EQ(said(R"({"set":true,"max_bytes_per_second":8388608,"changed":true})"),
-            "moves: at most 8.0MiB/s into each node\n");
+            "moves: at most 8.0MiB/s into and out of each node\n");
   EXPECT_EQ(said(R"({"set":false,"changed":false})"),
             "moves: each node uses its own configured limit (no change)\n");
   EXPECT_EQ(read_throttle("[]").error().code(), Errc::data_loss);
@@ -368,17 +368,19 @@ TEST(Rate, IsBytesPerSecondOrOff) {
 TEST(PauseView, IsASentenceAndWhatIsLeft) {
   const auto said = [](const char* body) { return pause_text(read_pause(body).value()); };
   EXPECT_EQ(said(R"({"paused":true,"changed":true})"), "all moves are paused\n");
-  EXPECT_EQ(said(R"({"paused":false,"changed":true})"), "all moves are resumed\n");
+  EXPECT_EQ(said(R"({"paused":false,"changed":true})"),
+            "removed the pause of all moves; narad cluster moves shows any other pauses\n");
   EXPECT_EQ(said(R"({"node":"n2","paused":true,"changed":false})"),
             "moves from and to n2 are paused (no change)\n");
-  EXPECT_EQ(said(R"({"node":"n2","paused":false,"changed":false})"),
-            "moves from and to n2 are resumed (no change: there was no such pause)\n");
+  EXPECT_EQ(
+      said(R"({"node":"n2","paused":false,"changed":false})"),
+      "no pause was set for moves from and to n2; narad cluster moves shows any other pauses\n");
   EXPECT_EQ(said(R"({"topic":"orders","partition":3,"id":7,"paused":true,"changed":true,)"
                  R"("paused_by":["move"]})"),
             "move 7 of orders/3 is paused\n");
   EXPECT_EQ(said(R"({"topic":"orders","partition":3,"id":7,"paused":false,"changed":true,)"
                  R"("paused_by":["source","cluster"]})"),
-            "move 7 of orders/3 is resumed\n"
+            "removed the pause of move 7 of orders/3\n"
             "another pause still applies: moves of its source node are paused; see narad cluster "
             "moves\n"
             "another pause still applies: all moves are paused; see narad cluster moves\n");

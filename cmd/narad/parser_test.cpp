@@ -343,6 +343,7 @@ TEST(Parser, MistypedCommand_IsAUsageErrorThatSuggestsTheWord) {
   for (const auto& [line, meant] : {std::pair{"cluster decomission n2", "decommission"},
                                     {"topci ls", "topic"},
                                     {"cluster moves abrot t 0", "abort"},
+                                    {"cluster drain n1", "decommission"},
                                     {"cluster decomission n2 --wait", "decommission"}}) {
     const Parsed p = parse_line(line);
     EXPECT_FALSE(p.arguments) << line;

@@ -431,8 +431,8 @@ CommandSpec moves_resume_command() {
           .summary = "Resume paused moves",
           .details =
               "Removes the pause that was set with the same arguments. For example, --all does not "
-              "remove the pause of a single move or of a node. If another pause applies, the move "
-              "stays paused and that pause is shown.",
+              "remove the pause of a single move or of a node. A move stays paused while another "
+              "pause applies to it. narad cluster moves shows the pauses of each move.",
           .flags = {{"all", 0, boolean, "false", "", "remove the pause that was set with --all"},
                     {"node", 0, text, "", "NODE", "remove the pause that was set for this node"},
                     kOutput},
@@ -641,7 +641,8 @@ CommandSpec cluster_group() {
   group.children = {
       {.name = "members",
        .summary = "List the nodes of the cluster",
-       .details = "Shows each node's status, role, partition count, disk usage and version. For a "
+       .details = "Shows each node's status, role, partition count, disk usage and version. DATA "
+                  "can be up to 30 seconds old. For a "
                   "node that is being decommissioned, it also shows the remaining work and "
                   "anything that blocks it.",
        .flags = {{"watch", 'w', boolean, "false", "", "keep updating until interrupted"}, kOutput},
@@ -738,8 +739,8 @@ CommandSpec serve_command() {
            {"log-level", 0, text, "", "LEVEL", "lowest level to log: debug, info, warn or error"},
            {"log-format", 0, text, "", "FORMAT", "log format: json or text"},
            {"bootstrap", 0, boolean, "false", "",
-            "bootstrap a new cluster without waiting for unreachable peers; use it on one node, "
-            "and only if their disks are permanently lost"},
+            "create a new, separate cluster without waiting for unreachable peers; use it on one "
+            "node, and only if the disks of those peers are permanently lost"},
            {"pprof-addr", 0, text, "", "ADDR", "ignored; accepted for compatibility"}},
       .exit_style = ExitCodeStyle::operators,
       .run = serve};

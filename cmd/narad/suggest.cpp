@@ -33,7 +33,16 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
   return d[a.size()][b.size()];
 }
 
+// Words that other tools use for one of our commands.
+constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {
+    {"create", "add"},     {"list", "ls"},       {"delete", "rm"},   {"remove", "rm"},
+    {"describe", "info"},  {"produce", "pub"},   {"consume", "sub"}, {"drain", "decommission"},
+    {"status", "members"}, {"nodes", "members"}, {"cancel", "abort"}};
+
 std::string_view nearest(const CommandSpec& group, std::string_view word) {
+  for (const auto& [theirs, ours] : kSynonyms) {
+    if (word == theirs && find_child(group, ours) != nullptr) return ours;
+  }
   std::string_view best;
   std::size_t least = 2 + word.size() / 5;  // exclusive
   for (const CommandSpec& child : group.children) {

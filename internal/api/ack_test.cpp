@@ -31,8 +31,9 @@ TEST(Ack, Checks_RunInOrder) {
     const auto r = f.post(cat("/v1/topics/nope/ack", query));
     return cat(r.status, " ", f.error(r));
   };
-  EXPECT_EQ(answer("?extend=junk"), "400 receipt_handle required");
-  EXPECT_EQ(answer("?receipt_handle=&extend=junk"), "400 receipt_handle required");
+  EXPECT_EQ(answer("?extend=junk"), "400 receipt_handle required as a query parameter");
+  EXPECT_EQ(answer("?receipt_handle=&extend=junk"),
+            "400 receipt_handle required as a query parameter");
   EXPECT_TRUE(answer("?receipt_handle=bad&extend=junk").starts_with("400 extend must be"));
   EXPECT_EQ(answer("?receipt_handle=bad"), "400 invalid receipt handle");
   EXPECT_EQ(f.post("/v1/topics/nope/ack?receipt_handle=%zz").status, 400);

@@ -170,7 +170,7 @@ Result<SettleQuery> parse_settle_query(http::Query query) {
     return out;
   }
   NARAD_TRY(auto handle, query.get("receipt_handle"));
-  if (!handle || handle->empty()) return invalid("receipt_handle required");
+  if (!handle || handle->empty()) return invalid("receipt_handle required as a query parameter");
   const std::string extend = query.first("extend").value_or("");
   if (extend == "true" || extend == "1") {
     out.mode = SettleMode::extend;

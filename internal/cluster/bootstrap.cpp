@@ -148,10 +148,11 @@ Decision decide_without_cluster(const BootstrapRules& rules, const OwnDisk& own,
                                     : cat("; no response from ", join_words(missing)))};
   }
   if (!missing.empty()) {
-    return Wait{
-        cat("waiting to hear from ", join_words(missing),
-            " before bootstrapping a new cluster, because they may already belong to one. If their "
-            "disks are permanently lost, run narad serve --bootstrap on one node")};
+    return Wait{cat(
+        "waiting to hear from ", join_words(missing),
+        " before bootstrapping a new cluster, because they may already belong to one. Start them, "
+        "or correct cluster.peers or the cluster secret. Only if their disks are permanently lost, "
+        "run narad serve --bootstrap on one node, which creates a separate, new cluster")};
   }
   for (const std::string& id : rules.bootstrap_nodes) {
     if (id != own.node && !contains(rules.peers, id)) {

@@ -114,7 +114,7 @@ class DrainCheck {
     if (moving == 0) return;
     add_reason(DrainRule::owns_partitions,
                cat(id(), " owns ", counted(moving, "partition", "partitions"), ", ",
-                   outbound_ == 0 ? std::string("none") : cat(outbound_), " being moved (",
+                   outbound_ == 0 ? std::string("none") : cat(outbound_), " being moved (it owns ",
                    first_used_.empty() || dead() ? first_unused_ : first_used_,
                    moving > 1 ? " and more" : "", ")", pause_or_abort_hint()));
   }

@@ -74,7 +74,7 @@ std::optional<Refusal> check_hello(const Sender& self, const wire::Hello& hello,
   if (self.cluster_id != 0 && other.cluster_id != 0)
     return Refusal{RefusalCode::replica, why_stranger(self, other, configured)};
   return Refusal{RefusalCode::lane, cat(why_stranger(self, other, configured),
-                                        ": until then only the control lane is open")};
+                                        ": until then only membership requests are accepted")};
 }
 
 Refusal other_version(std::uint16_t version) {

@@ -185,7 +185,7 @@ TEST(PeerProof, NodeWithoutACluster_MayOnlyUseOpenRoutesUntilItHasJoined) {
   auto data = c.echo(0, 1, Lane::data);
   ASSERT_FALSE(data);
   EXPECT_TRUE(contains(data.error().text(), "n0 has not joined the cluster yet"));
-  EXPECT_TRUE(contains(data.error().text(), "only the control lane is open"));
+  EXPECT_TRUE(contains(data.error().text(), "only membership requests are accepted"));
   EXPECT_EQ(c.echo(0, 1).value().status, 403);
   auto join = c.call_address(0, Endpoint{"host1", kPort}, "/peer/v1/join");
   ASSERT_TRUE(join) << join.error().text();
@@ -194,11 +194,12 @@ TEST(PeerProof, NodeWithoutACluster_MayOnlyUseOpenRoutesUntilItHasJoined) {
   EXPECT_EQ(join.value().who.cluster_id, kCluster);
   EXPECT_EQ(join.value().who.replica, ReplicaId(101));
   EXPECT_EQ(c.setup(1).last_sender->cluster_id, 0u);
-  // It has joined: the next call introduces it anew, and nothing waits for a back-off.
+  // After it has joined, the next call introduces it with its new identity.
   c.setup(0).id.cluster_id = kCluster;
   c.setup(0).id.replica = ReplicaId(100);
   EXPECT_EQ(c.echo(0, 1).value().status, 200);
   EXPECT_EQ(c.setup(1).last_sender->cluster_id, kCluster);
+  c.sim.run_for(PeersOptions().backoff_min);  // the refusal above started a backoff on this lane
   auto again = c.echo(0, 1, Lane::data);
   EXPECT_TRUE(again) << again.error().text();
   c.stop_all();

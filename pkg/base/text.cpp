@@ -256,7 +256,7 @@ Result<Nanos> parse_duration(std::string_view text) {
       if (u.name == name) unit = u.nanos;
     }
     if (name.empty()) return bad("a unit is missing (ns, us, ms, s, m, h)");
-    if (unit == 0) return bad(cat("unknown unit \"", name, "\""));
+    if (unit == 0) return bad(cat("unknown unit \"", name, "\" (use ns, us, ms, s, m or h)"));
     rest.remove_prefix(name.size());
     if (whole > kMax / unit) return bad("out of range");
     std::uint64_t part = whole * unit;

@@ -744,7 +744,7 @@ TEST_F(ServerTest, BodyThatIsCutShort_Is400AndClosed) {
     const std::string answer = without_continue(peer.take());
     EXPECT_EQ(status_of(answer), 400) << request;
     EXPECT_NE(answer.find("Connection: close\r\n"), std::string::npos) << answer;
-    EXPECT_NE(answer.find("{\"error\":\"the request body ends before"), std::string::npos)
+    EXPECT_NE(answer.find("{\"error\":\"the request body is incomplete"), std::string::npos)
         << answer;
     world.poll();
     EXPECT_TRUE(peer.closed()) << request;

@@ -375,14 +375,15 @@ TEST_F(Cli, Throttle_IsSetShownAndCleared) {
     return good(std::move(words));
   };
   EXPECT_EQ(throttle({}), "moves: each node uses its own configured limit\n");
-  EXPECT_EQ(throttle({"8MiB/s"}), "moves: at most 8.0MiB/s into each node\n");
-  EXPECT_EQ(throttle({"8MiB/s"}), "moves: at most 8.0MiB/s into each node (no change)\n");
+  EXPECT_EQ(throttle({"8MiB/s"}), "moves: at most 8.0MiB/s into and out of each node\n");
+  EXPECT_EQ(throttle({"8MiB/s"}),
+            "moves: at most 8.0MiB/s into and out of each node (no change)\n");
   EXPECT_EQ(good({"cluster", "moves", "-o", "text"}),
-            "no moves\nmoves: at most 8.0MiB/s into each node\n");
-  EXPECT_EQ(throttle({"set", "4MiB/s"}), "moves: at most 4.0MiB/s into each node\n");
+            "no moves\nmoves: at most 8.0MiB/s into and out of each node\n");
+  EXPECT_EQ(throttle({"set", "4MiB/s"}), "moves: at most 4.0MiB/s into and out of each node\n");
   EXPECT_EQ(narad({"cluster", "throttle", "set"}).exit.code, 2);
   EXPECT_EQ(narad({"cluster", "throttle", "clear", "5MB/s"}).exit.code, 2);
-  EXPECT_EQ(throttle({"show"}), "moves: at most 4.0MiB/s into each node\n");
+  EXPECT_EQ(throttle({"show"}), "moves: at most 4.0MiB/s into and out of each node\n");
   EXPECT_EQ(throttle({"off"}), "moves: no limit\n");
   EXPECT_EQ(json::parse(good({"cluster", "throttle"})).at("max_bytes_per_second").as_int64(), 0);
   EXPECT_EQ(throttle({"clear"}), "moves: each node uses its own configured limit\n");
@@ -446,7 +447,8 @@ TEST_F(Cli, Pauses_AreGivenShownAndTakenBack) {
   EXPECT_EQ(good({"cluster", "moves", "pause", "--all", "-o", "text"}),
             "all moves are paused (no change)\n");
   EXPECT_EQ(good({"cluster", "moves", "-o", "text"}), "no moves\nmoves: all are paused\n");
-  EXPECT_EQ(good({"cluster", "moves", "resume", "--all", "-o", "text"}), "all moves are resumed\n");
+  EXPECT_EQ(good({"cluster", "moves", "resume", "--all", "-o", "text"}),
+            "removed the pause of all moves; narad cluster moves shows any other pauses\n");
   EXPECT_EQ(narad({"cluster", "moves", "pause"}).exit.code, 2);
   EXPECT_EQ(narad({"cluster", "moves", "pause", "orders", "0", "--all"}).exit.code, 2);
   const Ran none = narad({"cluster", "moves", "pause", "orders", "0"});
