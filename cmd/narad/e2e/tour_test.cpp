@@ -1,4 +1,5 @@
-// The commands of README.md are run as they stand, but for the port and the directory.
+// Runs the commands of docs/getting-started.md as they are written, with other ports and
+// directories.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -30,36 +31,39 @@ std::string replaced(std::string text, std::string_view from, std::string_view t
   return text;
 }
 
-TEST(Readme, EveryCommandOfTheTour_Works) {
-  std::vector<std::string> blocks = tour_blocks(read_text("README.md"));
+TEST(GettingStarted, EveryCommandOfTheTour_Works) {
+  std::vector<std::string> blocks = tour_blocks(read_text("docs/getting-started.md"));
   ASSERT_GE(blocks.size(), 4u);
   TempDir directory;
   std::string script = "set -eum\ntrap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT\n";
   for (const std::string& block : blocks) script += block;
+  // Ports are first replaced by variables, so that no replacement changes an earlier one's digits.
   // Each node's number is the last digit of its ports.
-  script = replaced(script, "795$n", "${cluster[$n]}");
-  script = replaced(script, "796$n", "${http[$n]}");
-  std::vector<std::string> lists(2, "(0");
-  const std::vector<std::uint16_t> ports = free_ports(7);
-  const std::string port = cat(ports.back());
-  for (std::size_t n = 1; n <= 3; ++n) {
-    script = replaced(script, cat("795", n), cat(ports[n - 1]));
-    script = replaced(script, cat("796", n), cat(ports[n + 2]));
-    lists[0] += cat(" ", ports[n - 1]);
-    lists[1] += cat(" ", ports[n + 2]);
+  script = replaced(script, "7942", "${single}");
+  for (const std::string n : {"$n", "1", "2", "3", "4"}) {
+    script = replaced(script, "795" + n, "${cluster[" + n + "]}");
+    script = replaced(script, "796" + n, "${http[" + n + "]}");
   }
-  script = cat("cluster=", lists[0], ") http=", lists[1], ")\n", script);
-  script = replaced(script, "7942", port);
+  const std::vector<std::uint16_t> ports = free_ports(9);
+  const std::string port = cat(ports.back());
+  // Some of the tour's URLs are in single quotes, where a variable is not expanded.
+  script = replaced(script, "${single}", port);
+  for (std::size_t n = 1; n <= 4; ++n) {
+    script = cat("cluster[", n, "]=", ports[n - 1], " http[", n, "]=", ports[n + 3], "\n", script);
+  }
   script = replaced(script, "/tmp/narad-tour", directory / "data");
   script = replaced(script, "$PWD/build/release", build_directory());
   ChildOptions options;
   options.env["HOME"] = directory.path();
   options.env["NARAD_ADDR"] = "http://127.0.0.1:" + port;
+  options.env["NARAD_MOVES_MAX_DISK_PERCENT"] = "100";
   Ran ran = run({"/usr/bin/env", "bash", "-c", script}, options, std::chrono::seconds(120));
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr("{\"order\":1}"));
   EXPECT_THAT(ran.out, HasSubstr("key=customer-42"));
   EXPECT_THAT(ran.out, HasSubstr("{\"invoice\":1}"));
+  EXPECT_THAT(ran.out, HasSubstr("events/0 is on n2"));
+  EXPECT_THAT(ran.out, HasSubstr("n3 has left the cluster"));
   EXPECT_THAT(ran.err, HasSubstr("verify: 20000 accepted, 20000 delivered, 0 lost"));
 }
 
