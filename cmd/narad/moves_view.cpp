@@ -185,7 +185,7 @@ std::string freeze_now(const MoveReportView& r) {
   const std::uint64_t whole = (r.bytes_total - r.bytes_done - 1) / r.bytes_per_second + 1;
   return cat("about ", seconds_text(whole), " if it started now",
              r.budget_bytes_per_second != 0
-                 ? ", or less: the throttle does not apply during a freeze"
+                 ? ", or less, often far less: the rate limit does not apply during a freeze"
                  : "");
 }
 
@@ -255,7 +255,7 @@ void add(std::string& page, std::string_view name, std::string_view value) {
 template <class Move>
 std::string heading(const Move& m) {
   const auto place = [](const std::string& node, const std::string& disk) {
-    return disk.empty() ? node : cat(node, ", disk ", disk);
+    return disk.empty() ? node : cat(node, " (disk ", disk, ")");
   };
   return cat("Move ", m.id, ": ", name_of(m), " from ", place(m.from, m.from_disk), " to ",
              place(m.to, m.to_disk), "\n");
@@ -496,7 +496,7 @@ Result<ThrottleView> read_throttle(std::string body) {
 
 std::string throttle_text(const ThrottleView& t) {
   const bool before = t.changed && !*t.changed;
-  std::string text = "moves: each node uses its own configured limit";
+  std::string text = "moves: no cluster throttle; each node uses its own setting";
   if (t.rate) text = cat("moves: ", limit_text(*t.rate));
   return cat(text, before ? " (no change)\n" : "\n");
 }
@@ -601,7 +601,7 @@ std::string history_table(const std::vector<EndedMoveView>& moves) {
 std::string move_page(const MoveView& m) {
   std::string page = heading(m);
   add(page, "state", m.report ? phase_of(m) : "in progress");
-  add(page, "reason", m.reason);
+  add(page, "trigger", m.reason);
   add(page, "started", time_text(m.started_at));
   add(page, "from", side(m.from, m.from_status.empty() ? "-" : m.from_status));
   add(page, "to", side(m.to, m.to_status.empty() ? "-" : m.to_status));
@@ -629,8 +629,8 @@ std::string move_page(const MoveView& m) {
 std::string move_page(const EndedMoveView& m) {
   std::string page = heading(m);
   add(page, "outcome", outcome_text(m));
-  add(page, "why", m.why);
-  add(page, "reason", m.reason);
+  add(page, "end reason", m.why);
+  add(page, "trigger", m.reason);
   add(page, "started", time_text(m.started_at));
   add(page, "ended", time_text(m.ended_at));
   if (m.took_ms) add(page, "took", span_text(*m.took_ms));

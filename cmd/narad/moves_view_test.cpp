@@ -283,9 +283,9 @@ EndedMoveView ended() { return *read_move(kEnded).value().ended; }
 
 TEST(MovePage, OfAnEndedMove_HasItsReceipt) {
   EXPECT_EQ(move_page(ended()),
-            "Move 4711: orders/3 from n1, disk d1 to n4, disk d2\n"
+            "Move 4711: orders/3 from n1 (disk d1) to n4 (disk d2)\n"
             "  outcome     moved to n4\n"
-            "  reason      joined\n"
+            "  trigger     joined\n"
             "  started     2026-07-09T16:36:40Z\n"
             "  ended       2026-07-09T16:38:50Z\n"
             "  took        2m10s\n"
@@ -345,12 +345,13 @@ TEST(HistoryTable, OneLineEach) {
 
 TEST(ThrottleView, IsASentence) {
   const auto said = [](const char* body) { return throttle_text(read_throttle(body).value()); };
-  EXPECT_EQ(said(R"({"set":false})"), "moves: each node uses its own configured limit\n");
+  EXPECT_EQ(said(R"({"set":false})"),
+            "moves: no cluster throttle; each node uses its own setting\n");
   EXPECT_EQ(said(R"({"set":true,"max_bytes_per_second":0})"), "moves: no limit\n");
   EXPECT_EQ(said(R"({"set":true,"max_bytes_per_second":8388608,"changed":true})"),
             "moves: at most 8.0MiB/s into and out of each node\n");
   EXPECT_EQ(said(R"({"set":false,"changed":false})"),
-            "moves: each node uses its own configured limit (no change)\n");
+            "moves: no cluster throttle; each node uses its own setting (no change)\n");
   EXPECT_EQ(read_throttle("[]").error().code(), Errc::data_loss);
   EXPECT_EQ(read_moves(R"({"moves":[],"max_bytes_per_second":4096})").value().rate, 4096u);
 }

@@ -375,32 +375,32 @@ CommandSpec moves_start_command() {
 }
 
 CommandSpec moves_abort_command() {
-  return {.name = "abort",
-          .operands = "[TOPIC PARTITION]",
-          .operands_max = 2,
-          .summary = "Abort one or more moves",
-          .details =
-              "The partition stays on its current owner. An abort is safe at any stage while that "
-              "owner is healthy. If the move is blocked by source_dead or source_went_back, the "
-              "destination may hold the last copy of some messages: follow the advice that narad "
-              "cluster moves shows.\n\n"
-              "With --all or --node, the command lists the moves in progress, asks for "
-              "confirmation, and aborts them one at a time. A move that has ended by then is "
-              "reported and is not undone.\n\n"
-              "Exit status:\n\n"
-              "- 0: every selected move was aborted, or --all or --node matched no moves.\n"
-              "- 1: a move was not aborted, or you did not confirm. The output shows where the "
-              "partition is and where it is moving.\n"
-              "- 3: the result of an abort is unknown.",
-          .flags = {{"target", 0, text, "", "NODE",
-                     "abort the move only if this node is its destination"},
-                    {"all", 0, boolean, "false", "", "abort all moves in progress"},
-                    {"node", 0, text, "", "NODE", "abort all moves from or to this node"},
-                    {"yes", 'y', boolean, "false", "", "do not ask for confirmation"},
-                    kOutput},
-          .connects = true,
-          .exit_style = ExitCodeStyle::operators,
-          .run = cluster_moves_abort};
+  return {
+      .name = "abort",
+      .operands = "[TOPIC PARTITION]",
+      .operands_max = 2,
+      .summary = "Abort one or more moves",
+      .details =
+          "The partition stays on its current owner.\n\n"
+          "Do not abort a move whose source is dead or has lost its disk, because the destination "
+          "may hold the only copy. Any other move is safe to abort at any stage.\n\n"
+          "With --all or --node, the command lists the moves in progress, asks for "
+          "confirmation, and aborts them one at a time. A move that has ended by then is "
+          "reported and is not undone.\n\n"
+          "Exit status:\n\n"
+          "- 0: every selected move was aborted, or --all or --node matched no moves.\n"
+          "- 1: a move was not aborted, or you did not confirm. The output shows where the "
+          "partition is and where it is moving.\n"
+          "- 3: the result of an abort is unknown.",
+      .flags = {{"target", 0, text, "", "NODE",
+                 "abort the move only if this node is its destination"},
+                {"all", 0, boolean, "false", "", "abort all moves in progress"},
+                {"node", 0, text, "", "NODE", "abort all moves from or to this node"},
+                {"yes", 'y', boolean, "false", "", "do not ask for confirmation"},
+                kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_moves_abort};
 }
 
 CommandSpec moves_pause_command() {
@@ -671,7 +671,9 @@ CommandSpec cluster_group() {
        .operands_max = 2,
        .summary = "Explain why a partition is on its node",
        .details = "Shows the owner of the partition, whether the leader would move it and why, and "
-                  "each node's partition count beside its fair share.",
+                  "each node's partition count beside its fair share. These are the planner's "
+                  "counts: a moving partition counts at its destination, and one that must stay "
+                  "where it is may be left out.",
        .flags = {kOutput},
        .connects = true,
        .exit_style = ExitCodeStyle::operators,

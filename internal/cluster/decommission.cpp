@@ -113,10 +113,11 @@ class DrainCheck {
     const std::uint64_t moving = dead() ? verdict_.unused : verdict_.partitions;
     if (moving == 0) return;
     add_reason(DrainRule::owns_partitions,
-               cat(id(), " owns ", counted(moving, "partition", "partitions"), ", ",
-                   outbound_ == 0 ? std::string("none") : cat(outbound_), " being moved (it owns ",
+               cat(id(), " owns ", counted(moving, "partition", "partitions"), " (",
                    first_used_.empty() || dead() ? first_unused_ : first_used_,
-                   moving > 1 ? " and more" : "", ")", pause_or_abort_hint()));
+                   moving > 1 ? " and more" : "", "), ",
+                   outbound_ == 0 ? std::string("none") : cat(outbound_), " moving",
+                   pause_or_abort_hint()));
   }
 
   // Returns a suffix that names the pause or abort that delays the member's moves, or "". Paused
@@ -227,9 +228,8 @@ class DrainCheck {
     if (verdict_.partitions + verdict_.inbound > 0) return;
     add_reason(DrainRule::stale_copies,
                cat(id(),
-                   " is checking that the current owners of its former partitions have every "
-                   "record in its stale copies; it retries while an owner does not respond, and "
-                   "its log names that owner"));
+                   " is checking that the new owners of its partitions have all its records; if "
+                   "this persists, its log names the owner that does not respond"));
   }
 
   void check_leadership() {

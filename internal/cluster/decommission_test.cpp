@@ -253,8 +253,7 @@ TEST(Decommission, OwnPartitions_AreCountedWithWhatIsOnItsWay) {
   t.move("a", "n2");
   EXPECT_THAT(t.rules("n4", during), ElementsAre("owns_partitions"));
   const DrainVerdict v = t.check("n4", during);
-  EXPECT_THAT(v.reasons[0].detail,
-              HasSubstr("owns 3 partitions, 1 being moved (it owns a/0 and more)"));
+  EXPECT_THAT(v.reasons[0].detail, HasSubstr("owns 3 partitions (a/0 and more), 1 moving"));
   EXPECT_EQ(v.partitions, 3u);
   EXPECT_EQ(v.unused, 1u);
 }
@@ -289,18 +288,17 @@ TEST(Decommission, PausedMoves_AreSaidWithWhatLetsThemGoOn) {
         t.run(metastore::PauseMove{name, a.incarnation, PartitionId(0), a.move_id, paused}).done());
   };
   t.move("c", "n2");
-  EXPECT_EQ(detail(), "n4 owns 2 partitions, none being moved (it owns a/0 and more)");
+  EXPECT_EQ(detail(), "n4 owns 2 partitions (a/0 and more), none moving");
   pause("c", true);
   EXPECT_THAT(detail(), ::testing::Not(HasSubstr("paused"))) << "there are places left";
   for (const std::string& name : others) t.move(name, "n2");
-  EXPECT_THAT(detail(), HasSubstr("none being moved (it owns a/0 and more); its moves are waiting "
+  EXPECT_THAT(detail(), HasSubstr("(a/0 and more), none moving; its moves are waiting "
                                   "for a free move slot, and 1 "
                                   "paused move of another node occupies a slot"));
   t.move("a", "n2");
   EXPECT_THAT(detail(), ::testing::Not(HasSubstr("paused"))) << "others' pauses do not hold it";
   pause("a", true);
-  EXPECT_THAT(detail(),
-              HasSubstr("1 being moved (it owns a/0 and more); 1 of these moves is paused: "));
+  EXPECT_THAT(detail(), HasSubstr("(a/0 and more), 1 moving; 1 of these moves is paused: "));
   t.run(metastore::PauseMoves{"n4", true});
   EXPECT_THAT(
       detail(),

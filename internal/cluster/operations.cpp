@@ -92,7 +92,7 @@ std::string explanation_text(const State& state, const MovePlan& plan, const Exp
       return cat("an operator moved the partition to ", a.owner_node,
                  ": it stays until that node is drained");
     case Verdict::held:
-      return "an operator recently aborted the partition's last move: it stays for a few minutes";
+      return "an operator aborted its last move, so the planner skips it for five minutes";
     case Verdict::dead_owner:
       return cat("the owner ", a.owner_node, " is dead, so the partition cannot be copied: start ",
                  a.owner_node, " again with its disks");

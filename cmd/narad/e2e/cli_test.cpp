@@ -374,7 +374,7 @@ TEST_F(Cli, Throttle_IsSetShownAndCleared) {
     words.insert(words.begin(), {"cluster", "throttle", "-o", "text"});
     return good(std::move(words));
   };
-  EXPECT_EQ(throttle({}), "moves: each node uses its own configured limit\n");
+  EXPECT_EQ(throttle({}), "moves: no cluster throttle; each node uses its own setting\n");
   EXPECT_EQ(throttle({"8MiB/s"}), "moves: at most 8.0MiB/s into and out of each node\n");
   EXPECT_EQ(throttle({"8MiB/s"}),
             "moves: at most 8.0MiB/s into and out of each node (no change)\n");
@@ -386,7 +386,7 @@ TEST_F(Cli, Throttle_IsSetShownAndCleared) {
   EXPECT_EQ(throttle({"show"}), "moves: at most 4.0MiB/s into and out of each node\n");
   EXPECT_EQ(throttle({"off"}), "moves: no limit\n");
   EXPECT_EQ(json::parse(good({"cluster", "throttle"})).at("max_bytes_per_second").as_int64(), 0);
-  EXPECT_EQ(throttle({"clear"}), "moves: each node uses its own configured limit\n");
+  EXPECT_EQ(throttle({"clear"}), "moves: no cluster throttle; each node uses its own setting\n");
   EXPECT_EQ(narad({"cluster", "throttle", "fast"}).exit.code, 2);
   EXPECT_EQ(narad({"cluster", "throttle", "7"}).exit.code, 1) << "less than any move could use";
 }
