@@ -59,6 +59,7 @@ Task<int> run(Env& env, Options options) {
       producers.spawn("accept", accept_many(ingress, 50, accepted));
     }
     while (producers.size() > 0) co_await sleep_for(env, 1ms);
+    // NOLINTNEXTLINE(bugprone-infinite-loop): the consume task advances `seen`
     while (seen < accepted) co_await sleep_for(env, 1ms);
     co_await producers.stop();
     co_await consumers.stop();

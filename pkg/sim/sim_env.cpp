@@ -87,7 +87,8 @@ void SimBlocking::pump() {
     const Nanos latency =
         latency_min + Nanos(static_cast<std::int64_t>(
                           rng_.below(static_cast<std::uint64_t>(latency_spread.count()) + 1)));
-    sim_.after(latency, node_, job.name, [this, job = std::move(job)](bool) mutable {
+    const char* const name = job.name;
+    sim_.after(latency, node_, name, [this, job = std::move(job)](bool) mutable {
       ++jobs_;
       disk_.take_latency();
       job.work();
