@@ -63,7 +63,7 @@ TEST(GettingStarted, EveryCommandOfTheTour_Works) {
   EXPECT_THAT(ran.out, HasSubstr("key=customer-42"));
   EXPECT_THAT(ran.out, HasSubstr("{\"invoice\":1}"));
   EXPECT_THAT(ran.out, HasSubstr("events/0 is on n2"));
-  EXPECT_THAT(ran.out, HasSubstr("n3 has left the cluster"));
+  EXPECT_THAT(ran.out, HasSubstr("n3 exited with status 77"));
   EXPECT_THAT(ran.err, HasSubstr("verify: 20000 accepted, 20000 delivered, 0 lost"));
 }
 
