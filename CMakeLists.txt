@@ -169,6 +169,8 @@ function(narad_use_pch target pch)
       target_compile_options(${target} PRIVATE -fPIC)
     endif()
     target_compile_options(${target} PRIVATE "SHELL:-Winvalid-pch -include-pch ${file}")
+    # The first dependency also covers sources that are added later. The second rebuilds after a change.
+    add_dependencies(${target} ${pch})
     get_target_property(sources ${target} SOURCES)
     set_property(SOURCE ${sources} APPEND PROPERTY OBJECT_DEPENDS ${CMAKE_BINARY_DIR}/${file})
   endif()
@@ -315,7 +317,9 @@ std::string_view @function@() {
 }
 }
 ]])
-  target_sources(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${function}.cpp)
+  # A library of its own, because TARGET's sources must wait for the precompiled header.
+  add_library(${target}_${function} STATIC ${CMAKE_CURRENT_BINARY_DIR}/${function}.cpp)
+  target_link_libraries(${target} PRIVATE ${target}_${function})
 endfunction()
 
 foreach(dir
