@@ -328,7 +328,7 @@ foreach(dir
     internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
     internal/wire internal/metastore/sim_test internal/peer internal/cluster internal/datadir internal/moves
     internal/dispatch internal/security internal/api internal/storage internal/broker internal/moves/host
-    internal/node internal/fsck internal/simtest internal/tidy
+    internal/salvage internal/node internal/fsck internal/repair internal/recovery internal/simtest internal/tidy
     cmd/narad cmd/narad/e2e cmd/narad-demo cmd/narad-docs cmd/narad-sim)
   if(EXISTS ${CMAKE_SOURCE_DIR}/${dir}/CMakeLists.txt)
     add_subdirectory(${dir})

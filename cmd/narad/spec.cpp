@@ -1,6 +1,7 @@
 #include "cmd/narad/spec.h"
 
 #include "cmd/narad/commands.h"
+#include "cmd/narad/spec_parts.h"
 #include "pkg/base/text.h"
 #include "pkg/client/types.h"
 
@@ -8,14 +9,11 @@ namespace narad::cli {
 namespace {
 
 using enum FlagKind;
-constexpr std::size_t kAny = 1'000'000;
 constexpr std::int64_t kCountMax = 1'000'000'000'000;
 constexpr std::int64_t kRateMax = 1'000'000'000;
 // Scripts may pass -1 for a partition or an offset; it means the same as omitting the flag.
 constexpr std::int64_t kNone = -1;
-constexpr std::int64_t kPartitionMax = INT32_MAX;
 constexpr std::int64_t kSizeMax = 1 << 30;
-constexpr std::int64_t kMovesMax = 1000;  // per response
 
 // ---- topics
 
@@ -141,8 +139,6 @@ CommandSpec topic_group() {
 constexpr FlagSpec kRaw = {
     "raw",   0,  boolean,
     "false", "", "print only the payloads; text that is not JSON is printed as a JSON string"};
-constexpr FlagSpec kTextOutput = {"output", 'o', choice, "text", "text|json", "output format"};
-
 CommandSpec pub_command() {
   return {.name = "pub",
           .operands = "TOPIC [MESSAGE]",
@@ -345,149 +341,7 @@ CommandSpec ctx_group() {
   return group;
 }
 
-// ---- moves
-
-constexpr FlagSpec kOutput = {
-    "output", 'o',         choice,
-    "",       "text|json", "output format (default: text on a terminal, otherwise json)"};
-
-CommandSpec moves_start_command() {
-  return {.name = "start",
-          .operands = "TOPIC PARTITION",
-          .operands_min = 2,
-          .operands_max = 2,
-          .summary = "Move a partition to another node",
-          .details =
-              "Returns once the move has started. The current owner serves the partition until the "
-              "move completes. If the partition is already moving to a different destination, the "
-              "new move replaces that one.\n\n"
-              "Exits 0 also if the partition is already on that node or moving to it.\n\n"
-              "  narad cluster moves start orders 3 --to n4",
-          .flags = {{"to", 0, text, "", "NODE", "destination node (required)"},
-                    {"disk", 0, text, "", "DISK",
-                     "destination disk (default: the node's emptiest disk)"},
-                    {"max-rate", 0, text, "", "RATE",
-                     "rate limit for this move, such as 5MB/s; the cluster throttle also applies"},
-                    kOutput},
-          .connects = true,
-          .exit_style = ExitCodeStyle::operators,
-          .run = cluster_moves_start};
-}
-
-CommandSpec moves_abort_command() {
-  return {
-      .name = "abort",
-      .operands = "[TOPIC PARTITION]",
-      .operands_max = 2,
-      .summary = "Abort one or more moves",
-      .details =
-          "The partition stays on its current owner.\n\n"
-          "Do not abort a move whose source is dead or has lost its disk, because the destination "
-          "may hold the only copy. Any other move is safe to abort at any stage.\n\n"
-          "With --all or --node, the command lists the moves in progress, asks for "
-          "confirmation, and aborts them one at a time. A move that has ended by then is "
-          "reported and is not undone.\n\n"
-          "Exit status:\n\n"
-          "- 0: every selected move was aborted, or --all or --node matched no moves.\n"
-          "- 1: a move was not aborted, or you did not confirm. The output shows where the "
-          "partition is and where it is moving.\n"
-          "- 3: the result of an abort is unknown.",
-      .flags = {{"target", 0, text, "", "NODE",
-                 "abort the move only if this node is its destination"},
-                {"all", 0, boolean, "false", "", "abort all moves in progress"},
-                {"node", 0, text, "", "NODE", "abort all moves from or to this node"},
-                {"yes", 'y', boolean, "false", "", "do not ask for confirmation"},
-                kOutput},
-      .connects = true,
-      .exit_style = ExitCodeStyle::operators,
-      .run = cluster_moves_abort};
-}
-
-CommandSpec moves_pause_command() {
-  return {
-      .name = "pause",
-      .operands = "[TOPIC PARTITION]",
-      .operands_max = 2,
-      .summary = "Pause one or more moves",
-      .details =
-          "A paused move keeps the data that it has copied, and the current owner keeps serving "
-          "the partition. If the move has frozen the partition, the partition is unfrozen first. "
-          "An ownership change that is already being committed is not interrupted.\n\n"
-          "A pause with --node or --all also applies to moves that start later, until you resume "
-          "it.\n\n"
-          "If the pause was already set, the command reports that and exits 0.",
-      .flags = {{"all", 0, boolean, "false", "", "pause all moves"},
-                {"node", 0, text, "", "NODE", "pause all moves from or to this node"},
-                kOutput},
-      .connects = true,
-      .exit_style = ExitCodeStyle::operators,
-      .run = cluster_moves_pause};
-}
-
-CommandSpec moves_resume_command() {
-  return {.name = "resume",
-          .operands = "[TOPIC PARTITION]",
-          .operands_max = 2,
-          .summary = "Resume paused moves",
-          .details =
-              "Removes the pause that was set with the same arguments. For example, --all does not "
-              "remove the pause of a single move or of a node. A move stays paused while another "
-              "pause applies to it. narad cluster moves shows the pauses of each move.",
-          .flags = {{"all", 0, boolean, "false", "", "remove the pause that was set with --all"},
-                    {"node", 0, text, "", "NODE", "remove the pause that was set for this node"},
-                    kOutput},
-          .connects = true,
-          .exit_style = ExitCodeStyle::operators,
-          .run = cluster_moves_resume};
-}
-
-CommandSpec moves_group() {
-  CommandSpec group = {
-      .name = "moves",
-      .summary = "List and control partition moves between nodes",
-      .details =
-          "A move copies a partition from its owner (the source) to another node (the "
-          "destination), which then becomes the owner. Near the end, the partition is briefly "
-          "frozen while the last records are copied.\n\n"
-          "Prints one line per move in progress. The columns include:\n\n"
-          "- COPIED and RATE: how much the destination has copied, and how fast.\n"
-          "- LEFT: the estimated time left, or \"stalled\" if no data has arrived for 30 seconds.\n"
-          "- FROZEN: how long the partition has been frozen.\n"
-          "- HELD UP BY: the problem or pause that blocks the move.\n\n"
-          "On a terminal, --watch redraws the list every second. Otherwise it prints a line for "
-          "each change, or with -o json the whole list whenever it changes. Interrupting --watch "
-          "exits 130 and does not affect the moves.",
-      .flags = {{"watch", 'w', boolean, "false", "", "keep updating until interrupted"},
-                {"detail", 0, boolean, "false", "", "show each destination's full progress report"},
-                {"history", 0, boolean, "false", "",
-                 "list the moves that have ended, newest first"},
-                {"limit", 0, integer, "20", "N", "with --history, list at most N moves", 1,
-                 kMovesMax},
-                {"node", 0, text, "", "NODE", "list only moves from or to this node"},
-                {"topic", 0, text, "", "TOPIC", "list only moves of this topic"},
-                kOutput},
-      .connects = true,
-      .exit_style = ExitCodeStyle::operators,
-      .run = cluster_moves};
-  group.children = {
-      {.name = "show",
-       .operands = "ID",
-       .operands_min = 1,
-       .operands_max = 1,
-       .summary = "Show the details of one move, in progress or ended",
-       .details = "ID is the number of the move, as printed by narad cluster moves with --detail "
-                  "or --history.",
-       .flags = {kOutput},
-       .connects = true,
-       .exit_style = ExitCodeStyle::operators,
-       .run = cluster_moves_show},
-      moves_start_command(),
-      moves_abort_command(),
-      moves_pause_command(),
-      moves_resume_command(),
-  };
-  return group;
-}
+// ---- cluster
 
 CommandSpec throttle_command() {
   return {.name = "throttle",
@@ -513,70 +367,6 @@ CommandSpec throttle_command() {
 }
 
 // ---- cluster
-
-CommandSpec decommission_command() {
-  return {
-      .name = "decommission",
-      .operands = "NODE",
-      .operands_min = 1,
-      .operands_max = 1,
-      .summary = "Drain a node and remove it from the cluster",
-      .details =
-          "Returns once draining has started; the cluster does the rest in the background. A "
-          "draining node accepts no new messages or partitions. It leaves the cluster when its "
-          "partitions have moved to other nodes and every message in its ingress WAL (the log of "
-          "accepted messages) has reached its partition.\n\n"
-          "With --wait, the command shows the remaining work and anything that blocks it, until "
-          "the node has left.\n\n"
-          "Exit status:\n\n"
-          "- 0: draining has started or was already in progress. With --wait, the node has left.\n"
-          "- 1: the decommission was refused, or with --dry-run would be; all reasons are listed. "
-          "With --wait, also if it was cancelled.\n"
-          "- 3: the result is unknown.\n"
-          "- 130: --wait was interrupted. The decommission continues.",
-      .flags = {{"dry-run", 0, boolean, "false", "",
-                 "check whether the node can be decommissioned, and change nothing"},
-                {"wait", 0, boolean, "false", "", "show progress until the node has left"},
-                {"cancel", 0, boolean, "false", "",
-                 "cancel the decommission and the moves that it started"},
-                {"wal-lost", 0, boolean, "false", "",
-                 "for a dead node: accept the loss of messages in its ingress WAL that have not "
-                 "reached their partitions"},
-                {"output", 'o', choice, "", "text|json",
-                 "output format of --dry-run (default: text on a terminal, otherwise json)"}},
-      .connects = true,
-      .exit_style = ExitCodeStyle::operators,
-      .run = cluster_decommission};
-}
-
-CommandSpec safe_to_stop_command() {
-  return {.name = "safe-to-stop",
-          .operands = "NODE",
-          .operands_min = 1,
-          .operands_max = 1,
-          .summary = "Check whether a node can be stopped temporarily",
-          .details =
-              "Run this before you restart a node. A node is not safe to stop if:\n\n"
-              "- it has the only copy of a partition with messages,\n"
-              "- it is the source or destination of a move,\n"
-              "- it has accepted messages that have not reached their partitions yet, or\n"
-              "- the cluster would lose its quorum without the node's vote.\n\n"
-              "The result describes only the present moment. With --hold, a node that is safe to "
-              "stop is reserved for the stop until it restarts or the hold expires. A held node "
-              "receives no partitions and accepts no messages from clients, and checks of other "
-              "nodes count it as stopped.\n\n"
-              "Exit status:\n\n"
-              "- 0: the node is safe to stop.\n"
-              "- 1: the node is not safe to stop; all reasons are listed.\n"
-              "- 3: the check could not be completed.",
-          .flags = {{"hold", 0, duration, "", "DURATION",
-                     "if the node is safe to stop, reserve the stop for this long, such as 10m"},
-                    {"release", 0, boolean, "false", "", "end the hold without stopping the node"},
-                    kOutput},
-          .connects = true,
-          .exit_style = ExitCodeStyle::operators,
-          .run = cluster_safe_to_stop};
-}
 
 CommandSpec features_group() {
   CommandSpec group = {
@@ -607,22 +397,6 @@ CommandSpec features_group() {
        .exit_style = ExitCodeStyle::operators,
        .run = cluster_features_raise}};
   return group;
-}
-
-CommandSpec quarantine_command() {
-  return {
-      .name = "quarantine",
-      .summary = "List the quarantined copies of data on each node",
-      .details =
-          "A node quarantines a copy of a partition or topic, instead of deleting it, when the "
-          "copy may hold data that exists nowhere else. Narad does not remove such a copy unless "
-          "you delete its topic. Inspect it with narad fsck, recover the data that you need, and "
-          "then delete it yourself.\n\n"
-          "Exits 3 if a node did not report its copies, because the list may then be incomplete.",
-      .flags = {{"node", 0, text, "", "NODE", "list only the copies on this node"}, kOutput},
-      .connects = true,
-      .exit_style = ExitCodeStyle::operators,
-      .run = cluster_quarantine};
 }
 
 CommandSpec cluster_group() {
@@ -665,6 +439,7 @@ CommandSpec cluster_group() {
        .exit_style = ExitCodeStyle::operators,
        .run = cluster_rebalance},
       quarantine_command(),
+      reset_partition_command(),
       {.name = "explain",
        .operands = "TOPIC PARTITION",
        .operands_min = 2,
@@ -748,49 +523,6 @@ CommandSpec serve_command() {
       .run = serve};
 }
 
-CommandSpec fsck_group() {
-  FlagSpec live = {
-      "allow-live",
-      0,
-      boolean,
-      "false",
-      "",
-      "check even if a running node has the data open; writes in progress may look like damage"};
-  FlagSpec quick = {"quick", 0,  boolean,
-                    "false", "", "check only the headers in partition segments, not the payloads"};
-  FlagSpec wal_quick = quick;
-  wal_quick.help = "no effect; a WAL is always checked in full";
-  CommandSpec group = {.name = "fsck",
-                       .operands = "PATH...",
-                       .operands_min = 1,
-                       .operands_max = kAny,
-                       .summary = "Check the data of a stopped node for damage",
-                       .details =
-                           "Each PATH is a data directory, a partition directory or an ingress WAL "
-                           "directory. The check only reads; it repairs nothing.\n\n"
-                           "The exit status is the sum of the values that apply:\n\n"
-                           "- 0: no problems were found.\n"
-                           "- 4: problems were found.\n"
-                           "- 8: some data could not be checked.\n"
-                           "- 16: usage error.\n"
-                           "- 32: the check was interrupted.",
-                       .flags = {quick, live, kTextOutput},
-                       .exit_style = ExitCodeStyle::fsck,
-                       .run = fsck};
-  group.children = {
-      {.name = "wal",
-       .operands = "DIR",
-       .operands_min = 1,
-       .operands_max = 1,
-       .summary = "Check every record of an ingress WAL",
-       .details = "The ingress WAL is the log in which a node stores accepted messages until they "
-                  "reach their partitions. The exit status is the same as for narad fsck.",
-       .flags = {wal_quick, live, kTextOutput},
-       .exit_style = ExitCodeStyle::fsck,
-       .run = fsck_wal}};
-  return group;
-}
-
 CommandSpec make_root() {
   CommandSpec root = {.name = "narad",
                       .summary = "A message broker and its command-line client, in one binary",
@@ -815,6 +547,7 @@ CommandSpec make_root() {
       ctx_group(),
       cluster_group(),
       fsck_group(),
+      recover_group(),
       {.name = "version", .summary = "Print the version", .run = version},
       {.name = "completion",
        .operands = "bash|zsh|fish",
