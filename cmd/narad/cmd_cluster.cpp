@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "cmd/narad/cluster_view.h"
+#include "cmd/narad/cmd_reset.h"
 #include "cmd/narad/commands.h"
 #include "cmd/narad/moves_view.h"
 #include "cmd/narad/operator.h"
@@ -220,6 +221,12 @@ std::string flag_conflict(const Arguments& a) {
   if (a.flag("cancel") && (wait || a.flag("dry-run") || a.flag("wal-lost"))) {
     return "--cancel cannot be combined with --wait, --dry-run or --wal-lost";
   }
+  if (a.flag("cancel") && a.flag("reset-partitions")) {
+    return "--cancel and --reset-partitions cannot be combined";
+  }
+  if (a.flag("accept-loss") && !a.flag("reset-partitions")) {
+    return "--accept-loss needs --reset-partitions";
+  }
   if (a.flag("dry-run") && wait) return "--dry-run and --wait cannot be combined";
   return {};
 }
@@ -240,9 +247,14 @@ Task<Result<int>> decommission(Session& s) {
   const std::string& node = s.args.operand(0);
   std::string target = cat("/v1/cluster/members/", http::encode_component(node), "/decommission");
   const bool cancel = s.args.flag("cancel");
-  if (s.args.flag("dry-run")) target += "?dry_run=1";
-  if (s.args.flag("wal-lost")) target += s.args.flag("dry-run") ? "&wal_lost=1" : "?wal_lost=1";
-  if (s.args.flag("dry-run")) co_return co_await show_verdict(s, std::move(target));
+  std::string dry_run = cat(target, "?dry_run=1", s.args.flag("wal-lost") ? "&wal_lost=1" : "");
+  if (s.args.flag("reset-partitions")) {
+    NARAD_CO_TRY(const auto ended, co_await reset_for_decommission(s, std::move(dry_run)));
+    if (ended) co_return *ended;
+  } else if (s.args.flag("dry-run")) {
+    co_return co_await show_verdict(s, std::move(dry_run));
+  }
+  if (s.args.flag("wal-lost")) target += "?wal_lost=1";
   std::string already;
   if (!cancel) {
     if (auto known = co_await already_leaving_note(s, node)) already = std::move(known.value());

@@ -274,6 +274,8 @@ std::string outcome_text(const EndedMoveView& m) {
     return cat("reassigned to ", m.to, " without a copy: it was never used");
   if (m.outcome == "cleared") return cat("aborted; the partition stays on ", m.from);
   if (m.outcome == "replaced") return "replaced by a later move";
+  if (m.outcome == "reset")
+    return cat("reset on ", m.to, "; its messages on ", m.from, " were given up");
   if (m.outcome == "topic_deleted") return "ended: its topic was deleted";
   return m.outcome;
 }

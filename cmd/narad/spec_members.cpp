@@ -20,6 +20,10 @@ CommandSpec decommission_command() {
           "accepted messages) has reached its partition.\n\n"
           "With --wait, the command shows the remaining work and anything that blocks it, until "
           "the node has left.\n\n"
+          "A dead node that owns partitions with messages cannot leave. If its disks are lost for "
+          "good, --reset-partitions lists those partitions, and with --accept-loss resets them all "
+          "before the drain starts (see narad help cluster reset-partition). For a live node, it "
+          "covers the partitions on disks that the node no longer has.\n\n"
           "Exit status:\n\n"
           "- 0: draining has started or was already in progress. With --wait, the node has left.\n"
           "- 1: the decommission was refused, or with --dry-run would be; all reasons are listed. "
@@ -34,6 +38,10 @@ CommandSpec decommission_command() {
                 {"wal-lost", 0, boolean, "false", "",
                  "for a dead node: accept the loss of messages in its ingress WAL that have not "
                  "reached their partitions"},
+                {"reset-partitions", 0, boolean, "false", "",
+                 "first reset the partitions whose messages are lost with the node or its disks"},
+                {"accept-loss", 0, boolean, "false", "",
+                 "with --reset-partitions: give up the messages of those partitions"},
                 {"output", 'o', choice, "", "text|json",
                  "output format of --dry-run (default: text on a terminal, otherwise json)"}},
       .connects = true,

@@ -206,6 +206,15 @@ Result<DrainQuery> parse_drain_query(http::Query query) {
   return out;
 }
 
+Result<ResetQuery> parse_reset_query(http::Query query) {
+  ResetQuery out;
+  NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
+  NARAD_TRY(out.accept_loss, parse_strict_switch(query, "accept_loss"));
+  NARAD_TRY(const auto to, strict_param(query, "to"));
+  out.to = to.value_or("");
+  return out;
+}
+
 Result<std::uint64_t> parse_hold_query(http::Query query) {
   NARAD_TRY(const auto text, strict_param(query, "hold_ms"));
   const auto ms = text ? parse_index(*text) : std::nullopt;
@@ -226,6 +235,25 @@ Result<std::optional<std::string>> parse_abort_query(http::Query query) {
   return strict_param(query, "target");
 }
 
+Result<PromoteQuery> parse_promote_query(http::Query query) {
+  // An empty value is an error: treating it as absent would drop a condition of the request.
+  const auto condition = [&](std::string_view name) -> Result<std::optional<std::uint64_t>> {
+    NARAD_TRY(const auto text, strict_param(query, name));
+    const auto number = parse_index(text.value_or(""));
+    if (!number && query.count(name) > 0) return invalid(cat(name, " must be a whole number"));
+    return number;
+  };
+  PromoteQuery out;
+  NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
+  NARAD_TRY(out.request.accept_loss, parse_strict_switch(query, "accept_loss"));
+  NARAD_TRY(out.request.records, condition("records"));
+  NARAD_TRY(const auto id, condition("id"));
+  NARAD_TRY(const auto dead_mark, condition("dead_mark"));
+  if (id) out.request.move_id = RaftIndex(*id);
+  if (dead_mark) out.request.dead_mark = RaftIndex(*dead_mark);
+  return out;
+}
+
 Result<std::string> parse_pause_query(http::Query query) {
   NARAD_TRY(auto node, strict_param(query, "node"));
   if (node) return std::move(*node);
@@ -237,6 +265,16 @@ Result<std::string> parse_pause_query(http::Query query) {
 
 Result<std::optional<std::string>> parse_quarantine_query(http::Query query) {
   return strict_param(query, "node");
+}
+
+Result<CopyQuery> parse_copy_query(http::Query query) {
+  CopyQuery out;
+  NARAD_TRY(auto path, strict_param(query, "path"));
+  if (!path) return invalid("path is required: give it as GET /v1/cluster/quarantine lists it");
+  out.path = std::move(*path);
+  NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
+  NARAD_TRY(out.accept_loss, parse_strict_switch(query, "accept_loss"));
+  return out;
 }
 
 Result<PartitionId> partition_in(const Topic& topic, std::uint64_t partition) {

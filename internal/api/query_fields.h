@@ -57,6 +57,14 @@ struct DrainQuery {
   bool wal_lost = false;  // abandon the messages in the member's ingress WAL
 };
 Result<DrainQuery> parse_drain_query(http::Query query);
+
+struct ResetQuery {
+  bool dry_run = false;
+  bool accept_loss = false;
+  std::string to;  // the new owner; empty: any member
+};
+Result<ResetQuery> parse_reset_query(http::Query query);
+
 // Parses `detail`: whether to query the members for their disk usage.
 Result<bool> parse_members_query(http::Query query);
 // Parses `hold_ms`: how long to hold a member for a stop.
@@ -68,11 +76,24 @@ Result<bool> parse_rebalance_query(http::Query query);
 // Parses `target`: abort the move only if it has this destination. nullopt means any destination.
 Result<std::optional<std::string>> parse_abort_query(http::Query query);
 
+struct PromoteQuery {
+  bool dry_run = false;
+  wire::PromoteRequest request;  // without the partition and the operator
+};
+Result<PromoteQuery> parse_promote_query(http::Query query);
+
 // Parses `node`: the node whose moves to pause or resume. Returns "" for all moves.
 Result<std::string> parse_pause_query(http::Query query);
 
 // Parses `node`: the node whose quarantined copies to list. nullopt means every member.
 Result<std::optional<std::string>> parse_quarantine_query(http::Query query);
+
+struct CopyQuery {
+  std::string path;  // of the quarantined copy; never empty
+  bool dry_run = false;
+  bool accept_loss = false;
+};
+Result<CopyQuery> parse_copy_query(http::Query query);
 
 // Returns `partition` as an id, or invalid_argument ("invalid partition") if the topic has no such
 // partition.

@@ -90,7 +90,7 @@ class DrainCheck {
                  cat(id(), " is dead and owns ", counted(used, "partition", "partitions"),
                      " with messages (", first_used_, used > 1 ? " and more" : "",
                      "), which cannot be copied while it is down. Start ", id(),
-                     " again with its disks so that it can be drained"),
+                     " again with its disks so that it can be drained", reset_hint()),
                  true);
     }
     if (!dead() && stranded_ > 0) {
@@ -99,7 +99,8 @@ class DrainCheck {
           cat(id(), " owns ", counted(stranded_, "partition", "partitions"), " with messages (",
               first_stranded_, stranded_ > 1 ? " and more" : "",
               ") on disks that are missing, so the messages cannot be copied. Mount those disks "
-              "and restart the node; if the disks are permanently lost, delete those topics"),
+              "and restart the node",
+              reset_hint()),
           true);
     }
     if (!has_receiver()) {
@@ -118,6 +119,13 @@ class DrainCheck {
                    moving > 1 ? " and more" : "", "), ",
                    outbound_ == 0 ? std::string("none") : cat(outbound_), " moving",
                    pause_or_abort_hint()));
+  }
+
+  std::string reset_hint() const {
+    return cat(
+        "; if the disks are permanently lost, give up those messages with narad cluster "
+        "decommission ",
+        id(), " --reset-partitions");
   }
 
   // Returns a suffix that names the pause or abort that delays the member's moves, or "". Paused

@@ -27,6 +27,7 @@ CommandResult run(State& state, RaftIndex index, const VoidFreeze& c);
 CommandResult run(State& state, RaftIndex index, const CompleteMove& c);
 CommandResult run(State& state, RaftIndex index, const ForcePromote& c);
 CommandResult run(State& state, RaftIndex index, const ClearTarget& c);
+CommandResult run(State& state, RaftIndex index, const ResetPartition& c);
 CommandResult run(State& state, RaftIndex index, const SetMoveRate& c);
 CommandResult run(State& state, RaftIndex index, const PauseMove& c);
 CommandResult run(State& state, RaftIndex index, const PauseMoves& c);

@@ -1,4 +1,4 @@
-// Applies the commands that change partition moves.
+// Applies the commands that move and reset partitions.
 #include <algorithm>
 #include <optional>
 
@@ -213,6 +213,38 @@ CommandResult run(State& state, RaftIndex index, const ClearTarget& c) {
   end_move_record(state, a.move_id, {index, MoveOutcome::cleared, c.now, c.reason, {}});
   end_freeze(a);
   end_move(a);
+  return put(state, p, index, std::move(a));
+}
+
+CommandResult run(State& state, RaftIndex index, const ResetPartition& c) {
+  const Place p = place_of(state, c);
+  if (p.refusal) return *p.refusal;
+  if (c.log == LogId(0)) return invalid("the log id must not be 0");
+  if (p.now->log == c.log) return unchanged(p);
+  if (p.now->changed_at != c.version) {
+    return conflict_with(p, "its assignment has changed since it was checked");
+  }
+  if (!p.now->used) return conflict_with(p, "it holds no messages");
+  const Member* owner = state.members.find(p.now->owner_node);
+  if (owner != nullptr && (owner->dead_mark != c.dead_mark || owner->boot_id != c.boot_id)) {
+    return conflict_with(
+        p, cat("its owner ", owner->id, " has died, returned or restarted since it was checked"));
+  }
+  const Member* target = state.members.find(c.target_node);
+  if (target == nullptr) return member_not_found(c.target_node);
+  if (auto why = not_a_receiver(*target, c.target_disk); !why.empty()) return conflict_with(p, why);
+  Assignment a = *p.now;
+  begin_move_record(state, a,
+                    {index, c.name, c.partition, c.target_node, c.target_disk, c.reason, c.now});
+  end_move_record(state, index, {index, MoveOutcome::reset, c.now, c.why, {}});
+  a.target_node = c.target_node;
+  a.target_disk = c.target_disk;
+  a.move_id = index;
+  flip(a);  // a new period of ownership, even for the same node and disk
+  ++a.freeze_epoch;
+  a.used = false;
+  a.reset_id = index;
+  a.log = c.log;
   return put(state, p, index, std::move(a));
 }
 

@@ -213,6 +213,10 @@ CommandResult run(State& state, RaftIndex index, const MarkUsed& c) {
   if (current.owner_node.empty() || current.owner_node != c.node || current.owner_disk != c.disk) {
     return {ResultCode::conflict, describe(tp, current), AssignmentRow{tp, current}};
   }
+  if (current.log != c.log) {
+    return {ResultCode::conflict, cat(to_string(tp), " was reset by entry ", current.reset_id),
+            AssignmentRow{tp, current}};
+  }
   if (current.used) return done(AssignmentRow{tp, current});
   if (const Member* owner = state.members.find(c.node); owner != nullptr && owner->held()) {
     // An operator was told that this member is safe to stop, so it must not acquire data.

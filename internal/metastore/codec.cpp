@@ -8,8 +8,8 @@ namespace {
 
 inline constexpr std::array kRoles{TopicRole::standalone, TopicRole::parent, TopicRole::child};
 inline constexpr std::array kOutcomes{
-    MoveOutcome::running, MoveOutcome::moved,    MoveOutcome::promoted,     MoveOutcome::given,
-    MoveOutcome::cleared, MoveOutcome::replaced, MoveOutcome::topic_deleted};
+    MoveOutcome::running, MoveOutcome::moved,    MoveOutcome::promoted,      MoveOutcome::given,
+    MoveOutcome::cleared, MoveOutcome::replaced, MoveOutcome::topic_deleted, MoveOutcome::reset};
 inline constexpr std::array kStatuses{MemberStatus::alive, MemberStatus::dead};
 
 // The flat form of State's summary.
@@ -72,6 +72,8 @@ void describe(C& a, F& f) {
   f.later("owned_by_move", a.owned_by_move);
   f.later("paused", a.paused);
   f.later("move_rate", a.move_rate);
+  f.later("reset_id", a.reset_id);
+  f.later_hex("log", a.log);
   f("changed_at", a.changed_at);
 }
 

@@ -59,6 +59,8 @@ template <>
 constexpr std::string_view kOp<ForcePromote> = "force_promote";
 template <>
 constexpr std::string_view kOp<ClearTarget> = "clear_target";
+template <>
+constexpr std::string_view kOp<ResetPartition> = "reset_partition";
 
 template <>
 constexpr std::string_view kOp<SetMoveRate> = "set_move_rate";
@@ -137,6 +139,20 @@ void describe(C& c, F& f) {
   f("move_id", c.move_id);
   f("reason", c.reason);
   f.later("now_ms", c.now);
+}
+
+template <Described<ResetPartition> C, class F>
+void describe(C& c, F& f) {
+  describe_place(c, f);
+  f("version", c.version);
+  f("dead_mark", c.dead_mark);
+  f("boot_id", c.boot_id);
+  f("target_node", c.target_node);
+  f("target_disk", c.target_disk);
+  f.hex("log", c.log);
+  f("reason", c.reason);
+  f("why", c.why);
+  f("now_ms", c.now);
 }
 
 template <Described<SetMoveRate> C, class F>
@@ -231,6 +247,7 @@ void describe(C& c, F& f) {
   f("partition", c.partition);
   f("node", c.node);
   f("disk", c.disk);
+  f.later_hex("log", c.log);
 }
 
 template <Described<RegisterMember> C, class F>

@@ -73,13 +73,14 @@ struct AssignPartition {
 };
 
 // Sets Assignment::used, before the owner writes the partition's first frame. Node and disk must be
-// the owner's. Repeating it changes nothing.
+// the owner's, and `log` the assignment's. Repeating it changes nothing.
 struct MarkUsed {
   std::string name;
   Incarnation incarnation{0};
   PartitionId partition{0};
   std::string node;
   std::string disk;
+  LogId log{0};  // Assignment::log; any other value than 0 needs feature level 3
 };
 
 // Registers a node: a new one, one that restarted, or one whose addresses changed. A dead member
@@ -249,6 +250,26 @@ struct ClearTarget {
   UnixMillis now{0};
 };
 
+// Gives up the records of a used partition, and assigns it, unused, to a member that can receive
+// it. The owner may stay the same. A running move ends. Needs feature level 3.
+//
+// The assignment and its owner's row must be as the proposer checked them, so a late entry cannot
+// reset a partition whose owner has returned or restarted. Repeating it returns done.
+struct ResetPartition {
+  std::string name;
+  Incarnation incarnation{0};
+  PartitionId partition{0};
+  RaftIndex version{0};    // Assignment::changed_at
+  RaftIndex dead_mark{0};  // the owner's; 0 if it is alive or not a member
+  std::string boot_id;     // the owner's; empty if it is not a member
+  std::string target_node;
+  std::string target_disk;
+  LogId log{0};        // 64 random bits, drawn by the proposer; never 0
+  std::string reason;  // for the history: operator if the target was named, and otherwise reset
+  std::string why;     // for the history
+  UnixMillis now{0};
+};
+
 // Sets State::move_rate unconditionally: the bytes per second that each node may receive by moves,
 // and may send. The value is at least kMoveRateMin, or 0 for no limit. If it is not set, each node
 // uses its own configuration.
@@ -305,12 +326,13 @@ struct Unsupported {
   std::int64_t version = 0;
 };
 
-using Command = std::variant<BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema,
-                             AssignPartition, MarkUsed, RegisterMember, Heartbeats, MarkDead,
-                             SetDraining, Leaving, RemoveMember, CreateUser, SetUserGrants,
-                             SetUserPassword, DeleteUser, SetTarget, ArmFreeze, VoidFreeze,
-                             CompleteMove, ForcePromote, ClearTarget, SetMoveRate, PauseMove,
-                             PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel, Unsupported>;
+using Command =
+    std::variant<BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema,
+                 AssignPartition, MarkUsed, RegisterMember, Heartbeats, MarkDead, SetDraining,
+                 Leaving, RemoveMember, CreateUser, SetUserGrants, SetUserPassword, DeleteUser,
+                 SetTarget, ArmFreeze, VoidFreeze, CompleteMove, ForcePromote, ClearTarget,
+                 SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel,
+                 ResetPartition, Unsupported>;
 
 // Limits on the fields of RegisterMember.
 inline constexpr std::size_t kMemberIdBytesMax = 255;

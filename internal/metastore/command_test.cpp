@@ -75,7 +75,12 @@ std::vector<Command> one_of_each() {
       PauseMoves{"narad-2", false},
       PauseMoves{"", true},
       HoldMember{"narad-2", 600'000, RaftIndex(13), UnixMillis(1'783'615'000'789)},
-      ReleaseMember{"narad-2", RaftIndex(60)}};
+      ReleaseMember{"narad-2", RaftIndex(60)},
+      ResetPartition{"orders", Incarnation(1), PartitionId(2), RaftIndex(70), RaftIndex(55), "b0",
+                     "narad-2", "d3", LogId(0xfedcba9876543210u), "reset",
+                     "reset by admin: owner_dead", UnixMillis(5)},
+      MarkUsed{"orders", Incarnation(1), PartitionId(2), "narad-2", "d3",
+               LogId(0xfedcba9876543210u)}};
 }
 
 TEST(Command, Encoding_RoundTrips) {

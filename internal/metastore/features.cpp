@@ -7,6 +7,10 @@
 namespace narad::metastore {
 
 std::uint64_t level_needed(const Command& command) {
+  if (std::holds_alternative<ResetPartition>(command)) return kRecoveryFeatureLevel;
+  if (const auto* used = std::get_if<MarkUsed>(&command)) {
+    return used->log == LogId(0) ? kBaseFeatureLevel : kRecoveryFeatureLevel;
+  }
   const auto* member = std::get_if<RegisterMember>(&command);
   const bool names_release =
       member != nullptr && (member->feature_level != 0 || !member->version.empty());

@@ -79,6 +79,10 @@ class FieldWriter {
   FieldWriter& hex(std::string_view name, StrongNumber<Tag> value) {
     return hex(name, value.value());
   }
+  template <class Tag>
+  FieldWriter& later_hex(std::string_view name, StrongNumber<Tag> value) {
+    return value.value() == 0 ? *this : hex(name, value);
+  }
   // One of `all`, by the name that to_string() gives it.
   template <class E, std::size_t N>
   FieldWriter& choice(std::string_view name, E value, const std::array<E, N>&) {
@@ -165,6 +169,11 @@ class FieldReader {
     value = StrongNumber<Tag>(bits);
     return *this;
   }
+  template <class Tag>
+  FieldReader& later_hex(std::string_view name, StrongNumber<Tag>& value) {
+    value = StrongNumber<Tag>(0);
+    return has(name) ? hex(name, value) : *this;
+  }
   template <class E, std::size_t N>
   FieldReader& choice(std::string_view name, E& value, const std::array<E, N>& all) {
     std::string text;
@@ -186,10 +195,11 @@ class FieldReader {
   }
 
  private:
+  bool has(std::string_view name) const {
+    return object_.is(json::Kind::object) && object_.find(name).has_value();
+  }
   void require(std::string_view name) {
-    if (!object_.is(json::Kind::object) || !object_.find(name)) {
-      fail(cat("field \"", name, "\" is missing"));
-    }
+    if (!has(name)) fail(cat("field \"", name, "\" is missing"));
   }
   void fail(std::string problem) {
     if (problem_.empty()) problem_ = std::move(problem);

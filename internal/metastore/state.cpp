@@ -88,6 +88,8 @@ std::string_view to_string(MoveOutcome outcome) {
       return "replaced";
     case MoveOutcome::topic_deleted:
       return "topic_deleted";
+    case MoveOutcome::reset:
+      return "reset";
   }
   return "?";
 }
@@ -154,6 +156,8 @@ void check_topic(const State& state, const TopicRow& row) {
       NARAD_ASSERT(a.target_node != a.owner_node || a.target_disk != a.owner_disk, t.name);
     }
     if (a.move_id.value() > 0) NARAD_ASSERT(a.move_id != a.owned_by_move, t.name);
+    NARAD_ASSERT((a.reset_id == RaftIndex(0)) == (a.log == LogId(0)), t.name);
+    NARAD_ASSERT(a.reset_id <= a.owned_by_move, t.name);
     check_partition_names(state, t.name, a);
   }
   for (std::size_t i = 0; i < row.schemas.size(); ++i) {

@@ -107,6 +107,7 @@ enum class MoveOutcome : std::uint8_t {
   cleared,        // its target was cleared; `why` gives the reason
   replaced,       // a later move of the partition replaced it
   topic_deleted,  // its topic was deleted
+  reset,          // an operator gave up the partition's records; `why` gives the cause
 };
 std::string_view to_string(MoveOutcome outcome);
 
@@ -123,7 +124,7 @@ struct MoveRecord {
   std::string to_disk;
   std::string reason;  // as SetTarget gave it
   MoveOutcome outcome = MoveOutcome::running;
-  std::string why;        // the proposer's reason for a force-promote or a cleared target
+  std::string why;        // the proposer's reason for a force-promote, a cleared target or a reset
   RaftIndex ended_at{0};  // entry; 0: running
   UnixMillis started{0};  // by the proposer's clock; 0: an older release
   UnixMillis ended{0};

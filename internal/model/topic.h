@@ -45,12 +45,12 @@ struct Assignment {
 
   // The node that serves the partition, and the id of the disk that holds it. Both are empty until
   // the partition is assigned, and both are set from then on. They never name a member that is
-  // leaving or was removed. Once `used` is set, only a flip changes them.
+  // leaving or was removed. Once `used` is set, only a flip or a reset changes them.
   std::string owner_node;
   std::string owner_disk;
 
   // Whether the partition may hold data. The owner sets it (MarkUsed) before writing the first
-  // frame, and it is never cleared. While it is false, the partition can be reassigned without a
+  // frame, and only a reset clears it. While it is false, the partition can be reassigned without a
   // copy. Implies that there is an owner.
   bool used = false;
 
@@ -66,17 +66,17 @@ struct Assignment {
   RaftIndex move_id{0};
 
   // The fencing token for freezes. It never decreases, and it increases when a freeze is armed,
-  // when an armed freeze ends without a flip, and on a force-promote. A source that sees a higher
-  // epoch than the one it froze under knows that its freeze can no longer lead to a flip.
+  // when an armed freeze ends without a flip, on a force-promote and on a reset. A source that sees
+  // a higher epoch than the one it froze under knows that its freeze can no longer lead to a flip.
   std::uint64_t freeze_epoch = 0;
 
   // Whether the freeze of `freeze_epoch` is in force. The source arms it before freezing, and
   // CompleteMove is accepted only for the armed epoch. Implies that there is a target.
   bool freeze_armed = false;
 
-  // The id of the move that gave the partition to its current owner, or 0 if it has never moved. It
-  // distinguishes two periods of ownership by the same node, and makes a repeated flip harmless.
-  // Never equal to a non-zero `move_id`.
+  // The id of the move or reset that gave the partition to its current owner, or 0 if it has never
+  // moved. It distinguishes two periods of ownership by the same node, and makes a repeated flip
+  // harmless. Never equal to a non-zero `move_id`.
   RaftIndex owned_by_move{0};
 
   // The version of this record: the index of the entry that last changed it. Never above the
@@ -90,6 +90,12 @@ struct Assignment {
   // This move's own rate limit in bytes per second, in addition to the cluster's throttle; 0 for
   // none. It is 0 when there is no target, and is not passed on to a later move.
   std::uint64_t move_rate = 0;
+
+  // The partition's latest reset (ResetPartition): the index of its entry, and the id of the log
+  // that it started. Both are 0 if the partition was never reset. Otherwise a directory with
+  // another log id holds records that were given up, and no node may serve it.
+  RaftIndex reset_id{0};
+  LogId log{0};
 
   friend bool operator==(const Assignment&, const Assignment&) = default;
 };

@@ -51,6 +51,21 @@ TEST_F(FeatureLevel, NodesAreUpgradedOneByOne_ItRisesAfterTheLastAndSurvivesAPow
   EXPECT_EQ(level(1), kSupportedFeatureLevel);
 }
 
+TEST_F(FeatureLevel, AMemberSupportsOnlyLevelTwo_TheLevelWaitsForItAndAResetIsNotWritten) {
+  NodeOptions second = Running::options();
+  second.release = {"0.2.0", 2};
+  for (int node = 1; node <= 3; ++node) restart(node, second);
+  ASSERT_TRUE(c.on(1, c.admin(1).raise_feature_level({2, c.broker(1).view()->versions.members})));
+  restart(1, Running::options());
+  restart(2, Running::options());
+  EXPECT_EQ(level(1), 2u);
+  const auto proposed = c.on(1, c.running(1).node.metastore().propose(metastore::ResetPartition{}));
+  ASSERT_FALSE(proposed);
+  EXPECT_THAT(proposed.error().text(), testing::HasSubstr("needs cluster feature level 3"));
+  restart(3, Running::options());
+  EXPECT_EQ(level(1), kSupportedFeatureLevel);
+}
+
 TEST_F(FeatureLevel, NodeIsDowngradedBeforeTheLastUpgrade_ItStays) {
   restart(1, Running::options());
   restart(2, Running::options());

@@ -53,6 +53,7 @@ struct PartitionOptions {
   Incarnation incarnation{0};  // of the topic that the directory belongs to
   seglog::Knobs knobs;
   bool create_if_missing = false;
+  LogId fresh_id{0};  // the id of the log if it is created; 0: a random one
   // Records below this offset are known to have been committed (see pkg/seglog/log.h).
   Offset durable_below{0};
   // Returns whether the ingress WAL counts a record as dispatched, to this partition or another. If

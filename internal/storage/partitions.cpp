@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/datadir/names.h"
+#include "internal/storage/old_logs.h"
 #include "internal/storage/record_source.h"
 #include "internal/wire/data_missing.h"
 #include "pkg/base/assert.h"
@@ -26,6 +27,59 @@ Error unknown_incarnation_error(const Error& why, Incarnation expected) {
       Errc::unavailable,
       cat(why.text(), "; if the directory belongs to the current topic of that name, write ",
           to_hex16(expected.value()), " into its topic.incarnation"));
+}
+
+// Makes the partition's directory ready to be opened under the assignment `row`. Returns the
+// quarantine path of another incarnation's topic directory, or an empty string. Blocking.
+Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
+                                      const TopicPartition& id, const Assignment& row,
+                                      const metastore::State& view, bool caught_up) {
+  // Another incarnation may have left its directory, if its removal failed or is still pending.
+  std::string quarantined;
+  const auto stored = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, id.topic));
+  if (stored && stored.value() != row.incarnation) {
+    if (!caught_up && !view.was_deleted(id.topic, stored.value())) {
+      return Error(Errc::unavailable, cat("the directory of topic ", id.topic,
+                                          " may belong to a newer incarnation; this node has not "
+                                          "caught up with the metadata yet"));
+    }
+    NARAD_TRY(quarantined, clear_incarnation(fs, log, disk, id.topic, stored.value(), view));
+  } else if (!stored && stored.error().code() != Errc::not_found) {
+    return unknown_incarnation_error(stored.error(), row.incarnation);
+  }
+  const std::string directory = datadir::partition_path(disk, id);
+  NARAD_TRY(const bool old, holds_old_log(fs, directory, row));
+  if (old && !caught_up) {
+    return Error(Errc::unavailable,
+                 cat(directory,
+                     " holds another log than the latest known reset started; this node "
+                     "has not caught up with the metadata yet"));
+  }
+  if (old) {
+    NARAD_TRY(quarantine_old_log(fs, log, disk, id, row));
+  }
+  NARAD_TRY(bool there, exists(fs, directory));
+  if (row.used && !there) {
+    return wire::data_missing(cat(directory,
+                                  " is missing, but the partition has been used. Reattach the "
+                                  "disk, or restore the directory from a backup."));
+  }
+  if (auto made = datadir::make_topic_directory(fs, disk, id.topic, row.incarnation); !made) {
+    return unknown_incarnation_error(made.error(), row.incarnation);
+  }
+  NARAD_TRY(make_directories(fs, directory));
+  return quarantined;
+}
+
+// Adds the last resort to the `data_missing` error of a used partition.
+Error with_reset_advice(const Error& missing, const TopicPartition& id) {
+  const std::string_view text = missing.text();
+  return Error(missing.code(),
+               cat(text, text.ends_with('.') ? "" : ".",
+                   " If the files are lost for good, see "
+                   "narad cluster reset-partition ",
+                   id.topic, ' ', id.partition),
+               missing.os_errno());
 }
 
 }  // namespace
@@ -206,7 +260,10 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
   auto files = co_await open_files(id, row, slot);
   --opening_;
   missing_.erase(id);
-  if (!files && row.used && wire::is_data_missing(files.error())) missing_.emplace(id, row);
+  if (!files && row.used && wire::is_data_missing(files.error())) {
+    missing_.emplace(id, row);
+    co_return as_unavailable(with_reset_advice(files.error(), id));
+  }
   if (!files) co_return as_unavailable(files.error());
   auto opened = std::move(files).value();
   if (!row.used) {
@@ -259,6 +316,7 @@ Task<Result<void>> Partitions::mark_used(TopicPartition id, Assignment row) {
   command.partition = id.partition;
   command.node = row.owner_node;
   command.disk = row.owner_disk;
+  command.log = row.log;
   metastore::Command entry = std::move(command);
   NARAD_CO_TRY(metastore::require_done(co_await metastore_.propose(std::move(entry))));
   co_return ok();
@@ -282,34 +340,9 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   opened->directory = datadir::partition_path(*disk, id);
   opened->last_used = env_.clock.mono();
 
-  auto prepare = [&fs = env_.fs, &log = env_.log, disk = *disk, id, incarnation = row.incarnation,
-                  used = row.used, directory = opened->directory,
-                  caught_up = metastore_.caught_up(),
-                  view = metastore_.view()]() -> Result<std::string> {
-    // Another incarnation may have left its directory, if its removal failed or is still pending.
-    std::string quarantined;
-    const auto stored = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, id.topic));
-    if (stored && stored.value() != incarnation) {
-      if (!caught_up && !view->was_deleted(id.topic, stored.value())) {
-        return Error(Errc::unavailable, cat("the directory of topic ", id.topic,
-                                            " may belong to a newer incarnation; this node has not "
-                                            "caught up with the metadata yet"));
-      }
-      NARAD_TRY(quarantined, clear_incarnation(fs, log, disk, id.topic, stored.value(), *view));
-    } else if (!stored && stored.error().code() != Errc::not_found) {
-      return unknown_incarnation_error(stored.error(), incarnation);
-    }
-    NARAD_TRY(bool there, exists(fs, directory));
-    if (used && !there) {
-      return wire::data_missing(cat(directory,
-                                    " is missing, but the partition has been used. Reattach the "
-                                    "disk, or restore the directory from a backup."));
-    }
-    if (auto made = datadir::make_topic_directory(fs, disk, id.topic, incarnation); !made) {
-      return unknown_incarnation_error(made.error(), incarnation);
-    }
-    NARAD_TRY(make_directories(fs, directory));
-    return quarantined;
+  auto prepare = [&fs = env_.fs, &log = env_.log, disk = *disk, id, row,
+                  caught_up = metastore_.caught_up(), view = metastore_.view()] {
+    return prepare_directory(fs, log, disk, id, row, *view, caught_up);
   };
   NARAD_CO_TRY(std::string quarantined,
                co_await blocking(env_, "partition directory", std::move(prepare)));
@@ -331,6 +364,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   options.name = id;
   options.incarnation = row.incarnation;
   options.create_if_missing = !row.used;
+  options.fresh_id = row.log;
   if (options_.gate) options.gate = options_.gate(id, row);
   options.knobs = options_.log;
   options.cache = cache_;
@@ -359,6 +393,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     co_return error;
   }
   opened->delivery = std::move(delivery.value());
+  if (options_.opened) options_.opened(*opened);
   co_return opened;
 }
 

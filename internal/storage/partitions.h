@@ -9,7 +9,7 @@
 // removal run to completion even if the caller is cancelled.
 //
 // A partition's empty log is durable before the metastore marks it `used`. A used partition without
-// files has therefore lost data: it fails with `data_missing` and is never created again.
+// files has therefore lost data: it fails with `data_missing` until an operator resets it.
 #include <functional>
 #include <map>
 #include <memory>
@@ -75,6 +75,8 @@ struct PartitionsOptions {
   // Returns the commit gate for the ownership in the assignment. Empty: partitions have no gate.
   std::function<std::shared_ptr<CommitGate>(const TopicPartition&, const Assignment&)> gate;
   DiskTimer timed;  // PartitionOptions::timed
+  // Called when the files of a partition have been opened, before any commit. May be empty.
+  std::function<void(const OpenPartition&)> opened;
   // Called after retention has run on a partition, with the outcome and duration. May be empty.
   std::function<void(const TopicPartition&, const seglog::RetentionOutcome&, Nanos)> retained;
 };
@@ -107,6 +109,8 @@ class Partitions {
   // - unavailable: it has no owner yet, the disk or directory of a used partition is missing
   //   (`data_missing`), the node is stopping, or opening the files failed.
   Task<Result<Pin>> open(TopicPartition id, Incarnation incarnation, OpenFor purpose);
+
+  const datadir::DataDir& data() const { return data_; }
 
   // Returns the waiting consumers of a topic, which all of its partitions share.
   std::shared_ptr<delivery::Waiters> topic_waiters(const std::string& topic);

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "internal/storage/old_logs.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/names.h"
 
@@ -98,7 +99,8 @@ std::vector<StorageWatch::Probe> StorageWatch::probes(bool closed_too) const {
 }
 
 Task<void> StorageWatch::check(bool wal_open) {
-  std::vector<Probe> probed = probes(checks_++ % kChecksPerFullCheck == 0);
+  const bool full = checks_++ % kChecksPerFullCheck == 0;
+  std::vector<Probe> probed = probes(full);
   std::vector<std::pair<std::string, std::string>> paths;  // the job must own no partition
   paths.reserve(probed.size());
   for (const Probe& probe : probed) paths.emplace_back(probe.directory, probe.active);
@@ -129,6 +131,9 @@ Task<void> StorageWatch::check(bool wal_open) {
   };
   Findings found = co_await blocking(env_, "storage watch", std::move(job));
   co_await take(std::move(found), std::move(probed));
+  const RaftIndex version = metastore_.view()->versions.assignments;
+  if (!full && version == searched_) co_return;
+  if (co_await quarantine_old_logs(env_, data_, partitions_, metastore_)) searched_ = version;
 }
 
 Task<void> StorageWatch::take(Findings found, std::vector<Probe> probed) {

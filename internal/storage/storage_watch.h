@@ -20,6 +20,8 @@ class StorageWatch {
 
   // Runs one check. `wal_open` means that the ingress WAL has been opened, so it must have a
   // segment. The first call, and then every fifth, also checks the partitions that are not open.
+  // Those calls, and the first after any change of an assignment, also quarantine old logs
+  // (old_logs.h).
   Task<void> check(bool wal_open);
 
   // Returns why the data directory is no longer the one that the node started with; empty if it is.
@@ -42,6 +44,7 @@ class StorageWatch {
   metastore::Proposer& metastore_;
   std::vector<FileStat> identities_;  // of the WAL's and the metastore's directories, at the start
   std::uint64_t checks_ = 0;
+  RaftIndex searched_{0};  // Versions::assignments at the last search for old logs
   std::string data_dir_lost_;
   std::map<std::string, std::string> vanished_disks_;  // disk id to reason
   std::map<TopicPartition, Assignment> missing_;       // with the assignment when found missing

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "internal/moves/local_copy.h"
+#include "internal/storage/old_logs.h"
 #include "pkg/base/text.h"
 
 namespace narad::moves::host {
@@ -64,6 +65,8 @@ StaleCopies::StaleCopies(Env& env, std::string node_id, const datadir::DataDir& 
       clock_trusted_(std::move(clock_trusted)) {}
 
 Task<Result<std::vector<StaleCopy>>> StaleCopies::stale_copies() {
+  // An old log needs no comparison with the owner's log, and is kept even if it has expired.
+  (void)co_await storage::quarantine_old_logs(env_, data_, partitions_, metastore_);
   auto job = [&fs = env_.fs, disks = data_.disks(), view = metastore_.view(),
               self = node_id_]() -> Result<std::vector<StaleCopy>> {
     std::vector<StaleCopy> found;
