@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -79,12 +80,19 @@ std::string duplicate_replicas(const std::vector<PeerReport>& reports) {
 struct Known {
   std::map<std::uint64_t, std::vector<std::string>> members;  // cluster id -> its peers
   const wire::WhoAnswer* bootstrapped_with_us = nullptr;
+  std::vector<std::uint64_t> former_clusters;  // the longest list that a peer reported
 };
 
 Known known_clusters(const OwnDisk& own, const std::vector<PeerReport>& reports) {
   Known known;
+  auto& former = known.former_clusters;
+  for (const PeerReport& r : reports) {
+    if (r.former_clusters.size() > former.size()) former = r.former_clusters;
+  }
   for (const PeerReport& r : reports) {
     if (r.kind != Kind::answered || r.who.cluster_id == 0) continue;
+    // A cluster that a quorum recovery has replaced takes no new members.
+    if (std::ranges::find(former, r.who.cluster_id) != former.end()) continue;
     known.members[r.who.cluster_id].push_back(r.id);
     if (names(r.who.bootstrap_members, own.node, own.replica)) known.bootstrapped_with_us = &r.who;
   }
@@ -139,6 +147,13 @@ Decision decide_without_cluster(const BootstrapRules& rules, const OwnDisk& own,
   const std::vector<std::string> missing = missing_answers(reports);
   const bool may = contains(rules.bootstrap_nodes, own.node);
   if (rules.forced) {
+    // A peer that refuses this node is running, and may be serving a cluster.
+    const auto refusing = std::ranges::find(reports, Kind::refused, &PeerReport::kind);
+    if (refusing != reports.end()) {
+      return Wait{cat("not bootstrapping despite --bootstrap, because ", describe(*refusing),
+                      " is running and may already belong to a cluster. Correct the cluster secret "
+                      "or cluster.peers")};
+    }
     // The operator takes responsibility for the unreachable peers. All peers join afterwards.
     return Bootstrap{0, {{own.replica, own.node, raft::MemberRole::voter}}};
   }
@@ -181,6 +196,33 @@ BootstrapRules rules_of(const std::string& self, std::vector<std::string> peer_i
   return rules;
 }
 
+bool leader_reported(const OwnDisk& own, const std::vector<PeerReport>& reports) {
+  return std::ranges::any_of(reports, [&](const PeerReport& r) {
+    return r.kind == Kind::answered && r.who.cluster_id == own.cluster_id && !r.who.leader.empty();
+  });
+}
+
+std::vector<std::string> emptied_majority(const OwnDisk& own,
+                                          const raft::Configuration& configuration,
+                                          const std::vector<PeerReport>& reports) {
+  std::set<std::string> voters, emptied;
+  for (const raft::Member& m : configuration.members()) {
+    if (m.role == raft::MemberRole::voter) voters.insert(m.node);
+  }
+  if (configuration.empty()) emptied.insert(own.node);
+  for (const PeerReport& r : reports) {
+    if (r.kind != Kind::answered) continue;
+    if (r.who.members.empty() && configuration.find(r.who.replica) == nullptr) {
+      emptied.insert(r.who.node);
+    }
+    if (!configuration.empty() || r.who.cluster_id != own.cluster_id) continue;
+    for (const wire::MemberAddress& m : r.who.members) voters.insert(m.id);
+  }
+  std::erase_if(emptied, [&](const std::string& id) { return !voters.contains(id); });
+  if (emptied.size() * 2 < voters.size()) return {};
+  return {emptied.begin(), emptied.end()};
+}
+
 std::vector<raft::Member> bootstrap_configuration(std::vector<raft::Member> nodes,
                                                   std::size_t voters_max) {
   std::sort(nodes.begin(), nodes.end(),
@@ -218,7 +260,7 @@ Decision decide_bootstrap(const BootstrapRules& rules, const OwnDisk& own,
                      known.bootstrapped_with_us->bootstrap_members};
   }
   if (!known.members.empty()) {
-    return Join{known.members.begin()->first, known.members.begin()->second};
+    return Join{known.members.begin()->first, known.members.begin()->second, known.former_clusters};
   }
   return decide_without_cluster(rules, own, reports);
 }

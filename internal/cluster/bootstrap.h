@@ -23,7 +23,7 @@ using raft::ReplicaId;
 struct BootstrapRules {
   std::vector<std::string> peers;            // node ids of all the others, sorted, unique
   std::vector<std::string> bootstrap_nodes;  // nodes that may bootstrap, perhaps this one; sorted
-  bool forced = false;                       // --bootstrap: do not wait for unreachable peers
+  bool forced = false;                       // --bootstrap: do not wait for silent peers
   std::size_t voters_max = 5;
 };
 
@@ -40,6 +40,7 @@ struct OwnDisk {
   std::uint64_t cluster_id = 0;                 // from node.json; 0: none
   std::vector<raft::Member> bootstrap_members;  // from node.json: it began or finished a bootstrap
   bool joined = false;                          // from node.json: it joined an existing cluster
+  std::uint64_t term = 0;  // of its Raft store; 0: no leader or candidate has reached it
 };
 
 // The result of the last probe of one configured peer.
@@ -49,6 +50,8 @@ struct PeerReport {
   Kind kind = Kind::not_asked;
   std::string why;      // for unreachable and refused
   wire::WhoAnswer who;  // for answered
+  // For answered: the clusters that the peer's cluster has replaced.
+  std::vector<std::uint64_t> former_clusters = {};
 };
 
 // The Raft store already has a configuration: continue with it.
@@ -61,7 +64,8 @@ struct Bootstrap {
 // Join this cluster through one of the peers in `via`.
 struct Join {
   std::uint64_t cluster_id = 0;
-  std::vector<std::string> via;  // empty: all peers
+  std::vector<std::string> via;                     // empty: all peers
+  std::vector<std::uint64_t> former_clusters = {};  // that this cluster has replaced
 };
 // Probe again later. `reason` says what is missing and what the operator can do.
 struct Wait {
@@ -72,6 +76,16 @@ using Decision = std::variant<Resume, Bootstrap, Join, Wait>;
 // REQUIRES: one report per peer of the rules.
 Decision decide_bootstrap(const BootstrapRules& rules, const OwnDisk& own,
                           const std::vector<PeerReport>& reports);
+
+// Returns true if a peer in this node's cluster reports a leader.
+bool leader_reported(const OwnDisk& own, const std::vector<PeerReport>& reports);
+
+// Returns the voters that run without their metadata, if they are so many that the rest cannot form
+// a majority. Otherwise returns nothing. A node with an empty `configuration` does not know who
+// votes, and counts all the members that its peers report.
+std::vector<std::string> emptied_majority(const OwnDisk& own,
+                                          const raft::Configuration& configuration,
+                                          const std::vector<PeerReport>& reports);
 
 // Returns the initial Raft configuration. The first nodes by id are voters: an odd number, at most
 // voters_max. The rest start as non-voters. Nodes beyond wire::kBootstrapNodesMax, the most that a

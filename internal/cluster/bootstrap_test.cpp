@@ -116,6 +116,35 @@ TEST(Bootstrap, ForcedNode_StillJoinsAClusterThatAnswers) {
             "found 0 n1");
 }
 
+TEST(Bootstrap, ForcedNode_WaitsWhileAPeerRefusesIt) {
+  const PeerReport refusing{"n3", Kind::refused, "another secret", {}};
+  const auto d =
+      decide_bootstrap(three("n1", {}, true), empty_disk("n1"), {silent("n2"), refusing});
+  EXPECT_THAT(reason(d), HasSubstr("n3 (another secret) is running"));
+}
+
+TEST(Bootstrap, PeersOfARecoveredAndOfTheFormerCluster_TheRecoveredOneIsJoined) {
+  PeerReport recovered = member("n3", kOther);
+  recovered.former_clusters = {kCluster};
+  const auto d = decide_bootstrap(three("n1"), empty_disk("n1"), {member("n2"), recovered});
+  ASSERT_EQ(name_of(d), cat("join ", kOther));
+  EXPECT_EQ(std::get<Join>(d).former_clusters, recovered.former_clusters);
+}
+
+TEST(Bootstrap, EmptiedVoters_AreNamedOnlyIfNoMajorityRemains) {
+  const auto group = raft::Configuration::make({voter("n1"), voter("n2"), voter("n3")}).value();
+  const auto wiped = [](const std::string& id) {
+    PeerReport report = empty(id);
+    report.who.replica = report.who.replica.plus(50);
+    return report;
+  };
+  const OwnDisk own = empty_disk("n1");
+  EXPECT_THAT(emptied_majority(own, group, {wiped("n2"), wiped("n3")}),
+              testing::ElementsAre("n2", "n3"));
+  EXPECT_TRUE(emptied_majority(own, group, {wiped("n2"), silent("n3")}).empty());
+  EXPECT_TRUE(emptied_majority(own, group, {empty("n2"), empty("n3")}).empty()) << "bootstrapping";
+}
+
 TEST(Bootstrap, PeerBeyondTheInitialMembers_IsHeardTooButBeginsOutside) {
   const auto rules = rules_of("n1", {"n1", "n2", "n3", "n4", "n5"}, {"n1", "n2", "n3"}, false);
   const auto own = empty_disk("n1");

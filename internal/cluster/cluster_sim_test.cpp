@@ -77,8 +77,8 @@ class Node final : public FormationHost,
   }
   std::string leader() const override { return store->leader().node; }
   std::string data_dir() const override { return "/data"; }
-  Task<Result<>> adopt(std::uint64_t cluster_id,
-                       std::vector<raft::Member> bootstrap_members) override {
+  Task<Result<>> adopt(std::uint64_t cluster_id, std::vector<raft::Member> bootstrap_members,
+                       std::vector<std::uint64_t>) override {
     co_await sleep_for(env, 1ms);
     setup.cluster_id = cluster_id;
     setup.joined = bootstrap_members.empty();

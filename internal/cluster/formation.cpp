@@ -83,7 +83,7 @@ Task<void> Formation::probe(std::size_t index, std::shared_ptr<Probe> round) {
                                                 std::move(call), options_.probe_deadline);
     report.kind = PeerReport::Kind::refused;
     if (!answer) {
-      report.kind = PeerReport::Kind::unreachable;
+      if (answer.error().code() != Errc::forbidden) report.kind = PeerReport::Kind::unreachable;
       report.why = answer.error().text();
     } else if (answer.value().response.status != 200) {
       report.why =
@@ -95,6 +95,7 @@ Task<void> Formation::probe(std::size_t index, std::shared_ptr<Probe> round) {
     } else {
       report.kind = PeerReport::Kind::answered;
       report.who = std::move(who.value());
+      report.former_clusters = answer.value().who.former_clusters;
     }
   }
   round->reports[index] = std::move(report);
@@ -103,6 +104,7 @@ Task<void> Formation::probe(std::size_t index, std::shared_ptr<Probe> round) {
 }
 
 Task<std::vector<PeerReport>> Formation::probe_peers() {
+  const Nanos asked_at = env_.clock.mono();
   auto round = std::make_shared<Probe>();
   round->reports.resize(rules_.peers.size());
   round->open = rules_.peers.size();
@@ -110,14 +112,33 @@ Task<std::vector<PeerReport>> Formation::probe_peers() {
     tasks_.spawn("ask a peer", probe(i, round));
   }
   while (round->open > 0) co_await probed_.wait();
+  reports_ = round->reports;
+  reports_asked_at_ = asked_at;
   co_return std::move(round->reports);
+}
+
+std::vector<PeerReport> Formation::reports_since(Nanos since) const {
+  return reports_asked_at_ >= since ? reports_ : std::vector<PeerReport>();
+}
+
+void Formation::superseded(const peer::Sender& by) {
+  const OwnDisk own = host_.disk();
+  if (phase_ == Phase::removed || !by.replaces(own.cluster_id)) return;
+  const bool deciding = phase_ != Phase::bootstrapping && phase_ != Phase::member;
+  if (deciding && own.raft_empty && own.term == 0) {
+    successor_ = Join{by.cluster_id, {}, by.former_clusters};
+    return;
+  }
+  const std::string text = superseded_text(own.node, by.node_id, host_.data_dir());
+  set_phase(Phase::removed, text);
+  env_.process.exit(kExitRemoved, text);
 }
 
 Task<Result<>> Formation::bootstrap(Bootstrap decision) {
   set_phase(Phase::bootstrapping, "bootstrapping a new cluster");
   const bool draws = decision.cluster_id == 0;
   while (decision.cluster_id == 0) decision.cluster_id = env_.random.next();
-  NARAD_CO_TRY(co_await host_.adopt(decision.cluster_id, decision.configuration));
+  NARAD_CO_TRY(co_await host_.adopt(decision.cluster_id, decision.configuration, {}));
   auto begun = co_await host_.bootstrap(decision.configuration);
   if (!begun && begun.error().code() != Errc::exists) co_return begun.error();
   NARAD_LOG_INFO(
@@ -176,7 +197,8 @@ Task<Result<Formed>> Formation::run() {
     // The peers' reports matter only to a node whose Raft store is empty.
     std::vector<PeerReport> reports(rules_.peers.size());
     if (host_.disk().raft_empty) reports = co_await probe_peers();
-    Decision decision = decide_bootstrap(rules_, host_.disk(), reports);
+    if (phase_ == Phase::removed) co_return Formed::removed;
+    Decision decision = successor_ ? *successor_ : decide_bootstrap(rules_, host_.disk(), reports);
     if (std::holds_alternative<Resume>(decision)) {
       set_phase(Phase::member, "resuming as a member");
       co_return Formed::resumed;
@@ -187,8 +209,9 @@ Task<Result<Formed>> Formation::run() {
       co_return Formed::bootstrapped;
     }
     if (auto* joins = std::get_if<Join>(&decision)) {
-      if (host_.disk().cluster_id == 0) {
-        NARAD_CO_TRY(co_await host_.adopt(joins->cluster_id, {}));
+      if (host_.disk().cluster_id != joins->cluster_id) {
+        NARAD_CO_TRY(co_await host_.adopt(joins->cluster_id, {}, joins->former_clusters));
+        successor_.reset();
       }
       if (phase_ != Phase::joining) set_phase(Phase::joining, "requesting to join");
       if (co_await try_join(std::move(*joins))) {

@@ -8,6 +8,7 @@
 // the same decision again.
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "internal/cluster/bootstrap.h"
@@ -30,8 +31,10 @@ class FormationHost {
   virtual std::string leader() const = 0;    // node id; empty: none known
   virtual std::string data_dir() const = 0;  // for messages
   // Stores the cluster in node.json; durable on return. `bootstrap_members` is empty for a join.
+  // The node leaves its present cluster if that is one of `former_clusters`.
   virtual Task<Result<>> adopt(std::uint64_t cluster_id,
-                               std::vector<raft::Member> bootstrap_members) = 0;
+                               std::vector<raft::Member> bootstrap_members,
+                               std::vector<std::uint64_t> former_clusters) = 0;
   // Initialises the Raft store with this configuration; durable on return. The caller treats the
   // error `exists` as success.
   virtual Task<Result<>> bootstrap(std::vector<raft::Member> configuration) = 0;
@@ -69,6 +72,14 @@ class Formation {
   Task<bool> rejoin();
   // Probes every configured peer and returns the reports within probe_deadline.
   Task<std::vector<PeerReport>> probe_peers();
+  // Returns the reports of the latest round of probes, or none if it began before `since`.
+  std::vector<PeerReport> reports_since(Nanos since) const;
+
+  // Acts on the news that the cluster of `by` has replaced this node's. A node whose Raft store is
+  // still untouched joins the new cluster. Any other node exits with kExitRemoved.
+  void superseded(const peer::Sender& by);
+  // While this is true, the node must drop Raft messages: they can only be from the former cluster.
+  bool changing_cluster() const { return successor_.has_value(); }
 
   Standing::Phase phase() const { return phase_; }
   const std::string& detail() const { return detail_; }
@@ -91,7 +102,10 @@ class Formation {
   const FormationOptions options_;
   Standing::Phase phase_ = Standing::Phase::starting;
   std::string detail_;
-  std::size_t first_asked_ = 0;  // rotates the peer that gets the first join request
+  std::size_t first_asked_ = 0;    // rotates the peer that gets the first join request
+  std::optional<Join> successor_;  // the cluster to adopt in place of the one in node.json
+  std::vector<PeerReport> reports_;
+  Nanos reports_asked_at_{0};
   Event probed_;
   TaskGroup tasks_;
 };

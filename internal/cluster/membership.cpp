@@ -159,6 +159,12 @@ Standing Membership::standing() const {
   s.dead = own != nullptr && own->status == metastore::MemberStatus::dead;
   if (leaderless_since_) s.without_leader = env_.clock.mono() - *leaderless_since_;
   s.heartbeat = heartbeater_.trouble();
+  if (!s.leader.empty() || !leaderless_since_) return s;
+  const OwnDisk disk = host_.disk();
+  const std::vector<PeerReport> reports = formation_.reports_since(*leaderless_since_);
+  if (leader_reported(disk, reports)) return s;
+  s.long_outage = s.without_leader >= options_.long_outage;
+  s.emptied_voters = emptied_majority(disk, consensus_.raft().configuration, reports);
   return s;
 }
 

@@ -25,6 +25,8 @@ struct MembershipOptions {
   HeartbeatOptions heartbeat;
   ControllerOptions controller;
   LivenessTiming liveness;
+  // After this long without a leader, /readyz mentions quorum recovery.
+  Nanos long_outage = std::chrono::minutes(1);
 };
 
 class Membership {
@@ -42,6 +44,10 @@ class Membership {
   // Transfers leadership, if this node has it, within half a second. Call it first in a shutdown.
   Task<bool> hand_over();
   Task<void> stop();
+
+  // See Formation.
+  void superseded(const peer::Sender& by) { formation_.superseded(by); }
+  bool changing_cluster() const { return formation_.changing_cluster(); }
 
   // Returns the node's cluster endpoint, for peer::AddressBook.
   std::optional<Endpoint> address_of(const std::string& node) const;

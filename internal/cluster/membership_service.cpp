@@ -206,7 +206,7 @@ Task<Result<>> MembershipService::admit(const wire::MemberInfo& info) {
             " is in use: its registered replica still responds. Two processes have the same "
             "cluster.node_id, or the old one has not stopped yet"));
   }
-  if (old != nullptr && !has_its_wal(*consensus_.view(), info) && !wal_accounted_for(info.id)) {
+  if (!has_its_wal(*consensus_.view(), info) && !wal_accounted_for(info.id)) {
     co_return Error(Errc::conflict,
                     cat(info.id,
                         " is being decommissioned, and the ingress WAL on its former disk may "

@@ -1,6 +1,24 @@
 #include "internal/cluster/reasons.h"
 
 namespace narad::cluster {
+namespace {
+
+// Adds the way out of a lost quorum to `reasons`, once an outage no longer looks like a brief one.
+std::vector<std::string> with_recovery_advice(std::vector<std::string> reasons, const Standing& s) {
+  if (s.emptied_voters.empty() && !s.long_outage) return reasons;
+  std::string emptied;
+  for (const std::string& id : s.emptied_voters) emptied += cat(emptied.empty() ? "" : ", ", id);
+  reasons.push_back(cat(
+      "quorum: ",
+      emptied.empty() ? "" : cat("too many members run without their metadata (", emptied, "). "),
+      "The cluster resumes by itself, and loses nothing, when a majority of its voters is back "
+      "with "
+      "their disks. Only if those disks are permanently lost, use narad recover quorum on a "
+      "surviving node; it can lose metadata changes"));
+  return reasons;
+}
+
+}  // namespace
 
 std::vector<std::string> why_not_ready(const Standing& s) {
   using Phase = Standing::Phase;
@@ -14,8 +32,9 @@ std::vector<std::string> why_not_ready(const Standing& s) {
     case Phase::bootstrapping:
       return {"membership: bootstrapping a new cluster"};
     case Phase::joining:
-      return {cat("membership: joining cluster", which,
-                  s.detail.empty() ? "" : cat("; last response: ", s.detail))};
+      return with_recovery_advice({cat("membership: joining cluster", which,
+                                       s.detail.empty() ? "" : cat("; last response: ", s.detail))},
+                                  s);
     case Phase::removed:
       return {cat("membership: ", s.detail)};
     case Phase::member:
@@ -35,7 +54,7 @@ std::vector<std::string> why_not_ready(const Standing& s) {
   if (s.dead && s.caught_up) {
     out.push_back("this node is marked dead until the leader acknowledges its next heartbeat");
   }
-  return out;
+  return with_recovery_advice(std::move(out), s);
 }
 
 std::string removed_text(const std::string& node, RaftIndex removed_at, UnixMillis removed_ms,
@@ -45,6 +64,14 @@ std::string removed_text(const std::string& node, RaftIndex removed_at, UnixMill
              removed_at, "). Its node id cannot be reused. To use this machine again, move ",
              data_dir.empty() ? std::string("its data directory") : data_dir,
              " away and start with an empty one under a new node id");
+}
+
+std::string superseded_text(const std::string& node, const std::string& by,
+                            const std::string& data_dir) {
+  return cat("node ", node, " is a former member: according to ", by,
+             ", narad recover quorum has continued its cluster without it. It has stopped and "
+             "deleted nothing. To rejoin with its partitions and its ingress WAL, move ",
+             data_dir, "/metastore out of the data directory and start the node again");
 }
 
 std::string counted(std::uint64_t n, std::string_view one, std::string_view many) {

@@ -30,6 +30,9 @@ struct Standing {
   bool dead = false;             // this node's own member row is marked dead
   Nanos without_leader{0};       // how long no leader has been known
   std::string heartbeat;         // why the last heartbeat failed; empty if it succeeded
+  // Set only while no leader is known to this node or to the peers that it reaches.
+  bool long_outage = false;
+  std::vector<std::string> emptied_voters;  // see emptied_majority() in bootstrap.h
 };
 
 // Returns the membership reasons why the node is not ready; empty if there are none.
@@ -38,6 +41,11 @@ std::vector<std::string> why_not_ready(const Standing& s);
 // Returns the message with which a removed node exits.
 std::string removed_text(const std::string& node, RaftIndex removed_at, UnixMillis removed_ms,
                          const std::string& data_dir);
+
+// Returns the message with which a node exits when `by` shows that a quorum recovery has replaced
+// its cluster.
+std::string superseded_text(const std::string& node, const std::string& by,
+                            const std::string& data_dir);
 
 // "1 move", "3 moves".
 std::string counted(std::uint64_t n, std::string_view one, std::string_view many);

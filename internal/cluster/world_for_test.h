@@ -201,8 +201,8 @@ class TestNode final : public FormationHost, public peer::Self, public peer::Add
   }
   std::string leader() const override { return consensus.leader_node(); }
   std::string data_dir() const override { return "/data"; }
-  Task<Result<>> adopt(std::uint64_t cluster_id,
-                       std::vector<raft::Member> bootstrap_members) override {
+  Task<Result<>> adopt(std::uint64_t cluster_id, std::vector<raft::Member> bootstrap_members,
+                       std::vector<std::uint64_t>) override {
     co_await sleep_for(env, 1ms);
     setup.disk.cluster_id = cluster_id;
     setup.disk.joined = bootstrap_members.empty();

@@ -25,5 +25,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                second.joined == first.joined);
   NARAD_ASSERT(second.created_at == first.created_at && second.disk_ids == first.disk_ids);
   NARAD_ASSERT(second.expected_disk_ids == first.expected_disk_ids);
+  NARAD_ASSERT(second.former_clusters == first.former_clusters);
   return 0;
 }

@@ -66,6 +66,22 @@ TEST(Bootstrapping, VoteBeforeAnInterruptedBootstrapIsFinished_LeavesAVoterThatK
   EXPECT_EQ(w.admin(2).cluster_info().roles.size(), 3u);
 }
 
+TEST(Bootstrapping, ForcedWithAWrongSecret_CreatesNoSecondCluster) {
+  Cluster w(1);
+  for (int i = 1; i <= 3; ++i) w.boot(i);
+  ASSERT_TRUE(w.sim.run_until([&] { return w.all_ready(); }, 1min));
+  w.machine(3).kill(sim::Machine::Kill::power_cut);
+  w.machine(3).disk().wipe();
+  Config config = cluster_config("n3", 3);
+  config.cluster.secret = "another secret";
+  config.cluster.bootstrap = true;
+  w.machine(3).boot([config](Env& env) { return std::make_shared<Running>(env, config); });
+  w.sim.run_for(20s);
+  EXPECT_EQ(w.cluster(3), "");
+  const std::string why = w.broker(3).readiness().waiting_for.at(0);
+  EXPECT_NE(why.find("do not have the same cluster secret"), std::string::npos) << why;
+}
+
 // A directory that belongs to a cluster of others, started without cluster.peers: it must not begin
 // a second cluster under the same id, with or without what the metastore held.
 TEST(Bootstrapping, DirectoryOfAClusterStartedAlone_IsRefused) {

@@ -74,6 +74,19 @@ Result<void> ClusterPlane::check(const Config& config) {
   return ok();
 }
 
+Result<void> ClusterPlane::check_epoch(const datadir::DataDir& data,
+                                       const metastore::State& state) {
+  const auto& former = data.identity().former_clusters;
+  if (std::ranges::find(former, parse_hex16(state.cluster_id).value_or(0)) == former.end()) {
+    return ok();
+  }
+  return Error(Errc::conflict,
+               cat(data.metastore_path(),
+                   " is from before the quorum recovery that node.json records. If narad recover "
+                   "quorum was interrupted on this node, run it again. If the recovered cluster is "
+                   "running, move that directory away, and this node rejoins it"));
+}
+
 namespace {
 
 // Derives every interval from three settings, in the same proportions as the defaults.
@@ -92,6 +105,7 @@ cluster::MembershipOptions membership_options(const Config& config) {
   options.controller.balancer.retry = timing.dead_after / 30;
   options.controller.balancer.hold_aborted = timing.dead_after * 10;
   options.controller.balancer.targets.dead_target_abort_after = timing.dead_after * 4;
+  options.long_outage = timing.dead_after * 2;
   options.formation.every = timing.join_retry;
   options.formation.probe_deadline = timing.join_retry * 3 / 4;
   return options;
@@ -147,7 +161,7 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   broker::add_broker_routes(server_, local, notifier);
   moves::host::add_move_routes(server_, std::move(moves));
   peer::RaftLane::add_route(server_, [this](raft::Message m, const std::string& from) {
-    metastore_->deliver(std::move(m), from);
+    if (!membership_->changing_cluster()) metastore_->deliver(std::move(m), from);
   });
   peer::RouteOptions proposals;
   proposals.body_bytes_max = 8u << 20;
@@ -254,7 +268,12 @@ peer::Sender ClusterPlane::identity() const {
   self.node_id = data_.identity().node_id;
   self.replica = metastore_ != nullptr ? metastore_->replica() : raft::ReplicaId(0);
   self.cluster_id = data_.identity().cluster_id;
+  self.former_clusters = data_.identity().former_clusters;
   return self;
+}
+
+void ClusterPlane::superseded(const peer::Sender& by) const {
+  if (membership_) membership_->superseded(by);
 }
 
 std::optional<raft::ReplicaId> ClusterPlane::configured_replica(const std::string& node) const {
@@ -276,6 +295,7 @@ cluster::OwnDisk ClusterPlane::disk() const {
   own.cluster_id = identity.cluster_id;
   own.bootstrap_members = identity.bootstrap_members;
   own.joined = identity.joined;
+  own.term = metastore_->raft_status().term.value();
   return own;
 }
 
@@ -298,13 +318,19 @@ wire::MemberInfo ClusterPlane::member_info() const {
 std::string ClusterPlane::leader() const { return metastore_->leader().node; }
 
 Task<Result<>> ClusterPlane::adopt(std::uint64_t cluster_id,
-                                   std::vector<raft::Member> bootstrap_members) {
+                                   std::vector<raft::Member> bootstrap_members,
+                                   std::vector<std::uint64_t> former_clusters) {
+  datadir::Identity before = data_.identity();
+  if (std::ranges::find(former_clusters, before.cluster_id) != former_clusters.end()) {
+    before.cluster_id = 0;
+  }
+  if (before.cluster_id == 0) before.former_clusters = std::move(former_clusters);
   datadir::Adoption adoption;
   adoption.cluster_id = cluster_id;
   adoption.joined = bootstrap_members.empty();
   adoption.bootstrap_members = std::move(bootstrap_members);
-  auto job = [&fs = env_.fs, root = data_.root(), identity = data_.identity(), adoption] {
-    return datadir::DataDir::adopt_cluster(fs, root, identity, adoption);
+  auto job = [&fs = env_.fs, root = data_.root(), before, adoption] {
+    return datadir::DataDir::adopt_cluster(fs, root, before, adoption);
   };
   NARAD_CO_TRY(auto identity, co_await blocking(env_, "adopt cluster", std::move(job)));
   data_.set_identity(std::move(identity));

@@ -45,6 +45,8 @@ class ClusterPlane final : public raftnode::Transport,
   static bool wanted(const Config& config) { return !config.cluster.peers.empty(); }
   // Fails with invalid_argument, naming the setting, if nodes could not authenticate each other.
   static Result<void> check(const Config& config);
+  // Fails with conflict if the metastore is from before the quorum recovery that node.json records.
+  static Result<void> check_epoch(const datadir::DataDir& data, const metastore::State& state);
 
   // `data` must outlive this object. REQUIRES: wanted() is true and check() has passed.
   ClusterPlane(Env& env, const Config& config, datadir::DataDir& data, NodeRelease release);
@@ -54,6 +56,8 @@ class ClusterPlane final : public raftnode::Transport,
   void attach(metastore::Metastore& metastore, std::function<wire::DrainStatus()> drain);
   broker::RemoteOwners& owners() { return owners_; }
 
+  // The peer server, for parts that add routes of their own before listen().
+  peer::Server& server() { return server_; }
   // Adds every peer route and listens. Errors: those of Net::listen(), with what to do.
   Result<void> listen(broker::LocalBroker& local, broker::LongPollNotifier& notifier,
                       moves::host::MoveHandlers moves);
@@ -95,14 +99,15 @@ class ClusterPlane final : public raftnode::Transport,
   // ---- peer::Self, peer::AddressBook
   peer::Sender identity() const override;
   std::optional<raft::ReplicaId> configured_replica(const std::string& node) const override;
+  void superseded(const peer::Sender& by) const override;
   std::optional<Endpoint> address_of(const std::string& node) const override;
   // ---- cluster::FormationHost
   cluster::OwnDisk disk() const override;
   wire::MemberInfo member_info() const override;
   std::string leader() const override;
   std::string data_dir() const override { return data_.root(); }
-  Task<Result<>> adopt(std::uint64_t cluster_id,
-                       std::vector<raft::Member> bootstrap_members) override;
+  Task<Result<>> adopt(std::uint64_t cluster_id, std::vector<raft::Member> bootstrap_members,
+                       std::vector<std::uint64_t> former_clusters) override;
   Task<Result<>> bootstrap(std::vector<raft::Member> configuration) override;
 
   Env& env_;

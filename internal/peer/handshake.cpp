@@ -35,6 +35,7 @@ Task<void> note_lost(error_code ec, Out out) {
   if (state.cancelled() != asio::cancellation_type::none)
     throw boost::system::system_error(asio::error::operation_aborted);
   if (ec != asio::error::eof) out->lost_by = ec.message();
+  out->lost_by_tls = std::string_view(ec.category().name()) == "asio.ssl";
 }
 
 Task<bool> send(StreamHolder stream, Bytes bytes, Out out) {
@@ -155,6 +156,18 @@ Task<bool> take_proof(StreamHolder stream, Frame frame, wire::Proof expected, Ou
   co_return true;
 }
 
+// Ends a handshake in which both proofs were valid. Nodes of different epochs both reach the same
+// refusal here, so neither has to send it.
+void conclude(const Self& self, Handshake& out) {
+  out.end = End::proven;
+  auto refusal = check_epoch(out.self, *out.who);
+  if (!refusal) return;
+  out.end = End::refused_by_us;
+  out.code = refusal->code;
+  out.why = std::move(refusal->text);
+  if (out.who->replaces(out.self.cluster_id)) self.superseded(*out.who);
+}
+
 }  // namespace
 
 Task<void> client_handshake(Env& env, StreamHolder stream, HandshakeSide side, Lane lane,
@@ -178,7 +191,7 @@ Task<void> client_handshake(Env& env, StreamHolder stream, HandshakeSide side, L
   if (!answer) co_return;
   const auto expected = wire::prove(side.secret, wire::ProofRole::called, hello, theirs->bytes);
   if (!co_await take_proof(stream, *answer, expected, out)) co_return;
-  out->end = End::proven;
+  conclude(*side.self, *out);
 }
 
 Task<void> server_handshake(Env& env, StreamHolder stream, HandshakeSide side,
@@ -203,7 +216,7 @@ Task<void> server_handshake(Env& env, StreamHolder stream, HandshakeSide side,
   }
   const auto proof = wire::prove(side.secret, wire::ProofRole::called, theirs->bytes, hello);
   if (!co_await send(stream, wire::encode(proof), out)) co_return;
-  out->end = End::proven;
+  conclude(*side.self, *out);
 }
 
 }  // namespace narad::peer

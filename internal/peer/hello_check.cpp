@@ -31,11 +31,13 @@ wire::Hello hello_of(const Sender& self, Lane lane, const wire::Nonce& nonce) {
   hello.replica_id = self.replica.value();
   hello.nonce = nonce;
   hello.node_id = self.node_id;
+  hello.former_clusters = self.former_clusters;
   return hello;
 }
 
 Sender sender_of(const wire::Hello& hello) {
-  return Sender{hello.node_id, ReplicaId(hello.replica_id), hello.cluster_id};
+  return Sender{hello.node_id, ReplicaId(hello.replica_id), hello.cluster_id,
+                hello.former_clusters};
 }
 
 bool is_stranger(const Sender& self, const Sender& other, std::optional<ReplicaId> configured,
@@ -53,12 +55,24 @@ std::string why_stranger(const Sender& self, const Sender& other,
   return other_replica(other, configured.value_or(ReplicaId()));
 }
 
+std::optional<Refusal> check_epoch(const Sender& self, const Sender& other) {
+  const bool replaces_other = self.replaces(other.cluster_id);
+  if (!replaces_other && !other.replaces(self.cluster_id)) return std::nullopt;
+  const Sender& former = replaces_other ? other : self;
+  const Sender& current = replaces_other ? self : other;
+  return Refusal{RefusalCode::cluster,
+                 cat(former.node_id, " belongs to cluster ", to_hex16(former.cluster_id),
+                     ", which a quorum recovery has replaced with cluster ",
+                     to_hex16(current.cluster_id), ": it can rejoin only without its metastore")};
+}
+
 std::optional<Refusal> check_hello(const Sender& self, const wire::Hello& hello,
                                    std::optional<ReplicaId> configured, std::string_view meant) {
   const Sender other = sender_of(hello);
   if (hello.lane >= kLanes)
     return Refusal{RefusalCode::lane, cat("lane ", int{hello.lane},
                                           " is not known to this release of ", self.node_id)};
+  if (check_epoch(self, other)) return std::nullopt;
   if (self.cluster_id != 0 && other.cluster_id != 0 && self.cluster_id != other.cluster_id)
     return Refusal{RefusalCode::cluster, other_cluster(self, other)};
   if (other.node_id == self.node_id)

@@ -28,8 +28,13 @@ bool is_stranger(const Sender& self, const Sender& other, std::optional<ReplicaI
 std::string why_stranger(const Sender& self, const Sender& other,
                          std::optional<ReplicaId> configured);
 
-// Returns the refusal for the peer that sent `hello`, or nullopt to accept it. `meant` is the
-// expected node id; it is empty if that is unknown or the peer is the client.
+// Returns a refusal if one node's cluster has replaced the other's through a quorum recovery.
+std::optional<wire::Refusal> check_epoch(const Sender& self, const Sender& other);
+
+// Returns the refusal for the peer that sent `hello`, or nullopt to continue with the proofs.
+// `meant` is the expected node id; it is empty if that is unknown or the peer is the client. A peer
+// that check_epoch() refuses passes here, because the former member may act on that news only after
+// the proofs.
 std::optional<wire::Refusal> check_hello(const Sender& self, const wire::Hello& hello,
                                          std::optional<ReplicaId> configured,
                                          std::string_view meant);

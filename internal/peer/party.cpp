@@ -1,6 +1,13 @@
 #include "internal/peer/party.h"
 
+#include <algorithm>
+
 namespace narad::peer {
+
+bool Sender::replaces(std::uint64_t cluster) const {
+  return cluster != 0 && cluster != cluster_id &&
+         std::ranges::find(former_clusters, cluster) != former_clusters.end();
+}
 
 std::string_view to_string(Lane lane) {
   switch (lane) {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "pkg/raft/configuration.h"
 
@@ -27,6 +28,11 @@ struct Sender {
   std::string node_id;
   ReplicaId replica;             // 0: has none yet
   std::uint64_t cluster_id = 0;  // 0: has none yet (joining, bootstrapping)
+  // The clusters that its cluster has replaced through quorum recoveries, oldest first.
+  std::vector<std::uint64_t> former_clusters = {};
+
+  // Returns true if this node's cluster has replaced the cluster with that id.
+  bool replaces(std::uint64_t cluster) const;
 };
 
 // Provides this node's identity and the replica ids configured for other nodes. It is read for each
@@ -39,6 +45,9 @@ class Self {
   // presents a different one (its disk was emptied or is from an earlier installation) may use only
   // the routes that are open to strangers.
   virtual std::optional<ReplicaId> configured_replica(const std::string& node) const = 0;
+  // Called when `by` has proved that it holds the cluster secret and that its cluster has replaced
+  // the one that this node presented. The connection is then closed.
+  virtual void superseded(const Sender& by) const {}
 };
 
 }  // namespace narad::peer

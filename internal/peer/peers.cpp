@@ -105,6 +105,16 @@ Task<void> open_stream(Env& env, Endpoint at, std::shared_ptr<Dialled> out) {
   }
 }
 
+// Whether a handshake was refused: by either side, by TLS, or for being of another protocol.
+enum class Refused : std::uint8_t { no, lane_by_peer, otherwise };
+
+Refused refusal_of(const Handshake& h) {
+  if (h.end == Handshake::End::proven) return Refused::no;
+  if (h.end == Handshake::End::lost && !h.lost_by_tls) return Refused::no;
+  const bool lane = h.end == Handshake::End::refused_by_them && h.code == wire::RefusalCode::lane;
+  return lane ? Refused::lane_by_peer : Refused::otherwise;
+}
+
 std::string why_not(const Dialled& d, bool in_time) {
   const Handshake& h = *d.handshake;
   switch (h.end) {
@@ -181,7 +191,7 @@ struct Peers::State {
   static Task<void> sweep(std::shared_ptr<State> s);
   static Task<void> wait_stopped(std::shared_ptr<State> s);
   static Task<ConnectionPtr> dial(std::shared_ptr<State> s, Endpoint at, Lane lane,
-                                  std::string meant, std::string& why, bool* refused = nullptr);
+                                  std::string meant, std::string& why, Refused* refused = nullptr);
   static Task<void> try_dial(std::shared_ptr<State> s, Endpoint at, Lane lane, std::string meant,
                              std::shared_ptr<Dialled> out, std::shared_ptr<std::string> why);
   static Task<ConnectionPtr> connection_for(std::shared_ptr<State> s, std::shared_ptr<Pool> pool,
@@ -318,7 +328,7 @@ Task<void> Peers::State::try_dial(std::shared_ptr<State> s, Endpoint at, Lane la
 }
 
 Task<ConnectionPtr> Peers::State::dial(std::shared_ptr<State> s, Endpoint at, Lane lane,
-                                       std::string meant, std::string& why, bool* refused) {
+                                       std::string meant, std::string& why, Refused* refused) {
   if (s->options.secret.empty() && !s->options.insecure) {
     why = kNoSecret;
     co_return nullptr;
@@ -330,8 +340,7 @@ Task<ConnectionPtr> Peers::State::dial(std::shared_ptr<State> s, Endpoint at, La
   if (!co_await finishes_before(std::move(dialling), std::move(stopping)))
     *reason = "this node is shutting down";
   const Handshake& h = *dialled->handshake;
-  if (refused)
-    *refused = h.end == Handshake::End::refused_by_them && h.code == wire::RefusalCode::lane;
+  if (refused) *refused = refusal_of(h);
   if (h.end != Handshake::End::proven || s->stopping) {
     why = std::move(*reason);
     co_return nullptr;
@@ -365,7 +374,9 @@ Task<ConnectionPtr> Peers::State::connection_for(std::shared_ptr<State> s,
   progress->stage = "while connecting";
   std::string why;
   const Endpoint to = *at;
-  auto connection = co_await dial(s, to, pool->lane, pool->node, why, &pool->refused);
+  Refused refused = Refused::no;
+  auto connection = co_await dial(s, to, pool->lane, pool->node, why, &refused);
+  pool->refused = refused == Refused::lane_by_peer;
   if (connection) {
     s->note_success(*pool, to);
     co_return connection;
@@ -522,10 +533,12 @@ Task<void> Peers::State::run_call_address(std::shared_ptr<State> s, Endpoint at,
                                           std::shared_ptr<Progress> progress) {
   progress->stage = "while connecting";
   std::string why;
-  auto connection = co_await dial(s, at, lane, "", why);
+  Refused refused = Refused::no;
+  auto connection = co_await dial(s, at, lane, "", why, &refused);
   if (!connection) {
     ++s->stats_of(lane).connect_failures;
-    progress->error = Error(Errc::unavailable, cat("cannot reach ", to_string(at), ": ", why));
+    progress->error = Error(refused == Refused::no ? Errc::unavailable : Errc::forbidden,
+                            cat("cannot reach ", to_string(at), ": ", why));
     co_return;
   }
   ++s->stats_of(lane).connects;

@@ -58,7 +58,8 @@ class Caller {
   virtual bool tell(const std::string& node, Lane lane, std::string_view target,
                     std::string_view body) = 0;
   // Like call(), but to an address whose node id is not known yet (joining, bootstrap). Uses a
-  // connection of its own.
+  // connection of its own. If a process at that address responds but the handshake is refused, the
+  // error is forbidden instead of unavailable.
   virtual Task<Result<Answer>> call_address(Endpoint at, Lane lane, Call call, Nanos deadline) = 0;
 };
 

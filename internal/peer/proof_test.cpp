@@ -105,6 +105,51 @@ TEST(PeerProof, CalledNodeWithoutTheSecret_IsNotBelieved) {
   c.stop_all();
 }
 
+// Makes n1 a node of a cluster that has replaced n0's.
+void recover_n1(TestCluster& c) {
+  c.setup(1).id.cluster_id = 0x9999;
+  c.setup(1).id.former_clusters = {kCluster, 0x8888};
+}
+
+TEST(PeerProof, FormerCluster_IsToldAndGetsNoCallThroughInEitherDirection) {
+  for (const int from : {0, 1}) {
+    TestCluster c(2);
+    recover_n1(c);
+    c.boot_all();
+    const auto r = c.call(from, 1 - from, "/peer/v1/join");
+    ASSERT_FALSE(r);
+    EXPECT_TRUE(contains(r.error().text(),
+                         "n0 belongs to cluster 1111222233334444, which a quorum recovery"));
+    c.sim.run_for(seconds(1));
+    EXPECT_EQ(c.setup(0).superseded_by, std::vector<std::string>{"n1"});
+    EXPECT_TRUE(c.setup(1).superseded_by.empty());
+    EXPECT_TRUE(c.setup(0).handled.empty() && c.setup(1).handled.empty());
+    c.stop_all();
+  }
+}
+
+TEST(PeerProof, FormerCluster_IsToldByAReplacementWithTheSameNodeId) {
+  TestCluster c(2);
+  recover_n1(c);
+  c.setup(1).id.node_id = "n0";
+  c.boot_all();
+  EXPECT_FALSE(c.echo(0, 1));
+  EXPECT_EQ(c.setup(0).superseded_by.size(), 1u);
+  c.stop_all();
+}
+
+TEST(PeerProof, FormerCluster_DoesNotBelieveANodeWithoutTheSecret) {
+  TestCluster c(2);
+  recover_n1(c);
+  c.setup(1).server.secret = c.setup(1).peers.secret = "something else";
+  c.boot_all();
+  EXPECT_FALSE(c.echo(0, 1));
+  EXPECT_FALSE(c.echo(1, 0));
+  c.sim.run_for(seconds(1));
+  EXPECT_TRUE(c.setup(0).superseded_by.empty());
+  c.stop_all();
+}
+
 TEST(PeerProof, OtherCluster_IsRefusedByEitherSideWithBothNames) {
   TestCluster c(2);
   c.setup(1).id.cluster_id = 0x9999;

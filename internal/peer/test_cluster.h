@@ -41,8 +41,10 @@ struct NodeSetup final : Self, AddressBook {
   std::optional<Sender> last_sender;
   std::string last_deadline;
   int waiting = 0, cancelled = 0;
+  mutable std::vector<std::string> superseded_by;  // node ids
 
   Sender identity() const override { return id; }
+  void superseded(const Sender& by) const override { superseded_by.push_back(by.node_id); }
   std::optional<ReplicaId> configured_replica(const std::string& node) const override {
     const auto it = replicas.find(node);
     if (it == replicas.end()) return std::nullopt;

@@ -72,6 +72,10 @@ Bytes encode(const Hello& hello) {
   writer.bytes(hello.nonce);
   writer.u8(static_cast<std::uint8_t>(hello.node_id.size()));
   writer.bytes(as_bytes(hello.node_id));
+  if (const std::size_t count = std::min(hello.former_clusters.size(), kFormerClustersMax)) {
+    writer.u8(static_cast<std::uint8_t>(count));
+    for (const std::uint64_t id : std::span(hello.former_clusters).last(count)) writer.u64(id);
+  }
   return message(PreambleKind::hello, body);
 }
 
@@ -116,6 +120,10 @@ Result<Hello> decode_hello(ByteView body) {
   std::copy(nonce.begin(), nonce.end(), hello.nonce.begin());
   hello.node_id = to_text(node_id);
   if (!is_printable(hello.node_id)) return malformed("node id");
+  const std::size_t count = reader.remaining() > 0 ? reader.u8() : 0;
+  if (count > kFormerClustersMax || count * sizeof(std::uint64_t) > reader.remaining())
+    return hello;
+  for (std::size_t i = 0; i < count; ++i) hello.former_clusters.push_back(reader.u64());
   return hello;
 }
 

@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "pkg/base/bytes.h"
 #include "pkg/base/result.h"
@@ -28,6 +29,7 @@ inline constexpr std::size_t kPreambleHeaderBytes = 10;
 inline constexpr std::size_t kPreambleBodyMax = 1024;
 inline constexpr std::size_t kNodeIdBytesMax = 255;
 inline constexpr std::size_t kRefusalTextMax = 600;
+inline constexpr std::size_t kFormerClustersMax = 64;
 
 using Nonce = std::array<std::byte, 32>;
 using Proof = std::array<std::byte, 32>;
@@ -40,14 +42,16 @@ struct PreambleHeader {
   std::uint16_t body_bytes = 0;
 };
 
-// Body: u8 lane, u64 cluster id, u64 replica id, 32-byte nonce, u8 length and node id. Any further
-// bytes are from a later release and are ignored.
+// Body: u8 lane, u64 cluster id, u64 replica id, 32-byte nonce, u8 length and node id. A node of a
+// recovered cluster adds a u8 count and that many u64 ids of former clusters. Any further bytes are
+// from a later release and are ignored.
 struct Hello {
   std::uint8_t lane = 0;
   std::uint64_t cluster_id = 0;  // 0: none yet
   std::uint64_t replica_id = 0;  // 0: none yet
   Nonce nonce{};
   std::string node_id;
+  std::vector<std::uint64_t> former_clusters = {};  // oldest first
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -69,7 +73,8 @@ struct Refusal {
 };
 std::string_view to_string(RefusalCode code);
 
-// Each returns a complete message. A refusal text above kRefusalTextMax is truncated.
+// Each returns a complete message. A refusal text above kRefusalTextMax is truncated, and only
+// the last kFormerClustersMax former clusters are sent.
 // REQUIRES: node_id has 1 to kNodeIdBytesMax bytes.
 Bytes encode(const Hello& hello);
 Bytes encode(const Proof& proof);

@@ -77,6 +77,19 @@ TEST(Preamble, Hello_OfALaterRelease_MayBringMore) {
   EXPECT_EQ(decode_hello(body_of(hello)).value(), some_hello());
 }
 
+TEST(Preamble, Hello_WithFormerClusters_AppendsTheNewestThatFit) {
+  Hello hello = some_hello();
+  hello.former_clusters = {0x0102, 3};
+  EXPECT_EQ(to_hex(body_of(encode(hello))),
+            to_hex(body_of(encode(some_hello()))) + "0202010000000000000300000000000000");
+  EXPECT_EQ(decode_hello(body_of(encode(hello))).value(), hello);
+  hello.node_id.assign(kNodeIdBytesMax, 'n');
+  hello.former_clusters.resize(kFormerClustersMax + 1, 9);
+  const Bytes longest = encode(hello);
+  hello.former_clusters.erase(hello.former_clusters.begin());
+  EXPECT_EQ(decode_hello(body_of(longest)).value(), hello);
+}
+
 TEST(Preamble, Hello_CutAnywhere_IsRefused) {
   const Bytes hello = encode(some_hello());
   for (std::size_t n = 0; n < hello.size() - kHeader; ++n) {

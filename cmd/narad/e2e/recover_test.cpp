@@ -1,0 +1,70 @@
+// Runs the commands of docs/operate/disaster-recovery.md against four local nodes.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "cmd/narad/e2e/manual_page.h"
+
+namespace narad::e2e {
+namespace {
+
+using ::testing::HasSubstr;
+
+// Defines `ssh NODE sudo COMMAND` as a local function that acts on that node's process and
+// directory. Then stores a message on each node, and destroys n2 and n3.
+constexpr const char* kLostQuorum = R"sh(
+mkdir -p /tmp/narad-tour
+export NARAD_CLUSTER_PEERS=n1@127.0.0.1:7951,n2@127.0.0.1:7952,n3@127.0.0.1:7953,n4@127.0.0.1:7954
+export NARAD_CLUSTER_SECRET=$RANDOM$RANDOM-a-secret-for-this-test-alone NARAD_ADDR=http://127.0.0.1:7961
+launch() {
+  local n=$1
+  NARAD_CLUSTER_ADDR=127.0.0.1:795$n narad serve --node-id n$n --addr 127.0.0.1:796$n \
+    --data-dir /tmp/narad-tour/n$n >>/tmp/narad-tour/n$n.log 2>&1 &
+  pid[n]=$!
+}
+await() { local n=$1; until curl -sf -o /dev/null http://127.0.0.1:796$n/readyz; do sleep 0.1; done; }
+ssh() {
+  local n=${1#n}
+  shift 2
+  case "$*" in
+    "systemctl stop narad") kill ${pid[n]}; wait ${pid[n]} ;;
+    "systemctl start narad") launch $n; await $n ;;
+    *) "${@/#\/var\/lib\/narad//tmp/narad-tour/n$n}" </dev/null ;;
+  esac
+}
+for n in 1 2 3 4; do launch $n; done
+for n in 1 2 3 4; do await $n; done
+narad topic add orders --partitions 4
+for p in 0 1 2 3; do narad pub orders "kept on $p" --partition $p; done
+for p in 0 1 2 3; do
+  until compgen -G "/tmp/narad-tour/n$((p + 1))/topics/orders/p0000$p/*.log" >/dev/null &&
+    grep -qs "kept on $p" /tmp/narad-tour/n$((p + 1))/topics/orders/p0000$p/*.log; do sleep 0.1; done
+done
+for n in 2 3; do kill -9 ${pid[n]}; wait ${pid[n]} || true; rm -r /tmp/narad-tour/n$n; done
+report() {
+  cat /tmp/narad-tour/n1/audit/offline.log
+  for p in 0 3; do curl -s "$NARAD_ADDR/v1/topics/orders/consume?partition=$p"; done
+  kill -9 $(jobs -p) 2>/dev/null || true
+}
+trap report EXIT
+)sh";
+
+TEST(DisasterRecovery, EveryCommandOfThePage_Works) {
+  PageOptions options;
+  options.setup = kLostQuorum;
+  options.env = {{"NARAD_SECURITY_ENABLED", "false"},
+                 {"NARAD_TESTING", "1"},
+                 {"NARAD_TIMING_HEARTBEAT", "500ms"},
+                 {"NARAD_TIMING_DEAD_AFTER", "6s"},
+                 {"NARAD_TIMING_JOIN_RETRY", "300ms"}};
+  const Ran ran = run_page("docs/operate/disaster-recovery.md", options);
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.err, HasSubstr("run the command again with --yes"));
+  EXPECT_THAT(ran.out, HasSubstr("n2 loses its vote, and owns 1 partition with messages"));
+  EXPECT_THAT(ran.out, HasSubstr("Node n1 is now the only voter"));
+  EXPECT_THAT(ran.out, HasSubstr("\"action\":\"recover_quorum\""));
+  EXPECT_THAT(ran.out, HasSubstr("kept on 0"));
+  EXPECT_THAT(ran.out, HasSubstr("kept on 3"));
+}
+
+}  // namespace
+}  // namespace narad::e2e
