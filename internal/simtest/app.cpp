@@ -83,6 +83,7 @@ Task<void> App::main() {
     co_return;
   }
   ready_ = true;
+  if (world_.former_.contains(index_)) co_return;
   if (world_.knobs_.nodes > 1) clients_.spawn("catching up", watch_catching_up(applied_before));
   if (world_.phase_ != Phase::faults) co_return;
   if (world_.scripted_) {
@@ -95,11 +96,17 @@ Task<void> App::main() {
     clients_.spawn("consumer", consumer(i));
   if (index_ < 2 && world_.knobs_.pauses_moves) clients_.spawn("brakes", pause_workload());
   if (world_.knobs_.under_load) {
-    if (index_ == 0) clients_.spawn("make topic", make_topic());
+    if (index_ == 0) clients_.spawn("make topic", make_topic(kTopics[0], 1));
     co_return;
   }
-  if (index_ < 2) clients_.spawn("administrator", administrator());
-  if (index_ < 2 && world_.knobs_.moves) clients_.spawn("mover", mover());
+  if (world_.knobs_.recovery) {
+    for (std::uint32_t i = 0; index_ == 0 && i < kRecoveryTopics; ++i)
+      clients_.spawn("make topic", make_topic(kTopics[i], 1 + 2 * i));
+  } else if (index_ < 2) {
+    clients_.spawn("administrator", administrator());
+  }
+  const bool moves = world_.knobs_.moves && world_.plan_.option("mover", 1) != 0;
+  if (index_ < 2 && moves) clients_.spawn("mover", mover());
 }
 
 // A node that calls itself caught up has applied all that anybody had when it started, and when it
@@ -374,17 +381,18 @@ void App::expect_valid(std::string_view what, const Error* refusal) {
 }
 
 const char* App::draw_topic(Rng& random) const {
-  return world_.knobs_.under_load ? kTopics[0] : kTopics[random.below(std::size(kTopics))];
+  if (world_.knobs_.under_load) return kTopics[0];
+  return kTopics[random.below(world_.knobs_.recovery ? kRecoveryTopics : std::size(kTopics))];
 }
 
-// The one topic of a run with one partition.
-Task<void> App::make_topic() {
+// Creates a topic of a run without an administrator.
+Task<void> App::make_topic(const char* name, std::uint32_t partitions) {
   auto& broker = node_.broker();
-  while (broker.view()->topics.find(kTopics[0]) == nullptr) {
+  while (broker.view()->topics.find(name) == nullptr) {
     metastore::TopicSpec spec;
-    spec.name = kTopics[0];
-    spec.partitions = 1;
-    spec.visibility_timeout_ms = 5'000;
+    spec.name = name;
+    spec.partitions = partitions;
+    spec.visibility_timeout_ms = world_.knobs_.quick ? 1'500 : 5'000;
     spec.max_in_flight_per_partition = 200;
     spec.max_acked_ahead_per_partition = 200;
     (void)co_await broker.create_topic(std::move(spec));
@@ -598,31 +606,5 @@ void App::stop_cleanly() {
   };
   tasks_.spawn("stop", Stop::run(*this));
 }
-// What an operator does about partitions whose only disk is gone: their topics are given up.
-Task<void> App::give_up_lost_topics() {
-  // Again and again: this node may only just be hearing of topics and of first uses.
-  while (world_.phase_ == Phase::calm) {
-    bool any = false;
-    for (const auto& row : topics()) {
-      const bool hit =
-          std::any_of(row->assignments.begin(), row->assignments.end(), [&](const Assignment& a) {
-            return a.used && a.owner_node == host_of(*world_.wiped_) &&
-                   !world_.has_disk(*world_.wiped_, a.owner_disk);
-          });
-      any = any || hit;
-      if (hit) co_await give_up(row->topic);
-    }
-    if (!any) world_.gave_up_ = true;
-    co_await sleep_for(env_, world_.in_time(500ms));
-  }
-}
-
-Task<void> App::give_up(Topic topic) {
-  world_.oracle_.topic_deleted(topic.name, topic.incarnation);
-  auto deleted = co_await node_.broker().delete_topic(topic.name);
-  if (deleted) world_.reach_.hit("topic given up with its disk");
-}
-
-void App::start_giving_up() { clients_.spawn("give up", give_up_lost_topics()); }
 
 }  // namespace narad::simtest

@@ -1,5 +1,7 @@
 #include "internal/simtest/defects.h"
 
+#include <algorithm>
+
 namespace narad::simtest {
 namespace {
 
@@ -148,8 +150,23 @@ const std::vector<DefectInfo>& all_defects() {
       {Defect::displaced_copy_deleted, "displaced_copy_deleted", true},
       {Defect::staged_not_synced, "staged_not_synced", true},
       {Defect::believes_less, "believes_less", true, true},
+      {Defect::crash_damages_log, "crash_damages_log", false, false,
+       "fsck reports segment_corrupt on n"},
+      {Defect::fsck_skips_payloads, "fsck_skips_payloads", false, false,
+       "fsck does not report the rot"},
+      {Defect::log_vanishes, "log_vanishes", false, false, "on the cluster after the salvage"},
+      {Defect::removed_without_salvage, "removed_without_salvage", false, false,
+       "was accepted and is lost"},
+      {Defect::former_member_deletes, "former_member_deletes", false, false, "has deleted records"},
+      {Defect::disk_rolled_back, "disk_rolled_back", false, false, "says that it has lost data"},
   };
   return all;
+}
+
+bool runs_fsck(Defect defect) {
+  return std::ranges::none_of(all_defects(), [&](const DefectInfo& info) {
+    return info.defect == defect && info.violation.empty();
+  });
 }
 
 std::unique_ptr<FileSystem> plant(Defect defect, FileSystem& inner) {

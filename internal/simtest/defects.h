@@ -42,6 +42,13 @@ enum class Defect : std::uint8_t {
   displaced_copy_deleted,  // a copy is deleted instead of quarantined
   staged_not_synced,       // staging.json records unsynced data as synced
   believes_less,           // a source that restarted with fewer records is copied as it is
+  // Violations of the checks on fsck, salvage and recovery:
+  crash_damages_log,        // a crash changes a committed byte
+  fsck_skips_payloads,      // fsck verifies only headers
+  log_vanishes,             // the check of the whole cluster finds no partition directories
+  removed_without_salvage,  // a quarantined copy is removed with its stranded records
+  former_member_deletes,    // a member of an old epoch deletes its partitions when it stops
+  disk_rolled_back,         // a node is restored from a snapshot that no fault accounts for
 };
 
 struct DefectInfo {
@@ -49,8 +56,12 @@ struct DefectInfo {
   std::string_view name;
   bool of_moves = false;  // only runs with moves expose it
   bool of_walk = false;   // only the faults of a walk expose it
+  // Set for a defect that tests one check in the recovery scenario: a part of its violation.
+  std::string_view violation = {};
 };
 const std::vector<DefectInfo>& all_defects();
+// Returns whether fsck runs. It does not with a planted bug that the oracle itself must find.
+bool runs_fsck(Defect defect);
 
 // Returns a file system that wraps `inner` and has the defect. `inner` must outlive it.
 std::unique_ptr<FileSystem> plant(Defect defect, FileSystem& inner);

@@ -16,28 +16,6 @@
 namespace narad::simtest {
 namespace {
 
-// The disk as it is, without its faults.
-std::unique_ptr<sim::SimFs> image_of(const sim::SimFs& disk) {
-  auto image = disk.clone();
-  image->faults = {};
-  image->process_restart();
-  return image;
-}
-
-// What a start would hand over.
-Result<std::vector<DurableRecord>> pending_records(FileSystem& fs) {
-  const std::string directory = "/data/ingress";
-  NARAD_TRY(const ingress::Inspection wal, ingress::inspect_wal(fs, directory));
-  std::vector<DurableRecord> out;
-  for (const ingress::SegmentInfo& segment : wal.segments) {
-    const Sequence from = std::max(segment.first, wal.checkpoint.lowest);
-    NARAD_TRY(const auto read, ingress::read_records(fs, directory, segment, from, segment.end,
-                                                     SIZE_MAX, UINT64_MAX, {}));
-    out.insert(out.end(), read.records.begin(), read.records.end());
-  }
-  return out;
-}
-
 // Of all partitions in their places: those behind which another segment was begun.
 std::vector<std::string> sealed_segments(const sim::SimFs& disk) {
   std::vector<std::string> sealed;
@@ -62,17 +40,6 @@ std::vector<std::string> copies_of(const sim::SimFs& disk, const TopicPartition&
   return found;
 }
 
-void each_log(const metastore::ViewPtr& state,
-              const std::function<void(const LogName&, const Topic&, const Assignment&)>& visit) {
-  if (state == nullptr) return;
-  state->topics.for_each([&](const auto& row) {
-    for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
-      visit({{row->topic.name, PartitionId(p)}, row->topic.incarnation}, row->topic,
-            row->assignments[p]);
-    }
-  });
-}
-
 // Leaves of a staged copy what its record calls synced.
 Result<void> cut_to_synced(FileSystem& image, const std::string& directory,
                            const moves::StagingRecord& record) {
@@ -87,6 +54,37 @@ Result<void> cut_to_synced(FileSystem& image, const std::string& directory,
 }
 
 }  // namespace
+
+std::unique_ptr<sim::SimFs> image_of(const sim::SimFs& disk) {
+  auto image = disk.clone();
+  image->faults = {};
+  image->process_restart();
+  return image;
+}
+
+Result<std::vector<DurableRecord>> pending_records(FileSystem& fs) {
+  const std::string directory = kWalDirectory;
+  NARAD_TRY(const ingress::Inspection wal, ingress::inspect_wal(fs, directory));
+  std::vector<DurableRecord> out;
+  for (const ingress::SegmentInfo& segment : wal.segments) {
+    const Sequence from = std::max(segment.first, wal.checkpoint.lowest);
+    NARAD_TRY(const auto read, ingress::read_records(fs, directory, segment, from, segment.end,
+                                                     SIZE_MAX, UINT64_MAX, {}));
+    out.insert(out.end(), read.records.begin(), read.records.end());
+  }
+  return out;
+}
+
+void each_log(const metastore::State* state,
+              const std::function<void(const LogName&, const Topic&, const Assignment&)>& visit) {
+  if (state == nullptr) return;
+  state->topics.for_each([&](const auto& row) {
+    for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
+      visit({{row->topic.name, PartitionId(p)}, row->topic.incarnation}, row->topic,
+            row->assignments[p]);
+    }
+  });
+}
 
 void read_copy(FileSystem& fs, const std::string& directory,
                const std::function<void(Offset, std::string_view payload)>& found) {
@@ -122,24 +120,36 @@ void World::wipe(int node) {
   sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
   if (!machine.up() || std::exchange(replica_lost_, true)) return;
   look();
-  wiped_ = node;
   machine.kill(sim::Machine::Kill::power_cut);
-  const auto pending = pending_records(*image_of(machine.disk()));
-  note_copies_lost(node);
-  wiped_disk_ = as_chars(machine.disk().seen_bytes("/data/disk.id").value_or(Bytes{}));
-  machine.disk().wipe();
+  destroy_disk(node);
   for (sim::Machine* holder : present_) note_only_copies(node, *holder);
+}
+
+// REQUIRES: the machine is down.
+void World::destroy_disk(int node) {
+  sim::SimFs& disk = machine(node).disk();
+  wiped_.insert(node);
+  const auto pending = pending_records(*image_of(disk));
+  note_copies_lost(node);
+  note_data_lost();
+  wiped_disk_ = as_chars(disk.seen_bytes("/data/disk.id").value_or(Bytes{}));
+  disk.wipe();
   if (!pending) return oracle_.violation(pending.error().text());
   for (const DurableRecord& record : pending.value()) oracle_.destroyed(record.message->payload);
+}
+
+// Until the operator has given it up, a partition may have no directory.
+void World::note_data_lost() {
+  if (fsck_) fsck_->expect({fsck::Code::partition_missing, fsck::Code::no_owner});
 }
 
 // What a promotion has stranded there, or will, cannot be asked for any more.
 void World::note_copies_lost(int node) {
   const auto image = image_of(machines_[static_cast<std::size_t>(node)]->disk());
-  each_log(ownership_.newest(), [&](const LogName& log, const Topic&, const Assignment&) {
+  each_log(ownership_.newest().get(), [&](const LogName& log, const Topic&, const Assignment&) {
     for (const std::string& directory : copies_of(*image, log.partition)) {
       read_copy(*image, directory,
-                [&](Offset, std::string_view payload) { oracle_.quarantine(log, payload); });
+                [&](Offset, std::string_view payload) { oracle_.lost_with_disk(log, payload); });
     }
   });
 }
@@ -147,23 +157,25 @@ void World::note_copies_lost(int node) {
 // Of moves that run: of one that has ended, the source may just have said that it has everything.
 void World::note_only_copies(int source, sim::Machine& holder) {
   if (holder.up() && holder.component<App>().stopping()) return;  // what it knows is not seen
-  each_log(ownership_.newest(), [&](const LogName& log, const Topic& topic, const Assignment& a) {
-    if (a.owner_node != host_of(source) || a.target_node != holder.host()) return;
-    if (expires_after_.contains(topic.name)) return;
-    const auto image = image_of(holder.disk());
-    image->power_cycle();
-    OnlyCopy copy{log, holder.id(), {}};
-    for (const std::string& directory : copies_of(*image, log.partition)) {
-      const std::string file = join_path(directory, "staging.json");
-      if (holder.disk().durable_bytes(file) != image->seen_bytes(file)) continue;
-      const auto found = moves::inspect_staging(*image, directory);
-      if (!found || !found.value().record || found.value().record->move_id != a.move_id) continue;
-      NARAD_ASSERT(cut_to_synced(*image, directory, *found.value().record));
-      read_copy(*image, directory,
-                [&](Offset, std::string_view payload) { copy.payloads.emplace(payload); });
-    }
-    if (!copy.payloads.empty()) only_copies_.push_back(std::move(copy));
-  });
+  each_log(ownership_.newest().get(),
+           [&](const LogName& log, const Topic& topic, const Assignment& a) {
+             if (a.owner_node != host_of(source) || a.target_node != holder.host()) return;
+             if (expires_after_.contains(topic.name)) return;
+             const auto image = image_of(holder.disk());
+             image->power_cycle();
+             OnlyCopy copy{log, holder.id(), {}};
+             for (const std::string& directory : copies_of(*image, log.partition)) {
+               const std::string file = join_path(directory, "staging.json");
+               if (holder.disk().durable_bytes(file) != image->seen_bytes(file)) continue;
+               const auto found = moves::inspect_staging(*image, directory);
+               if (!found || !found.value().record || found.value().record->move_id != a.move_id)
+                 continue;
+               NARAD_ASSERT(cut_to_synced(*image, directory, *found.value().record));
+               read_copy(*image, directory,
+                         [&](Offset, std::string_view payload) { copy.payloads.emplace(payload); });
+             }
+             if (!copy.payloads.empty()) only_copies_.push_back(std::move(copy));
+           });
 }
 
 // Before their topics are given up: the moves are taken back, their targets have the time to do
@@ -205,13 +217,14 @@ void World::check_surviving_disks() {
     const auto pending = pending_records(*image);
     if (!pending) return oracle_.violation(pending.error().text());
     for (const DurableRecord& record : pending.value()) found(Offset(0), record.message->payload);
-    each_log(ownership_.newest(), [&](const LogName& log, const Topic& topic, const Assignment&) {
-      if (oracle_.deleted(log) || expires_after_.contains(topic.name)) return;
-      incarnations.insert(log.incarnation);
-      for (const std::string& directory : copies_of(*image, log.partition)) {
-        read_copy(*image, directory, found);
-      }
-    });
+    each_log(ownership_.newest().get(),
+             [&](const LogName& log, const Topic& topic, const Assignment&) {
+               if (oracle_.deleted(log) || expires_after_.contains(topic.name)) return;
+               incarnations.insert(log.incarnation);
+               for (const std::string& directory : copies_of(*image, log.partition)) {
+                 read_copy(*image, directory, found);
+               }
+             });
   }
   for (const Incarnation incarnation : incarnations) oracle_.found_on_disks(incarnation, ids);
 }
@@ -253,16 +266,48 @@ std::vector<std::string> World::volumes_of(int node) const {
   return {"/volume"};
 }
 
+FsckCheck::Node World::disk_of(int node) const {
+  std::vector<std::string> roots = volumes_of(node);
+  roots.insert(roots.begin(), knobs_.config.storage.data_dir);
+  return {node, &machines_[static_cast<std::size_t>(node)]->disk(), std::move(roots)};
+}
+
+// The disks of running nodes are read as if all processes were killed at this instant.
+void World::check_all_disks(const char* when, FsckCheck::Copies copies) {
+  if (!fsck_) return;
+  std::vector<FsckCheck::Node> nodes;
+  for (const sim::Machine* machine : present_) nodes.push_back(disk_of(machine->id()));
+  fsck_->check(nodes, when, copies);
+}
+
+// Only a node whose disk was damaged or rolled back may say that it has lost data.
+void World::check_restore_errors() {
+  constexpr const char* kErrors[] = {
+      "this node has lost data that it had stored; it was probably restored from a snapshot or "
+      "backup",
+      "a partition has lost committed records"};
+  for (const auto& machine : machines_) {
+    for (const char* message : kErrors) {
+      if (machine->log().count(message) == 0 || damaged_.contains(machine->id())) continue;
+      const auto* line = machine->log().last(message);
+      oracle_.violation(cat(machine->host(), " says that it has lost data, on an intact disk: ",
+                            line != nullptr ? line->text : message));
+    }
+  }
+}
+
 // One bit of a sealed segment flips, on that node or the next that has one. It may cost the records
 // of its frame; moves and decommissions have to end all the same.
 void World::rot(int node, std::uint64_t number) {
   for (int i = 0; i < knobs_.nodes; ++i) {
-    sim::SimFs& disk = machines_[static_cast<std::size_t>((node + i) % knobs_.nodes)]->disk();
+    const int victim = (node + i) % knobs_.nodes;
+    sim::SimFs& disk = machine(victim).disk();
     const std::vector<std::string> sealed = sealed_segments(disk);
     if (sealed.empty()) continue;
     const std::string& path = sealed[number % sealed.size()];
     std::map<Offset, std::string> hit;
-    read_copy(*image_of(disk), parent_path(path),
+    const auto before = image_of(disk);
+    read_copy(*before, parent_path(path),
               [&](Offset offset, std::string_view payload) { hit.emplace(offset, payload); });
     const auto at = disk.flip_bit(path);
     read_copy(*image_of(disk), parent_path(path),
@@ -270,6 +315,8 @@ void World::rot(int node, std::uint64_t number) {
     for (const auto& [offset, payload] : hit) oracle_.rotted(offset, payload);
     sim_.note(sim::kWorld, cat("rot at byte ", at.value_or(0), " of ", path));
     reach_.hit("records rotted", hit.size());
+    damaged_.insert(victim);
+    if (fsck_ && at) fsck_->rotted(disk_of(victim), *before, path, *at);
     return;
   }
 }
@@ -284,6 +331,7 @@ void World::rot_staging(std::uint64_t number) {
     if (*writes_left == 0 || --*writes_left > 0) return;
     bytes[number % bytes.size()] ^= std::byte{1} << (number % 8);
     reach_.hit("staged segment damaged");
+    if (fsck_) fsck_->staging_rotted();
   };
   for (const auto& machine : machines_) machine->disk().set_write_filter(damage);
 }

@@ -22,6 +22,8 @@ void World::went_down(int node) {
   if (const auto& exit = machine.last_exit(); exit && exit->code == kExitSyncFailed) {
     reach_.hit("exit after a failed sync");
   }
+  if (fsck_ && check_crashes_) fsck_->check({disk_of(node)}, "after a crash");
+  if (off_.contains(node)) return;
   if (const auto& exit = machine.last_exit(); exit && exit->code == kExitRemoved) {
     return was_removed(node);
   }

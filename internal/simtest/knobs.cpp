@@ -145,6 +145,21 @@ Knobs draw_load_knobs(const sim::Sim& sim) {
   return k;
 }
 
+Knobs draw_recovery_knobs(const sim::Sim& sim) {
+  Knobs k = draw_knobs(sim, true, true, true);
+  k.recovery = k.resets = true;
+  k.pauses_moves = false;
+  k.log.segment_bytes = 4096;
+  k.log.frame_raw_bytes = 2048;
+  k.message_bytes_max = 600;
+  k.producers = std::min<std::uint32_t>(k.producers, 2);
+  k.consumers = 1;
+  k.text = cat("recovery; nodes ", k.nodes, ", producers ", k.producers, ", batch ",
+               k.dispatch.plan.batch_records_max, ", dead after ",
+               format_duration(k.config.timing.dead_after), k.reroutes ? ", reroutes" : "");
+  return k;
+}
+
 Knobs walk_knobs(const sim::Sim& sim) {
   Knobs k = draw_load_knobs(sim);
   set_nodes(k, 3);

@@ -27,6 +27,8 @@ struct Knobs {
   bool pauses_moves = false;  // an operator pauses, throttles and resumes moves
   // One partition moves under constant load, and faults hit the participants of the move.
   bool under_load = false;
+  bool recovery = false;   // the scenario "recovery": fixed topics, and one accident
+  bool resets = false;     // the operator resets lost partitions instead of deleting their topics
   Nanos slow_disk_max{0};  // one disk call in ten takes up to this long
   std::string text;
 };
@@ -40,6 +42,8 @@ Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick = fal
 Knobs draw_member_knobs(const sim::Sim& sim);
 // For the scenario "moves": four nodes, one partition, and short move timeouts.
 Knobs draw_load_knobs(const sim::Sim& sim);
+// For the scenario "recovery": a quick cluster with moves, whose logs have many small segments.
+Knobs draw_recovery_knobs(const sim::Sim& sim);
 // For the scenario "walk": three nodes, one partition, and no randomness that could change a step.
 Knobs walk_knobs(const sim::Sim& sim);
 // Fixed settings, small enough that the script rolls segments and WAL files.

@@ -102,7 +102,7 @@ MoveFault World::draw_move_fault(std::uint64_t number) const {
 App* World::anybody() {
   for (const auto& machine : machines_) {
     if (machine->up() && !machine->paused() && !cut_off_.contains(machine->id()) &&
-        machine->component<App>().started())
+        !former_.contains(machine->id()) && machine->component<App>().started())
       return &machine->component<App>();
   }
   return nullptr;

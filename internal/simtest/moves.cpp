@@ -2,9 +2,7 @@
 // that moves leave behind.
 #include <algorithm>
 
-#include "internal/datadir/quarantine.h"
 #include "internal/metastore/move_rules.h"
-#include "internal/simtest/disks.h"
 #include "internal/simtest/parts.h"
 #include "pkg/json/decode.h"
 
@@ -121,7 +119,7 @@ Task<void> App::propose_one(App* app, metastore::Command command) {
 void World::look() {
   bool any = false;
   for (std::size_t i = 0; i < machines_.size(); ++i) {
-    if (!machines_[i]->up()) continue;
+    if (!machines_[i]->up() || former_.contains(machines_[i]->id())) continue;
     App& app = machines_[i]->component<App>();
     if (!app.started()) continue;
     metastore::ViewPtr view = app.node().broker().view();
@@ -131,7 +129,12 @@ void World::look() {
     const metastore::ViewPtr& newest = ownership_.newest();
     const bool newer = newest == nullptr || view->applied > newest->applied;
     if (newest != nullptr && newer) note_promotions(*newest, *view);
-    for (const auto& change : ownership_.shown(view)) changed_hands(change);
+    const bool new_epoch = newest != nullptr && newer && !newest->cluster_id.empty() &&
+                           newest->cluster_id != view->cluster_id;
+    if (new_epoch) note_new_epoch(*newest, *view);
+    for (const auto& change : ownership_.shown(view)) {
+      if (!new_epoch) changed_hands(change);
+    }
     // Only now: an owner that was replaced may be back within the same look.
     if (newer) note_deaths(*view);
   }
@@ -152,11 +155,13 @@ void World::note_deaths(const metastore::State& state) {
 // From the history: the partition may have moved on since the last look.
 void World::note_promotions(const metastore::State& before, const metastore::State& now) {
   before.moves.diff(now.moves, [&](const auto*, const metastore::MoveRecord* move) {
-    if (move == nullptr || move->outcome != metastore::MoveOutcome::promoted) return;
-    if (move->ended_at <= before.applied) return;
+    if (move == nullptr || move->ended_at <= before.applied) return;
+    const LogName log{{move->topic, move->partition}, move->incarnation};
+    if (move->outcome == metastore::MoveOutcome::reset) return oracle_.promoted(log, Offset(0));
+    if (move->outcome != metastore::MoveOutcome::promoted) return;
     const auto receipt = json::parse_body(move->receipt);
     const Offset hwm(receipt.value().root().find("end").value().as_uint64().value());
-    oracle_.promoted({{move->topic, move->partition}, move->incarnation}, hwm);
+    oracle_.promoted(log, hwm);
   });
 }
 
@@ -186,6 +191,8 @@ void World::changed_hands(const Ownership::Change& change) {
   ++new_owners_[change.log];
   reach_.hit(cat("partition ",
                  change.how == MoveOutcome::running ? "assigned anew" : to_string(change.how)));
+  // A reset does not wait for the old owner to stop. What that still commits is quarantined.
+  if (change.reset) return;
   const int from = node_of(change.from);
   const auto at = static_cast<std::size_t>(from);
   sim::Machine& machine = *machines_[at];
@@ -272,7 +279,7 @@ void World::abort_moves() {
     for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
       const Assignment& a = row->assignments[p];
       if (a.target_node.empty()) continue;
-      if (!wiped_ && !quiet()) {
+      if (wiped_.empty() && !quiet()) {
         oracle_.violation(cat("the move of ", row->topic.name, "/", p, " from ", a.owner_node,
                               " to ", a.target_node, " does not end by itself", standing_of(a)));
       }
@@ -334,25 +341,6 @@ std::vector<std::string> World::leftovers() const {
     }
   }
   return found;
-}
-
-// A dead owner's last commits are only in its own copy, which has been quarantined by now.
-// Only copies count that an operator is shown, under the name of their partition.
-void World::read_quarantined_copies() {
-  for (const auto& machine : machines_) {
-    std::vector<datadir::Disk> disks{{"", knobs_.config.storage.data_dir, ""}};
-    for (const std::string& path : volumes_of(machine->id())) disks.push_back({"", path, ""});
-    const auto listed = datadir::find_quarantined(machine->disk(), disks);
-    if (!listed) return oracle_.violation(listed.error().text());
-    for (const QuarantinedCopy& copy : listed.value()) {
-      const auto* row = ownership_.newest()->topics.find(copy.topic);
-      if (row == nullptr || !copy.partition) continue;
-      const LogName log{{copy.topic, *copy.partition}, row->topic.incarnation};
-      if (!oracle_.contested(log)) continue;
-      read_copy(machine->disk(), copy.path,
-                [&](Offset, std::string_view payload) { oracle_.quarantine(log, payload); });
-    }
-  }
 }
 
 }  // namespace narad::simtest

@@ -193,15 +193,37 @@ void Oracle::promoted(const LogName& log, Offset hwm) {
   moved(log, Nanos(0), -1);
 }
 
-void Oracle::quarantine(const LogName& log, std::string_view payload) {
-  if (const auto id = id_of(payload)) aside_[log].insert(*id);
+void Oracle::salvaging(std::string_view payload, std::optional<PartitionId> partition,
+                       Offset offset) {
+  Sent& m = messages_.at(id_of(payload).value());
+  m.salvaged = true;
+  const auto from = contested_.find({{m.topic, partition.value_or(m.home)}, m.incarnation});
+  const bool stranded = from != contested_.end() && offset >= from->second;
+  counts_.salvaged += stranded ? 1 : 0;
+  const bool may_expire = incarnations_[{m.topic, m.incarnation}].retention.has_value();
+  if (!partition || stranded || m.may_be_lost || may_expire) ++m.repeats;
 }
 
-bool Oracle::is_stranded(const Sent& m, std::uint64_t id) const {
+void Oracle::may_repeat(std::string_view payload) {
+  ++messages_.at(id_of(payload).value()).repeats;
+}
+
+std::optional<std::pair<std::string, Incarnation>> Oracle::topic_of(
+    std::string_view payload) const {
+  const auto m = messages_.find(id_of(payload).value_or(0));
+  if (m == messages_.end()) return std::nullopt;
+  return std::pair(m->second.topic, m->second.incarnation);
+}
+
+void Oracle::lost_with_disk(const LogName& log, std::string_view payload) {
+  if (const auto id = id_of(payload)) lost_[log].insert(*id);
+}
+
+bool Oracle::is_on_lost_disk(const Sent& m, std::uint64_t id) const {
   for (const auto& [log, hwm] : contested_) {
     if (log.partition.topic != m.topic || log.incarnation != m.incarnation) continue;
-    const auto aside = aside_.find(log);
-    if (aside != aside_.end() && aside->second.contains(id)) return true;
+    const auto lost = lost_.find(log);
+    if (lost != lost_.end() && lost->second.contains(id)) return true;
   }
   return false;
 }
@@ -210,7 +232,8 @@ bool Oracle::is_stranded(const Sent& m, std::uint64_t id) const {
 void Oracle::check_rivals(const IncarnationState& state) {
   if (state.retention) return;
   const auto explained = [&](std::uint64_t id) {
-    return messages_.at(id).may_be_lost || is_stranded(messages_.at(id), id);
+    const Sent& m = messages_.at(id);
+    return m.may_be_lost || m.salvaged || is_on_lost_disk(m, id);
   };
   for (const auto& [one, other] : state.rivals) {
     if (explained(one) || explained(other)) continue;
@@ -290,34 +313,36 @@ void Oracle::topic_read(const std::string& topic, Incarnation incarnation, Nanos
     const std::uint64_t n = it == times.end() ? 0 : it->second;
     const bool aged =
         state.retention && (clocks_unsure_ || now - m.accepted_at >= *state.retention);
-    if (m.state == State::accepted && n == 0 && !aged && !m.may_be_lost) {
-      if (is_stranded(m, id)) {
-        ++counts_.stranded;
-        continue;
-      }
+    const bool excused = aged || (m.may_be_lost && !m.salvaged);
+    if (m.state == State::accepted && n == 0 && !excused) {
+      // A salvage leaves out what consumers of the copy had acked.
+      if (m.salvaged ? m.delivered : is_on_lost_disk(m, id)) continue;
       violation(cat("message ", id, " of ", topic, "@", to_hex16(incarnation.value()),
                     " was accepted and is lost"));
     }
     // Once: a later start may hand over again what was stranded.
-    if (std::exchange(m.withheld, false) && !m.delivered && n > 0 && !aged && !m.may_be_lost) {
+    if (std::exchange(m.withheld, false) && !m.delivered && n > 0 && !excused) {
       violation(cat("message ", id, " of ", topic, " is stored and was never delivered"));
     }
-    if (n > 1) {
-      std::string where;
-      bool twice_at_home = false;
-      for (const auto& [log, held] : held_) {
-        if (log.partition.topic != topic || log.incarnation != incarnation || !held.contains(id))
-          continue;
-        where += cat(where.empty() ? "" : ", ", to_string(log.partition));
-        // A record may be rerouted to one sibling twice.
-        const bool home = log.partition.partition == m.home;
-        twice_at_home = twice_at_home || (home && held.at(id) > 1);
-      }
-      if (reroutes == Reroutes::possible && !twice_at_home) continue;
-      violation(cat("message ", id, " of ", topic, " is stored ", n,
-                    " times without a reroute (in ", where, ")"));
-    }
+    if (n > 1 + m.repeats) check_duplicates(m, id, n, reroutes);
   }
+}
+
+void Oracle::check_duplicates(const Sent& m, std::uint64_t id, std::uint64_t times,
+                              Reroutes reroutes) {
+  std::string where;
+  bool twice_at_home = false;
+  for (const auto& [log, held] : held_) {
+    if (log.partition.topic != m.topic || log.incarnation != m.incarnation || !held.contains(id))
+      continue;
+    where += cat(where.empty() ? "" : ", ", to_string(log.partition));
+    // A record may be rerouted to one sibling twice.
+    const bool home = log.partition.partition == m.home;
+    twice_at_home = twice_at_home || (home && held.at(id) > 1 + m.repeats);
+  }
+  if (reroutes == Reroutes::possible && !twice_at_home) return;
+  violation(cat("message ", id, " of ", m.topic, " is stored ", times,
+                " times without a reroute (in ", where, ")"));
 }
 
 void Oracle::lives_left(const std::set<Incarnation>& incarnations) {
@@ -330,7 +355,7 @@ void Oracle::lives_left(const std::set<Incarnation>& incarnations) {
 }
 
 void Oracle::found_on_disks(Incarnation incarnation, std::set<std::uint64_t> ids) {
-  for (const auto& [log, aside] : aside_) ids.insert(aside.begin(), aside.end());
+  for (const auto& [log, lost] : lost_) ids.insert(lost.begin(), lost.end());
   for (const auto& [id, m] : messages_) {
     if (m.incarnation != incarnation || m.state != State::accepted || m.may_be_lost) continue;
     if (!ids.contains(id)) violation(cat("message ", id, " of ", m.topic, " is on no disk"));

@@ -72,14 +72,25 @@ class Oracle {
   // do not move. Acks confirmed before that time are in the copy, unless they were only in the
   // memory of a boot other than `boot`, the previous owner's current one.
   void moved(const LogName& log, Nanos armed_after, int boot);
-  // A force-promote replaced a dead owner, whose last changes are only in its own copy. The two
-  // copies are equal below `hwm`.
+  // A force-promote, a reset or a quorum recovery replaced an owner, whose last changes are only in
+  // its own copy. The two copies are equal below `hwm`.
   void promoted(const LogName& log, Offset hwm);
   bool contested(const LogName& log) const { return contested_.contains(log); }
-  // Records a payload found in a quarantined copy of the log, or on a disk when it was lost.
-  void quarantine(const LogName& log, std::string_view payload);
+
+  // ---- salvage
+  // The operator salvages a copy that holds the message at `offset`. From now on, the message must
+  // be delivered, whatever happened to its other copies. A salvage that compares the copy with the
+  // owner of `partition` may store it again only if that owner's log can differ at this offset.
+  void salvaging(std::string_view payload, std::optional<PartitionId> partition, Offset offset);
+  // A salvage sends the message without a comparison, so it may be stored once more.
+  void may_repeat(std::string_view payload);
+  // Returns the topic and the incarnation to which the message was sent.
+  std::optional<std::pair<std::string, Incarnation>> topic_of(std::string_view payload) const;
 
   // ---- damage
+  // The message was in a copy of the log on a disk that is now lost. That excuses its loss only if
+  // the log's owner is replaced.
+  void lost_with_disk(const LogName& log, std::string_view payload);
   // A fault destroyed what may have been the only copy of this message.
   void destroyed(std::string_view payload);
   // Like destroyed(), and a log of the message's topic may have a hole at `offset` from now on.
@@ -126,7 +137,7 @@ class Oracle {
   void violation(std::string text);
   struct Counts {
     std::uint64_t sent = 0, accepted = 0, refused = 0, unknown = 0, delivered = 0, redelivered = 0,
-                  acked = 0, topics_deleted = 0, read = 0, stranded = 0;
+                  acked = 0, topics_deleted = 0, read = 0, salvaged = 0;
   };
   Counts counts() const;
 
@@ -140,7 +151,9 @@ class Oracle {
     PartitionId home{0};
     bool may_be_lost = false;  // destroyed()
     bool delivered = false;
-    bool withheld = false;  // not delivered by drained()
+    bool withheld = false;      // not delivered by drained()
+    bool salvaged = false;      // salvaging()
+    std::uint64_t repeats = 0;  // how often a salvage may have stored it again
   };
   struct Position {
     std::uint64_t id = 0;
@@ -167,7 +180,8 @@ class Oracle {
   Nanos now() const { return clock_ ? clock_() : Nanos(0); }
   bool all_rotted(const LogName& log, Offset from, Offset to);
   void check_rivals(const IncarnationState& state);
-  bool is_stranded(const Sent& m, std::uint64_t id) const;
+  bool is_on_lost_disk(const Sent& m, std::uint64_t id) const;
+  void check_duplicates(const Sent& m, std::uint64_t id, std::uint64_t times, Reroutes reroutes);
 
   const bool late_answers_;
   const std::function<Nanos()> clock_;
@@ -181,7 +195,7 @@ class Oracle {
   std::map<IncarnationKey, IncarnationState> incarnations_;
   std::map<LogName, Offset> contested_;  // force-promoted logs, with the lowest HWM at a promotion
   bool clocks_unsure_ = false;
-  std::map<LogName, std::set<std::uint64_t>> aside_;  // ids in quarantined copies
+  std::map<LogName, std::set<std::uint64_t>> lost_;  // ids in copies on lost disks
   std::vector<std::string> violations_;
   Counts counts_;
 };

@@ -45,7 +45,7 @@ TEST_F(OracleOfOneLog, TopicIsGoneOnlyIfAskedFor_AndWholeIfItStays) {
 }
 
 TEST_F(OracleOfOneLog, WipedDisk_ExcusesOnlyWhatLayOnIt) {
-  oracle.quarantine(log, accept(0).payload);
+  oracle.lost_with_disk(log, accept(0).payload);
   accept(1);
   accept(2);
   oracle.found_on_disks(log.incarnation, {2});
@@ -68,8 +68,35 @@ TEST_F(OracleOfOneLog, OffsetThatChanged_NeedsACopySetAside) {
   const StoredRecord successor = accept(0);
   displaced.offset = Offset(1);
   EXPECT_EQ(read_back({successor, displaced}).size(), 1u);
-  oracle.quarantine(log, displaced.payload);
+  oracle.salvaging(displaced.payload, log.partition.partition, Offset(0));
   EXPECT_EQ(read_back({successor, displaced}).size(), 1u) << "no further one";
+}
+
+TEST_F(OracleOfOneLog, SalvagedMessage_MustReturnUnlessItWasDelivered) {
+  const StoredRecord acked = accept(0), stranded = accept(1);
+  oracle.delivered(log, acked, 1, Nanos(0), Nanos(0), Nanos(1));
+  oracle.promoted(log, Offset(0));
+  // The loss of other copies excuses nothing.
+  oracle.lost_with_disk(log, stranded.payload);
+  oracle.destroyed(stranded.payload);
+  oracle.salvaging(acked.payload, log.partition.partition, Offset(0));
+  oracle.salvaging(stranded.payload, log.partition.partition, Offset(1));
+  EXPECT_EQ(read_back({}), std::vector<std::string>{
+                               "message 2 of orders@0000000000000001 was accepted and is lost"});
+}
+
+TEST_F(OracleOfOneLog, Salvage_MayRepeatOnlyWhatLiesAboveThePromotedWatermark) {
+  const StoredRecord shared = accept(0), stranded = accept(1);
+  oracle.promoted(log, Offset(1));
+  std::vector<StoredRecord> records{shared, stranded};
+  for (StoredRecord again : {shared, stranded}) {
+    oracle.salvaging(again.payload, log.partition.partition, again.offset);
+    again.offset = Offset(records.size());
+    records.push_back(again);
+  }
+  EXPECT_EQ(read_back(records),
+            std::vector<std::string>{
+                "message 1 of orders is stored 2 times without a reroute (in orders/0)"});
 }
 
 }  // namespace

@@ -40,6 +40,7 @@ void Ownership::look_at(const metastore::TopicRow& row, const metastore::State& 
     const auto* move = state.moves.find(metastore::move_key(a.owned_by_move));
     if (move != nullptr && move->to_node == a.owner_node) change.how = move->outcome;
     change.armed_after = same_owner ? Nanos(0) : armed_after;
+    change.reset = std::exchange(known.reset_id, a.reset_id) != a.reset_id;
     known.changed = ++changes_;
     out.push_back(std::move(change));
   }

@@ -23,6 +23,7 @@ class Ownership {
     // For a move: the freeze of its flip was armed after this time, so acks confirmed earlier are
     // in the copy.
     Nanos armed_after{0};
+    bool reset = false;  // the partition was reset, perhaps before a further change
   };
 
   // Takes a node's current state and returns the ownership changes since the newest state seen
@@ -47,6 +48,7 @@ class Ownership {
     bool armed = false;
     Nanos armed_after{0};
     RaftIndex owned_by_move{0};
+    RaftIndex reset_id{0};
     std::uint64_t changed = 0;  // the count at its last change
   };
   void look_at(const metastore::TopicRow& row, const metastore::State& state,

@@ -6,10 +6,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "internal/node/node.h"
+#include "internal/simtest/fsck_check.h"
 #include "internal/simtest/knobs.h"
 #include "internal/simtest/ownership.h"
 #include "internal/simtest/world.h"
@@ -21,6 +23,8 @@ namespace narad::simtest {
 using sim::Rng;
 
 inline constexpr const char* kTopics[] = {"orders", "clicks", "audit", "short"};
+// The scenario "recovery" uses only this many of them.
+inline constexpr std::uint32_t kRecoveryTopics = 2;
 
 // The range of clock rates in runs with moves. Any two clocks differ by less than a factor of two.
 inline constexpr sim::Ppm kSlowestClock = 700'000, kFastestClock = 1'350'000;
@@ -84,6 +88,8 @@ class World {
 
   // ---- permanent and temporary data loss (disks.cpp)
   void wipe(int node);
+  void destroy_disk(int node);
+  void note_data_lost();
   void note_copies_lost(int node);
   void note_only_copies(int source, sim::Machine& holder);
   void check_only_copies();
@@ -94,6 +100,55 @@ class World {
   std::vector<std::string> volumes_of(int node) const;  // excluding its data directory
   void rot(int node, std::uint64_t number);
   void rot_staging(std::uint64_t number);
+  FsckCheck::Node disk_of(int node) const;
+  void check_all_disks(const char* when, FsckCheck::Copies copies);
+  void check_restore_errors();
+
+  // ---- the operator's commands
+  // Runs a command on a random node that is ready, and advances the simulation until it returns.
+  // Fails with unknown_outcome if that node goes down first.
+  template <class T>
+  Result<T> call(const std::function<Task<Result<T>>(App&)>& command);
+  App* draw_caller();
+
+  // ---- lost partitions and salvage (salvage.cpp)
+  // Returns true if the owner is gone, or may lack the partition's data.
+  bool may_be_lost(const Assignment& a);
+  bool give_up_lost_data();
+  std::vector<QuarantinedCopy> quarantined_on(int node);
+  const Topic* topic_of(std::string_view payload);
+  Result<wire::CopyReport> work_on_copy(int node, const wire::CopyRequest& request,
+                                        bool retry_conflicts);
+  void salvage_copy(int node, const QuarantinedCopy& copy);
+  void salvage_offline(sim::SimFs& image, const std::vector<std::string>& paths, bool with_wal);
+  void produce_salvaged(const std::vector<MessagePtr>& messages);
+  void salvage_everything();
+
+  // ---- accidents and the recovery commands (recovery.cpp)
+  enum class Fate : std::uint8_t { returns, returns_wiped, stays_off, salvaged };
+  void run_recovery();
+  bool wait_for(const char* what, const std::function<bool()>& done);
+  void wait_up_to(Nanos most);
+  void switch_off(const std::vector<int>& nodes);
+  void switch_on(int node);
+  sim::SimFs& idle_disk(int node);
+  void lose(int node, bool keeps_running);
+  void crash_during_command();
+  Fate draw_fate();
+  void meet_fate(int node, Fate fate, const char* prefix);
+  std::optional<std::pair<TopicPartition, int>> draw_victim();
+  const Assignment& assignment_of(const TopicPartition& id);
+  bool start_slow_move(const TopicPartition& id, int source);
+  void promote_partial_copy(const TopicPartition& id, int source, bool keeps_running);
+  bool promote(const TopicPartition& id, int source);
+  void reset_partition(const TopicPartition& id, int owner);
+  void reset_lost_owner(const TopicPartition& id, int owner, bool keeps_running);
+  void reset_missing_data(const TopicPartition& id, int owner);
+  void recover_quorum();
+  bool run_recover_quorum();
+  void return_and_stop(int node);
+  void note_new_epoch(const metastore::State& before, const metastore::State& now);
+  void roll_back(int node);
 
   // ---- cluster membership (members.cpp)
   void boot(int node);  // for the first time
@@ -156,6 +211,7 @@ class World {
   void check_walk_abort();
   void walk_went_down(int node);
 
+  sim::Machine& machine(int node) { return *machines_[static_cast<std::size_t>(node)]; }
   bool each_node(const std::function<bool(App&)>& holds);
   std::uint64_t undispatched();
   bool has_disk(int node, const std::string& disk);
@@ -170,7 +226,11 @@ class World {
   bool settle(const char* what, const std::function<bool()>& done);
   void read_back(const char* when);
   void collect_reach();
+  void start_faults();
   void run_faults();
+  bool deliver_everything();
+  // Stops all nodes at once, checks their disks together, and reads every log back.
+  void kill_all(sim::Machine::Kill how, const char* when);
   Config config_of(int node) const;
   void stop_all_cleanly();
 
@@ -193,7 +253,6 @@ class World {
   void name_moves();  // reports unfinished moves as violations
   bool end_moves();
   std::vector<std::string> leftovers() const;
-  void read_quarantined_copies();
 
   sim::Plan plan_;
   sim::RunRequest request_;
@@ -208,13 +267,23 @@ class World {
   Knobs knobs_;
   Oracle oracle_;
   sim::Reach reach_;
+  std::optional<FsckCheck> fsck_;  // see runs_fsck()
+  bool check_crashes_ = true;      // fsck checks each node that goes down
+  Rng operator_random_;
   Phase phase_ = Phase::faults;
   bool clean_stop_ = false;
   int read_backs_done_ = 0;
   bool drained_ = false;
-  std::optional<int> wiped_;  // the node that lost its disk
-  std::string wiped_disk_;    // the contents of its disk.id
+  std::set<int> wiped_;     // the nodes that lost their disks
+  std::string wiped_disk_;  // the contents of the last one's disk.id
+  std::set<int> damaged_;   // the nodes whose disks lost a part of their data
+  std::set<int> off_;       // machines that do not boot by themselves
+  std::set<int> former_;    // running members of an epoch that has ended
+  // The disks of nodes that stay off. The operator salvages them offline.
+  std::vector<std::unique_ptr<sim::SimFs>> retired_disks_;
+  int command_crashes_ = 0;
   bool gave_up_ = false;
+  bool salvaging_ = false;
   bool replica_lost_ = false;     // at most once per run: Raft cannot survive losing a majority
   std::optional<int> unmounted_;  // the node that started without its volume
   bool mounted_again_ = false;
@@ -344,10 +413,22 @@ class App {
   bool started() const { return ready_ && !stopping_; }
   void propose(metastore::Command command);
   void start_aborting();
+  // Resets the partition, and returns false if that is refused.
+  Task<Result<bool>> reset(TopicPartition partition);
+  // Starts `command`, and stores its result in `out` unless the node goes down first.
+  template <class T>
+  void start_command(Task<T> command, std::shared_ptr<std::optional<T>> out) {
+    clients_.spawn("command", store_result(std::move(command), std::move(out)));
+  }
+  sim::Machine& machine() const { return world_.machine(index_); }
   UnixMillis wall_millis() const { return env_.clock.wall_millis(); }
   std::vector<metastore::TopicRowPtr> topics();
 
  private:
+  template <class T>
+  static Task<void> store_result(Task<T> command, std::shared_ptr<std::optional<T>> out) {
+    out->emplace(co_await std::move(command));
+  }
   Task<void> main();
   Task<void> watch_catching_up(RaftIndex owed);
   Task<void> producer(std::uint32_t index);
@@ -357,7 +438,7 @@ class App {
   Task<void> pause_workload();
   Task<void> pause_or_throttle(Rng& random);
   std::optional<metastore::Command> draw_pause(Rng& random);
-  Task<void> make_topic();
+  Task<void> make_topic(const char* name, std::uint32_t partitions);
   const char* draw_topic(Rng& random) const;
   // Checks that a request was not refused as invalid. That would be a bug in the workload, and
   // would leave the operation untested.
@@ -372,7 +453,7 @@ class App {
   static Task<void> propose_one(App* app, metastore::Command command);
   Task<void> script();
   Task<void> drain();
-  Task<void> give_up_lost_topics();
+  Task<void> give_up_lost_partitions();
   Task<void> give_up(Topic topic);
   Task<void> read_everything();
   Task<void> read_log(LogName name, Partition& log);
@@ -391,8 +472,6 @@ class App {
     return world_.sim_.stream(purpose, key + static_cast<std::uint64_t>(index_) * 1'000'000);
   }
 
-  sim::Machine& machine() const { return *world_.machines_[static_cast<std::size_t>(index_)]; }
-
   World& world_;
   const int index_;
   std::unique_ptr<FileSystem> fs_;
@@ -405,5 +484,19 @@ class App {
   TaskGroup clients_;  // they use the broker, which a clean stop destroys
   TaskGroup tasks_;
 };
+
+template <class T>
+Result<T> World::call(const std::function<Task<Result<T>>(App&)>& command) {
+  App* app = draw_caller();
+  if (app == nullptr) return Error(Errc::unavailable, "no node is ready");
+  const sim::Machine& caller = app->machine();
+  const int boots = caller.boots();
+  const auto result = std::make_shared<std::optional<Result<T>>>();
+  app->start_command(command(*app), result);
+  sim_.run_until([&] { return result->has_value() || !caller.up() || caller.boots() != boots; },
+                 std::chrono::minutes(5));
+  if (!result->has_value()) return Error(Errc::unknown_outcome, "the node did not respond");
+  return std::move(**result);
+}
 
 }  // namespace narad::simtest

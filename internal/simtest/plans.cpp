@@ -68,6 +68,38 @@ void prepare_for_faults(sim::Plan& plan) {
   }
   const auto unmounts = [](const sim::Fault& f) { return f.kind.ends_with("unmount"); };
   if (std::ranges::any_of(plan.faults, unmounts)) plan.options["volume"] = 1;
+  // After a wiped disk, the operator resets its partitions, or else deletes their topics.
+  const auto wipes = [](const sim::Fault& f) { return f.kind.ends_with("wipe"); };
+  if (std::ranges::any_of(plan.faults, wipes) && sim::derive(plan.seed, "resets") % 3 != 0) {
+    plan.options["resets"] = 1;
+  }
+}
+
+std::vector<std::string> recovery_marks() {
+  std::vector<std::string> marks{"promote: partial copy",
+                                 "promote: interrupted",
+                                 "promote: the source returns during the command",
+                                 "reset: owner_dead",
+                                 "reset: data_missing",
+                                 "reset: interrupted",
+                                 "reset: the old owner kept committing",
+                                 "quorum: the power failed during the command",
+                                 "quorum: the survivor had missed a move",
+                                 "quorum: a former member stopped",
+                                 "quorum: a former owner returns after a reset",
+                                 "fsck: copy_stranded",
+                                 "salvage: records returned",
+                                 "salvage: continued after a power cut",
+                                 "salvage: copy removed",
+                                 "salvage: records produced from a disk"};
+  for (const char* who :
+       {"promote: the source", "reset: the old owner", "quorum: a former member"}) {
+    for (const char* fate : {"returns with its data", "returns wiped", "stays off",
+                             "stays off and its disk is salvaged"}) {
+      marks.push_back(cat(who, " ", fate));
+    }
+  }
+  return marks;
 }
 
 }  // namespace
@@ -172,6 +204,30 @@ sim::Plan moves_plan_of(std::uint64_t seed) {
   return plan;
 }
 
+sim::Plan recovery_plan_of(std::uint64_t seed) {
+  sim::PlanShape shape;
+  shape.scenario = kRecoveryScenario;
+  shape.nodes = {0, 1, 2, 3, 4};
+  shape.duration_ms = 15'000;
+  shape.faults_max = 6;
+  shape.kinds = {{"power_cut", 2, 0}, {"kill9", 1, 0},       {"cut_at_call", 3, 120},
+                 {"resets", 1, 3},    {"isolate", 1, 2'000}, {"slow_link", 1, 3'000},
+                 {"pause", 1, 2'000}, {"slow_disk", 1, 200}};
+  sim::Plan plan = sim::draw_plan(shape, seed);
+  constexpr Accident kAccidents[] = {Accident::source_dead,  Accident::source_cut_off,
+                                     Accident::owner_dead,   Accident::owner_cut_off,
+                                     Accident::data_missing, Accident::quorum_lost,
+                                     Accident::quorum_lost};
+  const Accident accident = kAccidents[seed % std::size(kAccidents)];
+  plan.options["accident"] = static_cast<std::int64_t>(accident);
+  // Other moves run too, unless the accident needs a move of its own.
+  plan.options["mover"] =
+      accident > Accident::source_cut_off && sim::derive(seed, "mover") % 3 != 0 ? 1 : 0;
+  plan.options["last_stop"] = 0;
+  draw_snapshots(plan);
+  return plan;
+}
+
 sim::Plan scripted_plan(std::uint64_t seed, std::uint64_t call, bool torn) {
   sim::Plan plan;
   plan.scenario = "single-node";
@@ -185,6 +241,7 @@ sim::Plan scripted_plan(std::uint64_t seed, std::uint64_t call, bool torn) {
 }
 
 std::vector<std::string> required_marks(std::string_view scenario) {
+  if (scenario == kRecoveryScenario) return recovery_marks();
   std::vector<std::string> marks{"power cuts",
                                  "torn writes",
                                  "dropped writes",
@@ -202,12 +259,16 @@ std::vector<std::string> required_marks(std::string_view scenario) {
                                  "lease left to expire",
                                  "segment expired",
                                  "log: ingress WAL compacted",
-                                 "exit after a failed sync"};
+                                 "exit after a failed sync",
+                                 "fsck: after a crash",
+                                 "fsck: after the salvage",
+                                 "fsck: rot in a log",
+                                 "fsck: rot in a WAL"};
   if (scenario == kMembersScenario) {
     marks.insert(marks.end(), {"member left under faults", "member left in the calm",
                                "operator: decommission refused", "operator: decommission cancelled",
                                "operator: gave a WAL up", "records rotted", "moved for one join",
-                               "moved for one decommission"});
+                               "moved for one decommission", "fsck: after bit rot"});
   } else if (scenario != kClusterScenario) {
     marks.emplace_back("short writes");
     return marks;
@@ -223,6 +284,8 @@ std::vector<std::string> required_marks(std::string_view scenario) {
                            "fault: slow_link",
                            "fault: pause",
                            "topic given up with its disk",
+                           "reset: data_missing",
+                           "salvage: copy removed",
                            "log: leading the cluster",
                            "log: no longer the leader",
                            "log: leadership transferred",

@@ -306,6 +306,7 @@ void World::revert(sim::Machine& machine) {
   if (directory.empty()) return;
   // What it had last is where it was staged, and nowhere else.
   oracle_.promoted({id, walk_.incarnation}, Offset(0));
+  damaged_.insert(machine.id());
   machine.kill(sim::Machine::Kill::power_cut);
   sim::SimFs& disk = machine.disk();
   sim::SimFs& earlier = *walk_.earlier;

@@ -20,6 +20,7 @@ Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
   if (plan.option("script", 0) != 0) return script_knobs();
   if (plan.scenario == kMovesScenario) return draw_load_knobs(sim);
   if (plan.scenario == kWalkScenario) return walk_knobs(sim);
+  if (plan.scenario == kRecoveryScenario) return draw_recovery_knobs(sim);
   Knobs knobs =
       plan.scenario == kMembersScenario
           ? draw_member_knobs(sim)
@@ -27,6 +28,7 @@ Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
                        plan.option("seconds", kFaultSeconds) < kFaultSeconds,
                        static_cast<int>(plan.option("nodes", 0)));
   knobs.volume = plan.option("volume", 0) != 0;
+  knobs.resets = plan.option("resets", 0) != 0;
   return knobs;
 }
 
@@ -48,6 +50,7 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
       net_(sim_),
       knobs_(knobs_of(plan, sim_)),
       oracle_(knobs_.nodes > 1, [this] { return sim_.now(); }),
+      operator_random_(sim_.stream("operator")),
       shown_(static_cast<std::size_t>(knobs_.nodes)),
       stepped_at_(shown_.size(), Nanos(-1h)),
       went_down_at_(shown_.size(), Nanos(-1h)),
@@ -59,6 +62,7 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
     walk_.point.step = static_cast<std::uint64_t>(plan.option("step", 0));
     walk_.point.lasting = plan.option("lasting", 0) != 0;
   }
+  if (runs_fsck(defect)) fsck_.emplace(oracle_, reach_, defect, sim_.stream("fsck"));
   // SQLite's generator is one for the process: it starts anew with every run.
   sim::Rng sqlite_random = sim_.stream("sqlite");
   sqlite::reseed_randomness(sqlite_random);
@@ -188,7 +192,6 @@ void World::read_back(const char* when) {
       return;
     again = moment().changes != changes;
   }
-  if (knobs_.moves) read_quarantined_copies();
   std::set<Incarnation> incarnations;
   for (const auto& row : machines_[0]->component<App>().topics()) {
     if (const auto ms = row->topic.retention_ms; ms > 0) {
@@ -201,7 +204,7 @@ void World::read_back(const char* when) {
 }
 
 void World::collect_reach() {
-  reach_.hit("records stranded", oracle_.counts().stranded);
+  reach_.hit("records stranded", oracle_.counts().salvaged);
   for (const auto& machine : machines_) {
     const auto& d = machine->disk().stats;
     reach_.hit("power cuts", d.cuts);
@@ -215,20 +218,24 @@ void World::collect_reach() {
   }
 }
 
+void World::start_faults() {
+  for (const auto& fault : plan_.faults) {
+    sim_.after(std::chrono::milliseconds(fault.at_ms), sim::kWorld, "fault", [this, fault](bool) {
+      if (phase_ == Phase::faults) apply(fault);
+      check_leases();
+    });
+  }
+}
+
 void World::run_faults() {
+  if (knobs_.recovery) return run_recovery();
   // A short run has no time for a cluster that is founded under faults.
   if (plan_.option("founded", 0) != 0) {
     sim_.run_until(every(100ms, [this] { return each_node([](App&) { return true; }); }),
                    kFoundedMax);
   }
   const Nanos begin = sim_.now();
-  for (const auto& fault : plan_.faults) {
-    sim_.at(begin + std::chrono::milliseconds(fault.at_ms), sim::kWorld, "fault",
-            [this, fault](bool) {
-              if (phase_ == Phase::faults) apply(fault);
-              check_leases();
-            });
-  }
+  start_faults();
   if (scripted_) {
     // Until the script is through, or the crash has happened and the node is back.
     sim::Machine& machine = *machines_[0];
@@ -263,8 +270,38 @@ void World::stop_all_cleanly() {
     });
   };
   if (!settle("clean stop", stopped)) return;
-  for (const auto& machine : present_) machine->kill(sim::Machine::Kill::process_exit);
-  read_back("after a clean stop");
+  kill_all(sim::Machine::Kill::process_exit, "after a clean stop");
+}
+
+void World::kill_all(sim::Machine::Kill how, const char* when) {
+  check_crashes_ = false;
+  for (const auto& machine : present_) machine->kill(how);
+  check_all_disks(when, FsckCheck::Copies::may_remain);
+  read_back(when);
+}
+
+App* World::draw_caller() {
+  std::vector<App*> ready;
+  for (sim::Machine* machine : present_) {
+    if (!machine->up() || machine->paused()) continue;
+    if (cut_off_.contains(machine->id()) || former_.contains(machine->id())) continue;
+    if (machine->component<App>().ready()) ready.push_back(&machine->component<App>());
+  }
+  return ready.empty() ? nullptr : ready[operator_random_.below(ready.size())];
+}
+
+// Waits until every WAL is dispatched, and then consumes and acks until nothing is left.
+bool World::deliver_everything() {
+  const auto handed_over = [](App& app) {
+    return app.node().dispatch_stats().undispatched == 0 && app.node().ingress().is_open();
+  };
+  if (!settle("start", [&] { return each_node([](App&) { return true; }); }) ||
+      !settle("hand-over", [&] { return each_node(handed_over); })) {
+    return false;
+  }
+  drained_ = false;
+  machines_[0]->component<App>().start_drain();
+  return settle("consuming everything", [&] { return drained_; });
 }
 
 RunResult World::run() {
@@ -272,6 +309,8 @@ RunResult World::run() {
   if (knobs_.nodes > 1) look_regularly();
   run_faults();
   disk_calls_ = machines_[0]->disk().ops();
+  check_all_disks("at the end of the faults", FsckCheck::Copies::may_remain);
+  if (fsck_) fsck_->probe(disk_of(present_[plan_.seed % present_.size()]->id()));
   phase_ = Phase::calm;
   heal();
   if (!changes_in_calm()) join();
@@ -288,37 +327,22 @@ RunResult World::run() {
       machine->kill(sim::Machine::Kill::process_exit);
     }
   }
-  const auto handed_over = [](App& app) {
-    return app.node().dispatch_stats().undispatched == 0 && app.node().ingress().is_open();
-  };
-  const auto started = [&] {
-    return settle("start", [&] { return each_node([](App&) { return true; }); });
-  };
-  // First: a decommission waits for partitions on a lost disk, and for messages to them.
-  const auto given_up = [&] {
-    if (!wiped_) return true;
-    if (!started()) return false;
-    check_only_copies();
-    check_surviving_disks();
-    machines_[0]->component<App>().start_giving_up();
-    return settle("giving topics up", [&] { return gave_up_; });
-  };
-  if (given_up() && end_decommission() && started() &&
-      settle("hand-over", [&] { return each_node(handed_over); })) {
+  // Lost data comes first: a decommission waits for such partitions, and for messages to them.
+  if (give_up_lost_data() && end_decommission() && deliver_everything()) {
     for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }
-    machines_[0]->component<App>().start_drain();
-    settle("consuming everything", [&] { return drained_; });
     if (knobs_.moves && end_moves() && changes_in_calm()) check_planner();
     if (walk_.on) check_walk_abort();
+    salvage_everything();
     phase_ = Phase::read_back;
     read_back("after the faults");
-    for (const auto& machine : present_) machine->kill(sim::Machine::Kill::power_cut);
-    read_back("after a last power cut");
+    kill_all(sim::Machine::Kill::power_cut, "after a last power cut");
     if (!walk_.on && plan_.option("last_stop", 1) != 0) stop_all_cleanly();
   }
+  check_restore_errors();
   clean_stop_ = true;
+  check_crashes_ = false;
   for (const auto& machine : machines_) {
     if (machine->up()) machine->kill(sim::Machine::Kill::process_exit);
   }

@@ -6,7 +6,8 @@
 // A run has these phases:
 //   1. Faults are injected.
 //   2. The calm: all faults are healed, and the nodes must make progress.
-//   3. Every log is read back: once as it is, once after a power cut, and once after a clean
+//   3. The operator salvages and removes every quarantined copy.
+//   4. Every log is read back: once as it is, once after a power cut, and once after a clean
 //      restart.
 #include <cstdint>
 #include <string>
@@ -29,9 +30,22 @@ inline constexpr const char* kMembersScenario = "members";
 // move, a participant is paused, cut off or killed.
 inline constexpr const char* kMovesScenario = "moves";
 
-// One move of that partition, with a fault at one chosen step. A step is a disk change on the
-// source, the destination or the leader, or a message between nodes. The plan names the step and
-// the fault (option "deed"). A plan without a fault only counts the steps.
+// A cluster of three to five nodes has one accident that needs an operator, who runs `moves
+// promote`, `reset-partition` or `recover quorum` while clients keep working.
+inline constexpr const char* kRecoveryScenario = "recovery";
+// Plans store the numeric value, in the option "accident".
+enum class Accident : std::uint8_t {
+  source_dead,     // the source of a move loses power while the copy is incomplete
+  source_cut_off,  // that source is isolated instead, and keeps running
+  owner_dead,      // the owner of a partition loses power
+  owner_cut_off,   // that owner is isolated instead, and keeps committing
+  data_missing,    // a partition's directory disappears
+  quorum_lost,     // all nodes but one lose power
+};
+
+// One move of the partition of "moves", with a fault at one chosen step. A step is a disk change on
+// the source, the destination or the leader, or a message between nodes. The plan names the step
+// and the fault (option "deed"). A plan without a fault only counts the steps.
 inline constexpr const char* kWalkScenario = "walk";
 
 // How long the faults last, unless the plan overrides it with "option seconds 10". With "option
@@ -43,6 +57,7 @@ sim::Plan plan_of(std::uint64_t seed);
 sim::Plan cluster_plan_of(std::uint64_t seed);
 sim::Plan members_plan_of(std::uint64_t seed);
 sim::Plan moves_plan_of(std::uint64_t seed);
+sim::Plan recovery_plan_of(std::uint64_t seed);
 
 // Returns a plan with a fixed script instead of the random workload: create, produce across segment
 // rolls, consume, ack out of order, retention, delete, recreate. If `call` is not 0, the power is

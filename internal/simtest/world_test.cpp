@@ -95,7 +95,7 @@ TEST(MovesWorld, StruckAtItsSteps_PromisesHold) {
     const RunResult r = run(moves_plan_of(seed));
     EXPECT_EQ(r.outcome.violation, "") << "seed " << seed << " (" << r.options << ")\n"
                                        << sim::plan_text(moves_plan_of(seed));
-    stranded += r.counts.stranded;
+    stranded += r.counts.salvaged;
     for (const auto& [mark, n] : r.outcome.reach.all()) {
       if (mark == "partition moved" || mark == "partition promoted") moved += n;
       if (mark.starts_with("strike: ") && mark != "strike: never came") struck += n;
@@ -103,7 +103,7 @@ TEST(MovesWorld, StruckAtItsSteps_PromisesHold) {
   }
   EXPECT_GE(moved, 15u);
   EXPECT_GE(struck, 20u);
-  EXPECT_GT(stranded, 0u) << "by a promotion, and found in quarantine";
+  EXPECT_GT(stranded, 0u) << "by a promotion, and then salvaged";
 }
 
 TEST(World, SameSeed_RepeatsEventForEvent) {
@@ -125,7 +125,7 @@ TEST(FoundPlans, OfWholeNodes_StayFixed) {
     ASSERT_TRUE(plan) << entry.path() << ": " << plan.error().text();
     const std::string& scenario = plan.value().scenario;
     if (scenario != "single-node" && scenario != kClusterScenario && scenario != kMovesScenario &&
-        scenario != kMembersScenario)
+        scenario != kMembersScenario && scenario != kRecoveryScenario)
       continue;
     ++plans;
     EXPECT_EQ(run(plan.value()).outcome.violation, "") << entry.path();
@@ -135,7 +135,7 @@ TEST(FoundPlans, OfWholeNodes_StayFixed) {
 
 std::vector<DefectInfo> bugs_of_a_node() {
   std::vector<DefectInfo> bugs = all_defects();
-  std::erase_if(bugs, [](const DefectInfo& d) { return d.of_moves; });
+  std::erase_if(bugs, [](const DefectInfo& d) { return d.of_moves || !d.violation.empty(); });
   return bugs;
 }
 
@@ -188,6 +188,35 @@ INSTANTIATE_TEST_SUITE_P(All, PlantedBugInACluster, testing::ValuesIn(bugs_of_a_
 
 INSTANTIATE_TEST_SUITE_P(All, PlantedBug, testing::ValuesIn(bugs_of_a_node()),
                          [](const auto& info) { return std::string(info.param.name); });
+
+std::vector<DefectInfo> planted_violations() {
+  std::vector<DefectInfo> planted = all_defects();
+  std::erase_if(planted, [](const DefectInfo& d) { return d.violation.empty(); });
+  return planted;
+}
+
+// Each check on fsck, salvage and recovery must report the violation that is planted for it.
+class PlantedViolation : public testing::TestWithParam<DefectInfo> {};
+
+TEST_P(PlantedViolation, IsReported_ByItsCheck) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    const std::string found = run(recovery_plan_of(seed), {}, GetParam().defect).outcome.violation;
+    if (found.find(GetParam().violation) != found.npos) return;
+  }
+  FAIL() << "no seed reports \"" << GetParam().violation << "\"";
+}
+
+INSTANTIATE_TEST_SUITE_P(All, PlantedViolation, testing::ValuesIn(planted_violations()),
+                         [](const auto& info) { return std::string(info.param.name); });
+
+// The defect changes only what fsck reads and finds.
+TEST(Fsck, WhateverItFinds_DoesNotChangeTheRun) {
+  const sim::Plan plan = cluster_plan_of(3);
+  const RunResult plain = run(plan), planted = run(plan, {}, Defect::crash_damages_log);
+  EXPECT_NE(planted.outcome.violation, plain.outcome.violation);
+  EXPECT_EQ(planted.outcome.trace, plain.outcome.trace);
+  EXPECT_EQ(planted.disk_calls, plain.disk_calls);
+}
 
 }  // namespace
 }  // namespace narad::simtest
