@@ -42,8 +42,9 @@ peer::PeersOptions peers_options(const Config& config) {
   options.insecure = !config.security.enabled;
   return options;
 }
-peer::ServerOptions server_options(const Config& config) {
+peer::ServerOptions server_options(const Config& config, std::size_t body_bytes_max) {
   peer::ServerOptions options;
+  options.buffered_bytes_max = body_bytes_max;
   options.secret = config.cluster.secret;
   options.insecure = !config.security.enabled;
   return options;
@@ -114,7 +115,7 @@ cluster::MembershipOptions membership_options(const Config& config) {
 }  // namespace
 
 ClusterPlane::ClusterPlane(Env& env, const Config& config, datadir::DataDir& data,
-                           NodeRelease release)
+                           NodeRelease release, std::size_t body_bytes_max)
     : env_(env),
       config_(config),
       data_(data),
@@ -122,7 +123,7 @@ ClusterPlane::ClusterPlane(Env& env, const Config& config, datadir::DataDir& dat
       release_(std::move(release)),
       configured_(peer_addresses(config, data.identity().node_id)),
       peers_(env, peers_options(config), *this, *this),
-      server_(env, server_options(config), *this),
+      server_(env, server_options(config, body_bytes_max), *this),
       raft_lane_(env, peers_),
       owners_(peers_),
       options_(membership_options(config)) {}

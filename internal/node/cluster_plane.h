@@ -49,7 +49,9 @@ class ClusterPlane final : public raftnode::Transport,
   static Result<void> check_epoch(const datadir::DataDir& data, const metastore::State& state);
 
   // `data` must outlive this object. REQUIRES: wanted() is true and check() has passed.
-  ClusterPlane(Env& env, const Config& config, datadir::DataDir& data, NodeRelease release);
+  // `body_bytes_max` limits the memory for the requests of other nodes.
+  ClusterPlane(Env& env, const Config& config, datadir::DataDir& data, NodeRelease release,
+               std::size_t body_bytes_max);
   ~ClusterPlane() override;  // REQUIRES: stop() has returned, or the node was killed
 
   // `metastore` must stay valid until stop(). `drain` returns the drain status for heartbeats.

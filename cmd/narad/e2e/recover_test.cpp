@@ -17,8 +17,8 @@ export NARAD_CLUSTER_PEERS=n1@127.0.0.1:7951,n2@127.0.0.1:7952,n3@127.0.0.1:7953
 export NARAD_CLUSTER_SECRET=$RANDOM$RANDOM-a-secret-for-this-test-alone NARAD_ADDR=http://127.0.0.1:7961
 launch() {
   local n=$1
-  NARAD_CLUSTER_ADDR=127.0.0.1:795$n narad serve --node-id n$n --addr 127.0.0.1:796$n \
-    --data-dir /tmp/narad-tour/n$n >>/tmp/narad-tour/n$n.log 2>&1 &
+  (NARAD_CLUSTER_ADDR=127.0.0.1:795$n exec narad serve --node-id n$n --addr 127.0.0.1:796$n \
+    --data-dir /tmp/narad-tour/n$n) >>/tmp/narad-tour/n$n.log 2>&1 &
   pid[n]=$!
 }
 await() { local n=$1; until curl -sf -o /dev/null http://127.0.0.1:796$n/readyz; do sleep 0.1; done; }
@@ -48,13 +48,28 @@ report() {
 trap report EXIT
 )sh";
 
+// Makes the first `narad cluster moves promote` find a move whose source, n4, died halfway.
+constexpr const char* kPartialCopy = R"sh(
+narad() {
+  if [[ "$*" == "cluster moves promote"* && -z ${staged:-} ]]; then
+    staged=1
+    for i in {1..60}; do narad pub orders "$(head -c 3000 /dev/urandom | base64 -w0)" --partition 3; done >/dev/null
+    narad cluster moves start orders 3 --to n1 --max-rate 16KB/s
+    until grep -rqs "kept on 3" /tmp/narad-tour/n1/.moves; do sleep 0.1; done
+    kill -9 ${pid[4]}; wait ${pid[4]} || true
+    until narad cluster moves -o json | grep -q source_dead_copy_behind; do sleep 0.2; done
+  fi
+  command narad "$@"
+}
+)sh";
+
 TEST(DisasterRecovery, EveryCommandOfThePage_Works) {
   PageOptions options;
-  options.setup = kLostQuorum;
+  options.setup = std::string(kLostQuorum) + kPartialCopy;
   options.env = {{"NARAD_SECURITY_ENABLED", "false"},
                  {"NARAD_TESTING", "1"},
                  {"NARAD_TIMING_HEARTBEAT", "500ms"},
-                 {"NARAD_TIMING_DEAD_AFTER", "6s"},
+                 {"NARAD_TIMING_DEAD_AFTER", "4s"},
                  {"NARAD_TIMING_JOIN_RETRY", "300ms"}};
   const Ran ran = run_page("docs/operate/disaster-recovery.md", options);
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
@@ -62,6 +77,8 @@ TEST(DisasterRecovery, EveryCommandOfThePage_Works) {
   EXPECT_THAT(ran.out, HasSubstr("n2 loses its vote, and owns 1 partition with messages"));
   EXPECT_THAT(ran.out, HasSubstr("Node n1 is now the only voter"));
   EXPECT_THAT(ran.out, HasSubstr("\"action\":\"recover_quorum\""));
+  EXPECT_THAT(ran.out, HasSubstr("records missing:"));
+  EXPECT_THAT(ran.out, HasSubstr("orders/3 is now on n1"));
   EXPECT_THAT(ran.out, HasSubstr("kept on 0"));
   EXPECT_THAT(ran.out, HasSubstr("kept on 3"));
 }
