@@ -119,11 +119,22 @@ Task<Result<int>> preview_and_reset(Session& s, std::string target, bool as_text
   co_return 0;
 }
 
+std::string member_target(const std::string& node) {
+  return cat("/v1/cluster/members/", http::encode_component(node), "/reset-partitions?");
+}
+
 Task<Result<int>> reset_partition(Session& s) {
-  const auto partition = partition_operand(s);
-  if (!partition) co_return kUsage;
-  std::string target = cat("/v1/cluster/partitions/", http::encode_component(s.args.operand(0)),
-                           '/', *partition, "/reset?");
+  const std::string node = s.args.text("node");
+  if (s.args.operands().size() != (node.empty() ? 2u : 0u)) {
+    co_return usage(s, "give either TOPIC and PARTITION, or --node");
+  }
+  std::string target = member_target(node);
+  if (node.empty()) {
+    const auto partition = partition_operand(s);
+    if (!partition) co_return kUsage;
+    target = cat("/v1/cluster/partitions/", http::encode_component(s.args.operand(0)), '/',
+                 *partition, "/reset?");
+  }
   if (s.args.given("to")) {
     if (s.args.text("to").empty()) co_return usage(s, "--to needs the id of a node");
     target += cat("to=", http::encode_component(s.args.text("to")), '&');
@@ -150,8 +161,7 @@ Task<Result<std::optional<int>>> reset_for_decommission(Session& s, std::string 
     obstacle = cat("nothing was reset, because the decommission would still be refused: ",
                    blocker->detail);
   }
-  std::string target =
-      cat("/v1/cluster/members/", http::encode_component(s.args.operand(0)), "/reset-partitions?");
+  std::string target = member_target(s.args.operand(0));
   const bool as_text = s.args.flag("dry-run") ? wants_text(s) : s.args.text("output") != "json";
   NARAD_CO_TRY(const int status,
                co_await preview_and_reset(s, std::move(target), as_text, std::move(obstacle)));
@@ -162,8 +172,8 @@ CommandSpec reset_partition_command() {
   using enum FlagKind;
   return {
       .name = "reset-partition",
-      .operands = "TOPIC PARTITION",
-      .operands_min = 2,
+      .operands = "[TOPIC PARTITION]",
+      .operands_min = 0,
       .operands_max = 2,
       .summary = "Give up a partition whose disk is lost, and serve it again, empty",
       .details =
@@ -173,12 +183,16 @@ CommandSpec reset_partition_command() {
           "A reset is allowed only if the owner is marked dead or reports data_missing, and no "
           "running move has copied any of the partition. The command first prints what would be "
           "lost, and which live nodes hold a copy. Without --accept-loss it stops there.\n\n"
+          "With --node instead of a partition, it resets every partition with messages of a dead "
+          "node, or those on disks that a live node no longer has. If the check refuses one of "
+          "them, none is reset.\n\n"
           "Exit status:\n\n"
           "- 0: the partition was reset, or with --dry-run could be.\n"
           "- 1: the reset was refused, or --accept-loss was not given.\n"
           "- 3: the result is unknown. narad cluster moves --history lists completed resets.",
       .flags = {{"to", 0, text, "", "NODE",
                  "the new owner (default: the node with the fewest partitions)"},
+                {"node", 0, text, "", "NODE", "reset all lost partitions of this node"},
                 {"accept-loss", 0, boolean, "false", "", "give up the messages of the partition"},
                 {"dry-run", 0, boolean, "false", "",
                  "check whether the partition can be reset, and change nothing"},

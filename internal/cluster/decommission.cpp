@@ -180,7 +180,8 @@ class DrainCheck {
             " and may have the last copy of ", first_rescue_, ", because that source is dead. ",
             id(),
             " stays in the cluster until it owns the partition and has moved it to another node. "
-            "Start the dead node again, or abort the move if its disks are permanently lost"));
+            "Start the dead node again, or see narad cluster moves promote if its disks are "
+            "permanently lost"));
   }
 
   // Checks for messages that the member accepted but has not dispatched to their partitions.

@@ -25,7 +25,9 @@ Error unknown_incarnation_error(const Error& why, Incarnation expected) {
   if (why.os_errno() != 0) return why;
   return Error(
       Errc::unavailable,
-      cat(why.text(), "; if the directory belongs to the current topic of that name, write ",
+      cat(why.text(),
+          "; stop the node and run `narad fsck --repair` on its data directory, or, if the "
+          "directory belongs to the current topic of that name, write ",
           to_hex16(expected.value()), " into its topic.incarnation"));
 }
 
@@ -374,7 +376,12 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     const Error error = log.error();
     // The files of a used partition are gone or are another log's: they may come back.
     const bool missing = error.code() == Errc::not_found || error.code() == Errc::data_loss;
-    if (missing) co_return wire::data_missing(error.text());
+    if (missing) {
+      co_return wire::data_missing(
+          cat(error.text(),
+              ". Stop the node and run `narad fsck --repair` on its data directory, which repairs "
+              "the partition or names the next step."));
+    }
     co_return error;
   }
   opened->log = std::move(log).value();
@@ -485,8 +492,9 @@ Error damaged_incarnation_error(const datadir::Disk& disk, const metastore::Topi
       join_path(datadir::topic_path(disk, row.topic.name), datadir::kIncarnationName);
   return Error(Errc::data_loss,
                cat(file,
-                   " is missing or damaged, and the directory holds partitions with messages. If "
-                   "the directory has not been replaced, write ",
+                   " is missing or damaged, and the directory holds partitions with messages. "
+                   "Stop the node and run `narad fsck --repair` on its data directory, or, if the "
+                   "directory has not been replaced, write ",
                    to_hex16(row.topic.incarnation.value()), " into the file and restart the node"));
 }
 

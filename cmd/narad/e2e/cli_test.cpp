@@ -583,7 +583,8 @@ TEST(CliAlone, HelpVersionAndCompletion_NeedNoBroker) {
     words.insert(words.begin(), narad_binary());
     return run(std::move(words));
   };
-  EXPECT_THAT(narad({"version"}).out, ContainsRegex("^narad [0-9]+\\.[0-9]+\\.[0-9]+\n$"));
+  EXPECT_THAT(narad({"version"}).out,
+              ContainsRegex("^narad [0-9]+\\.[0-9]+\\.[0-9]+ \\(commit [-0-9a-z]+\\)\n$"));
   EXPECT_THAT(narad({}).out, HasSubstr("Commands:"));
   EXPECT_EQ(narad({"topic"}).exit.code, 0);
   EXPECT_THAT(narad({"help", "topic", "add"}).out, HasSubstr("narad topic add NAME"));

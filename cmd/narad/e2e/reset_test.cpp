@@ -74,6 +74,8 @@ TEST(ResetPartition, DeadOwnerIsDecommissioned_ItsPartitionsAreResetOnlyIfItCanT
     return ran.exit.code == 1 && ran.err.find(text) != std::string::npos;
   };
   ASSERT_TRUE(soon([&] { return says("would still be refused"); }, 60s, 200ms));
+  const Ran listed = narad(node, {"cluster", "reset-partition", "--node", "n2", "-o", "text"});
+  EXPECT_THAT(listed.out, HasSubstr("n2 is marked dead"));
   ASSERT_TRUE(cluster.add()) << cluster.why();
   ASSERT_TRUE(soon([&] { return says("--accept-loss"); }, 60s, 200ms));
 

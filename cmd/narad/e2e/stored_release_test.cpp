@@ -1,4 +1,5 @@
 // Tests that data written by each earlier release opens intact (see testdata/compat/README.md).
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <boost/json.hpp>
@@ -99,6 +100,21 @@ class StoredRelease : public testing::TestWithParam<std::string> {
     }
   }
 
+  void expect_history() {
+    const json::value* reset = expected_.as_object().if_contains("reset");
+    const json::value history = get("/v1/cluster/moves?history=1").at("history");
+    ASSERT_EQ(history.as_array().size(), reset == nullptr ? 1u : 2u);
+    if (reset == nullptr) return;
+    const json::value record = get(cat("/v1/cluster/moves/", reset->at("id").as_int64()));
+    EXPECT_THAT(json::serialize(record), testing::HasSubstr(R"("outcome":"reset")"));
+    // The archive also holds the old log, which only the stored log id tells from the new one.
+    EXPECT_TRUE(soon(
+        [&] {
+          return std::filesystem::exists(dir_ / (text_of(reset->at("old_log")) + ".quarantine"));
+        },
+        60s));
+  }
+
   void finish_paused_move() {
     const json::value& move = expected_.at("paused_move");
     const std::string topic = text_of(move.at("topic"));
@@ -121,11 +137,11 @@ class StoredRelease : public testing::TestWithParam<std::string> {
 TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   ASSERT_NO_FATAL_FAILURE(expect_every_record());
   expect_only_unacked_orders();
-  EXPECT_EQ(get("/v1/cluster/moves?history=1").at("history").as_array().size(), 1u);
+  expect_history();
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 
   // Also after the feature level has risen, and through the files that this release has written.
-  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 1; },
+  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 2; },
                    60s, 100ms));
   for (const auto& node : nodes_) node->kill9();
   ASSERT_NO_FATAL_FAILURE(start());
@@ -138,7 +154,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   EXPECT_EQ(as(login, "POST", "/v1/topics/Blobs.raw/produce", "x").status, 403);
 }
 
-INSTANTIATE_TEST_SUITE_P(All, StoredRelease, testing::Values("bccbb52", "level2"),
+INSTANTIATE_TEST_SUITE_P(All, StoredRelease, testing::Values("bccbb52", "level2", "level3"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace
