@@ -768,5 +768,35 @@ TEST(MoveAnswers, FitTheirSchemas) {
   expect_fits("Moves", f.get("/v1/cluster/moves").body);
 }
 
+TEST(PromoteMove, OnlyAcceptLossWithoutDryRun_PromotesAndIsAuditedWithTheLoss) {
+  Recorded f;
+  f.apply(
+      metastore::RaiseFeatureLevel{wire::kPromoteFeatureLevel, f.broker.view()->versions.members});
+  f.broker.promotion = {.source = "n1", .target = "n2", .move_id = RaftIndex(7)};
+  f.broker.promotion.copy = {
+      Offset(0), Offset(6), 6, Offset(9), Offset(2), 3, {{Offset(6), Offset(9)}}};
+  const std::string route = "/v1/cluster/moves/orders/1/promote";
+  const auto unconfirmed = f.post(route);
+  EXPECT_EQ(unconfirmed.status, 409);
+  EXPECT_NE(unconfirmed.body.find("loss_not_accepted"), std::string::npos) << unconfirmed.body;
+  EXPECT_EQ(f.post(route + "?dry_run=1&accept_loss=1").body,
+            R"({"topic":"orders","partition":1,"id":7,"from":"n1","to":"n2","outcome":"planned",)"
+            R"("dead_mark":0,"wait_ms":0,"records":6,"first_offset":0,"end_offset":6,)"
+            R"("source_high_watermark":9,"acked_below":2,"missing_records":3,)"
+            R"("missing":[{"first_offset":6,"end_offset":9}]})"
+            "\n");
+  for (const char* query : {"?accept_loss=yes", "?accept_loss=1&id=x", "?accept_loss=1&id=",
+                            "?accept_loss=1&records=-1", "?accept_loss=1&dryrun=1"}) {
+    EXPECT_EQ(f.post(route + query).status, 400) << query;
+  }
+  EXPECT_EQ(f.post(route + "?accept_loss=1&id=7&dead_mark=5&records=6").status, 200);
+  ASSERT_EQ(f.broker.promote_requests.size(), 3u);
+  const wire::PromoteRequest expected{{"orders", kP}, true, "admin", RaftIndex(7), RaftIndex(5), 6};
+  EXPECT_EQ(f.broker.promote_requests.back(), expected);
+  EXPECT_NE(f.last_line().find("orders/1 to n2 (records kept: 6; known to be missing: 3)"),
+            std::string::npos)
+      << f.last_line();
+}
+
 }  // namespace
 }  // namespace narad::api

@@ -168,7 +168,7 @@ TEST(Planner, PLN_6_NeverMoreInFlightThanTheLimit) {
   EXPECT_EQ(c.settle(), 42u);
 }
 
-TEST(Planner, TGT_1_MovesWithBothEndsDead_TakeNoPlace) {
+TEST(Planner, TGT_1_MovesFromADeadSource_OccupyNoSlot) {
   Cluster c;
   c.join("a");
   c.create("orders", 100);
@@ -177,8 +177,9 @@ TEST(Planner, TGT_1_MovesWithBothEndsDead_TakeNoPlace) {
   c.join("c");
   c.create("bills", 90);
   c.join("d");
-  c.die("a");
   EXPECT_TRUE(plan_moves(c.state).moves.empty());
+  c.die("a");
+  EXPECT_EQ(plan_moves(c.state).moves.size(), 8u);
   c.die("b");
   EXPECT_EQ(plan_moves(c.state).moves.size(), 8u);
 }

@@ -107,7 +107,7 @@ PlannerLimits with_orders(PlannerLimits limits, const State& state, UnixMillis n
 }
 
 bool occupies_move_slot(const State& state, const Assignment& move) {
-  return !lost(state, move.owner_node) || !lost(state, move.target_node);
+  return !lost(state, move.owner_node);
 }
 
 std::vector<MoveInFlight> moves_under_way(const State& state) {

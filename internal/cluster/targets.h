@@ -55,8 +55,9 @@ std::set<std::pair<std::string, std::string>> full_disks(const metastore::State&
 PlannerLimits with_orders(PlannerLimits limits, const metastore::State& state, UnixMillis now,
                           Nanos hold_aborted);
 
-// Returns whether a move counts against PlannerLimits::in_flight_max. A move whose source and
-// destination are both dead does not: it uses no resources, and may keep its target indefinitely.
+// Returns whether a move counts against PlannerLimits::in_flight_max. A move whose source is dead
+// does not: it copies nothing, and may keep its target indefinitely. A move to a dead destination
+// does, because it is cancelled after dead_target_abort_after.
 bool occupies_move_slot(const metastore::State& state, const Assignment& move);
 
 // A move in flight, with the codes of the conditions that block it.

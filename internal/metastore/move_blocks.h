@@ -31,11 +31,13 @@ inline constexpr std::array kBlockTexts{
     BlockText{"copy_unverifiable",
               "the copy on TO does not match the files that FROM listed, and copying again did not "
               "fix it or was not possible. Check TO's disk and restart TO, which then tries once "
-              "more. If FROM is alive, you can also abort the move and start it again"},
+              "more. If FROM is alive, you can also abort the move and start it again. If FROM's "
+              "disk is lost, narad cluster moves promote can keep the intact records"},
     BlockText{"source_dead_copy_behind",
               "FROM is dead, and TO has not copied all of its records. Restart FROM with its disks "
               "and the move continues automatically. Do not abort the move: if FROM's disk is "
-              "lost, the partial copy on TO is all that is left"},
+              "lost, the partial copy on TO is all that is left. narad cluster moves promote shows "
+              "what it lacks, and can make it the partition"},
     BlockText{
         "source_went_back",
         "FROM no longer has the data that TO copied from it. Stop FROM, mount the correct disk and "
@@ -43,7 +45,8 @@ inline constexpr std::array kBlockTexts{
         "its copy is complete. Do not abort the move: TO may have the only copy"},
     BlockText{"source_data_missing",
               "FROM cannot find the partition's files, and TO has not copied anything. Stop FROM, "
-              "mount the correct disk and restart it. If that disk is lost, abort the move"},
+              "mount the correct disk and restart it. If that disk is lost, abort the move and "
+              "see narad cluster reset-partition"},
     BlockText{"repeated_failure",
               "the same step has failed five times in the same way on TO. TO keeps trying: fix the "
               "cause that the last error names. If FROM is alive, the move can also be aborted"},

@@ -163,6 +163,7 @@ void MoveStateMachine::on_view(Nanos now, const AssignmentView& seen) {
     behind_noted_.reset();
     unverifiable_without_source_ = false;
   }
+  if (!dead || mark != dead_mark_) loss_accepted_ = false;
   dead_ = dead;
   dead_mark_ = mark;
 }
@@ -259,7 +260,7 @@ void MoveStateMachine::on_install_checked(Nanos now, std::optional<Found> instal
   if (installed) {
     at_path_ = true;
     if (!proposal_) {
-      proposal_ = Proposal{installed->forced, installed->epoch, std::nullopt};
+      proposal_ = Proposal{installed->forced, installed->epoch, installed->dead_mark};
       first_proposal_ = now;
       // An earlier process may have proposed the flip at any time.
       if (first) last_unknown_ = now;
@@ -271,6 +272,10 @@ void MoveStateMachine::on_install_checked(Nanos now, std::optional<Found> instal
   proposal_.reset();
   last_unknown_.reset();
   proposing_stopped_ = false;
+  if (loss_accepted_) {
+    stage_ = Action::heartbeat_age;
+    return;
+  }
   if (blocked_unverifiable_) {
     stage_ = Action::wait;
     return;
@@ -670,6 +675,10 @@ void MoveStateMachine::on_heartbeat_age(Nanos now, Nanos silent) {
     if (!both) wait_until_ = now + timing_.retry;
     return;
   }
+  if (!both && loss_accepted_) {
+    begin_attempt(now + timing_.retry);  // a new leader counts the heartbeat age from its election
+    return;
+  }
   forced_tried_ = true;
   if (!both) {
     start_copying();
@@ -677,6 +686,29 @@ void MoveStateMachine::on_heartbeat_age(Nanos now, Nanos silent) {
   }
   forced_ = true;
   stage_ = Action::prepare;
+}
+
+Nanos MoveStateMachine::promotion_wait(Nanos now, Nanos silent) const {
+  const Nanos dead_for = std::min(now - dead_since_, silent);
+  if (dead_for > timing_.force_promote_after) return Nanos(0);
+  return timing_.force_promote_after - dead_for + Nanos(1);
+}
+
+void MoveStateMachine::on_loss_accepted(Nanos now) {
+  NARAD_ASSERT(promotable(now));
+  loss_accepted_ = true;
+  if (stage_ == Action::wait || stage_ == Action::check_installed) begin_attempt(now);
+}
+
+void MoveStateMachine::on_copy_taken(Nanos now, Offset end) {
+  copy_end_ = end;
+  verify_ended_ = now;
+  stage_ = Action::finish;
+}
+
+void MoveStateMachine::on_copy_shrunk(Nanos now, Nanos jitter, std::string why) {
+  loss_accepted_ = false;
+  fail_attempt(now, jitter, std::move(why));
 }
 
 // ---- refusals and failures
@@ -741,6 +773,8 @@ void MoveStateMachine::on_failed(Nanos now, Nanos jitter, std::string why) {
     case Action::heartbeat_age:
       if (at_path_) {
         retry_from(Action::resolve, now, jitter, std::move(why));
+      } else if (loss_accepted_) {
+        retry_from(Action::check_installed, now, jitter, std::move(why));
       } else {
         forced_tried_ = true;
         last_error_ = std::move(why);
@@ -831,6 +865,7 @@ std::string_view MoveStateMachine::phase() const {
 }
 
 std::string_view MoveStateMachine::blocked() const {
+  if (loss_accepted_) return {};
   if (blocked_unverifiable_ || unverifiable_without_source_) return "copy_unverifiable";
   if (copy_damaged_ && dead_) return "copy_unverifiable";
   if (behind_) return "source_dead_copy_behind";

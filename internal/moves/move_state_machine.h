@@ -21,7 +21,7 @@
 // Guarantees:
 //  - A flip is proposed only for a copy that is durable, is installed, and was verified under a
 //    freeze that held. (A force-promote has no freeze: its copy must reach the highest high
-//    watermark that the source ever reported.)
+//    watermark that the source ever reported, unless an operator has accepted the loss.)
 //  - An installed copy is uninstalled only after the row, read behind a barrier, shows that no
 //    flip of that copy can ever apply.
 //  - A failed attempt never ends a move. The destination abandons a move only for lack of space.
@@ -190,6 +190,8 @@ class MoveStateMachine {
   struct Found {
     bool forced = false;
     std::uint64_t epoch = 0;
+    // Set if an operator accepted a loss: the copy may be promoted only under this dead mark.
+    std::optional<RaftIndex> dead_mark = {};
   };
   void on_install_checked(Nanos now, std::optional<Found> installed);
   void on_rename_synced(Nanos now);
@@ -236,6 +238,21 @@ class MoveStateMachine {
   // Call after the outcome of each step. A step that did not fail resets its own failure count.
   void on_step_ended();
 
+  // ---- Promotion by an operator
+
+  // Returns how much longer the source must stay dead before it may be replaced, given its
+  // heartbeat age at the leader. Zero if the wait is over. REQUIRES: source_dead().
+  Nanos promotion_wait(Nanos now, Nanos silent) const;
+  // An operator accepts the staged copy as it is. This holds until the source's dead mark changes.
+  // May be called during any step. REQUIRES: promotion_wait() is zero.
+  void on_loss_accepted(Nanos now);
+  // While this is true, `verify` ends with one of the next two events, or with on_failed().
+  bool loss_accepted() const { return loss_accepted_; }
+  // The copy was cut after its last intact record, at `end`.
+  void on_copy_taken(Nanos now, Offset end);
+  // The copy holds less than the operator was shown, so the acceptance no longer applies.
+  void on_copy_shrunk(Nanos now, Nanos jitter, std::string why);
+
   // ---- Renewal of the freeze, concurrent with the steps
   enum class Keep : std::uint8_t { nothing, wait, rearm, unfreeze };
   struct Keeping {
@@ -272,6 +289,10 @@ class MoveStateMachine {
   bool must_suspend() const { return paused_ && !ended() && !at_path_ && !proposal_; }
   bool suspended() const { return suspended_; }
   bool source_dead() const { return dead_; }
+  RaftIndex dead_mark() const { return dead_mark_; }
+  // Whether the copy is known to be in the staging directory, or at the partition's path.
+  bool staged() const { return !at_path_; }
+  bool installed() const { return at_path_ && proposal_.has_value(); }
   bool converged() const { return converged_; }
   bool uninstalled() const { return uninstalled_; }
   Offset copy_end() const { return copy_end_; }
@@ -438,6 +459,8 @@ class MoveStateMachine {
   // source is alive again.
   bool behind_ = false;
   bool unverifiable_without_source_ = false;
+  // An operator has accepted the loss under `dead_mark_`. Nothing more is copied. Implies `dead_`.
+  bool loss_accepted_ = false;
 
   // ---- Reports
 

@@ -886,5 +886,28 @@ TEST_F(MoveStateMachineTest, RandomOutcomes_KeepTheOrder) {
   }
 }
 
+TEST_F(MoveStateMachineTest, AcceptedLoss_OutlastsALeaderChangeButNotTheSourcesReturn) {
+  to_promotion();
+  m.on_heartbeat_age(now, 300s);
+  m.on_prepared(now);
+  m.on_verified(now, 0s, "short", Offset(990), Offset(1000));
+  m.on_failed(now, 0s, "unreachable");
+  EXPECT_GE(m.promotion_wait(now, 100s), 20s) << "the leader's heartbeat age counts too";
+  ASSERT_EQ(m.promotion_wait(now, 300s), 0s);
+  m.on_loss_accepted(now);
+  for (const Nanos silent : {Nanos(1s), Nanos(300s)}) {
+    nothing_installed();
+    ASSERT_EQ(what(), Action::heartbeat_age);
+    m.on_heartbeat_age(now, silent);
+  }
+  m.on_prepared(now);
+  ASSERT_EQ(what(), Action::verify);
+  m.on_copy_taken(now, Offset(990));
+  ASSERT_EQ(what(), Action::finish);
+  m.on_view(now, running());
+  EXPECT_FALSE(m.loss_accepted());
+  EXPECT_EQ(what(), Action::check_installed);
+}
+
 }  // namespace
 }  // namespace narad::moves

@@ -6,6 +6,7 @@
 
 #include "internal/metastore/move_budget.h"
 #include "internal/metastore/pass_gate.h"
+#include "internal/moves/promotion_rules.h"
 #include "internal/moves/worker.h"
 #include "pkg/base/text.h"
 
@@ -71,8 +72,8 @@ Runner::Impl::Seen Runner::Impl::versions() const {
 }
 
 // Bounds the memory of workers. It is twice the number of moves that the planner ever starts, so
-// that moves requested by an operator do not block others. Blocked and paused workers hold no
-// buffers and do not count.
+// that moves requested by an operator do not block others. Workers that are blocked, are paused
+// or have a dead source hold no buffers and do not count.
 constexpr std::ptrdiff_t kWorkersMax = 16;
 
 // Starts a worker for each move to this node that has none. Returns false if a move has to wait.
@@ -90,7 +91,9 @@ bool Runner::Impl::read_assignments() {
       const bool here = a.move_id.value() != 0 && a.target_node == context.node_id &&
                         !(a.owner_node == context.node_id && a.owner_disk == a.target_disk);
       if (!here || a.owner_node.empty() || workers.contains(a.move_id)) continue;
-      if (free_slots <= 0) {
+      const metastore::Member* source = view->members.find(a.owner_node);
+      const bool needs_slot = source != nullptr && source->status != metastore::MemberStatus::dead;
+      if (needs_slot && free_slots <= 0) {
         all = false;
         continue;
       }
@@ -102,7 +105,7 @@ bool Runner::Impl::read_assignments() {
       key.self = context.node_id;
       key.disk = a.target_disk;
       const bool begun = start_worker(std::move(key));
-      if (begun) --free_slots;
+      if (begun && needs_slot) --free_slots;
       all = begun && all;
     }
   });
@@ -278,6 +281,20 @@ Task<void> Runner::stop() {
   // The workers were cancelled; stop their background tasks.
   for (auto& [id, worker] : impl_->workers) co_await worker->stop();
   impl_->workers.clear();
+}
+
+Task<Result<wire::Promotion>> Runner::promote(wire::PromoteRequest request) {
+  WorkerContext& context = impl_->context;
+  NARAD_CO_TRY(co_await context.metastore.barrier(context.timing.barrier_deadline));
+  NARAD_CO_TRY(wire::Promotion plan, check_promotable_move(*context.metastore.view(), request));
+  if (plan.outcome == wire::PromoteOutcome::refused) co_return plan;
+  const auto found = impl_->workers.find(plan.move_id);
+  if (found == impl_->workers.end()) {
+    co_return refused(plan, "not_started",
+                      cat(plan.target, " has not resumed the move yet. Try again"));
+  }
+  const std::shared_ptr<Worker> worker = found->second;  // it may end during the request
+  co_return co_await worker->promote_as_it_is(std::move(request), std::move(plan));
 }
 
 std::vector<wire::MoveReport> Runner::reports() const {

@@ -12,6 +12,7 @@
 #include "internal/metastore/metastore.h"
 #include "internal/moves/calls.h"
 #include "internal/moves/move_state_machine.h"
+#include "internal/wire/promote_messages.h"
 #include "pkg/async/task_group.h"
 #include "pkg/env/fs.h"
 
@@ -74,6 +75,9 @@ struct RunnerStats {
   std::uint64_t quarantine = 0;  // copies put in quarantine by this runner
 };
 
+// How long an operator's promotion request waits for the copy to be read and promoted.
+inline constexpr Nanos kPromoteDeadline = std::chrono::seconds(15);
+
 class Runner {
  public:
   // References outlive this.
@@ -83,6 +87,11 @@ class Runner {
 
   void start();
   Task<void> stop();  // cancels the workers; what is staged and installed stays
+
+  // Serves an operator's request to promote the staged copy of a move to this node. It starts with
+  // a barrier. An accepted loss is kept in memory until the copy is installed, and in its marker
+  // from then on. Errors: not_found; unavailable (nothing was changed).
+  Task<Result<wire::Promotion>> promote(wire::PromoteRequest request);
 
   std::vector<wire::MoveReport> reports() const;
   RunnerStats stats() const;

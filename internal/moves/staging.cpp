@@ -214,6 +214,7 @@ Result<void> Staging::drop(const std::vector<Offset>& bases) {
   NARAD_TRY(write_record());
   for (const Offset base : bases) {
     // Proof: it is fetched again from the source, which has it (or has let retention take it).
+    // cut_after() has a proof of its own.
     NARAD_TRY(remove_if_there(fs_, path(base)));
     const std::string sum = seglog::log_file_name(base, seglog::kSumSuffix);
     NARAD_TRY(remove_if_there(fs_, join_path(directory_, sum)));
@@ -232,7 +233,7 @@ Result<void> Staging::cut(Offset base, std::uint64_t to) {
   NARAD_TRY(write_record());
   // Proof: the source does not list these bytes as committed (any more), and it runs an older
   // release, which lists bytes that it may truncate. A newer source with fewer bytes is refused by
-  // lacks().
+  // lacks(). cut_after() has a proof of its own.
   NARAD_TRY(auto file, fs_.open(path(base), OpenMode::read_write));
   NARAD_TRY(file->truncate(to));
   segment.bytes = to;

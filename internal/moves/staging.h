@@ -11,8 +11,8 @@
 //  - A listing that is not of the staged log changes nothing.
 //  - After finish(), the directory is durable and SegmentedLog::open() accepts it as it is.
 //
-// staging.cpp writes the copy, staging_check.cpp verifies it, and staging_finish.cpp completes,
-// removes or quarantines it.
+// staging.cpp writes the copy, staging_check.cpp verifies it, staging_partial.cpp prepares an
+// incomplete copy for promotion, and staging_finish.cpp completes, removes or quarantines it.
 #include <map>
 #include <memory>
 #include <optional>
@@ -21,6 +21,7 @@
 
 #include "internal/moves/read_check.h"
 #include "internal/moves/staging_rules.h"
+#include "internal/wire/promote_messages.h"
 #include "pkg/env/fs.h"
 #include "pkg/seglog/digest.h"
 #include "pkg/seglog/scan.h"
@@ -84,6 +85,14 @@ Result<void> tidy_install(FileSystem& fs, const std::string& directory);
 
 // Opens and syncs a file that is closed. The result is the only evidence of its durability.
 Result<void> sync_file(FileSystem& fs, const std::string& path);
+
+// The result of reading every frame of a staged copy that may be incomplete or damaged.
+struct PartialCopy {
+  wire::CopyContents contents;
+  std::optional<Offset> scanned;  // base of the last segment that was read
+  std::optional<Offset> last;     // base of the last segment that has an intact frame
+  std::uint64_t last_bytes = 0;   // of that segment, up to the end of its last intact frame
+};
 
 class Staging {
  public:
@@ -192,6 +201,16 @@ class Staging {
   // Returns the end offset that verify() would find, regardless of the listing.
   Result<Offset> end() const;
 
+  // ---- Promoting an incomplete copy. REQUIRES: reached_source().
+
+  // Reads the next segment and adds it to `copy`. Returns false once `copy` is complete. Changes
+  // nothing.
+  Result<bool> survey_one(PartialCopy& copy) const;
+  // Removes everything after the last intact frame. Earlier gaps and damage stay, and readers skip
+  // them. REQUIRES: `copy.last` is set. REQUIRES (proof): an operator has accepted the loss of the
+  // offsets that `copy` lists as missing.
+  Result<void> cut_after(const PartialCopy& copy);
+
   struct FinishPlan {
     std::string self;         // node id
     std::uint64_t epoch = 0;  // of the flip; 0: a force-promote
@@ -199,6 +218,10 @@ class Staging {
     UnixMillis now{0};
     std::vector<wire::ChildLink> links;  // from the local state; an older source lists none
     wire::Receipt receipt;               // the state machine's part; finish() adds the rest
+    // Set after cut_after(): the partition ends where this copy does, not at the listed high
+    // watermark.
+    std::optional<wire::CopyContents> partial = {};
+    std::optional<wire::AcceptedLoss> accepted_loss = {};
   };
   struct Finished {
     bool frontier_capped = false;  // the consumer frontier was past the high watermark
@@ -209,7 +232,7 @@ class Staging {
   // Turns the copy into a durable partition. Sets the segments' modification times, writes the hwm
   // file, consumer state, cursors and marker, and syncs the files and then the directory. A copy
   // that is later uninstalled counts as fully synced after a restart. REQUIRES: verify() found no
-  // problem.
+  // problem, or the plan is `partial`.
   Result<Finished> finish(const FinishPlan& plan);
   // finish() in two parts, for a caller that syncs files concurrently. begin_finish() writes
   // everything and returns the files on which to call sync_file(). end_finish() takes the results
@@ -279,11 +302,11 @@ class Staging {
   Result<seglog::ScanOptions> scan_of(Offset base, const Segment& segment) const;
   Result<Offset> walk_last(std::optional<Offset> cut_at, std::uint64_t* at) const;
   Result<void> set_ages(UnixMillis now);
-  Result<void> write_small_files(const FinishPlan& plan);
-  Result<void> write_cursors();
+  Result<void> write_small_files(const FinishPlan& plan, Offset hwm);
+  Result<void> write_cursors(Offset hwm);
   Result<void> write_beside(const std::string& name, ByteView content);
   Result<void> remove_stale_cursors(const std::vector<std::string>& written);
-  wire::Receipt receipt(wire::Receipt known) const;
+  wire::Receipt receipt(const FinishPlan& plan) const;
 
   FileSystem& fs_;
   const std::string directory_;

@@ -185,7 +185,7 @@ Result<void> tidy_install(FileSystem& fs, const std::string& directory) {
 Result<void> Staging::set_ages(UnixMillis now) {
   for (const wire::ListedSegment& s : newest().listing.segments) {
     const auto mtime = copied_mtime(s, newest().listing.listed_at, newest().arrived_at, now);
-    if (!mtime) continue;
+    if (!mtime || !segments_.contains(s.base)) continue;
     NARAD_TRY(fs_.set_mtime(path(s.base), *mtime));
     segments_.at(s.base).read.mtime = *mtime;
   }
@@ -205,8 +205,7 @@ Result<void> Staging::write_beside(const std::string& name, ByteView content) {
 
 // Writes the listed cursors. Drops those that do not verify, and lowers those past the high
 // watermark.
-Result<void> Staging::write_cursors() {
-  const Offset hwm = newest().listing.hwm;
+Result<void> Staging::write_cursors(Offset hwm) {
   for (const wire::Sidecar& sidecar : newest().listing.cursors) {
     auto cursor = decode_cursor_file(as_bytes(sidecar.bytes), owner_.incarnation);
     if (!cursor || cursor->child != sidecar.child) {
@@ -233,7 +232,7 @@ Result<void> Staging::remove_stale_cursors(const std::vector<std::string>& writt
   return ok();
 }
 
-Result<void> Staging::write_small_files(const FinishPlan& plan) {
+Result<void> Staging::write_small_files(const FinishPlan& plan, Offset hwm) {
   const wire::Listing& listing = newest().listing;
   if (listing.segments.empty()) {
     // The source has no log. Create an empty one: the owner of a used partition must find a log.
@@ -246,23 +245,29 @@ Result<void> Staging::write_small_files(const FinishPlan& plan) {
   } else {
     // All of it is synced and ends exactly there, as after a clean close.
     NARAD_TRY(const LogId log, known_log());
-    const Bytes hwm = seglog::encode_hwm_file(1, {listing.hwm, log, true});
-    NARAD_TRY(write_beside(std::string(seglog::kHwmName), hwm));
+    const Bytes file = seglog::encode_hwm_file(1, {hwm, log, true});
+    NARAD_TRY(write_beside(std::string(seglog::kHwmName), file));
   }
-  const CopiedPositions copied = copied_positions(listing, listing.hwm);
+  const CopiedPositions copied = copied_positions(listing, hwm);
   finishing_->out.frontier_capped = copied.capped;
   finishing_->out.frontier_listed = listing.frontier;
   const delivery::SnapshotId id{owner_.incarnation.value(), 1};
   const Bytes snapshot = delivery::encode_snapshot(id, copied.positions);
   NARAD_TRY(write_beside(delivery::kSnapshotFileName, snapshot));
-  return write_cursors();
+  return write_cursors(hwm);
 }
 
-wire::Receipt Staging::receipt(wire::Receipt r) const {
+wire::Receipt Staging::receipt(const FinishPlan& plan) const {
+  wire::Receipt r = plan.receipt;
   const wire::Listing& listing = newest().listing;
   r.first = listing.segments.empty() ? Offset(0) : listing.segments.front().base;
   r.end = listing.hwm;
   r.records = r.end > r.first ? r.end.minus(r.first) : 0;
+  if (plan.partial) {
+    r.first = plan.partial->first;
+    r.end = plan.partial->end;
+    r.records = plan.partial->records;
+  }
   r.bytes = bytes();
   r.damaged_blocks = damaged_blocks();
   Bytes all;
@@ -283,13 +288,14 @@ Result<Staging::Finished> Staging::finish(const FinishPlan& plan) {
 
 Result<std::vector<std::string>> Staging::begin_finish(const FinishPlan& plan) {
   NARAD_ASSERT(reached_source());
-  if (segments_.size() != newest().listing.segments.size()) {
+  if (!plan.partial && segments_.size() != newest().listing.segments.size()) {
     return Error(Errc::unavailable,
                  cat(directory_, ": a staged segment was dropped and will be fetched again"));
   }
   finishing_ = std::make_unique<Finishing>();
   NARAD_TRY(set_ages(plan.now));
-  NARAD_TRY(write_small_files(plan));
+  const Offset hwm = plan.partial ? plan.partial->end : newest().listing.hwm;
+  NARAD_TRY(write_small_files(plan, hwm));
 
   wire::MoveMarker& marker = finishing_->out.marker;
   marker.move_id = owner_.move_id;
@@ -297,12 +303,13 @@ Result<std::vector<std::string>> Staging::begin_finish(const FinishPlan& plan) {
   marker.source = owner_.source;
   marker.self = plan.self;
   marker.incarnation = owner_.incarnation;
-  marker.promoted_hwm = newest().listing.hwm;
+  marker.promoted_hwm = hwm;
   marker.force_promoted = plan.epoch == 0;
   marker.installed_at = plan.now;
   marker.durable_at = plan.now;  // true once end_finish() has returned; before that it is not there
   marker.links = joined_links(newest().listing.links, plan.links);
-  marker.receipt = receipt(plan.receipt);
+  marker.receipt = receipt(plan);
+  marker.accepted_loss = plan.accepted_loss;
   NARAD_TRY(write_beside(wire::kMoveMarkerFileName, as_bytes(wire::encode_marker_file(marker))));
 
   StagingRecord record = record_;

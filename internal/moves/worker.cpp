@@ -66,6 +66,9 @@ void Worker::refresh_assignment() {
   const bool ours = seen.row && seen.row->move_id == key_.move_id;
   own_.set_rate(ours ? seen.row->move_rate : 0);
   machine_.on_view(now(), seen);
+  // Nothing arrives from a dead source, so other moves may use the space. If the source returns,
+  // the next pass reserves it again.
+  if (machine_.source_dead()) context_.reserved.erase(key_.move_id);
 }
 
 void Worker::poke() {
@@ -74,7 +77,7 @@ void Worker::poke() {
 }
 
 Task<void> Worker::over() {
-  while (!machine_.ended()) co_await wake_.wait();
+  while (!machine_.ended() && !survey_due()) co_await wake_.wait();
 }
 
 Task<void> Worker::run() {
@@ -82,6 +85,11 @@ Task<void> Worker::run() {
                  {"move", key_.move_id}, {"source", key_.source});
   for (;;) {
     refresh_assignment();
+    progressed_.notify_all();
+    if (survey_due()) {
+      co_await answer_survey();
+      continue;
+    }
     const Step step = machine_.next(now());
     log_notes();
     if (step.what == Action::done) break;
@@ -198,7 +206,10 @@ Task<void> Worker::check_installed() {
     co_return;
   }
   receipt_ = found->receipt;
-  machine_.on_install_checked(now(), MoveStateMachine::Found{found->force_promoted, found->epoch});
+  accepted_loss_ = found->accepted_loss;
+  MoveStateMachine::Found installed{found->force_promoted, found->epoch};
+  if (accepted_loss_) installed.dead_mark = accepted_loss_->dead_mark;
+  machine_.on_install_checked(now(), installed);
 }
 
 Task<void> Worker::sync_rename() {
@@ -313,6 +324,8 @@ Task<bool> Worker::rearm() {
 
 Task<void> Worker::verify() {
   const bool forced = machine_.forced();
+  taken_.reset();
+  if (forced && machine_.loss_accepted()) co_return co_await take_as_it_is();
   if (!staging_) {
     if (auto opened = co_await open_staging(); !opened) {
       fail(opened.error());
@@ -419,6 +432,8 @@ Task<void> Worker::finish(Step step) {
   const metastore::ViewPtr view = context_.metastore.view();
   plan.links = links_of(*view, key_.partition.topic);
   plan.receipt = machine_.receipt(now());
+  plan.partial = taken_;
+  if (taken_) plan.accepted_loss = acceptance_.loss;
   auto finished = co_await finish_copy(std::move(plan));
   if (!finished) {
     fail(finished.error());
@@ -426,7 +441,8 @@ Task<void> Worker::finish(Step step) {
   }
   const Staging::Finished& made = finished.value();
   receipt_ = made.marker.receipt;
-  if (made.frontier_capped) {
+  accepted_loss_ = made.marker.accepted_loss;
+  if (made.frontier_capped && !accepted_loss_) {
     NARAD_LOG_WARN(env_.log,
                    "move: the source's consumer frontier lies past the high watermark; capped",
                    {"partition", to_string(key_.partition)}, {"frontier", made.frontier_listed},
@@ -493,7 +509,7 @@ Task<void> Worker::promote(Step step) {
   entry.source_node = key_.source;
   entry.move_id = key_.move_id;
   entry.dead_mark = step.dead_mark;
-  entry.reason = cat("source ", key_.source, " is dead");
+  entry.reason = accepted_loss_ ? accepted_loss_->reason : cat("source ", key_.source, " is dead");
   entry.now = env_.clock.wall_millis();
   entry.receipt = wire::encode(receipt_);
   metastore::Command command = std::move(entry);
@@ -501,13 +517,18 @@ Task<void> Worker::promote(Step step) {
   machine_.on_proposed(now(), jitter(), outcome_of(result));
 }
 
-Task<void> Worker::ask_heartbeat_age() {
+Task<Result<Nanos>> Worker::source_silence() {
   auto silent = co_await context_.leader.heartbeat_age(key_.source);
   const AssignmentView seen = assignment_view(*context_.metastore.view(), key_);
   if (!silent && silent.error().code() == Errc::not_found && !seen.source_is_member) {
     // The source was removed from the cluster, so it will not return.
     silent = Nanos::max();
   }
+  co_return silent;
+}
+
+Task<void> Worker::ask_heartbeat_age() {
+  const auto silent = co_await source_silence();
   if (!silent) {
     fail(silent.error());
     co_return;

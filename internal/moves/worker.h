@@ -4,7 +4,8 @@
 // the source, the staging directory, the Installer and the metastore. The Runner owns it, and it
 // runs on the node's loop.
 //
-// worker_copy.cpp has the passes, worker_end.cpp the cleanup, and worker.cpp the other steps.
+// worker_copy.cpp has the passes, worker_end.cpp the cleanup, worker_promote.cpp the promotion by
+// an operator, and worker.cpp the other steps.
 #include <deque>
 #include <map>
 #include <memory>
@@ -68,8 +69,16 @@ class Worker {
   const MoveKey& key() const { return key_; }
   wire::MoveReport report() const;
   std::string_view blocked() const { return machine_.blocked(); }
-  // Whether the move is paused or blocked. An idle worker does not count against kWorkersMax.
-  bool idle() const { return machine_.suspended() || !machine_.blocked().empty(); }
+  // Whether the move is paused, is blocked or has a dead source. An idle worker does not count
+  // against kWorkersMax.
+  bool idle() const {
+    return machine_.suspended() || machine_.source_dead() || !machine_.blocked().empty();
+  }
+
+  // Serves an operator's request, concurrently with run(). Suspends for about kPromoteDeadline at
+  // most. REQUIRES: `plan` is what check_promotable_move() returned for the applied state.
+  Task<Result<wire::Promotion>> promote_as_it_is(wire::PromoteRequest request,
+                                                 wire::Promotion plan);
 
  private:
   struct Fetch;
@@ -152,11 +161,22 @@ class Worker {
   Task<Result<DisposalCase::Owner>> ask_owner(std::string node, wire::MoveRef move,
                                               StagingFound found);
 
+  // ---- promotion by an operator (worker_promote.cpp)
+  // Whether a request waits for survey(), and run() can do that now.
+  bool survey_due() const { return survey_wanted_ && (machine_.staged() || machine_.installed()); }
+  Task<void> answer_survey();
+  // Reads the whole staged copy, unless `survey_` is still valid.
+  Task<Result<PartialCopy>> survey();
+  Task<Result<Nanos>> source_silence();
+  Task<wire::Promotion> await_promotion(wire::Promotion plan, Deadline until);
+  // The `verify` step once the loss is accepted.
+  Task<void> take_as_it_is();
+
   // Renews freeze number `number`, concurrently with the steps.
   Task<void> keep_frozen(std::uint64_t number);
   Task<bool> rearm();
 
-  // Returns the call's result, or `cancelled` as soon as the move is over.
+  // Returns the call's result, or `cancelled` as soon as the move is over or a survey is due.
   template <class T>
   Task<Result<T>> unless_over(Task<Result<T>> call);
   Task<void> over();
@@ -203,7 +223,27 @@ class Worker {
   std::shared_ptr<Sync> sync_;  // running, or ended and not yet collected by end_sync()
   std::uint64_t unsynced_ = 0;  // bytes written since the last sync began
 
-  wire::Receipt receipt_;  // from the copy's marker
+  // The last survey. It is reused, because reading a large copy takes longer than a request waits.
+  struct Survey {
+    PartialCopy copy;
+    RaftIndex dead_mark{0};
+    std::uint64_t staged_bytes = 0;
+    Nanos ended{0};
+  };
+  std::optional<Survey> survey_;
+  bool survey_wanted_ = false;
+  Result<PartialCopy> surveyed_ = PartialCopy{};  // for the requests that waited
+  Event progressed_{env_};                        // after each step and survey
+  // What the operator accepted. Meaningful while MoveStateMachine::loss_accepted().
+  struct Acceptance {
+    wire::AcceptedLoss loss;
+    std::uint64_t records = 0;
+  };
+  Acceptance acceptance_;
+  std::optional<wire::CopyContents> taken_;  // set if the last `verify` took the copy as it is
+
+  wire::Receipt receipt_;                            // from the copy's marker
+  std::optional<wire::AcceptedLoss> accepted_loss_;  // likewise
   // Cached for reports, because a job may be using the Staging on another thread.
   struct Figures {
     std::uint64_t staged = 0, listed = 0;

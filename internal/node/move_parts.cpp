@@ -7,9 +7,11 @@
 #include "internal/moves/host/move_timing.h"
 #include "internal/moves/host/own_source.h"
 #include "internal/moves/host/partition_installer.h"
+#include "internal/moves/host/promote_calls.h"
 #include "internal/moves/host/remote_source.h"
 #include "internal/moves/host/source_partitions.h"
 #include "internal/moves/host/stale_copies.h"
+#include "internal/moves/promotion_rules.h"
 #include "internal/node/cluster_plane.h"
 #include "pkg/base/assert.h"
 
@@ -100,6 +102,7 @@ void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool(
   p.runner = std::make_unique<moves::Runner>(env_, node_id_,
                                              runner_metastore_ ? *runner_metastore_ : metastore_,
                                              *p.owners, *p.leader, *p.place, timing);
+  moves::host::add_promote_route(plane_->server(), *p.runner);
   p.sweep = std::make_unique<moves::Sweep>(env_, node_id_, metastore_, *p.owners, *p.stale_copies);
   p.runner->on_tick([this] {
     const bool leaves = has_unchecked_copies(emptied_under());
@@ -180,6 +183,16 @@ Task<void> MoveParts::stop_working() {
 }
 
 Task<void> MoveParts::stop() { co_await source_->stop(); }
+
+Task<Result<wire::Promotion>> MoveParts::promote(wire::PromoteRequest request) {
+  NARAD_CO_TRY(co_await metastore_.barrier(metastore::kOrderBarrier));
+  NARAD_CO_TRY(wire::Promotion plan, moves::check_promotable_move(*metastore_.view(), request));
+  if (plan.outcome == wire::PromoteOutcome::refused) co_return plan;
+  if (plane_ == nullptr) co_return Error(Errc::unavailable, "this node has no peers");
+  if (plan.target == node_id_) co_return co_await parts_->runner->promote(std::move(request));
+  co_return co_await moves::host::ask_to_promote(plane_->caller(), std::move(plan.target),
+                                                 std::move(request));
+}
 
 std::vector<wire::MoveReport> MoveParts::reports() const {
   return parts_->runner ? parts_->runner->reports() : std::vector<wire::MoveReport>{};

@@ -55,6 +55,9 @@ class MoveParts {
   Task<void> stop_working();
   Task<void> stop();
 
+  // Implements api::Admin::promote_move(), by passing the request to the move's destination.
+  Task<Result<wire::Promotion>> promote(wire::PromoteRequest request);
+
   std::vector<wire::MoveReport> reports() const;
   MoveStats stats() const;
   // Returns wire::DrainStatus::unchecked_copies for that drain (0: none). The caller passes the

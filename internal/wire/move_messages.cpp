@@ -75,6 +75,10 @@ void write(json::Writer& w, const MoveMarker& m) {
   if (m.durable_at) w.member("durable_at_ms", *m.durable_at);
   write(w, m.links);
   write(w.key("receipt"), m.receipt);
+  if (const auto& loss = m.accepted_loss) {
+    w.key("accepted_loss").begin_object();
+    w.member("dead_mark", loss->dead_mark).member("reason", loss->reason).end_object();
+  }
   w.end_object();
 }
 
@@ -259,6 +263,13 @@ void read(MoveFields& f, MoveMarker& m) {
   f.position("promoted_hwm", m.promoted_hwm).flag("force_promoted", m.force_promoted);
   f.wall("installed_at_ms", m.installed_at).maybe_wall("durable_at_ms", m.durable_at);
   read_links(f, m.links);
+  if (f.has("accepted_loss")) {
+    f.nested("accepted_loss", f.object("accepted_loss"), [&](MoveFields& k) {
+      AcceptedLoss& loss = m.accepted_loss.emplace();
+      k.position("dead_mark", loss.dead_mark);
+      k.text("reason", loss.reason, kAcceptedLossBytesMax);
+    });
+  }
   if (!f.has("receipt")) return;
   f.nested("receipt", f.object("receipt"), [&](MoveFields& r) { read(r, m.receipt); });
 }

@@ -66,6 +66,14 @@ struct Receipt {
   friend bool operator==(const Receipt&, const Receipt&) = default;
 };
 
+// An operator's decision to promote a copy that may lack records (promote_messages.h).
+struct AcceptedLoss {
+  RaftIndex dead_mark{0};  // the decision holds only for this death of the source
+  std::string reason;      // for the move history; at most kAcceptedLossBytesMax
+  friend bool operator==(const AcceptedLoss&, const AcceptedLoss&) = default;
+};
+inline constexpr std::size_t kAcceptedLossBytesMax = 1024;
+
 // The contents of `move.marker`, which records the move that installed a copy. In the file, a
 // checksum line follows the JSON; see encode_marker_file().
 struct MoveMarker {
@@ -80,6 +88,7 @@ struct MoveMarker {
   std::optional<UnixMillis> durable_at;  // absent: written by an older release
   std::vector<ChildLink> links;
   Receipt receipt;
+  std::optional<AcceptedLoss> accepted_loss = {};  // written from feature level 3 on
   friend bool operator==(const MoveMarker&, const MoveMarker&) = default;
 };
 inline constexpr const char* kMoveMarkerFileName = "move.marker";

@@ -72,7 +72,10 @@ void Core::on_heartbeat(const Message& m) {
   if (m.commit > log_.last()) {
     // The leader names at most what this replica has acknowledged in this term.
     stop(cat("it has acknowledged entry ", m.commit, " to leader ", m.from, " but its log ends at ",
-             log_.last(), "; its disk has lost entries. Nothing was changed"));
+             log_.last(),
+             "; its disk has lost entries, for example in a restore from a snapshot. Nothing was "
+             "changed. To rejoin as a new replica, stop the node, move metastore/ out of its data "
+             "directory and start it again; its messages are kept"));
     return;
   }
   if (!installing()) commit_to(m.commit);

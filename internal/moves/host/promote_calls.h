@@ -1,0 +1,20 @@
+#pragma once
+// Both sides of the peer call that takes an operator's promotion request to the destination of a
+// move. Runs on the node's loop.
+#include <string>
+
+#include "internal/moves/runner.h"
+#include "internal/peer/peers.h"
+#include "internal/peer/server.h"
+
+namespace narad::moves::host {
+
+// `runner` must outlive the server's requests. REQUIRES: `server` is not listening yet.
+void add_promote_route(peer::Server& server, Runner& runner);
+
+// Returns the result of Runner::promote() on `node`. Errors: those of that method; unknown_outcome
+// if a request that accepts the loss may have been executed.
+Task<Result<wire::Promotion>> ask_to_promote(peer::Caller& caller, std::string node,
+                                             wire::PromoteRequest request);
+
+}  // namespace narad::moves::host

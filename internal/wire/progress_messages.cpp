@@ -1,0 +1,67 @@
+#include "internal/wire/progress_messages.h"
+
+#include "internal/wire/json_fields.h"
+#include "pkg/json/writer.h"
+
+namespace narad::wire {
+namespace {
+
+constexpr std::size_t kNameBytesMax = 255;
+
+void read(Fields& f, PartitionProgress& p) {
+  std::uint64_t partition = 0;
+  f.text("topic", p.partition.topic, kNameBytesMax)
+      .number("partition", partition, UINT32_MAX)
+      .id("incarnation", p.incarnation)
+      .number("move", p.owned_by_move)
+      .id("log", p.log)
+      .number("hwm", p.hwm);
+  p.partition.partition = PartitionId(static_cast<std::uint32_t>(partition));
+}
+
+}  // namespace
+
+std::string encode(const Progress& m) {
+  json::Writer w;
+  w.begin_object()
+      .member("generation", m.generation)
+      .member("serial", m.serial)
+      .member("disk", m.node.disk)
+      .member("replica", to_hex16(m.node.replica))
+      .member("raft_index", m.node.raft_index)
+      .member("wal_end", m.node.wal_end)
+      .member("wal_dispatched", m.node.wal_dispatched);
+  w.key("partitions").begin_array();
+  for (const PartitionProgress& p : m.partitions) {
+    w.begin_object()
+        .member("topic", p.partition.topic)
+        .member("partition", p.partition.partition)
+        .member("incarnation", to_hex16(p.incarnation.value()))
+        .member("move", p.owned_by_move)
+        .member("log", to_hex16(p.log.value()))
+        .member("hwm", p.hwm)
+        .end_object();
+  }
+  w.end_array().end_object();
+  return w.take();
+}
+
+Result<Progress> decode_progress(std::string_view body) {
+  const auto fields = [](Fields& f, Progress& m) {
+    f.number("generation", m.generation)
+        .number("serial", m.serial)
+        .text("disk", m.node.disk, kNameBytesMax)
+        .id("replica", m.node.replica)
+        .number("raft_index", m.node.raft_index)
+        .number("wal_end", m.node.wal_end)
+        .number("wal_dispatched", m.node.wal_dispatched);
+    f.each("partitions", kProgressPartitionsMax, [&](json::Value v) {
+      Fields item(v);
+      read(item, m.partitions.emplace_back());
+      if (!item.ok()) f.fail("partitions", item.problem());
+    });
+  };
+  return decode_object<Progress>({"the progress report", kProgressBytesMax}, body, fields);
+}
+
+}  // namespace narad::wire
