@@ -198,10 +198,15 @@ Result<void> ConsumerFiles::add_to_journal(const Bytes& entry) {
   return journal_->datasync();
 }
 
+Result<ConsumerPositions> stored_positions(FileSystem& fs, std::string directory,
+                                           std::uint64_t identity, ConsumerStateReport& report) {
+  return ConsumerFiles(fs, std::move(directory), identity).load(report);
+}
+
 Result<Offset> acked_end(FileSystem& fs, std::string directory, std::uint64_t identity) {
-  ConsumerFiles files(fs, std::move(directory), identity);
   ConsumerStateReport report;
-  NARAD_TRY(const ConsumerPositions positions, files.load(report));
+  NARAD_TRY(const ConsumerPositions positions,
+            stored_positions(fs, std::move(directory), identity, report));
   const auto& runs = positions.acked_ahead;
   return runs.empty() ? positions.frontier : std::max(positions.frontier, runs.back().end);
 }

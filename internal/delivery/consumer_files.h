@@ -58,7 +58,8 @@ class ConsumerFiles {
   std::uint64_t journal_bytes() const { return journal_end_ - kConsumerHeaderBytes; }
 
  private:
-  friend Result<Offset> acked_end(FileSystem&, std::string, std::uint64_t);
+  friend Result<ConsumerPositions> stored_positions(FileSystem&, std::string, std::uint64_t,
+                                                    ConsumerStateReport&);
   ConsumerFiles(FileSystem& fs, std::string directory, std::uint64_t identity);
   void remove_leftovers();
   Result<ConsumerPositions> load(ConsumerStateReport& report);
@@ -82,6 +83,11 @@ struct ConsumerFiles::Opened {
   ConsumerPositions positions;
   ConsumerStateReport report;
 };
+
+// Returns the stored state without clamping it, and describes unusable files in `report`. Changes
+// nothing; errors are as for ConsumerFiles::open().
+Result<ConsumerPositions> stored_positions(FileSystem& fs, std::string directory,
+                                           std::uint64_t identity, ConsumerStateReport& report);
 
 // Returns one past the highest acked offset in the stored state. All records below it were once
 // committed. Changes nothing; errors are as for ConsumerFiles::open().

@@ -1,0 +1,100 @@
+// `narad fsck dump`, `diff` and `salvage` with the real binary.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+
+#include "cmd/narad/e2e/broker.h"
+#include "cmd/narad/e2e/manual_page.h"
+#include "pkg/base/text.h"
+
+namespace narad::e2e {
+namespace {
+
+using ::testing::HasSubstr;
+
+// Makes two copies of one log that share 3 records. The old one has 2 more, and the owner's has 1
+// other. The node `n1` is left running, with the old copy in quarantine.
+constexpr const char* kStrandedRecords = R"(
+mkdir -p /tmp/narad-tour && cd /tmp/narad-tour
+start() {
+  NARAD_NODE_ID=n1 narad server start --dev --port 7942 --data-dir n1 >>n1.log 2>&1 & broker=$!
+  until curl -sf http://127.0.0.1:7942/readyz >/dev/null; do sleep 0.05; done
+}
+stop() { kill $broker; wait $broker; }
+fill() {
+  for id in "${@:2}"; do narad pub orders --key customer-42 --partition 0 "{\"order\":$id}"; done
+  until curl -sf "http://127.0.0.1:7942/v1/topics/orders/consume?partition=0&offset=$1" |
+    grep -q payload; do sleep 0.05; done
+}
+start; narad topic add orders --partitions 3; fill 2 1 2 3; stop
+cp -a n1 snapshot
+start; fill 4 4 5; stop
+mv n1 old-n1; mv snapshot n1
+start; fill 3 6
+cp -a old-n1/topics/orders/p00000 n1/topics/orders/p00000.quarantine
+cp -a n1/topics/orders/p00000 owner-p00000
+)";
+
+TEST(SalvagePage, EveryCommand_Works) {
+  const Ran ran = run_page("docs/operate/salvage.md", {kStrandedRecords, {}});
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out, HasSubstr("B lacks 2 records of A. A lacks 1 record of B."));
+  EXPECT_THAT(ran.out, HasSubstr("{\"key\":\"customer-42\",\"value\":{\"order\":5}}\n"));
+  EXPECT_THAT(ran.out, HasSubstr("{\"accepted\":2}"));
+  EXPECT_THAT(ran.out, HasSubstr("Sent 2 records to topic orders."));
+  EXPECT_THAT(ran.out, HasSubstr("record offset=3 "));
+  EXPECT_THAT(ran.out, HasSubstr("\"op\":\"create_topic\""));
+}
+
+TEST(SalvageProduce, SchemaRefusal_StopsInOrderAndASecondRunContinues) {
+  const TempDir directory;
+  Broker broker(directory / "data");
+  ASSERT_TRUE(broker.start()) << broker.why();
+  broker.create_topic("source", 3);
+  constexpr int kRecords = 2500;
+  constexpr int kRefused = 1500;
+  std::string batch;
+  for (int n = 0; n < kRecords; ++n) {
+    batch += cat(R"({"key":"k\u0000","value":)", n == kRefused ? "7" : cat("[", n, "]"), "}\n");
+  }
+  Http http = broker.client();
+  ASSERT_EQ(http.request("POST", "/v1/topics/source/produce:batch?partition=0", batch,
+                         {{"Content-Type", "application/x-ndjson"}})
+                .value()
+                .status,
+            202);
+  ASSERT_EQ(
+      http.post("/v1/topics", R"({"name":"arrays","schema":{"type":"array"}})").value().status,
+      201);
+  ASSERT_TRUE(await_records(broker.port(), "source", kRecords, std::chrono::seconds(60)));
+  const std::string copy = directory / "data/topics/source/p00000";
+  const auto salvage = [&](const std::string& progress, bool skip) {
+    std::vector<std::string> argv = {narad_binary(), "fsck", "salvage", copy, "--produce"};
+    argv.insert(argv.end(), {"--topic", "arrays", "--progress", progress, "--server",
+                             cat("http://127.0.0.1:", broker.port())});
+    if (skip) argv.emplace_back("--skip-refused");
+    return run(argv);
+  };
+
+  EXPECT_EQ(salvage(copy + "/progress", false).exit.code, 16);
+  EXPECT_FALSE(std::filesystem::exists(copy + "/progress"));
+  const Ran stopped = salvage(directory / "progress", false);
+  EXPECT_EQ(stopped.exit.code, 4);
+  EXPECT_THAT(stopped.err, HasSubstr("refused the record at offset 1500"));
+  EXPECT_THAT(stopped.out, HasSubstr("Sent 1500 records"));
+  EXPECT_THAT(salvage(directory / "progress", true).out, HasSubstr("Sent 999 records"));
+  EXPECT_THAT(salvage(directory / "progress", true).out, HasSubstr("Sent 0 records"));
+
+  ASSERT_TRUE(await_records(broker.port(), "arrays", kRecords - 1, std::chrono::seconds(60)));
+  const std::vector<Record> records = read_all(broker.port(), "arrays");
+  ASSERT_EQ(records.size(), std::size_t{kRecords - 1});
+  for (int n = 0; n < kRecords - 1; ++n) {
+    const Record& record = records[static_cast<std::size_t>(n)];
+    ASSERT_EQ(record.payload, cat("[", n < kRefused ? n : n + 1, "]"));
+    ASSERT_EQ(record.key, std::string("k\0", 2));
+  }
+}
+
+}  // namespace
+}  // namespace narad::e2e

@@ -1,0 +1,3 @@
+narad_directory(DEPS pkg/base pkg/env pkg/json pkg/seglog pkg/sqlite pkg/raft internal/model internal/wire
+  internal/raftnode internal/delivery internal/ingress internal/datadir internal/moves internal/api
+  TEST_DEPS pkg/sim)

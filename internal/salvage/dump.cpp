@@ -1,0 +1,245 @@
+#include "internal/salvage/dump.h"
+
+#include "internal/datadir/quarantine_note.h"
+#include "internal/delivery/consumer_state.h"
+#include "internal/moves/cursor_file.h"
+#include "internal/moves/staging_rules.h"
+#include "internal/salvage/copy_reader.h"
+#include "internal/salvage/dump_line.h"
+#include "internal/salvage/selection.h"
+#include "pkg/base/text.h"
+#include "pkg/base/two_slot.h"
+#include "pkg/json/text.h"
+#include "pkg/seglog/frame.h"
+#include "pkg/seglog/hwm.h"
+#include "pkg/seglog/names.h"
+
+namespace narad::salvage {
+namespace {
+
+std::string_view file_name(std::string_view path) { return path.substr(path.rfind('/') + 1); }
+
+std::string runs_json(const std::vector<delivery::OffsetRun>& runs) {
+  json::Writer w;
+  w.begin_array();
+  for (const auto& run : runs) w.begin_array().value(run.begin).value(run.end).end_array();
+  return w.end_array().take();
+}
+
+// Returns the JSON of a verified file in which a checksum line follows it.
+std::string checked_json(std::string_view file) {
+  file.remove_suffix(1);
+  return json::compact(file.substr(0, file.rfind('\n'))).value_or("null");
+}
+
+class Dumper {
+ public:
+  Dumper(FileSystem& fs, const DumpOptions& options) : fs_(fs), options_(options) {}
+
+  DumpOutcome run(const Source& source) {
+    unit_ = source.unit();
+    if (options_.markers) {
+      source.copy ? copy_markers(*source.copy) : wal_markers(*source.wal);
+      for (const std::string& remark : source.remarks()) emit(line("remark").text("text", remark));
+      outcome_.damaged = outcome_.damaged || !source.remarks().empty();
+    }
+    if (options_.frames || options_.records) source.copy ? items(*source.copy) : items(*source.wal);
+    return outcome_;
+  }
+
+ private:
+  DumpLine line(std::string_view type) const { return DumpLine(options_.json, type); }
+  void emit(DumpLine& done) { open_ = open_ && options_.emit(done.take()); }
+  bool wanted(Range numbers) const {
+    return numbers.from < options_.numbers.to &&
+           (numbers.to > options_.numbers.from || numbers.from == options_.numbers.from);
+  }
+
+  void copy_markers(const Copy& copy) {
+    DumpLine summary = line("copy");
+    summary.text("path", copy.directory);
+    if (!copy.topic.empty()) summary.text("topic", copy.topic);
+    if (copy.partition) summary.number("partition", copy.partition->value());
+    if (copy.incarnation) summary.id("incarnation", copy.incarnation->value());
+    summary.id("log", copy.log.value()).number("first_offset", copy.first.value());
+    summary.number("end_offset", copy.end.value()).number("bytes", copy.bytes());
+    if (copy.source_hwm) summary.number("source_hwm", copy.source_hwm->value());
+    if (copy.acks) summary.number("frontier", copy.acks->frontier.value());
+    emit(summary);
+    if (const auto note = datadir::read_quarantine_note(fs_, copy.directory); !note.why.empty()) {
+      emit(line("quarantine_note").time("since", note.since).text("why", note.why));
+    }
+    const auto names = fs_.list(copy.directory);
+    if (!names) return unreadable(names.error());
+    for (const std::string& name : names.value()) small_file(copy, name);
+  }
+
+  void unreadable(const Error& error) {
+    outcome_.unreadable = true;
+    emit(line("remark").text("text", error.text()));
+  }
+
+  // Prints a file if it is a marker. The copy's remarks report the ones that do not verify, except
+  // for cursors.
+  void small_file(const Copy& copy, const std::string& name) {
+    std::uint64_t limit = 0;
+    if (name == seglog::kHwmName || moves::is_cursor_file_name(name)) limit = two_slot::kFileBytes;
+    if (name == wire::kMoveMarkerFileName) limit = wire::kMarkerFileBytesMax;
+    if (name == moves::kStagingRecordName) limit = moves::kStagingRecordBytesMax;
+    if (name == delivery::kSnapshotFileName || name == delivery::kJournalFileName) {
+      limit = delivery::kConsumerFileBytesMax;
+    }
+    if (limit == 0) return;
+    const auto read = read_file(fs_, join_path(copy.directory, name), limit);
+    if (!read) return unreadable(read.error());
+    const ByteView bytes = read.value();
+    if (name == seglog::kHwmName) {
+      const auto value = seglog::decode_hwm_file(bytes).value;
+      if (!value) return;
+      DumpLine hwm = line("hwm");
+      hwm.number("hwm", value->hwm.value()).id("log", value->log.value());
+      emit(hwm.raw("clean", value->clean ? "true" : "false"));
+    } else if (name == wire::kMoveMarkerFileName) {
+      if (!wire::decode_marker_file(as_chars(bytes))) return;
+      emit(line("move_marker").raw("content", checked_json(as_chars(bytes))));
+    } else if (name == moves::kStagingRecordName) {
+      if (!moves::decode_staging_record(as_chars(bytes))) return;
+      emit(line("staging").raw("content", checked_json(as_chars(bytes))));
+    } else if (name == delivery::kSnapshotFileName) {
+      consumer_snapshot(delivery::decode_snapshot(bytes));
+    } else if (name == delivery::kJournalFileName) {
+      for (const delivery::JournalEntry& entry : delivery::decode_journal(bytes).entries) {
+        DumpLine acks = line("consumer_acks");
+        acks.number("at", entry.at).number("snapshot", entry.sequence);
+        emit(acks.raw("acked", runs_json(entry.runs)));
+      }
+    } else {
+      cursor(copy, name, bytes);
+    }
+  }
+
+  void consumer_snapshot(const delivery::DecodedSnapshot& snapshot) {
+    if (snapshot.readability != delivery::Readability::intact) return;
+    emit(line("consumer_offset")
+             .number("snapshot", snapshot.id.sequence)
+             .id("incarnation", snapshot.id.identity)
+             .number("frontier", snapshot.positions.frontier.value())
+             .raw("acked_ahead", runs_json(snapshot.positions.acked_ahead)));
+  }
+
+  void cursor(const Copy& copy, const std::string& name, ByteView bytes) {
+    const std::string path = join_path(copy.directory, name);
+    if (!copy.incarnation) {
+      return unreadable(Error(Errc::not_found, cat(path, " cannot be verified, because no file ",
+                                                   "reveals the topic's incarnation")));
+    }
+    const auto found = moves::decode_cursor_file(bytes, *copy.incarnation);
+    if (!found) {
+      outcome_.damaged = true;
+      return emit(line("remark").text("text", cat(path, " is damaged")));
+    }
+    emit(line("cursor")
+             .text("child", found->child)
+             .number("epoch", found->epoch)
+             .number("next_offset", found->next.value()));
+  }
+
+  void wal_markers(const Wal& wal) {
+    emit(line("wal").text("path", wal.directory));
+    if (wal.checkpoint) {
+      emit(line("checkpoint")
+               .number("lowest_pending", wal.checkpoint->lowest.value())
+               .number("clean_end", wal.checkpoint->clean_end.value())
+               .number("durable_end", wal.checkpoint->durable_end.value()));
+    }
+    for (const WalSegment& segment : wal.segments) {
+      emit(line("segment")
+               .text("file", file_name(segment.path))
+               .number("first_sequence", segment.first.value())
+               .id("origin", segment.origin.value()));
+    }
+  }
+
+  void frame(const std::string& path, std::uint64_t at, const seglog::FrameHeader& header) {
+    if (!options_.frames || !wanted({header.base.value(), header.end().value()})) return;
+    DumpLine out = line("frame");
+    out.text("file", file_name(path)).number("at", at).number("bytes", header.frame_bytes());
+    out.number("offset", header.base.value()).number("records", header.records);
+    out.text("codec", header.codec == seglog::Codec::zstd ? "zstd" : "none");
+    out.time("time", header.commit_time);
+    if (header.origin != OriginId(0)) {
+      out.id("origin", header.origin.value()).number("last_sequence", header.last_sequence.value());
+    }
+    out.flag("control", header.is_control()).flag("sync_head", header.is_sync_head());
+    emit(out.flag("rerouted", header.is_rerouted()));
+  }
+
+  void items(const Copy& copy) {
+    CopyReadOptions read;
+    read.on_frame = [this](const auto& path, auto at, const auto& h) { frame(path, at, h); };
+    read.from = {0, options_.numbers.from};
+    read.detached = false;
+    items(*read_copy(fs_, copy, read), true);
+    read.from = {1, 0};
+    read.detached = true;
+    items(*read_copy(fs_, copy, read), false);
+  }
+
+  void items(const Wal& wal) {
+    items(*read_wal(fs_, wal, {.from = {0, options_.numbers.from}}), true);
+  }
+
+  // If the reader's numbers ascend, it is not read beyond the wanted range.
+  void items(Reader& reader, bool ascending) {
+    while (open_) {
+      const std::optional<Item> item = reader.next();
+      if (!item) return;
+      const auto* found = std::get_if<Record>(&*item);
+      const std::uint64_t number = found ? found->number : std::get<Gap>(*item).numbers.from;
+      if (ascending && number >= options_.numbers.to) return;
+      found ? record(*found) : gap(std::get<Gap>(*item));
+    }
+  }
+
+  void record(const Record& found) {
+    if (!options_.records || !wanted({found.number, found.number + 1})) return;
+    DumpLine out = line("record");
+    out.number(unit_, found.number).time("time", found.time).flag("detached", found.detached);
+    if (!found.topic.empty()) {
+      out.text("topic", found.topic).number("partition", found.partition.value());
+      out.id("incarnation", found.incarnation.value()).flag("dispatched", found.dispatched);
+    }
+    emit(out.message(found.key, found.payload));
+  }
+
+  void gap(const Gap& found) {
+    outcome_.damaged = outcome_.damaged || found.kind == Gap::Kind::damaged;
+    outcome_.unreadable = outcome_.unreadable || found.kind == Gap::Kind::unreadable;
+    DumpLine out = line("gap");
+    out.text("kind", to_string(found.kind)).text("file", file_name(found.path));
+    if (found.bytes.count() > 0) out.number("at", found.bytes.from);
+    out.number("bytes", found.bytes.count());
+    if (found.numbers.count() > 0) out.number(unit_, found.numbers.from);
+    out.number("records", found.numbers.count()).flag("open_ended", found.open_ended);
+    if (!found.detail.empty()) out.text("detail", found.detail);
+    emit(out);
+  }
+
+  FileSystem& fs_;
+  const DumpOptions& options_;
+  std::string_view unit_;
+  DumpOutcome outcome_;
+  bool open_ = true;  // the caller wants more lines
+};
+
+}  // namespace
+
+Result<DumpOutcome> dump(FileSystem& fs, const std::string& directory, const DumpOptions& options) {
+  if (const auto current = fs.stat(join_path(directory, "CURRENT"))) {
+    return dump_raft(fs, directory, options);
+  }
+  NARAD_TRY(const Source source, describe_source(fs, directory));
+  return Dumper(fs, options).run(source);
+}
+
+}  // namespace narad::salvage

@@ -1,0 +1,187 @@
+#pragma once
+// For the tests and the fuzz target of this directory: partition copies and WALs on a simulated
+// disk, and a check of the readers that holds after any damage.
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "internal/ingress/wal.h"
+#include "internal/salvage/copy_reader.h"
+#include "internal/salvage/dump.h"
+#include "internal/salvage/selection.h"
+#include "pkg/base/assert.h"
+#include "pkg/base/text.h"
+#include "pkg/seglog/log.h"
+#include "pkg/seglog/names.h"
+#include "pkg/sim/sim_fs.h"
+
+namespace narad::salvage::testing {
+
+inline const std::string kCopy = "/data/topics/orders/p00003.quarantine";
+inline const std::string kWal = "/data/ingress";
+inline constexpr LogId kLog{0x5ea1a11c0ffee123};
+inline constexpr Incarnation kIncarnation{0xabc};
+inline constexpr OriginId kOrigin{77};
+
+template <class T>
+T must(Result<T> result) {
+  NARAD_ASSERT(result.has_value(), result ? "" : result.error().text());
+  return std::move(result).value();
+}
+inline void put(FileSystem& fs, const std::string& path, std::string_view content) {
+  must(replace_file(fs, path, as_bytes(content)));
+}
+inline std::string get(FileSystem& fs, const std::string& path) {
+  return to_text(must(read_file(fs, path, 1u << 30)));
+}
+inline std::string segment(std::uint64_t base, const std::string& directory = kCopy) {
+  return join_path(directory, seglog::segment_name(Offset(base)));
+}
+inline std::string payload_of(std::uint64_t number, char fill = 'x') {
+  return cat("record ", 10000 + number, " ", std::string(20, fill));
+}
+
+// Appends frames of five records until the log ends at `end`. Without compression, a frame has
+// kFrameBytes, and a segment holds a control frame of kControlBytes and 20 records.
+inline constexpr std::uint64_t kControlBytes = 76;
+inline constexpr std::uint64_t kFrameBytes = 264;
+struct Fill {
+  std::string directory = kCopy;
+  std::uint64_t end = 60;
+  char fill = 'x';
+  LogId log = kLog;
+  bool clean = true;  // false: `hwm` stays at the base of the last segment or below
+  seglog::Codec codec = seglog::Codec::none;
+};
+inline void fill_copy(FileSystem& fs, const Fill& how = {}) {
+  must(make_directories(fs, how.directory));
+  seglog::SegmentedLog::OpenOptions options;
+  options.directory = how.directory;
+  options.knobs.segment_bytes = 1200;
+  options.knobs.compression.codec = how.codec;
+  options.create_if_missing = true;
+  options.fresh_id = how.log;
+  const auto log = must(seglog::SegmentedLog::open(fs, options));
+  for (std::uint64_t at = log->hwm().value(); at < how.end; at += 5) {
+    std::vector<std::string> payloads;
+    payloads.reserve(5);
+    seglog::AppendBatch batch;
+    for (std::uint64_t n = at; n < at + 5; ++n) {
+      batch.records.push_back(
+          {Sequence(0), {"key", payloads.emplace_back(payload_of(n, how.fill))}});
+    }
+    must(log->stage({batch}, UnixMillis(1'700'000'000'000)));
+    log->publish();
+  }
+  if (how.clean) must(log->close());
+}
+
+// Writes the sequences 1 to 30 in groups of two. Odd ones are for `orders`, even ones for `events`.
+// The checkpoint is at 5.
+inline void fill_wal(FileSystem& fs) {
+  must(make_directories(fs, kWal));
+  const auto writer =
+      must(ingress::WalWriter::create(fs, {kWal, 1000, 512, 0}, kOrigin, Sequence(1)));
+  for (std::uint64_t first = 1; first < 30; first += 2) {
+    Bytes frames;
+    for (const std::uint64_t n : {first, first + 1}) {
+      const Message m{kIncarnation,   n % 2 == 1 ? "orders" : "events",
+                      PartitionId(2), "key",
+                      UnixMillis(5),  payload_of(n)};
+      const std::size_t size = must(ingress::frame_bytes(m));
+      frames.resize(frames.size() + size);
+      ingress::encode_frame(frames.data() + frames.size() - size, size, m);
+    }
+    must(writer->append(frames, 2));
+  }
+  must(ingress::CheckpointFile(fs, kWal, 0).store({Sequence(5)}));
+}
+
+// Everything that a reader returns.
+struct Read {
+  std::vector<Record> records;
+  std::vector<Gap> gaps;
+  explicit Read(const std::unique_ptr<Reader>& reader) {
+    while (std::optional<Item> item = reader->next()) {
+      if (const auto* gap = std::get_if<Gap>(&*item)) {
+        gaps.push_back(*gap);
+      } else {
+        records.push_back(std::get<Record>(*item));
+      }
+    }
+  }
+};
+
+// Returns a disk with a copy that has a `.cut` file, and a WAL.
+inline std::unique_ptr<sim::SimFs> make_store() {
+  auto fs = std::make_unique<sim::SimFs>(1);
+  fill_copy(*fs);
+  put(*fs, join_path(kCopy, seglog::log_file_name(Offset(40), seglog::kCutSuffix)),
+      get(*fs, segment(40)).substr(kControlBytes + 100));
+  fill_wal(*fs);
+  return fs;
+}
+
+// Damages the files of make_store(). Each step of `script` has five bytes: the operation, the file,
+// a position of two bytes and a value.
+inline void damage(sim::SimFs& fs, std::string_view script) {
+  std::vector<std::string> paths;
+  for (const std::string& directory : {kCopy, kWal}) {
+    for (const auto& name : must(fs.list(directory))) paths.push_back(join_path(directory, name));
+  }
+  struct Failure {
+    sim::FsCall call;
+    std::uint64_t n;
+    std::string path;
+  };
+  std::vector<Failure> failures;
+  for (; script.size() >= 5; script.remove_prefix(5)) {
+    const auto byte = [&](std::size_t i) { return static_cast<std::uint8_t>(script[i]); };
+    const std::string& path = paths[byte(1) % paths.size()];
+    if (!must(exists(fs, path))) continue;
+    std::string content = get(fs, path);
+    const std::size_t at = (byte(2) * 256u + byte(3)) % (content.size() + 1);
+    const int operation = byte(0) % 8;
+    if (operation < 2 && at < content.size()) content[at] = static_cast<char>(byte(4));
+    if (operation == 2) content.resize(at);
+    if (operation == 3) content.insert(at, script.substr(0, byte(4)));
+    if (operation == 4) content.erase(at, byte(4));
+    put(fs, path, content);
+    if (operation == 5) must(fs.remove(path));
+    if (operation == 6) failures.push_back({sim::FsCall::pread, 1u + byte(4) % 4u, path});
+    if (operation == 7) failures.push_back({sim::FsCall::open, 1u + byte(4) % 4u, path});
+  }
+  for (const Failure& failure : failures)
+    fs.fail_call(failure.call, failure.n, true, 5, failure.path);
+}
+
+// Asserts that the readers return only genuine records, in order, and that the copy's reader
+// accounts for every offset of its log.
+inline void check_readers(FileSystem& fs) {
+  for (const std::string& directory : {kCopy, kWal}) {
+    const auto source = describe_source(fs, directory);
+    if (!source) continue;
+    const std::optional<Copy>& copy = source.value().copy;
+    const auto reader = copy ? read_copy(fs, *copy) : read_wal(fs, *source.value().wal);
+    std::optional<Position> last;
+    std::uint64_t reached = copy ? copy->first.value() : 0;
+    while (const std::optional<Item> item = reader->next()) {
+      Range numbers;
+      if (const auto* record = std::get_if<Record>(&*item)) {
+        NARAD_ASSERT(record->key == "key" && record->payload == payload_of(record->number));
+        NARAD_ASSERT(!last || *last < record->position);
+        last = record->position;
+        if (!record->detached) numbers = {record->number, record->number + 1};
+      } else {
+        numbers = std::get<Gap>(*item).numbers;
+      }
+      if (!copy || numbers.count() == 0) continue;
+      NARAD_ASSERT(numbers.from == reached);
+      reached = numbers.to;
+    }
+    NARAD_ASSERT(!copy || reached >= copy->end.value());
+    (void)dump(fs, directory, {.emit = [](const std::string&) { return true; }});
+  }
+}
+
+}  // namespace narad::salvage::testing
