@@ -1,5 +1,6 @@
 // The demo sends real files through a cluster while nodes are killed, join and leave, and then
-// checks that every message was delivered intact.
+// checks that every message was delivered intact. It ends by salvaging the records that a
+// force-promote has stranded.
 //
 //   narad-demo [PATH OF narad] [--files N]
 #include <algorithm>
@@ -9,6 +10,8 @@
 #include <random>
 #include <sstream>
 
+#include "cmd/narad-demo/output.h"
+#include "cmd/narad-demo/stranded.h"
 #include "cmd/narad-demo/traffic.h"
 #include "cmd/narad/cluster_view.h"
 #include "cmd/narad/e2e/cluster.h"
@@ -33,12 +36,6 @@ constexpr std::size_t kBarWidth = 20;
 // seconds.
 constexpr std::uint64_t kSecondsOfAll = 40;
 constexpr std::uint64_t kRateMin = 256 << 10;
-
-void say(std::string_view what, std::string_view text) {
-  std::string column(what);
-  column.resize(10, ' ');
-  std::cout << "  " << column << text << std::endl;
-}
 
 std::string mib(std::uint64_t bytes) { return format_bytes(bytes); }
 std::string duration_text(Nanos d) { return format_duration(std::chrono::round<milliseconds>(d)); }
@@ -457,7 +454,12 @@ int run(const std::string& binary, std::size_t files) {
               << cluster.node(i).child().out() << std::endl;
     return 1;
   }
-  return status;
+  if (status != 0) return status;
+  std::cout << "\na force-promote strands messages, and a salvage returns them" << std::endl;
+  const Result<void> salvaged = strand_and_salvage(binary);
+  if (!salvaged) std::cerr << "narad-demo: " << salvaged.error().text() << std::endl;
+  std::cout << (salvaged ? "the ledger balances: nothing lost" : "FAILED") << std::endl;
+  return salvaged ? 0 : 1;
 }
 
 }  // namespace

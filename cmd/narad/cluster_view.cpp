@@ -6,6 +6,7 @@
 
 #include "cmd/narad/format.h"
 #include "cmd/narad/moves_view.h"
+#include "cmd/narad/quarantine_view.h"
 #include "cmd/narad/view_parts.h"
 #include "pkg/base/text.h"
 
@@ -40,8 +41,8 @@ DrainView read_drain(const Fields& f) {
 }
 
 QuarantinedCopyView read_copy(const Fields& f) {
-  return {f.text("node"), f.text("kind"),       f.text("topic"),  f.text("path"),
-          f.text("why"),  f.maybe("partition"), f.count("bytes"), f.time("since")};
+  return {f.text("node"),       f.text("kind"),   f.text("topic"), f.text("path"),   f.text("why"),
+          f.maybe("partition"), f.count("bytes"), f.time("since"), f.text("salvage")};
 }
 
 QuarantineSummaryView read_quarantined(const Fields& f) {
@@ -129,6 +130,12 @@ std::string copy_name(const QuarantinedCopyView& c) {
   return name;
 }
 
+std::string next_step(const QuarantinedCopyView& c) {
+  if (c.salvage == "complete") return quarantine_command_line("rm", c.node, c.path);
+  if (c.salvage == "partial") return quarantine_command_line("rm", c.node, c.path) + " --dry-run";
+  return quarantine_command_line("salvage", c.node, c.path);
+}
+
 std::string place(const std::string& node, const std::string& disk) {
   return disk.empty() ? node : cat(node, " (disk ", disk, ')');
 }
@@ -198,12 +205,14 @@ std::string members_table(const std::vector<MemberView>& members) {
     if (m.data_missing == 0) continue;
     out +=
         cat("\n", m.id, " is missing the data of ", partitions_text(m.data_missing),
-            " (data_missing; its /readyz lists them). Mount the right disk or restore the files\n");
+            " (data_missing; its /readyz lists them). Mount the right disk or restore the files. "
+            "If they are lost for good, see narad cluster reset-partition\n");
   }
   for (const MemberView& m : members) {
     if (m.status != "dead" || m.owned == 0) continue;
     out += cat("\n", m.id, " is dead and owns ", partitions_text(m.owned),
-               ": no other node has a copy. Restart it with its disks\n");
+               ": no other node has a copy. Restart it with its disks. "
+               "If they are lost for good, see narad cluster reset-partition\n");
   }
   return out;
 }
@@ -341,16 +350,16 @@ std::string quarantine_page(const QuarantineView& q) {
   std::uint64_t bytes = 0;
   for (const QuarantinedCopyView& c : q.copies) {
     bytes += c.bytes;
-    rows.push_back({c.node, copy_name(c), short_bytes(c.bytes), time_text(c.since), c.path,
-                    c.why.empty() ? "-" : c.why});
+    rows.push_back({c.node, copy_name(c), short_bytes(c.bytes), time_text(c.since),
+                    c.salvage.empty() ? "-" : c.salvage, c.path, c.why.empty() ? "-" : c.why});
   }
   std::string out;
   if (!rows.empty()) {
-    out = together(
-        align({{"NODE"}, {"COPY OF"}, {"BYTES", true}, {"SINCE"}, {"PATH"}, {"WHY"}}, rows));
+    out = together(align(
+        {{"NODE"}, {"COPY OF"}, {"BYTES", true}, {"SINCE"}, {"SALVAGE"}, {"PATH"}, {"WHY"}}, rows));
     out += cat("\n", counted(q.copies.size(), "copy", "copies"), ", ", short_bytes(bytes),
-               ". Narad does not delete them automatically. Inspect one with narad fsck "
-               "--allow-live PATH\n");
+               ". Narad does not delete them automatically. The next step for each:\n");
+    for (const QuarantinedCopyView& c : q.copies) out += cat("  ", next_step(c), "\n");
   } else if (q.unanswered.empty()) {
     out = "nothing is in quarantine\n";
   }

@@ -50,6 +50,7 @@ struct QuarantinedCopyView {
   std::optional<std::uint64_t> partition;
   std::uint64_t bytes = 0;
   std::int64_t since = 0;  // Unix seconds; 0 if not reported
+  std::string salvage;     // started, complete or partial; empty if none has begun
 };
 struct QuarantineView {
   std::vector<QuarantinedCopyView> copies;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cmd/narad/quarantine_view.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {
@@ -37,7 +38,8 @@ TEST(MembersTable, OBS_7_DEC_16_DrainsAndDeadNodes_SayWhy) {
       "\n"
       "n4 is empty and is leaving the cluster\n"
       "\n"
-      "node-2 is dead and owns 1 partition: no other node has a copy. Restart it with its disks\n");
+      "node-2 is dead and owns 1 partition: no other node has a copy. Restart it with its disks. "
+      "If they are lost for good, see narad cluster reset-partition\n");
 }
 
 TEST(MembersTable, ThoseThatSayHowFullTheyAre_ShowIt) {
@@ -90,26 +92,70 @@ TEST(QuarantinePage, QUA_7_EveryCopy_IsNamedWithItsReason) {
   const auto q = read_quarantine(
       R"({"copies":[{"node":"n1","kind":"partition","topic":"orders","partition":3,"disk":"d1",
           "path":"/d/topics/orders/p00003.quarantine","bytes":4096,"why":"the owner has less",
-          "since":1783615000},
+          "since":1783615000,"salvage":"complete"},
          {"node":"node-2","kind":"staged","topic":"a","partition":0,"path":"/d/.moves/a-0.quarantine",
-          "bytes":1},
-         {"node":"node-2","kind":"topic","topic":"gone","path":"/d/.quarantine/gone@1","bytes":0}],
+          "bytes":1,"salvage":"partial"},
+         {"node":"node-2","kind":"topic","topic":"gone","path":"/d 1/.quarantine/gone@1","bytes":0}],
          "left_out":1,"unanswered":[{"node":"n3","error":"node n3 did not answer in 1.5s"}]})");
-  EXPECT_EQ(
-      quarantine_page(q.value()),
-      "NODE    COPY OF        BYTES  SINCE                 PATH                                "
-      "WHY\n"
-      "n1      orders/3      4.0KiB  2026-07-09T16:36:40Z  /d/topics/orders/p00003.quarantine  "
-      "the owner has less\n"
-      "node-2  a/0 (staged)      1B  -                     /d/.moves/a-0.quarantine            "
-      "-\n"
-      "node-2  gone (topic)      0B  -                     /d/.quarantine/gone@1               "
-      "-\n"
-      "\n"
-      "3 copies, 4.0KiB. Narad does not delete them automatically. Inspect one with narad fsck "
-      "--allow-live PATH\n"
-      "and 1 more not listed here\n"
-      "n3: cannot list its quarantined copies: node n3 did not answer in 1.5s\n");
+  EXPECT_EQ(quarantine_page(q.value()),
+            "NODE    COPY OF        BYTES  SINCE                 SALVAGE   "
+            "PATH                                WHY\n"
+            "n1      orders/3      4.0KiB  2026-07-09T16:36:40Z  complete  "
+            "/d/topics/orders/p00003.quarantine  the owner has less\n"
+            "node-2  a/0 (staged)      1B  -                     partial   "
+            "/d/.moves/a-0.quarantine            -\n"
+            "node-2  gone (topic)      0B  -                     -         "
+            "/d 1/.quarantine/gone@1             -\n"
+            "\n"
+            "3 copies, 4.0KiB. Narad does not delete them automatically. The next step for each:\n"
+            "  narad cluster quarantine rm n1 /d/topics/orders/p00003.quarantine\n"
+            "  narad cluster quarantine rm node-2 /d/.moves/a-0.quarantine --dry-run\n"
+            "  narad cluster quarantine salvage node-2 '/d 1/.quarantine/gone@1'\n"
+            "and 1 more not listed here\n"
+            "n3: cannot list its quarantined copies: node n3 did not answer in 1.5s\n");
+}
+
+CopyReportView stranded_copy() {
+  return read_copy_report(
+             R"({"node":"n1","path":"/d/p0.quarantine","topic":"orders","complete":true,
+                 "partitions":[{"partition":3,"owner":"n2","at_owner":1001,"acked":2,"stranded":25,
+                   "stranded_bytes":3072,
+                   "stranded_offsets":[{"first":1001,"end":1021},{"first":1022,"end":1023}]}]})")
+      .value();
+}
+
+TEST(CopyPages, StrandedRecords_AreListedAsTheLossAndAsReturned) {
+  CopyReportView report = stranded_copy();
+  EXPECT_EQ(loss_page(report),
+            "orders/3, owned by n2\n"
+            "  at the owner  1001 records\n"
+            "  acked         2 records that only this copy holds; consumers have acked them, so a "
+            "salvage leaves them out\n"
+            "  stranded      25 records (3.0KiB): offsets 1001 to 1020, 1022, and 4 more\n"
+            "removing the copy loses 27 records found nowhere else\n");
+  EXPECT_NE(removal_refusal(report).find("narad cluster quarantine salvage n1 /d/p0.quarantine"),
+            std::string::npos);
+  EXPECT_TRUE(salvage_page(report, 0).ends_with("would return 25 records to topic orders\n"));
+  report.salvaged_at = 1783615000;
+  report.removable = true;
+  EXPECT_TRUE(
+      salvage_page(report, 25)
+          .ends_with("returned 25 records to topic orders\n"
+                     "To remove the copy, run narad cluster quarantine rm n1 /d/p0.quarantine\n"));
+  EXPECT_NE(salvage_page(report, 0).find("nothing was sent"), std::string::npos);
+  EXPECT_TRUE(loss_page(report).ends_with("it was salvaged at 2026-07-09T16:36:40Z\n"));
+}
+
+TEST(CopyPages, UnreadableDataAndASilentOwner_AreNamedAsTheLoss) {
+  CopyReportView report = stranded_copy();
+  report.parts[0].unconfirmed = "node n2 is dead";
+  report.parts[0].unreadable = {"0.log: damaged"};
+  EXPECT_TRUE(loss_page(report).ends_with(
+      "  unreadable    0.log: damaged\n"
+      "removing the copy loses 27 records that may exist nowhere else, and its unreadable data\n"));
+  report.salvaged_at = 1783615000;
+  EXPECT_TRUE(loss_page(report).ends_with("removing the copy loses its unreadable data\n"));
+  EXPECT_EQ(read_copy_report("{}").error().code(), Errc::data_loss);
 }
 
 TEST(QuarantinePage, NothingThere_IsSaidOnlyIfAllHaveAnswered) {

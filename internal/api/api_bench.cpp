@@ -93,6 +93,9 @@ class NullBroker final : public Broker, public Admin {
   Task<QuarantineByNode> quarantine(std::vector<std::string>, Nanos) override {
     co_return QuarantineByNode();
   }
+  Task<Result<wire::CopyReport>> work_on_quarantined(std::string, wire::CopyRequest) override {
+    co_return no();
+  }
   Task<Result<StopVerdict>> safe_to_stop(std::string) override { co_return no(); }
   Task<Result<StopVerdict>> hold_for_stop(std::string, std::uint64_t) override { co_return no(); }
   Task<Result<>> release(std::string) override { co_return no(); }

@@ -35,6 +35,7 @@ void write_copy(json::Writer& w, const std::string& node, const QuarantinedCopy&
   w.member("disk", copy.disk).member("path", copy.path).member("bytes", copy.bytes);
   if (!copy.why.empty()) w.member("why", copy.why);
   if (copy.since.value() > 0) w.member("since", copy.since.value() / 1000);
+  if (copy.salvage != SalvageState::none) w.member("salvage", to_string(copy.salvage));
   w.end_object();
 }
 

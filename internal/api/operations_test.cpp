@@ -338,6 +338,64 @@ TEST(ListQuarantine, OfOneNode_AsksOnlyIt) {
   EXPECT_EQ(f.get("/v1/cluster/quarantine?node=n1&node=n2").status, 400);
 }
 
+constexpr const char* kSalvage = "/v1/cluster/members/n1/quarantine/salvage?path=%2Fd%2Fa+b";
+constexpr const char* kRemove = "/v1/cluster/members/n1/quarantine/remove?path=%2Fd%2Fa+b";
+
+struct WithStrandedCopy : Fixture {
+  WithStrandedCopy() {
+    broker.apply(
+        metastore::RaiseFeatureLevel{kRecoveryFeatureLevel, broker.view()->versions.members});
+    wire::CopyReport report;
+    report.topic = "orders";
+    report.complete = true;
+    report.parts.push_back(
+        {"", PartitionId(0), "n2", "", 9, 0, 25, 100, {{Offset(9), Offset(34)}}, 0, {}});
+    broker.copy_report = report;
+  }
+};
+
+TEST(SalvageCopy, UnfinishedIs202AndFinishedIs200) {
+  WithStrandedCopy f;
+  const auto response = f.post(cat(kSalvage, "&dry_run=1"));
+  EXPECT_EQ(response.status, 200);
+  expect_fits("CopyReport", response.body);
+  EXPECT_EQ(f.broker.copy_requests.back(),
+            (wire::CopyRequest{wire::CopyAction::salvage, "/d/a b", true, false}));
+  f.broker.copy_report.value().complete = false;
+  EXPECT_EQ(f.post(kSalvage).status, 202);
+  EXPECT_EQ(f.post(kRemove).status, 202);
+  f.broker.copy_report = Error(Errc::conflict, "its topic no longer exists");
+  EXPECT_TRUE(has(f.post(kSalvage).body, R"("code":"cannot_salvage")"));
+  f.broker.copy_report = Error(Errc::unreachable, "node n1 did not answer");
+  EXPECT_EQ(f.post(kSalvage).status, 503);
+}
+
+TEST(RemoveCopy, WithStrandedRecords_Is409AndNamesTheSalvage) {
+  WithStrandedCopy f;
+  const auto refused = f.post(kRemove);
+  EXPECT_EQ(refused.status, 409);
+  EXPECT_TRUE(has(refused.body, "25 of its records")) << refused.body;
+  EXPECT_TRUE(has(refused.body, "narad cluster quarantine salvage n1 '/d/a b'")) << refused.body;
+  expect_fits("Refusal", refused.body);
+  EXPECT_EQ(f.post(cat(kRemove, "&dry_run=1")).status, 200);
+  f.broker.copy_report.value().removed = true;
+  EXPECT_EQ(f.post(cat(kRemove, "&accept_loss=1")).status, 200);
+  EXPECT_TRUE(f.broker.copy_requests.back().accept_loss);
+}
+
+TEST(RemoveCopy, BadQueryOrLowFeatureLevel_ReachesNoNode) {
+  WithStrandedCopy f;
+  for (const std::string& query : {std::string("&accept_loss=yes"), std::string("&dryrun=1"),
+                                   std::string("&path=x"), std::string(9000, 'x')}) {
+    EXPECT_EQ(f.post(cat(kRemove, query)).status, 400) << query;
+  }
+  EXPECT_EQ(f.post("/v1/cluster/members/n1/quarantine/remove").status, 400);
+  EXPECT_TRUE(f.broker.copy_requests.empty());
+  Fixture old;
+  EXPECT_EQ(old.post(kRemove).status, 409);
+  EXPECT_TRUE(old.broker.copy_requests.empty());
+}
+
 // ---- plans ------------------------------------------------------------------------------------
 
 TEST(Rebalance, IsAnsweredAsItWasMade) {

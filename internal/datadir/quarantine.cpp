@@ -5,6 +5,7 @@
 
 #include "internal/datadir/names.h"
 #include "internal/datadir/quarantine_note.h"
+#include "internal/datadir/quarantine_salvage.h"
 #include "internal/datadir/work_directories.h"
 #include "pkg/base/text.h"
 
@@ -47,6 +48,14 @@ void name_copy(QuarantinedCopy& copy, std::string_view name, const std::string& 
     const auto number = parse_number<std::uint32_t>(stem.substr(dash + 1));
     if (dash != stem.npos && number) copy.partition = PartitionId(*number);
   }
+}
+
+// A record that cannot be read counts as absent, and so does one behind a symbolic link.
+SalvageState salvage_state(FileSystem& fs, const std::string& copy) {
+  const auto stat = fs.stat_link(copy);
+  if (!stat || stat.value().is_link) return SalvageState::none;
+  const auto record = read_salvage_record(fs, copy);
+  return record && record.value() ? record.value()->state() : SalvageState::none;
 }
 
 class Finder {
@@ -101,6 +110,7 @@ class Finder {
       QuarantineNote note = read_quarantine_note(fs_, copy.path);
       copy.why = std::move(note.why);
       copy.since = note.since;
+      copy.salvage = salvage_state(fs_, copy.path);
       found_.push_back(std::move(copy));
     }
     return ok();
@@ -130,6 +140,30 @@ Result<std::vector<QuarantinedCopy>> find_quarantined_in_topic(FileSystem& fs, c
   Finder finder(fs);
   NARAD_TRY(finder.scan_topic(disk, topic));
   return finder.take();
+}
+
+Result<void> remove_quarantined(FileSystem& fs, const Disk& disk, const std::string& path) {
+  const std::string parent = parent_path(path);
+  // The work directories of a mounted volume, such as `@moves` and `@deleted`, are siblings.
+  const bool in_work_directory = is_volume_entry(parent.substr(parent.rfind('/') + 1));
+  NARAD_TRY(const std::string where,
+            work_directory(fs, disk.path, WorkKind::deleted,
+                           in_work_directory ? parent_path(parent) : parent));
+  NARAD_TRY(make_directories(fs, where));
+  NARAD_TRY(const FileStat stat, fs.stat_link(path));
+  const std::string moved = join_path(where, cat("quarantined@", to_hex16(stat.id), kSuffix));
+  NARAD_TRY(fs.rename(path, moved));
+  const auto finish = [&]() -> Result<void> {
+    NARAD_TRY(fs.sync_dir(where));
+    NARAD_TRY(fs.sync_dir(parent));
+    // Proof: our REQUIRES.
+    NARAD_TRY(remove_tree(fs, moved));
+    return fs.sync_dir(where);
+  };
+  const Result<void> finished = finish();
+  if (finished) return ok();
+  return finished.error().with_context(
+      cat("the copy was moved to ", moved, ", and the next start will finish its removal"));
 }
 
 Task<Result<wire::QuarantinedCopies>> list_quarantined(Env& env, std::vector<Disk> disks) {

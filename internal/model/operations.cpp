@@ -62,6 +62,20 @@ std::string_view to_string(QuarantineKind kind) {
   NARAD_ASSERT(false, "unknown kind");
 }
 
+std::string_view to_string(SalvageState state) {
+  switch (state) {
+    case SalvageState::none:
+      return "none";
+    case SalvageState::started:
+      return "started";
+    case SalvageState::complete:
+      return "complete";
+    case SalvageState::partial:
+      return "partial";
+  }
+  NARAD_ASSERT(false, "unknown state");
+}
+
 bool DrainVerdict::hopeless() const {
   return std::any_of(reasons.begin(), reasons.end(), [](const auto& r) { return r.hopeless; });
 }

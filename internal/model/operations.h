@@ -107,6 +107,17 @@ inline constexpr std::array kQuarantineKinds{QuarantineKind::partition, Quaranti
                                              QuarantineKind::topic};
 std::string_view to_string(QuarantineKind kind);
 
+// How far the salvage of a quarantined copy has got.
+enum class SalvageState : std::uint8_t {
+  none,
+  started,
+  complete,
+  partial,  // every readable record was handled, but some could not be read
+};
+inline constexpr std::array kSalvageStates{SalvageState::none, SalvageState::started,
+                                           SalvageState::complete, SalvageState::partial};
+std::string_view to_string(SalvageState state);
+
 struct QuarantinedCopy {
   QuarantineKind kind = QuarantineKind::partition;
   std::string topic;                     // derived from the directory name
@@ -115,6 +126,7 @@ struct QuarantinedCopy {
   std::uint64_t bytes = 0;  // of all files in it
   std::string why;          // empty: not known
   UnixMillis since{0};      // 0: not known
+  SalvageState salvage = SalvageState::none;
   friend bool operator==(const QuarantinedCopy&, const QuarantinedCopy&) = default;
 };
 

@@ -67,6 +67,15 @@ void read_kind(Fields& f, QuarantineKind& kind) {
   f.fail("kind", "is unknown");
 }
 
+// A state that only a newer release knows counts as none.
+void read_salvage(Fields& f, SalvageState& state) {
+  std::string word;
+  f.text("salvage", word, kNameBytesMax);
+  for (const SalvageState s : kSalvageStates) {
+    if (to_string(s) == word) state = s;
+  }
+}
+
 void read_copy(Fields& f, QuarantinedCopy& c) {
   read_kind(f, c.kind);
   f.text("topic", c.topic, kNameBytesMax)
@@ -75,6 +84,7 @@ void read_copy(Fields& f, QuarantinedCopy& c) {
       .number("bytes", c.bytes)
       .text("why", c.why, kWhyBytesMax)
       .number("since_ms", c.since);
+  if (f.has("salvage")) read_salvage(f, c.salvage);
   if (!f.has("partition")) return;
   std::uint64_t p = 0;
   f.number("partition", p, UINT32_MAX);
@@ -141,7 +151,9 @@ std::string encode(const QuarantinedCopies& m) {
     w.begin_object().member("kind", to_string(c.kind)).member("topic", c.topic);
     if (c.partition) w.member("partition", *c.partition);
     w.member("disk", c.disk).member("path", c.path).member("bytes", c.bytes);
-    w.member("why", c.why).member("since_ms", c.since).end_object();
+    w.member("why", c.why).member("since_ms", c.since);
+    if (c.salvage != SalvageState::none) w.member("salvage", to_string(c.salvage));
+    w.end_object();
   }
   w.end_array().member("left_out", m.left_out).end_object();
   return w.take();

@@ -166,6 +166,20 @@ Task<http::Response> quarantine(HandlersPtr handlers, http::Request) {
   co_return answer(wire::encode(found.value()));
 }
 
+Task<http::Response> work_on_copy(HandlersPtr handlers, http::Request request) {
+  auto call = wire::decode_copy_request(request.body);
+  if (!call) co_return refuse(call.error());
+  auto report = co_await handlers->work_on_copy(std::move(call.value()));
+  if (!report) co_return refuse(report.error());
+  co_return answer(wire::encode(report.value()));
+}
+
+Task<http::Response> copies(HandlersPtr handlers, http::Request) {
+  auto found = co_await handlers->copies();
+  if (!found) co_return refuse(found.error());
+  co_return answer(wire::encode(found.value()));
+}
+
 Task<http::Response> heartbeat_age(HandlersPtr handlers, http::Request request) {
   std::string node(request.match.param("id"));
   auto silent = co_await handlers->heartbeat_age(std::move(node));
@@ -195,6 +209,8 @@ void add_move_routes(peer::Server& server, MoveHandlers handlers) {
   add("POST /peer/v1/partitions/{topic}/{partition}/freeze", Lane::control, freeze, steady);
   add("GET /peer/v1/moves", Lane::control, reports);
   add("GET /peer/v1/quarantine", Lane::control, quarantine);
+  add("GET /peer/v1/copies", Lane::control, copies);
+  if (shared->work_on_copy) add("POST /peer/v1/quarantine/copy", Lane::data, work_on_copy);
   add("GET /peer/v1/members/{id}/silence", Lane::control, heartbeat_age);
 }
 

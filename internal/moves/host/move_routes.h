@@ -9,6 +9,7 @@
 #include "internal/moves/calls.h"
 #include "internal/peer/server.h"
 #include "internal/wire/operation_messages.h"
+#include "internal/wire/quarantine_messages.h"
 
 namespace narad::moves::host {
 
@@ -19,6 +20,10 @@ struct MoveHandlers {
   // not_leader if this node does not lead.
   std::function<Task<Result<wire::HeartbeatAgeAnswer>>(std::string node)> heartbeat_age;
   std::function<Task<Result<wire::QuarantinedCopies>>()> quarantine = {};
+  // Every copy that this node does not serve: staged, stale or quarantined.
+  std::function<Task<Result<wire::QuarantinedCopies>>()> copies = {};
+  // Salvages or removes one of this node's quarantined copies.
+  std::function<Task<Result<wire::CopyReport>>(wire::CopyRequest)> work_on_copy = {};
 };
 
 // Anything that `handlers` refers to must outlive `server`. REQUIRES: `server` is not listening

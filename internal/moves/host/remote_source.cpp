@@ -195,11 +195,26 @@ Task<Result<wire::MoveReports>> ask_for_moves(peer::Caller& caller, std::string 
   co_return understood(node, wire::decode_move_reports(body));
 }
 
+Task<Result<wire::QuarantinedCopies>> ask_for_copies(peer::Caller& caller, std::string node,
+                                                     Nanos deadline) {
+  const Asked how{Lane::control, deadline};
+  NARAD_CO_TRY(auto body, co_await ask_node(caller, node, how, get("/peer/v1/copies")));
+  co_return understood(node, wire::decode_quarantined_copies(body));
+}
+
 Task<Result<wire::QuarantinedCopies>> ask_for_quarantine(peer::Caller& caller, std::string node,
                                                          Nanos deadline) {
   const Asked how{Lane::control, deadline};
   NARAD_CO_TRY(auto body, co_await ask_node(caller, node, how, get("/peer/v1/quarantine")));
   co_return understood(node, wire::decode_quarantined_copies(body));
+}
+
+Task<Result<wire::CopyReport>> ask_to_work_on_copy(peer::Caller& caller, std::string node,
+                                                   wire::CopyRequest request, Nanos deadline) {
+  peer::Call call(http::Method::post, "/peer/v1/quarantine/copy", wire::encode(request));
+  const Asked how{Lane::data, deadline};
+  NARAD_CO_TRY(auto body, co_await ask_node(caller, node, how, std::move(call)));
+  co_return understood(node, wire::decode_copy_report(body));
 }
 
 }  // namespace narad::moves::host

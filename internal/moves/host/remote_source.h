@@ -12,6 +12,7 @@
 #include "internal/moves/calls.h"
 #include "internal/peer/peers.h"
 #include "internal/wire/operation_messages.h"
+#include "internal/wire/quarantine_messages.h"
 
 namespace narad::moves::host {
 
@@ -66,8 +67,17 @@ Task<Result<wire::Listing>> ask_for_listing(peer::Caller& caller, std::string no
 Task<Result<wire::MoveReports>> ask_for_moves(peer::Caller& caller, std::string node,
                                               Nanos deadline = std::chrono::seconds(5));
 
+// Returns every copy that `node` does not serve: staged, stale or quarantined. Needs feature
+// level 3.
+Task<Result<wire::QuarantinedCopies>> ask_for_copies(peer::Caller& caller, std::string node,
+                                                     Nanos deadline);
+
 // Returns the copies that `node` has in quarantine.
 Task<Result<wire::QuarantinedCopies>> ask_for_quarantine(peer::Caller& caller, std::string node,
                                                          Nanos deadline);
+
+// Asks `node` to continue the salvage or removal of one of its quarantined copies.
+Task<Result<wire::CopyReport>> ask_to_work_on_copy(peer::Caller& caller, std::string node,
+                                                   wire::CopyRequest request, Nanos deadline);
 
 }  // namespace narad::moves::host

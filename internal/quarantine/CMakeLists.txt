@@ -1,0 +1,3 @@
+narad_directory(DEPS pkg/base pkg/env pkg/async pkg/seglog internal/model internal/wire
+  internal/metastore internal/datadir internal/dispatch internal/moves internal/moves/host
+  internal/salvage)
