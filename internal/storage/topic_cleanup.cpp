@@ -50,8 +50,9 @@ Task<Result<void>> TopicCleanup::find_directories() {
   }
   for (const QuarantinedCopy& copy : quarantined.value()) {
     NARAD_LOG_ERROR(env_.log,
-                    "a copy is in quarantine and Narad never removes it. Check whether its records "
-                    "are needed, recover them, then remove it",
+                    "a copy is in quarantine and Narad never removes it. Recover its records with "
+                    "narad cluster quarantine salvage, then remove it with narad cluster "
+                    "quarantine rm",
                     {"path", copy.path}, {"bytes", copy.bytes}, {"why", copy.why});
   }
   co_return ok();
