@@ -18,7 +18,7 @@ using ::testing::HasSubstr;
 constexpr const char* kStrandedRecords = R"(
 mkdir -p /tmp/narad-tour && cd /tmp/narad-tour
 start() {
-  NARAD_NODE_ID=n1 narad server start --dev --port 7942 --data-dir n1 >>n1.log 2>&1 & broker=$!
+  NARAD_NODE_ID=n1 narad server start --dev --port 7942 --data-dir "$PWD/n1" >>n1.log 2>&1 & broker=$!
   until curl -sf http://127.0.0.1:7942/readyz >/dev/null; do sleep 0.05; done
 }
 stop() { kill $broker; wait $broker; }
@@ -34,6 +34,7 @@ mv n1 old-n1; mv snapshot n1
 start; fill 3 6
 cp -a old-n1/topics/orders/p00000 n1/topics/orders/p00000.quarantine
 cp -a n1/topics/orders/p00000 owner-p00000
+NODE=n1 COPY=$PWD/n1/topics/orders/p00000.quarantine
 )";
 
 TEST(SalvagePage, EveryCommand_Works) {
