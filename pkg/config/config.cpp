@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <functional>
 #include <limits>
-#include <set>
+#include <utility>
 
 #include "pkg/base/assert.h"
 #include "pkg/config/meanings.h"
-#include "pkg/json/document.h"
+#include "pkg/config/names.h"
+#include "pkg/config/validate.h"
+#include "pkg/json/relaxed.h"
 #include "pkg/json/text.h"
 
 namespace narad {
@@ -19,10 +21,10 @@ using Problems = std::vector<std::string>;
 struct Setting {
   std::string path;
   std::string env;
-  std::string default_value;
+  std::string initial_value;  // as text, when the Schema was constructed
   std::function<Result<void>(std::string_view)> from_text;
   std::function<Result<void>(json::Value)> from_json;
-  bool given = false;
+  std::string source;  // where it was last set; empty if it has its default
 };
 
 Error wrong(std::string_view expected) {
@@ -39,18 +41,7 @@ Result<bool> parse_go_bool(std::string_view text) {
   return wrong("true or false");
 }
 
-void lower(std::string& text) {
-  for (char& c : text) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-}
-
-bool same_name(std::string_view a, std::string_view b) {
-  std::string x(a), y(b);
-  lower(x);
-  lower(y);
-  return x == y;
-}
+bool same_name(std::string_view a, std::string_view b) { return lower_case(a) == lower_case(b); }
 
 std::string trim(std::string_view text) {
   const auto begin = text.find_first_not_of(" \t");
@@ -66,15 +57,6 @@ std::vector<std::string> split_list(std::string_view text) {
     text.remove_prefix(std::min(comma + 1, text.size()));
   }
   return parts;
-}
-
-// As a browser sends it in the Origin header.
-bool is_origin(std::string_view text) {
-  const std::size_t scheme_end = text.find("://");
-  if (scheme_end == 0 || scheme_end == text.npos) return false;
-  const std::string_view host = text.substr(scheme_end + 3);
-  return !host.empty() && text.find_first_of("*?#@, \t") == text.npos &&
-         host.find('/') == host.npos;
 }
 
 class Schema {
@@ -98,6 +80,7 @@ class Schema {
     text("cluster.node_id", "NARAD_NODE_ID", c.cluster.node_id);
     peers("cluster.peers", "NARAD_CLUSTER_PEERS", c.cluster.peers);
     list("cluster.initial_members", "NARAD_CLUSTER_INITIAL_MEMBERS", c.cluster.initial_members);
+    text("cluster.secret_file", "NARAD_CLUSTER_SECRET_FILE", c.cluster.secret_file);
     text("storage.data_dir", "NARAD_DATA_DIR", c.storage.data_dir);
     list("storage.data_dirs", "NARAD_STORAGE_DATA_DIRS", c.storage.data_dirs);
     list("storage.lost_disks", "NARAD_STORAGE_LOST_DISKS", c.storage.lost_disks);
@@ -133,6 +116,8 @@ class Schema {
     text("log.level", "NARAD_LOG_LEVEL", c.log.level);
     text("log.format", "NARAD_LOG_FORMAT", c.log.format);
     flag("security.enabled", "NARAD_SECURITY_ENABLED", c.security.enabled);
+    text("security.admin_password_file", "NARAD_ADMIN_PASSWORD_FILE",
+         c.security.admin_password_file);
     text("security.cluster_tls_cert_file", "NARAD_CLUSTER_TLS_CERT_FILE",
          c.security.cluster_tls_cert_file);
     text("security.cluster_tls_key_file", "NARAD_CLUSTER_TLS_KEY_FILE",
@@ -172,9 +157,8 @@ class Schema {
   }
 
  private:
-  Setting& add(std::string_view path, std::string_view env, std::string default_value) {
-    settings_.push_back(
-        Setting{std::string(path), std::string(env), std::move(default_value), {}, {}, false});
+  Setting& add(std::string_view path, std::string_view env, std::string value) {
+    settings_.push_back(Setting{std::string(path), std::string(env), std::move(value), {}, {}, {}});
     return settings_.back();
   }
 
@@ -246,6 +230,8 @@ class Schema {
   }
   void list(std::string_view path, std::string_view env, std::vector<std::string>& out) {
     Setting& s = add(path, env, "");
+    for (const std::string& item : out)
+      s.initial_value += cat(s.initial_value.empty() ? "" : ",", item);
     s.from_text = [&out](std::string_view v) -> Result<void> {
       out = split_list(v);
       return ok();
@@ -263,6 +249,9 @@ class Schema {
   }
   void peers(std::string_view path, std::string_view env, std::vector<ClusterPeer>& out) {
     Setting& s = add(path, env, "");
+    for (const ClusterPeer& peer : out) {
+      s.initial_value += cat(s.initial_value.empty() ? "" : ",", peer.id, "@", peer.addr);
+    }
     s.from_text = [&out](std::string_view v) -> Result<void> {
       std::vector<ClusterPeer> items;
       for (const std::string& part : split_list(v)) {
@@ -306,238 +295,173 @@ class Schema {
   std::vector<Setting> settings_;
 };
 
-std::size_t edit_distance(std::string_view a, std::string_view b) {
-  std::vector<std::size_t> row(b.size() + 1);
-  for (std::size_t j = 0; j <= b.size(); ++j) row[j] = j;
-  for (std::size_t i = 1; i <= a.size(); ++i) {
-    std::size_t corner = row[0];
-    row[0] = i;
-    for (std::size_t j = 1; j <= b.size(); ++j) {
-      const std::size_t above = row[j];
-      row[j] = std::min({above + 1, row[j - 1] + 1, corner + (a[i - 1] == b[j - 1] ? 0 : 1)});
-      corner = above;
-    }
-  }
-  return row[b.size()];
-}
+// Applies the sources of settings to a Config, and collects every problem.
+class Loader {
+ public:
+  Loader(const ConfigInput& input, Config& config)
+      : input_(input), config_(config), schema_(config) {}
 
-std::string suggestion(Schema& schema, std::string_view unknown) {
-  std::string best;
-  std::size_t best_distance = 4;  // a larger distance is unlikely to be a typo
-  for (const Setting& s : schema.all()) {
-    const std::size_t d = edit_distance(s.path, unknown.substr(0, 80));
-    if (d < best_distance) {
-      best_distance = d;
-      best = s.path;
+  Problems load() {
+    apply_file();
+    for (Setting& setting : schema_.all()) {
+      const auto found = input_.env.find(setting.env);
+      if (found != input_.env.end()) apply_text(setting, found->second, setting.env);
     }
-  }
-  return best.empty() ? "" : cat(" (did you mean \"", best, "\"?)");
-}
-
-void apply_object(Schema& schema, json::Value object, const std::string& prefix,
-                  Problems& problems) {
-  for (std::size_t i = 0; i < object.size(); ++i) {
-    const json::Member member = object.member(i);
-    const std::string path =
-        prefix.empty() ? std::string(member.name) : cat(prefix, ".", member.name);
-    if (Setting* setting = schema.find(path)) {
-      if (member.value.is(json::Kind::null)) continue;  // as if it were not there
-      // In the file, and only there, an empty data directory also means "not set".
-      if (setting->path == "storage.data_dir" && member.value.is(json::Kind::string) &&
-          member.value.as_string().empty()) {
-        continue;
+    for (const auto& [path, value] : input_.flags) {
+      Setting* setting = schema_.find(path);
+      NARAD_ASSERT(setting != nullptr, path);
+      apply_text(*setting, value, "flag");
+    }
+    config_.cluster.bootstrap = input_.bootstrap;
+    config_.http.local_hosts_only = input_.dev;
+    config_.cluster.secret = secret(kClusterSecret, config_.cluster.secret_file);
+    config_.security.admin_password = secret(kAdminPassword, config_.security.admin_password_file);
+    const bool testing = input_.dev || variable("NARAD_TESTING") == "1";
+    for (const Setting& setting : schema_.all()) {
+      if (!setting.source.empty() && setting.path.starts_with("timing.") && !testing) {
+        problems_.push_back(
+            cat(setting.path, ": time constants are for tests; allowed with NARAD_TESTING=1"));
       }
-      setting->given = true;
-      if (auto r = setting->from_json(member.value); !r) {
-        problems.push_back(cat(setting->path, ": ", r.error().text()));
-      }
-    } else if (schema.is_section(path)) {
-      if (member.value.is(json::Kind::object)) {
-        apply_object(schema, member.value, path, problems);
-      } else if (!member.value.is(json::Kind::null)) {
-        problems.push_back(cat(path, ": expected an object"));
-      }
-    } else {
-      problems.push_back(cat("unknown key ", json::quote(path), suggestion(schema, path)));
     }
+    for (std::string& problem : validate(config_)) problems_.push_back(located(std::move(problem)));
+    return std::move(problems_);
   }
-}
 
-bool blank(std::string_view text) { return trim(text).empty(); }
-
-template <std::size_t N>
-bool one_of(std::string_view value, const std::string_view (&allowed)[N]) {
-  return std::find(std::begin(allowed), std::end(allowed), value) != std::end(allowed);
-}
-
-void validate_peers(const Config& c, Problems& problems) {
-  const auto& peers = c.cluster.peers;
-  if (peers.empty()) return;
-  if (peers.size() < 3) problems.push_back("cluster.peers: give none, or at least 3");
-  if (blank(c.cluster.node_id))
-    problems.push_back("cluster.node_id: required when cluster.peers is set");
-  std::set<std::string> ids, addrs;
-  bool self_by_id = false;
-  for (const ClusterPeer& peer : peers) {
-    if (blank(peer.id) || blank(peer.addr))
-      problems.push_back("cluster.peers: an id or addr is blank");
-    if (!ids.insert(peer.id).second)
-      problems.push_back(cat("cluster.peers: id \"", peer.id, "\" twice"));
-    if (!addrs.insert(peer.addr).second) {
-      problems.push_back(cat("cluster.peers: addr \"", peer.addr, "\" twice"));
+  // REQUIRES: load() has been called.
+  std::vector<SettingValue> values() {
+    std::vector<SettingValue> out;
+    Schema loaded(config_);
+    for (const Setting& s : loaded.all()) {
+      const std::string& source = schema_.find(s.path)->source;
+      out.push_back({s.path, s.initial_value, source.empty() ? "default" : source});
     }
-    if (peer.id != c.cluster.node_id) continue;
-    self_by_id = true;
-    const std::string& own = c.cluster.addr;
-    const bool same = own.starts_with(":") ? peer.addr.ends_with(own) : peer.addr == own;
-    if (!same) {
-      problems.push_back(cat("cluster.peers: this node is \"", peer.id, "\" at ", peer.addr,
-                             ", but cluster.addr is ", own));
-    }
+    out.insert(out.end(), secrets_.begin(), secrets_.end());
+    return out;
   }
-  if (!self_by_id) {
-    problems.push_back(cat("cluster.peers: no entry for this node (\"", c.cluster.node_id, "\")"));
-  }
-}
 
-std::string names_of_phases() {
-  std::string names;
-  for (const std::string_view phase : kMovePhases) names += cat(names.empty() ? "" : ", ", phase);
-  return names;
-}
-
-void validate(Config& c, Problems& problems) {
-  const auto require = [&](bool holds, std::string problem) {
-    if (!holds) problems.push_back(std::move(problem));
+ private:
+  struct Secret {
+    std::string_view variable;
+    std::string_view file_setting;
   };
-  const Nanos zero{0};
-  require(!blank(c.http.addr), "http.addr: must not be blank");
-  // Port 0 picks a free port for each listener, so the two addresses may then be equal.
-  require(c.http.addr != c.cluster.addr || c.http.addr.ends_with(":0"),
-          "http.addr: must differ from cluster.addr");
-  require(c.http.read_timeout > zero, "http.read_timeout: must be above 0");
-  require(c.http.write_timeout > zero, "http.write_timeout: must be above 0");
-  require(c.http.write_timeout > c.http.max_consume_wait,
-          "http.write_timeout: must be longer than http.max_consume_wait");
-  require(c.http.idle_timeout > zero, "http.idle_timeout: must be above 0");
-  require(c.http.shutdown_grace > zero && c.http.shutdown_grace >= c.http.max_consume_wait,
-          "http.shutdown_grace: must be above 0 and at least http.max_consume_wait");
-  require(c.http.max_consume_wait >= zero, "http.max_consume_wait: must not be negative");
-  require(c.http.max_connections > 0, "http.max_connections: must be above 0");
-  require(c.http.max_header_bytes >= 1024, "http.max_header_bytes: must be at least 1024");
-  require(c.http.max_batch_bytes >= 1u << 20 && c.http.max_batch_bytes <= 1u << 30,
-          "http.max_batch_bytes: must be from 1 MiB to 1 GiB");
-  require(c.http.tls_cert_file.empty() == c.http.tls_key_file.empty(),
-          "http.tls_cert_file and http.tls_key_file: give both or none");
-  require(!blank(c.cluster.addr), "cluster.addr: must not be blank");
-  validate_peers(c, problems);
-  if (!c.cluster.peers.empty() && c.security.enabled) {
-    require(!c.cluster.secret.empty(),
-            "NARAD_CLUSTER_SECRET: required when cluster.peers is set and security is enabled");
+  static constexpr Secret kClusterSecret = {"NARAD_CLUSTER_SECRET", "cluster.secret_file"};
+  static constexpr Secret kAdminPassword = {"NARAD_ADMIN_PASSWORD", "security.admin_password_file"};
+
+  std::string variable(std::string_view name) const {
+    const auto found = input_.env.find(std::string(name));
+    return found == input_.env.end() ? std::string() : found->second;
   }
-  require(!blank(c.storage.data_dir), "storage.data_dir: must not be blank");
-  lower(c.storage.codec);
-  require(one_of(c.storage.codec, {"none", "zstd"}), "storage.codec: use none or zstd");
-  require(one_of(c.storage.compression_level, {"fastest", "default", "better", "best"}),
-          "storage.compression_level: use fastest, default, better or best");
-  require(c.storage.idle_log_eviction_ms == 0 || c.storage.idle_log_eviction_ms >= 60'000,
-          "storage.idle_log_eviction_ms: use 0 (off) or at least 60000");
-  require(c.ingress.max_backlog_bytes >= 64u << 20, "ingress.max_backlog_bytes: at least 64 MiB");
-  require(c.topic.max_partitions > 0, "topic.max_partitions: must be above 0");
-  require(c.topic.default_partitions >= 1 && c.topic.default_partitions <= c.topic.max_partitions,
-          "topic.default_partitions: must be from 1 to topic.max_partitions");
-  require(c.topic.default_retention_age_ms == 0 || c.topic.default_retention_age_ms >= 3'600'000,
-          "topic.default_retention_age_ms: use 0 (for ever) or at least 3600000");
-  require(c.topic.default_visibility_timeout_ms >= 0,
-          "topic.default_visibility_timeout_ms: must not be negative");
-  require(c.topic.default_max_in_flight_per_partition > 0,
-          "topic.default_max_in_flight_per_partition: must be above 0");
-  require(c.topic.default_max_acked_ahead_per_partition > 0,
-          "topic.default_max_acked_ahead_per_partition: must be above 0");
-  require(c.fanout.max_batch_records > 0, "fanout.max_batch_records: must be above 0");
-  require(c.fanout.max_batch_bytes > 0, "fanout.max_batch_bytes: must be above 0");
-  require(c.moves.max_disk_percent >= 1 && c.moves.max_disk_percent <= 100,
-          "moves.max_disk_percent: must be from 1 to 100");
-  for (const std::string& origin : c.http.trusted_origins) {
-    require(is_origin(origin),
-            cat("http.trusted_origins: \"", origin,
-                "\" is not an origin: write scheme://host or scheme://host:port, without a path or "
-                "a wildcard"));
+
+  void apply_file() {
+    if (!input_.file_text) return;
+    const auto document = json::parse_relaxed(*input_.file_text, json::kBodyDepthMax);
+    if (!document) {
+      problems_.push_back(cat(input_.file_name, ": ", document.error().text()));
+    } else if (!document.value().root().is(json::Kind::object)) {
+      problems_.push_back(cat(input_.file_name, ": expected a JSON object"));
+    } else {
+      apply_object(document.value(), document.value().root(), "");
+    }
   }
-  lower(c.log.level);
-  require(one_of(c.log.level, {"debug", "info", "warn", "error"}),
-          "log.level: use debug, info, warn or error");
-  require(one_of(c.log.format, {"json", "text"}), "log.format: use json or text");
-  const int tls = static_cast<int>(!c.security.cluster_tls_cert_file.empty()) +
-                  static_cast<int>(!c.security.cluster_tls_key_file.empty()) +
-                  static_cast<int>(!c.security.cluster_tls_ca_file.empty());
-  require(tls == 0 || tls == 3,
-          "security.cluster_tls_cert_file, _key_file, _ca_file: give all three or none");
-  for (Nanos t :
-       {c.timing.retention_check, c.timing.idle_check, c.timing.hwm_sync, c.timing.dispatch_retry,
-        c.timing.dispatch_grace, c.timing.ingress_retry, c.timing.raft_tick, c.timing.heartbeat,
-        c.timing.dead_after, c.timing.join_retry, c.timing.move_tick, c.timing.freeze_ttl}) {
-    require(t > zero, "timing: every duration must be above 0");
+
+  void apply_object(const json::Document& document, json::Value object, const std::string& prefix) {
+    // Finding a position reads the text before it, so the number of problems must be limited.
+    for (std::size_t i = 0; i < object.size() && problems_.size() < kProblemsMax; ++i) {
+      const json::Member member = object.member(i);
+      const std::string path =
+          prefix.empty() ? std::string(member.name) : cat(prefix, ".", member.name);
+      const auto where = [&] {
+        return cat(input_.file_name, ", ", json::position_of_name(document, member.value));
+      };
+      const bool unset = member.value.is(json::Kind::null);
+      if (Setting* setting = schema_.find(path)) {
+        // In the file, and only there, an empty data directory also means "not set".
+        if (unset || (setting->path == "storage.data_dir" && member.value.raw() == R"("")"))
+          continue;
+        setting->source = where();
+        if (auto r = setting->from_json(member.value); !r) {
+          problems_.push_back(
+              cat(setting->path, ": ", r.error().text(), " (", setting->source, ")"));
+        }
+      } else if (!schema_.is_section(path)) {
+        problems_.push_back(
+            cat("unknown key ", json::quote(path), suggest_key(path), " (", where(), ")"));
+      } else if (member.value.is(json::Kind::object)) {
+        apply_object(document, member.value, path);
+      } else if (!unset) {
+        problems_.push_back(cat(path, ": expected an object (", where(), ")"));
+      }
+    }
   }
-  require(c.timing.move_hold >= zero, "timing.move_hold: must not be negative");
-  const std::string& phase = c.timing.move_hold_phase;
-  const bool known = std::find(kMovePhases.begin(), kMovePhases.end(), phase) != kMovePhases.end();
-  require(phase.empty() || known, cat("timing.move_hold_phase: \"", phase,
-                                      "\" is not a move phase: use ", names_of_phases()));
-  require(c.timing.move_hold == zero || !phase.empty(),
-          "timing.move_hold: requires timing.move_hold_phase");
-}
+
+  void apply_text(Setting& setting, std::string_view value, std::string_view source) {
+    setting.source = source;
+    if (auto r = setting.from_text(value); !r) {
+      problems_.push_back(cat(source, "=\"", value, "\" (", setting.path, "): ", r.error().text()));
+    }
+  }
+
+  // Adds the place at which the setting was given to a problem of the form "setting: text".
+  std::string located(std::string problem) {
+    const Setting* setting = schema_.find(std::string_view(problem).substr(0, problem.find(':')));
+    if (setting != nullptr && !setting->source.empty()) problem += cat(" (", setting->source, ")");
+    return problem;
+  }
+
+  // Returns the secret from its variable or its file, or an empty string.
+  std::string secret(const Secret& which, const std::string& file) {
+    std::string value = variable(which.variable);
+    std::string source = value.empty() ? "default" : std::string(which.variable);
+    if (!file.empty()) {
+      auto read = value.empty() ? read_secret(file)
+                                : Error(Errc::invalid_argument,
+                                        cat(which.variable, " is set too; give only one of them"));
+      if (read) {
+        value = std::move(read).value();
+        source = file;
+      } else {
+        problems_.push_back(located(cat(which.file_setting, ": ", read.error().text())));
+      }
+    }
+    secrets_.push_back({std::string(which.variable), value.empty() ? "" : "(hidden)", source});
+    return value;
+  }
+
+  Result<std::string> read_secret(const std::string& file) const {
+    if (!input_.read_file) return Error(Errc::invalid_argument, "files cannot be read here");
+    NARAD_TRY(const std::string content, input_.read_file(file));
+    return secret_in(content, file);
+  }
+
+  static constexpr std::size_t kProblemsMax = 100;  // in the file
+  const ConfigInput& input_;
+  Config& config_;
+  Schema schema_;
+  Problems problems_;
+  std::vector<SettingValue> secrets_;
+};
 
 }  // namespace
 
-Result<Config> load_config(const ConfigInput& input) {
+Result<std::string> secret_in(std::string_view content, std::string_view file) {
+  if (content.starts_with("\xEF\xBB\xBF")) content.remove_prefix(3);
+  while (content.ends_with('\n') || content.ends_with('\r')) content.remove_suffix(1);
+  if (content.empty()) return Error(Errc::invalid_argument, cat(file, " is empty"));
+  if (content.find_first_of(std::string_view("\r\n\0", 3)) != std::string_view::npos) {
+    return Error(Errc::invalid_argument,
+                 cat(file, " must hold one line of UTF-8 text, and nothing else"));
+  }
+  return std::string(content);
+}
+
+Result<Config> load_config(const ConfigInput& input, std::vector<SettingValue>* values) {
   Config config;
-  Schema schema(config);
-  Problems problems;
-  if (input.file_text) {
-    auto document = json::Document::parse(*input.file_text, json::kBodyDepthMax);
-    if (!document) {
-      problems.push_back(cat(input.file_name, ": ", document.error().text()));
-    } else if (!document.value().root().is(json::Kind::object)) {
-      problems.push_back(cat(input.file_name, ": expected a JSON object"));
-    } else {
-      apply_object(schema, document.value().root(), "", problems);
-    }
+  Loader loader(input, config);
+  const Problems problems = loader.load();
+  if (problems.empty()) {
+    if (values != nullptr) *values = loader.values();
+    return config;
   }
-  const auto take_text = [&](Setting& setting, std::string_view value, std::string_view from) {
-    setting.given = true;
-    if (auto r = setting.from_text(value); !r) {
-      problems.push_back(cat(from, "=\"", value, "\" (", setting.path, "): ", r.error().text()));
-    }
-  };
-  for (Setting& setting : schema.all()) {
-    if (setting.env.empty()) continue;
-    if (auto it = input.env.find(setting.env); it != input.env.end()) {
-      take_text(setting, it->second, setting.env);
-    }
-  }
-  const auto secret_of = [&](const char* name) {
-    auto it = input.env.find(name);
-    return it == input.env.end() ? std::string() : it->second;
-  };
-  config.cluster.secret = secret_of("NARAD_CLUSTER_SECRET");
-  config.security.admin_password = secret_of("NARAD_ADMIN_PASSWORD");
-  config.cluster.bootstrap = input.bootstrap;
-  config.http.local_hosts_only = input.dev;
-  for (const auto& [path, value] : input.flags) {
-    Setting* setting = schema.find(path);
-    NARAD_ASSERT(setting != nullptr, path);
-    take_text(*setting, value, "flag");
-  }
-  const bool testing = secret_of("NARAD_TESTING") == "1";
-  for (const Setting& setting : schema.all()) {
-    if (setting.given && setting.path.starts_with("timing.") && !input.dev && !testing) {
-      problems.push_back(
-          cat(setting.path, ": time constants are for tests; allowed with NARAD_TESTING=1"));
-    }
-  }
-  validate(config, problems);
-  if (problems.empty()) return config;
   std::string text;
   for (const std::string& problem : problems) {
     if (!text.empty()) text += '\n';
@@ -558,7 +482,7 @@ std::vector<SettingInfo> describe_settings() {
   Schema schema(config);
   std::vector<SettingInfo> infos;
   for (const Setting& s : schema.all()) {
-    infos.push_back({s.path, s.env, s.default_value, std::string(meaning_of_setting(s.path))});
+    infos.push_back({s.path, s.env, s.initial_value, std::string(meaning_of_setting(s.path))});
   }
   return infos;
 }

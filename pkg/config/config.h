@@ -5,6 +5,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -49,7 +50,8 @@ struct Config {
     std::string node_id;  // empty: node.json, or the host name
     std::vector<ClusterPeer> peers;
     std::vector<std::string> initial_members;
-    std::string secret;  // NARAD_CLUSTER_SECRET only
+    std::string secret_file;
+    std::string secret;  // from NARAD_CLUSTER_SECRET or secret_file
     // --bootstrap only: bootstrap a cluster without waiting for unreachable peers.
     bool bootstrap = false;
   } cluster;
@@ -95,7 +97,8 @@ struct Config {
     std::string cluster_tls_cert_file;
     std::string cluster_tls_key_file;
     std::string cluster_tls_ca_file;
-    std::string admin_password;  // NARAD_ADMIN_PASSWORD only
+    std::string admin_password_file;
+    std::string admin_password;  // from NARAD_ADMIN_PASSWORD or admin_password_file
   } security;
   struct Audit {
     std::string file;
@@ -127,11 +130,23 @@ struct ConfigInput {
       flags;               // (JSON path, value as in the environment)
   bool dev = false;        // --dev: `timing.*` is allowed
   bool bootstrap = false;  // --bootstrap
+  // Returns the content of a file that holds a secret.
+  std::function<Result<std::string>(const std::string& path)> read_file;
+};
+
+// The value of a setting, as a variable would give it, and where it came from.
+struct SettingValue {
+  std::string path;    // for a secret, the name of its variable
+  std::string value;   // for a secret, "(hidden)" or empty
+  std::string source;  // "default", "flag", a variable, or a file with line and column
 };
 
 // Returns invalid_argument with all problems, one on each line, each beginning with "config: ".
-// REQUIRES: the flags name settings that exist.
-Result<Config> load_config(const ConfigInput& input);
+// On success, fills `values` if it is not null. REQUIRES: the flags name settings that exist.
+Result<Config> load_config(const ConfigInput& input, std::vector<SettingValue>* values = nullptr);
+
+// Returns the secret in the content of `file`: its one line, without the line break.
+Result<std::string> secret_in(std::string_view content, std::string_view file);
 
 // zstd level of storage.compression_level: fastest 1, default 3, better 7, best 11.
 int compression_level_of(const Config::Storage& storage);

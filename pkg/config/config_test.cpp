@@ -1,11 +1,15 @@
 #include "pkg/config/config.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include "pkg/config/names.h"
 
 namespace narad {
 namespace {
 
 using namespace std::chrono_literals;
+using ::testing::HasSubstr;
 
 std::string problem_of(ConfigInput input) {
   auto r = load_config(input);
@@ -43,9 +47,10 @@ TEST(Config, Layers_LaterOneWins) {
 
 TEST(Config, UnknownKey_IsNamedWithItsPathAndASuggestion) {
   EXPECT_EQ(problem_of(file(R"({"storage":{"codex":"zstd"}})")),
-            "config: unknown key \"storage.codex\" (did you mean \"storage.codec\"?)");
+            "config: unknown key \"storage.codex\" (did you mean \"storage.codec\"?) (narad.json, "
+            "line 1, column 13)");
   EXPECT_EQ(problem_of(file(R"({"storage":{"fsync":"batched"}})")),
-            "config: unknown key \"storage.fsync\"");
+            "config: unknown key \"storage.fsync\" (narad.json, line 1, column 13)");
 }
 
 TEST(Config, SeveralProblems_AreReportedTogether) {
@@ -67,7 +72,7 @@ TEST(Config, DurationAsNanoseconds_IsTaken) {
 TEST(Config, EmptyVariable_Counts) {
   ConfigInput input;
   input.env["NARAD_HTTP_ADDR"] = "";
-  EXPECT_EQ(problem_of(input), "config: http.addr: must not be blank");
+  EXPECT_EQ(problem_of(input), "config: http.addr: must not be blank (NARAD_HTTP_ADDR)");
 }
 
 TEST(Config, EmptyDataDirInFile_IsIgnored) {
@@ -96,9 +101,10 @@ TEST(Config, HoldOfAMove_NamesAPhaseThatThereIs) {
   input.env["NARAD_TIMING_MOVE_HOLD_PHASE"] = "done";
   EXPECT_EQ(problem_of(input),
             "config: timing.move_hold_phase: \"done\" is not a move phase: use queued, copying, "
-            "freezing, draining, fencing, installing, flipping");
+            "freezing, draining, fencing, installing, flipping (NARAD_TIMING_MOVE_HOLD_PHASE)");
   input.env["NARAD_TIMING_MOVE_HOLD_PHASE"] = "";
-  EXPECT_EQ(problem_of(input), "config: timing.move_hold: requires timing.move_hold_phase");
+  EXPECT_EQ(problem_of(input),
+            "config: timing.move_hold: requires timing.move_hold_phase (NARAD_TIMING_MOVE_HOLD)");
   input.env["NARAD_TIMING_MOVE_HOLD"] = "-1s";
   EXPECT_NE(problem_of(input).find("timing.move_hold: must not be negative"), std::string::npos);
 }
@@ -131,6 +137,96 @@ TEST(Config, EverySetting_HasADefaultThatItsOwnParserTakes) {
 TEST(Config, NotAnObject_IsAClearError) {
   EXPECT_EQ(problem_of(file("[]")), "config: narad.json: expected a JSON object");
   EXPECT_NE(problem_of(file("{")).find("config: narad.json: "), std::string::npos);
+}
+
+TEST(Config, CommentsTrailingCommasAndAByteOrderMark_AreAccepted) {
+  const auto r =
+      load_config(file("\xEF\xBB\xBF"
+                       "// caf\u00e9 \"\r\n{ /* { */ \"audit\": {\"file\": \"a//b/*,}\\\"\",},\r\n"
+                       "  \"storage\": {\"data_dirs\": [\"/x\", // last\n ],}, // end\n}//"));
+  ASSERT_TRUE(r) << r.error().text();
+  EXPECT_EQ(r.value().audit.file, "a//b/*,}\"");
+  EXPECT_EQ(r.value().storage.data_dirs, std::vector<std::string>{"/x"});
+}
+
+TEST(Config, SyntaxError_NamesLineColumnAndCause) {
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {"{\n  \"log\": {}\n  \"http\": {}\n}",
+       "line 3, column 3: expected a comma or '}' before this"},
+      {"{\r\n/* \u00e9 */ log: {}}", "line 2, column 9: expected a key in double quotes"},
+      {"{,}", "line 1, column 2: expected a key in double quotes"},
+      {R"({"log" = {}})", "line 1, column 8: expected a colon after the key"},
+      {"{'log': {}}", "line 1, column 2: strings need plain double quotes"},
+      {"{\u201clog\u201d: {}}", "line 1, column 2: strings need plain double quotes"},
+      {"{\u00a0}", "line 1, column 2: this character is not allowed outside a string"},
+      {"# note\n{}", "line 1, column 1: comments start with //"},
+      {R"({"log": {"level": warn}})", "line 1, column 19: expected a value"},
+      {R"({"http": {"idle_timeout": 10s}})", "line 1, column 29: this is not a number"},
+      {R"({"audit": {"file": "C:\x"}})", "this string has an invalid escape"},
+      {"{\"log\": {\"level\": \"warn}}\n", "line 1, column 19: this string has no closing quote"},
+      {"{\n \"log\": {\n", "the '{' at line 2, column 9 has no closing '}'"},
+      {"{} /* x", "line 1, column 4: this comment has no closing */"},
+      {"{}\n}", "line 2, column 1: there is more text after the end of the value"},
+      {"log: x", "line 1, column 1: expected JSON that starts with '{'"},
+      {"// nothing", "the file is empty"},
+      {"\xFF\xFE{", "save it as UTF-8"},
+      {std::string(100, '['), "nested deeper than 64 levels"},
+  };
+  for (const auto& [text, problem] : cases)
+    EXPECT_THAT(problem_of(file(text)), HasSubstr(problem)) << text;
+}
+
+TEST(Config, KeyInTheWrongPlace_SuggestsTheRightOne) {
+  EXPECT_THAT(problem_of(file(R"({"data_dir":"/x"})")),
+              HasSubstr("did you mean \"storage.data_dir\""));
+  EXPECT_THAT(problem_of(file(R"({"cluster":{"secret":"x"}})")),
+              HasSubstr("did you mean \"cluster.secret_file\""));
+}
+
+TEST(Config, UnknownVariables_AreListedWithTheNearestName) {
+  const auto unknown = unknown_variables({{"NARAD_ADDR", ""},
+                                          {"NARAD_LOG_LEVEL", ""},
+                                          {"NARAD_LOG_LEVL", ""},
+                                          {"NARAD_NOTHING_LIKE_IT", ""},
+                                          {"NARAD_STORAGE_DATA_DIR", ""}});
+  ASSERT_EQ(unknown.size(), 3U);
+  EXPECT_EQ(unknown[0].nearest, "NARAD_LOG_LEVEL");
+  EXPECT_EQ(unknown[1].nearest, "");
+  EXPECT_EQ(unknown[2].nearest, "NARAD_DATA_DIR");
+}
+
+ConfigInput with_secret_file(const std::string& content) {
+  ConfigInput input = file(R"({"cluster":{"secret_file":"/s"}})");
+  input.read_file = [content](const std::string&) -> Result<std::string> { return content; };
+  return input;
+}
+
+TEST(Config, SecretFile_GivesItsOneLine) {
+  for (const char* content : {"a b", "a b\n",
+                              "\xEF\xBB\xBF"
+                              "a b\r\n\r\n"}) {
+    EXPECT_EQ(load_config(with_secret_file(content)).value().cluster.secret, "a b");
+  }
+  EXPECT_THAT(problem_of(with_secret_file("\n")), HasSubstr("cluster.secret_file: /s is empty"));
+  EXPECT_THAT(problem_of(with_secret_file("a\nb\n")), HasSubstr("/s must hold one line"));
+  ConfigInput both = with_secret_file("a");
+  both.env["NARAD_CLUSTER_SECRET"] = "b";
+  EXPECT_THAT(problem_of(both), HasSubstr("NARAD_CLUSTER_SECRET is set too"));
+}
+
+TEST(Config, Values_NameTheirSourcesAndHideSecrets) {
+  ConfigInput input = with_secret_file("hunter2");
+  input.env["NARAD_STORAGE_DATA_DIRS"] = "/a, /b";
+  input.env["NARAD_ADMIN_PASSWORD"] = "hunter2";
+  std::vector<SettingValue> values;
+  ASSERT_TRUE(load_config(input, &values));
+  std::string all;
+  for (const SettingValue& v : values) all += cat(v.path, "=", v.value, " from ", v.source, "\n");
+  EXPECT_THAT(all, HasSubstr("http.addr=:7942 from default\n"));
+  EXPECT_THAT(all, HasSubstr("cluster.secret_file=/s from narad.json, line 1, column 13\n"));
+  EXPECT_THAT(all, HasSubstr("storage.data_dirs=/a,/b from NARAD_STORAGE_DATA_DIRS\n"));
+  EXPECT_THAT(all, HasSubstr("NARAD_CLUSTER_SECRET=(hidden) from /s\n"));
+  EXPECT_THAT(all, ::testing::Not(HasSubstr("hunter2")));
 }
 
 }  // namespace

@@ -30,6 +30,8 @@ constexpr Row kRows[] = {
     {"cluster.node_id", "NARAD_NODE_ID", ""},
     {"cluster.peers", "NARAD_CLUSTER_PEERS", ""},
     {"cluster.initial_members", "NARAD_CLUSTER_INITIAL_MEMBERS", ""},
+    {"cluster.secret_file", "NARAD_CLUSTER_SECRET_FILE", ""},
+    {"security.admin_password_file", "NARAD_ADMIN_PASSWORD_FILE", ""},
     {"storage.data_dir", "NARAD_DATA_DIR", "data"},
     {"http.trusted_origins", "NARAD_HTTP_TRUSTED_ORIGINS", ""},
     {"storage.reserve_bytes", "NARAD_STORAGE_RESERVE_BYTES", "67108864"},
@@ -188,14 +190,15 @@ TEST(ConfigContract, Peers_NeedASecretUnlessSecurityIsOff) {
   input.env["NARAD_NODE_ID"] = "a";
   EXPECT_EQ(load_config(input).error().text(),
             "config: NARAD_CLUSTER_SECRET: required when cluster.peers is set and security is "
-            "enabled");
+            "enabled; or name a file that holds the secret in cluster.secret_file");
   input.env["NARAD_SECURITY_ENABLED"] = "false";
   const Config config = load_config(input).value();
   EXPECT_EQ(config.cluster.peers[2], (ClusterPeer{"c", "h3:7943"}));
   EXPECT_FALSE(config.security.enabled);
   input.env["NARAD_CLUSTER_PEERS"] = "a@h1:7944,b@h2:7943,c@h3:7943";
   EXPECT_EQ(load_config(input).error().text(),
-            "config: cluster.peers: this node is \"a\" at h1:7944, but cluster.addr is :7943");
+            "config: cluster.peers: this node is \"a\" at h1:7944, but cluster.addr is :7943 "
+            "(NARAD_CLUSTER_PEERS)");
   input.env["NARAD_CLUSTER_PEERS"] = "a@h1:7943,a@h1:7943,c@h3:7943";
   const std::string text = load_config(input).error().text();
   EXPECT_NE(text.find("id \"a\" twice"), std::string::npos) << text;
@@ -219,14 +222,17 @@ TEST(ConfigContract, FileNames_MatchWithoutCase_NullIsAbsent) {
 }
 
 TEST(ConfigContract, UnknownKeys_AreRefusedAtEveryLevel) {
-  EXPECT_EQ(load_config(file(R"({"htpp":{}})")).error().text(), "config: unknown key \"htpp\"");
+  EXPECT_EQ(load_config(file(R"({"htpp":{}})")).error().text(),
+            "config: unknown key \"htpp\" (did you mean \"http\"?) (narad.json, line 1, column 2)");
   EXPECT_EQ(load_config(file(R"({"http":{"adr":""}})")).error().text(),
-            "config: unknown key \"http.adr\" (did you mean \"http.addr\"?)");
+            "config: unknown key \"http.adr\" (did you mean \"http.addr\"?) (narad.json, line 1, "
+            "column 10)");
   EXPECT_EQ(load_config(file(R"({"cluster":{"peers":[{"id":"a","adr":"x"}]}})")).error().text(),
-            "config: cluster.peers: entry 0: unknown key \"adr\"");
+            "config: cluster.peers: entry 0: unknown key \"adr\" (narad.json, line 1, column 13)");
   EXPECT_EQ(load_config(file(R"({"storage":{"segment_bytes":1}})")).error().text(),
-            "config: unknown key \"storage.segment_bytes\"");
-  EXPECT_EQ(load_config(file(R"({"http":3})")).error().text(), "config: http: expected an object");
+            "config: unknown key \"storage.segment_bytes\" (narad.json, line 1, column 13)");
+  EXPECT_EQ(load_config(file(R"({"http":3})")).error().text(),
+            "config: http: expected an object (narad.json, line 1, column 2)");
 }
 
 TEST(ConfigContract, FileValues_AreStrictlyTyped) {

@@ -44,6 +44,7 @@ constexpr Meaning kMeanings[] = {
     {"cluster.initial_members",
      "Ids of the peers that may bootstrap a new cluster. Other nodes only join an existing one. "
      "Empty means all peers."},
+    {"cluster.secret_file", "File that holds the cluster secret, instead of NARAD_CLUSTER_SECRET."},
     {"storage.data_dir",
      "The data directory. It holds the node's identity, the metastore, the ingress WAL and "
      "partitions."},
@@ -92,6 +93,8 @@ constexpr Meaning kMeanings[] = {
     {"log.format", "Format of log lines: json or text."},
     {"security.enabled",
      "Whether requests need a login. If false, anyone who can reach the API may do everything."},
+    {"security.admin_password_file",
+     "File that holds the first password of the user admin, instead of NARAD_ADMIN_PASSWORD."},
     {"security.cluster_tls_cert_file",
      "PEM certificate chain for TLS between nodes. Set all three cluster_tls files or none."},
     {"security.cluster_tls_key_file", "PEM private key for security.cluster_tls_cert_file."},

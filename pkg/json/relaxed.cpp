@@ -1,0 +1,203 @@
+#include "pkg/json/relaxed.h"
+
+#include <algorithm>
+#include <boost/json/parser.hpp>
+#include <vector>
+
+#include "pkg/base/text.h"
+
+namespace narad::json {
+namespace {
+
+constexpr std::string_view kSpace = " \t\r\n";
+constexpr std::size_t kNone = std::string_view::npos;
+
+bool is_continuation_byte(char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80U; }
+
+// Columns count characters, not bytes. A line ends with LF, CR LF or CR.
+std::string position(std::string_view text, std::size_t offset) {
+  std::size_t line = 1;
+  std::size_t column = 1;
+  for (std::size_t i = 0; i < std::min(offset, text.size()); ++i) {
+    if (text[i] == '\n' || (text[i] == '\r' && !text.substr(i + 1).starts_with('\n'))) {
+      ++line;
+      column = 1;
+    } else if (!is_continuation_byte(text[i])) {
+      ++column;
+    }
+  }
+  return cat("line ", line, ", column ", column);
+}
+
+Error error_at(std::string_view text, std::size_t offset, std::string_view cause) {
+  return {Errc::invalid_argument, cat(position(text, offset), ": ", cause)};
+}
+
+// Returns the offset of the quote that closes the string at `open`, or kNone if the line ends
+// first.
+std::size_t closing_quote(std::string_view text, std::size_t open) {
+  for (std::size_t i = open + 1; i < text.size() && text[i] != '\n' && text[i] != '\r'; ++i) {
+    if (text[i] == '"') return i;
+    if (text[i] == '\\') ++i;
+  }
+  return kNone;
+}
+
+// Appends one space for each character of a comment, and keeps its line breaks.
+void append_blanked(std::string& out, std::string_view comment) {
+  for (const char c : comment) {
+    if (!is_continuation_byte(c)) out += c == '\n' || c == '\r' ? c : ' ';
+  }
+}
+
+// Replaces comments and trailing commas with spaces, so that lines and columns do not change.
+Result<std::string> to_strict(std::string_view text) {
+  std::string out;
+  std::size_t comma = kNone;  // in `out`: a comma that follows a value, and precedes nothing yet
+  char previous = '\0';       // the last character that is neither space nor part of a comment
+  for (std::size_t i = 0; i < text.size();) {
+    const std::string_view rest = text.substr(i);
+    std::size_t length = 1;
+    if (rest.starts_with("//")) {
+      length = std::min(rest.find_first_of("\r\n"), rest.size());
+      append_blanked(out, rest.substr(0, length));
+    } else if (rest.starts_with("/*")) {
+      const std::size_t end = rest.find("*/", 2);
+      if (end == kNone) return error_at(text, i, "this comment has no closing */");
+      length = end + 2;
+      append_blanked(out, rest.substr(0, length));
+    } else if (const char c = rest.front(); kSpace.find(c) != kNone) {
+      out += c;
+    } else {
+      if (c == '"') {
+        const std::size_t end = closing_quote(rest, 0);
+        if (end == kNone) return error_at(text, i, "this string has no closing quote on its line");
+        length = end + 1;
+      }
+      if (comma != kNone && (c == '}' || c == ']')) out[comma] = ' ';
+      const bool after_value = std::string_view("{[,:").find(previous) == kNone;
+      comma = c == ',' && after_value ? out.size() : kNone;
+      previous = c;
+      out += rest.substr(0, length);
+    }
+    i += length;
+  }
+  return out;
+}
+
+// What precedes an offset in strict JSON text.
+struct Surroundings {
+  char open = '\0';  // the innermost open '{' or '['
+  std::size_t open_at = 0;
+  char previous = '\0';  // the last character of the last token
+  bool after_key = false;
+  bool in_string = false;
+};
+
+Surroundings surroundings(std::string_view text, std::size_t offset) {
+  Surroundings s;
+  std::vector<std::size_t> open;
+  for (std::size_t i = 0; i < offset; ++i) {
+    const char c = text[i];
+    if (kSpace.find(c) != kNone) continue;
+    const bool in_object = !open.empty() && text[open.back()] == '{';
+    s.after_key = c == '"' && in_object && s.previous != ':';
+    if (c == '{' || c == '[') open.push_back(i);
+    if ((c == '}' || c == ']') && !open.empty()) open.pop_back();
+    if (c == '"') {
+      i = std::min(closing_quote(text, i), text.size());
+      s.in_string = i >= offset;
+    }
+    s.previous = c;
+  }
+  if (!open.empty()) {
+    s.open_at = open.back();
+    s.open = text[s.open_at];
+  }
+  return s;
+}
+
+std::string cause_at(std::string_view text, std::size_t offset) {
+  const Surroundings s = surroundings(text, offset);
+  const std::string_view rest = text.substr(offset);
+  const char close = s.open == '{' ? '}' : ']';
+  if (s.in_string) {
+    return "this string has an invalid escape, a control character or text that is not UTF-8 "
+           "(write a backslash as \\\\)";
+  }
+  if (rest.empty() && s.open != '\0') {
+    return cat("the '", s.open, "' at ", position(text, s.open_at), " has no closing '", close,
+               "'");
+  }
+  if (rest.empty()) return "the file is empty; write {} for the defaults";
+  if (rest.starts_with('#')) return "comments start with //, not with #";
+  if (rest.starts_with('\'') || rest.starts_with("\u201c") || rest.starts_with("\u201d")) {
+    return "strings need plain double quotes";
+  }
+  if (static_cast<unsigned char>(rest.front()) >= 0x80U) {
+    return "this character is not allowed outside a string (it may be an invisible space)";
+  }
+  if (s.after_key) return "expected a colon after the key";
+  if (s.open == '{' && (s.previous == '{' || s.previous == ',')) {
+    return "expected a key in double quotes";
+  }
+  if (s.previous == '\0') return "expected JSON that starts with '{'";
+  if (s.previous == ':' || s.previous == ',' || s.previous == '[') {
+    return "expected a value: a string in double quotes, a number, true, false, null, {...} or "
+           "[...]";
+  }
+  if (s.open == '\0') return "there is more text after the end of the value";
+  if (s.previous >= '0' && s.previous <= '9' && text[offset - 1] == s.previous) {
+    return "this is not a number (put durations and addresses in double quotes)";
+  }
+  return cat("expected a comma or '", close, "' before this");
+}
+
+// Explains why Document::parse() refused `text` with `error`.
+Error explain(std::string_view text, std::size_t depth_max, const Error& error) {
+  boost::json::parse_options options;
+  options.max_depth = depth_max;
+  boost::json::parser parser({}, options);
+  boost::json::error_code ec;
+  const std::size_t offset = std::min(parser.write_some(text.data(), text.size(), ec), text.size());
+  if (ec == boost::json::error::too_deep) {
+    return error_at(text, offset, cat("nested deeper than ", depth_max, " levels"));
+  }
+  if (!ec && offset == text.size()) return error;
+  return error_at(text, offset, cause_at(text, offset));
+}
+
+std::size_t offset_of(const Document& document, Value value) {
+  return static_cast<std::size_t>(value.raw().data() - document.text().data());
+}
+
+}  // namespace
+
+Result<Document> parse_relaxed(std::string_view text, std::size_t depth_max) {
+  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF") ||
+      text.substr(0, 2).find('\0') != kNone) {
+    return error_at(text, 0, "the file is not UTF-8 (it may be UTF-16); save it as UTF-8");
+  }
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  NARAD_TRY(const std::string strict, to_strict(text));
+  auto document = Document::parse(strict, depth_max);
+  if (!document) return explain(strict, depth_max, document.error());
+  return document;
+}
+
+std::string position_of(const Document& document, Value value) {
+  return position(document.text(), offset_of(document, value));
+}
+
+std::string position_of_name(const Document& document, Value value) {
+  const std::string& text = document.text();
+  // Only a colon and spaces lie between the name's closing quote and the value. A quote inside the
+  // name follows a backslash, and its opening quote cannot.
+  std::size_t at = text.rfind('"', offset_of(document, value) - 1);
+  at = text.rfind('"', at - 1);
+  while (text[at - 1] == '\\') at = text.rfind('"', at - 1);
+  return position(text, at);
+}
+
+}  // namespace narad::json
