@@ -9,6 +9,8 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <deque>
 #include <optional>
 
 #include "pkg/base/text.h"
@@ -105,13 +107,15 @@ class RealListener final : public Listener {
   std::shared_ptr<Acceptor> acceptor_;
 };
 
-// A connect in progress: the addresses still to try, and the caller's handler.
+// A connect in progress. If an address does not respond within kAttemptDelay, the next one is tried
+// alongside it, and the first connection wins (RFC 8305).
 class Connecting : public std::enable_shared_from_this<Connecting> {
  public:
   Connecting(asio::io_context& context, std::uint16_t port, StreamHandler handler)
-      : work_(context.get_executor()),
+      : context_(context),
+        work_(context.get_executor()),
         port_(port),
-        socket_(context),
+        delay_(context),
         handler_(std::move(handler)) {}
 
   // The slot holds a weak pointer to avoid a cycle: this object owns the handler, which owns the
@@ -120,11 +124,7 @@ class Connecting : public std::enable_shared_from_this<Connecting> {
     auto slot = asio::get_associated_cancellation_slot(*handler_);
     if (!slot.is_connected()) return;
     slot.assign([weak = weak_from_this()](asio::cancellation_type) {
-      auto self = weak.lock();
-      if (!self || !self->handler_) return;
-      error_code ignored;
-      self->socket_.close(ignored);
-      self->finish(asio::error::operation_aborted);
+      if (auto self = weak.lock()) self->finish(asio::error::operation_aborted);
     });
   }
 
@@ -136,56 +136,66 @@ class Connecting : public std::enable_shared_from_this<Connecting> {
                  : error_code(asio::error::host_not_found_try_again));
       return;
     }
-    addresses_ = std::move(addresses.value());
-    try_next(asio::error::host_not_found);
+    for (const std::string& literal : addresses.value()) {
+      error_code ec;
+      const auto address = asio::ip::make_address(literal, ec);
+      if (!ec) addresses_.push_back(address);
+    }
+    try_next();
   }
 
  private:
-  void try_next(error_code last) {
-    error_code ec;
-    while (next_ < addresses_.size()) {
-      const auto address = asio::ip::make_address(addresses_[next_++], ec);
-      if (ec) {
-        last = ec;
-        continue;
-      }
-      socket_.close(ec);
-      auto done = [self = shared_from_this()](error_code result) {
-        if (!self->handler_) return;
-        if (result) return self->try_next(result);
-        self->finish({});
-      };
-      socket_.async_connect(tcp::endpoint(address, port_), std::move(done));
+  static constexpr std::chrono::milliseconds kAttemptDelay{250};
+
+  void try_next() {
+    const std::size_t attempt = sockets_.size();
+    if (attempt == addresses_.size()) {
+      if (failures_ == attempt) finish(error_ ? error_ : asio::error::host_not_found);
       return;
     }
-    finish(last);
+    sockets_.emplace_back(context_).async_connect(
+        tcp::endpoint(addresses_[attempt], port_),
+        [self = shared_from_this(), attempt](error_code ec) { self->attempt_ended(attempt, ec); });
+    if (sockets_.size() == addresses_.size()) return;
+    delay_.expires_after(kAttemptDelay);
+    delay_.async_wait([self = shared_from_this()](error_code ec) {
+      if (!ec && self->handler_) self->try_next();
+    });
   }
 
-  void finish(error_code ec) {
-    std::unique_ptr<Stream> stream;
-    if (!ec) stream = std::make_unique<RealStream>(std::move(socket_));
+  void attempt_ended(std::size_t attempt, error_code ec) {
+    if (!handler_) return;
+    if (!ec) return finish({}, std::make_unique<RealStream>(std::move(sockets_[attempt])));
+    ++failures_;
+    // Report the first error. Later addresses are often of a family that this host cannot use.
+    if (!error_) error_ = ec;
+    try_next();
+  }
+
+  void finish(error_code ec, std::unique_ptr<Stream> stream = nullptr) {
+    if (!handler_) return;
+    error_code ignored;
+    for (Socket& socket : sockets_) socket.close(ignored);
+    delay_.cancel();
     StreamHandler handler(std::move(*handler_));
     handler_.reset();
     complete(std::move(handler), ec, std::move(stream));
     work_.reset();
   }
 
+  asio::io_context& context_;
   asio::executor_work_guard<LoopExecutor> work_;
   std::uint16_t port_;
-  Socket socket_;
+  asio::steady_timer delay_;
   std::optional<StreamHandler> handler_;
-  std::vector<std::string> addresses_;
-  std::size_t next_ = 0;
+  std::vector<asio::ip::address> addresses_;
+  std::deque<Socket> sockets_;  // one for each address that has been tried
+  std::size_t failures_ = 0;
+  error_code error_;
 };
 
-}  // namespace
-
-RealNet::RealNet(asio::io_context& context, ResolverOptions resolver)
-    : context_(context), resolver_(std::move(resolver)) {}
-
-RealNet::~RealNet() = default;
-
-Result<std::unique_ptr<Listener>> RealNet::listen(const Endpoint& at) {
+// Returns the addresses to try for a listener, in order.
+Result<std::vector<asio::ip::address>> listen_addresses(const Endpoint& at) {
   std::vector<asio::ip::address> candidates;
   if (at.host.empty()) {
     candidates = {asio::ip::address_v6::any(), asio::ip::address_v4::any()};
@@ -199,6 +209,23 @@ Result<std::unique_ptr<Listener>> RealNet::listen(const Endpoint& at) {
                                                "\" is not an IP address (use one, localhost, or no "
                                                "host at all for every interface)"));
   }
+  return candidates;
+}
+
+}  // namespace
+
+RealNet::RealNet(asio::io_context& context, ResolverOptions resolver)
+    : context_(context), resolver_(std::move(resolver)) {}
+
+RealNet::~RealNet() = default;
+
+Result<void> RealNet::check_listen_address(const Endpoint& at) {
+  NARAD_TRY(listen_addresses(at));
+  return ok();
+}
+
+Result<std::unique_ptr<Listener>> RealNet::listen(const Endpoint& at) {
+  NARAD_TRY(const auto candidates, listen_addresses(at));
   error_code ec;
   for (const auto& address : candidates) {
     const tcp::endpoint local(address, at.port);

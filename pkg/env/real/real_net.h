@@ -14,6 +14,8 @@ class RealNet final : public Net {
   explicit RealNet(asio::io_context& context, ResolverOptions resolver = {});
   ~RealNet() override;
 
+  // Returns the error that listen() would give for the form of the address. Opens no socket.
+  static Result<void> check_listen_address(const Endpoint& at);
   Result<std::unique_ptr<Listener>> listen(const Endpoint& at) override;
   // Tries the host's addresses in order. Fails with the error of the last attempt, or with
   // asio::error::host_not_found or host_not_found_try_again if the lookup fails.

@@ -4,7 +4,8 @@
 // must not delay disk I/O.
 //
 // The thread starts with the first lookup. /etc/resolv.conf and /etc/hosts are read again for each
-// burst of lookups.
+// burst of lookups. A search domain for which the server fails is skipped, and an unanswered AAAA
+// query does not hold back the IPv4 addresses.
 #include <condition_variable>
 #include <deque>
 #include <functional>
@@ -22,6 +23,7 @@ struct ResolverOptions {
   int timeout_ms = 2000;  // per attempt
   int tries = 2;
   bool read_hosts_file = true;
+  std::string resolv_conf = "/etc/resolv.conf";
 };
 
 class Resolver {

@@ -14,6 +14,8 @@
 #include <boost/asio/error.hpp>
 #include <boost/asio/io_context.hpp>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
 #include <future>
 #include <optional>
 
@@ -24,7 +26,8 @@
 namespace narad {
 namespace {
 
-// A name server on loopback that knows two names and how to say no.
+// A name server on loopback. It knows node.test, loop.test and mute.test, for which it ignores AAAA
+// queries. It fails for names in the domain "broken", and ignores those that start with "silent".
 class NameServer {
  public:
   NameServer() {
@@ -59,15 +62,20 @@ class NameServer {
       auto size = static_cast<std::size_t>(n);
       const bool node = std::memcmp(&packet[12], "\x04node\x04test", 10) == 0;
       const bool loop = std::memcmp(&packet[12], "\x04loop\x04test", 10) == 0;
-      const bool known = node || loop;
+      const bool mute = std::memcmp(&packet[12], "\x04mute\x04test", 10) == 0;
+      const bool broken = std::memcmp(&packet[13 + packet[12]], "\006broken", 7) == 0;
+      const bool bare = std::memcmp(&packet[12], "\004bare", 6) == 0;
+      const bool known = node || loop || mute || bare;
       if (std::memcmp(&packet[12], "\x06silent", 7) == 0) continue;
       std::size_t question_end = 12;
       while (packet[question_end] != 0) question_end += packet[question_end] + 1u;
       question_end += 5;
       const bool wants_a = packet[question_end - 3] == 1;
       packet[2] = 0x81;
+      if (mute && !wants_a) continue;
       packet[3] = known ? 0x80 : 0x83;
-      packet[11] = 0;  // no additional records
+      if (broken) packet[3] = 0x82;  // SERVFAIL
+      packet[11] = 0;                // no additional records
       size = question_end;
       if (known && wants_a) {
         packet[7] = 1;
@@ -92,6 +100,7 @@ ResolverOptions using_server(const NameServer& server) {
   options.timeout_ms = 200;
   options.tries = 1;
   options.read_hosts_file = false;
+  options.resolv_conf = "/dev/null";
   return options;
 }
 
@@ -126,6 +135,41 @@ TEST(Resolver, SilentServer_IsUnavailableAfterTheTimeouts) {
   auto r = look_up(resolver, "silent.test");
   ASSERT_FALSE(r);
   EXPECT_EQ(r.error().code(), Errc::unavailable) << r.error().text();
+}
+
+Result<std::vector<std::string>> look_up_with(const std::string& resolv_conf,
+                                              const std::string& name) {
+  const NameServer server;
+  ResolverOptions options = using_server(server);
+  options.resolv_conf = std::filesystem::temp_directory_path() / cat("narad-resolv-", ::getpid());
+  // A lookup that waits for an unanswered query outlasts the test.
+  options.timeout_ms = 1'000'000;
+  std::ofstream(options.resolv_conf) << resolv_conf;
+  Resolver resolver(options);
+  auto found = look_up(resolver, name);
+  std::filesystem::remove(options.resolv_conf);
+  return found;
+}
+
+TEST(Resolver, SearchList_IsWalkedLikeTheSystemResolverDoes) {
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {"search .\n", "bare"},  // as systemd-resolved writes it
+      {"search . test\n", "node"},
+      {"search broken other test\n", "node"},  // SERVFAIL, then NXDOMAIN
+      {"search broken\noptions ndots:5\n", "node.test"},
+      {"search broken\n", "node.test."},
+      {"search test\n", "mute"},  // the AAAA query gets no answer
+  };
+  for (const auto& [resolv_conf, name] : cases) {
+    const auto found = look_up_with(resolv_conf, name);
+    ASSERT_TRUE(found) << resolv_conf << found.error().text();
+    EXPECT_EQ(found.value(), std::vector<std::string>{"10.1.2.3"});
+  }
+}
+
+TEST(Resolver, NameMissingWhileOneDomainFails_IsUnavailable) {
+  EXPECT_EQ(look_up_with("search broken test\n", "other").error().code(), Errc::unavailable);
+  EXPECT_EQ(look_up_with("search . test\n", "other").error().code(), Errc::not_found);
 }
 
 TEST(Resolver, NameFromTheHostsFile_NeedsNoServer) {
@@ -176,6 +220,32 @@ TEST(RealNetNames, KnownName_IsConnectedTo) {
   EXPECT_EQ(*result.ec, error_code());
   ASSERT_TRUE(result.stream);
   EXPECT_EQ(result.stream->peer(), (Endpoint{"127.0.0.1", port}));
+}
+
+TEST(RealNetNames, FirstAddressIsSilent_TheSecondIsConnectedTo) {
+  asio::io_context context;
+  RealNet net(context);
+  auto listener = net.listen(Endpoint{"::1", 0});
+  if (!listener) GTEST_SKIP() << "no IPv6 on loopback";
+  const auto port = listener.value()->local().port;
+  // The kernel ignores connection attempts while a listener's backlog is full.
+  sockaddr_in at{};
+  at.sin_family = AF_INET;
+  at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  at.sin_port = htons(port);
+  const auto* address = reinterpret_cast<const sockaddr*>(&at);
+  const int silent = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (::bind(silent, address, sizeof at) != 0) GTEST_SKIP() << "the port is taken for IPv4";
+  ASSERT_EQ(::listen(silent, 0), 0);
+  const int filler = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  ASSERT_EQ(::connect(filler, address, sizeof at), 0);
+  Connected result;
+  net.connect(Endpoint{"localhost", port}, into(result, context));
+  context.run();
+  ::close(filler);
+  ::close(silent);
+  ASSERT_TRUE(result.stream);
+  EXPECT_EQ(result.stream->peer(), (Endpoint{"::1", port}));
 }
 
 TEST(RealNetNames, UnknownAndUnansweredNames_AreToldApart) {

@@ -17,12 +17,15 @@ namespace narad::testing {
 class CertificateAuthority {
  public:
   // Files are written to a temporary directory, which the destructor removes.
-  explicit CertificateAuthority(const std::string& name)
+  // With `root`, this is an intermediate CA.
+  explicit CertificateAuthority(const std::string& name, CertificateAuthority* root = nullptr)
       : dir_(std::filesystem::temp_directory_path() /
              ("narad-ca-" + name + "-" + std::to_string(::getpid()))) {
     std::filesystem::create_directories(dir_);
     key_ = EVP_EC_gen("P-256");
-    certificate_ = sign(name, key_, nullptr, 3600);
+    certificate_ =
+        (root != nullptr ? root : this)
+            ->sign(name, key_, root != nullptr ? root->certificate_ : nullptr, 3600, {}, true);
     write_certificate(path("ca"), certificate_);
   }
   ~CertificateAuthority() {
@@ -50,7 +53,7 @@ class CertificateAuthority {
  private:
   std::string path(const std::string& name) const { return (dir_ / (name + ".pem")).string(); }
   X509* sign(const std::string& name, EVP_PKEY* key, X509* issuer, long seconds,
-             const std::string& of = {}) {
+             const std::string& of = {}, bool is_ca = false) {
     X509* x = X509_new();
     X509_set_version(x, 2);
     ASN1_INTEGER_set(X509_get_serialNumber(x), ++serial_);
@@ -60,7 +63,7 @@ class CertificateAuthority {
     X509_NAME_add_entry_by_txt(X509_get_subject_name(x), "CN", MBSTRING_UTF8,
                                reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
     X509_set_issuer_name(x, X509_get_subject_name(issuer == nullptr ? x : issuer));
-    if (issuer == nullptr) {
+    if (is_ca) {
       X509_EXTENSION* e =
           X509V3_EXT_conf_nid(nullptr, nullptr, NID_basic_constraints, "critical,CA:TRUE");
       X509_add_ext(x, e, -1);

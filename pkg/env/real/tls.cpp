@@ -99,12 +99,18 @@ error_code last_error() {
   return error_code(static_cast<int>(code), asio::error::get_ssl_category());
 }
 
-Error load_error(std::string_view what, const std::string& file) {
-  const unsigned long code = ERR_peek_last_error();
-  const char* reason = code == 0 ? nullptr : ERR_reason_error_string(code);
-  ERR_clear_error();
-  return Error(Errc::invalid_argument, cat("cannot use ", what, " ", file, " for TLS: ",
-                                           reason == nullptr ? "not readable" : reason));
+// The reasons for which a peer's certificate is rejected (X509_V_ERR_*).
+class VerifyCategory final : public boost::system::error_category {
+ public:
+  const char* name() const noexcept override { return "tls verify"; }
+  std::string message(int why) const override {
+    return cat(kCertificateRejected, ": ", X509_verify_cert_error_string(why));
+  }
+};
+
+const VerifyCategory& verify_category() {
+  static const VerifyCategory kCategory;
+  return kCategory;
 }
 
 // A pending read or write.
@@ -254,6 +260,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
         return;
       default:
         failure = last_error();
+        if (const long why = SSL_get_verify_result(ssl_); why != X509_V_OK) {
+          failure = error_code(static_cast<int>(why), verify_category());
+        }
     }
   }
 
@@ -375,61 +384,6 @@ StreamHandler wrapping(StreamHandler handler, LoopExecutor executor,
 }
 
 }  // namespace
-
-// ---- certificates ------------------------------------------------------------------------------
-
-TlsContext::~TlsContext() { SSL_CTX_free(static_cast<SSL_CTX*>(context_)); }
-
-std::shared_ptr<TlsContext> TlsContext::make(int version_min) {
-  OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
-  ERR_clear_error();
-  SSL_CTX* ssl = SSL_CTX_new(TLS_method());
-  NARAD_ASSERT(ssl != nullptr, "out of memory for TLS");
-  std::shared_ptr<TlsContext> context(new TlsContext(ssl));
-  SSL_CTX_set_min_proto_version(ssl, version_min);
-  SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
-  // Connections are few and long-lived, so session resumption would only waste memory.
-  SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_options(ssl, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
-  SSL_CTX_set_num_tickets(ssl, 0);
-  // Never prompt for a passphrase.
-  SSL_CTX_set_default_passwd_cb(ssl, [](char*, int, int, void*) { return 0; });
-  return context;
-}
-
-Result<std::shared_ptr<const TlsContext>> TlsContext::trust(const TlsTrust& trust) {
-  const std::shared_ptr<TlsContext> context = make(TLS1_2_VERSION);
-  auto* ssl = static_cast<SSL_CTX*>(context->context_);
-  if (trust.ca_file.empty()) {
-    SSL_CTX_set_default_verify_paths(ssl);
-  } else if (SSL_CTX_load_verify_locations(ssl, trust.ca_file.c_str(), nullptr) != 1) {
-    return load_error("the CA", trust.ca_file);
-  }
-  SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER, nullptr);
-  X509_VERIFY_PARAM* wanted = SSL_CTX_get0_param(ssl);
-  if (X509_VERIFY_PARAM_set1_ip_asc(wanted, trust.server.c_str()) != 1) {
-    ERR_clear_error();
-    X509_VERIFY_PARAM_set1_host(wanted, trust.server.c_str(), 0);
-    context->server_name_ = trust.server;  // SNI does not allow IP literals
-  }
-  return std::shared_ptr<const TlsContext>(context);
-}
-
-Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files) {
-  const std::shared_ptr<const TlsContext> context =
-      make(files.ca_file.empty() ? TLS1_2_VERSION : TLS1_3_VERSION);
-  auto* ssl = static_cast<SSL_CTX*>(context->context_);
-  if (SSL_CTX_use_certificate_chain_file(ssl, files.cert_file.c_str()) != 1)
-    return load_error("the certificate", files.cert_file);
-  if (SSL_CTX_use_PrivateKey_file(ssl, files.key_file.c_str(), SSL_FILETYPE_PEM) != 1)
-    return load_error("the key", files.key_file);
-  if (SSL_CTX_check_private_key(ssl) != 1) return load_error("the key", files.key_file);
-  if (files.ca_file.empty()) return context;
-  if (SSL_CTX_load_verify_locations(ssl, files.ca_file.c_str(), nullptr) != 1)
-    return load_error("the CA", files.ca_file);
-  SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  return context;
-}
 
 // ---- streams -----------------------------------------------------------------------------------
 

@@ -14,6 +14,7 @@
 // close_notify is reported as a reset.
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "pkg/env/net.h"
 
@@ -29,9 +30,13 @@ struct TlsFiles {
 
 // The server that a client expects, and the CAs that verify its certificate.
 struct TlsTrust {
-  std::string server;   // the name or IP literal that the certificate must match
-  std::string ca_file;  // PEM; if empty, the system's trusted CAs are used
+  std::string server;            // the name or IP literal that the certificate must match
+  std::string ca_file;           // PEM; if empty, the system's trusted CAs are used
+  std::string system_root = {};  // prefix of the paths at which the system's CAs are searched
 };
+
+// The start of the error message for a peer's certificate that does not verify. The cause follows.
+inline constexpr std::string_view kCertificateRejected = "certificate verify failed";
 
 // Immutable once loaded; shared by all streams made with it.
 class TlsContext {

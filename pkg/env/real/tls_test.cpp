@@ -4,6 +4,7 @@
 
 #include <fstream>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include "pkg/async/stream_io.h"
 #include "pkg/async/task_group.h"
@@ -17,6 +18,7 @@ namespace {
 
 using std::chrono::seconds;
 using testing::CertificateAuthority;
+using ::testing::HasSubstr;
 
 std::shared_ptr<const TlsContext> load(const TlsFiles& files) {
   auto context = TlsContext::load(files);
@@ -206,12 +208,81 @@ TEST(Tls, Load_OfMissingOrWrongFiles_NamesTheFile) {
             std::string::npos);
   EXPECT_NE(text_of({good.cert_file, "/none.key", good.ca_file}).find("the key /none.key"),
             std::string::npos);
-  EXPECT_NE(text_of({good.cert_file, other.key_file, good.ca_file}).find("key values mismatch"),
+  EXPECT_NE(text_of({good.cert_file, other.key_file, good.ca_file})
+                .find("does not belong to the first certificate"),
             std::string::npos);
   EXPECT_NE(text_of({good.cert_file, good.key_file, "/none.ca"}).find("the CA /none.ca"),
             std::string::npos);
   std::ofstream(good.cert_file) << "no certificate";
   EXPECT_NE(text_of(good).find(good.cert_file), std::string::npos);
+}
+
+TEST(Tls, Load_OfUnusableFiles_NamesTheCause) {
+  CertificateAuthority ca("one");
+  const TlsFiles files = ca.issue("n1");
+  const auto problem = [](const TlsFiles& given) { return TlsContext::load(given).error().text(); };
+  EXPECT_THAT(problem({files.cert_file, "/none.key", ""}), HasSubstr("No such file"));
+  EXPECT_THAT(problem({files.cert_file, files.cert_file, ""}),
+              HasSubstr("has no PRIVATE KEY block"));
+  EXPECT_THAT(problem({files.key_file, files.key_file, ""}), HasSubstr("has no CERTIFICATE block"));
+  std::FILE* out = std::fopen(files.key_file.c_str(), "w");
+  ASSERT_NE(out, nullptr);
+  EVP_PKEY* key = EVP_EC_gen("P-256");
+  std::string passphrase = "passphrase";
+  EXPECT_EQ(
+      PEM_write_PrivateKey(out, key, EVP_aes_256_cbc(), nullptr, 0, nullptr, passphrase.data()), 1);
+  EVP_PKEY_free(key);
+  EXPECT_EQ(std::fclose(out), 0);
+  EXPECT_THAT(problem(files), HasSubstr("the key is encrypted"));
+  std::ofstream(files.key_file) << "\x30\x77\x02";
+  EXPECT_THAT(problem(files), HasSubstr("not in PEM format"));
+}
+
+std::shared_ptr<const TlsContext> server_of(CertificateAuthority& ca, long lifetime = 3600) {
+  TlsFiles files = ca.issue("server", lifetime, "IP:127.0.0.1");
+  files.ca_file.clear();
+  return load(files);
+}
+
+TEST(Tls, IntermediateCa_IsTrustedWithoutItsRoot) {
+  CertificateAuthority root("root");
+  CertificateAuthority issuing("issuing", &root);
+  const auto client = TlsContext::trust({"127.0.0.1", issuing.ca_file()}).value();
+  EXPECT_EQ(exchange(server_of(issuing), client, "hello").answered, "hello");
+  EXPECT_EQ(exchange(server_of(root), client, "hello").answered, "");
+  EXPECT_EQ(exchange(load(issuing.issue("n1")), load(issuing.issue("n2")), "hello").answered,
+            "hello");
+}
+
+TEST(Tls, RejectedCertificate_NamesTheCause) {
+  CertificateAuthority ca("one");
+  const auto trusting = [&](const char* name) {
+    return TlsContext::trust({name, ca.ca_file()}).value();
+  };
+  EXPECT_THAT(exchange(server_of(ca, -60), trusting("127.0.0.1"), "x").client.message(),
+              HasSubstr("has expired"));
+  EXPECT_THAT(exchange(server_of(ca), trusting("other.test"), "x").client.message(),
+              HasSubstr("hostname mismatch"));
+}
+
+TEST(Tls, SystemCas_AreFoundWhereOtherDistributionsKeepThem) {
+  ::unsetenv("SSL_CERT_FILE");
+  ::unsetenv("SSL_CERT_DIR");
+  CertificateAuthority ca("one");
+  const std::string root = ca.ca_file() + ".root";
+  const auto answer = [&] {
+    return exchange(server_of(ca), TlsContext::trust({"127.0.0.1", "", root}).value(), "hello")
+        .answered;
+  };
+  EXPECT_EQ(answer(), "");
+  for (const char* bundle :
+       {"/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"}) {
+    const std::filesystem::path path = root + bundle;
+    std::filesystem::create_directories(path.parent_path());
+    std::filesystem::copy_file(ca.ca_file(), path);
+    EXPECT_EQ(answer(), "hello") << bundle;
+    std::filesystem::remove(path);
+  }
 }
 
 }  // namespace

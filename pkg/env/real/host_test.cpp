@@ -1,0 +1,68 @@
+// Tests of what the process learns from its host: the cgroup's limit and systemd's variables.
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <map>
+
+#include "pkg/env/net.h"
+#include "pkg/env/real/memory_limit.h"
+#include "pkg/env/real/service_manager.h"
+
+namespace narad {
+namespace {
+
+std::optional<std::uint64_t> limit_with(const std::string& cgroup,
+                                        const std::map<std::string, std::string>& files) {
+  const auto root = std::filesystem::temp_directory_path() / cat("narad-cgroup-", ::getpid());
+  std::filesystem::create_directories(root / "proc/self");
+  std::ofstream(root / "proc/self/cgroup") << cgroup;
+  for (const auto& [name, content] : files) {
+    const auto path = root / "sys/fs/cgroup" / name;
+    std::filesystem::create_directories(path.parent_path());
+    std::ofstream(path) << content << "\n";
+  }
+  const auto limit = cgroup_memory_limit(root);
+  std::filesystem::remove_all(root);
+  return limit;
+}
+
+TEST(MemoryLimit, Version2_IsTheLowestOfTheGroupAndItsAncestors) {
+  EXPECT_EQ(limit_with("0::/a/b\n", {{"a/b/memory.max", "max"}, {"a/memory.max", "900"}}), 900U);
+  EXPECT_EQ(limit_with("0::/a/b\n", {{"a/b/memory.high", "800"}, {"a/memory.max", "900"}}), 800U);
+  EXPECT_EQ(limit_with("0::/\n", {{"memory.max", "700"}}), 700U);
+  EXPECT_EQ(limit_with("0::/a\n", {{"a/memory.max", "max"}}), std::nullopt);
+}
+
+TEST(MemoryLimit, Version1_IsFoundInAContainerToo) {
+  const std::string groups = "5:cpu,cpuacct:/x\n4:memory:/docker/1\n0::/\n";
+  EXPECT_EQ(limit_with(groups, {{"memory/memory.limit_in_bytes", "600"}}), 600U);
+  EXPECT_EQ(limit_with(groups, {{"memory/docker/1/memory.limit_in_bytes", "9223372036854771712"}}),
+            std::nullopt);
+  EXPECT_EQ(limit_with("nonsense\n", {}), std::nullopt);
+}
+
+TEST(ServiceManager, Watchdog_AppliesOnlyToTheNamedProcess) {
+  EXPECT_EQ(ServiceManager({"/s", "4000000", cat(::getpid())}).watchdog_interval(),
+            std::chrono::seconds(1));
+  EXPECT_EQ(ServiceManager({"/s", "4000000", cat(::getpid() + 1)}).watchdog_interval(),
+            std::nullopt);
+  EXPECT_EQ(ServiceManager({"/s", "soon", ""}).watchdog_interval(), std::nullopt);
+}
+
+TEST(ServiceManager, SocketThatIsNoUnixAddress_IsAnError) {
+  EXPECT_TRUE(ServiceManager({}).notify("READY=1"));
+  EXPECT_EQ(ServiceManager({"relative", "", ""}).notify("READY=1").error().code(),
+            Errc::invalid_argument);
+  EXPECT_EQ(ServiceManager({std::string(200, '/'), "", ""}).notify("READY=1").error().code(),
+            Errc::invalid_argument);
+}
+
+TEST(Endpoint, NameThatStartsLikeALoopbackAddress_IsNotLoopback) {
+  EXPECT_TRUE(is_loopback({"127.0.0.2", 1}));
+  EXPECT_FALSE(is_loopback({"127.example.com", 1}));
+}
+
+}  // namespace
+}  // namespace narad
