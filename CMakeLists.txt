@@ -10,6 +10,7 @@ option(NARAD_STATIC "Link one fully static executable" OFF)
 option(NARAD_BENCH "Build the benchmarks" OFF)
 option(NARAD_FUZZ "Build the libFuzzer targets" OFF)
 option(NARAD_COVERAGE "Instrument for source coverage" OFF)
+option(NARAD_QUICK "Compile faster: no optimisation of the coroutine code in internal/, no fuzzer coverage" OFF)
 option(NARAD_PCH "Precompile the headers of other libraries" ON)
 set(NARAD_SANITIZE "" CACHE STRING "asan, tsan, ubsan or empty")
 
@@ -41,7 +42,7 @@ elseif(NARAD_SANITIZE STREQUAL "tsan")
 elseif(NARAD_SANITIZE STREQUAL "ubsan")
   set(_san -fsanitize=undefined -fno-sanitize-recover=all)
 endif()
-if(NARAD_FUZZ)
+if(NARAD_FUZZ AND NOT NARAD_QUICK)
   list(APPEND _san -fsanitize=fuzzer-no-link)
 endif()
 if(NARAD_COVERAGE)
@@ -240,7 +241,12 @@ function(narad_directory)
 
   if(sources)
     add_library(${name} STATIC ${sources})
-    narad_use_pch(${name} pch_library)
+    if(NARAD_QUICK AND has_asio AND dir MATCHES "^internal/")
+      target_compile_options(${name} PRIVATE ${NARAD_TEST_OPTIONS})
+      narad_use_pch(${name} pch_test)
+    else()
+      narad_use_pch(${name} pch_library)
+    endif()
     target_link_libraries(${name} PUBLIC ${links})
   else()
     add_library(${name} INTERFACE)
@@ -328,12 +334,14 @@ foreach(dir
     internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
     internal/wire internal/metastore/sim_test internal/peer internal/cluster internal/datadir internal/moves
     internal/dispatch internal/security internal/api internal/storage internal/broker internal/moves/host
-    internal/salvage internal/node internal/fsck internal/repair internal/recovery internal/simtest internal/tidy
+    internal/salvage internal/quarantine internal/node internal/fsck internal/repair internal/recovery internal/simtest internal/tidy
     cmd/narad cmd/narad/e2e cmd/narad-demo cmd/narad-docs cmd/narad-sim)
   if(EXISTS ${CMAKE_SOURCE_DIR}/${dir}/CMakeLists.txt)
     add_subdirectory(${dir})
   endif()
 endforeach()
+
+add_subdirectory(packaging)
 
 get_property(_graph GLOBAL PROPERTY NARAD_GRAPH)
 file(WRITE ${CMAKE_BINARY_DIR}/link_graph.txt "${_graph}")

@@ -1,9 +1,14 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client pkg/config internal/node internal/fsck
+  DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client pkg/config internal/node internal/salvage internal/fsck internal/recovery internal/repair internal/datadir internal/security
   EXT asio openssl
   TEST_DEPS internal/api pkg/metrics
   EXCLUDE main.cpp)
 set_source_files_properties(cmd_version.cpp PROPERTIES COMPILE_DEFINITIONS NARAD_VERSION="${NARAD_VERSION}")
+add_custom_target(narad_commit_source BYPRODUCTS commit.cpp VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/commit.cpp
+    -P ${CMAKE_SOURCE_DIR}/packaging/write-commit.cmake)
+add_library(narad_commit STATIC ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp)
+target_link_libraries(cmd_narad PRIVATE narad_commit)
 
 add_executable(narad main.cpp)
 target_link_libraries(narad PRIVATE cmd_narad)

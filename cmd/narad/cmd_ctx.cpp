@@ -3,6 +3,7 @@
 #include "cmd/narad/commands.h"
 #include "cmd/narad/contexts.h"
 #include "cmd/narad/format.h"
+#include "cmd/narad/passwords.h"
 #include "cmd/narad/session.h"
 #include "pkg/base/text.h"
 
@@ -37,8 +38,9 @@ int ctx_add(const Arguments& args, Terminal& terminal) {
                       // Store an absolute path: later commands may run in another directory.
                       std::string ca_file = args.text("cafile");
                       if (!ca_file.empty()) ca_file = std::filesystem::absolute(ca_file).string();
+                      NARAD_TRY(const auto password, password_from_flags(args, terminal));
                       store.contexts[name] = {args.text("server"), args.text("user"),
-                                              args.text("password"), std::move(ca_file)};
+                                              password.value_or(""), std::move(ca_file)};
                       if (store.current.empty()) store.current = name;
                       NARAD_TRY(save_contexts(path, store));
                       return cat("context \"", name, "\" saved (current: ", store.current, ")\n");

@@ -5,23 +5,25 @@
 #include <unistd.h>
 
 #include "cmd/narad/commands.h"
-#include "cmd/narad/file.h"
+#include "cmd/narad/node_settings.h"
+#include "cmd/narad/passwords.h"
 #include "cmd/narad/session.h"
 #include "internal/datadir/disk_reserve.h"
 #include "internal/node/node.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"
 #include "pkg/config/config.h"
+#include "pkg/config/names.h"
+#include "pkg/env/real/memory_limit.h"
 #include "pkg/env/real/real_fs.h"
 #include "pkg/env/real/runtime.h"
+#include "pkg/env/real/service_manager.h"
 #include "pkg/env/real/tls.h"
-
-extern char** environ;
 
 namespace narad::cli {
 namespace {
 
-constexpr std::size_t kConfigBytesMax = 1 << 20;
+constexpr int kExitBadConfig = 78;  // EX_CONFIG of sysexits.h
 
 LogLevel level_of(std::string_view name) {
   if (name == "debug") return LogLevel::debug;
@@ -30,40 +32,10 @@ LogLevel level_of(std::string_view name) {
   return LogLevel::info;
 }
 
-std::map<std::string, std::string> narad_variables() {
-  std::map<std::string, std::string> variables;
-  for (char** v = environ; v != nullptr && *v != nullptr; ++v) {
-    std::string_view text = *v;
-    std::size_t equals = text.find('=');
-    if (!text.starts_with("NARAD_") || equals == std::string_view::npos) continue;
-    variables.emplace(text.substr(0, equals), text.substr(equals + 1));
-  }
-  return variables;
-}
-
-// The sources of settings. The environment and flags are fixed at start; the file is read again on
-// SIGHUP.
-struct Layers {
-  std::string config_path;
-  ConfigInput input;
-
-  Result<Config> load() const {
-    ConfigInput all = input;
-    if (!config_path.empty()) {
-      auto text = read_whole(config_path, kConfigBytesMax);
-      if (!text) return text.error().with_context("config");
-      all.file_text = std::move(text).value();
-      all.file_name = config_path;
-    }
-    return load_config(all);
-  }
-};
-
-Layers layers_of(const Arguments& args) {
-  Layers layers;
-  layers.config_path = args.text("config");
-  layers.input.env = narad_variables();
-  auto& flags = layers.input.flags;
+SettingSources sources_of(const Arguments& args) {
+  SettingSources sources;
+  sources.config_path = args.text("config");
+  auto& flags = sources.input.flags;
   auto take = [&](std::string_view flag, std::string_view path, std::string_view before = "") {
     std::string value = args.text(flag);
     if (!value.empty() && value != "0") flags.emplace_back(path, cat(before, value));
@@ -76,8 +48,8 @@ Layers layers_of(const Arguments& args) {
   take("log-level", "log.level");
   take("log-format", "log.format");
   take("pprof-addr", "http.pprof_addr");
-  layers.input.bootstrap = args.flag("bootstrap");
-  return layers;
+  sources.input.bootstrap = args.flag("bootstrap");
+  return sources;
 }
 
 // Raises the open-file limit to the hard limit, because every partition and connection uses
@@ -101,14 +73,6 @@ std::string host_name() {
   char name[256] = {};
   if (::gethostname(name, sizeof name - 1) != 0 || name[0] == '\0') return "narad";
   return name;
-}
-
-TlsFiles http_files(const Config& config) {
-  return TlsFiles{config.http.tls_cert_file, config.http.tls_key_file, ""};
-}
-TlsFiles cluster_files(const Config& config) {
-  const auto& s = config.security;
-  return TlsFiles{s.cluster_tls_cert_file, s.cluster_tls_key_file, s.cluster_tls_ca_file};
 }
 
 // Owns a TLS network and an Env that uses it, if certificates are configured.
@@ -155,12 +119,12 @@ struct Greeting {
 
 // One run of a node. Lives in serve_until_stopped()'s frame, which waits for its tasks.
 struct Serving {
-  Serving(Runtime& r, Env& e, Certificates& c, Layers l, Greeting g, Config config,
+  Serving(Runtime& r, Env& e, Certificates& c, SettingSources l, Greeting g, Config config,
           node::NodeOptions options)
       : runtime(r),
         env(e),
         certificates(c),
-        layers(std::move(l)),
+        sources(std::move(l)),
         greeting(std::move(g)),
         node(env, std::move(config), std::move(options)),
         ended(env),
@@ -168,23 +132,44 @@ struct Serving {
   Runtime& runtime;
   Env& env;
   Certificates& certificates;
-  Layers layers;
+  SettingSources sources;
   Greeting greeting;
   node::Node node;
+  const ServiceManager manager{
+      {environment("NOTIFY_SOCKET"), environment("WATCHDOG_USEC"), environment("WATCHDOG_PID")}};
+  int bad_config_status = kExitFailure;
+  bool listening = false;
+  bool notify_failed = false;
   bool stopping = false;
   bool stopped = false;
   Event ended;
   TaskGroup tasks;
 };
 
+void notify(Serving& s, std::string_view state) {
+  const auto sent = s.manager.notify(state);
+  if (!sent && !std::exchange(s.notify_failed, true)) {
+    NARAD_LOG_WARN(s.env.log, "cannot notify the service manager", {"error", sent.error()});
+  }
+}
+
+// Runs on the event loop, so the service manager notices when the loop hangs.
+Task<void> feed_watchdog(Serving& s, Nanos interval) {
+  for (;;) {
+    notify(s, "WATCHDOG=1");
+    co_await sleep_for(s.env, interval);
+  }
+}
+
 Task<void> stop_node(Serving& s) {
+  notify(s, "STOPPING=1");
   co_await s.node.stop();
   s.stopped = true;
   s.ended.notify_all();
 }
 
 Task<void> reload(Serving& s) {
-  auto fresh = s.layers.load();
+  auto fresh = s.sources.load();
   if (!fresh) {
     NARAD_LOG_ERROR(s.env.log, "reload failed; keeping the current settings",
                     {"error", fresh.error()});
@@ -210,7 +195,11 @@ Task<void> watch_signals(Serving& s) {
   for (;;) {
     Signal signal = co_await next_signal(s.env);
     if (signal == Signal::reload) {
+      // READY=1 ends a reload, so it must not be sent before the node listens or after it stops.
+      const bool serving = s.listening && !s.stopping;
+      if (serving) notify(s, "RELOADING=1");
       co_await reload(s);
+      if (serving) notify(s, "READY=1");
     } else if (!s.stopping) {
       s.stopping = true;
       NARAD_LOG_INFO(s.env.log, "stopping; a second signal exits immediately");
@@ -224,22 +213,52 @@ Task<void> watch_signals(Serving& s) {
 Task<int> serve_until_stopped(Serving& s) {
   s.tasks.spawn("signals", watch_signals(s));
   auto started = co_await s.node.start();
-  if (started && !s.node.http_endpoints().empty())
-    s.greeting.print(s.node.http_endpoints().front());
+  if (started && !s.node.http_endpoints().empty()) {
+    const Endpoint at = s.node.http_endpoints().front();
+    s.greeting.print(at);
+    // "Ready" means listening. A member becomes ready for clients only when its peers run too.
+    s.listening = true;
+    if (!s.stopping) notify(s, cat("READY=1\nSTATUS=Listening on ", to_string(at)));
+    if (const auto interval = s.manager.watchdog_interval()) {
+      s.tasks.spawn("watchdog", feed_watchdog(s, *interval));
+    }
+  }
   if (started || s.stopping) {
     while (!s.stopped) co_await s.ended.wait();
   } else {
     NARAD_LOG_ERROR(s.env.log, "start failed", {"error", started.error()});
   }
   co_await s.tasks.stop();
-  co_return started || s.stopping ? kExitOk : kExitFailure;
+  if (started || s.stopping) co_return kExitOk;
+  co_return started.error().code() == Errc::invalid_argument ? s.bad_config_status : kExitFailure;
 }
 
-int run_node(Layers layers, Terminal& terminal, Greeting greeting = {}) {
-  auto config = layers.load();
+void warn_of_unknown_variables(LogSink& log, const ConfigInput& input) {
+  for (const UnknownVariable& unknown : unknown_variables(input.env)) {
+    NARAD_LOG_WARN(log, "unknown environment variable; it is ignored", {"name", unknown.name},
+                   {"did_you_mean", unknown.nearest});
+  }
+}
+
+node::NodeOptions options_for_this_host(Env& env) {
+  node::NodeOptions options;
+  options.release.version = version_text();
+  options.default_node_id = host_name();
+  options.started_at = env.clock.mono();
+  if (const auto limit = cgroup_memory_limit()) {
+    node::fit_to_memory(options, *limit);
+    NARAD_LOG_INFO(env.log, "memory budgets follow the cgroup's limit", {"limit_bytes", *limit},
+                   {"cache_bytes", options.cache_bytes});
+  }
+  return options;
+}
+
+int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
+             Greeting greeting = {}) {
+  auto config = sources.load();
   if (!config) {
     terminal.err(cat(config.error().text(), "\n"));
-    return kExitFailure;
+    return bad_config_status;
   }
   raise_file_limit();
   unblock_signals();
@@ -254,44 +273,47 @@ int run_node(Layers layers, Terminal& terminal, Greeting greeting = {}) {
   disks.push_back(storage.data_dir);
   RealFs files;
   datadir::DiskReserve reserve(files, std::move(disks), storage.reserve_bytes);
+  AdminPasswordFile password_file(terminal, storage.data_dir);
   Runtime runtime(options);
   Env env = with_fs(runtime.env(), reserve);
-  node::NodeOptions node_options;
-  node_options.release.version = version_text();
+  warn_of_unknown_variables(env.log, sources.input);
+  node::NodeOptions node_options = options_for_this_host(env);
   node_options.reserve = &reserve;
-  node_options.default_node_id = host_name();
-  node_options.started_at = runtime.env().clock.mono();
+  node_options.password_keeper = &password_file;
   Certificates certificates;
   for (auto opened : {certificates.http.open(env, http_files(config.value())),
                       certificates.cluster.open(env, cluster_files(config.value()))}) {
     if (opened) continue;
     terminal.err(cat("narad: ", opened.error().text(), "\n"));
-    return kExitFailure;
+    return bad_config_status;
   }
   node_options.http_env = certificates.http.env();
   node_options.cluster_env = certificates.cluster.env();
-  Serving serving(runtime, env, certificates, std::move(layers), std::move(greeting),
+  Serving serving(runtime, env, certificates, std::move(sources), std::move(greeting),
                   config.value(), std::move(node_options));
+  serving.bad_config_status = bad_config_status;
   return runtime.run(serve_until_stopped(serving));
 }
 
 }  // namespace
 
-int serve(const Arguments& args, Terminal& terminal) { return run_node(layers_of(args), terminal); }
+int serve(const Arguments& args, Terminal& terminal) {
+  return run_node(sources_of(args), terminal,
+                  args.flag("sysexits") ? kExitBadConfig : kExitFailure);
+}
 
 int server_start(const Arguments& args, Terminal& terminal) {
-  Layers layers;
+  SettingSources sources;
   Greeting greeting;
-  layers.input.env = narad_variables();
-  auto& flags = layers.input.flags;
+  auto& flags = sources.input.flags;
   std::int64_t port = args.integer("port");
   std::string data_dir = args.text("data-dir");
   if (args.flag("dev")) {
     if (data_dir.empty()) data_dir = cat(environment("HOME"), "/.narad/data");
-    layers.input.dev = true;
-    layers.input.env["NARAD_SECURITY_ENABLED"] = "false";
+    sources.input.dev = true;
+    sources.input.env["NARAD_SECURITY_ENABLED"] = "false";
     std::int64_t cluster_port = port == 0 || port == kPortMax ? 0 : port + 1;
-    layers.input.env.try_emplace("NARAD_CLUSTER_ADDR", cat("127.0.0.1:", cluster_port));
+    sources.input.env.try_emplace("NARAD_CLUSTER_ADDR", cat("127.0.0.1:", cluster_port));
     flags.emplace_back("http.addr", cat("127.0.0.1:", port));
     flags.emplace_back("log.format", "text");
     greeting = {&terminal, data_dir};
@@ -299,7 +321,7 @@ int server_start(const Arguments& args, Terminal& terminal) {
     flags.emplace_back("http.addr", cat(":", port));
   }
   if (!data_dir.empty()) flags.emplace_back("storage.data_dir", data_dir);
-  int status = run_node(std::move(layers), terminal, std::move(greeting));
+  int status = run_node(std::move(sources), terminal, kExitFailure, std::move(greeting));
   if (status != kExitOk && !args.flag("dev")) {
     terminal.err(
         "narad: for a local development broker without authentication, run narad server start "

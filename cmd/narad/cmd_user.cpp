@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "cmd/narad/commands.h"
+#include "cmd/narad/passwords.h"
 #include "cmd/narad/session.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
@@ -59,9 +60,26 @@ Task<Result<int>> show(Session& s, client::Success success, Method method, std::
   co_return 0;
 }
 
+Result<std::string> new_password(const Arguments& args, Terminal& terminal) {
+  std::string password = args.text("user-password");
+  const bool from_input = args.flag("user-password-stdin");
+  if (!password.empty()) {
+    if (from_input) return refuse("give only one of --user-password and --user-password-stdin");
+    return password;
+  }
+  if (!from_input && !can_prompt(terminal)) {
+    return refuse(
+        "--user-password is required, or --user-password-stdin to read it from standard input");
+  }
+  NARAD_TRY(password, read_password(terminal, cat("New password of ", args.operand(0), ": ")));
+  if (!can_prompt(terminal)) return password;
+  NARAD_TRY(const std::string repeated, read_password(terminal, "Repeat it: "));
+  if (repeated != password) return refuse("the two passwords differ; no user was created");
+  return password;
+}
+
 Task<Result<int>> add(Session& s) {
-  std::string password = s.args.text("user-password");
-  if (password.empty()) co_return refuse("--user-password is required");
+  NARAD_CO_TRY(const std::string password, new_password(s.args, s.terminal));
   json::Writer w;
   w.begin_object().member("username", s.args.operand(0)).member("password", password);
   std::vector<std::string> grants = s.args.list("grant");

@@ -7,7 +7,7 @@ namespace narad::cli {
 std::string version_text() { return NARAD_VERSION; }
 
 int version(const Arguments&, Terminal& terminal) {
-  terminal.out(cat("narad ", version_text(), "\n"));
+  terminal.out(cat("narad ", version_text(), " (commit ", build_commit(), ")\n"));
   return 0;
 }
 

@@ -45,6 +45,8 @@ int cluster_moves_resume(const Arguments&, Terminal&);
 int cluster_decommission(const Arguments&, Terminal&);
 int cluster_safe_to_stop(const Arguments&, Terminal&);
 int cluster_quarantine(const Arguments&, Terminal&);
+int cluster_quarantine_salvage(const Arguments&, Terminal&);
+int cluster_quarantine_rm(const Arguments&, Terminal&);
 int cluster_rebalance(const Arguments&, Terminal&);
 int cluster_explain(const Arguments&, Terminal&);
 int cluster_throttle(const Arguments&, Terminal&);
@@ -62,5 +64,7 @@ int man(const Arguments&, Terminal&);
 
 // Returns the version of this binary, such as "0.1.0".
 std::string version_text();
+// Returns the Git commit that this binary was built from, or "unknown". The build generates it.
+const char* build_commit();
 
 }  // namespace narad::cli

@@ -1,11 +1,8 @@
 #include "cmd/narad/contexts.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <filesystem>
 
 #include "cmd/narad/file.h"
@@ -22,25 +19,6 @@ namespace {
 
 constexpr std::size_t kStoreBytesMax = 1 << 20;
 constexpr std::string_view kDefaultServer = "http://127.0.0.1:7942";
-
-Result<void> write_private(const std::string& path, std::string_view text) {
-  int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) return Error::system(errno, cat("create ", path));
-  ::fchmod(fd, 0600);
-  int failed = 0;
-  while (!text.empty() && failed == 0) {
-    ssize_t n = ::write(fd, text.data(), text.size());
-    if (n > 0) {
-      text.remove_prefix(static_cast<std::size_t>(n));
-    } else if (n == 0 || errno != EINTR) {
-      failed = errno == 0 ? EIO : errno;
-    }
-  }
-  if (failed == 0 && ::fsync(fd) != 0) failed = errno;
-  ::close(fd);
-  if (failed != 0) return Error::system(failed, cat("write ", path));
-  return ok();
-}
 
 std::string text_member(json::Value object, std::string_view name) {
   if (!object.is(json::Kind::object)) return {};
@@ -118,12 +96,7 @@ Result<void> save_contexts(const std::string& path, const ContextStore& store) {
   bool made = std::filesystem::create_directories(directory, ec);
   if (ec) return Error::system(ec.value(), cat("create ", directory.string()));
   if (made) ::chmod(directory.c_str(), 0700);
-  std::string fresh = cat(path, ".tmp");
-  NARAD_TRY(write_private(fresh, encode_contexts(store)));
-  if (std::rename(fresh.c_str(), path.c_str()) != 0) {
-    return Error::system(errno, cat("rename ", fresh, " to ", path));
-  }
-  return ok();
+  return write_private_file(path, encode_contexts(store));
 }
 
 bool same_server(std::string_view a, std::string_view b) {
@@ -134,7 +107,7 @@ bool same_server(std::string_view a, std::string_view b) {
          x.value().tls == y.value().tls && x.value().base == y.value().base;
 }
 
-Connection resolve_connection(const Arguments& args) {
+Connection resolve_connection(const Arguments& args, const std::string& password) {
   Connection stored;
   if (auto path = context_path()) {
     if (auto store = load_contexts(path.value())) {
@@ -151,7 +124,8 @@ Connection resolve_connection(const Arguments& args) {
   Connection c;
   c.server = pick(args.text("server"), "NARAD_ADDR", stored.server, kDefaultServer);
   const bool own = same_server(c.server, stored.server.empty() ? kDefaultServer : stored.server);
-  c.password = pick(args.text("password"), "NARAD_PASS", own ? stored.password : "", "");
+  c.password = pick(password.empty() ? args.text("password") : password, "NARAD_PASS",
+                    own ? stored.password : "", "");
   c.login_withheld = c.password.empty() && !stored.password.empty();
   // The context's username is not secret, so it is still used with an explicitly given password.
   c.user = pick(args.text("user"), "NARAD_USER", c.login_withheld ? "" : stored.user, "");

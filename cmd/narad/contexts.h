@@ -39,7 +39,8 @@ Result<ContextStore> decode_contexts(std::string text);
 // Resolves each field separately, from the first source that sets it: the flag, the environment
 // (NARAD_ADDR, NARAD_USER, NARAD_PASS, NARAD_CAFILE), then the current context. The default is
 // http://127.0.0.1:7942 without credentials. A context's password is used only for that context's
-// server. An unreadable contexts file is ignored.
-Connection resolve_connection(const Arguments& args);
+// server. An unreadable contexts file is ignored. A `password` that is not empty replaces
+// --password.
+Connection resolve_connection(const Arguments& args, const std::string& password = {});
 
 }  // namespace narad::cli

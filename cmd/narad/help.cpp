@@ -1,7 +1,8 @@
-// Generates help texts, the manual page and completion scripts from the command table.
+// Generates help texts and completion scripts from the command table.
 #include <algorithm>
 
 #include "cmd/narad/commands.h"
+#include "cmd/narad/help_parts.h"
 #include "cmd/narad/parser.h"
 #include "cmd/narad/spec.h"
 #include "cmd/narad/terminal.h"
@@ -33,20 +34,6 @@ std::string wrap(std::string_view text, std::string_view prefix) {
   return cat(out, line, "\n");
 }
 
-// The markup of CommandSpec::details.
-constexpr std::string_view kListItem = "- ";
-constexpr std::string_view kPreformatted = "  ";
-
-std::vector<std::string_view> lines_of(std::string_view text) {
-  std::vector<std::string_view> lines;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    lines.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return lines;
-}
-
 // Renders CommandSpec::details for a terminal.
 std::string details_text(std::string_view details) {
   std::string out;
@@ -62,19 +49,6 @@ std::string details_text(std::string_view details) {
   return out;
 }
 
-std::string flag_column(const FlagSpec& f) {
-  std::string out =
-      f.short_name != 0 ? cat("  -", f.short_name, ", --", f.name) : cat("      --", f.name);
-  if (f.kind != FlagKind::boolean) out += cat(' ', f.value_name);
-  return out;
-}
-
-std::string flag_help(const FlagSpec& f) {
-  bool no_default = f.kind == FlagKind::boolean || f.default_value.empty() ||
-                    f.default_value == "0" || f.default_value == "-1";
-  return no_default ? std::string(f.help) : cat(f.help, " (default: ", f.default_value, ")");
-}
-
 std::string flag_table(const std::vector<FlagSpec>& flags) {
   std::size_t width = 0;
   for (const FlagSpec& f : flags) width = std::max(width, flag_column(f).size());
@@ -85,26 +59,6 @@ std::string flag_table(const std::vector<FlagSpec>& flags) {
     out += wrap(flag_help(f), column);
   }
   return out;
-}
-
-std::string usage_line(const CommandPath& path) {
-  const CommandSpec& c = path.leaf();
-  std::string line = path.text();
-  if (c.run == nullptr) return cat(line, " COMMAND");
-  if (!c.operands.empty()) line += cat(' ', c.operands);
-  if (!c.flags.empty() || c.connects) line += " [flags]";
-  return line;
-}
-
-// Calls `visit` for the command or group and all below it, in the order of the table.
-template <class F>
-void for_each_path(const CommandPath& path, const F& visit) {
-  visit(path);
-  for (const CommandSpec& child : path.leaf().children) {
-    CommandPath next = path;
-    next.steps.push_back(&child);
-    for_each_path(next, visit);
-  }
 }
 
 // Lists the settings of `narad serve`, from the same table that parses them.
@@ -120,56 +74,6 @@ std::string settings_table() {
     std::string_view otherwise =
         setting.default_value.empty() ? "-" : std::string_view(setting.default_value);
     out += cat("  ", path, env, otherwise, "\n");
-  }
-  return out;
-}
-
-CommandPath root_path() { return {{&root_command()}}; }
-
-// Escapes one line of text for roff: backslashes, hyphens, apostrophes and a leading period.
-std::string roff(std::string_view text) {
-  std::string out;
-  for (char c : text) {
-    if (c == '\\') {
-      out += "\\e";
-    } else if (c == '-') {
-      out += "\\-";
-    } else if (c == '\'') {
-      out += "\\(aq";
-    } else {
-      out += c;
-    }
-  }
-  if (out.starts_with('.')) out.insert(0, "\\&");
-  return out;
-}
-
-// Renders CommandSpec::details as roff.
-std::string roff_details(std::string_view details) {
-  std::string out;
-  bool preformatted = false;
-  for (const std::string_view line : lines_of(details)) {
-    if (line.starts_with(kPreformatted) != preformatted) {
-      preformatted = !preformatted;
-      out += preformatted ? ".PP\n.RS 4\n.nf\n" : ".fi\n.RE\n";
-    }
-    if (preformatted) {
-      out += cat(roff(line.substr(kPreformatted.size())), "\n");
-    } else if (line.starts_with(kListItem)) {
-      out += cat(".IP \\(bu 2\n", roff(line.substr(kListItem.size())), "\n");
-    } else if (!line.empty()) {
-      out += cat(".PP\n", roff(line), "\n");
-    }
-  }
-  if (preformatted) out += ".fi\n.RE\n";
-  return out;
-}
-
-std::string roff_flags(const std::vector<FlagSpec>& flags) {
-  std::string out;
-  for (const FlagSpec& f : flags) {
-    std::string column = flag_column(f);
-    out += cat(".TP 7\n.B ", roff(column.substr(column.find('-'))), "\n", roff(flag_help(f)), "\n");
   }
   return out;
 }
@@ -264,6 +168,38 @@ std::string fish_completion() {
 
 }  // namespace
 
+std::vector<std::string_view> lines_of(std::string_view text) {
+  std::vector<std::string_view> lines;
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find('\n'), text.size());
+    lines.push_back(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return lines;
+}
+
+std::string flag_column(const FlagSpec& f) {
+  std::string out =
+      f.short_name != 0 ? cat("  -", f.short_name, ", --", f.name) : cat("      --", f.name);
+  if (f.kind != FlagKind::boolean) out += cat(' ', f.value_name);
+  return out;
+}
+
+std::string flag_help(const FlagSpec& f) {
+  bool no_default = f.kind == FlagKind::boolean || f.default_value.empty() ||
+                    f.default_value == "0" || f.default_value == "-1";
+  return no_default ? std::string(f.help) : cat(f.help, " (default: ", f.default_value, ")");
+}
+
+std::string usage_line(const CommandPath& path) {
+  const CommandSpec& c = path.leaf();
+  std::string line = path.text();
+  if (c.run == nullptr) return cat(line, " COMMAND");
+  if (!c.operands.empty()) line += cat(' ', c.operands);
+  if (!c.flags.empty() || c.connects) line += " [flags]";
+  return line;
+}
+
 std::string help_text(const CommandPath& path) {
   const CommandSpec& c = path.leaf();
   std::string out = cat(c.summary, ".\n\nUsage:\n  ", usage_line(path), "\n");
@@ -281,38 +217,6 @@ std::string help_text(const CommandPath& path) {
   if (!c.flags.empty()) out += cat("\nFlags:\n", flag_table(c.flags));
   if (c.connects) out += cat("\nConnection flags:\n", flag_table(connection_flags()));
   if (path.text() == "narad serve") out += settings_table();
-  return out;
-}
-
-std::string manual_page() {
-  std::string out = ".TH NARAD 1\n.SH NAME\nnarad \\- message broker and command\\-line client\n";
-  out += ".SH SYNOPSIS\n.B narad\n.I COMMAND\n[flags]\n";
-  out += cat(".SH DESCRIPTION\n", roff_details(root_command().details));
-  out += ".SH CONNECTION\nCommands that connect to a broker accept these flags:\n";
-  out += roff_flags(connection_flags());
-  out += ".SH COMMANDS\n";
-  for_each_path(root_path(), [&](const CommandPath& path) {
-    const CommandSpec& c = path.leaf();
-    if (&c == &root_command() || (c.run == nullptr && c.details.empty())) return;
-    out += cat(".SS ", roff(usage_line(path)), "\n", roff(c.summary), ".\n");
-    out += cat(roff_details(c.details), roff_flags(c.flags));
-  });
-  out +=
-      ".SH EXIT STATUS\n"
-      "Most commands exit 0 on success and 1 on any failure, including a usage error.\n"
-      "The\n.BR cluster ,\n.B serve\nand\n.B fsck\n"
-      "commands have further exit codes, which their sections above list.\n";
-  out +=
-      ".SH SETTINGS\nThese settings configure\n.BR \"narad serve\" .\n"
-      "Each entry gives the key in the \\-\\-config file, the environment variable, the "
-      "default and the meaning.\n";
-  for (const SettingInfo& setting : describe_settings()) {
-    out += cat(".TP\n.B ", roff(setting.path), "\n");
-    if (!setting.env.empty()) out += cat(roff(setting.env), "; ");
-    out += cat("default ", setting.default_value.empty() ? "empty" : roff(setting.default_value),
-               "\n.br\n", roff(setting.meaning), "\n");
-  }
-  out += ".SH FILES\n.TP\n.I ~/.config/narad/contexts.json\nSaved connections (contexts).\n";
   return out;
 }
 
@@ -345,11 +249,6 @@ int completion(const Arguments& args, Terminal& terminal) {
     return 1;
   }
   terminal.out(script);
-  return 0;
-}
-
-int man(const Arguments&, Terminal& terminal) {
-  terminal.out(manual_page());
   return 0;
 }
 

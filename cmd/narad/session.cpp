@@ -4,6 +4,7 @@
 
 #include "cmd/narad/contexts.h"
 #include "cmd/narad/format.h"
+#include "cmd/narad/passwords.h"
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
 #include "pkg/env/real/runtime.h"
@@ -15,11 +16,32 @@ namespace {
 
 constexpr Nanos kTimeoutMax = std::chrono::days(365);  // so that no deadline overflows
 
-Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&), bool login_withheld) {
+// Adds the sources of a password that resolve_connection() does not read.
+Result<void> complete_login(Connection& connection, const Arguments& args, Terminal& terminal) {
+  NARAD_TRY(std::optional<std::string> password, password_from_flags(args, terminal));
+  const std::string file = environment("NARAD_PASS_FILE");
+  if (!password && !file.empty() && environment("NARAD_PASS").empty()) {
+    NARAD_TRY(password, read_password_file(file));
+  }
+  if (!password && connection.password.empty() && args.given("user") && can_prompt(terminal)) {
+    NARAD_TRY(password, read_password(terminal, cat("Password of ", connection.user, ": ")));
+  }
+  if (password) connection = resolve_connection(args, *password);
+  return ok();
+}
+
+Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&), Connection connection) {
   auto result = co_await body(session);
   if (result) co_return result.value();
   const int status = report(session.terminal, result.error(), session.args.command().exit_style);
-  if (login_withheld && result.error().code() == Errc::unauthenticated) {
+  if (result.error().text().find(kCertificateRejected) != std::string::npos) {
+    complain(session.terminal,
+             connection.ca_file.empty()
+                 ? "the server's certificate was checked against the system's CAs; name another CA "
+                   "with --cafile"
+                 : cat("the server's certificate was checked against ", connection.ca_file));
+  }
+  if (connection.login_withheld && result.error().code() == Errc::unauthenticated) {
     complain(session.terminal,
              "the current context's login is sent only to that context's server; give --user and "
              "--password, or add a context for this server");
@@ -54,6 +76,9 @@ int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style) {
 int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*body)(Session&),
                 SessionOptions options) {
   Connection connection = resolve_connection(args);
+  if (auto login = complete_login(connection, args, terminal); !login) {
+    return report(terminal, login.error(), args.command().exit_style);
+  }
   RuntimeOptions runtime_options;
   runtime_options.handle_signals = options.signals;
   runtime_options.log.level = LogLevel::error;
@@ -81,8 +106,7 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
   }
   Env env = tls ? with_net(runtime.env(), *tls) : runtime.env();
   Client client(env, connection.server, connection.user, connection.password, client_options);
-  return runtime.run(
-      run_body(Session{args, terminal, runtime.env(), client}, body, connection.login_withheld));
+  return runtime.run(run_body(Session{args, terminal, runtime.env(), client}, body, connection));
 }
 
 void print_json(Terminal& terminal, std::string_view body) {

@@ -15,6 +15,12 @@ constexpr std::int64_t kRateMax = 1'000'000'000;
 constexpr std::int64_t kNone = -1;
 constexpr std::int64_t kSizeMax = 1 << 30;
 
+constexpr FlagSpec kPasswordStdin = {
+    "password-stdin", 0,  boolean,
+    "false",          "", "read the password from the first line of standard input"};
+constexpr FlagSpec kPasswordFile = {
+    "password-file", 0, text, "", "FILE", "read the password from this file"};
+
 // ---- topics
 
 constexpr FlagSpec kRetention = {
@@ -274,7 +280,10 @@ CommandSpec user_group() {
            "it.\n\n"
            "For example:\n\n"
            "  narad user add billing --user-password pw --grant 'produce:payments,refunds-*'",
-       .flags = {{"user-password", 0, text, "", "PASSWORD", "password of the new user (required)"},
+       .flags = {{"user-password", 0, text, "", "PASSWORD",
+                  "password of the new user; on a terminal, the default is to ask for it"},
+                 {"user-password-stdin", 0, boolean, "false", "",
+                  "read the password of the new user from a line of standard input"},
                  grant},
        .connects = true,
        .run = user_add},
@@ -321,6 +330,8 @@ CommandSpec ctx_group() {
        .flags = {{"server", 0, text, "", "URL", "URL of the broker (required)"},
                  {"user", 0, text, "", "NAME", "username to log in with"},
                  {"password", 0, text, "", "PASSWORD", "password to log in with"},
+                 kPasswordStdin,
+                 kPasswordFile,
                  {"cafile", 0, text, "", "FILE",
                   "PEM file of CA certificates that verify an https:// server"}},
        .run = ctx_add},
@@ -501,7 +512,9 @@ CommandSpec serve_command() {
           "- 1: the node failed, for example because a setting is invalid.\n"
           "- 2: usage error.\n"
           "- 74: syncing data to disk failed.\n"
-          "- 77: the node was removed from its cluster.",
+          "- 77: the node was removed from its cluster, or its cluster was recovered without it.\n"
+          "- 78: with --sysexits, the configuration is invalid.\n\n"
+          "Under systemd, the node reports when it is listening, and feeds the watchdog.",
       .flags =
           {{"config", 0, text, "", "PATH", "JSON configuration file"},
            {"port", 0, integer, "0", "N", "HTTP port, on all interfaces (sets http.addr)", 0,
@@ -518,6 +531,9 @@ CommandSpec serve_command() {
            {"bootstrap", 0, boolean, "false", "",
             "create a new, separate cluster without waiting for unreachable peers; use it on one "
             "node, and only if the disks of those peers are permanently lost"},
+           {"sysexits", 0, boolean, "false", "",
+            "exit with status 78 instead of 1 if the configuration is invalid, so that a service "
+            "manager does not restart the node"},
            {"pprof-addr", 0, text, "", "ADDR", "ignored; accepted for compatibility"}},
       .exit_style = ExitCodeStyle::operators,
       .run = serve};
@@ -537,6 +553,7 @@ CommandSpec make_root() {
                           "  narad sub orders"};
   root.children = {
       serve_command(),
+      config_group(),
       server_group(),
       topic_group(),
       pub_command(),
@@ -548,7 +565,9 @@ CommandSpec make_root() {
       cluster_group(),
       fsck_group(),
       recover_group(),
-      {.name = "version", .summary = "Print the version", .run = version},
+      {.name = "version",
+       .summary = "Print the version, and the commit that it was built from",
+       .run = version},
       {.name = "completion",
        .operands = "bash|zsh|fish",
        .operands_min = 1,
@@ -566,6 +585,9 @@ CommandSpec make_root() {
        .summary = "Print the manual page in roff format",
        .details = "To read it:\n\n"
                   "  narad man | man -l -",
+       .flags = {{"dir", 0, text, "", "DIR",
+                  "instead, write narad.1, one page for each command, and narad.json.5 into the "
+                  "subdirectories man1 and man5 of DIR"}},
        .run = man},
   };
   return root;
@@ -585,7 +607,10 @@ const std::vector<FlagSpec>& connection_flags() {
        "http://127.0.0.1:7942)"},
       {"user", 'u', text, "", "NAME", "username (default: NARAD_USER, then the current context)"},
       {"password", 'p', text, "", "PASSWORD",
-       "password (default: NARAD_PASS, then the current context)"},
+       "password (default: NARAD_PASS, the file in NARAD_PASS_FILE, the current context, then a "
+       "prompt if --user is given on a terminal)"},
+      kPasswordStdin,
+      kPasswordFile,
       {"cafile", 0, text, "", "FILE",
        "PEM file of CA certificates that verify an https:// server (default: NARAD_CAFILE, then "
        "the current context, then the system's CAs)"},

@@ -15,6 +15,7 @@ inline constexpr FlagSpec kOutput = {
     "output", 'o',         FlagKind::choice,
     "",       "text|json", "output format (default: text on a terminal, otherwise json)"};
 
+CommandSpec config_group();
 CommandSpec moves_group();
 CommandSpec moves_promote_command();
 CommandSpec decommission_command();

@@ -14,8 +14,11 @@
 
 #include "internal/metastore/move_requests.h"
 #include "internal/model/operations.h"
+#include "internal/model/reset.h"
 #include "internal/wire/move_messages.h"
 #include "internal/wire/operation_messages.h"
+#include "internal/wire/promote_messages.h"
+#include "internal/wire/quarantine_messages.h"
 #include "pkg/async/task.h"
 
 namespace narad::api {
@@ -48,6 +51,11 @@ class Admin {
   virtual Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortRequest request,
                                                           std::string why) = 0;
 
+  // Reports what the destination of a move from a dead source has copied. With `accept_loss`, makes
+  // that copy the partition. If a rule forbids this, the outcome is `refused`. Errors: not_found.
+  // REQUIRES: the feature level is at least wire::kPromoteFeatureLevel.
+  virtual Task<Result<wire::Promotion>> promote_move(wire::PromoteRequest request) = 0;
+
   // Sets the cluster-wide throttle for moves. 0 means no limit; nullopt clears the throttle, so
   // that each node uses its configured limit. Errors: invalid_argument (the rate is too low).
   virtual Task<Result<metastore::RateAnswer>> set_move_rate(
@@ -69,6 +77,13 @@ class Admin {
 
   // Lists the quarantined copies on each of `nodes`, in parallel and within `deadline`.
   virtual Task<QuarantineByNode> quarantine(std::vector<std::string> nodes, Nanos deadline) = 0;
+
+  // Does a bounded amount of work on the salvage or removal of a copy that `node` lists as
+  // quarantined. Repeat the request until the report is `complete`. A removal that is refused
+  // returns a complete report that is not `removed`. Errors: not_found (member or path), conflict
+  // (the copy cannot be salvaged; the text names the next step), busy, unreachable.
+  virtual Task<Result<wire::CopyReport>> work_on_quarantined(std::string node,
+                                                             wire::CopyRequest request) = 0;
 
   // ---- Members and rebalancing. cluster/operations.h has the details.
 
@@ -108,6 +123,11 @@ class Admin {
   // Returns the planner's decision for the partition and the reason for it. Errors: not_found
   // (topic or partition).
   virtual Task<Result<Explanation>> explain(TopicPartition partition) = 0;
+
+  // Gives up the records of lost partitions, and serves the partitions again with empty logs.
+  // Returns one entry for each partition that the request covers. Nothing is changed by a dry run,
+  // or if the check of any partition refuses it. Errors: not_found (topic, partition or member).
+  virtual Task<Result<std::vector<PartitionReset>>> reset_partitions(ResetRequest request) = 0;
 
   // Raises the cluster feature level. The caller checks that the members support the level. Errors:
   // conflict (the members have changed since that check).

@@ -86,12 +86,16 @@ Task<http::Response> pause_move(Context& context, http::Request request);
 Task<http::Response> resume_move(Context& context, http::Request request);
 Task<http::Response> pause_moves(Context& context, http::Request request);
 Task<http::Response> resume_moves(Context& context, http::Request request);
+// promote.cpp
+Task<http::Response> promote_move(Context& context, http::Request request);
 // throttle.cpp
 Task<http::Response> get_throttle(Context& context, http::Request request);
 Task<http::Response> set_throttle(Context& context, http::Request request);
 Task<http::Response> clear_throttle(Context& context, http::Request request);
 // quarantine.cpp
 Task<http::Response> list_quarantine(Context& context, http::Request request);
+Task<http::Response> salvage_quarantined(Context& context, http::Request request);
+Task<http::Response> remove_quarantined(Context& context, http::Request request);
 // operations.cpp
 Task<http::Response> decommission(Context& context, http::Request request);
 Task<http::Response> cancel_decommission(Context& context, http::Request request);
@@ -100,6 +104,9 @@ Task<http::Response> hold_for_stop(Context& context, http::Request request);
 Task<http::Response> release_member(Context& context, http::Request request);
 Task<http::Response> rebalance(Context& context, http::Request request);
 Task<http::Response> explain(Context& context, http::Request request);
+// reset.cpp
+Task<http::Response> reset_partition(Context& context, http::Request request);
+Task<http::Response> reset_member_partitions(Context& context, http::Request request);
 // users.cpp
 Task<http::Response> create_user(Context& context, http::Request request);
 Task<http::Response> list_users(Context& context, http::Request request);

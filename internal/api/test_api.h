@@ -47,6 +47,8 @@ class FakeBroker final : public Broker, public Admin {
   std::optional<std::uint64_t> written;  // into every partition, a second
   QuarantineByNode quarantined;
   std::vector<std::string> asked_for_quarantine;
+  std::vector<wire::CopyRequest> copy_requests;
+  Result<wire::CopyReport> copy_report = Error(Errc::not_found, "member not found: n9");
   // What comes of orders about members and plans.
   std::vector<DrainVerdict> waiting;
   Result<DrainVerdict> verdict = Error(Errc::not_found, "member not found: n9");
@@ -54,6 +56,7 @@ class FakeBroker final : public Broker, public Admin {
   Result<> cancellation = Error(Errc::not_found, "member not found: n9");
   Result<StopVerdict> stop_verdict = Error(Errc::not_found, "member not found: n9");
   Result<RebalanceOutcome> pass = RebalanceOutcome{};
+  std::vector<PartitionReset> resets;
   Result<Explanation> explanation = Error(Errc::not_found, "topic not found");
   std::function<void()> on_catch_up;  // what this node had not heard of
   std::size_t catch_ups = 0;
@@ -194,6 +197,14 @@ class FakeBroker final : public Broker, public Admin {
                                                   std::string why) override {
     return metastore::abort_move(*env, *proposer, std::move(request), std::move(why));
   }
+  wire::Promotion promotion;  // what promote_move() returns, apart from the outcome
+  std::vector<wire::PromoteRequest> promote_requests;
+  Task<Result<wire::Promotion>> promote_move(wire::PromoteRequest request) override {
+    promotion.outcome =
+        request.accept_loss ? wire::PromoteOutcome::promoted : wire::PromoteOutcome::planned;
+    promote_requests.push_back(std::move(request));
+    co_return promotion;
+  }
   Task<Result<metastore::RateAnswer>> set_move_rate(
       std::optional<std::uint64_t> bytes_per_second) override {
     return metastore::set_move_rate(*proposer, bytes_per_second);
@@ -212,6 +223,11 @@ class FakeBroker final : public Broker, public Admin {
   Task<QuarantineByNode> quarantine(std::vector<std::string> nodes, Nanos) override {
     asked_for_quarantine = std::move(nodes);
     co_return quarantined;
+  }
+  Task<Result<wire::CopyReport>> work_on_quarantined(std::string,
+                                                     wire::CopyRequest request) override {
+    copy_requests.push_back(std::move(request));
+    co_return copy_report;
   }
   Task<std::vector<DrainVerdict>> drains() override { co_return waiting; }
   Task<Result<DrainVerdict>> drain_verdict(std::string node, bool wal_lost) override {
@@ -241,6 +257,11 @@ class FakeBroker final : public Broker, public Admin {
   Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) override {
     calls.push_back(cat("raise to ", raise.level));
     co_return ok();
+  }
+  Task<Result<std::vector<PartitionReset>>> reset_partitions(ResetRequest request) override {
+    calls.push_back(cat("reset ", request.partition ? to_string(*request.partition) : request.owner,
+                        " to ", request.to, " by ", request.user, request.dry_run ? " dry" : ""));
+    co_return resets;
   }
   Task<Result<RebalanceOutcome>> rebalance(bool dry_run) override {
     calls.push_back(dry_run ? "rebalance dry" : "rebalance");

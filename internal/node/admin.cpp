@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "internal/moves/host/remote_source.h"
+#include "internal/quarantine/service.h"
 #include "pkg/base/text.h"
 
 namespace narad::node {
@@ -13,15 +14,18 @@ Admin::Admin(Env& env, std::string node_id, Parts parts)
       operations_(parts.operations),
       metastore_(parts.metastore),
       partitions_(parts.partitions),
+      copies_(parts.copies),
       peers_(parts.peers),
       cluster_info_(std::move(parts.cluster_info)),
       own_quarantine_(std::move(parts.own_quarantine)),
+      promote_(std::move(parts.promote)),
       reports_(env, parts.peers, node_id_, std::move(parts.own_moves)),
       quarantine_(env, [this](std::string node, Nanos deadline) {
         return quarantine_of(std::move(node), deadline);
       }) {}
 
 Task<void> Admin::stop() {
+  co_await resets_.stop();
   co_await reports_.stop();
   co_await quarantine_.stop();
 }
@@ -35,6 +39,10 @@ Task<Result<metastore::StartAnswer>> Admin::start_move(metastore::MoveRequest re
 Task<Result<metastore::AbortAnswer>> Admin::abort_move(metastore::AbortRequest request,
                                                        std::string why) {
   return metastore::abort_move(env_, metastore_, std::move(request), std::move(why));
+}
+
+Task<Result<wire::Promotion>> Admin::promote_move(wire::PromoteRequest request) {
+  return promote_(std::move(request));
 }
 
 Task<Result<metastore::RateAnswer>> Admin::set_move_rate(
@@ -81,6 +89,11 @@ Task<Result<wire::QuarantinedCopies>> Admin::quarantine_of(std::string node, Nan
   co_return co_await moves::host::ask_for_quarantine(*peers_, std::move(node), deadline);
 }
 
+Task<Result<wire::CopyReport>> Admin::work_on_quarantined(std::string node,
+                                                          wire::CopyRequest request) {
+  return copies_->run(std::move(node), std::move(request));
+}
+
 Task<std::vector<DrainVerdict>> Admin::drains() { return operations_.drains(); }
 
 Task<Result<DrainVerdict>> Admin::drain_verdict(std::string node, bool wal_lost) {
@@ -111,6 +124,10 @@ Task<Result<RebalanceOutcome>> Admin::rebalance(bool dry_run) {
 
 Task<Result<Explanation>> Admin::explain(TopicPartition partition) {
   return operations_.explain(std::move(partition));
+}
+
+Task<Result<std::vector<PartitionReset>>> Admin::reset_partitions(ResetRequest request) {
+  return resets_.run(std::move(request));
 }
 
 Task<Result<>> Admin::raise_feature_level(metastore::RaiseFeatureLevel raise) {

@@ -11,7 +11,12 @@
 #include "internal/metastore/metastore.h"
 #include "internal/moves/host/ask_all.h"
 #include "internal/moves/host/move_reports.h"
+#include "internal/node/reset.h"
 #include "internal/storage/partitions.h"
+
+namespace narad::quarantine {
+class Service;
+}
 
 namespace narad::node {
 
@@ -26,6 +31,9 @@ class Admin final : public api::Admin {
     std::function<wire::MoveReports()> own_moves;
     // The quarantined copies on this node's disks.
     std::function<Task<Result<wire::QuarantinedCopies>>()> own_quarantine;
+    narad::quarantine::Service* copies = nullptr;  // salvages and removes them; never null
+    // Passes a promotion request to the destination of the move.
+    std::function<Task<Result<wire::Promotion>>(wire::PromoteRequest)> promote = {};
     // Both are unset on a node without peers.
     peer::Caller* peers = nullptr;
     std::function<api::ClusterInfo()> cluster_info = {};
@@ -38,9 +46,12 @@ class Admin final : public api::Admin {
   Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest request) override;
   Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortRequest request,
                                                   std::string why) override;
+  Task<Result<wire::Promotion>> promote_move(wire::PromoteRequest request) override;
   Task<std::optional<std::uint64_t>> write_rate(TopicPartition partition, Nanos deadline) override;
   Task<api::ReportsByNode> move_reports(std::vector<std::string> nodes, Nanos deadline) override;
   Task<api::QuarantineByNode> quarantine(std::vector<std::string> nodes, Nanos deadline) override;
+  Task<Result<wire::CopyReport>> work_on_quarantined(std::string node,
+                                                     wire::CopyRequest request) override;
   Task<std::vector<DrainVerdict>> drains() override;
   Task<Result<DrainVerdict>> drain_verdict(std::string node, bool wal_lost) override;
   Task<Result<DrainOutcome>> decommission(std::string node, bool wal_lost) override;
@@ -50,6 +61,7 @@ class Admin final : public api::Admin {
   Task<Result<>> release(std::string node) override;
   Task<Result<RebalanceOutcome>> rebalance(bool dry_run) override;
   Task<Result<Explanation>> explain(TopicPartition partition) override;
+  Task<Result<std::vector<PartitionReset>>> reset_partitions(ResetRequest request) override;
   Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) override;
   api::ClusterInfo cluster_info() const override;
 
@@ -64,9 +76,12 @@ class Admin final : public api::Admin {
   cluster::Operations& operations_;
   metastore::Proposer& metastore_;
   storage::Partitions& partitions_;
+  narad::quarantine::Service* const copies_;
   peer::Caller* const peers_;
   const std::function<api::ClusterInfo()> cluster_info_;
   const std::function<Task<Result<wire::QuarantinedCopies>>()> own_quarantine_;
+  Resets resets_{env_, metastore_, partitions_, peers_};
+  const std::function<Task<Result<wire::Promotion>>(wire::PromoteRequest)> promote_;
   moves::host::MoveReportCollector reports_;
   moves::host::AskAll<wire::QuarantinedCopies> quarantine_;
 };

@@ -1,4 +1,5 @@
 #include "internal/node/descriptor_budget.h"
+#include "internal/node/node.h"
 
 #include <gtest/gtest.h>
 
@@ -16,6 +17,22 @@ TEST(DescriptorBudget, ConnectionsAndPartitions_NeverExceedTheLimitTogether) {
       ASSERT_LE(connections + open * DescriptorBudget::kPerPartition + 64, limit);
     }
   }
+}
+
+std::uint64_t budget_mib(std::uint64_t limit_mib) {
+  NodeOptions o;
+  fit_to_memory(o, limit_mib << 20U);
+  return (o.cache_bytes + o.read_ahead_bytes + o.ingress.memory_bytes_max +
+          o.dispatch.plan.loaded_bytes_max + o.request_body_bytes + o.response_bytes +
+          o.peer_body_bytes) >>
+         20U;
+}
+
+TEST(MemoryBudgets, UnderALimit_TakeHalfOfItBetweenTheirMinimumAndTheirDefault) {
+  EXPECT_EQ(budget_mib(65'536), 1344U);
+  EXPECT_NEAR(static_cast<double>(budget_mib(1024)), 511.5, 0.5);
+  EXPECT_EQ(budget_mib(100), 204U);
+  EXPECT_EQ(budget_mib(0), 204U);
 }
 
 }  // namespace

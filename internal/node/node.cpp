@@ -20,6 +20,8 @@
 #include "internal/node/descriptor_budget.h"
 #include "internal/node/move_parts.h"
 #include "internal/node/node_metrics.h"
+#include "internal/node/restore_watch.h"
+#include "internal/quarantine/service.h"
 #include "internal/security/security.h"
 #include "internal/storage/clock_watch.h"
 #include "internal/storage/retention.h"
@@ -27,6 +29,7 @@
 #include "internal/storage/topic_cleanup.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/http/server.h"
 #include "pkg/metrics/narad_metrics.h"
@@ -117,6 +120,8 @@ struct Node::Impl {
   std::unique_ptr<storage::Partitions> partitions;
   std::unique_ptr<storage::StorageWatch> storage;
   std::unique_ptr<ingress::Ingress> ingress;
+  std::unique_ptr<quarantine::Service> copies;
+  std::unique_ptr<RestoreWatch> restore;  // null on a node without peers
   std::unique_ptr<broker::LocalBroker> local;
   std::unique_ptr<broker::LongPollNotifier> notifier;
   wire::DiskUse disk_use;  // as last measured for the metrics
@@ -201,8 +206,9 @@ std::string joined(const std::vector<std::string>& reasons) {
   return text;
 }
 
-api::Options api_options(const Config& config) {
+api::Options api_options(const Config& config, const NodeOptions& node) {
   api::Options options;
+  options.response_bytes_max = node.response_bytes;
   options.default_partitions = config.topic.default_partitions;
   options.max_partitions = config.topic.max_partitions;
   options.default_retention_ms = config.topic.default_retention_age_ms;
@@ -216,8 +222,9 @@ api::Options api_options(const Config& config) {
   return options;
 }
 
-security::Options security_options(const Config& config) {
+security::Options security_options(const Config& config, const NodeOptions& node) {
   security::Options options;
+  options.password_keeper = node.password_keeper;
   options.enabled = config.security.enabled;
   options.admin_password = config.security.admin_password;
   options.requests_per_second = config.limits.requests_per_second;
@@ -315,7 +322,7 @@ Task<Result<void>> Node::Impl::open_data() {
   where.node_id = config.cluster.node_id;
   where.default_node_id = options.default_node_id;
   where.holder = env.process.describe();
-  where.may_rejoin = !config.cluster.peers.empty() && !config.cluster.bootstrap;
+  where.may_rejoin = config.cluster.peers.size() > 1 && !config.cluster.bootstrap;
   auto open = [&fs = env.fs, &random = env.random, now = env.clock.wall_millis(), where] {
     return datadir::DataDir::open(fs, random, now, where);
   };
@@ -334,7 +341,8 @@ Task<Result<void>> Node::Impl::open_metastore() {
   NARAD_CO_TRY(check_tls(config, options));
   if (ClusterPlane::wanted(config)) {
     Env& net_env = options.cluster_env != nullptr ? *options.cluster_env : env;
-    plane = std::make_unique<ClusterPlane>(net_env, config, *data, options.release);
+    plane = std::make_unique<ClusterPlane>(net_env, config, *data, options.release,
+                                           options.peer_body_bytes);
   }
   metastore::MetastoreOptions how;
   how.node_id = data->identity().node_id;
@@ -350,6 +358,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
   how.forwarder = plane.get();
   NARAD_CO_TRY(metastore,
                co_await metastore::Metastore::open(env, data->metastore_path(), std::move(how)));
+  NARAD_CO_TRY(ClusterPlane::check_epoch(*data, *metastore->view()));
   if (plane) {
     plane->attach(*metastore, [this] {
       wire::DrainStatus status = drain ? drain->status() : wire::DrainStatus{};
@@ -388,8 +397,8 @@ Task<Result<void>> Node::Impl::bootstrap_alone() {
     co_return Error(
         Errc::conflict,
         cat("metastore of ", data->root(), " belongs to cluster ", stored, ", node.json to ",
-            cluster_id,
-            ": the directory mixes files of two nodes. Restore both from the same backup."));
+            cluster_id, ": the directory mixes files of two nodes. Run `narad fsck --repair ",
+            shell_path(data->root()), "`, or restore both from the same backup."));
   }
   if (stored.empty()) {
     metastore::BootstrapCluster found;
@@ -463,6 +472,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   partition_options.dispatched = [this](OriginId origin, Sequence sequence) {
     return ingress && ingress->dispatched().covers(origin, sequence);
   };
+  partition_options.opened = [this](const storage::OpenPartition& partition) {
+    if (restore) restore->on_opened(partition);
+  };
   partition_options.timed = std::bind_front(&NodeMetrics::timed, &publisher);
   partition_options.retained = std::bind_front(&NodeMetrics::retained, &publisher);
   moves = std::make_unique<MoveParts>(env, config, *data, *metastore, plane.get(), options.moves);
@@ -491,9 +503,14 @@ Task<Result<void>> Node::Impl::open_parts() {
   co_await storage->check(ingress->is_open());
   co_await refill_reserve();
 
+  copies = std::make_unique<quarantine::Service>(env, *data, *metastore, moves->source(),
+                                                 plane ? &plane->caller() : nullptr);
   local = std::make_unique<broker::LocalBroker>(env, node_id, *metastore, *partitions,
                                                 &moves->source());
   if (plane) {
+    restore = std::make_unique<RestoreWatch>(
+        env, RestoreWatch::Parts{*data, *metastore, *partitions, *ingress, plane->caller()});
+    restore->add_routes(plane->server());
     notifier = std::make_unique<broker::LongPollNotifier>(env, plane->owners(), *partitions);
     NARAD_CO_TRY(plane->listen(*local, *notifier, move_handlers()));
   }
@@ -519,6 +536,8 @@ Task<Result<void>> Node::Impl::open_parts() {
 moves::host::MoveHandlers Node::Impl::move_handlers() {
   moves::host::MoveHandlers handlers = moves->handlers();
   handlers.reports = [this] { return move_reports(); };
+  handlers.copies = [this] { return list_unserved_copies(env, *data, metastore->view()); };
+  handlers.work_on_copy = std::bind_front(&quarantine::Service::run_here, copies.get());
   return handlers;
 }
 
@@ -531,6 +550,9 @@ void Node::Impl::open_admin() {
     parts.peers = &plane->caller();
     parts.cluster_info = [this] { return plane->cluster_info(); };
   }
+  copies->start(*broker);
+  parts.copies = copies.get();
+  parts.promote = std::bind_front(&MoveParts::promote, moves.get());
   admin = std::make_unique<Admin>(env, node_id(), std::move(parts));
 }
 
@@ -546,9 +568,11 @@ void Node::Impl::start_dispatching() {
 }
 
 Task<Result<void>> Node::Impl::start_http(Endpoint at) {
-  security = std::make_shared<security::Security>(env, *metastore, security_options(config));
+  security =
+      std::make_shared<security::Security>(env, *metastore, security_options(config, options));
   NARAD_CO_TRY(co_await security->start());
-  api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry, api_options(config));
+  api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry,
+                                   api_options(config, options));
   http::ServerOptions server_options;
   server_options.read_timeout = config.http.read_timeout;
   server_options.write_timeout = config.http.write_timeout;
@@ -567,7 +591,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   }
   // Three batches of the largest size always fit at once (see pkg/http/server.h).
   server_options.buffered_bytes_max =
-      std::max<std::size_t>(server_options.buffered_bytes_max,
+      std::max<std::size_t>(options.request_body_bytes,
                             std::size_t{4} * static_cast<std::size_t>(config.http.max_batch_bytes));
   server_options.header_bytes_max = static_cast<std::size_t>(config.http.max_header_bytes);
   // Until this node has caught up with the metadata, "no such topic" could be wrong.
@@ -601,6 +625,7 @@ Task<std::optional<http::Response>> Node::Impl::refuse_large_body() const {
 void Node::Impl::start_loops() {
   tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
   tasks.spawn("storage watch", storage_loop());
+  if (restore) tasks.spawn("restore watch", restore->run());
   tasks.spawn("retention", storage::retention_loop(env, *data, *partitions, *metastore, *clock,
                                                    {config.timing.retention_check, [this] {
                                                       return plane && !metastore->caught_up();
@@ -720,6 +745,7 @@ api::Readiness Node::Impl::readiness() const {
       }
     }
   }
+  if (restore && !restore->trouble().empty()) r.waiting_for.push_back(restore->trouble());
   if (dispatcher) {
     if (auto trouble = dispatcher->trouble(); !trouble.empty()) {
       r.waiting_for.push_back("dispatch: " + trouble);
@@ -828,9 +854,11 @@ Task<void> Node::Impl::stop() {
 Task<void> Node::Impl::close_parts() {
   if (security) co_await security->stop();
   if (moves) co_await moves->stop_working();
+  if (copies) co_await copies->stop();
   if (dispatcher) co_await dispatcher->stop();
   if (broker) co_await broker->stop();
   if (admin) co_await admin->stop();
+  if (restore) co_await restore->stop();
   if (notifier) co_await notifier->stop();
   if (drain) co_await drain->stop();
   if (plane) co_await plane->stop(kPeerGrace);
@@ -854,6 +882,8 @@ Task<void> Node::Impl::close_parts() {
   drain.reset();
   notifier.reset();
   local.reset();
+  copies.reset();
+  restore.reset();
   ingress.reset();
   storage.reset();
   partitions.reset();

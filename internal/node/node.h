@@ -18,6 +18,10 @@
 #include "pkg/config/config.h"
 #include "pkg/metrics/registry.h"
 
+namespace narad::security {
+class PasswordKeeper;
+}
+
 namespace narad::node {
 
 // Settings outside the configuration: sizes that tests and the simulator shrink, and host facts.
@@ -30,6 +34,10 @@ struct NodeOptions {
   dispatch::Options dispatch;  // retry and grace come from the configuration
   std::size_t cache_bytes = 128u << 20;
   std::uint64_t read_ahead_bytes = 64u << 20;
+  std::size_t request_body_bytes = 256u << 20;          // of clients, all connections together
+  std::size_t response_bytes = 256u << 20;              // not yet sent to clients
+  std::size_t peer_body_bytes = 512u << 20;             // of requests from other nodes
+  security::PasswordKeeper* password_keeper = nullptr;  // must outlive the node
   // Raft log entries between two snapshots. A tenth as many are kept after a snapshot covers them.
   std::uint64_t raft_snapshot_entries = raftnode::Options().snapshot_entries;
   // For simulation: wraps the broker as the dispatcher's commit target. Empty: no wrapper.
@@ -42,6 +50,10 @@ struct NodeOptions {
   datadir::DiskReserve* reserve = nullptr;
   Nanos started_at{0};  // mono clock at process start, for narad_boot_duration_seconds
 };
+
+// Shrinks the memory budgets so that together they take at most half of `limit_bytes`. Each has a
+// minimum that the largest request needs.
+void fit_to_memory(NodeOptions& options, std::uint64_t limit_bytes);
 
 class Node {
  public:

@@ -25,8 +25,8 @@ bool has_administrator(const metastore::State& state) {
   return found;
 }
 
-// The root password comes from the environment, so the API's validation has not run on it. If an
-// Authorization header could not carry it, root could never log in.
+}  // namespace
+
 Result<void> check_admin_password(std::string_view password) {
   NARAD_TRY(validate_password(password));
   const auto back = parse_basic(basic_header(kRootUser, password));
@@ -35,8 +35,6 @@ Result<void> check_admin_password(std::string_view password) {
                "this password cannot be sent with HTTP Basic: it must be UTF-8 without control "
                "characters (check for a trailing newline)");
 }
-
-}  // namespace
 
 Security::Security(Env& env, metastore::Proposer& proposer, Options options)
     : env_(env),
@@ -74,6 +72,7 @@ Task<void> Security::stop() {
 Task<void> Security::seed_loop() {
   const bool generated = options_.admin_password.empty();
   const std::string password = generated ? random_password(env_.random) : options_.admin_password;
+  PasswordKeeper* const keeper = generated ? options_.password_keeper : nullptr;
   std::string hashed;
   for (bool warned = false;;) {
     const metastore::ViewPtr view = proposer_.view();
@@ -81,11 +80,18 @@ Task<void> Security::seed_loop() {
       // An earlier proposal may have succeeded although its response was lost. The salted hash
       // shows whether this node created the user.
       const User* root = view->users.find(kRootUser);
-      if (root != nullptr && root->password_hash == hashed) announce_root(password);
+      const bool ours = root != nullptr && root->password_hash == hashed;
+      if (ours) announce_root(password);
       if (!has_administrator(*view)) {
         NARAD_LOG_WARN(env_.log,
                        "no user has the admin grant: start once with security.enabled=false on "
                        "loopback and give a user the admin grant");
+      }
+      if (!ours && !hashed.empty() && keeper != nullptr) {
+        // Proof: another node's user won, so the stored password opens nothing. If the removal
+        // fails, only a useless file remains.
+        auto discard = [keeper] { return keeper->discard(); };
+        (void)co_await blocking(env_, "discard the admin password", std::move(discard));
       }
       co_return;
     }
@@ -109,6 +115,7 @@ void Security::announce_root(const std::string& password) {
   if (options_.admin_password.empty()) {
     NARAD_LOG_WARN(env_.log, "first user made; its password is shown this once",
                    {"user", kRootUser}, {"password", password});
+    if (options_.password_keeper != nullptr) options_.password_keeper->announce();
   } else {
     NARAD_LOG_INFO(env_.log, "first user made, with the configured password", {"user", kRootUser});
   }
@@ -118,6 +125,12 @@ void Security::announce_root(const std::string& password) {
 // hash.
 Task<Result<User>> Security::seed(std::string password, std::string& hashed) {
   if (hashed.empty()) {
+    if (options_.admin_password.empty() && options_.password_keeper != nullptr) {
+      auto store = [keeper = options_.password_keeper, password] {
+        return keeper->store(password);
+      };
+      NARAD_CO_TRY(co_await blocking(env_, "store the admin password", std::move(store)));
+    }
     NARAD_CO_TRY(hashed, co_await authenticator_.hash(std::move(password)));
   }
   metastore::CreateUser c;

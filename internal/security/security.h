@@ -10,6 +10,7 @@
 
 #include "internal/security/audit.h"
 #include "internal/security/authenticator.h"
+#include "internal/security/password_keeper.h"
 #include "internal/security/rates.h"
 
 namespace narad::security {
@@ -21,8 +22,13 @@ struct Options {
   std::string admin_password;             // root's initial password; empty: random, logged once
   std::uint64_t requests_per_second = 0;  // per user; 0: no limit
   std::uint64_t bytes_per_second = 0;
-  std::string audit_file;  // empty: no audit log
+  std::string audit_file;                     // empty: no audit log
+  PasswordKeeper* password_keeper = nullptr;  // null: a generated password is only logged
 };
+
+// Validates a configured root password, on which the API's validation has not run. If an
+// Authorization header could not carry it, root could never log in.
+Result<void> check_admin_password(std::string_view password);
 
 struct NewUser {
   std::string username;

@@ -81,6 +81,56 @@ TEST(Seeding, OutcomeUnknown_ShowsThePasswordIfItsUserAppears) {
   }
 }
 
+struct Keeper final : PasswordKeeper {
+  Result<void> store(std::string_view password) override {
+    if (full) return Error(Errc::unavailable, "disk full");
+    stored = password;
+    return ok();
+  }
+  Result<void> discard() override {
+    stored.clear();
+    return ok();
+  }
+  void announce() override { ++announced; }
+  Options options() {
+    Options o;
+    o.password_keeper = this;
+    return o;
+  }
+  bool full = false;
+  std::string stored;
+  int announced = 0;
+};
+
+TEST(Seeding, GeneratedPassword_IsStoredBeforeTheUserExists) {
+  Keeper keeper;
+  keeper.full = true;
+  World w;
+  ASSERT_TRUE(w.start(keeper.options()));
+  w.wait(std::chrono::seconds(5));
+  EXPECT_EQ(w.root(), nullptr);
+  keeper.full = false;
+  w.wait(std::chrono::seconds(5));
+  ASSERT_NE(w.root(), nullptr);
+  EXPECT_TRUE(verify_password(keeper.stored, w.root()->password_hash).value());
+  EXPECT_EQ(keeper.announced, 1);
+}
+
+TEST(Seeding, AnotherNodeCreatesTheUser_DiscardsTheStoredPassword) {
+  Keeper keeper;
+  World w;
+  w.proposer.refuse = Error(Errc::unknown_outcome, "no answer in time");
+  ASSERT_TRUE(w.start(keeper.options()));
+  w.wait(std::chrono::seconds(1));
+  ASSERT_NE(keeper.stored, "");
+  auto other = std::get<metastore::CreateUser>(w.proposer.refused.front());
+  other.password_hash = kDummyHash;
+  w.proposer.apply(other);
+  w.wait(std::chrono::seconds(5));
+  EXPECT_EQ(keeper.stored, "");
+  EXPECT_EQ(keeper.announced, 0);
+}
+
 TEST(Seeding, UsersExist_ChangesNothing) {
   World w;
   w.proposer.apply(

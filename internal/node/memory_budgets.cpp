@@ -1,0 +1,39 @@
+// Scales a node's memory budgets to the memory that its process may use.
+#include <algorithm>
+#include <array>
+
+#include "internal/node/node.h"
+
+namespace narad::node {
+
+void fit_to_memory(NodeOptions& options, std::uint64_t limit_bytes) {
+  constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
+  struct Budget {
+    std::uint64_t* bytes;
+    std::uint64_t minimum;
+  };
+  const std::array<Budget, 7> budgets = {{
+      {&options.cache_bytes, 4 * kMiB},
+      {&options.read_ahead_bytes, 8 * kMiB},
+      {&options.ingress.memory_bytes_max, 16 * kMiB},
+      {&options.dispatch.plan.loaded_bytes_max, 16 * kMiB},
+      {&options.request_body_bytes, 64 * kMiB},
+      {&options.response_bytes, 32 * kMiB},
+      {&options.peer_body_bytes, 64 * kMiB},
+  }};
+  // The other half is for open partitions, connections and the page cache.
+  std::uint64_t available = limit_bytes / 2;
+  std::uint64_t flexible = 0;
+  for (const Budget& budget : budgets) {
+    const std::uint64_t fixed = std::min(budget.minimum, *budget.bytes);
+    available -= std::min(available, fixed);
+    flexible += *budget.bytes - fixed;
+  }
+  if (flexible <= available) return;
+  for (const Budget& budget : budgets) {
+    const std::uint64_t fixed = std::min(budget.minimum, *budget.bytes);
+    *budget.bytes = fixed + (*budget.bytes - fixed) * available / flexible;
+  }
+}
+
+}  // namespace narad::node
