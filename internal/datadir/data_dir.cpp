@@ -8,6 +8,7 @@
 #include "internal/datadir/quarantine.h"
 #include "internal/datadir/quarantine_note.h"
 #include "internal/datadir/work_directories.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/env/log.h"
 #include "pkg/seglog/names.h"
@@ -39,6 +40,17 @@ Result<bool> holds_anything(FileSystem& fs, const std::string& directory) {
   return false;
 }
 
+// Returns the operands with which `narad fsck` finds all disks of a node.
+std::string disk_operands(const std::string& data_dir, const std::vector<std::string>& more_dirs) {
+  std::string words = shell_path(data_dir);
+  for (const std::string& path : more_dirs) words += cat(" ", shell_path(path));
+  return words;
+}
+
+std::string repair_command(const DataDirOptions& options) {
+  return cat("`narad fsck --repair ", disk_operands(options.data_dir, options.more_dirs), "`");
+}
+
 bool lists(const std::vector<std::string>& ids, const std::string& id) {
   return std::ranges::find(ids, id) != ids.end();
 }
@@ -47,7 +59,9 @@ bool lists(const std::vector<std::string>& ids, const std::string& id) {
 bool is_blank(const Disk& disk) { return disk.id.empty() && disk.missing.empty(); }
 
 // Finds out which disk a directory is.
-Result<Disk> identify_disk(FileSystem& fs, const std::string& path, const Identity& identity) {
+Result<Disk> identify_disk(FileSystem& fs, const std::string& path, const Identity& identity,
+                           const DataDirOptions& options) {
+  const std::string advice = cat("stop the node and run ", repair_command(options));
   Disk disk;
   disk.path = path;
   auto made = make_directories(fs, path);
@@ -56,17 +70,20 @@ Result<Disk> identify_disk(FileSystem& fs, const std::string& path, const Identi
     disk.id = id.value();
     if (!lists(identity.disk_ids, disk.id)) {
       disk.missing = cat("disk.id in ", path, " names disk ", disk.id,
-                         ", which node.json does not list: the disk belongs to another node");
+                         ", which node.json does not list: the disk belongs to another node. If it "
+                         "is this node's disk, ",
+                         advice);
     }
     return disk;
   }
   if (!made || id.error().code() != Errc::not_found) {
     disk.missing = id.error().text();
+    if (id.error().os_errno() == 0) disk.missing += cat("; ", advice);
     return disk;
   }
   NARAD_TRY(bool used, holds_anything(fs, path));
   if (used) {
-    disk.missing = cat(path, " holds data but no disk.id: restore the file before using the disk");
+    disk.missing = cat(path, " holds data but no disk.id; ", advice);
   }
   return disk;
 }
@@ -103,16 +120,28 @@ Result<void> adopt_disk(FileSystem& fs, Random& random, const std::string& ident
   return replace_file(fs, join_path(disk.path, kDiskIdName), as_bytes(disk.id + "\n"));
 }
 
+// Locks an additional disk. A disk that is full or read-only may not take a new LOCK file, and is
+// used without one, because its partitions can still be consumed.
+Result<void> lock_additional_disk(FileSystem& fs, const std::string& path,
+                                  const std::string& holder,
+                                  std::vector<std::unique_ptr<File>>& locks) {
+  auto lock = lock_disk(fs, path, holder);
+  if (!lock && lock.error().os_errno() == 0) return lock.error();
+  if (lock) locks.push_back(std::move(lock).value());
+  return ok();
+}
+
 // Returns the disks that `options` names, each either ready for use or with the reason why it is
-// not. Adds new disks to `identity` and node.json.
+// not. Adds new disks to `identity` and node.json, and the locks of additional disks to `locks`.
 Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataDirOptions& options,
-                                     Identity& identity) {
+                                     Identity& identity,
+                                     std::vector<std::unique_ptr<File>>& locks) {
   const std::string identity_path = join_path(options.data_dir, kIdentityName);
-  NARAD_TRY(Disk first, identify_disk(fs, options.data_dir, identity));
+  NARAD_TRY(Disk first, identify_disk(fs, options.data_dir, identity, options));
   if (!first.missing.empty()) return Error(Errc::data_loss, first.missing);
   std::vector<Disk> disks{std::move(first)};
   for (const std::string& path : options.more_dirs) {
-    NARAD_TRY(Disk disk, identify_disk(fs, path, identity));
+    NARAD_TRY(Disk disk, identify_disk(fs, path, identity, options));
     disks.push_back(std::move(disk));
   }
   std::vector<std::string> expected = identity.expected_disk_ids;
@@ -121,17 +150,21 @@ Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataD
   for (Disk& disk : disks) {
     const bool additional = &disk != &disks.front();
     if (additional && is_blank(disk)) {  // it may just have received an id under another path
-      NARAD_TRY(disk, identify_disk(fs, disk.path, identity));
+      NARAD_TRY(disk, identify_disk(fs, disk.path, identity, options));
     }
     if (!disk.missing.empty()) continue;
-    if (is_blank(disk)) {
-      NARAD_TRY(adopt_disk(fs, random, identity_path, identity, disk));
-    }
-    if (const Disk& same = *std::ranges::find(disks, disk.id, &Disk::id); &same != &disk) {
+    if (const Disk& same = *std::ranges::find(disks, disk.id, &Disk::id);
+        !is_blank(disk) && &same != &disk) {
       return Error(Errc::invalid_argument,
                    cat(same.path, " and ", disk.path, " are both disk ", disk.id,
                        ": name each disk once. storage.data_dirs lists only the disks in addition "
                        "to storage.data_dir"));
+    }
+    if (additional) {
+      NARAD_TRY(lock_additional_disk(fs, disk.path, options.holder, locks));
+    }
+    if (is_blank(disk)) {
+      NARAD_TRY(adopt_disk(fs, random, identity_path, identity, disk));
     }
     for (const char* name : {kTopicsName, kQuarantineName, kDeletedName}) {
       NARAD_TRY(make_directories(fs, join_path(disk.path, name)));
@@ -152,7 +185,7 @@ Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataD
 Result<void> check_metastore_is_there(FileSystem& fs, const DataDir& dir, bool may_rejoin) {
   // Other members have the metadata. No data is touched until this node has received it.
   const Identity& self = dir.identity();
-  if (may_rejoin && (self.joined || self.bootstrap_members.size() > 1)) return ok();
+  if (may_rejoin && self.cluster_id != 0) return ok();
   NARAD_TRY(auto stores, list_content(fs, dir.metastore_path()));
   if (!stores.empty()) return ok();
   std::string example;
@@ -167,11 +200,55 @@ Result<void> check_metastore_is_there(FileSystem& fs, const DataDir& dir, bool m
   return Error(Errc::data_loss,
                cat(dir.metastore_path(), " is empty, but there is data (", example,
                    "). The node cannot tell which data is still needed without the metadata, so "
-                   "nothing was changed: restore the metastore directory from a backup, or move "
-                   "the data away and start with an empty data directory."));
+                   "nothing was changed: restore the metastore directory from a backup. Without a "
+                   "backup, move the data away, start with an empty data directory, and bring the "
+                   "messages back "
+                   "with `narad fsck salvage`."));
+}
+
+Error no_identity(const std::string& what, const DataDirOptions& options) {
+  return Error(Errc::data_loss,
+               cat(what, ". It identifies this node. Run ", repair_command(options),
+                   " to rebuild it from the metastore, or restore it from a backup."));
 }
 
 }  // namespace
+
+Result<std::unique_ptr<File>> lock_disk(FileSystem& fs, const std::string& directory,
+                                        const std::string& holder) {
+  const std::string path = join_path(directory, kLockName);
+  NARAD_TRY(auto file, fs.open(path, OpenMode::create));
+  NARAD_TRY(bool locked, file->try_lock());
+  if (!locked) {
+    std::string other = "another process";
+    if (auto content = read_file(fs, path, kSmallFileBytesMax);
+        content && !content.value().empty()) {
+      other = to_text(content.value());
+      while (!other.empty() && (other.back() == '\n' || other.back() == '\0')) other.pop_back();
+    }
+    return Error(Errc::unavailable, cat("data directory ", directory, " is in use by ", other,
+                                        ". Stop it first, or use another directory."));
+  }
+  // The content only tells an operator who holds the lock. The kernel enforces the lock.
+  if (auto r = file->truncate(0); r) {
+    if (auto w = write_all(*file, as_bytes(holder + "\n"), 0); !w) {
+      return w.error().with_context(cat("write ", path));
+    }
+  }
+  return file;
+}
+
+Result<void> check_no_repair_in_progress(FileSystem& fs, const std::string& data_dir,
+                                         const std::vector<std::string>& more_dirs) {
+  NARAD_TRY(const bool interrupted, exists(fs, join_path(data_dir, kRepairingName)));
+  if (!interrupted) return ok();
+  const std::string operands = disk_operands(data_dir, more_dirs);
+  return Error(
+      Errc::conflict,
+      cat("a repair of ", data_dir,
+          " was interrupted and is only partly applied. Run `narad fsck --repair ", operands,
+          "` to do it again, or `narad fsck --undo ", operands, "` to take it back."));
+}
 
 Result<std::unique_ptr<DataDir>> DataDir::open(FileSystem& fs, Random& random, UnixMillis now,
                                                const DataDirOptions& options) {
@@ -179,52 +256,39 @@ Result<std::unique_ptr<DataDir>> DataDir::open(FileSystem& fs, Random& random, U
   dir->root_ = options.data_dir;
   NARAD_TRY(make_directories(fs, dir->root_));
 
-  const std::string lock_path = join_path(dir->root_, kLockName);
-  NARAD_TRY(dir->lock_, fs.open(lock_path, OpenMode::create));
-  NARAD_TRY(bool locked, dir->lock_->try_lock());
-  if (!locked) {
-    std::string holder = "another process";
-    if (auto content = read_file(fs, lock_path, kSmallFileBytesMax);
-        content && !content.value().empty()) {
-      holder = to_text(content.value());
-      while (!holder.empty() && (holder.back() == '\n' || holder.back() == '\0')) holder.pop_back();
-    }
-    return Error(Errc::unavailable, cat("data directory ", dir->root_, " is in use by ", holder,
-                                        ". Stop it first, or give another --data-dir."));
-  }
-  // The content only tells an operator who holds the lock. The kernel enforces the lock.
-  if (auto r = dir->lock_->truncate(0); r) {
-    if (auto w = write_all(*dir->lock_, as_bytes(options.holder + "\n"), 0); !w) {
-      return w.error().with_context(cat("write ", lock_path));
-    }
-  }
+  NARAD_TRY(auto lock, lock_disk(fs, dir->root_, options.holder));
+  dir->locks_.push_back(std::move(lock));
+  NARAD_TRY(check_no_repair_in_progress(fs, dir->root_, options.more_dirs));
 
   const std::string identity_path = join_path(dir->root_, kIdentityName);
   auto content = read_file(fs, identity_path, kSmallFileBytesMax);
   if (content) {
-    NARAD_TRY(dir->identity_, parse_identity(identity_path, content.value()));
+    auto parsed = parse_identity(identity_path, content.value());
+    if (!parsed && parsed.error().code() != Errc::data_loss) return parsed.error();
+    if (!parsed) return no_identity(parsed.error().text(), options);
+    dir->identity_ = std::move(parsed).value();
     if (!options.node_id.empty() && options.node_id != dir->identity_.node_id) {
       return Error(Errc::conflict,
                    cat("data directory ", dir->root_, " belongs to node \"", dir->identity_.node_id,
                        "\", but the configuration says node id \"", options.node_id,
-                       "\". Use the directory of that node, or correct cluster.node_id."));
+                       "\". Use the directory of that node, or correct cluster.node_id. If "
+                       "node.json is damaged, run ",
+                       repair_command(options), "."));
     }
   } else if (content.error().code() == Errc::not_found) {
     NARAD_TRY(bool used, holds_anything(fs, dir->root_));
     if (used) {
-      return Error(
-          Errc::data_loss,
-          cat(identity_path,
-              " is missing, but the directory holds data. It identifies this node and cannot be "
-              "regenerated: restore it from a backup, or start with an empty data directory."));
+      return no_identity(cat(identity_path, " is missing, but the directory holds data"), options);
     }
     dir->identity_.node_id = options.node_id.empty() ? options.default_node_id : options.node_id;
     dir->identity_.created_at = now;  // written with its first disk
+  } else if (content.error().code() == Errc::too_large) {
+    return no_identity(content.error().text(), options);
   } else {
     return content.error();
   }
 
-  NARAD_TRY(dir->disks_, open_disks(fs, random, options, dir->identity_));
+  NARAD_TRY(dir->disks_, open_disks(fs, random, options, dir->identity_, dir->locks_));
   NARAD_TRY(make_directories(fs, dir->ingress_path()));
   NARAD_TRY(make_directories(fs, dir->metastore_path()));
   NARAD_TRY(check_metastore_is_there(fs, *dir, options.may_rejoin));

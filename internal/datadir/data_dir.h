@@ -1,14 +1,15 @@
 #pragma once
-// The data directory of a node: its lock (LOCK), its identity (node.json), the disks that belong to
-// it (disk.id on each), and the topic and partition directories on those disks. The node owns one
-// DataDir for as long as it runs. Directories are renamed before they are deleted, so a crash never
-// leaves a half-deleted topic or partition in place.
+// The data directory of a node: its identity (node.json), the disks that belong to
+// it (disk.id and LOCK on each), and the topic and partition directories on those disks. The node
+// owns one DataDir for as long as it runs. Directories are renamed before they are deleted, so a
+// crash never leaves a half-deleted topic or partition in place.
 //
 // All calls block: run them in a blocking job, or before the event loop starts.
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "internal/datadir/identity.h"
 #include "internal/datadir/names.h"
 #include "internal/model/names.h"
 #include "pkg/env/fs.h"
@@ -20,20 +21,6 @@ class LogSink;
 }
 
 namespace narad::datadir {
-
-// The content of node.json. A node is identified by its data directory, not by its address.
-struct Identity {
-  std::string node_id;
-  std::uint64_t cluster_id = 0;  // 0: belongs to no cluster yet
-  // The Raft configuration with which this node bootstrapped its cluster, or is about to (it is
-  // written before the Raft store). Empty if the node joined.
-  std::vector<raft::Member> bootstrap_members;
-  bool joined = false;  // joined a cluster that other nodes bootstrapped
-  UnixMillis created_at{0};
-  std::vector<std::string> disk_ids;  // every disk that this node has ever had, oldest first
-  // The additional disks that must be present at every start, until listed in storage.lost_disks.
-  std::vector<std::string> expected_disk_ids;
-};
 
 // The cluster that adopt_cluster() records in node.json.
 struct Adoption {
@@ -50,8 +37,8 @@ struct Disk {
 };
 
 struct DataDirOptions {
-  std::string data_dir;                // holds LOCK, node.json, ingress/, metastore/ and partitions
-  std::vector<std::string> more_dirs;  // storage.data_dirs: additional disks for partitions
+  std::string data_dir;                 // holds node.json, ingress/, metastore/ and partitions
+  std::vector<std::string> more_dirs;   // storage.data_dirs: additional disks for partitions
   std::vector<std::string> lost_disks;  // storage.lost_disks: ids that are no longer expected
   std::string node_id;          // configured id; empty: the stored one, or else `default_node_id`
   std::string default_node_id;  // host name
@@ -62,10 +49,10 @@ struct DataDirOptions {
 
 class DataDir {
  public:
-  // Locks the directory, reads or creates node.json and the disk.id files, and creates the fixed
+  // Locks every disk, reads or creates node.json and the disk.id files, and creates the fixed
   // subdirectories. Errors: unavailable if another process holds LOCK (the text names it); conflict
-  // if node.json names another node id; data_loss if node.json is damaged; invalid_argument if two
-  // directories are the same disk. No data is changed on error.
+  // if node.json names another node id or a repair was interrupted; data_loss if node.json is
+  // damaged; invalid_argument if two directories are the same disk. No data is changed on error.
   static Result<std::unique_ptr<DataDir>> open(FileSystem& fs, Random& random, UnixMillis now,
                                                const DataDirOptions& options);
 
@@ -89,10 +76,20 @@ class DataDir {
 
  private:
   std::string root_;
-  std::unique_ptr<File> lock_;
+  std::vector<std::unique_ptr<File>> locks_;
   Identity identity_;
   std::vector<Disk> disks_;
 };
+
+// Takes the lock of a disk for as long as the returned file is open, and writes `holder` into it.
+// Fails with unavailable, and no errno, if another process holds the lock; the text names it.
+Result<std::unique_ptr<File>> lock_disk(FileSystem& fs, const std::string& directory,
+                                        const std::string& holder);
+
+// Fails with conflict if a repair of the data directory was interrupted, so that some of its files
+// are repaired and others are not. The text says how to finish the repair.
+Result<void> check_no_repair_in_progress(FileSystem& fs, const std::string& data_dir,
+                                         const std::vector<std::string>& more_dirs = {});
 
 // Returns the id in <directory>/disk.id, or not_found if the file is absent.
 Result<std::string> read_disk_id(FileSystem& fs, const std::string& directory);

@@ -2,7 +2,7 @@
 
 #include <boost/json.hpp>
 
-#include "internal/datadir/data_dir.h"
+#include "internal/datadir/identity.h"
 #include "pkg/base/text.h"
 
 namespace narad::datadir {
@@ -40,6 +40,16 @@ bool parse_disk_ids(const json::value& list, std::vector<std::string>& out) {
   for (const auto& id : list.get_array()) {
     if (!id.is_string() || !parse_hex16(std::string_view(id.get_string()))) return false;
     out.emplace_back(id.get_string());
+  }
+  return true;
+}
+
+bool parse_cluster_ids(const json::value& list, std::vector<std::uint64_t>& out) {
+  if (!list.is_array()) return false;
+  for (const auto& text : list.get_array()) {
+    const auto id = text.is_string() ? parse_hex16(text.get_string()) : std::nullopt;
+    if (id.value_or(0) == 0) return false;
+    out.push_back(*id);
   }
   return true;
 }
@@ -82,6 +92,10 @@ Result<Identity> decode_identity(ByteView content) {
       return damaged(read.error().text());
     }
   }
+  if (const auto* former = object.if_contains("former_clusters");
+      former != nullptr && !parse_cluster_ids(*former, identity.former_clusters)) {
+    return damaged("former_clusters is not a list of cluster ids");
+  }
   if (created != nullptr && created->is_int64())
     identity.created_at = UnixMillis(created->get_int64());
   if (disks == nullptr || !disks->is_array()) return damaged("no disks");
@@ -100,12 +114,11 @@ Result<Identity> parse_identity(const std::string& path, ByteView content) {
   if (identity.error().code() == Errc::unavailable) {
     return Error(Errc::unavailable,
                  cat(path, " has ", why, "; this release supports version ", kFormatVersion,
-                     ". Run the release that wrote it. Nothing was changed."));
+                     ". Run the release that wrote it. If no newer release has run here, the file "
+                     "is damaged: move it away and run `narad fsck --repair` on the data "
+                     "directory. Nothing was changed."));
   }
-  return damaged(cat(path, " is damaged (", why,
-                     "). It identifies this node and cannot be regenerated: ",
-                     "restore it from a backup, or start with an empty data directory to join as a "
-                     "new node."));
+  return damaged(cat(path, " is damaged (", why, ")"));
 }
 
 std::string encode_identity(const Identity& identity) {
@@ -119,6 +132,11 @@ std::string encode_identity(const Identity& identity) {
     object["expected_disks"] = json::value_from(identity.expected_disk_ids);
   }
   if (identity.joined) object["joined"] = true;
+  if (!identity.former_clusters.empty()) {
+    json::array former;
+    for (const std::uint64_t id : identity.former_clusters) former.emplace_back(to_hex16(id));
+    object["former_clusters"] = std::move(former);
+  }
   if (!identity.bootstrap_members.empty()) {
     json::array bootstrap_members;
     for (const raft::Member& m : identity.bootstrap_members) {

@@ -6,15 +6,20 @@
 namespace narad::datadir {
 
 // On the first disk only.
-inline constexpr const char* kLockName = "LOCK";
 inline constexpr const char* kIdentityName = "node.json";
 inline constexpr const char* kIngressName = "ingress";
 inline constexpr const char* kMetastoreName = "metastore";
 inline constexpr const char* kClockName = "clock";
 inline constexpr const char* kDrainingName = "draining";
 inline constexpr const char* kAuditName = "audit";
+inline constexpr const char* kAdminPasswordName = "admin-password";
+// The copies of node.json and the metastore that `narad recover quorum` keeps.
+inline constexpr const char* kBeforeRecoveryName = "before-recovery";
+// Exists while `narad fsck --repair` or `--undo` changes files. No node starts until it is gone.
+inline constexpr const char* kRepairingName = "REPAIRING";
 
-// On every disk. work_directories.h describes the four that begin with a dot.
+// On every disk. work_directories.h describes the work directories.
+inline constexpr const char* kLockName = "LOCK";
 inline constexpr const char* kDiskIdName = "disk.id";
 inline constexpr const char* kTopicsName = "topics";
 inline constexpr const char* kStagingName = ".moves";
@@ -22,6 +27,8 @@ inline constexpr const char* kStagingName = ".moves";
 inline constexpr const char* kQuarantineName = ".quarantine";
 inline constexpr const char* kDeletedName = ".deleted";
 inline constexpr const char* kReserveName = ".reserve";
+// Holds one directory for each repair, with the files that it replaced.
+inline constexpr const char* kUndoName = ".undo";
 
 // In the directory of each topic.
 inline constexpr const char* kIncarnationName = "topic.incarnation";
@@ -29,9 +36,10 @@ inline constexpr const char* kIncarnationName = "topic.incarnation";
 // Returns true if `name` is expected at the top of a disk.
 inline bool is_top_level_name(std::string_view name) {
   static constexpr std::string_view kNames[] = {
-      kLockName,       kIdentityName, kIngressName, kMetastoreName, kClockName,
-      kDrainingName,   kAuditName,    kDiskIdName,  kTopicsName,    kStagingName,
-      kQuarantineName, kDeletedName,  kReserveName, "lost+found"};
+      kLockName,           kIdentityName,      kIngressName, kMetastoreName, kClockName,
+      kDrainingName,       kAuditName,         kDiskIdName,  kTopicsName,    kStagingName,
+      kQuarantineName,     kDeletedName,       kReserveName, kRepairingName, kUndoName,
+      kBeforeRecoveryName, kAdminPasswordName, "lost+found"};
   return std::ranges::find(kNames, name) != std::end(kNames);
 }
 

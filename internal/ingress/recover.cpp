@@ -3,6 +3,7 @@
 
 #include "internal/ingress/ingress.h"
 #include "internal/ingress/wal.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
 
@@ -19,14 +20,17 @@ Error damaged(const std::string& directory, std::string_view what) {
       cat("ingress WAL ", directory, ": ", what,
           ". Acknowledged records are affected, so the node does not start and nothing was "
           "changed. Run `narad fsck wal ",
-          directory, "` to see what can be saved"));
+          shell_path(directory), "` to see the damage, and `narad fsck --repair ",
+          shell_path(parent_path(directory)), "` to continue with the intact records"));
 }
 
 Error later_release(const std::string& path) {
   return Error(Errc::invalid_argument,
                cat(path,
                    " has a format version that this release does not know; nothing was "
-                   "changed. Start the release that wrote it"));
+                   "changed. Start the release that wrote it. If no newer release has run here, "
+                   "the file is damaged: run `narad fsck --repair ",
+                   shell_path(parent_path(parent_path(path))), "`"));
 }
 
 struct Named {
@@ -88,6 +92,7 @@ class Inspector {
   Result<void> read_checkpoint() {
     const std::string path = path_of(kCheckpointName);
     auto file = read_file(fs_, path, kCheckpointFileBytesMax);
+    if (!file && file.error().code() == Errc::too_large) file = Bytes();  // does not verify
     if (!file && file.error().code() != Errc::not_found) return file.error();
     std::optional<Checkpoint> found;
     if (file) {

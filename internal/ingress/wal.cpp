@@ -6,6 +6,7 @@
 
 #include "internal/ingress/compaction.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
 
@@ -297,8 +298,8 @@ Result<ReadResult> read_records(FileSystem& fs, const std::string& directory,
       return Error(Errc::data_loss,
                    cat("record ", out.next.sequence, " at byte ", out.next.at, " of ", path,
                        " is damaged; it was acknowledged, and later records cannot be dispatched. "
-                       "Stop the node and run `narad fsck wal ",
-                       directory, "`"));
+                       "Stop the node and run `narad fsck --repair ",
+                       shell_path(parent_path(directory)), "`"));
     }
     if (frame->sequence >= from) {
       out.records.push_back({segment.origin, frame->sequence, to_message(frame->message)});
@@ -322,8 +323,9 @@ Result<Compaction> compact_segments(FileSystem& fs, const WalOptions& options,
       if (!file) return file.error();
       return Error(
           Errc::data_loss,
-          cat(path, " is damaged and was not compacted. Stop the node and run `narad fsck wal ",
-              options.directory, "`"));
+          cat(path,
+              " is damaged and was not compacted. Stop the node and run `narad fsck --repair ",
+              shell_path(parent_path(options.directory)), "`"));
     }
     if (compactor.file().size() >= options.segment_bytes_max / 2) break;
   }

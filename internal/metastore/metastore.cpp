@@ -8,6 +8,7 @@
 #include "internal/metastore/outcome.h"
 #include "internal/metastore/snapshot.h"
 #include "internal/metastore/storage.h"
+#include "internal/raftnode/damage_advice.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
@@ -455,10 +456,9 @@ Task<Result<std::unique_ptr<Metastore>>> Metastore::open(Env& env, std::string d
   auto raft = raftnode::RaftNode::start(env, impl->options.raft, impl->storage.log,
                                         std::move(start), *impl);
   if (!raft) {
-    co_return raft.error().with_context(
-        cat("metastore: ", directory,
-            " is inconsistent (nothing was changed; restore the directory from a backup, or in a "
-            "cluster move it away so that the node rejoins)"));
+    co_return Error(raft.error().code(),
+                    cat("metastore: ", directory, " is inconsistent: ", raft.error().text(), ". ",
+                        raftnode::damage_advice(parent_path(directory))));
   }
   impl->raft = std::move(raft.value());
   impl->status_changed();

@@ -1,6 +1,7 @@
 #include "internal/metastore/storage.h"
 
 #include "internal/metastore/snapshot.h"
+#include "internal/raftnode/damage_advice.h"
 #include "pkg/base/text.h"
 #include "pkg/sqlite/generation_store.h"
 
@@ -14,15 +15,8 @@ namespace {
 constexpr std::size_t kReadBytes = 256u << 10;
 
 Error damage_error(const std::string& directory, const std::string& what) {
-  const std::string data = parent_path(directory);
-  return Error(
-      Errc::data_loss,
-      cat("metastore: ", what,
-          ". Nothing was changed, and messages in topics/ and ingress/ are untouched. "
-          "Inspect the damage with: narad fsck --quick ",
-          data,
-          ". Then restore the metastore directory from a backup and start again. In a cluster, do "
-          "not restore it: move it away and start again, and the node rejoins as a new replica"));
+  return Error(Errc::data_loss,
+               cat("metastore: ", what, ". ", raftnode::damage_advice(parent_path(directory))));
 }
 
 raft::Configuration only(const StorageOptions& o) {

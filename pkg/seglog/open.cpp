@@ -84,9 +84,10 @@ class SegmentedLog::Opener {
     }
     const HwmState state = decode_hwm_file(bytes);
     if (state.unsupported) {
-      return refuse(
-          Errc::unavailable,
-          "`hwm` was written by a newer release; upgrade this node (nothing was changed)");
+      return refuse(Errc::unavailable,
+                    "`hwm` was written by a newer release; upgrade this node (nothing was "
+                    "changed). If no newer release has run here, the file is damaged: stop the "
+                    "node and run `narad fsck --repair` on its data directory");
     }
     hwm_ = state.value;
     log_->hwm_sequence_ = state.sequence;

@@ -68,6 +68,7 @@ Result<void> sync_file(FileSystem& fs, const std::string& path) {
 }  // namespace
 
 std::optional<Generations> decode_current(std::string_view text) { return decode(text); }
+std::string encode_current(const Generations& live) { return encode(live); }
 
 GenerationStore::GenerationStore(FileSystem& fs, std::string directory,
                                  std::vector<std::string> names)
@@ -89,9 +90,7 @@ Result<void> GenerationStore::load() {
     const auto live = decode(as_chars(text.value()));
     if (!live) {
       return Error(Errc::data_loss,
-                   cat(path,
-                       " is damaged, so it is unknown which database files are live; run narad "
-                       "fsck, or let this node rejoin as a new node"));
+                   cat(path, " is damaged, so it is unknown which database files are live"));
     }
     live_ = *live;
     unclean_ = !live_.empty() && !clean_mark_;
@@ -105,8 +104,7 @@ Result<void> GenerationStore::load() {
       if (!generation_in(file, name)) continue;
       return Error(Errc::data_loss,
                    cat(directory_, " holds ", file,
-                       " but no CURRENT, which is always written before the first database; run "
-                       "narad fsck, or let this node rejoin as a new node"));
+                       " but no CURRENT, which is always written before the first database"));
     }
   }
   // From here on a database that CURRENT does not name was never finished.
@@ -177,10 +175,8 @@ Result<Database> GenerationStore::open_database(std::string_view name, Options o
   if (!stat && stat.error().code() != Errc::not_found) return stat.error();
   // SQLite would take what is shorter than a page for a new database.
   if (!stat || stat.value().size < kPageBytes) {
-    return Error(
-        Errc::data_loss,
-        cat(path(name), stat ? " is truncated" : " is missing",
-            ", though CURRENT names it; run narad fsck, or let this node rejoin as a new node"));
+    return Error(Errc::data_loss, cat(path(name), stat ? " is truncated" : " is missing",
+                                      ", though CURRENT names it"));
   }
   const bool trusted = trusted_[std::string(name)];
   if (!trusted && options.synchronous == Synchronous::full) {

@@ -26,6 +26,8 @@ namespace narad::sqlite {
 // Parses a CURRENT file. Returns the live generation of each name, or nothing if it is damaged.
 std::optional<std::map<std::string, std::uint64_t, std::less<>>> decode_current(
     std::string_view text);
+// The inverse of decode_current().
+std::string encode_current(const std::map<std::string, std::uint64_t, std::less<>>& live);
 
 class GenerationStore {
  public:

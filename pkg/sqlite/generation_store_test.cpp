@@ -160,7 +160,7 @@ TEST(GenerationStore, MissingCurrentBesideDatabases_IsRefusedAndNothingChanges) 
   auto store = open_store(*fs);
   ASSERT_FALSE(store);
   EXPECT_EQ(store.error().code(), Errc::data_loss);
-  EXPECT_NE(store.error().text().find("narad fsck"), std::string::npos);
+  EXPECT_NE(store.error().text().find("but no CURRENT"), std::string::npos);
   EXPECT_EQ(fs->digest(), digest);
 }
 
