@@ -60,25 +60,6 @@ std::string hex_dump(std::string_view bytes) {
   return out;
 }
 
-std::string printable(std::string_view text, bool keep_lines) {
-  std::string out;
-  out.reserve(text.size());
-  const bool utf8 = is_utf8(text);
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    auto byte = static_cast<unsigned char>(text[i]);
-    bool line = keep_lines && (byte == '\n' || byte == '\t');
-    bool c1 = utf8 && byte == 0xc2 && static_cast<unsigned char>(text[i + 1]) < 0xa0;
-    if (c1) {
-      out += cat("\\u00", to_hex(as_bytes(text.substr(++i, 1))));
-    } else if ((byte < 0x20 && !line) || byte == 0x7f || (byte >= 0x80 && !utf8)) {
-      out += cat("\\x", to_hex(as_bytes(text.substr(i, 1))));
-    } else {
-      out += text[i];
-    }
-  }
-  return out;
-}
-
 std::string message_line(const client::Received& m, std::int64_t utc_offset_s, bool for_terminal) {
   auto shown = [&](std::string_view text, bool keep_lines) {
     return for_terminal ? printable(text, keep_lines) : std::string(text);

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "pkg/base/quoting.h"
 #include "pkg/client/types.h"
 
 namespace narad::cli {
@@ -21,11 +22,6 @@ std::string message_line(const client::Received& message, std::int64_t utc_offse
 // Formats only the payload, for --raw. JSON and binary payloads are unchanged, and other text is
 // quoted as a JSON string. Scripts rely on this format.
 std::string raw_line(const client::Received& message, bool for_terminal = false);
-
-// Returns `text` made safe for a terminal. Control characters, which could move the cursor, change
-// colours or worse, become \xHH (\u00HH for Unicode C1 controls). `keep_lines` preserves line feeds
-// and tabs. If `text` is not valid UTF-8, all its non-ASCII bytes are escaped too.
-std::string printable(std::string_view text, bool keep_lines);
 
 // Returns a hex dump with 16 bytes per line: offset, hex and printable characters.
 std::string hex_dump(std::string_view bytes);

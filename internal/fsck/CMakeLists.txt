@@ -1,2 +1,4 @@
-narad_directory(DEPS pkg/base pkg/env pkg/json pkg/seglog pkg/sqlite internal/model internal/delivery
-  internal/ingress internal/datadir TEST_DEPS pkg/sim)
+narad_directory(DEPS pkg/base pkg/env pkg/json pkg/raft pkg/seglog pkg/sqlite internal/model internal/wire
+    internal/delivery internal/ingress internal/datadir internal/raftnode internal/metastore internal/moves
+    internal/salvage
+  TEST_DEPS pkg/sim)

@@ -3,6 +3,8 @@
 
 #include <gmock/gmock.h>
 
+#include <fstream>
+
 #include "internal/fsck/read_only_fs.h"
 #include "internal/fsck/store_testing.h"
 #include "pkg/json/document.h"
@@ -22,11 +24,11 @@ using testing::texts;
 
 Report quick(FileSystem& fs, const CheckOptions& options = {}) {
   Report report;
-  check_quick(fs, kData, report, options);
+  check_path(fs, kData, report, options);
   return report;
 }
 
-TEST(CheckQuick, SoundDataDirectory_IsCleanAndNothingIsTouched) {
+TEST(CheckDataDir, SoundDataDirectory_IsCleanAndNothingIsTouched) {
   auto fs = sound_store();
   const std::uint64_t digest = fs->digest();
   const std::uint64_t ops = fs->ops();
@@ -45,16 +47,16 @@ TEST(CheckQuick, SoundDataDirectory_IsCleanAndNothingIsTouched) {
   EXPECT_EQ(fs->ops(), ops) << "not even tried";
 }
 
-TEST(CheckQuick, NotADataDirectory_IsNotClean) {
+TEST(CheckDataDir, NotADataDirectory_IsNotClean) {
   sim::SimFs fs(1);
   ASSERT_TRUE(fs.mkdir("/data"));
   EXPECT_EQ(quick(fs).result(), kUnchecked);
   Report report;
-  check_quick(fs, "/nowhere", report);
+  check_path(fs, "/nowhere", report);
   EXPECT_EQ(report.result(), kUnchecked) << report.text();
 }
 
-TEST(CheckQuick, DirectoryInUse_IsRefusedUnlessAllowed) {
+TEST(CheckDataDir, DirectoryInUse_IsRefusedUnlessAllowed) {
   auto fs = sound_store();
   auto lock = fs->open("/data/LOCK", OpenMode::read_write).value();
   ASSERT_TRUE(lock->try_lock().value());
@@ -69,7 +71,7 @@ TEST(CheckQuick, DirectoryInUse_IsRefusedUnlessAllowed) {
   EXPECT_EQ(report.counters.partitions, 1u);
 }
 
-TEST(CheckQuick, EveryReadError_IsSaidAndNeverClean) {
+TEST(CheckDataDir, EveryReadError_IsSaidAndNeverClean) {
   auto sound = sound_store();
   for (sim::FsCall call : {sim::FsCall::pread, sim::FsCall::open, sim::FsCall::list,
                            sim::FsCall::stat, sim::FsCall::size}) {
@@ -86,7 +88,7 @@ TEST(CheckQuick, EveryReadError_IsSaidAndNeverClean) {
   }
 }
 
-TEST(CheckQuick, IdentityFiles_AreHeldAgainstEachOther) {
+TEST(CheckDataDir, IdentityFiles_AreHeldAgainstEachOther) {
   struct Case {
     std::string path, content, expected;
   };
@@ -110,13 +112,13 @@ TEST(CheckQuick, IdentityFiles_AreHeldAgainstEachOther) {
   }
 }
 
-TEST(CheckQuick, NewerFormats_AreUncheckedNotDamaged) {
+TEST(CheckDataDir, NewerFormats_AreUncheckedNotDamaged) {
   auto fs = sound_store();
   testing::put(*fs, "/data/node.json", R"({"format":2})");
   EXPECT_EQ(quick(*fs).result(), kUnchecked);
 }
 
-TEST(CheckQuick, MissingFiles_AreProblems) {
+TEST(CheckDataDir, MissingFiles_AreProblems) {
   for (const char* path : {"/data/node.json", "/data/disk.id", "/data/metastore/CURRENT",
                            "/data/metastore/state.1.db", "/data/topics/orders/topic.incarnation"}) {
     auto fs = sound_store();
@@ -125,7 +127,7 @@ TEST(CheckQuick, MissingFiles_AreProblems) {
   }
 }
 
-TEST(CheckQuick, WalMissingBesidePartitions_IsAProblem) {
+TEST(CheckDataDir, WalMissingBesidePartitions_IsAProblem) {
   auto fs = sound_store();
   const std::vector<std::string> names = fs->list(testing::kIngress).value();
   for (const std::string& name : names) ASSERT_TRUE(fs->remove(join_path(testing::kIngress, name)));
@@ -136,7 +138,7 @@ TEST(CheckQuick, WalMissingBesidePartitions_IsAProblem) {
   EXPECT_EQ(quick(*fs).result(), kProblems);
 }
 
-TEST(CheckQuick, DamagedDatabase_IsAProblem) {
+TEST(CheckDataDir, DamagedDatabase_IsAProblem) {
   auto fs = sound_store();
   ASSERT_TRUE(fs->corrupt("/data/metastore/state.1.db", 4096 + 3, std::byte{0x55}));
   const Report report = quick(*fs);
@@ -144,7 +146,7 @@ TEST(CheckQuick, DamagedDatabase_IsAProblem) {
   EXPECT_THAT(texts(report, Kind::problem).at(0), HasSubstr("state.1.db: is damaged"));
 }
 
-TEST(CheckQuick, StrangeAndLeftoverNames_AreNotesOnly) {
+TEST(CheckDataDir, StrangeAndLeftoverNames_AreNotesOnly) {
   auto fs = sound_store();
   testing::put(*fs, "/data/todo.txt", "x");
   testing::put(*fs, kPartition + "/hwm.tmp", "x");
@@ -194,11 +196,11 @@ TEST(ReadOnlyFs, EveryCallThatWrites_IsRefused) {
 
 TEST(Report, TextAndJson_SayTheSame) {
   Report report;
-  Finding& f = report.problem("/data/x", "has corrupt bytes");
+  Finding& f = report.problem(Code::segment_corrupt, "/data/x", "has corrupt bytes");
   f.bytes = Span{10, 20};
   f.offsets = Span{5, 6};
   f.remedy = "say \"please\"";
-  report.note("/data/y", "is odd");
+  report.note(Code::leftover, "/data/y", "is odd");
   report.unchecked("/data/z", Error(Errc::unavailable, "read /data/z: Input/output error"));
   report.counters.partitions = 1;
   EXPECT_EQ(report.result(), kProblems | kUnchecked);
@@ -216,8 +218,49 @@ TEST(Report, TextAndJson_SayTheSame) {
   EXPECT_EQ(root.find("result")->as_int64(), 12);
   EXPECT_EQ(root.find("findings")->size(), 3u);
   const json::Value first = root.find("findings")->element(0);
+  EXPECT_EQ(first.find("code")->as_string(), "segment_corrupt");
   EXPECT_EQ(first.find("remedy")->as_string(), "say \"please\"");
   EXPECT_EQ(first.find("bytes")->find("to")->as_int64(), 20);
+}
+
+TEST(Report, ManyFindingsAboutOneFile_AreCountedButNotKept) {
+  Report report;
+  for (int n = 0; n < 1100; ++n) report.problem(Code::segment_corrupt, "/x", "is bad").remedy = "r";
+  ASSERT_EQ(report.findings().size(), kFindingsPerPathMax + 1);
+  EXPECT_THAT(report.findings().back().what, HasSubstr("1,000 more findings"));
+  EXPECT_EQ(report.findings().back().remedy, "");
+  EXPECT_EQ(report.count(Kind::problem), 1100u);
+}
+
+TEST(Report, EveryCode_IsInTheManual) {
+  std::ifstream file("docs/operate/fsck.md");
+  const std::string page{std::istreambuf_iterator<char>(file), {}};
+  for (const std::string_view name : kCodeNames) {
+    EXPECT_NE(page.find(cat("`", name, "`")), page.npos) << name;
+  }
+}
+
+TEST(CheckPath, ForeignDirectoryOrFile_GetsAHint) {
+  auto fs = sound_store();
+  Report above, file;
+  check_path(*fs, "/", above);
+  EXPECT_EQ(above.result(), kUnchecked);
+  EXPECT_THAT(above.text(), HasSubstr("such as /data"));
+  check_path(*fs, "/data/node.json", file);
+  EXPECT_THAT(texts(file, Kind::unchecked),
+              ElementsAre("/data/node.json: is a file, not a directory"));
+}
+
+TEST(CheckDataDir, RepairableDamage_NamesTheCommand) {
+  auto fs = sound_store();
+  testing::put(*fs, kPartition + "/hwm", "garbage");
+  testing::put(*fs, "/data/REPAIRING", "");
+  const Report report = quick(*fs);
+  EXPECT_THAT(testing::codes(report, Kind::problem),
+              ElementsAre("repair_interrupted", "hwm_damaged"));
+  for (const Finding& finding : report.findings()) {
+    EXPECT_THAT(finding.remedy, HasSubstr("narad fsck --repair /data"));
+  }
 }
 
 }  // namespace

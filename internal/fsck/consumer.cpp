@@ -43,9 +43,10 @@ class ConsumerCheck {
     }
     follows_ = snapshot.id.sequence;
     if (snapshot.positions.frontier > hwm_) {
-      Finding& f = in_.report.problem(
-          snapshot_path_, cat("says that everything below offset ", snapshot.positions.frontier,
-                              " was acked, but the high watermark is ", hwm_));
+      Finding& f =
+          in_.report.problem(Code::consumer_ahead_of_log, snapshot_path_,
+                             cat("says that everything below offset ", snapshot.positions.frontier,
+                                 " was acked, but the high watermark is ", hwm_));
       f.offsets = Span{hwm_.value(), snapshot.positions.frontier.value()};
       f.remedy =
           "the records in between were committed and are gone: restore them from a backup, or "
@@ -69,20 +70,21 @@ class ConsumerCheck {
     }
     if (foreign > 0 && !snapshot_unread_) {
       Finding& f = in_.report.problem(
-          journal_path_, cat("holds ", foreign, foreign == 1 ? " entry" : " entries",
-                             " of a snapshot that is missing or damaged; the node ignores them"));
+          Code::consumer_journal_damaged, journal_path_,
+          cat("holds ", foreign, foreign == 1 ? " entry" : " entries",
+              " of a snapshot that is missing or damaged; the node ignores them"));
       f.remedy = kDeliveredAgain;
     }
     if (journal.problem.empty()) return;
     const Span rest{journal.end, bytes->size()};
     if (delivery::find_journal_entry(*bytes, journal.end + 1, journal.identity)) {
-      Finding& f =
-          in_.report.problem(journal_path_, cat(journal.problem, ", and others follow it"));
+      Finding& f = in_.report.problem(Code::consumer_journal_damaged, journal_path_,
+                                      cat(journal.problem, ", and others follow it"));
       f.bytes = rest;
       f.remedy = kDeliveredAgain;
     } else {
       in_.report
-          .note(journal_path_,
+          .note(Code::torn_tail, journal_path_,
                 "ends with an entry whose write never completed (normal after a crash)")
           .bytes = rest;
     }
@@ -91,18 +93,20 @@ class ConsumerCheck {
   bool usable(const std::string& path, Readability readability, const std::string& problem,
               std::uint64_t identity) {
     if (readability == Readability::unknown_version) {
-      Finding& f = in_.report.unchecked(path, problem);
-      f.remedy = "check it with the release that wrote it";
+      report_newer_format(in_, path, problem);
       return false;
     }
     if (readability == Readability::damaged) {
-      in_.report.problem(path, problem).remedy = kDeliveredAgain;
+      const Code code =
+          path == snapshot_path_ ? Code::consumer_snapshot_damaged : Code::consumer_journal_damaged;
+      in_.report.problem(code, path, problem).remedy = kDeliveredAgain;
       return false;
     }
     if (incarnation_ && identity != incarnation_->value()) {
       in_.report
-          .problem(path, cat("belongs to incarnation ", to_hex16(identity),
-                             " of the topic, not to ", to_hex16(incarnation_->value())))
+          .problem(Code::consumer_state_foreign, path,
+                   cat("belongs to incarnation ", to_hex16(identity), " of the topic, not to ",
+                       to_hex16(incarnation_->value())))
           .remedy = kDeliveredAgain;
       return false;
     }
@@ -113,7 +117,8 @@ class ConsumerCheck {
     for (const OffsetRun& run : runs) {
       if (run.end <= hwm_) continue;
       Finding& f = in_.report.problem(
-          path, cat("holds acks of records that do not exist: the high watermark is ", hwm_));
+          Code::consumer_ahead_of_log, path,
+          cat("holds acks of records that do not exist: the high watermark is ", hwm_));
       f.offsets = Span{std::max(run.begin, hwm_).value(), run.end.value()};
       f.remedy =
           "the records were committed and are gone: restore them from a backup, or start the node, "
@@ -131,6 +136,23 @@ class ConsumerCheck {
 };
 
 }  // namespace
+
+std::optional<Incarnation> incarnation_of_consumer_state(Context& in,
+                                                         const std::string& directory) {
+  // check_consumer_state() reports the files that cannot be read.
+  const auto read = [&](const char* name) {
+    return read_file(in.fs, join_path(directory, name), delivery::kConsumerFileBytesMax);
+  };
+  if (const auto file = read(delivery::kSnapshotFileName)) {
+    const DecodedSnapshot snapshot = delivery::decode_snapshot(file.value());
+    if (snapshot.readability == Readability::intact) return Incarnation(snapshot.id.identity);
+  }
+  if (const auto file = read(delivery::kJournalFileName)) {
+    const DecodedJournal journal = delivery::decode_journal(file.value());
+    if (journal.readability == Readability::intact) return Incarnation(journal.identity);
+  }
+  return std::nullopt;
+}
 
 void check_consumer_state(Context& in, const std::string& directory,
                           std::optional<Incarnation> incarnation, Offset hwm) {

@@ -19,6 +19,7 @@ using testing::texts;
 std::unique_ptr<sim::SimFs> partition(bool clean = true) {
   auto fs = std::make_unique<sim::SimFs>(1);
   testing::must(make_directories(*fs, kPartition));
+  testing::put(*fs, "/data/topics/orders/topic.incarnation", "0000000000000abc\n");
   testing::fill_partition(*fs, clean);
   testing::fill_consumer_state(*fs);
   return fs;
@@ -28,7 +29,7 @@ Report check(FileSystem& fs, bool payloads = false) {
   Report report;
   CheckOptions options;
   options.payloads = payloads;
-  check_partition(fs, kPartition, testing::kIncarnation, report, options);
+  check_path(fs, kPartition, report, options);
   return report;
 }
 
@@ -71,6 +72,28 @@ TEST(CheckPartition, AnyByteOfASealedSegment_IsFoundWithItsPlaceAndOffsets) {
     ASSERT_EQ(report.result(), kProblems) << report.text();
     // The control frame at the beginning holds no record.
     ASSERT_EQ(first.offsets.has_value(), at >= control) << report.text();
+  }
+}
+
+TEST(CheckPartition, AnyByteOfTheActiveSegmentBelowTheWatermark_IsAProblem) {
+  for (const bool only_control_frame : {false, true}) {
+    auto sound = partition();
+    if (only_control_frame) {
+      // Start-up recovery seals a segment that ends early, and begins an empty one.
+      testing::must(sound->open(segment(40), OpenMode::read_write).value()->truncate(500));
+      testing::must(testing::open_log(*sound)->close());
+    }
+    const std::string path = segment(bases(*sound).back());
+    for (std::size_t at = 0; at < sound->seen_size(path); ++at) {
+      auto fs = sound->clone();
+      ASSERT_TRUE(fs->corrupt(path, at, std::byte{0x20}));
+      const Report report = check(*fs, true);
+      const bool found = std::ranges::any_of(report.findings(), [&](const Finding& f) {
+        return f.code == Code::segment_corrupt && f.where == path && f.bytes->from <= at &&
+               at < f.bytes->to;
+      });
+      ASSERT_TRUE(found) << "byte " << at << "\n" << report.text();
+    }
   }
 }
 

@@ -9,17 +9,23 @@ namespace {
 
 Error refused(std::string_view what) { return Error::system(EROFS, cat("check: ", what)); }
 
+template <class T>
+Result<T> noted(Result<T> result, std::optional<Error>& first) {
+  if (!result && !first && result.error().code() != Errc::not_found) first = result.error();
+  return result;
+}
+
 class ReadOnlyFile final : public File {
  public:
-  ReadOnlyFile(std::unique_ptr<File> file, Counters& counters)
-      : file_(std::move(file)), counters_(counters) {}
+  ReadOnlyFile(std::unique_ptr<File> file, Counters& counters, std::optional<Error>& first_error)
+      : file_(std::move(file)), counters_(counters), first_error_(first_error) {}
 
   Result<std::size_t> pread(std::span<std::byte> buffer, std::uint64_t offset) override {
-    auto got = file_->pread(buffer, offset);
+    auto got = noted(file_->pread(buffer, offset), first_error_);
     if (got) counters_.bytes_read += got.value();
     return got;
   }
-  Result<std::uint64_t> size() override { return file_->size(); }
+  Result<std::uint64_t> size() override { return noted(file_->size(), first_error_); }
   Result<bool> try_lock() override { return file_->try_lock(); }
 
   Result<std::size_t> pwrite(ByteView, std::uint64_t) override { return refused("write"); }
@@ -34,15 +40,27 @@ class ReadOnlyFile final : public File {
  private:
   std::unique_ptr<File> file_;
   Counters& counters_;
+  std::optional<Error>& first_error_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<File>> ReadOnlyFs::open(const std::string& path, OpenMode mode) {
   if (mode != OpenMode::read) return refused(cat("open for writing ", path));
-  NARAD_TRY(auto file, fs_.open(path, OpenMode::read));
+  NARAD_TRY(auto file, noted(fs_.open(path, OpenMode::read), first_error_));
   if (opened_.insert(path).second) ++counters_.files;
-  return std::unique_ptr<File>(std::make_unique<ReadOnlyFile>(std::move(file), counters_));
+  return std::unique_ptr<File>(
+      std::make_unique<ReadOnlyFile>(std::move(file), counters_, first_error_));
+}
+
+Result<std::vector<std::string>> ReadOnlyFs::list(const std::string& directory) {
+  return noted(fs_.list(directory), first_error_);
+}
+Result<FileStat> ReadOnlyFs::stat(const std::string& path) {
+  return noted(fs_.stat(path), first_error_);
+}
+Result<FileStat> ReadOnlyFs::stat_link(const std::string& path) {
+  return noted(fs_.stat_link(path), first_error_);
 }
 
 Result<void> ReadOnlyFs::remove(const std::string& path) { return refused(cat("remove ", path)); }

@@ -2,31 +2,52 @@
 
 #include <algorithm>
 
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/json/writer.h"
 
 namespace narad::fsck {
 namespace {
 
-// "bytes 10 to 19", "byte 10".
-std::string words(std::string_view one, std::string_view many, const Span& span) {
-  if (span.to == span.from + 1) return cat(one, " ", span.from);
-  return cat(many, " ", span.from, " to ", span.to - 1);
+std::string describe(const Finding& finding) {
+  std::string out = cat(to_string(finding.kind), ": ", printable(finding.where, false), ": ",
+                        printable(finding.what, false), "\n");
+  std::string spans;
+  const auto add = [&](std::string_view unit, const std::optional<Span>& span) {
+    if (span) spans += cat(spans.empty() ? "    " : ", ", describe(unit, *span));
+  };
+  add("byte", finding.bytes);
+  add("offset", finding.offsets);
+  add("record", finding.sequences);
+  if (!spans.empty()) out += spans + "\n";
+  if (finding.remedy.empty()) return out;
+  return cat(out, "    what to do: ", printable(finding.remedy, false), "\n");
 }
 
-std::string counted(std::uint64_t n, std::string_view one, std::string_view many) {
-  return cat(n, " ", n == 1 ? one : many);
+void write_json(json::Writer& out, const Finding& finding) {
+  out.begin_object()
+      .member("kind", to_string(finding.kind))
+      .member("code", to_string(finding.code))
+      .member("where", finding.where)
+      .member("what", finding.what);
+  if (!finding.remedy.empty()) out.member("remedy", finding.remedy);
+  if (finding.in_copy) out.member("in_copy", true);
+  if (finding.bytes) write_json(out.key("bytes"), *finding.bytes);
+  if (finding.offsets) write_json(out.key("offsets"), *finding.offsets);
+  if (finding.sequences) write_json(out.key("sequences"), *finding.sequences);
+  out.end_object();
 }
 
-void member(std::string& out, std::string_view name, std::string_view text) {
-  append_json_string(out, name);
-  out += ':';
-  append_json_string(out, text);
-}
-
-void member(std::string& out, std::string_view name, const std::optional<Span>& span) {
-  if (!span) return;
-  out += cat(",\"", name, "\":{\"from\":", span->from, ",\"to\":", span->to, "}");
-}
+constexpr std::pair<std::string_view, std::uint64_t Counters::*> kCounters[] = {
+    {"files", &Counters::files},
+    {"bytes_read", &Counters::bytes_read},
+    {"topics", &Counters::topics},
+    {"partitions", &Counters::partitions},
+    {"segments", &Counters::segments},
+    {"segments_resumed", &Counters::segments_resumed},
+    {"wal_segments", &Counters::wal_segments},
+    {"wal_records", &Counters::wal_records},
+    {"wal_records_pending", &Counters::wal_records_pending}};
 
 }  // namespace
 
@@ -42,46 +63,75 @@ std::string_view to_string(Kind kind) {
   return "unknown";
 }
 
-Finding& Report::add(Kind kind, std::string where, std::string what) {
-  return findings_.emplace_back(kind, std::move(where), std::move(what));
+Finding& Report::add(Finding finding) {
+  ++counts_[static_cast<std::size_t>(finding.kind)];
+  damaged_ = damaged_ || (finding.kind == Kind::problem && !is_about_copy(finding.code));
+  PathCount& path = per_path_[{finding.where, finding.kind}];
+  if (++path.seen <= kFindingsPerPathMax) return findings_.emplace_back(std::move(finding));
+  const std::size_t omitted = path.seen - kFindingsPerPathMax;
+  if (omitted == 1) {
+    path.summary = findings_.size();
+    findings_.emplace_back(finding.kind, Code::findings_omitted, finding.where, "");
+  }
+  findings_[path.summary].what =
+      cat("has ", counted(omitted, "more finding", "more findings"), " of this kind, not listed");
+  return omitted_.emplace(std::move(finding));
 }
-Finding& Report::note(std::string where, std::string what) {
-  return add(Kind::note, std::move(where), std::move(what));
+Finding& Report::note(Code code, std::string where, std::string what) {
+  return add({Kind::note, code, std::move(where), std::move(what)});
 }
-Finding& Report::problem(std::string where, std::string what) {
-  return add(Kind::problem, std::move(where), std::move(what));
+Finding& Report::problem(Code code, std::string where, std::string what) {
+  return add({Kind::problem, code, std::move(where), std::move(what)});
 }
-Finding& Report::unchecked(std::string where, std::string what) {
-  return add(Kind::unchecked, std::move(where), std::move(what));
+Finding& Report::unchecked(Code code, std::string where, std::string what) {
+  return add({Kind::unchecked, code, std::move(where), std::move(what)});
 }
 Finding& Report::unchecked(std::string where, const Error& error) {
-  return add(Kind::unchecked, std::move(where), cat("could not be checked: ", error.text()));
+  return unchecked(Code::unreadable, std::move(where), cat("could not be checked: ", error.text()));
 }
 
-std::size_t Report::count(Kind kind) const {
-  return static_cast<std::size_t>(
-      std::count_if(findings_.begin(), findings_.end(),
-                    [kind](const Finding& finding) { return finding.kind == kind; }));
+void Report::merge(Report other) {
+  std::ranges::move(other.findings_, std::back_inserter(findings_));
+  std::ranges::move(other.copies, std::back_inserter(copies));
+  for (std::size_t n = 0; n < std::size(counts_); ++n) counts_[n] += other.counts_[n];
+  for (const auto& [name, counter] : kCounters) counters.*counter += other.counters.*counter;
+  damaged_ = damaged_ || other.damaged_;
+}
+
+void Report::edit(const std::function<void(Finding&)>& change) {
+  for (Finding& finding : findings_) change(finding);
 }
 
 int Report::result() const {
   return (count(Kind::problem) > 0 ? kProblems : kClean) |
-         (count(Kind::unchecked) > 0 ? kUnchecked : kClean);
+         (count(Kind::unchecked) > 0 ? kUnchecked : kClean) | (repaired ? kRepaired : kClean) |
+         (interrupted ? kInterrupted : kClean);
+}
+
+std::string Report::verdict() const {
+  const std::size_t problems = count(Kind::problem);
+  const std::size_t unchecked = count(Kind::unchecked);
+  std::string out;
+  const auto add = [&](const std::string& part) { out += cat(out.empty() ? "" : "; ", part); };
+  if (problems > 0) add(counted(problems, "problem", "problems"));
+  if (unchecked > 0) add(cat(counted(unchecked, "thing", "things"), " could not be checked"));
+  if (!out.empty()) return out;
+  const auto others = static_cast<std::size_t>(std::ranges::count_if(
+      copies, [](const Copy& copy) { return copy.kind != CopyKind::partition; }));
+  if (others == 0 && counters.segments_resumed == 0) return "clean";
+  add("no problems");
+  if (others > 0) add(cat(counted(others, "copy", "copies"), " that no node serves"));
+  if (counters.segments_resumed > 0) {
+    add(cat(counted(counters.segments_resumed, "segment was", "segments were"),
+            " verified by an earlier run and not read again"));
+  }
+  return out;
 }
 
 std::string Report::text() const {
   std::string out;
-  for (const Finding& finding : findings_) {
-    out += cat(to_string(finding.kind), ": ", finding.where, ": ", finding.what, "\n");
-    std::vector<std::string> spans;
-    if (finding.bytes) spans.push_back(words("byte", "bytes", *finding.bytes));
-    if (finding.offsets) spans.push_back(words("offset", "offsets", *finding.offsets));
-    if (finding.sequences) spans.push_back(words("record", "records", *finding.sequences));
-    for (std::size_t n = 0; n < spans.size(); ++n) {
-      out += cat(n == 0 ? "    " : ", ", spans[n], n + 1 == spans.size() ? "\n" : "");
-    }
-    if (!finding.remedy.empty()) out += cat("    what to do: ", finding.remedy, "\n");
-  }
+  for (const Copy& copy : copies) out += describe(copy);
+  for (const Finding& finding : findings_) out += describe(finding);
   std::string checked = counted(counters.partitions, "partition", "partitions");
   checked += cat(" with ", counted(counters.segments, "segment", "segments"));
   checked += cat(", ", counted(counters.wal_segments, "WAL segment", "WAL segments"));
@@ -89,46 +139,21 @@ std::string Report::text() const {
     checked += cat(" with ", counted(counters.wal_records, "intact record", "intact records"), ", ",
                    counters.wal_records_pending, " of them not yet dispatched");
   }
-  out += cat("checked: ", checked, "; ", counted(counters.files, "file", "files"), ", ",
-             format_bytes(counters.bytes_read), " read\n");
-  const std::size_t problems = count(Kind::problem);
-  const std::size_t unchecked = count(Kind::unchecked);
-  if (problems == 0 && unchecked == 0) return out + "clean\n";
-  std::string verdict;
-  if (problems > 0) verdict = counted(problems, "problem", "problems");
-  if (unchecked > 0) {
-    if (!verdict.empty()) verdict += "; ";
-    verdict += cat(counted(unchecked, "thing", "things"), " could not be checked");
-  }
-  return out + verdict + "\n";
+  return cat(out, "checked: ", checked, "; ", counted(counters.files, "file", "files"), ", ",
+             format_bytes(counters.bytes_read), " read\n", verdict(), "\n");
 }
 
 std::string Report::json() const {
-  std::string out = cat("{\"version\":1,\"result\":", result(),
-                        ",\"clean\":", result() == kClean ? "true" : "false", ",\"findings\":[");
-  for (std::size_t n = 0; n < findings_.size(); ++n) {
-    const Finding& finding = findings_[n];
-    out += n == 0 ? "{" : ",{";
-    member(out, "kind", to_string(finding.kind));
-    out += ',';
-    member(out, "where", finding.where);
-    out += ',';
-    member(out, "what", finding.what);
-    if (!finding.remedy.empty()) {
-      out += ',';
-      member(out, "remedy", finding.remedy);
-    }
-    member(out, "bytes", finding.bytes);
-    member(out, "offsets", finding.offsets);
-    member(out, "sequences", finding.sequences);
-    out += '}';
-  }
-  out += cat("],\"checked\":{\"files\":", counters.files, ",\"bytes_read\":", counters.bytes_read,
-             ",\"topics\":", counters.topics, ",\"partitions\":", counters.partitions,
-             ",\"segments\":", counters.segments, ",\"wal_segments\":", counters.wal_segments,
-             ",\"wal_records\":", counters.wal_records,
-             ",\"wal_records_pending\":", counters.wal_records_pending, "}}");
-  return out;
+  json::Writer out;
+  out.begin_object().member("version", 1).member("result", result());
+  out.member("clean", (result() & ~kRepaired) == kClean).member("damaged", damaged_);
+  out.key("findings").begin_array();
+  for (const Finding& finding : findings_) write_json(out, finding);
+  out.end_array().key("copies").begin_array();
+  for (const Copy& copy : copies) write_json(out, copy);
+  out.end_array().key("checked").begin_object();
+  for (const auto& [name, counter] : kCounters) out.member(name, counters.*counter);
+  return out.end_object().end_object().take();
 }
 
 }  // namespace narad::fsck

@@ -6,21 +6,25 @@
 #include <string>
 #include <vector>
 
+#include "internal/datadir/data_dir.h"
+#include "internal/datadir/identity_file.h"
 #include "internal/delivery/consumer_files.h"
 #include "internal/fsck/check.h"
 #include "internal/ingress/wal.h"
+#include "internal/metastore/apply.h"
+#include "internal/metastore/storage.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/log.h"
 #include "pkg/seglog/names.h"
 #include "pkg/sim/sim_fs.h"
-#include "pkg/sqlite/generation_store.h"
 
 namespace narad::fsck::testing {
 
 inline const std::string kData = "/data";
 inline const std::string kPartition = "/data/topics/orders/p00000";
 inline const std::string kIngress = "/data/ingress";
+inline const std::string kDisk1 = "00000000000000d1";
 inline constexpr Incarnation kIncarnation{0xabc};
 inline constexpr LogId kLog{0x5ea1a11c0ffee123};
 
@@ -31,10 +35,11 @@ inline void put(FileSystem& fs, const std::string& path, std::string_view text) 
   must(replace_file(fs, path, as_bytes(text)));
 }
 
-inline void append_records(seglog::SegmentedLog& log, std::size_t count) {
+inline void append_records(seglog::SegmentedLog& log, std::size_t count,
+                           std::string_view payload = "a payload of some length") {
   seglog::AppendBatch batch;
   for (std::size_t n = 0; n < count; ++n) {
-    batch.records.push_back({Sequence(0), {"key", "a payload of some length"}});
+    batch.records.push_back({Sequence(0), {"key", payload}});
   }
   must(log.stage({batch}, UnixMillis(1'700'000'000'000)).has_value()
            ? Result<void>(ok())
@@ -124,17 +129,65 @@ inline void fill_wal(FileSystem& fs, bool clean = true) {
   }
 }
 
-inline void fill_metastore(FileSystem& fs) {
-  auto store = sqlite::GenerationStore::open(fs, "/data/metastore", {"raft", "state"}).value();
-  std::vector<sqlite::Database> databases;
-  for (const char* name : {"raft", "state"}) {
-    auto database = store.create_database(name, sqlite::Options{}, [](sqlite::Database& db) {
-      return db.exec(
-          "CREATE TABLE t(i INTEGER PRIMARY KEY, b BLOB); INSERT INTO t VALUES (1, 'x')");
-    });
-    databases.push_back(std::move(database).value());
+// The commands of a Raft log; the first has index 1.
+using History = std::vector<metastore::Command>;
+
+inline metastore::Command member(const std::string& node, const std::string& disk) {
+  return metastore::RegisterMember{node, node + ":1", node + ":2", "boot", {disk}};
+}
+
+// Node n1 owns orders/0, on `disk`, and has used it.
+inline History sound_history(const std::string& disk = kDisk1) {
+  return {metastore::BootstrapCluster{"00000000000000c1"}, member("n1", disk),
+          metastore::CreateTopic{"orders", kIncarnation, 1, 0, 30'000, 100, 100, 1, "", {}},
+          metastore::MarkUsed{"orders", kIncarnation, PartitionId(0), "n1", disk}};
+}
+
+inline metastore::State state_after(const History& history, std::size_t entries) {
+  metastore::State state;
+  for (std::size_t n = 0; n < entries; ++n) {
+    const auto result = metastore::apply(state, RaftIndex(n + 1), history[n]);
+    NARAD_ASSERT(result.code == metastore::ResultCode::done, result.text);
   }
-  must(store.close_clean(std::move(databases)));
+  return state;
+}
+
+// Replaces the metastore with one whose log holds `history`, of which `committed` entries are known
+// to be committed, and whose state database holds `state`.
+inline void write_metastore(FileSystem& fs, const std::string& node, const History& history,
+                            const metastore::State& state, std::size_t committed) {
+  must(make_directories(fs, "/data/metastore"));
+  must(remove_tree(fs, "/data/metastore"));
+  auto storage =
+      metastore::open_storage(fs, "/data/metastore", {node, raft::ReplicaId(1), true}).value();
+  raft::Ready ready;
+  ready.hard_state = {raft::Term(1), raft::ReplicaId(), RaftIndex(committed)};
+  for (const metastore::Command& command : history) {
+    ready.entries.push_back({RaftIndex(ready.entries.size() + 1), raft::Term(1),
+                             raft::EntryKind::command,
+                             raft::payload_of(metastore::encode(command))});
+  }
+  must(storage.log->write({&ready}));
+  must(storage.store->commit(storage.state, state));
+  must(metastore::close_storage(storage));
+}
+// The same, with the state after the first `applied` entries.
+inline void write_metastore(FileSystem& fs, const std::string& node, const History& history,
+                            std::size_t committed = SIZE_MAX, std::size_t applied = SIZE_MAX) {
+  committed = std::min(committed, history.size());
+  write_metastore(fs, node, history, state_after(history, std::min(applied, committed)), committed);
+}
+
+// The first of `disks` is the data directory.
+inline void write_identity(FileSystem& fs, const std::string& node,
+                           const std::vector<std::string>& disks) {
+  datadir::Identity identity;
+  identity.node_id = node;
+  identity.cluster_id = 0xc1;
+  identity.disk_ids = disks;
+  identity.expected_disk_ids.assign(disks.begin() + 1, disks.end());
+  put(fs, "/data/node.json", datadir::encode_identity(identity));
+  put(fs, "/data/disk.id", disks.front() + "\n");
 }
 
 // A node with one topic of one partition, stopped cleanly.
@@ -146,16 +199,12 @@ inline std::unique_ptr<sim::SimFs> sound_store() {
     must(make_directories(*fs, path));
   }
   put(*fs, "/data/LOCK", "pid 42 on host a\n");
-  put(*fs, "/data/disk.id", "00000000000000d1\n");
-  put(*fs, "/data/node.json",
-      R"({"format":1,"node_id":"n1","cluster_id":"00000000000000c1","created_at_ms":1,)"
-      R"("disks":["00000000000000d1"]})"
-      "\n");
+  write_identity(*fs, "n1", {kDisk1});
   put(*fs, "/data/topics/orders/topic.incarnation", "0000000000000abc\n");
   fill_partition(*fs);
   fill_consumer_state(*fs);
   fill_wal(*fs);
-  fill_metastore(*fs);
+  write_metastore(*fs, "n1", sound_history());
   return fs;
 }
 
@@ -164,6 +213,14 @@ inline std::vector<std::string> texts(const Report& report, Kind kind) {
   std::vector<std::string> out;
   for (const Finding& finding : report.findings()) {
     if (finding.kind == kind) out.push_back(cat(finding.where, ": ", finding.what));
+  }
+  return out;
+}
+
+inline std::vector<std::string> codes(const Report& report, Kind kind) {
+  std::vector<std::string> out;
+  for (const Finding& finding : report.findings()) {
+    if (finding.kind == kind) out.emplace_back(to_string(finding.code));
   }
   return out;
 }

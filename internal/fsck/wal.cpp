@@ -4,6 +4,8 @@
 
 #include "internal/fsck/parts.h"
 #include "internal/ingress/wal.h"
+#include "internal/salvage/wal_reader.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
 
@@ -13,31 +15,6 @@ namespace {
 using ingress::Frame;
 using ingress::HeaderState;
 using ingress::SegmentHeader;
-
-constexpr std::size_t kFrameBytesMin = ingress::kFrameHeaderBytes + ingress::kFramePayloadBytesMin;
-constexpr const char* kLaterRelease = "check it with the release that wrote it";
-
-struct Found {
-  std::uint64_t at = 0;
-  Frame frame;
-};
-
-// Returns the next intact frame at or after `from` whose sequence is plausible: at least
-// `expected`, and no further above it than the skipped bytes could hold or a compacted segment
-// allows.
-std::optional<Found> next_frame(ByteView bytes, std::uint64_t from, const SegmentHeader& header,
-                                Sequence expected) {
-  for (std::uint64_t at = from; at + kFrameBytesMin <= bytes.size(); ++at) {
-    const auto sequence = load_le<std::uint64_t>(bytes.data() + at + 8);
-    const std::uint64_t between = (at - from) / kFrameBytesMin;
-    const bool near = sequence >= expected.value() && sequence - expected.value() <= between;
-    if (header.compacted ? !header.admits(Sequence(sequence), expected) : !near) continue;
-    if (auto frame = ingress::decode_frame(bytes.subspan(at), header.origin)) {
-      return Found{at, std::move(*frame)};
-    }
-  }
-  return std::nullopt;
-}
 
 class WalCheck {
  public:
@@ -81,7 +58,7 @@ class WalCheck {
     }
     for (const Sequence name : superseded.value()) {
       const auto segment = std::ranges::find(segments_, name, &Segment::first);
-      in_.report.note(segment->path,
+      in_.report.note(Code::leftover, segment->path,
                       "was compacted into an earlier segment; the next start removes it");
       segments_.erase(segment);
     }
@@ -91,19 +68,19 @@ class WalCheck {
     const std::string path = join_path(directory_, "checkpoint");
     const SmallFile file = small_file(in_, path, 1u << 20);
     if (file.missing && !segments_.empty() && segments_.front().first > Sequence(1)) {
-      in_.report.problem(path, "is missing").remedy =
+      in_.report.problem(Code::wal_checkpoint_missing, path, "is missing").remedy =
           "none needed: all records are dispatched again, and known duplicates are skipped";
     }
     if (!file.bytes) return;
     const Bytes& bytes = *file.bytes;
     if (two_slot::unknown_version(bytes, ingress::kCheckpointMagic)) {
-      in_.report.unchecked(path, "was written by a newer release").remedy = kLaterRelease;
+      report_newer_format(in_, path);
       return;
     }
     const auto slot = two_slot::decode(bytes, ingress::kCheckpointMagic, ingress::kCheckpointSeed);
     const auto value = slot ? ingress::decode_checkpoint(slot->value) : std::nullopt;
     if (!value) {
-      in_.report.problem(path, "has no valid slot").remedy =
+      in_.report.problem(Code::wal_checkpoint_damaged, path, "has no valid slot").remedy =
           "none needed: all records are dispatched again, and known duplicates are skipped";
       return;
     }
@@ -118,7 +95,7 @@ class WalCheck {
       if (error.code() == Errc::data_loss) {
         refused_ = true;  // explained once the damage is known
       } else if (error.code() == Errc::invalid_argument) {
-        in_.report.unchecked(directory_, error.text()).remedy = kLaterRelease;
+        report_newer_format(in_, directory_, error.text());
       } else {
         in_.report.unchecked(directory_, error);
       }
@@ -127,15 +104,16 @@ class WalCheck {
     for (const std::string& remark : inspection.value().remarks) {
       const bool reported = remark.find("is not part of the WAL") != std::string::npos ||
                             remark.find("/checkpoint is ") != std::string::npos;
-      if (!reported) in_.report.note(directory_, remark);
+      if (!reported) in_.report.note(Code::wal_remark, directory_, remark);
     }
     if (const auto& cut = inspection.value().cut) {
       cut_at_ = cut->at;
       in_.report
-          .note(cut->path, cat("ends with writes that never completed (normal after a power cut): "
-                               "nothing from record ",
-                               cut->first_lost,
-                               " on was acknowledged, and the next start truncates the file there"))
+          .note(Code::torn_tail, cut->path,
+                cat("ends with writes that never completed (normal after a power cut): "
+                    "nothing from record ",
+                    cut->first_lost,
+                    " on was acknowledged, and the next start truncates the file there"))
           .bytes = Span{cut->at, cut->at + cut->bytes};
     }
   }
@@ -159,9 +137,10 @@ class WalCheck {
       return;
     }
     const ByteView bytes = read.value();
+    in_.worker.advance(bytes.size(), true);
     const ingress::HeaderReading header = ingress::decode_header(bytes);
     if (header.state == HeaderState::unknown_version) {
-      in_.report.unchecked(segment.path, "was written by a newer release").remedy = kLaterRelease;
+      report_newer_format(in_, segment.path);
       expected_.reset();
       return;
     }
@@ -169,7 +148,7 @@ class WalCheck {
     const bool blank =
         std::all_of(bytes.begin(), bytes.end(), [](std::byte b) { return b == std::byte{0}; });
     if (blank && n + 1 == segments_.size()) {
-      in_.report.note(segment.path, "holds nothing yet");
+      in_.report.note(Code::wal_remark, segment.path, "holds nothing yet");
       return;
     }
     check_beginning(segment);
@@ -178,14 +157,15 @@ class WalCheck {
     if (header.state == HeaderState::damaged) {
       extent = Extent::unknown;
       origin = origin_before_;
-      Finding& f = in_.report.problem(segment.path, "has a corrupt header");
+      Finding& f =
+          in_.report.problem(Code::wal_header_damaged, segment.path, "has a corrupt header");
       f.bytes = Span{0, ingress::kSegmentHeaderBytes};
       if (origin != OriginId(0)) {
         f.what += "; its records are checked with the origin id of the previous segment";
       }
     } else if (header.header.first != segment.first) {
       in_.report
-          .problem(segment.path,
+          .problem(Code::wal_header_damaged, segment.path,
                    cat("says in its header that it begins with record ", header.header.first))
           .bytes = Span{0, ingress::kSegmentHeaderBytes};
     }
@@ -221,7 +201,7 @@ class WalCheck {
         continue;
       }
       if (last && cut_at_ && at >= *cut_at_) break;  // already reported
-      const auto next = next_frame(bytes, at, header, expected);
+      const auto next = salvage::find_wal_frame(bytes, at, header, expected);
       if (!next) {
         if (header.compacted) break;
         tail(n, bytes, at, expected, extent);
@@ -254,15 +234,17 @@ class WalCheck {
              "has no intact record after this point, although the next segment begins later",
              extent);
       } else if (end > at) {
-        in_.report.note(segment.path, "has stray bytes at its end; no record is missing there")
+        in_.report
+            .note(Code::wal_remark, segment.path,
+                  "has stray bytes at its end; no record is missing there")
             .bytes = Span{at, end};
       }
       expected_.reset();
       return;
     }
     if (end == at) return;  // reserved space
-    Finding& f =
-        in_.report.problem(segment.path, cat("has corrupt bytes, from record ", expected, " on"));
+    Finding& f = in_.report.problem(Code::wal_corrupt, segment.path,
+                                    cat("has corrupt bytes, from record ", expected, " on"));
     f.bytes = Span{at, end};
   }
 
@@ -272,7 +254,7 @@ class WalCheck {
     if (extent == Extent::unknown) {
       what += " (if it was compacted, it held only some of these records, or none)";
     }
-    Finding& f = in_.report.problem(path, std::move(what));
+    Finding& f = in_.report.problem(Code::wal_corrupt, path, std::move(what));
     f.bytes = bytes;
     f.sequences = sequences;
     reached_ = std::max(reached_, Sequence(sequences.to));
@@ -298,18 +280,16 @@ class WalCheck {
   void explain() {
     const Counters& counters = in_.report.counters;
     Finding& f = in_.report.problem(
-        directory_,
+        Code::wal_refused, directory_,
         cat("acknowledged records are damaged or missing, so a node does not start on this WAL",
             lost_pending_ > 0
                 ? cat("; at least ", lost_pending_, " of them had not been dispatched")
                 : std::string()));
-    f.remedy =
-        cat("copy the directory to a safe place first. If a backup has intact copies of the "
-            "damaged files, restore them. Otherwise rename the directory (mv ",
-            directory_, " ", directory_, ".damaged) and start the node, which begins a new WAL");
+    f.remedy = "restore the damaged files from a backup";
     if (counters.wal_records_pending == 0) return;
-    f.remedy += cat("; keep the old one, because ", counters.wal_records_pending,
-                    " intact records in it may not be in any partition yet");
+    f.remedy +=
+        cat("; narad fsck salvage ", shell_path(directory_), " --unacked --to FILE exports the ",
+            counters.wal_records_pending, " intact records that may not be in any partition yet");
   }
 
   Context& in_;

@@ -115,7 +115,7 @@ TEST(CheckWal, DamagedRecordInTheMiddle_IsNamedWithBytesAndSequence) {
   EXPECT_EQ(report.findings()[0].sequences, (Span{sequence, sequence + 1}));
   const Finding& verdict = report.findings()[1];
   EXPECT_THAT(verdict.what, HasSubstr("does not start on this WAL; at least 1 of them"));
-  EXPECT_THAT(verdict.remedy, HasSubstr("mv /data/ingress /data/ingress.damaged"));
+  EXPECT_THAT(verdict.remedy, HasSubstr("narad fsck salvage /data/ingress --unacked"));
   EXPECT_THAT(verdict.remedy, HasSubstr("25 intact records"));
   // What a person reads.
   std::ifstream golden("testdata/messages/fsck_wal_damaged.txt");

@@ -3,6 +3,8 @@
 #include <optional>
 
 #include "internal/metastore/codec.h"
+#include "internal/metastore/stored_state.h"
+#include "internal/raftnode/damage_advice.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/sqlite/generation_store.h"
@@ -83,15 +85,10 @@ struct Statements {
 
 // The error for a damaged file: its path, the damage and the recovery steps.
 Error damaged(const std::string& path, const Error& why) {
-  return Error(
-      Errc::data_loss,
-      cat("metastore: ", path, " is damaged: ", why.text(),
-          ". Nothing was changed, and messages in topics/ and ingress/ are untouched. "
-          "Inspect the damage with: narad fsck --quick ",
-          parent_path(parent_path(path)),
-          ". Then restore the metastore directory from a backup and start again. In a cluster, do "
-          "not restore it: move it away and start again, and the node rejoins as a new replica"),
-      why.os_errno());
+  return Error(Errc::data_loss,
+               cat("metastore: ", path, " is damaged: ", why.text(), ". ",
+                   raftnode::damage_advice(parent_path(parent_path(path)))),
+               why.os_errno());
 }
 
 Result<std::int64_t> read_version(sqlite::Database& db) {
@@ -103,6 +100,12 @@ Result<std::int64_t> read_version(sqlite::Database& db) {
 }
 
 Error inconsistent(std::string text) { return Error(Errc::data_loss, std::move(text)); }
+
+// A database that is opened read-only may lack the tables of kLaterTables.
+Result<bool> has_table(sqlite::Database& db, std::string_view name) {
+  NARAD_TRY(auto rows, db.prepare("SELECT 1 FROM sqlite_master WHERE name = ?1"));
+  return rows.bind(1, name).step();
+}
 
 Result<void> load_summary(sqlite::Database& db, State& state) {
   NARAD_TRY(auto rows, db.prepare("SELECT doc FROM summary"));
@@ -183,6 +186,10 @@ Result<void> load_members(sqlite::Database& db, State& state) {
     NARAD_TRY(auto tombstone, decode_tombstone(tombstones.text(0)));
     state.tombstones.put(std::make_shared<const Tombstone>(std::move(tombstone)));
   }
+  return ok();
+}
+
+Result<void> load_deleted(sqlite::Database& db, State& state) {
   NARAD_TRY(auto deleted, db.prepare("SELECT doc FROM deleted_topic ORDER BY id"));
   for (;;) {
     NARAD_TRY(bool more, deleted.step());
@@ -224,8 +231,13 @@ Result<State> load(sqlite::Database& db, std::int64_t version) {
   NARAD_TRY(load_summary(db, state));
   NARAD_TRY(load_topics(db, state));
   NARAD_TRY(load_members(db, state));
-  NARAD_TRY(load_users(db, state));
-  NARAD_TRY(load_moves(db, state));
+  for (const auto& [table, load_rows] :
+       {std::pair("deleted_topic", &load_deleted), std::pair("user", &load_users),
+        std::pair("move", &load_moves)}) {
+    NARAD_TRY(const bool there, has_table(db, table));
+    if (!there) continue;
+    NARAD_TRY(load_rows(db, state));
+  }
   if (version != kFormatWithLog) return state;
   NARAD_TRY(auto last, db.query_int64("SELECT coalesce(max(idx), 0) FROM log"));
   if (static_cast<std::uint64_t>(last) != state.applied.value()) {
@@ -359,6 +371,18 @@ Result<Store::Opened> Store::open(std::shared_ptr<sqlite::GenerationStore> gener
   impl->sql.emplace(impl->db);
   return Opened{std::unique_ptr<Store>(new Store(std::move(impl))), std::move(state.value()),
                 version == kFormatWithLog};
+}
+
+Result<StoredState> read_stored_state(FileSystem& fs, const std::string& path) {
+  sqlite::Options options;
+  options.open_as = sqlite::OpenAs::read_only;
+  NARAD_TRY(auto db, sqlite::Database::open(fs, path, options));
+  NARAD_TRY(db.quick_check());
+  NARAD_TRY(const bool filled, has_table(db, "summary"));
+  if (!filled) return inconsistent("it holds no state");
+  NARAD_TRY(auto version, read_version(db));
+  NARAD_TRY(State state, load(db, version));
+  return StoredState{std::move(state), version == kFormatWithLog};
 }
 
 Result<void> Store::commit(const State& before, const State& after) {

@@ -4,9 +4,12 @@
 #include <optional>
 
 #include "internal/model/feature_level.h"
+#include "internal/raftnode/damage_advice.h"
+#include "internal/raftnode/stored_log.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
+#include "pkg/sqlite/damage.h"
 #include "pkg/sqlite/generation_store.h"
 
 namespace narad::raftnode {
@@ -156,17 +159,11 @@ Result<void> load_log(sqlite::Database& db, raft::StartState& out) {
 
 // The error for a damaged file: its path, the damage and the recovery steps.
 Error damaged(const std::string& path, const Error& why) {
-  const std::string data = parent_path(parent_path(path));
   return Error(Errc::data_loss,
                cat("metastore: ", path, " is damaged: ", why.text(),
                    ". It holds votes and log entries that other nodes rely on, so this node will "
-                   "not start without it. Nothing was changed, and messages in topics/ and "
-                   "ingress/ are untouched. Inspect the damage with: narad fsck --quick ",
-                   data,
-                   ". Then restore the metastore directory from a backup. In a cluster, do not "
-                   "restore it: move ",
-                   join_path(data, "metastore"),
-                   " away and start again, and the node rejoins as a new replica"),
+                   "not start without it. ",
+                   damage_advice(parent_path(parent_path(path)))),
                why.os_errno());
 }
 
@@ -210,7 +207,6 @@ struct LogStore::Impl {
 
   std::string path(std::string_view name) const { return join_path(directory, name); }
   Result<void> stage(const raft::SnapshotWrite& piece);
-  Result<void> check_file(const std::string& path, const SnapshotMeta& meta);
 };
 
 LogStore::LogStore(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -275,11 +271,38 @@ Result<std::shared_ptr<LogStore>> LogStore::open(FileSystem& fs, std::string dir
     return Error(Errc::conflict,
                  cat("metastore: ", path, " belongs to node ", impl->node, ", this is node ", node,
                      ": files of two nodes are mixed, or node.json was changed. Restore the node's "
-                     "original id"));
+                     "original id, or run `narad fsck --repair ",
+                     shell_path(parent_path(impl->directory)), "`"));
   }
   NARAD_TRY(auto sql, Statements::prepare(impl->db));
   impl->sql.emplace(std::move(sql));
   return std::shared_ptr<LogStore>(new LogStore(std::move(impl)));
+}
+
+Result<StoredLog> read_stored_log(FileSystem& fs, const std::string& path) {
+  sqlite::Options options;
+  options.open_as = sqlite::OpenAs::read_only;
+  NARAD_TRY(auto db, sqlite::Database::open(fs, path, options));
+  NARAD_TRY(db.quick_check());
+  NARAD_TRY(sqlite::check_synced_log(fs, path));
+  NARAD_TRY(auto version, db.query_int64("PRAGMA user_version"));
+  if (version == 0) return contradiction("it holds no Raft log");
+  if (version != kFormatVersion && version != kFormatWithLevel) {
+    return Error(Errc::internal, cat("format ", version, ", which this release does not know"));
+  }
+  StoredLog out;
+  NARAD_TRY(auto rows, db.prepare("SELECT replica, node FROM replica"));
+  NARAD_TRY(bool found, rows.step());
+  if (!found) return contradiction("the replica id is missing");
+  out.replica = ReplicaId(rows.uint64(0));
+  out.node = std::string(rows.text(1));
+  NARAD_TRY(out.installing, load_snapshot(db, SnapshotRow::installing));
+  NARAD_TRY(auto latest, load_snapshot(db, SnapshotRow::latest));
+  if (!latest) return contradiction("the latest snapshot's metadata is missing");
+  out.start.snapshot = std::move(*latest);
+  NARAD_TRY(load_hard_state(db, out.start));
+  NARAD_TRY(load_log(db, out.start));
+  return out;
 }
 
 // ---- the database -------------------------------------------------------------------------------
@@ -414,11 +437,9 @@ sqlite::Database LogStore::release() {
 
 // ---- snapshot files -----------------------------------------------------------------------------
 
-namespace {
 std::string snapshot_path(const std::string& directory, const SnapshotMeta& meta) {
   return join_path(directory, cat(kSnapshotPrefix, meta.index, ".", to_hex16(meta.checksum)));
 }
-}  // namespace
 
 std::string LogStore::path_of(const SnapshotMeta& meta) const {
   return snapshot_path(impl_->directory, meta);
@@ -469,7 +490,8 @@ Result<Bytes> LogStore::read_chunk(const SnapshotMeta& meta, std::uint64_t offse
   return bytes;
 }
 
-Result<void> LogStore::Impl::check_file(const std::string& path, const SnapshotMeta& meta) {
+Result<void> verify_snapshot_file(FileSystem& fs, const std::string& path,
+                                  const SnapshotMeta& meta) {
   const auto wrong = [&] {
     return Error(Errc::data_loss, cat(path, " is not the expected snapshot at entry ", meta.index,
                                       ": its checksum or size differs"));
@@ -502,13 +524,13 @@ Result<void> LogStore::accept_staged(const SnapshotMeta& meta) {
       return Error(Errc::data_loss, cat("the received snapshot: ", synced.error().text()));
     }
   }
-  NARAD_TRY(impl.check_file(from, meta));
+  NARAD_TRY(verify_snapshot_file(impl.fs, from, meta));
   NARAD_TRY(impl.fs.rename(from, path_of(meta)));
   return impl.fs.sync_dir(impl.directory);
 }
 
 Result<void> LogStore::verify_snapshot(const SnapshotMeta& meta) {
-  return impl_->check_file(path_of(meta), meta);
+  return verify_snapshot_file(impl_->fs, path_of(meta), meta);
 }
 
 Result<void> LogStore::remove_snapshots_but(const std::vector<SnapshotMeta>& keep) {

@@ -3,6 +3,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/checksum.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/result.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
@@ -196,6 +197,14 @@ TEST(Hex16, AnyValue_RoundTrips) {
   EXPECT_EQ(to_hex16(0xdeadbeef), "00000000deadbeef");
   EXPECT_EQ(parse_hex16("00000000deadbeef"), 0xdeadbeefu);
   EXPECT_FALSE(parse_hex16("deadbeef"));
+}
+
+TEST(Quoting, ShellWord_IsQuotedOnlyIfNecessaryAndStaysPrintable) {
+  EXPECT_EQ(shell_quote("/data/old@1.quarantine"), "/data/old@1.quarantine");
+  EXPECT_EQ(shell_quote(""), "''");
+  EXPECT_EQ(shell_quote("it's $HOME"), "'it'\\''s $HOME'");
+  EXPECT_EQ(shell_quote("a\nb'"), "$'a\\x0ab\\x27'");
+  EXPECT_EQ(shell_path("-rf"), "./-rf");
 }
 
 }  // namespace

@@ -1,0 +1,115 @@
+#pragma once
+// A survey is the first step of a check. It recognises the targets, takes their locks, checks names
+// and identity files, and lists the directories whose contents must be read. The later steps store
+// their results in it.
+#include <map>
+#include <tuple>
+
+#include "internal/datadir/data_dir.h"
+#include "internal/fsck/parts.h"
+
+namespace narad::fsck {
+
+// A data directory and its further disks.
+struct NodeData {
+  FileSystem* fs = nullptr;
+  std::optional<datadir::Identity> identity;
+  std::vector<datadir::Disk> disks;       // the data directory first; `id` is empty if unknown
+  std::vector<std::string> absent_disks;  // the ids that are expected, but were not checked
+  bool has_metastore = false;             // its directory exists and is not empty
+  MetastoreView view;
+  Report report;  // about names and identity
+
+  const std::string& root() const { return disks.front().path; }
+  const std::string& id() const { return identity ? identity->node_id : view.node; }
+  // Whether other members can give this node the metastore.
+  bool may_rejoin() const {
+    return identity && (identity->joined || identity->bootstrap_members.size() > 1);
+  }
+};
+
+// A directory whose contents must be read.
+struct Unit {
+  enum class Type : std::uint8_t { copy, wal, metastore };
+  Type type = Type::copy;
+  FileSystem* fs = nullptr;
+  Copy copy;  // `path` is set for every type
+  std::uint64_t volume = 0;
+  std::uint64_t bytes = 0;
+  NodeData* node = nullptr;  // null if it was not reached through a data directory
+  std::string disk;          // id; empty if unknown
+  std::string data_dir;      // the data directory around a unit that has no `node`, if any
+  std::string quarantined;   // the directory that was quarantined: this one, or its topic's
+  bool named = false;        // it is a target, or lies in a target that is not a disk
+
+  // Results.
+  bool checked = false;
+  bool has_log = false;
+  bool owned = false;  // a metastore says that this is the owner's copy
+  Report report;
+};
+
+struct Survey {
+  // A directory, whatever path leads to it: the file system's position among the targets, the
+  // volume and the inode.
+  using Place = std::tuple<std::size_t, std::uint64_t, std::uint64_t>;
+
+  std::vector<std::unique_ptr<NodeData>> nodes;
+  std::vector<Unit> units;
+  std::vector<std::string> roots;  // the directories that were given or found
+  Report report;                   // about targets that belong to none of `nodes`
+  std::vector<std::unique_ptr<File>> locks;
+
+  std::vector<FileSystem*> file_systems;
+  std::map<Place, bool> may_read;        // the disks whose lock was tried
+  std::map<Place, std::size_t> unit_at;  // index into `units`
+  Place place(FileSystem& fs, const FileStat& directory);
+};
+
+Survey survey_targets(const std::vector<Target>& targets, const CheckOptions& options);
+
+// ---- recognise.cpp
+
+enum class Content : std::uint8_t { unknown, data_dir, disk, wal, metastore, copy, topic };
+// Decides what a directory is from its entries. Its own name counts only if they say nothing.
+Content recognise(std::string_view name, const std::vector<std::string>& entries);
+// Returns the kind of a directory that is Content::copy, wherever it lies.
+CopyKind kind_of_copy(FileSystem& fs, const std::string& path,
+                      const std::vector<std::string>& entries);
+// Returns the partition in a name such as "p00003" or "p00003.quarantine.2".
+std::optional<PartitionId> partition_in_name(std::string_view name);
+std::string last_name(std::string_view path);
+// Like parent_path(), but goes on above "." and "..".
+std::string directory_above(const std::string& path);
+// Returns the data directory or further disk that contains `path`, or an empty string.
+std::string enclosing_disk(FileSystem& fs, const std::string& path);
+// Returns the directories near `data_dir` whose disk.id holds one of `ids`.
+std::vector<datadir::Disk> find_disks_near(FileSystem& fs, const std::string& data_dir,
+                                           const std::vector<std::string>& ids);
+
+// ---- identity.cpp
+
+// Takes the lock of a data directory or disk, if it has one. If a node holds it and the options do
+// not allow that, adds a finding and returns false.
+bool lock_for_check(Context& in, Survey& survey, FileSystem& fs, const std::string& directory);
+// `has_data` is false for a directory whose first start may not have finished.
+std::optional<datadir::Identity> check_node_json(Context& in, const std::string& data_dir,
+                                                 bool has_data);
+// Returns the id, or an empty string. `identity` may be null.
+std::string check_disk_id(Context& in, const std::string& disk, const datadir::Identity* identity,
+                          bool has_data);
+// `required`: a missing file is a problem.
+std::optional<Incarnation> check_incarnation(Context& in, const std::string& topic_directory,
+                                             bool required);
+
+// ---- the last step, after all units have been checked
+
+// Compares each node's files with each other, and the metastores with the directories. Sets
+// Unit::owned, and the kinds of stale and installed copies (ownership.cpp).
+void check_ownership(Survey& survey);
+// Says what each staged, stale and quarantined copy means for the operator (copies.cpp).
+void judge_copies(Survey& survey);
+// Names `narad fsck --repair` in the remedies of the findings that it repairs (remedies.cpp).
+void suggest_repairs(Survey& survey);
+
+}  // namespace narad::fsck

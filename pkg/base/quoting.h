@@ -1,0 +1,19 @@
+#pragma once
+// Makes untrusted text safe to print on a terminal or to paste into a shell. Pure.
+#include <string>
+#include <string_view>
+
+namespace narad {
+
+// Returns `text` made safe for a terminal. Control characters, which could move the cursor, change
+// colours or worse, become \xHH (\u00HH for Unicode C1 controls). `keep_lines` preserves line feeds
+// and tabs. If `text` is not valid UTF-8, all its non-ASCII bytes are escaped too.
+std::string printable(std::string_view text, bool keep_lines);
+
+// Returns `text` as one word of a shell command. It is quoted only if necessary. Text with control
+// characters uses the $'...' form of bash and zsh, so that the result is also printable.
+std::string shell_quote(std::string_view text);
+// Like shell_quote(), and puts "./" before a path that would otherwise be taken for a flag.
+std::string shell_path(std::string_view path);
+
+}  // namespace narad
