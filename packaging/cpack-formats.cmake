@@ -26,7 +26,8 @@ set(CPACK_RPM_POST_INSTALL_SCRIPT_FILE ${here}/rpm/post)
 set(CPACK_RPM_PRE_UNINSTALL_SCRIPT_FILE ${here}/rpm/preun)
 set(CPACK_RPM_POST_UNINSTALL_SCRIPT_FILE ${here}/rpm/postun)
 # The binary is stripped and the manual pages are compressed already.
-set(CPACK_RPM_SPEC_MORE_DEFINE "%define __os_install_post %{nil}\n%define _build_id_links none")
+set(CPACK_RPM_SPEC_MORE_DEFINE
+  "%define __os_install_post %{nil}\n%define _build_id_links none\nPackager: ${CPACK_PACKAGE_CONTACT}")
 set(CPACK_RPM_USER_FILELIST
   "%config(noreplace) /etc/narad/narad.json" "%config(noreplace) /etc/default/narad")
 set(CPACK_RPM_EXCLUDE_FROM_AUTO_FILELIST_ADDITION

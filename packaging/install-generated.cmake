@@ -56,7 +56,7 @@ install_as("${work}/fish" "${prefix}/share/fish/vendor_completions.d/narad.fish"
 
 # ---- licences: Narad's own, and those of the libraries in the binary, from their Debian packages
 install_as("${here}/copyright" "${doc}/copyright")
-install_as("${NARAD_SOURCE}/LICENSE" "${doc}/licenses/narad.txt")
+install_as("${NARAD_SOURCE}/LICENSE" "${doc}/licenses/common/Apache-2.0.txt")
 file(STRINGS "${here}/linked-libraries.txt" libraries REGEX "^[^#]")
 foreach(line ${libraries})
   string(REGEX MATCH "^[^ ]+" package "${line}")
@@ -71,7 +71,7 @@ foreach(line ${libraries})
   endif()
 endforeach()
 # Debian's notices refer to these texts by their paths.
-foreach(name Apache-2.0 BSD GPL-2 GPL-3 LGPL-2.1)
+foreach(name BSD GPL-2 GPL-3 LGPL-2.1)
   if(EXISTS /usr/share/common-licenses/${name})
     install_as(/usr/share/common-licenses/${name} "${doc}/licenses/common/${name}.txt")
   endif()
