@@ -445,13 +445,15 @@ class Loader {
 
 Result<std::string> secret_in(std::string_view content, std::string_view file) {
   if (content.starts_with("\xEF\xBB\xBF")) content.remove_prefix(3);
-  while (content.ends_with('\n') || content.ends_with('\r')) content.remove_suffix(1);
-  if (content.empty()) return Error(Errc::invalid_argument, cat(file, " is empty"));
-  if (content.find_first_of(std::string_view("\r\n\0", 3)) != std::string_view::npos) {
+  // Spaces on the line are part of the secret. Blank lines after it are ignored.
+  const std::string_view line = content.substr(0, content.find_first_of("\r\n"));
+  const bool more = content.find_first_not_of(" \t\r\n", line.size()) != std::string_view::npos;
+  if (line.empty() && !more) return Error(Errc::invalid_argument, cat(file, " is empty"));
+  if (more || line.find('\0') != std::string_view::npos) {
     return Error(Errc::invalid_argument,
                  cat(file, " must hold one line of UTF-8 text, and nothing else"));
   }
-  return std::string(content);
+  return std::string(line);
 }
 
 Result<Config> load_config(const ConfigInput& input, std::vector<SettingValue>* values) {

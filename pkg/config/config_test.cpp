@@ -204,7 +204,7 @@ ConfigInput with_secret_file(const std::string& content) {
 TEST(Config, SecretFile_GivesItsOneLine) {
   for (const char* content : {"a b", "a b\n",
                               "\xEF\xBB\xBF"
-                              "a b\r\n\r\n"}) {
+                              "a b\r\n \r\n"}) {
     EXPECT_EQ(load_config(with_secret_file(content)).value().cluster.secret, "a b");
   }
   EXPECT_THAT(problem_of(with_secret_file("\n")), HasSubstr("cluster.secret_file: /s is empty"));

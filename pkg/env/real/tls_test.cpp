@@ -259,9 +259,9 @@ TEST(Tls, RejectedCertificate_NamesTheCause) {
   const auto trusting = [&](const char* name) {
     return TlsContext::trust({name, ca.ca_file()}).value();
   };
-  EXPECT_THAT(exchange(server_of(ca, -60), trusting("127.0.0.1"), "x").client.message(),
+  EXPECT_THAT(exchange(server_of(ca, -60), trusting("127.0.0.1"), "hello").client.message(),
               HasSubstr("has expired"));
-  EXPECT_THAT(exchange(server_of(ca), trusting("other.test"), "x").client.message(),
+  EXPECT_THAT(exchange(server_of(ca), trusting("other.test"), "hello").client.message(),
               HasSubstr("hostname mismatch"));
 }
 
