@@ -196,8 +196,8 @@ Result<fsck::Report> check(const Arguments& args, Terminal& terminal) {
   has_state_to_save = false;
   fsck::Report report = job.finish();
   report.interrupted = interrupted && job.stopped();
-  // A run that could not read everything, for example because a node was running, keeps the state.
-  if (state && (report.result() & fsck::kUnchecked) == 0) {
+  // A run that could read nothing, for example because the node was running, keeps the state.
+  if (state && !job.stopped() && job.disks() > 0) {
     if (const auto removed = state->remove(); !removed) complain(terminal, removed.error().text());
   }
   return report;

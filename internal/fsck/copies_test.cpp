@@ -70,7 +70,7 @@ void write_marker(sim::SimFs& fs, RaftIndex move_id, std::uint64_t digest_error 
   marker.force_promoted = true;
   marker.promoted_hwm = marker.receipt.end = Offset(60);
   Bytes digests;
-  for (const std::uint64_t base : {0, 20, 40}) {
+  for (const std::uint64_t base : {0, 25, 50}) {
     const Bytes bytes = fs.seen_bytes(segment(kPartition, base)).value();
     seglog::BlockDigester digester(testing::kLog);
     digester.update(bytes);
@@ -85,9 +85,9 @@ void write_marker(sim::SimFs& fs, RaftIndex move_id, std::uint64_t digest_error 
 void write_staging(sim::SimFs& fs, const std::string& directory) {
   must(make_directories(fs, directory));
   const Bytes first = *fs.seen_bytes(segment(kPartition, 0));
-  const Bytes second = *fs.seen_bytes(segment(kPartition, 20));
+  const Bytes second = *fs.seen_bytes(segment(kPartition, 25));
   must(replace_file(fs, segment(directory, 0), first));
-  must(replace_file(fs, segment(directory, 20), ByteView(second).first(second.size() - 10)));
+  must(replace_file(fs, segment(directory, 25), ByteView(second).first(second.size() - 10)));
   moves::StagingRecord record;
   record.partition = {"orders", PartitionId(0)};
   record.incarnation = kIncarnation;
@@ -100,7 +100,7 @@ void write_staging(sim::SimFs& fs, const std::string& directory) {
   listing.incarnation = kIncarnation;
   listing.log = testing::kLog;
   listing.hwm = Offset(4001);
-  listing.segments = {{Offset(0), first.size(), true, {}}, {Offset(20), 1u << 20, false, {}}};
+  listing.segments = {{Offset(0), first.size(), true, {}}, {Offset(25), 1u << 20, false, {}}};
   put(fs, join_path(directory, moves::kStagingRecordName), moves::encode_staging_record(record));
 }
 
@@ -194,10 +194,10 @@ TEST(Copies, OwnerHasEveryRecord_IsANoteUntilTheOwnersCopyIsDamaged) {
   EXPECT_THAT(codes(report, Kind::note), ElementsAre("copy_redundant"));
   EXPECT_EQ(report.result(), kClean) << report.text();
   EXPECT_THAT(report.text(), EndsWith("no problems; 1 copy that no node serves\n"));
-  ASSERT_TRUE(fs->corrupt(segment(kPartition, 20), 200, std::byte{1}));
+  ASSERT_TRUE(fs->corrupt(segment(kPartition, 25), 200, std::byte{1}));
   report = check({{fs.get(), "/data"}});
   EXPECT_THAT(codes(report, Kind::problem), ElementsAre("segment_corrupt", "copy_stranded"));
-  EXPECT_THAT(report.copies.at(0).stranded->offsets, ElementsAre(Span{20, 25}));
+  EXPECT_THAT(report.copies.at(0).stranded->offsets, ElementsAre(Span{25, 30}));
 }
 
 TEST(Copies, RecordsThatRetentionRemovedAtTheOwner_AreNotStranded) {
@@ -247,8 +247,8 @@ TEST(Copies, OnlyCutBytesAreLeft_TheirRecordsCountAndTheLogIsNotMissing) {
   must(make_directories(*fs, kQuarantined));
   must(replace_file(*fs, kQuarantined + "/hwm", *fs->seen_bytes(kPartition + "/hwm")));
   const std::string cut =
-      join_path(kQuarantined, seglog::log_file_name(Offset(40), seglog::kCutSuffix));
-  must(replace_file(*fs, cut, *fs->seen_bytes(segment(kPartition, 40))));
+      join_path(kQuarantined, seglog::log_file_name(Offset(50), seglog::kCutSuffix));
+  must(replace_file(*fs, cut, *fs->seen_bytes(segment(kPartition, 50))));
   EXPECT_THAT(codes(check({{fs.get(), kQuarantined}}), Kind::problem),
               ElementsAre("copy_unproven"));
   put(*fs, cut, "no frame");
@@ -273,7 +273,7 @@ TEST(Staged, UnfinishedCopy_IsANoteInADataDirectoryAndNeverClean) {
   write_staging(*fs, kStaging);
   const Report report = check({{fs.get(), "/data"}});
   EXPECT_EQ(report.result(), kClean) << report.text();
-  EXPECT_THAT(report.text(), HasSubstr("35 of 4,001 records"));
+  EXPECT_THAT(report.text(), HasSubstr("45 of 4,001 records"));
   EXPECT_THAT(report.text(), Not(HasSubstr("clean")));
   must(fs->rename(kStaging, "/renamed"));
   for (const CopyKind kind : {CopyKind::staging, CopyKind::quarantined_staging}) {
@@ -281,18 +281,18 @@ TEST(Staged, UnfinishedCopy_IsANoteInADataDirectoryAndNeverClean) {
     const Report alone = check({{fs.get(), "/renamed"}});
     EXPECT_THAT(codes(alone, Kind::problem), ElementsAre("copy_unfinished")) << alone.text();
     EXPECT_EQ(alone.copies.at(0).kind, kind);
-    EXPECT_EQ(alone.copies.at(0).end_offset, Offset(35));
+    EXPECT_EQ(alone.copies.at(0).end_offset, Offset(45));
   }
 }
 
 TEST(Staged, Damage_IsAProblemOnlyInSyncedBytes) {
-  for (const std::uint64_t base : {0, 20}) {
+  for (const std::uint64_t base : {0, 25}) {
     auto fs = sound_store();
     write_staging(*fs, kStaging);
     ASSERT_TRUE(fs->corrupt(segment(kStaging, base), 200, std::byte{1}));
     const Report report = check({{fs.get(), "/data"}});
     EXPECT_EQ(report.damaged(), base == 0) << report.text();
-    EXPECT_EQ(report.copies.at(0).records, 30u);
+    EXPECT_EQ(report.copies.at(0).records, 40u);
     for (const Finding& finding : report.findings()) EXPECT_TRUE(finding.in_copy);
   }
 }

@@ -80,7 +80,7 @@ TEST(CheckPartition, AnyByteOfTheActiveSegmentBelowTheWatermark_IsAProblem) {
     auto sound = partition();
     if (only_control_frame) {
       // Start-up recovery seals a segment that ends early, and begins an empty one.
-      testing::must(sound->open(segment(40), OpenMode::read_write).value()->truncate(500));
+      testing::must(sound->open(segment(50), OpenMode::read_write).value()->truncate(400));
       testing::must(testing::open_log(*sound)->close());
     }
     const std::string path = segment(bases(*sound).back());

@@ -89,7 +89,7 @@ std::string enclosing_disk(FileSystem& fs, const std::string& path) {
   std::string directory = path;
   for (int level = 0; level < kLevelsBelowDiskMax; ++level) {
     directory = directory_above(directory);
-    for (const char* name : {datadir::kDiskIdName, datadir::kIdentityName}) {
+    for (const char* name : {datadir::kDiskIdName, datadir::kIdentityName, datadir::kLockName}) {
       if (fs.stat(join_path(directory, name))) return directory;
     }
   }

@@ -47,7 +47,7 @@ inline void append_records(seglog::SegmentedLog& log, std::size_t count,
   log.publish();
 }
 
-// Three segments: offsets 0 to 59, four frames of five records in each.
+// Three segments: offsets 0 to 24, 25 to 49 and 50 to 59, in frames of five records.
 inline std::unique_ptr<seglog::SegmentedLog> open_log(FileSystem& fs) {
   seglog::SegmentedLog::OpenOptions options;
   options.directory = kPartition;
