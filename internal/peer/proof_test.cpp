@@ -263,7 +263,7 @@ TEST(PeerProof, TwoNodesWithoutAClusterYet_MayAskEachOther) {
   EXPECT_FALSE(c.call_address(0, Endpoint{"host1", kPort}, "/peer/v1/raft/echo", Lane::raft));
   auto self = c.call_address(0, Endpoint{"host0", kPort}, "/peer/v1/join");
   ASSERT_FALSE(self);
-  EXPECT_EQ(self.error().code(), Errc::unavailable);
+  EXPECT_EQ(self.error().code(), Errc::forbidden);
   EXPECT_TRUE(contains(self.error().text(), "this node connected to itself"));
   c.stop_all();
 }

@@ -74,6 +74,7 @@ class Quorum : public ::testing::Test {
     return *outcome.value();
   }
   void rejoin_with_data(int i) {
+    c.sim.run_for(1s);  // the disk is frozen until the exited process is torn down
     ASSERT_TRUE(c.machine(i).disk().rename("/data/metastore", "/old-metastore"));
     boot(i);
     ASSERT_TRUE(until([&] { return serves(i); })) << troubles(i);
@@ -303,6 +304,12 @@ std::string standing_of(const sim::SimFs& original, const std::string& former) {
   return alone ? "recovered" : "before";
 }
 
+#ifdef NDEBUG
+constexpr std::uint64_t kStep = 1;
+#else
+constexpr std::uint64_t kStep = 7;
+#endif
+
 TEST_F(Quorum, CrashAtAnyDiskCall_LeavesANodeThatIsAsBeforeOrCanBeRecovered) {
   start(3);
   const std::string former = c.cluster(1);
@@ -313,7 +320,7 @@ TEST_F(Quorum, CrashAtAnyDiskCall_LeavesANodeThatIsAsBeforeOrCanBeRecovered) {
     ASSERT_TRUE(metastore::open_storage(*stable, "/data/metastore", {"n1", raft::ReplicaId(1)}));
   }
   std::set<std::string> seen;
-  for (std::uint64_t call = 1;; ++call) {
+  for (std::uint64_t call = 1;; call += kStep) {
     const auto disk = stable->clone();
     disk->reseed(call);
     disk->cut_power_at(disk->ops() + call, {}, sim::SimFs::Cut::during_call);

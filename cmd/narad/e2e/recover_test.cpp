@@ -15,13 +15,14 @@ constexpr const char* kLostQuorum = R"sh(
 mkdir -p /tmp/narad-tour
 export NARAD_CLUSTER_PEERS=n1@127.0.0.1:7951,n2@127.0.0.1:7952,n3@127.0.0.1:7953,n4@127.0.0.1:7954
 export NARAD_CLUSTER_SECRET=$RANDOM$RANDOM-a-secret-for-this-test-alone NARAD_ADDR=http://127.0.0.1:7961
+pause() { sleep 0.1; ((SECONDS < 100)) || exit 1; }
 launch() {
   local n=$1
   (NARAD_CLUSTER_ADDR=127.0.0.1:795$n exec narad serve --node-id n$n --addr 127.0.0.1:796$n \
     --data-dir /tmp/narad-tour/n$n) >>/tmp/narad-tour/n$n.log 2>&1 &
   pid[n]=$!
 }
-await() { local n=$1; until curl -sf -o /dev/null http://127.0.0.1:796$n/readyz; do sleep 0.1; done; }
+await() { local n=$1; until curl -sf -o /dev/null http://127.0.0.1:796$n/readyz; do pause; done; }
 ssh() {
   local n=${1#n}
   shift 2
@@ -36,11 +37,11 @@ for n in 1 2 3 4; do await $n; done
 narad topic add orders --partitions 4
 for p in 0 1 2 3; do narad pub orders "kept on $p" --partition $p; done
 for p in 0 1 2 3; do
-  until compgen -G "/tmp/narad-tour/n$((p + 1))/topics/orders/p0000$p/*.log" >/dev/null &&
-    grep -qs "kept on $p" /tmp/narad-tour/n$((p + 1))/topics/orders/p0000$p/*.log; do sleep 0.1; done
+  until grep -rqs "kept on $p" /tmp/narad-tour/n$((p + 1))/topics/orders/p0000$p; do pause; done
 done
 for n in 2 3; do kill -9 ${pid[n]}; wait ${pid[n]} || true; rm -r /tmp/narad-tour/n$n; done
 report() {
+  set +e
   cat /tmp/narad-tour/n1/audit/offline.log
   for p in 0 3; do curl -s "$NARAD_ADDR/v1/topics/orders/consume?partition=$p"; done
   kill -9 $(jobs -p) 2>/dev/null || true
@@ -53,11 +54,11 @@ constexpr const char* kPartialCopy = R"sh(
 narad() {
   if [[ "$*" == "cluster moves promote"* && -z ${staged:-} ]]; then
     staged=1
-    for i in {1..60}; do narad pub orders "$(head -c 3000 /dev/urandom | base64 -w0)" --partition 3; done >/dev/null
+    for i in {1..60}; do narad pub orders "$(head -c 3000 /dev/urandom | base64 -w0)" --partition 3 2>/dev/null; done
     narad cluster moves start orders 3 --to n1 --max-rate 16KB/s
-    until grep -rqs "kept on 3" /tmp/narad-tour/n1/.moves; do sleep 0.1; done
+    until grep -rqs "kept on 3" /tmp/narad-tour/n1/.moves; do pause; done
     kill -9 ${pid[4]}; wait ${pid[4]} || true
-    until narad cluster moves -o json | grep -q source_dead_copy_behind; do sleep 0.2; done
+    until narad cluster moves -o text | grep -q source_dead_copy_behind; do pause; done
   fi
   command narad "$@"
 }
