@@ -217,9 +217,9 @@ void plan_disk_id(const Survey& survey, const Identity& identity, std::size_t di
 void warn_about_lag(const Survey& survey, Step& step) {
   const State& state = *survey.metastore.state;
   step.consequences.push_back(cat(
-      "The node did not stop cleanly. If the machine lost power, changes to topics and users after "
-      "entry ",
-      state.applied, " may be lost. If other nodes joined just before that, do not confirm"));
+      "If the machine lost power while the node last ran, changes to topics and users after entry ",
+      state.applied,
+      " may be lost. If other nodes joined just before such a power loss, do not confirm"));
   std::set<std::string> unknown;
   for (const DiskFacts& disk : survey.disks) {
     for (const TopicFacts& topic : disk.topics) {
@@ -326,8 +326,8 @@ std::optional<std::string> sole_voter(const Survey& survey) {
   // A quorum recovery leaves the former members in the state, as dead members without a vote.
   const bool recovered = identity && !identity->former_clusters.empty();
   if (recovered ? others_alive : store.state->members.size() > 1) return std::nullopt;
-  // A node that once had peers is alone only if its state is complete and shows that they left.
-  const bool peers_left = store.stopped_cleanly && !store.state->tombstones.empty();
+  // A node that once had peers is alone only if its state shows that they left.
+  const bool peers_left = !store.state->tombstones.empty();
   if (identity && founded_with_peers(*identity) && !recovered && !peers_left) return std::nullopt;
   return self->id;
 }

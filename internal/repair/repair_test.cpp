@@ -10,6 +10,7 @@
 #include "internal/ingress/wal.h"
 #include "internal/node/traffic_for_test.h"
 #include "internal/repair/files_for_test.h"
+#include "internal/repair/survey.h"
 
 namespace narad::repair {
 namespace {
@@ -122,6 +123,7 @@ class Store {
     if (!start()) {
       text = c.running(1).outcome->error().text();
     } else {
+      for (const std::string& trouble : c.broker(1).readiness().waiting_for) text += trouble + "\n";
       for (std::uint32_t p = 0; p < 2; ++p) {
         api::ConsumeRequest request;
         request.topic = topic.name;
@@ -216,6 +218,10 @@ struct Accident {
   Range redelivered = {};  // acked records
   bool refused = true;     // false: the node would have coped
 };
+
+std::ostream& operator<<(std::ostream& out, const Accident& accident) {
+  return out << accident.name;
+}
 
 void damage_raft_log(Store& s) { s.flip(s.path("/metastore/raft.", ".db"), 4200); }
 void damage_state(Store& s) { s.flip(s.path("/metastore/state.", ".db"), 4200); }
@@ -452,7 +458,7 @@ TEST(Repair, RaftLogLostAfterAKill_WarnsAndKeepsEveryRecord) {
   Store s(false);
   s.remove(s.path("/metastore/raft.", ".db"));
   ASSERT_TRUE(s.run_repair().value());
-  EXPECT_THAT(s.user.shown, HasSubstr("did not stop cleanly"));
+  EXPECT_THAT(s.user.shown, HasSubstr("If the machine lost power"));
   EXPECT_THAT(s.read_back(), testing::ContainerEq(Store::unacked()));
 }
 
@@ -473,6 +479,8 @@ TEST(Repair, PowerCutAtAnyOperation_NoNodeStartsHalfRepairedAndTheNextRepairFini
   s.flip_text(s.wal(1), "pending-13-");
   s.remove("/disk2/disk.id");
   s.write("/data/node.json", "{");
+  s.fs().freeze();
+  s.fs().power_cycle();  // the node leaves its digest files unsynced
   const auto without_locks = [](const SimFs& fs) {
     auto files = live_files(fs);
     std::erase_if(files, [](const auto& file) { return file.first.ends_with("/LOCK"); });
@@ -502,6 +510,30 @@ TEST(Repair, PowerCutAtAnyOperation_NoNodeStartsHalfRepairedAndTheNextRepairFini
     EXPECT_EQ(differences(without_locks(*fs), without_locks(*whole)), "") << n;
   }
   EXPECT_GT(half_applied, 10u);
+}
+
+TEST(Repair, AnyBitOfAnyFileIsFlipped_TheNodeStartsAfterARepair) {
+  for (std::uint64_t seed = 0; seed < 30; ++seed) {
+    Store s;
+    auto files = live_files(s.fs());
+    std::erase_if(files, [](const auto& file) {
+      return file.second.empty() || file.first.ends_with(".log") || file.first.ends_with(".sum");
+    });
+    const auto& [path, content] = *std::next(files.begin(), static_cast<int>(seed % files.size()));
+    sim::Rng random(seed);
+    const std::uint64_t at = random.next() % content.size();
+    const auto mask = static_cast<std::byte>(1u << (random.next() % 8));
+    SCOPED_TRACE(cat("seed ", seed, ": ", path, " at ", at));
+    Bytes flipped = content;
+    flipped[at] ^= mask;
+    s.write(path, flipped);
+    const auto repaired = s.run_repair();
+    ASSERT_TRUE(repaired) << repaired.error().text();
+    const Payloads delivered = s.read_back();
+    const auto missing = std::ranges::count_if(
+        Store::unacked(), [&](const std::string& payload) { return !delivered.contains(payload); });
+    EXPECT_LE(missing, path.ends_with(".wal") ? 1 : 0) << s.user.shown;
+  }
 }
 
 TEST(Repair, DeclinedOrShortOfSpace_ChangesNothing) {
@@ -567,6 +599,36 @@ TEST(Repair, Paths_MustBeTheDisksOfOneNode) {
   ASSERT_TRUE(make_directories(s.fs(), "/other/metastore"));
   EXPECT_THAT(order_disks(s.fs(), {"/data", "/other"}).error().text(),
               HasSubstr("one node at a time"));
+}
+
+TEST(Repair, NewRaftLog_IsOnlyForANodeWithoutOtherVoters) {
+  Survey survey;
+  survey.disks.emplace_back();
+  datadir::Identity& identity = survey.identity.value.emplace();
+  identity.node_id = "n1";
+  survey.metastore.health = Health::damaged;
+  metastore::State& state = survey.metastore.state.emplace();
+  const auto put_member = [&state](const char* id, metastore::MemberStatus status) {
+    metastore::Member member;
+    member.id = id;
+    member.status = status;
+    state.members.put(std::make_shared<const metastore::Member>(member));
+  };
+  put_member("n1", metastore::MemberStatus::alive);
+  EXPECT_EQ(sole_voter(survey), "n1");
+  survey.metastore.log_has_peers = true;
+  EXPECT_FALSE(sole_voter(survey)) << "the log knows better than the state";
+  survey.metastore.log_has_peers = false;
+  identity.joined = true;
+  EXPECT_FALSE(sole_voter(survey)) << "the state may be from before the others registered";
+  state.tombstones.put(std::make_shared<const metastore::Tombstone>(metastore::Tombstone{"n0"}));
+  EXPECT_EQ(sole_voter(survey), "n1") << "the others have left";
+  put_member("n2", metastore::MemberStatus::dead);
+  EXPECT_FALSE(sole_voter(survey)) << "a dead member still votes";
+  identity.former_clusters = {5};
+  EXPECT_EQ(sole_voter(survey), "n1") << "unless a quorum recovery left it behind";
+  put_member("n2", metastore::MemberStatus::alive);
+  EXPECT_FALSE(sole_voter(survey)) << "it has rejoined";
 }
 
 TEST(Repair, MemberWithADamagedRaftLog_RejoinsAsANewReplicaWithItsRecords) {

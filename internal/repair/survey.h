@@ -99,7 +99,8 @@ struct MetastoreFacts {
   Health health = Health::missing;  // missing: the directory holds no database
   std::string problem;
   std::vector<std::string> files;
-  bool stopped_cleanly = false;  // the state database then has every applied entry
+  // The state database is known to have every applied entry. A start that fails clears this too.
+  bool stopped_cleanly = false;
   // The newest metadata that can be read, and the id of the node in the Raft log, if it can be.
   std::optional<metastore::State> state;
   std::string log_node;
