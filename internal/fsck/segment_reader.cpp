@@ -32,6 +32,12 @@ class DigestingSource final : public seglog::ByteSource {
     return view;
   }
 
+  // Returns the source to scan. With small frames, a call through this class costs measurable time.
+  seglog::ByteSource& for_scan() {
+    if (wanted_ == 0) return source_;
+    return *this;
+  }
+
   Result<std::vector<std::uint64_t>> finish() {
     while (done_ < wanted_) {
       NARAD_TRY(const ByteView view, at(done_, 1, true));
@@ -129,7 +135,7 @@ bool SegmentReader::scan(const Segment& segment, seglog::ScanOptions options, co
   auto file = in_.fs.open(segment.path, OpenMode::read);
   if (!file) return failed(file.error());
   DigestingSource source(*file.value(), segment, options.log, receipt_bytes);
-  seglog::SegmentScanner scanner(source, std::move(options));
+  seglog::SegmentScanner scanner(source.for_scan(), std::move(options));
   summary.first_commit = last_commit_;
   for (;;) {
     auto more = scanner.next();
