@@ -125,7 +125,7 @@ constexpr Forbidden kForbidden[] = {
     {"barrier", Match::scoped, kThreads},
     {"thread_pool", Match::word, kThreads},
     {"pthread_", Match::prefix, kThreads},
-    {"detached", Match::word, kGroup},
+    {"detached", Match::scoped, kGroup},
     {"co_spawn", Match::word, kGroup},
 };
 
