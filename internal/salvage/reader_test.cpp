@@ -1,11 +1,10 @@
 // Tests of the readers and of the comparison.
 #include <gtest/gtest.h>
 
-#include <random>
-
 #include "internal/delivery/consumer_files.h"
 #include "internal/moves/staging_rules.h"
 #include "internal/salvage/store_for_test.h"
+#include "pkg/base/checksum.h"
 
 namespace narad::salvage::testing {
 namespace {
@@ -239,10 +238,10 @@ TEST_F(WalReader, CompactedSegment_HasNoGapsAndHidesTheSegmentsThatItReplaces) {
 
 TEST(Readers, RandomDamage_NeverYieldsAFalseRecordOrSkipsAnOffset) {
   const auto store = make_store();
-  std::mt19937 random(1);
+  auto draw = [n = std::uint64_t{0}]() mutable { return xxh3(as_bytes("damage"), ++n); };
   for (int run = 0; run < 400; ++run) {
-    std::string script(5 * (1 + random() % 6), '\0');
-    for (char& c : script) c = static_cast<char>(random());
+    std::string script(5 * (1 + draw() % 6), '\0');
+    for (char& c : script) c = static_cast<char>(draw());
     const auto fs = store->clone();
     damage(*fs, script);
     check_readers(*fs);

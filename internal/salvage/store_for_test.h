@@ -94,6 +94,7 @@ inline void fill_wal(FileSystem& fs) {
     }
     must(writer->append(frames, 2));
   }
+  put(fs, kWal + "/checkpoint", "");
   must(ingress::CheckpointFile(fs, kWal, 0).store({Sequence(5)}));
 }
 
