@@ -27,6 +27,12 @@ constexpr std::string_view kConsequences =
     "quarantined\n"
     "with everything that it committed, and can be salvaged.\n";
 
+constexpr std::string_view kNothingCovered =
+    "Nothing to reset: the node has no messages that are known to be lost with it or with a disk.\n"
+    "If it is down, wait until it is marked dead. If it reports data_missing for single "
+    "partitions,\n"
+    "reset each of them by name.\n";
+
 // A response of the reset routes, as text.
 struct Resets {
   std::size_t count = 0;
@@ -93,7 +99,7 @@ Task<Result<int>> preview_and_reset(Session& s, std::string target, bool as_text
                co_await s.client.call(client::kOk, Method::post, target + "dry_run=1"));
   NARAD_CO_TRY(const Resets planned, read_resets(preview.body));
   if (obstacle.empty()) obstacle = planned.refusal;
-  if (as_text && planned.count == 0) print_out(s.terminal, "no partition needs a reset\n");
+  if (as_text && planned.count == 0) print_out(s.terminal, kNothingCovered);
   if (as_text && planned.count > 0) {
     print_out(s.terminal, cat(planned.plan, obstacle.empty() ? kConsequences : ""));
   }

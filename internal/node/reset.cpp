@@ -71,6 +71,13 @@ Result<wire::QuarantinedCopies> find_unserved(FileSystem& fs,
   return out;
 }
 
+// Returns the first sentence of a `data_missing` error, without its context and its advice.
+std::string finding_of(const Error& missing) {
+  std::string_view text = missing.text();
+  if (const std::size_t at = text.find("data_missing: "); at != text.npos) text.remove_prefix(at);
+  return std::string(text.substr(0, text.find(". ")));
+}
+
 std::string state_of(const QuarantinedCopy& copy) {
   if (datadir::is_quarantine_name(copy.path.substr(copy.path.rfind('/') + 1))) return "quarantined";
   return copy.kind == QuarantineKind::staged ? "staged" : "stale";
@@ -137,7 +144,7 @@ Task<metastore::ResetFacts> Resets::gather(metastore::ViewPtr view, TopicPartiti
       facts.owner_error = opened.error().text();
       co_return facts;
     }
-    facts.owner_missing = opened.error().text();
+    facts.owner_missing = finding_of(opened.error());
   }
   std::vector<std::string> live;
   view->members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {

@@ -138,7 +138,12 @@ TEST_F(Reset, NewOwnerHasAStaleCopy_ItIsReportedAndQuarantinedInsteadOfServed) {
 
 TEST_F(Reset, MoveHasStagedACopy_RefusedUntilTheMoveIsAborted) {
   begin_on_n2();
-  c.machine(3).disk().fail_call(sim::FsCall::rename, 1, true, EIO, kDirectory);
+  Config holding = cluster_config("n3", 3);
+  holding.timing.move_hold = 1h;
+  holding.timing.move_hold_phase = "freezing";
+  c.machine(3).kill(sim::Machine::Kill::process_exit);
+  c.machine(3).boot([holding](Env& env) { return std::make_shared<Running>(env, holding); });
+  ASSERT_TRUE(c.sim.run_until([&] { return c.all_ready(); }, 1min));
   order_move(c, topic, 3);
   ASSERT_TRUE(c.sim.run_until([&] { return !segments_in(c.machine(3), ".moves").empty(); }, 1min));
   c.sim.run_for(1s);
@@ -147,7 +152,6 @@ TEST_F(Reset, MoveHasStagedACopy_RefusedUntilTheMoveIsAborted) {
 
   const metastore::AbortRequest abort{{"t", PartitionId(0)}, {}};
   ASSERT_TRUE(c.on(1, c.admin(1).abort_move(abort, "test")).value().aborted);
-  c.machine(3).disk().clear_failures();
   c.sim.run_for(1min);
   const PartitionReset done = reset();
   EXPECT_TRUE(done.done()) << done.refusal_text;

@@ -73,6 +73,7 @@ TEST(ResetPartition, DeadOwnerIsDecommissioned_ItsPartitionsAreResetOnlyIfItCanT
     const Ran ran = narad(node, words);
     return ran.exit.code == 1 && ran.err.find(text) != std::string::npos;
   };
+  ASSERT_TRUE(soon([&] { return shows(node, "/v1/cluster/members", R"("status":"dead")"); }, 60s));
   ASSERT_TRUE(soon([&] { return says("would still be refused"); }, 60s, 200ms));
   const Ran listed = narad(node, {"cluster", "reset-partition", "--node", "n2", "-o", "text"});
   EXPECT_THAT(listed.out, HasSubstr("n2 is marked dead"));
