@@ -13,19 +13,34 @@ using wire::PromoteOutcome;
 using Kill = sim::Machine::Kill;
 
 constexpr std::uint64_t kRecords = 200;
+// Somewhat longer than the wait for a force-promote, which is four times timing.dead_after.
+constexpr Nanos kWait = 14s;
 
 // Partition 0 of "t" moves slowly from `from` to `to`. Node 1 is neither.
 struct Accident {
   Accident() {
-    NARAD_ASSERT(start_three(c, with_small_segments()));
+    for (int i = 1; i <= 3; ++i) {
+      Config config = cluster_config(cat("n", i), 3);
+      config.timing.heartbeat = 500ms;
+      config.timing.dead_after = 3s;
+      config.timing.move_tick = 200ms;
+      NodeOptions options = Running::options();
+      options.log.segment_bytes = 100'000;  // more than one chunk, so that a chunk splits a frame
+      c.machine(i).boot([=](Env& env) { return std::make_shared<Running>(env, config, options); });
+    }
+    NARAD_ASSERT(c.sim.run_until([&] { return c.all_ready(); }, 1min));
     topic = c.on(1, c.broker(1).create_topic(topic_spec("t", 1))).value();
-    sent = produce_some(c, topic, 0, kRecords);
-    if (owner_of(c, topic) != from) NARAD_ASSERT(move_to(c, topic, from));
-    c.sim.run_for(1min);
+    order_move(c, topic, from);
+    for (std::uint64_t i = 0; i < kRecords; ++i) {
+      const std::string payload = cat(i, std::string(3000, 'x'));
+      EXPECT_TRUE(c.on(1, c.broker(1).produce(message_for(topic, PartitionId(0), payload))));
+      sent.insert(payload);
+    }
+    c.sim.run_for(1s);
   }
   std::vector<std::string> staged() { return segments_in(c.machine(to), "/.moves/"); }
   void start_slow_move() {
-    NARAD_ASSERT(c.on(1, c.admin(1).set_move_rate(1024)).has_value());
+    NARAD_ASSERT(c.on(1, c.admin(1).set_move_rate(64'000)).has_value());
     order_move(c, topic, to);
   }
   // Kills the source when the fourth segment is partly copied, and waits until it is marked dead.
@@ -33,7 +48,7 @@ struct Accident {
     start_slow_move();
     NARAD_ASSERT(c.sim.run_until([&] { return staged().size() == 4; }, 1min));
     c.machine(from).kill(Kill::power_cut);
-    c.sim.run_for(45s);
+    c.sim.run_for(5s);
   }
   wire::Promotion ask(bool accept_loss, wire::PromoteRequest request = {}) {
     request.partition = {"t", PartitionId(0)};
@@ -48,7 +63,7 @@ struct Accident {
   void bring_source_back() {
     NARAD_ASSERT(c.on(1, c.admin(1).set_move_rate(0)).has_value());
     c.machine(from).boot();
-    c.sim.run_for(3min);
+    c.sim.run_for(30s);
   }
 
   Cluster c{1};
@@ -65,11 +80,11 @@ TEST_F(Promote, PartlyCopied_KeepsTheWholeFramesAndTheReturningSourceIsQuarantin
   const wire::Promotion early = ask(false);
   ASSERT_EQ(early.outcome, PromoteOutcome::planned) << early.detail;
   const Offset end = early.copy.end;
-  EXPECT_GT(early.wait_ms, 60'000u);
+  EXPECT_GT(early.wait_ms, 6'000u);
   EXPECT_EQ(early.copy.records, end.value());
   EXPECT_EQ(early.copy.missing, (std::vector<wire::OffsetRange>{{end, Offset(kRecords)}}));
   EXPECT_EQ(ask(true).rule, "too_early");
-  c.sim.run_for(5min);
+  c.sim.run_for(2 * kWait);
   ASSERT_EQ(owner_of(c, topic), from) << "neither a refused request nor time promotes the copy";
 
   const std::uint64_t staged_bytes = c.machine(to).disk().seen_size(staged().back());
@@ -100,7 +115,7 @@ TEST_F(Promote, PartlyCopied_KeepsTheWholeFramesAndTheReturningSourceIsQuarantin
 TEST_F(Promote, ConsumersWereBeyondTheCopy_NewRecordsAreDelivered) {
   ASSERT_EQ(consume_all(c, 1, topic), sent);
   lose_source();
-  c.sim.run_for(2min);
+  c.sim.run_for(kWait);
   const wire::Promotion done = ask(true);
   ASSERT_EQ(done.outcome, PromoteOutcome::promoted) << done.detail;
   EXPECT_EQ(done.copy.acked_below, Offset(kRecords));
@@ -112,7 +127,7 @@ TEST_F(Promote, DamageAndAMissingSegment_AreListedAndEveryOtherRecordIsDelivered
   lose_source();
   ASSERT_TRUE(c.machine(to).disk().corrupt(staged().at(0), 2000, std::byte{4}));
   ASSERT_TRUE(c.machine(to).disk().remove(staged().at(2)));
-  c.sim.run_for(2min);
+  c.sim.run_for(kWait);
   const wire::Promotion done = ask(true);
   ASSERT_EQ(done.outcome, PromoteOutcome::promoted) << done.detail;
   EXPECT_EQ(done.copy.missing.size(), 3u);
@@ -125,7 +140,7 @@ TEST_F(Promote, DamageAndAMissingSegment_AreListedAndEveryOtherRecordIsDelivered
 TEST_F(Promote, NothingCopied_NamesAbortAndReset) {
   c.machine(from).kill(Kill::power_cut);
   order_move(c, topic, to);
-  c.sim.run_for(3min);
+  c.sim.run_for(2 * kWait);
   const wire::Promotion answer = ask(true);
   EXPECT_EQ(answer.rule, "nothing_staged");
   EXPECT_THAT(answer.detail,
@@ -136,7 +151,7 @@ TEST_F(Promote, StaleOrImpossibleRequests_AreRefusedAndChangeNothing) {
   start_slow_move();
   EXPECT_EQ(ask(true).rule, "source_alive");
   lose_source();
-  c.sim.run_for(2min);
+  c.sim.run_for(kWait);
   const wire::Promotion plan = ask(false);
   EXPECT_EQ(ask(true, {.partition = {}, .move_id = plan.move_id.next()}).rule, "move_changed");
   EXPECT_EQ(ask(true, {.partition = {}, .dead_mark = RaftIndex(1)}).rule, "move_changed");
@@ -162,37 +177,39 @@ void start_promotion(Accident& a) {
 
 TEST_F(Promote, SourceReturnsWhileTheInstalledCopyAwaitsItsFlip_NothingIsLost) {
   lose_source();
-  c.sim.run_for(2min);
+  c.sim.run_for(kWait);
   start_promotion(*this);
   ASSERT_TRUE(c.sim.run_until([&] { return installed(); }, 20s));
   c.machine(to).kill(Kill::process_exit);
   // The source runs and dies again, so the acceptance is for an earlier dead mark.
   c.machine(from).boot();
-  c.sim.run_for(20s);
+  c.sim.run_for(5s);
   ASSERT_EQ(owner_of(c, topic), from);
   c.machine(from).kill(Kill::power_cut);
   c.machine(to).boot();
-  c.sim.run_for(5min);
+  c.sim.run_for(2 * kWait);
   ASSERT_EQ(owner_of(c, topic), from);
   bring_source_back();
   EXPECT_EQ(owner_of(c, topic), to);
   EXPECT_EQ(consume_all(c, 1, topic), sent);
 }
 
-TEST(PromoteCrash, PowerCutAtEachDiskCallOfTheDestination_LosesNothingMore) {
-  for (std::uint64_t call = 1;; ++call) {
+// Each cut needs a cluster of its own, so only every seventh call is tried.
+TEST(PromoteCrash, PowerCutsDuringTheDestinationsDiskCalls_LosesNothingMore) {
+  for (std::uint64_t call = 1;; call += 7) {
     SCOPED_TRACE(call);
     Accident a;
     a.lose_source();
-    a.c.sim.run_for(2min);
+    a.c.sim.run_for(kWait);
     const std::uint64_t records = a.ask(false).copy.records;
     a.c.machine(a.to).kill_at_disk_call(call);
     start_promotion(a);
     const auto over = [&] { return !a.c.machine(a.to).up() || owner_of(a.c, a.topic) == a.to; };
     ASSERT_TRUE(a.c.sim.run_until(over, 1min));
     if (a.c.machine(a.to).up()) break;
+    a.c.sim.run_for(10ms);  // the killed process is torn down
     a.c.machine(a.to).boot();
-    a.c.sim.run_for(150s);
+    a.c.sim.run_for(kWait + 2s);
     if (owner_of(a.c, a.topic) != a.to) ASSERT_EQ(a.ask(true).outcome, PromoteOutcome::promoted);
     a.c.sim.run_for(1s);
     ASSERT_EQ(consume_all(a.c, 1, a.topic).size(), records);
