@@ -138,7 +138,13 @@ class Story {
       book_.sent(book_.add(item), true);
     }
     return wait_until("the messages are committed", [&] {
-      return e2e::high_watermarks(port(), "orders")[0] == static_cast<std::int64_t>(records);
+      // Only this partition: the statistics of the whole topic fail while one of its owners is
+      // dead.
+      const auto topic =
+          cli::read_object(get("/v1/topics/orders?partition=0"), failure("no topic"));
+      if (!topic) return false;
+      const auto stats = cli::Fields(topic.value().root()).objects("partition_stats");
+      return stats && !stats->empty() && stats->front().count("high_watermark") == records;
     });
   }
 

@@ -102,6 +102,10 @@ class NullBroker final : public Broker, public Admin {
   Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel) override { co_return no(); }
   Task<Result<RebalanceOutcome>> rebalance(bool) override { co_return no(); }
   Task<Result<Explanation>> explain(TopicPartition) override { co_return no(); }
+  Task<Result<std::vector<PartitionReset>>> reset_partitions(ResetRequest) override {
+    co_return no();
+  }
+  Task<Result<wire::Promotion>> promote_move(wire::PromoteRequest) override { co_return no(); }
   Readiness readiness() const override { return {}; }
 
   std::string payload = "{\"id\":1,\"text\":\"" + std::string(230, 'x') + "\"}";

@@ -224,7 +224,7 @@ TEST_F(Salvage, PowerCutsThroughout_LoseAndRepeatNothing) {
   ASSERT_NO_FATAL_FAILURE(strand(60));
   bool complete = false;
   std::uint64_t cuts = 0;
-  for (std::uint64_t n = 1; !complete; n += 3) {
+  for (std::uint64_t n = 1; !complete; ++n) {
     ASSERT_LT(n, 2000u);
     c.machine(holder).kill_at_disk_call(n);
     while (c.machine(holder).up() && !complete) {
@@ -235,7 +235,7 @@ TEST_F(Salvage, PowerCutsThroughout_LoseAndRepeatNothing) {
     ++cuts;
     ASSERT_NO_FATAL_FAILURE(restart(holder));
   }
-  EXPECT_GT(cuts, 10u);
+  EXPECT_GE(cuts, 8u);  // at least the calls of two writes of the salvage record
   EXPECT_EQ(consume(), copied + later + stranded);
 }
 

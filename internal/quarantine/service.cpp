@@ -268,7 +268,8 @@ Task<Result<CopyReport>> Service::Impl::salvage(Job& job, SalvageRecord progress
                         ": narad fsck salvage ", shell_path(job.request.path), " --to FILE"));
   }
   if (job.request.dry_run) co_return co_await survey(job, std::move(progress));
-  surveys.clear();
+  std::erase_if(surveys,
+                [&job](const auto& entry) { return entry.first.first == job.request.path; });
   NARAD_CO_TRY(co_await advance(job, progress));
   const bool complete = std::ranges::all_of(progress.parts, &PartProgress::done);
   if (complete) progress.completed_at = std::max(env.clock.wall_millis(), UnixMillis(1));
