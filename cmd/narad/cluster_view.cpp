@@ -391,7 +391,7 @@ std::string quarantine_lines(const std::string& node, const QuarantineSummaryVie
   const std::string see = cat("narad cluster quarantine --node ", node);
   if (!kept.error.empty()) {
     return cat("cannot list the quarantined copies that would leave with ", node, ": ", kept.error,
-               "\n    check before you discard its disks: ", see, "\n");
+               "\n    if its disks survive, run narad fsck on them before you discard them\n");
   }
   if (kept.count == 0) return {};
   std::string out = cat(node, " has ", counted(kept.count, "copy", "copies"), " in quarantine (",

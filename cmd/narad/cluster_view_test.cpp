@@ -191,7 +191,7 @@ TEST(VerdictPage, QUA_7_WhatLeavesWithTheNode_IsNamedWithWhatToDo) {
   EXPECT_EQ(verdict_page(silent),
             "n3 can be decommissioned\n"
             "cannot list the quarantined copies that would leave with n3: away\n"
-            "    check before you discard its disks: narad cluster quarantine --node n3\n");
+            "    if its disks survive, run narad fsck on them before you discard them\n");
 }
 
 TEST(QuarantineSummary, OfOneNode_IsTakenFromTheListOfAll) {

@@ -1,5 +1,6 @@
 // `narad config check` and `narad config show`, which read a node's settings without running it.
 #include <algorithm>
+#include <filesystem>
 
 #include "cmd/narad/node_settings.h"
 #include "cmd/narad/session.h"
@@ -8,6 +9,7 @@
 #include "internal/security/security.h"
 #include "pkg/base/quoting.h"
 #include "pkg/config/names.h"
+#include "pkg/env/real/certificate_check.h"
 #include "pkg/env/real/real_net.h"
 #include "pkg/json/writer.h"
 
@@ -45,18 +47,48 @@ std::vector<std::string> start_up_problems(const Config& config) {
   if (!config.cluster.peers.empty()) check_listener("cluster.addr", config.cluster.addr);
   for (const ClusterPeer& peer : config.cluster.peers)
     check("cluster.peers", parse_endpoint(peer.addr));
-  if (!config.http.tls_cert_file.empty()) check("http", TlsContext::load(http_files(config)));
+  if (!config.http.tls_cert_file.empty()) check("http", check_certificate(http_files(config)));
   if (!config.security.cluster_tls_cert_file.empty())
-    check("security", TlsContext::load(cluster_files(config)));
+    check("security", check_certificate(cluster_files(config)));
   if (const std::string& password = config.security.admin_password; !password.empty()) {
     check("the admin password", security::check_admin_password(password));
   }
+  std::error_code ec;
+  const std::filesystem::path data = config.storage.data_dir;
+  if (std::filesystem::exists(data, ec) && !std::filesystem::is_directory(data, ec)) {
+    problems.push_back(cat("storage.data_dir: ", data.string(), " is not a directory"));
+  }
   return problems;
+}
+
+// Returns what is allowed, but probably not meant.
+std::vector<std::string> warnings_of(const Config& config) {
+  constexpr std::size_t kSecretBytesMin = 16;
+  std::vector<std::string> warnings;
+  const Config::Http& http = config.http;
+  for (const Nanos time : {http.read_timeout, http.write_timeout, http.idle_timeout,
+                           http.shutdown_grace, http.max_consume_wait}) {
+    if (time <= Nanos(0) || time >= std::chrono::milliseconds(1)) continue;
+    warnings.push_back(cat("a duration in the http section is only ", format_duration(time),
+                           ": a plain number means nanoseconds, so write a unit, as in \"20s\""));
+  }
+  if (!config.cluster.secret.empty() && config.cluster.secret.size() < kSecretBytesMin) {
+    warnings.emplace_back("the cluster secret is short; generate one with: openssl rand -hex 32");
+  }
+  std::error_code ec;
+  const auto audit = std::filesystem::path(config.audit.file).parent_path();
+  if (!audit.empty() && !std::filesystem::is_directory(audit, ec)) {
+    warnings.push_back(
+        cat("audit.file: the directory ", audit.string(), " must exist when the node starts"));
+  }
+  return warnings;
 }
 
 int check(const Arguments& args, Terminal& terminal) {
   const auto config = load(args, terminal, nullptr);
   if (!config) return 1;
+  for (const std::string& warning : warnings_of(*config))
+    complain(terminal, cat("warning: ", warning));
   const std::vector<std::string> problems = start_up_problems(*config);
   for (const std::string& problem : problems) print_err(terminal, cat("config: ", problem, "\n"));
   if (!problems.empty()) return 1;
@@ -128,7 +160,8 @@ CommandSpec config_group() {
   group.children = {
       {.name = "check",
        .summary = "Check the settings, and the secrets and TLS files that they name",
-       .details = "Lists the problems, each with its place. It opens no port and does not look "
+       .details = "Lists the problems, including certificates that have expired or that the CA "
+                  "does not verify. It opens no port and does not look "
                   "into the data directory.",
        .flags = {file},
        .exit_style = ExitCodeStyle::operators,

@@ -30,21 +30,24 @@ Error unknown(const std::string& name) {
 }  // namespace
 
 int ctx_add(const Arguments& args, Terminal& terminal) {
-  return with_store(args, terminal,
-                    [&](const std::string& path, ContextStore& store) -> Result<std::string> {
-                      if (args.text("server").empty())
-                        return Error(Errc::invalid_argument, "--server is required");
-                      const std::string& name = args.operand(0);
-                      // Store an absolute path: later commands may run in another directory.
-                      std::string ca_file = args.text("cafile");
-                      if (!ca_file.empty()) ca_file = std::filesystem::absolute(ca_file).string();
-                      NARAD_TRY(const auto password, password_from_flags(args, terminal));
-                      store.contexts[name] = {args.text("server"), args.text("user"),
-                                              password.value_or(""), std::move(ca_file)};
-                      if (store.current.empty()) store.current = name;
-                      NARAD_TRY(save_contexts(path, store));
-                      return cat("context \"", name, "\" saved (current: ", store.current, ")\n");
-                    });
+  return with_store(
+      args, terminal, [&](const std::string& path, ContextStore& store) -> Result<std::string> {
+        if (args.text("server").empty())
+          return Error(Errc::invalid_argument, "--server is required");
+        const std::string& name = args.operand(0);
+        // Store an absolute path: later commands may run in another directory.
+        std::string ca_file = args.text("cafile");
+        if (!ca_file.empty()) ca_file = std::filesystem::absolute(ca_file).string();
+        NARAD_TRY(auto password, password_from_flags(args, terminal));
+        if (!password && args.given("user") && can_prompt(terminal)) {
+          NARAD_TRY(password, read_password(terminal, "Password to save (may be empty): "));
+        }
+        store.contexts[name] = {args.text("server"), args.text("user"), password.value_or(""),
+                                std::move(ca_file)};
+        if (store.current.empty()) store.current = name;
+        NARAD_TRY(save_contexts(path, store));
+        return cat("context \"", name, "\" saved (current: ", store.current, ")\n");
+      });
 }
 
 int ctx_select(const Arguments& args, Terminal& terminal) {

@@ -5,6 +5,7 @@
 #include "cmd/narad/format.h"
 #include "cmd/narad/interrupt.h"
 #include "internal/fsck/report.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {
@@ -37,6 +38,11 @@ class Attempts {
     failing_since_.reset();
     pause_ = Nanos(0);
     if (reaction == Reaction::smaller) return true;
+    if (reaction == Reaction::fail && error.code() == Errc::not_found) {
+      return stop(bits::kUnchecked,
+                  cat(error.text(), ": check --topic, or create it with narad topic add ",
+                      shell_quote(report_.destination)));
+    }
     if (reaction == Reaction::fail) return stop(bits::kUnchecked, error.text());
     const std::string what =
         cat("the broker refused the record at ", report_.wal ? "sequence " : "offset ",

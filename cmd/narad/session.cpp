@@ -41,6 +41,10 @@ Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&), Connect
                    "with --cafile"
                  : cat("the server's certificate was checked against ", connection.ca_file));
   }
+  if (!connection.server.starts_with("https:") &&
+      result.error().text().ends_with("closed the connection without an answer")) {
+    complain(session.terminal, "if the server uses TLS, its URL must start with https://");
+  }
   if (connection.login_withheld && result.error().code() == Errc::unauthenticated) {
     complain(session.terminal,
              "the current context's login is sent only to that context's server; give --user and "

@@ -100,8 +100,8 @@ Refusal other_version(std::uint16_t version) {
 Refusal wrong_proof(const Sender& self, const Sender& other) {
   return Refusal{RefusalCode::proof,
                  cat(other.node_id, " and ", self.node_id,
-                     " do not have the same cluster secret: NARAD_CLUSTER_SECRET must be equal on "
-                     "all nodes")};
+                     " do not have the same cluster secret: NARAD_CLUSTER_SECRET or the content of "
+                     "cluster.secret_file must be equal on all nodes")};
 }
 
 bool looks_like_http_request(ByteView first_bytes) {

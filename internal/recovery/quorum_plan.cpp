@@ -184,6 +184,11 @@ std::string describe(const QuorumPlan& plan) {
             owned == 0 ? "no" : cat(owned), owned == 1 ? " partition" : " partitions",
             " with messages", owned == 0 ? "\n" : ":\n", wrapped_list(member.partitions, "    "));
   }
+  const auto votes = [](const FormerMember& member) { return member.voter; };
+  if (std::ranges::none_of(plan.former_members, votes)) {
+    text +=
+        "\nNo other node has a vote, so this node needs no recovery unless one was interrupted.\n";
+  }
   text += cat("\nWhat is lost:\n", "  - Every metadata change after index ", plan.last_index,
               ": topics, settings, users, passwords\n"
               "    and moves. If a retention was made longer, the shorter one applies again.\n"

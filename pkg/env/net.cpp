@@ -14,6 +14,7 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
   const auto bad = [&](std::string_view why) {
     return Error(Errc::invalid_argument, cat("invalid address \"", text, "\": ", why));
   };
+  if (text.find("://") != std::string_view::npos) return bad("use host:port, without a scheme");
   const std::size_t colon = text.rfind(':');
   if (colon == std::string_view::npos) return bad("a port is missing (use host:port or :port)");
   auto port = parse_number<std::uint16_t>(text.substr(colon + 1));

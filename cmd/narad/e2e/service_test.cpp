@@ -91,7 +91,18 @@ TEST(Service, BadConfiguration_FailsTheCheckAndExits78OnlyWithSysexits) {
     EXPECT_EQ(checked.exit.code, 1) << http;
     EXPECT_THAT(checked.err, HasSubstr("config: ")) << http;
     EXPECT_EQ(shell(directory, "$0 serve --config c.json").exit.code, 1) << http;
-    EXPECT_EQ(shell(directory, "$0 serve --config c.json --sysexits").exit.code, 78) << http;
+    EXPECT_EQ(shell(directory, "$0 serve --sysexits --config c.json").exit.code, 78) << http;
+  }
+}
+
+TEST(Service, ConfigCheck_WarnsOfWhatIsProbablyNotMeant) {
+  const TempDir directory;
+  write_text(directory / "c.json",
+             R"({"http": {"read_timeout": 20}, "audit": {"file": "none/log"}})");
+  const Ran checked = shell(directory, "NARAD_CLUSTER_SECRET=x $0 config check --config c.json");
+  EXPECT_EQ(checked.exit.code, 0);
+  for (const char* warning : {"is only 20ns", "secret is short", "the directory none must exist"}) {
+    EXPECT_THAT(checked.err, HasSubstr(warning));
   }
 }
 

@@ -8,6 +8,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/env/real/certificate_check.h"
 #include "pkg/env/real/real_fs.h"
 #include "pkg/env/real/tls.h"
 
@@ -129,6 +130,36 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files
   NARAD_TRY(load_ca(ssl, files.ca_file));
   SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return context;
+}
+
+Result<void> check_certificate(const TlsFiles& files) {
+  NARAD_TRY(const auto context, TlsContext::load(files));
+  auto* ssl = static_cast<SSL_CTX*>(context->native());
+  X509* certificate = SSL_CTX_get0_certificate(ssl);
+  const auto bad = [&](std::string_view cause) {
+    return unusable("the certificate", files.cert_file, cause);
+  };
+  if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) return bad("it has expired");
+  if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0)
+    return bad("it is not valid yet");
+  if (files.ca_file.empty()) return ok();
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(ssl, &chain);
+  for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
+    const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(
+        X509_STORE_CTX_new(), &X509_STORE_CTX_free);
+    const bool ready = check && X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(ssl),
+                                                    certificate, chain) == 1;
+    NARAD_ASSERT(ready, "out of memory for TLS");
+    X509_STORE_CTX_set_purpose(check.get(), purpose);
+    X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_PARTIAL_CHAIN);
+    if (X509_verify_cert(check.get()) == 1) continue;
+    ERR_clear_error();
+    return bad(cat("it does not verify against ", files.ca_file, " for ",
+                   purpose == X509_PURPOSE_SSL_SERVER ? "server" : "client",
+                   " use: ", X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()))));
+  }
+  return ok();
 }
 
 }  // namespace narad
