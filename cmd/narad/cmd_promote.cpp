@@ -44,8 +44,9 @@ std::string loss_page(const Fields& plan) {
   if (const std::uint64_t acked = plan.count("acked_below"); acked > 0) {
     out += cat("Consumers had acked every record below offset ", acked, ".\n");
   }
-  out += cat("After a promotion, new records start at offset ", plan.count("end_offset"), ". If ",
-             source, " then returns, its copy is quarantined and can be salvaged.\n");
+  out +=
+      cat("After a promotion, new records start at offset ", plan.count("end_offset"), ". If ",
+          source, " then returns, its copy is quarantined within a minute, and can be salvaged.\n");
   if (const std::uint64_t wait_ms = plan.count("wait_ms"); wait_ms > 0) {
     const auto left = std::chrono::ceil<std::chrono::seconds>(
         std::chrono::milliseconds(std::min<std::uint64_t>(wait_ms, INT32_MAX)));
