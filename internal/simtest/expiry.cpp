@@ -18,7 +18,7 @@ constexpr std::int64_t kRateMax = 1350;  // of a clock, in thousandths
 constexpr Nanos kLeeway = 100ms;
 
 // The topic whose partition has that segment; empty if the path is none of a segment in its place.
-std::string topic_of(std::string_view path) {
+std::string topic_of_segment(std::string_view path) {
   constexpr std::string_view kTopicsIn = "/topics/";
   const std::size_t at = path.find(kTopicsIn);
   if (at == path.npos || !path.ends_with(".log")) return {};
@@ -50,7 +50,7 @@ void World::step_clock(std::size_t node, Nanos by) {
 void World::watch_expiry(std::size_t node) {
   machines_[node]->disk().set_watch([this, node](sim::FsCall call, const std::string& path) {
     if (call != sim::FsCall::pwrite && call != sim::FsCall::remove) return;
-    const std::string topic = topic_of(path);
+    const std::string topic = topic_of_segment(path);
     if (topic.empty() || !expires_after_.contains(topic)) return;
     if (call == sim::FsCall::pwrite) {
       auto& writes = written_[{node, path}];

@@ -182,13 +182,13 @@ void World::promote_partial_copy(const TopicPartition& id, int source, bool keep
     }
     switch_on(source);
   }
-  // Without its source's death, the slow move would never end.
-  wait_for("the end of the slow move", [&] { return machine(source).up(); });
-  while (!assignment_of(id).target_node.empty() && oracle_.violations().empty()) {
-    metastore::AbortRequest abort;
-    abort.partition = id;
-    (void)call<metastore::AbortAnswer>(
-        [&](App& app) { return app.node().admin().abort_move(abort, "too slow"); });
+  // The slow move would never end by itself.
+  const RaftIndex move = assignment_of(id).move_id;
+  const auto runs = [&] { return move != RaftIndex(0) && assignment_of(id).move_id == move; };
+  for (const Nanos until = sim_.now() + kStepMax; runs() && sim_.now() < until;) {
+    (void)call<metastore::AbortAnswer>([&](App& app) {
+      return app.node().admin().abort_move({id, {}}, cat(metastore::kAbortedBy, "an operator"));
+    });
     sim_.run_for(kAttemptEvery);
   }
 }

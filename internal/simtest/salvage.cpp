@@ -119,7 +119,8 @@ Task<Result<bool>> App::reset(TopicPartition partition) {
   if (outcome.cause.empty()) co_return false;
   metastore::AbortRequest abort;
   abort.partition = partition;
-  (void)co_await node_.admin().abort_move(std::move(abort), "aborted before a reset");
+  std::string why = cat(metastore::kAbortedBy, "an operator");
+  (void)co_await node_.admin().abort_move(std::move(abort), std::move(why));
   co_return false;
 }
 
@@ -147,8 +148,10 @@ Result<wire::CopyReport> World::work_on_copy(int node, const wire::CopyRequest& 
                                              bool retry_conflicts) {
   Result<wire::CopyReport> report = Error(Errc::unavailable, "no node is ready");
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
-    report = call<wire::CopyReport>(
-        [&](App& app) { return app.node().admin().work_on_quarantined(host_of(node), request); });
+    report = call<wire::CopyReport>([&](App& app) {
+      return app.node().admin().work_on_quarantined(
+          knobs_.nodes > 1 ? host_of(node) : app.node().node_id(), request);
+    });
     if (report && report.value().complete) return report;
     if (report) continue;
     const Errc code = report.error().code();
@@ -175,8 +178,12 @@ void World::salvage_copy(int node, const QuarantinedCopy& copy) {
   }
   wire::CopyRequest request;
   request.path = copy.path;
-  if (defect_ != Defect::removed_without_salvage) {
-    const bool crashes = operator_random_.below(4) == 0;
+  const char* outcome = "salvage: copy removed";
+  if (defect_ == Defect::removed_without_salvage) {
+    request.accept_loss = true;
+  } else {
+    const bool crashes = command_crashes_ == 0 && operator_random_.below(4) == 0;
+    command_crashes_ += crashes ? 1 : 0;
     if (crashes) machine.kill_at_disk_call(operator_random_.range(1, 6));
     // Records that recovery had cut from the log are sent without a comparison, in each attempt.
     for (const salvage::Record& record : records_below(*image, copy.path)) {
@@ -190,16 +197,21 @@ void World::salvage_copy(int node, const QuarantinedCopy& copy) {
     if (!report && needed) return failed("salvage", report.error().text());
     if (report && machine.boots() != boots) reach_.hit("salvage: continued after a power cut");
     if (report) reach_.hit("salvage: records returned", report.value().sent);
-    request.accept_loss = !report;
-  } else {
-    request.accept_loss = true;
+    // A copy with bytes that cannot be read is removed only if the operator accepts their loss.
+    const bool has_rot = !damaged_.empty() || reach_.count("staged segment damaged") > 0;
+    const auto is_damaged = [](const wire::PartReport& part) { return !part.unreadable.empty(); };
+    request.accept_loss =
+        !report || (has_rot && std::ranges::any_of(report.value().parts, is_damaged));
+    if (request.accept_loss) {
+      outcome =
+          report ? "salvage: damaged copy removed" : "salvage: copy of a deleted topic removed";
+    }
   }
   request.action = wire::CopyAction::remove;
   const auto removal = work_on_copy(node, request, true);
   if (!removal) return failed("remove", removal.error().text());
   if (!removal.value().removed) return failed("remove", "it was refused after a salvage");
-  reach_.hit(request.accept_loss ? "salvage: copy of a deleted topic removed"
-                                 : "salvage: copy removed");
+  reach_.hit(outcome);
 }
 
 // Does what `narad fsck salvage --produce` does, without a copy to compare with.
@@ -258,6 +270,7 @@ void World::produce_salvaged(const std::vector<MessagePtr>& messages) {
 
 void World::salvage_everything() {
   salvaging_ = true;
+  command_crashes_ = 0;
   look();
   // The oracle must know which records the owners may have expired.
   each_log(ownership_.newest().get(), [&](const LogName&, const Topic& topic, const Assignment&) {
