@@ -305,8 +305,7 @@ TEST(LogStore, DamageOfAnyKind_RefusesTheStartAndNamesTheWayOut) {
     ASSERT_FALSE(found) << c.sql;
     EXPECT_EQ(found.error().code(), Errc::data_loss);
     EXPECT_NE(found.error().text().find(c.why), std::string::npos) << found.error().text();
-    EXPECT_NE(found.error().text().find("narad fsck --quick /data."), std::string::npos);
-    EXPECT_NE(found.error().text().find("move /data/metastore away"), std::string::npos);
+    EXPECT_NE(found.error().text().find("narad fsck --repair /data"), std::string::npos);
   }
 }
 

@@ -112,14 +112,13 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files
   const std::shared_ptr<const TlsContext> context =
       make(files.ca_file.empty() ? TLS1_2_VERSION : TLS1_3_VERSION);
   auto* ssl = static_cast<SSL_CTX*>(context->context_);
-  // The key is loaded first. OpenSSL then drops it if the certificate does not match, and reports
-  // no error, so a mismatch can be told apart from an unreadable key.
-  if (SSL_CTX_use_PrivateKey_file(ssl, files.key_file.c_str(), SSL_FILETYPE_PEM) != 1) {
-    return unusable("the key", files.key_file, cause_of_failure(files.key_file, "PRIVATE KEY"));
-  }
   if (SSL_CTX_use_certificate_chain_file(ssl, files.cert_file.c_str()) != 1) {
     return unusable("the certificate", files.cert_file,
                     cause_of_failure(files.cert_file, "CERTIFICATE"));
+  }
+  if (SSL_CTX_use_PrivateKey_file(ssl, files.key_file.c_str(), SSL_FILETYPE_PEM) != 1 &&
+      ERR_GET_REASON(ERR_peek_last_error()) != X509_R_KEY_VALUES_MISMATCH) {
+    return unusable("the key", files.key_file, cause_of_failure(files.key_file, "PRIVATE KEY"));
   }
   if (SSL_CTX_check_private_key(ssl) != 1) {
     ERR_clear_error();
