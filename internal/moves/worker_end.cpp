@@ -62,10 +62,15 @@ Task<Result<DisposalCase>> Worker::gather_disposal_case(std::string source, Raft
   const metastore::ViewPtr view = context_.metastore.view();
   c.topic_deleted = view->was_deleted(key_.partition.topic, incarnation);
   const Assignment* row = view->assignment(key_.partition.topic, key_.partition.partition);
-  c.row_exists = row != nullptr && row->incarnation == incarnation;
+  // A reset since the move has replaced the log that was copied, even if this node now owns it.
+  const RaftIndex staged_by = found.record ? found.record->move_id : move_id;
+  c.row_exists = row != nullptr && row->incarnation == incarnation && row->reset_id <= staged_by;
   // A marker on this disk says nothing about a partition on another disk of this node, which is
   // therefore queried like any other owner.
   c.owned_here = c.row_exists && row->owner_node == key_.self && row->owner_disk == key_.disk;
+  // Only a quorum recovery can make this node the owner through a move from before the staged one.
+  // The partition here is then older than the staged copy, and proves nothing about it.
+  if (c.owned_here && row->owned_by_move < staged_by) c.owned_here = c.row_exists = false;
   const metastore::Member* member = view->members.find(source);
   c.source_gone = member == nullptr || member->status == metastore::MemberStatus::dead;
   if (c.owned_here) {

@@ -409,6 +409,13 @@ void World::run_recovery() {
     reset_lost_owner(victim->first, victim->second, accident == Accident::owner_cut_off);
   }
   wait_up_to(3s);
+  // A replaced owner delivers from its old log until it has caught up. After the faults, the oracle
+  // attributes every delivery to the current owner.
+  look();
+  const RaftIndex newest = newest_applied();
+  wait_for("all nodes to catch up", [&] {
+    return each_node([&](App& app) { return app.node().broker().view()->applied >= newest; });
+  });
 }
 
 }  // namespace narad::simtest
