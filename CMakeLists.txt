@@ -11,7 +11,7 @@ option(NARAD_BENCH "Build the benchmarks" OFF)
 option(NARAD_FUZZ "Build the libFuzzer targets" OFF)
 option(NARAD_COVERAGE "Instrument for source coverage" OFF)
 option(NARAD_QUICK "Compile faster: no optimisation of the coroutine code in internal/, no fuzzer coverage" OFF)
-option(NARAD_PCH "Precompile the headers of other libraries" ON)
+option(NARAD_PCH "Precompile headers" ON)
 set(NARAD_SANITIZE "" CACHE STRING "asan, tsan, ubsan or empty")
 
 # ---- compiler ------------------------------------------------------------------------------
@@ -54,9 +54,10 @@ if(_san)
 endif()
 
 # Use ccache if it is installed. Paths are made relative to the root, so checkouts share the cache.
+# Depend mode saves a run of the preprocessor for each file that is not in the cache.
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(_launcher ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1
+  set(_launcher ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1
       CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${_launcher})
   set(CMAKE_C_COMPILER_LAUNCHER ${_launcher})
@@ -107,75 +108,7 @@ target_compile_options(asio_impl PRIVATE -w -ffunction-sections -fdata-sections)
 add_library(ext_asio INTERFACE)
 target_link_libraries(ext_asio INTERFACE asio_impl OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 
-# ---- precompiled headers -------------------------------------------------------------------
-# Widely used third-party headers are precompiled, which halves the compile time of a typical source.
-# Project headers are not. The debug preset, which clang-tidy uses, turns this off so that missing
-# includes are detected.
-set(_pch <algorithm> <array> <atomic> <charconv> <chrono> <cstdint> <cstdlib> <cstring> <deque> <functional>
-  <map> <memory> <optional> <set> <span> <string> <string_view> <utility> <variant> <vector>
-  <boost/asio/any_completion_executor.hpp> <boost/asio/any_completion_handler.hpp> <boost/asio/any_io_executor.hpp>
-  <boost/asio/associated_executor.hpp> <boost/asio/awaitable.hpp> <boost/asio/bind_cancellation_slot.hpp>
-  <boost/asio/bind_executor.hpp> <boost/asio/buffer.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp>
-  <boost/asio/post.hpp> <boost/asio/this_coro.hpp> <boost/asio/use_awaitable.hpp> <boost/json.hpp>
-  <boost/system/system_error.hpp> <fmt/format.h>)
-# narad_pch(NAME HEADERS...)
-function(narad_pch name)
-  set(stem ${CMAKE_BINARY_DIR}/${name})
-  set(pch ${CMAKE_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx.pch)
-  file(CONFIGURE OUTPUT ${stem}.cpp CONTENT "")
-  add_library(${name} OBJECT ${stem}.cpp)
-  target_precompile_headers(${name} PRIVATE ${ARGN})
-  # The precompiled header contains this checkout's path, so it is not cached. ccache identifies it by
-  # a checksum of the preprocessed headers instead.
-  set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER "")
-  list(JOIN ARGN "\n#include " text)
-  file(WRITE ${stem}.h "#include ${text}\n")
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -E -P -MD -MF ${stem}.d -x c++ ${stem}.h
-    OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
-  string(SHA256 sum "${text}")
-  file(WRITE ${pch}.sum ${sum})
-  # Clang rejects a precompiled header if the mtime of any of its headers has changed. Package upgrades
-  # install headers with old mtimes, which Ninja does not see as a change, so compare the mtimes here.
-  file(READ ${stem}.d headers)
-  string(REGEX MATCHALL "/[^ \n]+" headers "${headers}")
-  list(FILTER headers EXCLUDE REGEX "/${name}\\.h$")
-  set(state ${sum})
-  foreach(header ${headers})
-    file(TIMESTAMP ${header} time "%s" UTC)
-    string(APPEND state " ${time}")
-  endforeach()
-  string(SHA256 state "${state}")
-  if(NOT state STREQUAL "${NARAD_PCH_STATE_${name}}")
-    file(REMOVE ${pch})
-    set(NARAD_PCH_STATE_${name} ${state} CACHE INTERNAL "")
-  endif()
-endfunction()
-# Test sources are not optimised, which halves the time they take to compile. The libraries that
-# they test are the ones that ship.
-set(NARAD_TEST_OPTIONS -O0 -fno-sanitize=fuzzer-no-link)
-if(NARAD_PCH)
-  narad_pch(pch_library ${_pch})
-  narad_pch(pch_test ${_pch} <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>)
-  target_compile_options(pch_test PRIVATE ${NARAD_TEST_OPTIONS})
-endif()
-# Asio's headers need its library, so only targets that depend on Asio use the precompiled header. Its path
-# is relative to the build directory, because CMake's REUSE_FROM would put the checkout's path in ccache's key.
-function(narad_use_pch target pch)
-  if(NARAD_PCH AND has_asio)
-    set(file CMakeFiles/${pch}.dir/cmake_pch.hxx.pch)
-    get_target_property(type ${target} TYPE)
-    if(type STREQUAL EXECUTABLE)
-      # Use -fPIC instead of -fPIE, to match the precompiled header.
-      set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
-      target_compile_options(${target} PRIVATE -fPIC)
-    endif()
-    target_compile_options(${target} PRIVATE "SHELL:-Winvalid-pch -include-pch ${file}")
-    # The first dependency also covers sources that are added later. The second rebuilds after a change.
-    add_dependencies(${target} ${pch})
-    get_target_property(sources ${target} SOURCES)
-    set_property(SOURCE ${sources} APPEND PROPERTY OBJECT_DEPENDS ${CMAKE_BINARY_DIR}/${file})
-  endif()
-endfunction()
+include(packaging/precompiled-headers.cmake)
 
 # ---- one library per directory -------------------------------------------------------------
 # narad_directory(DEPS dir... EXT lib... TEST_DEPS dir... TEST_EXT lib... EXCLUDE file...)
@@ -242,10 +175,9 @@ function(narad_directory)
   if(sources)
     add_library(${name} STATIC ${sources})
     if(NARAD_QUICK AND has_asio AND dir MATCHES "^internal/")
-      target_compile_options(${name} PRIVATE ${NARAD_TEST_OPTIONS})
-      narad_use_pch(${name} pch_test)
+      narad_compile_as(${name} test)
     else()
-      narad_use_pch(${name} pch_library)
+      narad_compile_as(${name} library)
     endif()
     target_link_libraries(${name} PUBLIC ${links})
   else()
@@ -256,10 +188,9 @@ function(narad_directory)
     add_executable(${name}_test ${tests})
     target_link_libraries(${name}_test PRIVATE ${name} ${test_links} ext_gtest)
     if(D_OPTIMISED_TESTS)
-      narad_use_pch(${name}_test pch_library)
+      narad_compile_as(${name}_test library)
     else()
-      target_compile_options(${name}_test PRIVATE ${NARAD_TEST_OPTIONS})
-      narad_use_pch(${name}_test pch_test)
+      narad_compile_as(${name}_test test)
     endif()
     if(NOT D_TEST_TIMEOUT)
       set(D_TEST_TIMEOUT 120)
@@ -292,7 +223,7 @@ function(narad_directory)
     foreach(f ${fuzzers})
       get_filename_component(stem ${f} NAME_WE)
       add_executable(${name}_${stem} ${f})
-      narad_use_pch(${name}_${stem} pch_library)
+      narad_compile_as(${name}_${stem} library)
       target_link_libraries(${name}_${stem} PRIVATE ${name} ${test_links})
       target_link_options(${name}_${stem} PRIVATE -fsanitize=fuzzer)
       set_property(GLOBAL APPEND PROPERTY NARAD_FUZZERS ${name}_${stem})
@@ -305,7 +236,7 @@ function(narad_directory)
     foreach(f ${benches})
       get_filename_component(stem ${f} NAME_WE)
       add_executable(${name}_${stem} ${f})
-      narad_use_pch(${name}_${stem} pch_library)
+      narad_compile_as(${name}_${stem} library)
       target_link_libraries(${name}_${stem} PRIVATE ${name} ${test_links})
     endforeach()
   endif()
@@ -335,9 +266,10 @@ foreach(dir
     pkg/base pkg/json pkg/env pkg/async pkg/env/real pkg/sim pkg/sqlite pkg/seglog pkg/http pkg/jsonschema
     pkg/raft pkg/raft/sim_test pkg/metrics pkg/config pkg/client
     internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
-    internal/wire internal/metastore/sim_test internal/peer internal/cluster internal/datadir internal/moves
+    internal/wire internal/metastore/sim_test internal/peer internal/plans internal/cluster internal/datadir internal/moves
     internal/dispatch internal/security internal/api internal/storage internal/broker internal/moves/host
-    internal/salvage internal/quarantine internal/node internal/fsck internal/repair internal/recovery internal/simtest internal/tidy
+    internal/fanout internal/salvage internal/quarantine internal/node internal/fsck internal/repair internal/recovery
+    internal/simtest internal/tidy
     cmd/narad cmd/narad/e2e cmd/narad-demo cmd/narad-docs cmd/narad-sim)
   if(EXISTS ${CMAKE_SOURCE_DIR}/${dir}/CMakeLists.txt)
     add_subdirectory(${dir})

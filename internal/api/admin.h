@@ -60,6 +60,8 @@ class Admin {
   // that each node uses its configured limit. Errors: invalid_argument (the rate is too low).
   virtual Task<Result<metastore::RateAnswer>> set_move_rate(
       std::optional<std::uint64_t> bytes_per_second) = 0;
+  // Replaces the throttle with the gentle one, under which moves yield to every client write.
+  virtual Task<Result<metastore::RateAnswer>> set_moves_gentle() = 0;
 
   // Pauses or resumes one move, the moves of one node, or all moves. Errors: not_found (topic,
   // partition or member).

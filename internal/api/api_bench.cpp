@@ -80,6 +80,7 @@ class NullBroker final : public Broker, public Admin {
   Task<Result<metastore::RateAnswer>> set_move_rate(std::optional<std::uint64_t>) override {
     co_return no();
   }
+  Task<Result<metastore::RateAnswer>> set_moves_gentle() override { co_return no(); }
   Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest) override {
     co_return no();
   }

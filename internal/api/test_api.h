@@ -209,6 +209,9 @@ class FakeBroker final : public Broker, public Admin {
       std::optional<std::uint64_t> bytes_per_second) override {
     return metastore::set_move_rate(*proposer, bytes_per_second);
   }
+  Task<Result<metastore::RateAnswer>> set_moves_gentle() override {
+    return metastore::set_moves_gentle(*proposer);
+  }
   Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest request) override {
     return metastore::pause_moves(*proposer, std::move(request));
   }

@@ -50,6 +50,10 @@ Task<Result<metastore::RateAnswer>> Admin::set_move_rate(
   return metastore::set_move_rate(metastore_, bytes_per_second);
 }
 
+Task<Result<metastore::RateAnswer>> Admin::set_moves_gentle() {
+  return metastore::set_moves_gentle(metastore_);
+}
+
 Task<Result<metastore::PauseAnswer>> Admin::pause_moves(metastore::PauseRequest request) {
   return metastore::pause_moves(metastore_, std::move(request));
 }

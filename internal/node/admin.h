@@ -43,6 +43,7 @@ class Admin final : public api::Admin {
   Task<Result<metastore::StartAnswer>> start_move(metastore::MoveRequest request) override;
   Task<Result<metastore::RateAnswer>> set_move_rate(
       std::optional<std::uint64_t> bytes_per_second) override;
+  Task<Result<metastore::RateAnswer>> set_moves_gentle() override;
   Task<Result<metastore::PauseAnswer>> pause_moves(metastore::PauseRequest request) override;
   Task<Result<metastore::AbortAnswer>> abort_move(metastore::AbortRequest request,
                                                   std::string why) override;

@@ -475,7 +475,10 @@ Task<Result<void>> Node::Impl::open_parts() {
   partition_options.opened = [this](const storage::OpenPartition& partition) {
     if (restore) restore->on_opened(partition);
   };
-  partition_options.timed = std::bind_front(&NodeMetrics::timed, &publisher);
+  partition_options.timed = [this](const TopicPartition& id, DiskWork work, Nanos took) {
+    publisher.timed(id, work, took);
+    if (work == DiskWork::sync) moves->on_commit(took);
+  };
   partition_options.retained = std::bind_front(&NodeMetrics::retained, &publisher);
   moves = std::make_unique<MoveParts>(env, config, *data, *metastore, plane.get(), options.moves);
   partition_options.gate = [this](const TopicPartition& id, const Assignment& row) {
@@ -496,6 +499,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   ingress::Options ingress_options = options.ingress;
   ingress_options.directory = data->ingress_path();
   ingress_options.max_backlog_bytes = config.ingress.max_backlog_bytes;
+  ingress_options.timed = [this](Nanos took) { moves->on_commit(took); };
   ingress_options.refusal_retry = config.timing.ingress_retry;
   NARAD_CO_TRY(co_await check_wal_present(ingress_options.directory));
   ingress = std::make_unique<ingress::Ingress>(env, std::move(ingress_options));

@@ -121,6 +121,9 @@ std::vector<Family> narad_families() {
   add("narad_move_bytes_remaining", gauge, "Bytes that a move to this node has yet to copy.", tp);
   add("narad_moves_blocked", gauge, "Blocked moves, by the reason that narad cluster moves shows.",
       {"reason"});
+  add("narad_colocated_child_partitions", gauge,
+      "Partitions of child topics that are on the same node as the parent's partition with the "
+      "same number. Published by the leader.");
   add("narad_decommission_blocked", gauge,
       "1 for each reason why a draining member cannot leave yet. Published by the leader.",
       {"node", "reason"});
