@@ -14,6 +14,7 @@ namespace narad::cli {
 namespace {
 
 constexpr std::size_t kQuarantinedShown = 5;
+constexpr std::size_t kReplicatedShown = 20;
 
 Error invalid_response(std::string_view what) {
   return Error(Errc::data_loss, cat("the server's response is not a valid ", what));
@@ -57,6 +58,27 @@ QuarantineSummaryView read_quarantined(const Fields& f) {
   return kept;
 }
 
+std::vector<PartitionCopyView> read_partition_copies(const Fields& f) {
+  std::vector<PartitionCopyView> out;
+  const auto copies = f.objects("copies");
+  for (const Fields& c : copies.value_or(std::vector<Fields>())) {
+    out.push_back({c.text("topic"), c.text("node"), c.flag("alive")});
+  }
+  return out;
+}
+
+ReplicatedView read_replicated(const Fields& verdict) {
+  ReplicatedView out;
+  const auto f = verdict.object("replicated");
+  if (!f) return out;
+  out.count = f->count("count");
+  const auto partitions = f->objects("partitions");
+  for (const Fields& p : partitions.value_or(std::vector<Fields>())) {
+    out.partitions.push_back({p.text("topic"), p.count("partition"), read_partition_copies(p)});
+  }
+  return out;
+}
+
 PlannedMoveView read_planned(const Fields& f) {
   PlannedMoveView m;
   m.topic = f.text("topic");
@@ -83,6 +105,29 @@ std::string what_is_left(const DrainView& d) {
   if (d.inbound > 0) {
     out += cat(", ", counted(d.inbound, "incoming move", "incoming moves"));
   }
+  return out;
+}
+
+std::string copies_text(const std::vector<PartitionCopyView>& copies, std::uint64_t partition) {
+  std::string out;
+  for (const PartitionCopyView& c : copies) {
+    out += cat(out.empty() ? "" : ", ", c.topic, '/', partition, " on ", c.node,
+               c.alive ? "" : " (dead)");
+  }
+  return out;
+}
+
+std::string replicated_lines(const ReplicatedView& r) {
+  if (r.count == 0) return {};
+  std::string out = cat("  ", r.count, " of its partitions ", r.count == 1 ? "has" : "have",
+                        " a copy on another node (copies are asynchronous, and consumers do not "
+                        "fail over):\n");
+  const std::size_t shown = std::min(r.partitions.size(), kReplicatedShown);
+  for (std::size_t i = 0; i < shown; ++i) {
+    const ReplicatedPartitionView& p = r.partitions[i];
+    out += cat("    ", p.topic, '/', p.partition, ": ", copies_text(p.copies, p.partition), "\n");
+  }
+  if (r.count > shown) out += cat("    and ", r.count - shown, " more: see -o json\n");
   return out;
 }
 
@@ -275,6 +320,7 @@ Result<VerdictView> read_verdict(std::string body) {
   v.possible = f.flag("possible");
   v.draining = f.flag("draining");
   v.drain = read_drain(f);
+  v.replicated = read_replicated(f);
   if (const auto kept = f.object("quarantine")) v.quarantine = read_quarantined(*kept);
   if (v.node.empty()) return invalid_response("check result");
   return v;
@@ -295,7 +341,7 @@ std::string verdict_page(const VerdictView& v) {
   if (!passing.empty()) {
     out += cat("  it ", v.draining ? "is waiting" : "would wait", " for:\n", passing);
   }
-  return out + kept;
+  return out + replicated_lines(v.replicated) + kept;
 }
 
 bool StopView::unknown() const {
@@ -312,6 +358,7 @@ Result<StopView> read_stop(std::string body) {
   v.safe = f.flag("safe");
   v.reasons = read_reasons(f);
   v.held_until = f.time("held_until");
+  v.replicated = read_replicated(f);
   if (v.node.empty()) return invalid_response("check result");
   return v;
 }
@@ -324,7 +371,7 @@ std::string stop_page(const StopView& v) {
   std::string out = cat(
       v.node, v.unknown() ? " is not known to be safe to stop\n" : " is not safe to stop now\n");
   for (const DrainReasonView& r : v.reasons) out += reason_line(r);
-  return out;
+  return out + replicated_lines(v.replicated);
 }
 
 // ---- quarantine
@@ -468,6 +515,14 @@ Result<ExplanationView> read_explanation(std::string body) {
   e.used = f.flag("used");
   e.move_id = f.count("id");
   if (e.topic.empty()) return invalid_response("explanation");
+  e.pinned = f.flag("pinned");
+  e.copies = read_partition_copies(f);
+  e.colocated = f.text("colocated");
+  if (const auto queued = f.object("queued")) {
+    e.queued_plan = queued->count("plan");
+    e.queued_to = queued->text("to");
+    e.queued_disk = queued->text("to_disk");
+  }
   if (const auto slow = f.object("will_not_converge")) {
     e.written = slow->count("write_bytes_per_second");
     e.budget = slow->count("budget_bytes_per_second");
@@ -483,12 +538,19 @@ std::string explanation_page(const ExplanationView& e) {
   const std::string name = cat(e.topic, '/', e.partition);
   std::string out = e.owner.empty() ? cat(name, " has no owner yet\n")
                                     : cat(name, " is on ", place(e.owner, e.owner_disk),
-                                          e.used ? "" : " and was never used", "\n");
+                                          e.used ? "" : " and was never used",
+                                          e.pinned ? "; it is pinned" : "", "\n");
   if (!e.target.empty()) {
     out += cat("moving to ", place(e.target, e.target_disk), ": see narad cluster moves show ",
                e.move_id, "\n");
   }
+  if (e.queued_plan != 0) {
+    out += cat("plan ", e.queued_plan, " has queued a move to ",
+               e.queued_disk.empty() ? e.queued_to : place(e.queued_to, e.queued_disk), "\n");
+  }
   out += cat(e.verdict, ": ", e.text, "\n");
+  if (!e.copies.empty()) out += cat("copies: ", copies_text(e.copies, e.partition), "\n");
+  if (!e.colocated.empty()) out += cat("colocated: ", e.colocated, "\n");
   if (e.budget > 0) out += cat(slower_than_writes(name, e.budget, e.written), "\n");
   out += "\n";
   std::vector<Row> rows;

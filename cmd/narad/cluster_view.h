@@ -72,12 +72,29 @@ QuarantineSummaryView quarantined_by(const std::string& node, const QuarantineVi
 // discarded. Returns "" if the node is known to have none.
 std::string quarantine_lines(const std::string& node, const QuarantineSummaryView& kept);
 
+// Another copy of a partition, in its topic's parent or in a replica.
+struct PartitionCopyView {
+  std::string topic, node;
+  bool alive = false;
+};
+struct ReplicatedPartitionView {
+  std::string topic;
+  std::uint64_t partition = 0;
+  std::vector<PartitionCopyView> copies;
+};
+// Those of a member's partitions that have a copy on another node.
+struct ReplicatedView {
+  std::uint64_t count = 0;
+  std::vector<ReplicatedPartitionView> partitions;  // only the first ones
+};
+
 // The result of a decommission dry run, for a drain that is planned or in progress.
 struct VerdictView {
   std::string node;
   bool possible = false, draining = false;
   DrainView drain;
   QuarantineSummaryView quarantine;
+  ReplicatedView replicated = {};
 };
 Result<VerdictView> read_verdict(std::string body);
 std::string verdict_page(const VerdictView& verdict);
@@ -97,6 +114,7 @@ struct StopView {
   bool safe = false;
   std::vector<DrainReasonView> reasons;  // never hopeless
   std::int64_t held_until = 0;           // Unix seconds; 0 if it is not held
+  ReplicatedView replicated = {};
   // Returns true if there are reasons and all of them are `unreachable`, so the check is
   // inconclusive.
   bool unknown() const;
@@ -130,6 +148,11 @@ struct ExplanationView {
   std::uint64_t move_id = 0;
   std::uint64_t written = 0, budget = 0;  // bytes per second, if its move will not converge
   std::vector<ShareView> members;
+  bool pinned = false;
+  std::uint64_t queued_plan = 0;  // 0 if no plan is waiting to move it
+  std::string queued_to = {}, queued_disk = {};
+  std::vector<PartitionCopyView> copies = {};
+  std::string colocated = {};  // why it shares a node with a copy
 };
 Result<ExplanationView> read_explanation(std::string body);
 std::string explanation_page(const ExplanationView& explanation);

@@ -374,5 +374,30 @@ TEST(ExplanationPage, SaysWhereWhyAndWhoElse) {
             "NODE  PARTITIONS  SHARE  CAN RECEIVE\n");
 }
 
+TEST(ExplanationPage, ShowsThePinTheQueuedMoveAndTheCopies) {
+  const char* body = R"({"topic":"orders","partition":3,"owner":"n1","owner_disk":"d1","used":true,
+    "verdict":"queued","text":"it waits","pinned":true,"queued":{"plan":12,"to":"n2","to_disk":""},
+    "copies":[{"topic":"a","node":"n1","alive":true},{"topic":"b","node":"n3","alive":false}],
+    "colocated":"it shares n1","members":[]})";
+  EXPECT_TRUE(explanation_page(read_explanation(body).value())
+                  .starts_with("orders/3 is on n1 (disk d1); it is pinned\n"
+                               "plan 12 has queued a move to n2\n"
+                               "queued: it waits\n"
+                               "copies: a/3 on n1, b/3 on n3 (dead)\n"
+                               "colocated: it shares n1\n"));
+}
+
+TEST(ReplicatedPartitions, AreListedByTheStopCheckAndTheDryRun) {
+  const char* body = R"({"node":"n1","reasons":[],"replicated":{"count":3,"partitions":[
+    {"topic":"orders","partition":3,"copies":[{"topic":"copy","node":"n2","alive":true}]}]}})";
+  const std::string lines =
+      "  3 of its partitions have a copy on another node (copies are asynchronous, and consumers "
+      "do not fail over):\n"
+      "    orders/3: copy/3 on n2\n"
+      "    and 2 more: see -o json\n";
+  EXPECT_EQ(stop_page(read_stop(body).value()), "n1 is not safe to stop now\n" + lines);
+  EXPECT_EQ(verdict_page(read_verdict(body).value()), "n1 cannot be decommissioned\n" + lines);
+}
+
 }  // namespace
 }  // namespace narad::cli

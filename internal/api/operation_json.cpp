@@ -28,6 +28,28 @@ void write_partition(json::Writer& w, const TopicPartition& partition) {
   w.member("topic", partition.topic).member("partition", partition.partition);
 }
 
+void write_partition_copies(json::Writer& w, const std::vector<PartitionCopy>& copies) {
+  w.key("copies").begin_array();
+  for (const PartitionCopy& copy : copies) {
+    w.begin_object().member("topic", copy.topic).member("node", copy.node);
+    w.member("alive", copy.alive).end_object();
+  }
+  w.end_array();
+}
+
+void write_replicated(json::Writer& w, const ReplicatedPartitions& replicated) {
+  if (replicated.count == 0) return;
+  w.key("replicated").begin_object().member("count", replicated.count);
+  w.key("partitions").begin_array();
+  for (const ReplicatedPartition& p : replicated.listed) {
+    w.begin_object();
+    write_partition(w, p.partition);
+    write_partition_copies(w, p.copies);
+    w.end_object();
+  }
+  w.end_array().end_object();
+}
+
 void write_copy(json::Writer& w, const std::string& node, const QuarantinedCopy& copy) {
   w.begin_object().member("node", node).member("kind", to_string(copy.kind));
   w.member("topic", copy.topic);
@@ -77,6 +99,7 @@ std::string verdict_body(const DrainVerdict& verdict, const QuarantineByNode& qu
   w.member("draining", verdict.draining);
   write_counts(w, verdict);
   write_reasons(w, verdict);
+  write_replicated(w, verdict.replicated);
   const auto kept = quarantined.find(verdict.node);
   if (kept != quarantined.end()) write_quarantined(w, verdict.node, kept->second);
   w.end_object();
@@ -105,6 +128,7 @@ std::string stop_body(const StopVerdict& verdict) {
     w.begin_object().member("rule", to_string(r.rule)).member("detail", r.detail).end_object();
   }
   w.end_array();
+  write_replicated(w, verdict.replicated);
   if (verdict.held_until.value() != 0) {
     w.member("held_until", verdict.held_until.value() / 1000);
   }
@@ -157,6 +181,13 @@ std::string explanation_body(const Explanation& e, const std::optional<TooSlow>&
   w.member("target", e.place.target).member("target_disk", e.place.target_disk);
   if (!e.place.target.empty()) w.member("id", e.place.move_id);
   w.member("verdict", e.verdict).member("text", e.text).member("would_go_to", e.would_go_to);
+  if (e.pinned) w.member("pinned", true);
+  if (!e.queued_to.empty()) {
+    w.key("queued").begin_object().member("plan", e.queued_plan);
+    w.member("to", e.queued_to).member("to_disk", e.queued_disk).end_object();
+  }
+  if (!e.copies.empty()) write_partition_copies(w, e.copies);
+  if (!e.colocated.empty()) w.member("colocated", e.colocated);
   write_too_slow(w, slow);
   w.key("members").begin_array();
   for (const ReceiverShare& m : e.members) {

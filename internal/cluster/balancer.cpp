@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "internal/cluster/controller.h"
+#include "internal/cluster/replicas.h"
 #include "internal/metastore/move_blocks.h"
+#include "internal/metastore/plan_rules.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -57,14 +59,16 @@ Task<void> Balancer::serve(std::uint64_t term) {
   }
 }
 
-// Returns when membership changes, a move ends, more unused partitions await reassignment, or the
-// next periodic pass is due.
+// Returns when membership, a plan or a pin changes, a move ends, more unused partitions await
+// reassignment, or the next periodic pass is due.
 Task<void> Balancer::wait_for_work(std::uint64_t term) {
   const Deadline next = Deadline::after(env_, options_.every);
   co_await sleep_for(env_, options_.pause);
   while (leads(term) && !next.passed(env_)) {
     const metastore::ViewPtr view = consensus_.view();
-    if (more_at_once_ || view->versions.members != seen_members_ || any_move_ended()) co_return;
+    const bool changed =
+        view->versions.members != seen_members_ || view->versions.plans != seen_plans_;
+    if (more_at_once_ || changed || any_move_ended()) co_return;
     (void)co_await consensus_.changed().wait_for(std::min(next.left(env_), options_.retry));
   }
 }
@@ -118,10 +122,13 @@ Task<Result<RebalanceOutcome>> Balancer::pass() {
   // Any change after this point triggers another pass.
   seen_members_ = consensus_.view()->versions.members;
   seen_assignments_ = consensus_.view()->versions.assignments;
+  seen_plans_ = consensus_.view()->versions.plans;
   RebalanceOutcome out;
   co_await clear_targets(out);
   co_await set_targets(out);
+  co_await advance_plans();
   report_blocked_moves();
+  report_.colocated_child_partitions = colocated_child_partitions(*consensus_.view());
   co_return out;
 }
 
@@ -177,6 +184,32 @@ Task<void> Balancer::set_targets(RebalanceOutcome& out) {
   more_at_once_ = given > 0 && plan.given >= options_.planner.unused_max;
 }
 
+// Gives the move slots that the planner has left to the queued entries of operators' plans.
+Task<void> Balancer::advance_plans() {
+  const metastore::ViewPtr view = consensus_.view();
+  if (view->feature_level < kPlansFeatureLevel) co_return;
+  const metastore::PlanSlots slots{free_move_slots(*view, options_.planner.in_flight_max),
+                                   options_.planner.unused_max,
+                                   with_capacities({}, *view, leadership_.capacities, {}).capacity};
+  std::vector<metastore::Command> steps =
+      metastore::plan_steps(*view, slots, env_.clock.wall_millis());
+  const Results results = co_await propose_all(std::move(steps));
+  for (const std::optional<metastore::CommandResult>& result : results) {
+    if (!result || !result->done()) continue;
+    const auto* row = std::get_if<metastore::AssignmentRow>(&result->row);
+    if (row == nullptr) continue;
+    const Assignment& a = row->assignment;
+    if (a.target_node.empty()) {
+      more_at_once_ = true;
+      continue;
+    }
+    const TopicPartition& tp = row->partition;
+    watched_.push_back({tp, a.move_id, a.owner_node, a.target_node, {}});
+    NARAD_LOG_INFO(env_.log, "partition move planned", {"partition", to_string(tp)},
+                   {"from", a.owner_node}, {"to", a.target_node}, {"reason", metastore::kByPlan});
+  }
+}
+
 // ---- batched proposals -------------------------------------------------------------------------
 
 struct Balancer::Batch {
@@ -217,6 +250,7 @@ DrainInputs Balancer::inputs(const std::string& node) const {
   DrainInputs p;
   p.configuration = raft.configuration;
   p.leader = raft.leader;
+  p.in_flight_max = options_.planner.in_flight_max;
   const auto at = leadership_.drains.find(node);
   if (at != leadership_.drains.end()) p.status = at->second;
   return p;

@@ -1,14 +1,15 @@
 #pragma once
 // The leader's rebalance and decommission loop. It cancels moves whose destination cannot finish
-// them, sets move targets that even out the cluster and empty draining members, and marks a drained
-// member as leaving. It never copies data: the destination copies the partition and proposes the
-// flip. Every node has a Balancer on its loop; it is idle unless the node is the leader.
+// them, sets move targets that even out the cluster and empty draining members and disks, starts
+// the queued entries of operators' plans, and marks a drained member as leaving. It never copies
+// data: the destination copies the partition and proposes the flip. Every node has a Balancer on
+// its loop; it is idle unless the node is the leader.
 //
 // The decisions are made in planner.h, targets.h and decommission.h, and apply() checks each entry
-// again. A pass runs every ten seconds, on gaining leadership, when membership changes and when a
-// move ends. Passes run one at a time, each after a read barrier. The lock that serialises them is
-// also held from the final decommission check until its entry is written, so that no pass gives the
-// member a partition in between.
+// again. A pass runs every ten seconds, on gaining leadership, when membership, a plan or a pin
+// changes, and when a move ends. Passes run one at a time, each after a read barrier. The lock that
+// serialises them is also held from the final decommission check until its entry is written, so
+// that no pass gives the member a partition in between.
 #include <memory>
 #include <set>
 #include <string>
@@ -39,7 +40,8 @@ struct BalancerOptions {
 // The leader's view of blocked moves and drains; empty on other nodes.
 struct BalancerReport {
   std::vector<MoveInFlight> blocked;
-  std::vector<DrainVerdict> drains;  // one per draining member, sorted by id
+  std::vector<DrainVerdict> drains;              // one per draining member, sorted by id
+  std::uint64_t colocated_child_partitions = 0;  // as of the last pass
 };
 
 class Balancer {
@@ -70,6 +72,7 @@ class Balancer {
   static Task<void> run_requested_pass(Balancer* self, std::shared_ptr<RequestedPass> asked);
   Task<void> clear_targets(RebalanceOutcome& out);
   Task<void> set_targets(RebalanceOutcome& out);
+  Task<void> advance_plans();
   // One result per entry, in order; nullopt if the entry was not applied or its outcome is unknown.
   using Results = std::vector<std::optional<metastore::CommandResult>>;
   Task<Results> propose_all(std::vector<metastore::Command> entries);
@@ -95,9 +98,10 @@ class Balancer {
   std::set<std::string> logged_;       // keys of the messages logged in this term
   RaftIndex seen_members_{0};          // versions at the start of the last pass
   RaftIndex seen_assignments_{0};
+  RaftIndex seen_plans_{0};
   bool removing_member_ = false;
   std::shared_ptr<RequestedPass> waiting_;  // a requested pass that has not started
-  bool more_at_once_ = false;               // the last plan reached PlannerLimits::unused_max
+  bool more_at_once_ = false;  // the last pass may have left unused partitions to reassign
   TaskGroup tasks_;
 };
 

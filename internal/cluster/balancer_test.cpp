@@ -448,5 +448,27 @@ TEST_F(Balance, NewLeader_StartsItsReportAfresh) {
   EXPECT_EQ(w().node("n2").membership.balancer().report().drains.size(), 1u);
 }
 
+TEST_F(Balance, OperatorsPlan_RunsWithinTheLimitAndEndsWithoutACounterMove) {
+  begin(3);
+  state().feature_level = kPlansFeatureLevel;
+  create("orders", 18);
+  metastore::RecordPlanPart part;
+  part.header.request_id = 1;
+  part.header.entries = 18;
+  for (std::uint32_t p = 0; p < 18; ++p) {
+    const Incarnation incarnation = state().topics.find("orders")->topic.incarnation;
+    part.entries.push_back({"orders", incarnation, PartitionId(p), "n3", ""});
+  }
+  ASSERT_TRUE(w().raft_group.apply(part).done());
+  for (std::size_t left = 12; left > 0; --left) {
+    w().sim.run_for(1s);  // much less than the interval of periodic passes
+    ASSERT_EQ(moves().size(), std::min<std::size_t>(left, 8));
+    ASSERT_TRUE(finish_one());
+  }
+  w().sim.run_for(25s);
+  EXPECT_THAT(moves(), IsEmpty());
+  EXPECT_EQ(owned("n3"), 18u);
+}
+
 }  // namespace
 }  // namespace narad::cluster

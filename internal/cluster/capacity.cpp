@@ -33,7 +33,10 @@ void for_each_uncounted(const metastore::State& state, const Capacities& capacit
 PlannerLimits with_capacities(PlannerLimits limits, const metastore::State& state,
                               const Capacities& capacities, const Sizes& sizes) {
   for (const auto& [node, capacity] : capacities) {
-    for (const wire::DiskCapacity& d : capacity.disks) limits.capacity[{node, d.disk}] = d.capacity;
+    for (const wire::DiskCapacity& d : capacity.disks) {
+      limits.capacity[{node, d.disk}] = d.capacity;
+      limits.disk_bytes[{node, d.disk}] = d.total;
+    }
   }
   for_each_uncounted(state, capacities, [&](const TopicPartition& tp, const Assignment& a) {
     const auto size = sizes.find(tp);
@@ -51,6 +54,7 @@ std::vector<TopicPartition> sizes_wanted(const metastore::State& state, const Mo
   const auto want = [&](const TopicPartition& tp) {
     if (!sizes.contains(tp)) wanted.push_back(tp);
   };
+  for (const TopicPartition& tp : plan.relief_candidates) want(tp);
   bool copies = false;
   for (const metastore::SetTarget& m : plan.moves) {
     const Assignment* a = state.assignment(m.name, m.partition);

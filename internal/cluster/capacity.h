@@ -24,8 +24,8 @@ PlannerLimits with_capacities(PlannerLimits limits, const metastore::State& stat
                               const Capacities& capacities, const Sizes& sizes);
 
 // Returns the partitions whose sizes the plan depends on and that are not in `sizes` yet: those
-// that it moves, and those already moving to a disk whose reported free space does not include
-// them.
+// that it moves, those that could relieve a full disk, and those already moving to a disk whose
+// reported free space does not include them.
 std::vector<TopicPartition> sizes_wanted(const metastore::State& state, const MovePlan& plan,
                                          const Capacities& capacities, const Sizes& sizes);
 

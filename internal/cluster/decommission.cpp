@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "internal/cluster/planner.h"
 #include "internal/cluster/reasons.h"
 #include "internal/cluster/targets.h"
 #include "pkg/base/assert.h"
@@ -150,7 +149,7 @@ class DrainCheck {
                  " was aborted, so the planner skips that partition for five minutes: to move it "
                  "now, use narad cluster moves start");
     }
-    const bool slots_left = in_flight_ < PlannerLimits{}.in_flight_max;
+    const bool slots_left = in_flight_ < inputs_.in_flight_max;
     if (outbound_ > 0 || paused_elsewhere_ == 0 || slots_left) return {};
     return cat("; its moves are waiting for a free move slot, and ",
                counted(paused_elsewhere_, "paused move of another node occupies a slot",

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/cluster/planner.h"
 #include "internal/metastore/state.h"
 #include "internal/model/operations.h"
 #include "internal/wire/member_messages.h"
@@ -24,6 +25,7 @@ struct DrainInputs {
   std::optional<wire::DrainStatus> status;
   // False if the leader's facts were not fetched. A live member's ingress WAL is then not checked.
   bool has_leader_facts = true;
+  std::size_t in_flight_max = PlannerLimits{}.in_flight_max;
 };
 
 enum class DrainAsked : std::uint8_t {

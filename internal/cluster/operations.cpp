@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/cluster/explain.h"
+#include "internal/cluster/replicas.h"
 #include "internal/cluster/safe_stop.h"
 #include "internal/metastore/apply.h"
 #include "internal/peer/server.h"
@@ -22,16 +24,11 @@ std::uint64_t millis(Nanos d) {
 
 Error no_member(const std::string& id) { return {Errc::not_found, cat("member not found: ", id)}; }
 
-PartitionPlace place_of(const Assignment& a) {
-  return {a.owner_node, a.owner_disk, a.target_node, a.target_disk, a.move_id};
-}
-
-// Returns the partition's assignment, or not_found naming the topic or partition.
-Result<Assignment> row_of(const State& state, const TopicPartition& tp) {
+// Returns not_found, naming the topic or partition, if there is no such partition.
+Result<> require_partition(const State& state, const TopicPartition& tp) {
   if (!state.topics.contains(tp.topic)) return Error(Errc::not_found, "topic not found");
-  const Assignment* a = state.assignment(tp.topic, tp.partition);
-  if (a == nullptr) return Error(Errc::not_found, cat("no such partition: ", to_string(tp)));
-  return *a;
+  if (state.assignment(tp.topic, tp.partition) != nullptr) return ok();
+  return Error(Errc::not_found, cat("no such partition: ", to_string(tp)));
 }
 
 // Membership can change between the check and the hold entry. The check is made this many times.
@@ -57,60 +54,11 @@ Capacities capacities_of(const wire::LeaderFacts& facts) {
   return capacities;
 }
 
-std::string standing_for_receiving(const Member& m) {
-  if (m.status == metastore::MemberStatus::dead) return "dead";
-  if (m.leaving) return "leaving";
-  if (m.draining) return "draining";
-  return m.held() ? "held" : "";
-}
-
-// Returns the sentence that `narad cluster explain` shows.
-std::string explanation_text(const State& state, const MovePlan& plan, const Explained& e,
-                             const Assignment& a) {
-  const auto share_of = [&](const std::string& node) {
-    const auto at = std::find_if(plan.shares.begin(), plan.shares.end(),
-                                 [&](const Share& s) { return s.node == node; });
-    return at == plan.shares.end() ? Share{node, 0, 0} : *at;
-  };
-  const Share owner = share_of(a.owner_node);
-  const Member* member = state.members.find(a.owner_node);
-  const bool drains = member != nullptr && member->draining;
-  const std::string why = drains ? cat(a.owner_node, " is being decommissioned")
-                                 : cat(a.owner_node, " has ", owner.owned,
-                                       " partitions and its share is ", owner.share);
-  switch (e.verdict) {
-    case Verdict::moves:
-      return cat(why, ": the next rebalance pass moves the partition to ", e.to);
-    case Verdict::waits:
-      return cat(why, ": the partition will move to ", e.to, " once fewer moves are in progress");
-    case Verdict::in_flight:
-      return cat("the partition is moving from ", a.owner_node, " to ", a.target_node, " (move ",
-                 a.move_id, state.paused(a) ? "); the move is paused" : ")");
-    case Verdict::at_home:
-      return cat(why, ": the partition stays");
-    case Verdict::pinned:
-      return cat("an operator moved the partition to ", a.owner_node,
-                 ": it stays until that node is drained");
-    case Verdict::held:
-      return "an operator aborted its last move, so the planner skips it for five minutes";
-    case Verdict::dead_owner:
-      return cat("the owner ", a.owner_node, " is dead, so the partition cannot be copied: start ",
-                 a.owner_node, " again with its disks");
-    case Verdict::disk_missing:
-      return cat("the partition is on disk ", a.owner_disk, ", which is missing on ", a.owner_node,
-                 ", so it cannot be copied: mount that disk and start ", a.owner_node, " again");
-    case Verdict::no_receiver:
-      return cat(why,
-                 ", but no member can take the partition: all are dead, draining, leaving or held "
-                 "for a stop");
-    case Verdict::no_room:
-      return cat(why,
-                 ", but no eligible member has enough free space for the partition. Free some disk "
-                 "space, or add a node");
-    case Verdict::unassigned:
-      return "the partition has no owner yet: it is assigned as soon as a live member can take it";
-  }
-  return {};
+// Returns true if the response to /peer/v1/who comes from that replica, and it knows a leader.
+bool is_working_voter(const Result<http::Response>& response, const raft::Member& voter) {
+  if (!response || response.value().status != 200) return false;
+  const auto who = wire::decode_who_answer(response.value().body);
+  return who && who.value().replica == voter.replica && !who.value().leader.empty();
 }
 
 http::Response respond(const Error& error) {
@@ -132,7 +80,7 @@ Operations::Operations(Env& env, Parts parts, OperationsOptions options)
     : env_(env),
       consensus_(parts.consensus),
       leadership_(parts.leadership),
-      balancer_(parts.balancer),
+      balancer_(*parts.balancer),
       caller_(parts.caller),
       node_(std::move(parts.node)),
       own_status_(std::move(parts.own_status)),
@@ -163,7 +111,7 @@ wire::LeaderFacts Operations::own_facts() const {
     if (drain != leadership_.drains.end()) f.drain = drain->second;
     const auto capacity = leadership_.capacities.find(m->id);
     if (capacity != leadership_.capacities.end()) f.capacity = capacity->second;
-    if (own_status_ && m->id == node_) f = {m->id, 0, own_status_(), {}};
+    if (own_status_ && m->id == node_) f = {m->id, 0, own_status_(), f.capacity};
     facts.members.push_back(std::move(f));
   });
   return facts;
@@ -201,10 +149,7 @@ Task<http::Response> Operations::serve_facts(Operations* self) {
 }
 
 Task<http::Response> Operations::serve_rebalance(Operations* self) {
-  if (self->balancer_ == nullptr) {
-    co_return respond(Error(Errc::not_leader, cat(self->node_, " is not the leader")));
-  }
-  auto outcome = co_await self->balancer_->rebalance();
+  auto outcome = co_await self->balancer_.rebalance();
   if (!outcome) co_return respond(outcome.error());
   co_return http::json_response(200, wire::encode(outcome.value()) + "\n");
 }
@@ -226,6 +171,7 @@ DrainInputs Operations::inputs(const std::string& node, const wire::LeaderFacts*
   DrainInputs p;
   p.configuration = raft.configuration;
   p.leader = raft.leader;
+  p.in_flight_max = options_.planner.in_flight_max;
   p.has_leader_facts = facts != nullptr;
   const wire::MemberFacts* f = facts == nullptr ? nullptr : facts->find(node);
   if (f != nullptr) p.status = f->drain;
@@ -267,6 +213,7 @@ Task<Result<DrainVerdict>> Operations::verdict(std::string node, bool wal_lost) 
   if (member == nullptr) co_return no_member(node);
   const DrainAsked asked = member->draining ? DrainAsked::during : DrainAsked::before;
   DrainVerdict verdict = check_drain(*view, node, inputs(node, &known), asked, wal_lost);
+  verdict.replicated = replicated_partitions(*view, node);
   if (already_requested(*member, wal_lost) || (!member->draining && verdict.hopeless()))
     co_return verdict;
   State after = *view;  // a dry run must fail wherever apply() would refuse the real entry
@@ -341,21 +288,47 @@ Task<void> Operations::clear_moves_of(std::string node, RaftIndex drain_id) {
   }
 }
 
+// Asks the voters other than `node`, one after another, and returns those that would not help to
+// form a quorum now. Dead and held members do not count anyway, so they are not asked.
+Task<std::set<std::string>> Operations::absent_voters(std::string node) {
+  std::set<std::string> absent;
+  const raft::Configuration configuration = consensus_.raft().configuration;
+  const raft::Member* own = configuration.find_node(node);
+  if (caller_ == nullptr || own == nullptr || own->role != raft::MemberRole::voter)
+    co_return absent;
+  const metastore::ViewPtr view = consensus_.view();
+  for (const raft::Member& m : configuration.members()) {
+    if (m.role != raft::MemberRole::voter || m.node == node || m.node == node_) continue;
+    const Member* member = view->members.find(m.node);
+    if (member == nullptr || member->status == metastore::MemberStatus::dead || member->held()) {
+      absent.insert(m.node);
+      continue;
+    }
+    peer::Call call(http::Method::get, "/peer/v1/who");
+    const auto response = co_await caller_->call(m.node, peer::Lane::control, std::move(call),
+                                                 options_.voter_deadline);
+    if (!is_working_voter(response, m)) absent.insert(m.node);
+  }
+  co_return absent;
+}
+
 Task<Result<StopVerdict>> Operations::safe_to_stop(std::string node) {
   NARAD_CO_TRY(const metastore::ViewPtr before, co_await fresh_view());
   if (!before->members.contains(node)) co_return no_member(node);
+  const std::set<std::string> absent = co_await absent_voters(node);
   NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
   const metastore::ViewPtr view = consensus_.view();
   if (!view->members.contains(node)) co_return no_member(node);
-  co_return check_stop(*view, node, consensus_.raft().configuration, known);
+  co_return check_stop(*view, node, consensus_.raft().configuration, known, absent);
 }
 
 Task<Result<StopVerdict>> Operations::hold_for_stop(std::string node, std::uint64_t hold_ms) {
   for (int tries = 0; tries < kHoldTries; ++tries) {
     NARAD_CO_TRY(const metastore::ViewPtr view, co_await fresh_view());
     if (!view->members.contains(node)) co_return no_member(node);
+    const std::set<std::string> absent = co_await absent_voters(node);
     NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
-    StopVerdict verdict = check_stop(*view, node, consensus_.raft().configuration, known);
+    StopVerdict verdict = check_stop(*view, node, consensus_.raft().configuration, known, absent);
     if (!only_backlog(verdict)) co_return verdict;
     metastore::Command entry =
         metastore::HoldMember{node, hold_ms, view->versions.members, env_.clock.wall_millis()};
@@ -399,8 +372,8 @@ Task<Result<>> Operations::release(std::string node) {
 Task<Result<RebalanceOutcome>> Operations::rebalance(bool dry_run) {
   if (!dry_run) {
     const RaftView raft = consensus_.raft();
-    if (raft.leads && balancer_ != nullptr) co_return co_await balancer_->rebalance();
-    if (!raft.leads && caller_ != nullptr && !raft.leader.empty() && raft.leader != node_) {
+    if (raft.leads) co_return co_await balancer_.rebalance();
+    if (caller_ != nullptr && !raft.leader.empty() && raft.leader != node_) {
       peer::Call call(http::Method::post, "/peer/v1/rebalance");
       NARAD_CO_TRY(auto response, co_await caller_->call(raft.leader, peer::Lane::control,
                                                          std::move(call), options_.pass_deadline));
@@ -409,9 +382,7 @@ Task<Result<RebalanceOutcome>> Operations::rebalance(bool dry_run) {
                       cat("leader ", raft.leader, " responded: ",
                           wire::decode_refusal(response.status, response.body).error));
     }
-    if (!raft.leads)
-      co_return Error(Errc::unavailable, "no metadata leader is known at the moment");
-    // A single node has nowhere to move partitions, so the dry run gives the real result.
+    co_return Error(Errc::unavailable, "no metadata leader is known at the moment");
   }
   NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
   NARAD_CO_TRY(const metastore::ViewPtr view, co_await fresh_view());
@@ -446,34 +417,14 @@ Task<Result<RebalanceOutcome>> Operations::rebalance(bool dry_run) {
 
 Task<Result<Explanation>> Operations::explain(TopicPartition partition) {
   NARAD_CO_TRY(const metastore::ViewPtr view, co_await fresh_view());
-  NARAD_CO_TRY(const Assignment row, row_of(*view, partition));
+  NARAD_CO_TRY(require_partition(*view, partition));
   // Without a leader, explain from local metadata and without disk capacities.
   const Result<wire::LeaderFacts> known = co_await facts();
   PlannerLimits limits =
       with_orders(options_.planner, *view, env_.clock.wall_millis(), options_.hold_aborted);
   const MovePlan plan = co_await plan_with_capacities(
       view, std::move(limits), known ? capacities_of(known.value()) : Capacities{}, ask_size_);
-  const auto e = std::find_if(plan.explained.begin(), plan.explained.end(),
-                              [&](const Explained& x) { return x.partition == partition; });
-  Explanation out;
-  out.partition = partition;
-  out.place = place_of(row);
-  out.used = row.used;
-  out.verdict = to_string(e->verdict);
-  out.text = explanation_text(*view, plan, *e, row);
-  out.would_go_to = e->to;
-  view->members.for_each([&](const std::shared_ptr<const Member>& m) {
-    ReceiverShare r;
-    r.node = m->id;
-    r.standing = standing_for_receiving(*m);
-    for (const Share& s : plan.shares) {
-      if (s.node != m->id) continue;
-      r.owned = s.owned;
-      r.share = s.share;
-    }
-    out.members.push_back(std::move(r));
-  });
-  co_return out;
+  co_return explain_partition(*view, plan, partition);
 }
 
 }  // namespace narad::cluster

@@ -7,6 +7,7 @@
 // apply() checks again. Heartbeat ages and drain statuses are known only to the leader, so other
 // nodes fetch them from it (wire::LeaderFacts).
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,7 +30,8 @@ inline constexpr std::string_view kRebalanceRoute = "POST /peer/v1/rebalance";
 struct OperationsOptions {
   Nanos barrier_deadline = std::chrono::seconds(5);
   Nanos ask_deadline = std::chrono::milliseconds(1500);  // for fetching the leader's facts
-  Nanos pass_deadline = std::chrono::seconds(15);        // for a rebalance pass on the leader
+  Nanos voter_deadline = std::chrono::seconds(1);  // for asking one voter whether it is running
+  Nanos pass_deadline = std::chrono::seconds(15);  // for a rebalance pass on the leader
   // How long to wait for a held member to report an empty ingress WAL, and how often to poll.
   Nanos empty_deadline = std::chrono::seconds(8);
   Nanos poll_interval = std::chrono::milliseconds(100);
@@ -40,7 +42,8 @@ struct OperationsOptions {
 
 class Operations {
  public:
-  // All references outlive this. `balancer` and `caller` are null on a node without peers.
+  // All references outlive this. `balancer` is never null. `caller` is null on a node without
+  // peers.
   struct Parts {
     Consensus& consensus;
     Leadership& leadership;
@@ -71,7 +74,8 @@ class Operations {
   // errors: conflict (the member is leaving or has left), unknown_outcome.
   Task<Result<>> cancel(std::string node);
 
-  // Returns whether the member can be stopped temporarily. Errors: not_found, unavailable.
+  // Returns whether the member can be stopped temporarily. Asks the other voters whether they are
+  // running. Errors: not_found, unavailable.
   Task<Result<StopVerdict>> safe_to_stop(std::string node);
   // Like safe_to_stop(), but also reserves the stop if it is safe. The hold lasts until the member
   // has restarted or at least `hold_ms` have passed. A held member receives no partitions, refuses
@@ -95,6 +99,7 @@ class Operations {
   Task<Result<metastore::ViewPtr>> fresh_view();
   DrainInputs inputs(const std::string& node, const wire::LeaderFacts* facts) const;
   Task<Result<metastore::CommandResult>> propose(metastore::Command command);
+  Task<std::set<std::string>> absent_voters(std::string node);
   Task<Result<StopVerdict>> wait_until_empty(metastore::Member held);
   Task<void> clear_moves_of(std::string node, RaftIndex drain_id);
   static Task<http::Response> serve_facts(Operations* self);
@@ -103,7 +108,7 @@ class Operations {
   Env& env_;
   Consensus& consensus_;
   Leadership& leadership_;
-  Balancer* const balancer_;
+  Balancer& balancer_;
   peer::Caller* const caller_;
   const std::string node_;
   const std::function<wire::DrainStatus()> own_status_;

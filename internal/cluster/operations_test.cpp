@@ -338,6 +338,31 @@ TEST_F(Operate, SafeToStop_OneThatWasStoppedAMomentAgo_CountsAsAwayBeforeItIsMar
   EXPECT_EQ(second.value().reasons[0].rule, StopRule::no_live_majority);
 }
 
+// The leader still has a recent heartbeat of the stopped voter.
+TEST_F(Operate, SafeToStop_RightAfterAnotherVoterStopped_IsRefused) {
+  begin(3);
+  for (int i = 1; i <= 3; ++i) w().node(cat("n", i)).drain.wal_open = true;
+  w().sim.run_for(7s);
+  w().kill("n3");
+  for (const char* at : {"n1", "n2"}) {
+    const auto verdict = ask(at, on(at).safe_to_stop("n2"));
+    ASSERT_TRUE(verdict) << verdict.error().text();
+    ASSERT_EQ(verdict.value().reasons.size(), 1u) << at;
+    EXPECT_EQ(verdict.value().reasons[0].rule, StopRule::no_live_majority);
+    EXPECT_THAT(verdict.value().reasons[0].detail, HasSubstr("n3 does not respond"));
+  }
+  EXPECT_FALSE(ask("n1", on("n1").hold_for_stop("n2", 60'000)).value().safe());
+  EXPECT_FALSE(w().member("n2")->held());
+}
+
+TEST_F(Operate, SafeToStop_OtherVoterRunsButKnowsNoLeader_IsRefused) {
+  begin(3);
+  for (int i = 1; i <= 3; ++i) w().node(cat("n", i)).drain.wal_open = true;
+  w().sim.run_for(7s);
+  w().raft_group.cut.insert("n3");
+  EXPECT_FALSE(ask("n1", on("n1").safe_to_stop("n2")).value().safe());
+}
+
 TEST_F(Operate, HoldForStop_KeepsTheAnswerTrue_AndTheNextOneIsToldSo) {
   begin(3);
   for (int i = 1; i <= 3; ++i) w().node(cat("n", i)).drain.wal_open = true;

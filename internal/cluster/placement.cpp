@@ -1,22 +1,64 @@
 #include "internal/cluster/placement.h"
 
+#include <map>
+#include <utility>
+
+#include "internal/cluster/replicas.h"
+
 namespace narad::cluster {
+namespace {
+
+struct Receiver {
+  const metastore::Member* member = nullptr;
+  std::vector<std::string> disks;  // those that are not draining; never empty
+};
+
+std::vector<Receiver> receivers_of(const metastore::State& state) {
+  std::vector<Receiver> receivers;
+  state.members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
+    Receiver r{m.get(), m->disks};
+    for (const std::string& disk : m->draining_disks) std::erase(r.disks, disk);
+    if (m->receives() && !r.disks.empty()) receivers.push_back(std::move(r));
+  });
+  return receivers;
+}
+
+// Returns the first receiver, from `turn` on, among those with the lowest cost.
+const Receiver& next_apart(const std::vector<Receiver>& receivers, std::uint64_t turn,
+                           const RelatedNodes& related) {
+  const Receiver* best = &receivers[turn % receivers.size()];
+  for (std::size_t i = 1; i < receivers.size() && related.cost_of(best->member->id) > 0; ++i) {
+    const Receiver& r = receivers[(turn + i) % receivers.size()];
+    if (related.cost_of(r.member->id) < related.cost_of(best->member->id)) best = &r;
+  }
+  return *best;
+}
+
+}  // namespace
 
 std::vector<metastore::AssignPartition> assign_unassigned(const metastore::State& state,
                                                           std::size_t max) {
-  std::vector<const metastore::Member*> receivers;
-  state.members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
-    if (m->receives()) receivers.push_back(m.get());
-  });
+  const std::vector<Receiver> receivers = receivers_of(state);
   std::vector<metastore::AssignPartition> out;
   if (receivers.empty()) return out;
+  std::map<const Assignment*, std::string_view> assigned;  // only looked up, never iterated
   state.topics.for_each([&](const metastore::TopicRowPtr& row) {
     for (std::uint32_t p = 0; p < row->assignments.size() && out.size() < max; ++p) {
       if (!state.needs_home(row->assignments[p])) continue;
+      RelatedNodes related;
+      for (const RelatedTopic& topic : related_topics(state, *row)) {
+        const Assignment& a = topic.row->assignments[p];
+        if (const auto at = assigned.find(&a); at != assigned.end()) {
+          related.add(at->second, topic);
+        } else if (!state.needs_home(a)) {
+          related.add(next_owner(a), topic);
+        }
+      }
       const std::uint64_t turn = state.placed + out.size();
-      const metastore::Member& member = *receivers[turn % receivers.size()];
-      const std::string& disk = member.disks[turn / receivers.size() % member.disks.size()];
-      out.push_back({row->topic.name, row->topic.incarnation, PartitionId(p), member.id, disk});
+      const Receiver& r = next_apart(receivers, turn, related);
+      const std::string& disk = r.disks[turn / receivers.size() % r.disks.size()];
+      assigned[&row->assignments[p]] = r.member->id;
+      out.push_back({row->topic.name, row->topic.incarnation, PartitionId(p), r.member->id, disk});
     }
   });
   return out;

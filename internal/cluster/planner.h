@@ -9,6 +9,10 @@
 // alone. A partition whose owner is dead is not counted, unless the owner is draining and the
 // partition was never used, so that there is nothing to copy. No partition is sent to a disk that
 // lacks the free space for it: the planner picks another partition or another destination.
+//
+// Among the plans with the fewest moves, it prefers one that keeps related partitions (replicas.h)
+// on different nodes. From kPlansFeatureLevel on, it also empties draining disks and relieves full
+// ones. While an operator's plan runs, it moves nothing only to even out the counts.
 #include <cstdint>
 #include <map>
 #include <set>
@@ -25,10 +29,16 @@ namespace narad::cluster {
 inline constexpr std::string_view kDraining = "draining";
 inline constexpr std::string_view kJoined = "joined";
 inline constexpr std::string_view kHeld = "held";  // the owner is held for a stop
-// The partition is unused, and its disk has no free space for a first record.
+// The partition's disk is above moves.max_disk_percent.
 inline constexpr std::string_view kDiskFull = "disk_full";
+inline constexpr std::string_view kDiskDraining = "disk_draining";
 // Free bytes that a disk needs in order to receive an unused partition.
 inline constexpr std::uint64_t kFreeBytesForUnused = 64u << 20;
+// A move that relieves a full disk must leave this part of the receiving disk as capacity, so that
+// the receiving disk does not need relief in turn.
+inline constexpr std::uint64_t kReliefMarginPercent = 5;
+// The most partitions of a full disk whose sizes are compared in order to choose one.
+inline constexpr std::size_t kReliefCandidatesMax = 256;
 
 struct PlannerLimits {
   std::size_t in_flight_max = 8;  // concurrent moves in the whole cluster
@@ -37,13 +47,18 @@ struct PlannerLimits {
   std::size_t unused_max = 256;
   // Partitions that stay in place for a while because an operator aborted their move.
   std::set<TopicPartition> held{};
-  // Partitions that an operator placed. They move only if their owner is drained.
+  // Partitions that are treated as pinned although Assignment::pinned is not set. A pinned
+  // partition moves only if its owner or its disk is drained.
   std::set<TopicPartition> pinned{};
   // Disks, as (node, disk), that recently rejected a move for lack of space. They receive nothing.
   std::set<std::pair<std::string, std::string>> full{};
   // Free bytes per (node, disk) and bytes per partition, where known (capacity.h).
   std::map<std::pair<std::string, std::string>, std::uint64_t> capacity{};
   std::map<TopicPartition, std::uint64_t> sizes{};
+  std::map<std::pair<std::string, std::string>, std::uint64_t> disk_bytes{};  // size of each disk
+  // Disks that a partition is leaving or has just left. Their reported capacity does not include
+  // the space that it frees, so they are not relieved.
+  std::set<std::pair<std::string, std::string>> settling{};
 };
 
 // The planner's decision for one partition.
@@ -52,6 +67,7 @@ enum class Verdict : std::uint8_t {
   in_flight,     // already moving
   at_home,       // its owner has no more than its share
   waits,         // would move, but the limit on concurrent moves is reached
+  plan_running,  // would move to even out the counts, but an operator's plan is running
   pinned,        // an operator placed it
   held,          // an operator recently aborted its last move
   dead_owner,    // cannot be copied: its owner is dead
@@ -65,7 +81,10 @@ std::string_view to_string(Verdict verdict);
 struct Explained {
   TopicPartition partition;
   Verdict verdict = Verdict::at_home;
-  std::string to{};  // the destination, for `moves` and `waits`
+  // The destination, for `moves`, `waits` and `plan_running`. It is the owner for a move between
+  // two disks of one node.
+  std::string to{};
+  std::string_view reason{};  // why it should move, if it should: one of the reasons above
 };
 
 // A receiver's number of partitions before this plan, including incoming moves, and the number that
@@ -82,6 +101,7 @@ struct MovePlan {
   std::size_t given = 0;                    // unused partitions in `moves`: reassigned at once
   std::vector<Explained> explained;         // every partition, in order
   std::vector<Share> shares;                // by node id
+  std::vector<TopicPartition> relief_candidates;  // on full disks; the choice needs their sizes
 };
 
 MovePlan plan_moves(const metastore::State& state, const PlannerLimits& limits = {});

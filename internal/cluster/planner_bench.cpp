@@ -51,6 +51,21 @@ metastore::State cluster(bool used) {
   return state;
 }
 
+// Sets only the fields that the planner reads. Every replica shares its nodes with its parent,
+// which gives the planner the most to separate.
+metastore::State with_replicas(metastore::State state) {
+  for (int t = 0; t < kTopics; t += 2) {
+    metastore::TopicRow parent = *state.topics.find(cat("topic", t));
+    metastore::TopicRow child = *state.topics.find(cat("topic", t + 1));
+    parent.topic.children = {child.topic.name};
+    child.topic.parent = parent.topic.name;
+    child.topic.replica = true;
+    state.topics.put(std::make_shared<const metastore::TopicRow>(std::move(parent)));
+    state.topics.put(std::make_shared<const metastore::TopicRow>(std::move(child)));
+  }
+  return state;
+}
+
 // The longest of a few; false if that is too long.
 bool measure(const std::string& name, const metastore::State& state) {
   double worst = 0;
@@ -77,6 +92,8 @@ bool bench() {
   good = measure("plan, a node has joined", state) && good;
   for (int n = 0; n < 10; ++n) run(state, metastore::SetDraining{cat("n", n), true});
   good = measure("plan, and ten nodes drain", state) && good;
+  good =
+      measure("plan, the same with a replica of every other topic", with_replicas(state)) && good;
   metastore::State unused = cluster(false);
   run(unused, metastore::SetDraining{"n0", true});
   return measure("plan, a node drains, nothing was ever used", unused) && good;

@@ -1,16 +1,24 @@
 #include "internal/cluster/planner.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <map>
 
+#include "internal/cluster/explain.h"
+#include "internal/cluster/placement.h"
+#include "internal/cluster/replicas.h"
+#include "internal/cluster/targets.h"
 #include "internal/metastore/apply.h"
+#include "internal/metastore/plan_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {
 namespace {
 
 using metastore::State;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 
 // A cluster that is changed by entries only, as the real one.
 struct Cluster {
@@ -41,12 +49,47 @@ struct Cluster {
     c.max_acked_ahead_per_partition = 1;
     ASSERT_TRUE(run(c));
   }
-  // As a fan-out child; there is no entry for it yet.
-  void attach(const std::string& child, const std::string& parent) {
+  void attach(const std::string& child, const std::string& parent, bool replica = false) {
     metastore::TopicRow row = *state.topics.find(child);
+    metastore::TopicRow parent_row = *state.topics.find(parent);
     row.topic.role = TopicRole::child;
     row.topic.parent = parent;
+    row.topic.replica = replica;
+    parent_row.topic.role = TopicRole::parent;
+    parent_row.topic.children.push_back(child);
     state.topics.put(std::make_shared<const metastore::TopicRow>(std::move(row)));
+    state.topics.put(std::make_shared<const metastore::TopicRow>(std::move(parent_row)));
+    checks = false;  // the link lacks the fields that only fan-out reads
+  }
+  // Creates a used topic whose partitions are at `places`, each "node" or "node:disk".
+  void create_at(const std::string& name, const std::vector<std::string>& places) {
+    create_unused(name, static_cast<std::uint32_t>(places.size()));
+    for (std::uint32_t p = 0; p < places.size(); ++p) {
+      const std::size_t colon = places[p].find(':');
+      const std::string node = places[p].substr(0, colon);
+      const std::string disk = colon == std::string::npos ? "d1" : places[p].substr(colon + 1);
+      const Assignment a = row(name, p);
+      run(metastore::SetTarget{name, a.incarnation, PartitionId(p), a.owner_node, RaftIndex(0),
+                               node, disk, "test"});
+      ASSERT_TRUE(run(metastore::MarkUsed{name, a.incarnation, PartitionId(p), node, disk}));
+    }
+  }
+  const Assignment& row(const std::string& topic, std::uint32_t p) const {
+    return *state.assignment(topic, PartitionId(p));
+  }
+  std::string place(const std::string& topic, std::uint32_t p) const {
+    return cat(row(topic, p).owner_node, ":", row(topic, p).owner_disk);
+  }
+  void raise_level() { state.feature_level = kPlansFeatureLevel; }
+  void pin(const std::string& topic, std::uint32_t p, bool pinned = true) {
+    ASSERT_TRUE(run(metastore::SetPins{topic, row(topic, p).incarnation, {p}, pinned}));
+  }
+  void drain_disk(const std::string& id, const std::string& disk) {
+    ASSERT_TRUE(run(metastore::SetDiskDraining{id, disk, true}));
+  }
+  Explanation explain(const std::string& topic, std::uint32_t p,
+                      const PlannerLimits& limits = {}) const {
+    return explain_partition(state, plan_moves(state, limits), {topic, PartitionId(p)});
   }
   void drain(const std::string& id) { run(metastore::SetDraining{id, true}); }
   void undrain(const std::string& id) { run(metastore::SetDraining{id, false}); }
@@ -492,6 +535,339 @@ TEST(Planner, SeveralDisks_FillEvenly) {
     if (a.owner_node == "b") ++disks[a.owner_disk];
   }
   EXPECT_EQ(disks, (std::map<std::string, int>{{"x", 2}, {"y", 2}, {"z", 2}}));
+}
+
+// ---- replicas ----------------------------------------------------------------------------------
+
+Cluster cluster_of(const std::vector<std::string>& ids,
+                   const std::vector<std::string>& disks = {"d1"}) {
+  Cluster c;
+  for (const std::string& id : ids) c.join(id, disks);
+  c.raise_level();
+  return c;
+}
+
+TEST(PlannerReplicas, PLN_9_SharedNodeInAnEvenCluster_MovesNothingAndIsExplained) {
+  Cluster c = cluster_of({"a", "b"});
+  c.create_at("orders", {"a", "b"});
+  c.create_at("copy", {"a", "b"});
+  c.attach("copy", "orders", true);
+  EXPECT_EQ(plan_moves(c.state).wanted, 0u);
+  EXPECT_EQ(colocated_child_partitions(c.state), 2u);
+  const Explanation e = c.explain("orders", 0);
+  EXPECT_THAT(e.copies, ElementsAre(PartitionCopy{"copy", "a", true}));
+  EXPECT_EQ(e.colocated,
+            "the partition shares a with copy/0, and the planner moves no partition only to "
+            "separate copies. To separate them, run narad cluster moves start orders 0 --to b");
+}
+
+TEST(PlannerReplicas, Join_MovesThePartitionsThatShareANodeFirst) {
+  Cluster c = cluster_of({"a", "b"});
+  c.create_at("copy", {"a", "b", "a"});
+  c.create_at("orders", {"a", "b", "b"});
+  c.attach("copy", "orders", true);
+  c.join("c");
+  EXPECT_EQ(c.settle(), 2u);
+  EXPECT_EQ(colocated_child_partitions(c.state), 0u);
+  EXPECT_EQ(c.explain("orders", 0).colocated, "");
+}
+
+TEST(PlannerReplicas, Drain_GivesTheLargerShareToTheNodeWithoutACopy) {
+  Cluster c = cluster_of({"a", "b", "c"});
+  c.create_at("orders", {"c"});
+  c.create_at("copy", {"a"});
+  c.create_at("other", {"b"});
+  c.attach("copy", "orders", true);
+  c.drain("c");
+  EXPECT_EQ(c.settle(), 1u);
+  EXPECT_EQ(c.place("orders", 0), "b:d1");
+}
+
+TEST(PlannerReplicas, Drain_ExchangesDestinationsWhenOnlyTheCopysNodeIsLeft) {
+  Cluster c = cluster_of({"a", "b", "c"});
+  c.create_at("bills", {"c", "a"});
+  c.create_at("orders", {"c"});
+  c.create_at("copy", {"b"});
+  c.attach("copy", "orders", true);
+  c.drain("c");
+  EXPECT_EQ(c.settle(), 2u);
+  EXPECT_EQ(c.place("orders", 0), "a:d1");
+  EXPECT_EQ(c.place("bills", 0), "b:d1");
+}
+
+TEST(PlannerReplicas, Drain_AvoidsAnotherReplicaBeforeAPlainChild) {
+  Cluster c = cluster_of({"a", "b", "c", "d"});
+  c.create_at("orders", {"a"});
+  c.create_at("copy1", {"b"});
+  c.create_at("copy2", {"d"});
+  c.create_at("audit", {"c"});
+  for (const char* replica : {"copy1", "copy2"}) c.attach(replica, "orders", true);
+  c.attach("audit", "orders");
+  c.drain("d");
+  EXPECT_EQ(c.settle(), 1u);
+  EXPECT_EQ(c.place("copy2", 0), "c:d1");
+  c.undrain("d");
+  c.drain("a");
+  c.settle();
+  EXPECT_EQ(c.place("orders", 0), "d:d1");
+}
+
+TEST(PlannerReplicas, PLN_9_BalanceOrTooFewNodes_AreNamedAsTheCause) {
+  Cluster c = cluster_of({"a", "b", "c"});
+  c.create_at("orders", {"c"});
+  c.create_at("copy", {"a"});
+  c.create_at("other", {"b", "b"});
+  c.attach("copy", "orders", true);
+  c.drain("c");
+  EXPECT_THAT(c.explain("copy", 0).colocated,
+              HasSubstr("will share a with orders/0, because the other nodes have their share"));
+  c.drain("b");
+  EXPECT_THAT(c.explain("orders", 0).colocated, HasSubstr("no node without a copy can receive"));
+}
+
+TEST(PlannerReplicas, ChildWithAnotherPartitionCount_IsNotRelated) {
+  Cluster c = cluster_of({"a"});
+  c.create("orders", 2);
+  c.create("audit", 3);
+  c.attach("audit", "orders");
+  EXPECT_EQ(colocated_child_partitions(c.state), 0u);
+}
+
+TEST(PlannerReplicas, ReplicatedPartitions_AreThoseWithACopyOnAnotherNode) {
+  Cluster c = cluster_of({"a", "b", "c"});
+  c.create_at("orders", {"a", "a", "a", "b"});
+  c.create_at("copy", {"b", "a", "c", "a"});
+  c.create_at("audit", {"b", "b", "b", "b"});
+  c.attach("copy", "orders", true);
+  c.attach("audit", "orders");
+  c.die("c");
+  const ReplicatedPartitions replicated = replicated_partitions(c.state, "a");
+  EXPECT_EQ(replicated.count, 3u);
+  EXPECT_THAT(replicated.listed,
+              ElementsAre(ReplicatedPartition{{"copy", PartitionId(3)}, {{"orders", "b", true}}},
+                          ReplicatedPartition{{"orders", PartitionId(0)}, {{"copy", "b", true}}},
+                          ReplicatedPartition{{"orders", PartitionId(2)}, {{"copy", "c", false}}}));
+}
+
+TEST(PlannerReplicas, LatePlacement_AvoidsCopiesAndDrainingDisks) {
+  Cluster c;
+  c.create_unused("orders", 4);
+  c.create_unused("copy", 4);
+  c.attach("copy", "orders", true);
+  c.raise_level();
+  for (const char* id : {"a", "b"}) c.join(id, {"d1", "d2"});
+  c.drain_disk("a", "d1");
+  const auto entries = assign_unassigned(c.state, 100);
+  ASSERT_EQ(entries.size(), 8u);
+  for (const auto& entry : entries) {
+    ASSERT_TRUE(c.run(entry));
+    EXPECT_NE(c.place(entry.name, entry.partition.value()), "a:d1");
+  }
+  EXPECT_EQ(colocated_child_partitions(c.state), 0u);
+  EXPECT_EQ(c.owned(), (Counts{{"a", 4}, {"b", 4}}));
+}
+
+TEST(PlannerReplicas, PLN_9_JoinsAndDrains_KeepEveryPairApartWithTheFewestMoves) {
+  for (std::uint32_t nodes = 3; nodes <= 6; ++nodes) {
+    for (std::uint32_t partitions = 3; partitions <= 24; ++partitions) {
+      SCOPED_TRACE(cat(nodes, " nodes, ", partitions, " partitions"));
+      Cluster c = cluster_of({});
+      std::vector<std::string> parent, replica;
+      for (std::uint32_t n = 0; n < nodes; ++n) c.join(cat("n", n));
+      for (std::uint32_t p = 0; p < partitions; ++p) {
+        parent.push_back(cat("n", 2 * p % nodes));
+        replica.push_back(cat("n", (2 * p + 1) % nodes));
+      }
+      c.create_at("orders", parent);
+      c.create_at("copy", replica);
+      Cluster unrelated = c;
+      c.attach("copy", "orders", true);
+      for (Cluster* each : {&c, &unrelated}) each->join("new");
+      EXPECT_EQ(c.settle(), unrelated.settle());
+      EXPECT_EQ(colocated_child_partitions(c.state), 0u) << "after the join";
+      const std::size_t to_drain = c.owned().at("n0");
+      c.drain("n0");
+      EXPECT_EQ(c.settle(), to_drain);
+      EXPECT_EQ(colocated_child_partitions(c.state), 0u) << "after the drain";
+    }
+  }
+}
+
+// ---- pins and plans ----------------------------------------------------------------------------
+
+TEST(PlannerPins, StoredPin_HoldsAgainstBalanceUntilItIsRemoved) {
+  Cluster c = cluster_of({"a", "b"});
+  c.create_at("orders", {"a", "a"});
+  for (const std::uint32_t p : {0u, 1u}) c.pin("orders", p);
+  EXPECT_EQ(c.settle(), 0u);
+  const Explanation e = c.explain("orders", 0);
+  EXPECT_TRUE(e.pinned);
+  EXPECT_EQ(e.verdict, "pinned");
+  EXPECT_THAT(e.text, HasSubstr("narad cluster unpin"));
+  c.pin("orders", 0, false);
+  EXPECT_EQ(c.settle(), 1u);
+  EXPECT_EQ(c.place("orders", 0), "b:d1");
+  c.drain("a");
+  EXPECT_EQ(c.settle(), 1u) << "a drain overrides the other pin";
+}
+
+TEST(PlannerPins, OperatorsMoveInTheHistory_DoesNotOutlastAnUnpin) {
+  Cluster c = cluster_of({"a", "b"});
+  c.create_at("orders", {"b"});
+  ASSERT_TRUE(c.run(metastore::SetTarget{"orders", c.row("orders", 0).incarnation, PartitionId(0),
+                                         "b", RaftIndex(0), "a", "d1", "operator"}));
+  ASSERT_TRUE(c.finish_one());
+  EXPECT_EQ(pinned_partitions(c.state).size(), 1u);
+  c.pin("orders", 0, false);
+  EXPECT_TRUE(pinned_partitions(c.state).empty());
+}
+
+// Starts a plan that sends the first `count` partitions of the topic to `to`.
+void start_plan(Cluster& c, const std::string& topic, std::uint32_t count, const std::string& to) {
+  metastore::RecordPlanPart part;
+  part.header.request_id = 1;
+  part.header.entries = count;
+  for (std::uint32_t p = 0; p < count; ++p) {
+    part.entries.push_back({topic, c.row(topic, p).incarnation, PartitionId(p), to, ""});
+  }
+  ASSERT_TRUE(c.run(part));
+  for (const auto& step : metastore::plan_steps(c.state, {}, UnixMillis(1))) c.run(step);
+}
+
+TEST(PlannerPlans, WhileAPlanRuns_NothingMovesForBalance) {
+  Cluster c = cluster_of({"a", "b", "c"});
+  c.create_at("orders", {"a", "a", "a", "a", "a", "a"});
+  start_plan(c, "orders", 1, "b");
+  EXPECT_EQ(plan_moves(c.state).wanted, 0u);
+  EXPECT_EQ(c.explain("orders", 5).verdict, "plan_running");
+  const Explanation queued = c.explain("orders", 0);
+  EXPECT_EQ(queued.verdict, "queued");
+  EXPECT_EQ(queued.queued_to, "b");
+}
+
+TEST(PlannerPlans, WhileAPlanRuns_ADrainGetsHalfOfTheSlots) {
+  Cluster c = cluster_of({"a", "b", "c"});
+  c.create("orders", 60);
+  c.create_at("bills", {"a"});
+  start_plan(c, "bills", 1, "b");
+  c.drain("c");
+  const MovePlan plan = plan_moves(c.state, with_orders({}, c.state, UnixMillis(1), kHoldAborted));
+  EXPECT_EQ(plan.moves.size(), 4u);
+  c.begin(plan);
+  EXPECT_EQ(free_move_slots(c.state, 8), 4u);
+}
+
+// ---- disks -------------------------------------------------------------------------------------
+
+TEST(PlannerDisks, DrainingDisk_IsEmptiedOntoTheNodesOtherDisksDespitePins) {
+  Cluster c = cluster_of({"a", "b"}, {"d1", "d2", "d3"});
+  c.create_at("orders", {"a:d1", "a:d1", "b:d1", "b:d2"});
+  c.pin("orders", 0);
+  c.drain_disk("a", "d1");
+  EXPECT_EQ(c.explain("orders", 0).text,
+            "disk d1 of a is being drained: the next rebalance pass moves the partition to another "
+            "disk of a");
+  EXPECT_EQ(plan_moves(c.state).moves.at(0).reason, kDiskDraining);
+  EXPECT_EQ(c.settle(), 2u);
+  EXPECT_EQ(c.place("orders", 0), "a:d2");
+  EXPECT_EQ(c.place("orders", 1), "a:d3");
+}
+
+TEST(PlannerDisks, DrainingDisk_SendsToAnotherNodeOnlyWhatDoesNotFit) {
+  Cluster c = cluster_of({"a", "b"}, {"d1", "d2"});
+  c.create_at("orders", {"a:d1", "a:d1", "b:d1"});
+  c.drain_disk("a", "d1");
+  PlannerLimits limits;
+  limits.sizes = {{{"orders", PartitionId(0)}, 100}, {{"orders", PartitionId(1)}, 10}};
+  limits.capacity = {{{"a", "d2"}, 50}, {{"b", "d1"}, 50}, {{"b", "d2"}, 50}};
+  EXPECT_EQ(c.explain("orders", 0, limits).verdict, "no_room");
+  limits.capacity[{"b", "d2"}] = 200;
+  c.settle(limits);
+  EXPECT_EQ(c.place("orders", 0), "b:d2");
+  EXPECT_EQ(c.place("orders", 1), "a:d2");
+}
+
+TEST(PlannerDisks, NodeWhoseLastDiskIsDraining_IsEmptiedOntoOtherNodes) {
+  Cluster c = cluster_of({"a", "b"}, {"d1", "d2"});
+  c.create_at("orders", {"a:d1", "b:d1"});
+  c.drain_disk("a", "d1");
+  c.join("a", {"d1"});
+  EXPECT_EQ(c.settle(), 1u);
+  EXPECT_EQ(c.row("orders", 0).owner_node, "b");
+}
+
+TEST(PlannerDisks, DrainingDisk_ReceivesNothingAndItsIncomingMoveIsCancelled) {
+  Cluster c = cluster_of({"a"});
+  c.create("orders", 4);
+  c.join("b", {"d1", "d2"});
+  c.begin(plan_moves(c.state));
+  c.drain_disk("b", "d1");
+  const auto clears =
+      targets_to_clear(c.state, {}, [](const std::string&) { return Nanos(0); }, {});
+  ASSERT_EQ(clears.size(), 1u);
+  EXPECT_EQ(clears[0].reason, "target_disk_draining");
+  ASSERT_TRUE(c.run(clears[0]));
+  c.settle();
+  for (const std::uint32_t p : {2u, 3u}) EXPECT_EQ(c.place("orders", p), "b:d2");
+}
+
+// Node a has disks of 1,000 bytes. d1 is full, with partitions of 10, 200 and 390 bytes.
+struct FullDisk {
+  Cluster c = cluster_of({"a"}, {"d1", "d2"});
+  PlannerLimits limits;
+  FullDisk() {
+    c.create_at("orders", {"a:d1", "a:d1", "a:d1"});
+    limits.disk_bytes = {{{"a", "d1"}, 1000}, {{"a", "d2"}, 1000}};
+    limits.capacity = {{{"a", "d1"}, 0}, {{"a", "d2"}, 450}};
+    limits.sizes = {{{"orders", PartitionId(0)}, 10},
+                    {{"orders", PartitionId(1)}, 200},
+                    {{"orders", PartitionId(2)}, 390}};
+  }
+  MovePlan plan(UnixMillis now = UnixMillis(1)) const {
+    return plan_moves(c.state, with_orders(limits, c.state, now, kHoldAborted));
+  }
+};
+
+TEST(PlannerDisks, FullDisk_GivesUpThePartitionThatEvensOutTheFreeSpace) {
+  const FullDisk t;
+  const MovePlan plan = t.plan();
+  ASSERT_EQ(plan.moves.size(), 1u);
+  EXPECT_EQ(plan.moves[0].partition, PartitionId(1));
+  EXPECT_EQ(plan.moves[0].target_disk, "d2");
+  EXPECT_EQ(plan.moves[0].reason, kDiskFull);
+}
+
+TEST(PlannerDisks, FullDisk_IsNotRelievedAgainUntilItsCapacityIsCurrent) {
+  FullDisk t;
+  t.c.begin(t.plan());
+  EXPECT_EQ(t.plan().wanted, 0u);
+  ASSERT_TRUE(t.c.finish_one());
+  EXPECT_EQ(t.plan(UnixMillis(29'000)).wanted, 0u);
+  EXPECT_EQ(t.plan(UnixMillis(31'000)).wanted, 1u);
+}
+
+TEST(PlannerDisks, FullDisk_KeepsWhatWouldLeaveTheOtherDiskNearlyFull) {
+  FullDisk t;
+  t.limits.capacity[{"a", "d2"}] = 59;
+  EXPECT_EQ(t.plan().wanted, 0u);
+  t.limits.capacity[{"a", "d2"}] = 60;
+  EXPECT_EQ(t.plan().wanted, 1u);
+}
+
+TEST(PlannerDisks, FullDisk_KeepsPinnedPartitionsAndThoseOfUnknownSize) {
+  FullDisk t;
+  t.c.pin("orders", 1);
+  EXPECT_EQ(t.plan().moves.at(0).partition, PartitionId(2));
+  t.limits.sizes.clear();
+  EXPECT_EQ(t.plan().wanted, 0u);
+  EXPECT_EQ(t.plan().relief_candidates.size(), 2u);
+}
+
+TEST(PlannerDisks, FullDisk_IsNotRelievedBelowTheFeatureLevel) {
+  FullDisk t;
+  t.c.state.feature_level = kPlansFeatureLevel - 1;
+  EXPECT_EQ(t.plan().wanted, 0u);
+  EXPECT_TRUE(t.plan().relief_candidates.empty());
 }
 
 // ---- properties over random clusters ---------------------------------------------------------

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "internal/cluster/reasons.h"
+#include "internal/cluster/replicas.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -26,12 +27,13 @@ struct Tally {
 class StopCheck {
  public:
   StopCheck(const State& state, const std::string& node, const raft::Configuration& configuration,
-            const wire::LeaderFacts& facts)
-      : state_(state), node_(node), configuration_(configuration), facts_(facts) {
+            const wire::LeaderFacts& facts, const std::set<std::string>& absent)
+      : state_(state), node_(node), configuration_(configuration), facts_(facts), absent_(absent) {
     verdict_.node = node;
   }
 
   StopVerdict run() {
+    verdict_.replicated = replicated_partitions(state_, node_);
     scan_partitions();
     check_partitions();
     check_moves();
@@ -75,10 +77,11 @@ class StopCheck {
 
   void check_partitions() {
     if (owned_.count == 0) return;
+    // A replica is another topic, and consumers do not fail over to it.
     add_reason(
         StopRule::owns_partitions,
-        cat(node_, " has the only copy of ", counted(owned_.count, "partition", "partitions"),
-            " with messages ", owned_.example(),
+        cat(node_, verdict_.replicated.count > 0 ? " owns " : " has the only copy of ",
+            counted(owned_.count, "partition", "partitions"), " with messages ", owned_.example(),
             ": while it is stopped, those messages cannot be consumed and new ones are delayed. "
             "Move all its partitions with narad cluster decommission, or one with narad cluster "
             "moves start"));
@@ -93,7 +96,8 @@ class StopCheck {
     if (inbound_.count == 0) return;
     std::string detail =
         cat(node_, " is the destination of ", counted(inbound_.count, "move", "moves"), " ",
-            inbound_.example(), ", which would be cancelled if the node is down for two minutes");
+            inbound_.example(),
+            ", which would be cancelled if the node stays down (moves.dead_target_after)");
     if (rescues_.count > 0) {
       detail +=
           cat("; for ", counted(rescues_.count, "partition", "partitions"), " ", rescues_.example(),
@@ -133,12 +137,14 @@ class StopCheck {
             "restarts"));
   }
 
-  // Returns true if the member sent a recent heartbeat to the current leader, and is neither dead
-  // nor held for a stop.
-  bool is_reachable(const std::string& id) const {
-    if (is_dead(id) || is_held(id)) return false;
+  // Returns why the voter cannot be counted on, or "" if it can.
+  std::string_view trouble_with(const std::string& id) const {
+    if (is_held(id)) return "is about to stop";
     const wire::MemberFacts* f = facts_.find(id);
-    return f != nullptr && f->drain && f->silent_ms <= kAnswersWithinMs;
+    if (is_dead(id) || f == nullptr || !f->drain || f->silent_ms > kAnswersWithinMs) {
+      return "has no recent heartbeat";
+    }
+    return absent_.contains(id) ? "does not respond, or knows no leader" : "";
   }
 
   void check_votes() {
@@ -150,11 +156,11 @@ class StopCheck {
       if (m.role != raft::MemberRole::voter) continue;
       ++voters;
       if (m.node == node_) continue;
-      if (is_reachable(m.node)) {
+      const std::string_view trouble = trouble_with(m.node);
+      if (trouble.empty()) {
         ++reachable;
       } else {
-        why += cat(why.empty() ? "" : ", ", m.node,
-                   is_held(m.node) ? " is about to stop" : " has no recent heartbeat");
+        why += cat(why.empty() ? "" : ", ", m.node, " ", trouble);
       }
     }
     if (reachable * 2 > voters) return;
@@ -169,6 +175,7 @@ class StopCheck {
   const std::string& node_;
   const raft::Configuration& configuration_;
   const wire::LeaderFacts& facts_;
+  const std::set<std::string>& absent_;
   Tally owned_, sources_, inbound_, rescues_;
   StopVerdict verdict_;
 };
@@ -176,9 +183,10 @@ class StopCheck {
 }  // namespace
 
 StopVerdict check_stop(const State& state, const std::string& node,
-                       const raft::Configuration& configuration, const wire::LeaderFacts& facts) {
+                       const raft::Configuration& configuration, const wire::LeaderFacts& facts,
+                       const std::set<std::string>& absent) {
   NARAD_ASSERT(state.members.contains(node), node);
-  return StopCheck(state, node, configuration, facts).run();
+  return StopCheck(state, node, configuration, facts, absent).run();
 }
 
 }  // namespace narad::cluster

@@ -4,6 +4,7 @@
 //
 // The verdict describes one moment. It may be out of date by the time the member stops, unless the
 // member is held for the stop (metastore::HoldMember). Other held members count as already stopped.
+#include <set>
 #include <string>
 
 #include "internal/metastore/state.h"
@@ -17,8 +18,11 @@ namespace narad::cluster {
 // well before the member would be marked dead.
 inline constexpr std::uint64_t kAnswersWithinMs = 10'000;
 
-// `facts` come from the leader. REQUIRES: `node` is a member.
+// `facts` come from the leader. `absent` are the voters that were asked just now and did not
+// respond as a working voter; a heartbeat alone would show a stop only after kAnswersWithinMs.
+// REQUIRES: `node` is a member.
 StopVerdict check_stop(const metastore::State& state, const std::string& node,
-                       const raft::Configuration& configuration, const wire::LeaderFacts& facts);
+                       const raft::Configuration& configuration, const wire::LeaderFacts& facts,
+                       const std::set<std::string>& absent);
 
 }  // namespace narad::cluster

@@ -29,7 +29,7 @@ struct Quiet : MembersFixture {
     NARAD_ASSERT(false, id);
   }
   StopVerdict check(const std::string& id) const {
-    return check_stop(state, id, inputs.configuration, facts);
+    return check_stop(state, id, inputs.configuration, facts, {});
   }
   std::vector<std::string> rules(const std::string& id) const {
     std::vector<std::string> out;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/metastore/move_rules.h"
+#include "internal/metastore/plan_rules.h"
 
 namespace narad::cluster {
 namespace {
@@ -21,15 +22,19 @@ void for_each_move(const State& state, F visit) {
   });
 }
 
+bool ended_within(const metastore::MoveRecord& move, UnixMillis now, Nanos hold) {
+  const auto hold_ms = std::chrono::duration_cast<std::chrono::milliseconds>(hold).count();
+  const auto age = now.minus(move.ended);  // two nodes' clocks: negative if they are skewed
+  return age < hold_ms && age > -hold_ms;
+}
+
 // Visits the moves that were cleared less than `hold` ago with a reason that starts with `why`.
 template <class F>
 void for_each_cleared(const State& state, std::string_view why, UnixMillis now, Nanos hold,
                       F visit) {
-  const auto hold_ms = std::chrono::duration_cast<std::chrono::milliseconds>(hold).count();
   state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
     const bool so = m->outcome == metastore::MoveOutcome::cleared && m->why.starts_with(why);
-    const auto age = now.minus(m->ended);  // two nodes' clocks: negative if they are skewed
-    if (so && age < hold_ms && age > -hold_ms) visit(*m);
+    if (so && ended_within(*m, now, hold)) visit(*m);
   });
 }
 
@@ -47,6 +52,9 @@ std::string_view why_clear(const State& state, const raft::Configuration& config
   const auto& disks = target->disks;
   const bool no_disk = std::find(disks.begin(), disks.end(), a.target_disk) == disks.end();
   if (no_disk && !lost(state, a.owner_node)) return "target_disk_missing";
+  if (target->is_draining(a.target_disk) && !lost(state, a.owner_node)) {
+    return "target_disk_draining";
+  }
   const bool dead = target->status == MemberStatus::dead;
   // If both ends are dead, the destination may be the one that comes back, with a complete copy.
   const bool long_dead = dead && heartbeat_age(target->id) > rules.dead_target_abort_after;
@@ -55,6 +63,41 @@ std::string_view why_clear(const State& state, const raft::Configuration& config
   if (configuration.find_node(target->id) == nullptr) return "target_outside_raft";
   if (target->draining && !lost(state, a.owner_node)) return "target_draining";
   return {};
+}
+
+std::set<TopicPartition> pins_in_history(const State& state) {
+  std::set<TopicPartition> pinned;
+  if (state.feature_level >= kPlansFeatureLevel) return pinned;
+  state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
+    if (m->reason != metastore::kByOperator) return;
+    const Assignment* a = state.assignment(m->topic, m->partition);
+    if (a != nullptr && a->owned_by_move == m->move_id) pinned.insert({m->topic, m->partition});
+  });
+  return pinned;
+}
+
+// Returns the disks that a partition is leaving, or left less than `hold` ago.
+std::set<std::pair<std::string, std::string>> settling_disks(const State& state, UnixMillis now,
+                                                             Nanos hold) {
+  std::set<std::pair<std::string, std::string>> disks;
+  for_each_move(state, [&](const TopicPartition&, const Assignment& a) {
+    disks.insert({a.owner_node, a.owner_disk});
+  });
+  state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
+    if (m->outcome == metastore::MoveOutcome::moved && ended_within(*m, now, hold)) {
+      disks.insert({m->from_node, m->from_disk});
+    }
+  });
+  return disks;
+}
+
+std::size_t slots_of_plans(const State& state) {
+  std::size_t slots = 0;
+  for_each_move(state, [&](const TopicPartition&, const Assignment& a) {
+    const metastore::MoveRecord* m = state.moves.find(metastore::move_key(a.move_id));
+    if (m != nullptr && m->reason == metastore::kByPlan && occupies_move_slot(state, a)) ++slots;
+  });
+  return slots;
 }
 
 }  // namespace
@@ -89,11 +132,11 @@ std::set<std::pair<std::string, std::string>> full_disks(const State& state, Uni
 }
 
 std::set<TopicPartition> pinned_partitions(const State& state) {
-  std::set<TopicPartition> pinned;
-  state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
-    if (m->reason != metastore::kByOperator) return;
-    const Assignment* a = state.assignment(m->topic, m->partition);
-    if (a != nullptr && a->owned_by_move == m->move_id) pinned.insert({m->topic, m->partition});
+  std::set<TopicPartition> pinned = pins_in_history(state);
+  state.topics.for_each([&](const metastore::TopicRowPtr& row) {
+    for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
+      if (row->assignments[p].pinned) pinned.insert({row->topic.name, PartitionId(p)});
+    }
   });
   return pinned;
 }
@@ -101,13 +144,26 @@ std::set<TopicPartition> pinned_partitions(const State& state) {
 PlannerLimits with_orders(PlannerLimits limits, const State& state, UnixMillis now,
                           Nanos hold_aborted) {
   limits.held = held_partitions(state, now, hold_aborted);
-  limits.pinned = pinned_partitions(state);
+  limits.pinned = pins_in_history(state);
   limits.full = full_disks(state, now, hold_aborted);
+  limits.settling = settling_disks(state, now, hold_aborted / 10);
+  if (metastore::any_plan_runs(state)) {
+    const std::size_t half = (limits.in_flight_max + 1) / 2;
+    limits.in_flight_max = std::min(limits.in_flight_max, slots_of_plans(state) + half);
+  }
   return limits;
 }
 
 bool occupies_move_slot(const State& state, const Assignment& move) {
   return !lost(state, move.owner_node);
+}
+
+std::size_t free_move_slots(const State& state, std::size_t in_flight_max) {
+  std::size_t taken = 0;
+  for_each_move(state, [&](const TopicPartition&, const Assignment& a) {
+    if (occupies_move_slot(state, a)) ++taken;
+  });
+  return in_flight_max - std::min(in_flight_max, taken);
 }
 
 std::vector<MoveInFlight> moves_under_way(const State& state) {

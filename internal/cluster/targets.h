@@ -27,6 +27,7 @@ struct TargetRules {
 // - is no longer a member;
 // - is missing the target disk, and the source is alive. The next plan picks another disk. If the
 //   source is dead, the missing disk may hold the last copy;
+// - is draining the target disk, and the source is alive;
 // - is dead with a heartbeat age above dead_target_abort_after, and the source is alive. Until
 //   then it may come back and finish its copy;
 // - is dead or draining, and is not in the Raft configuration, so it cannot learn of its moves; or
@@ -44,14 +45,17 @@ inline constexpr Nanos kHoldAborted = std::chrono::minutes(5);
 std::set<TopicPartition> held_partitions(const metastore::State& state, UnixMillis now,
                                          Nanos hold = kHoldAborted);
 
-// Returns the partitions that reached their current owner by an operator's move, as far back as the
-// history goes (metastore::kMovesKept).
+// Returns the pinned partitions. Below kPlansFeatureLevel pins are not stored, so these are the
+// partitions that reached their current owner by an operator's move, as far back as the history
+// goes (metastore::kMovesKept).
 std::set<TopicPartition> pinned_partitions(const metastore::State& state);
 // Returns each (node, disk) that abandoned a move for lack of free space less than `hold` ago.
 std::set<std::pair<std::string, std::string>> full_disks(const metastore::State& state,
                                                          UnixMillis now, Nanos hold);
 
-// Returns `limits` with `held`, `pinned` and `full` filled in from the move history.
+// Returns `limits` with `held`, `pinned`, `full` and `settling` filled in from the move history. A
+// disk settles for a tenth of `hold_aborted`. While an operator's plan runs, `in_flight_max` is
+// lowered so that the planner's own moves take at most half of the slots, and both make progress.
 PlannerLimits with_orders(PlannerLimits limits, const metastore::State& state, UnixMillis now,
                           Nanos hold_aborted);
 
@@ -59,6 +63,9 @@ PlannerLimits with_orders(PlannerLimits limits, const metastore::State& state, U
 // does not: it copies nothing, and may keep its target indefinitely. A move to a dead destination
 // does, because it is cancelled after dead_target_abort_after.
 bool occupies_move_slot(const metastore::State& state, const Assignment& move);
+
+// Returns how many more moves may start under a limit of `in_flight_max`.
+std::size_t free_move_slots(const metastore::State& state, std::size_t in_flight_max);
 
 // A move in flight, with the codes of the conditions that block it.
 struct MoveInFlight {

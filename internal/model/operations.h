@@ -13,6 +13,30 @@
 
 namespace narad {
 
+// ---- replicas
+
+// Another copy of a partition: the partition with the same number in the topic's parent or in one
+// of that parent's replicas. Copies are asynchronous.
+struct PartitionCopy {
+  std::string topic, node;
+  bool alive = false;  // whether `node` is alive
+  friend bool operator==(const PartitionCopy&, const PartitionCopy&) = default;
+};
+
+struct ReplicatedPartition {
+  TopicPartition partition;
+  std::vector<PartitionCopy> copies;  // on other nodes only
+  friend bool operator==(const ReplicatedPartition&, const ReplicatedPartition&) = default;
+};
+
+// Those of a member's partitions with messages that have a copy on another node.
+inline constexpr std::size_t kReplicatedListedMax = 1000;
+struct ReplicatedPartitions {
+  std::uint64_t count = 0;
+  std::vector<ReplicatedPartition> listed;  // the first kReplicatedListedMax, in name order
+  friend bool operator==(const ReplicatedPartitions&, const ReplicatedPartitions&) = default;
+};
+
 // ---- decommission
 
 // Why a member cannot leave the cluster, or not yet.
@@ -50,6 +74,7 @@ struct DrainVerdict {
   std::uint64_t unused = 0;      // of those, never written to; reassigned without a copy
   std::uint64_t inbound = 0;     // moves with this node as their destination
   std::vector<DrainReason> reasons;
+  ReplicatedPartitions replicated = {};  // filled in only for a dry run
 
   bool hopeless() const;
   bool has(DrainRule rule) const;
@@ -92,6 +117,7 @@ struct StopVerdict {
   // the node that received the request) or until it restarts. If 0, the verdict describes only the
   // present moment.
   UnixMillis held_until{0};
+  ReplicatedPartitions replicated = {};
   bool safe() const { return reasons.empty(); }
 };
 
@@ -180,6 +206,13 @@ struct Explanation {
   std::string text;     // the same as a sentence
   std::string would_go_to;
   std::vector<ReceiverShare> members;
+  bool pinned = false;
+  // The plan entry that is waiting to move the partition. `queued_to` is empty if there is none.
+  RaftIndex queued_plan{0};
+  std::string queued_to = {}, queued_disk = {};
+  std::vector<PartitionCopy> copies = {};
+  // Why the partition shares a node with one of its copies, or will do so. Empty if it does not.
+  std::string colocated = {};
 };
 
 }  // namespace narad

@@ -16,6 +16,8 @@ constexpr std::array<std::string_view, 3> kBlocks{"source_dead", "target_dead",
 void BalanceMetrics::publish(const cluster::BalancerReport& report) {
   publish_moves(report);
   publish_drains(report);
+  registry_.gauge("narad_colocated_child_partitions")
+      .set(static_cast<double>(report.colocated_child_partitions));
 }
 
 void BalanceMetrics::publish_moves(const cluster::BalancerReport& report) {

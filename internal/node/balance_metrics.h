@@ -1,6 +1,7 @@
 #pragma once
-// Publishes gauges of the moves and decommissions that are blocked, as the leader sees them. Every
-// call sets every gauge, so one returns to 0 when the block ends or this node stops leading.
+// Publishes gauges of the moves and decommissions that are blocked, and of child partitions that
+// share a node with their parent's, as the leader sees them. Every call sets every gauge, so one
+// returns to 0 when the block ends or this node stops leading.
 #include <set>
 #include <string>
 #include <utility>

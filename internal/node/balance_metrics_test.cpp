@@ -39,6 +39,16 @@ TEST(BalanceMetrics, OBS_4_BlockedMoves_AreCountedByReason) {
   EXPECT_EQ(p.moves("target_not_member"), 1);
 }
 
+TEST(BalanceMetrics, ColocatedChildPartitions_ReturnToZeroOnAFollower) {
+  Published p;
+  BalancerReport report;
+  report.colocated_child_partitions = 3;
+  p.publisher.publish(report);
+  EXPECT_TRUE(p.says("narad_colocated_child_partitions 3\n"));
+  p.publisher.publish({});
+  EXPECT_TRUE(p.says("narad_colocated_child_partitions 0\n"));
+}
+
 TEST(BalanceMetrics, OBS_7_DrainsThatWait_AreShownByNodeAndReason) {
   Published p;
   BalancerReport report;

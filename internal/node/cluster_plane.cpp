@@ -5,6 +5,8 @@
 
 #include "internal/broker/peer_routes.h"
 #include "internal/cluster/addresses.h"
+#include "internal/metastore/disk_rules.h"
+#include "internal/node/single_node.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -102,10 +104,7 @@ cluster::MembershipOptions membership_options(const Config& config) {
   options.liveness.stamp_every = timing.dead_after / 3;
   options.liveness.absent_after = timing.dead_after / 2;
   options.controller.look = timing.dead_after / 30;
-  options.controller.balancer.every = timing.dead_after / 3;
-  options.controller.balancer.retry = timing.dead_after / 30;
-  options.controller.balancer.hold_aborted = timing.dead_after * 10;
-  options.controller.balancer.targets.dead_target_abort_after = timing.dead_after * 4;
+  options.controller.balancer = balancer_options(config);
   options.long_outage = timing.dead_after * 2;
   options.formation.every = timing.join_retry;
   options.formation.probe_deadline = timing.join_retry * 3 / 4;
@@ -138,14 +137,10 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
   membership_.reset(new cluster::Membership(env_, *this, *consensus_, peers_,
                                             rules(config_, data_.identity().node_id), configured_,
                                             std::move(drain), options_));
-  const cluster::BalancerOptions& balancer = options_.controller.balancer;
-  cluster::OperationsOptions operations;
-  operations.hold_aborted = balancer.hold_aborted;
-  operations.targets = balancer.targets;
-  operations.planner = balancer.planner;
   cluster::Operations::Parts parts{*consensus_, membership_->leadership(), data_.identity().node_id,
                                    &membership_->balancer(), &peers_};
-  operations_ = std::make_unique<cluster::Operations>(env_, std::move(parts), operations);
+  operations_ =
+      std::make_unique<cluster::Operations>(env_, std::move(parts), operations_options(config_));
 }
 
 Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNotifier& notifier,
@@ -311,7 +306,9 @@ wire::MemberInfo ClusterPlane::member_info() const {
   info.http_addr = cluster::advertised(config_.http.addr, own, self);
   info.cluster_addr = cluster::advertised(config_.cluster.addr, own, self);
   for (const datadir::Disk& disk : data_.disks()) {
-    if (disk.missing.empty()) info.disks.push_back(disk.id);
+    if (!disk.missing.empty()) continue;
+    info.disks.push_back(disk.id);
+    info.disk_paths.push_back(metastore::reported_disk_path(disk.path));
   }
   return info;
 }
