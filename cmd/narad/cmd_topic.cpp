@@ -30,6 +30,11 @@ Task<Result<int>> show(Session& s, client::Success success, Method method, std::
   co_return 0;
 }
 
+// Returns --delay in milliseconds, rounded up so that no message is delivered early.
+std::int64_t delay_millis(const Arguments& args) {
+  return std::chrono::ceil<std::chrono::milliseconds>(args.duration("delay")).count();
+}
+
 Task<Result<int>> add(Session& s) {
   json::Writer w;
   w.begin_object().member("name", s.args.operand(0));
@@ -47,16 +52,22 @@ Task<Result<int>> add(Session& s) {
   }
   std::string parent = s.args.text("parent");
   if (!parent.empty()) w.member("parent", parent);
-  member_ms("fanout_delay_ms", "delay");
+  const std::int64_t delay_ms = delay_millis(s.args);
+  if (delay_ms > 0) w.member("fanout_delay_ms", delay_ms);
+  if (s.args.text("from") == "earliest") w.member("from", "earliest");
+  if (s.args.flag("replica")) w.member("replica", true);
   w.end_object();
-  if (parent.empty() && s.args.duration("delay").count() > 0) {
-    co_return refuse("--delay needs --parent");
+  if (parent.empty()) {
+    if (delay_ms > 0) co_return refuse("--delay needs --parent");
+    if (s.args.given("from")) co_return refuse("--from needs --parent");
+    if (s.args.flag("replica")) co_return refuse("--replica needs --parent");
   }
   std::string body = w.take();
   co_return co_await show(s, client::kCreated, Method::post, "/v1/topics", std::move(body));
 }
 
 std::string role_text(const client::TopicInfo& t) {
+  if (t.replica) return cat("replica of ", t.parent);
   if (!t.parent.empty()) {
     if (t.fanout_delay_ms <= 0) return cat("child of ", t.parent);
     std::string delay = format_duration(std::chrono::milliseconds(t.fanout_delay_ms));
@@ -81,7 +92,9 @@ std::string topics_json(const std::vector<client::TopicInfo>& topics) {
   for (const client::TopicInfo& t : topics) {
     w.begin_object().member("name", t.name).member("partitions", t.partitions);
     w.member("retention_ms", t.retention_ms).member("role", t.role).member("parent", t.parent);
-    w.member("fanout_delay_ms", t.fanout_delay_ms).end_object();
+    w.member("fanout_delay_ms", t.fanout_delay_ms);
+    if (t.replica) w.member("replica", true);
+    w.end_object();
   }
   w.end_array();
   return cat(w.take(), "\n");
@@ -144,11 +157,8 @@ Task<Result<int>> rm(Session& s) {
 }
 
 Task<Result<int>> attach(Session& s) {
-  json::Writer w;
-  w.begin_object().member("child", s.args.operand(1));
-  if (millis(s.args.duration("delay")) > 0) w.member("delay_ms", millis(s.args.duration("delay")));
-  w.end_object();
-  std::string body = w.take();
+  std::string body = client::encode_attach(
+      s.args.operand(1), {delay_millis(s.args), s.args.text("from") == "earliest"});
   return show(s, client::kOk, Method::post, topic_path(s.args.operand(0), "/children"),
               std::move(body));
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/metastore/children.h"
 #include "internal/metastore/state.h"
 #include "internal/metastore/topics.h"
 #include "internal/model/message.h"
@@ -85,6 +86,11 @@ class Broker {
   // Adds a schema version. Errors: not_found, conflict (`version` is no longer the latest + 1).
   virtual Task<Result<void>> put_schema(std::string name, Incarnation incarnation,
                                         std::uint32_t version, std::string schema) = 0;
+  // Create, attach and detach a fan-out child. See metastore/children.h for results and errors.
+  virtual Task<Result<Topic>> create_child(metastore::ChildSpec spec) = 0;
+  virtual Task<Result<Topic>> attach_child(std::string child, Incarnation incarnation,
+                                           metastore::LinkSpec link) = 0;
+  virtual Task<Result<void>> detach_child(std::string parent, std::string child) = 0;
   // Returns one entry per assigned partition in ascending order, or only the entry for `partition`.
   // If no partition is assigned, returns a zero-valued entry for each. Errors: not_found,
   // not_owner, unavailable.

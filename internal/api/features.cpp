@@ -12,6 +12,10 @@ namespace {
 
 using metastore::MemberSupport;
 
+// How long a request waits for a level that every member already supports.
+constexpr int kLevelPolls = 50;
+constexpr Nanos kLevelPollInterval = std::chrono::milliseconds(100);
+
 constexpr Nanos kAskDeadline = std::chrono::milliseconds(1500);
 
 struct Survey {
@@ -98,8 +102,13 @@ Task<std::optional<http::Response>> refuse_below_level(Context& context, std::ui
   (void)co_await context.broker.catch_up();  // without a leader, the local state decides
   if (context.broker.view()->feature_level >= level) co_return std::nullopt;
   const Survey found = co_await survey(context);
-  co_return refuse_for(metastore::lacking(found.members, level, false),
-                       cat("this request needs cluster feature level ", level));
+  const std::vector<MemberSupport> nodes = metastore::lacking(found.members, level, false);
+  // In a new or newly upgraded cluster, the leader is about to raise the level.
+  for (int poll = 0; nodes.empty() && poll < kLevelPolls; ++poll) {
+    co_await sleep_for(context.env, kLevelPollInterval);
+    if (context.broker.view()->feature_level >= level) co_return std::nullopt;
+  }
+  co_return refuse_for(nodes, cat("this request needs cluster feature level ", level));
 }
 
 }  // namespace narad::api

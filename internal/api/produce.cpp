@@ -37,7 +37,7 @@ Result<Destination> find_destination(Context& context, const std::string& name) 
   if (to.row == nullptr) return Error(Errc::not_found, "topic not found");
   if (to.row->topic.role == TopicRole::child && to.row->topic.fanout_delay_ms > 0) {
     context.http_metrics.rejected(name, "delayed_child");
-    return Error(Errc::conflict, "a delayed child topic takes messages from its parent only");
+    return Error(Errc::conflict, "direct produce to a delayed child topic is not allowed");
   }
   NARAD_TRY(to.schema, context.schemas.get(*to.row));
   return to;

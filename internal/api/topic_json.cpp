@@ -1,5 +1,6 @@
 #include "internal/api/topic_json.h"
 
+#include "internal/metastore/fanout_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/writer.h"
@@ -28,12 +29,55 @@ void write_fields(json::Writer& w, const Topic& t) {
   }
   if (!t.parent.empty()) w.member("parent", t.parent);
   if (!t.attach_epoch.empty()) w.member("attach_epoch", t.attach_epoch);
+  if (!t.attach_offsets.empty()) {
+    w.key("attach_offsets").begin_array();
+    for (const Offset offset : t.attach_offsets) w.value(offset.value());
+    w.end_array();
+  }
   if (t.fanout_delay_ms != 0) w.member("fanout_delay_ms", t.fanout_delay_ms);
+  if (t.replica) w.member("replica", true);
 }
 
-void write_stat(json::Writer& w, const PartitionStat& s) {
-  w.begin_object()
-      .member("index", s.index)
+const ChildLag* find_lag(const std::vector<ChildLag>& lags, const std::string& child) {
+  for (const ChildLag& lag : lags) {
+    if (lag.child == child) return &lag;
+  }
+  return nullptr;
+}
+
+// Returns the topics that hold a copy of the row's partitions, itself included: a parent and then
+// its replicas. Returns none if the topic has no replica and is not one.
+std::vector<const metastore::TopicRow*> copies_of(const metastore::State& state,
+                                                  const metastore::TopicRow& row) {
+  const metastore::TopicRow* parent =
+      row.topic.replica ? state.topics.find(row.topic.parent) : &row;
+  if (parent == nullptr) return {};
+  auto copies = metastore::replicas_of(state, *parent);
+  if (!copies.empty()) copies.insert(copies.begin(), parent);
+  return copies;
+}
+
+void write_copies(json::Writer& w, const std::vector<const metastore::TopicRow*>& copies,
+                  PartitionId partition, const std::vector<ChildLag>& lags) {
+  const std::size_t p = partition.value();
+  w.key("copies").begin_array();
+  for (const metastore::TopicRow* copy : copies) {
+    if (p >= copy->assignments.size()) continue;  // added since the view was taken
+    w.begin_object().member("topic", copy->topic.name);
+    w.member("role", std::string_view(copy->topic.replica ? "replica" : "parent"));
+    const std::string& owner = copy->assignments[p].owner_node;
+    if (!owner.empty()) w.member("owner_node", owner);
+    const ChildLag* lag = find_lag(lags, copy->topic.name);
+    if (lag != nullptr && p < lag->partitions.size()) {
+      if (const auto& messages = lag->partitions[p]) w.member("lag_messages", *messages);
+    }
+    w.end_object();
+  }
+  w.end_array();
+}
+
+void write_stat_fields(json::Writer& w, const PartitionStat& s) {
+  w.member("index", s.index)
       .member("segments", s.segments)
       .member("oldest_offset", s.oldest_offset)
       .member("next_offset", s.next_offset)
@@ -41,7 +85,6 @@ void write_stat(json::Writer& w, const PartitionStat& s) {
       .member("size_bytes", s.size_bytes);
   if (s.oldest_segment_at_s != 0) w.member("oldest_segment_at", s.oldest_segment_at_s);
   if (!s.owner_node.empty()) w.member("owner_node", s.owner_node);
-  w.end_object();
 }
 
 std::string take_line(json::Writer& w) {
@@ -71,6 +114,36 @@ Error bad_partitions(const Options& options) {
   return invalid(cat("partitions must be between 1 and ", options.max_partitions));
 }
 
+Result<metastore::LinkSpec> resolve_link(std::string parent, const std::string& child,
+                                         std::int64_t delay_ms,
+                                         const std::optional<std::string>& from) {
+  if (auto valid = validate_topic_name(parent); !valid) return valid.error().with_context("parent");
+  if (parent == child) return invalid("a topic cannot be its own parent");
+  NARAD_TRY(metastore::check_delay(delay_ms));
+  metastore::LinkSpec link;
+  link.parent = std::move(parent);
+  link.delay_ms = delay_ms;
+  if (from == "earliest") {
+    link.from = metastore::CopyFrom::earliest;
+  } else if (from && from != "latest") {
+    return invalid(R"(from must be "latest" or "earliest")");
+  }
+  return link;
+}
+
+// Returns a link without a parent if the request names none.
+Result<metastore::LinkSpec> resolve_link(const NewTopic& body) {
+  const std::int64_t delay_ms = body.fanout_delay_ms.value_or(0);
+  if (body.parent.empty()) {
+    if (delay_ms != 0) return invalid("fanout_delay_ms needs a parent");
+    if (body.from) return invalid("from needs a parent");
+    if (body.replica) return invalid("replica needs a parent");
+    return metastore::LinkSpec{};
+  }
+  if (body.replica && delay_ms != 0) return invalid("a replica cannot have a delay");
+  return resolve_link(body.parent, body.name, delay_ms, body.from);
+}
+
 }  // namespace
 
 std::string topic_body(const Topic& topic) {
@@ -81,12 +154,36 @@ std::string topic_body(const Topic& topic) {
   return take_line(w);
 }
 
-std::string topic_body(const Topic& topic, const std::vector<PartitionStat>& stats) {
+std::string topic_body(const metastore::State& state, const metastore::TopicRow& row,
+                       const std::vector<PartitionStat>& stats, const std::vector<ChildLag>& lags) {
+  const auto copies = copies_of(state, row);
   json::Writer w;
   w.begin_object();
-  write_fields(w, topic);
+  write_fields(w, row.topic);
   w.key("partition_stats").begin_array();
-  for (const PartitionStat& s : stats) write_stat(w, s);
+  for (const PartitionStat& s : stats) {
+    w.begin_object();
+    write_stat_fields(w, s);
+    if (!copies.empty()) write_copies(w, copies, s.index, lags);
+    w.end_object();
+  }
+  w.end_array().end_object();
+  return take_line(w);
+}
+
+std::string children_body(const metastore::State& state, const metastore::TopicRow& parent,
+                          const std::vector<ChildLag>& lags) {
+  json::Writer w;
+  w.begin_object().member("parent", parent.topic.name).key("children").begin_array();
+  for (const metastore::TopicRow* row : metastore::children_of(state, parent)) {
+    const Topic& child = row->topic;
+    const ChildLag* lag = find_lag(lags, child.name);
+    w.begin_object().member("name", child.name).member("delay_ms", child.fanout_delay_ms);
+    w.member("lag_messages", lag != nullptr ? lag->messages() : std::uint64_t{0});
+    w.member("lag_complete", lag != nullptr && lag->complete());
+    if (child.replica) w.member("replica", true);
+    w.end_object();
+  }
   w.end_array().end_object();
   return take_line(w);
 }
@@ -118,26 +215,25 @@ Result<NewTopic> read_create(std::string body) {
       .raw("schema", out.schema)
       .field("parent", out.parent)
       .field("fanout_delay_ms", out.fanout_delay_ms)
+      .field("from", out.from)
+      .field("replica", out.replica)
       .field("owner", owner_ignored);
   NARAD_TRY(d.finish());
   return out;
 }
 
-Result<metastore::TopicSpec> resolve_create(NewTopic body, const Options& options) {
+Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options) {
   metastore::TopicSpec spec;
   NARAD_TRY(validate_topic_name(body.name));
-  if (!body.parent.empty()) {
-    if (body.parent == body.name) return invalid("a topic cannot be its own parent");
-    return invalid("parent: this release cannot create a topic as a fan-out child");
-  }
-  if (body.fanout_delay_ms.value_or(0) != 0) return invalid("fanout_delay_ms needs a parent");
+  NARAD_TRY(auto link, resolve_link(body));
   if (body.partitions < 0 || body.partitions > options.max_partitions) {
     return bad_partitions(options);
   }
   spec.name = std::move(body.name);
   spec.schema = std::move(body.schema);
-  spec.partitions = body.partitions == 0 ? options.default_partitions
-                                         : static_cast<std::uint32_t>(body.partitions);
+  spec.partitions = static_cast<std::uint32_t>(body.partitions);
+  // For a child, 0 stands for the parent's count.
+  if (spec.partitions == 0 && link.parent.empty()) spec.partitions = options.default_partitions;
   NARAD_TRY(spec.retention_ms, resolve_retention(body.retention_ms, options));
   NARAD_TRY(spec.visibility_timeout_ms, resolve("visibility_timeout_ms", body.visibility_timeout_ms,
                                                 options.default_visibility_timeout_ms));
@@ -147,7 +243,22 @@ Result<metastore::TopicSpec> resolve_create(NewTopic body, const Options& option
   NARAD_TRY(spec.max_acked_ahead_per_partition,
             resolve("max_acked_ahead_per_partition", body.max_acked_ahead_per_partition,
                     options.default_max_acked_ahead));
-  return spec;
+  return metastore::ChildSpec{std::move(spec), std::move(link), body.replica};
+}
+
+Result<Attachment> parse_attach(std::string parent, std::string body) {
+  Attachment out;
+  std::int64_t delay_ms = 0;
+  std::optional<std::string> from;
+  NARAD_TRY(auto document, json::parse_body(std::move(body)));
+  json::Decoder d(document.root());
+  d.field("child", out.child).field("delay_ms", delay_ms).field("from", from);
+  NARAD_TRY(d.finish());
+  if (out.child.empty()) return invalid("child is required: name the topic to attach");
+  if (auto valid = validate_topic_name(out.child); !valid)
+    return valid.error().with_context("child");
+  NARAD_TRY(out.link, resolve_link(std::move(parent), out.child, delay_ms, from));
+  return out;
 }
 
 bool TopicChange::has_settings() const {

@@ -6,14 +6,20 @@
 #include <vector>
 
 #include "internal/api/broker.h"
+#include "internal/api/fanout.h"
 #include "internal/api/options.h"
 
 namespace narad::api {
 
 // Returns the topic object, `{"name":…}`.
 std::string topic_body(const Topic& topic);
-// Returns the topic object with `partition_stats` added.
-std::string topic_body(const Topic& topic, const std::vector<PartitionStat>& stats);
+// Returns the topic object with `partition_stats` added. If the topic has replicas or is one, each
+// partition also lists its copies, with their lag from `lags` where that is known.
+std::string topic_body(const metastore::State& state, const metastore::TopicRow& row,
+                       const std::vector<PartitionStat>& stats, const std::vector<ChildLag>& lags);
+// Returns {"parent":…,"children":[…]}. A child that `lags` lacks has an incomplete lag of 0.
+std::string children_body(const metastore::State& state, const metastore::TopicRow& parent,
+                          const std::vector<ChildLag>& lags);
 // Returns {"next_page_token":…,"topics":[…]}.
 std::string topic_list_body(const std::vector<metastore::TopicRowPtr>& rows,
                             std::string_view next_page_token);
@@ -27,12 +33,22 @@ struct NewTopic {
   std::optional<std::string> schema;
   std::string parent;
   std::optional<std::int64_t> fanout_delay_ms;
+  std::optional<std::string> from;
+  bool replica = false;
 };
 Result<NewTopic> read_create(std::string body);
 // Validates the request and fills in the defaults. Does not compile the schema. Returns
 // invalid_argument for the first problem, checking in this order: name, parent, fan-out delay,
-// partitions, retention, visibility timeout, per-partition limits.
-Result<metastore::TopicSpec> resolve_create(NewTopic body, const Options& options);
+// partitions, retention, visibility timeout, per-partition limits. The result's link names no
+// parent if the request named none.
+Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options);
+
+struct Attachment {
+  std::string child;
+  metastore::LinkSpec link;
+};
+// Parses and validates a request to attach a child to `parent`. Errors: invalid_argument.
+Result<Attachment> parse_attach(std::string parent, std::string body);
 
 // A topic change, split into the three steps in which it is applied. A step that was not requested
 // is empty.

@@ -3,6 +3,7 @@
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
 #include "internal/api/topic_json.h"
+#include "internal/metastore/fanout_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/jsonschema/schema.h"
 
@@ -67,13 +68,17 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   }
   auto spec = resolve_create(std::move(body.value()), context.options);
   if (!spec) co_return fail(context.env.log, "create topic", spec.error());
-  spec.value().owner = security::name_of(call.caller);
-  if (spec.value().schema) {
-    if (auto compiled = compile_schema(*spec.value().schema); !compiled) {
+  metastore::TopicSpec& settings = spec.value().topic;
+  settings.owner = security::name_of(call.caller);
+  if (settings.schema) {
+    if (auto compiled = compile_schema(*settings.schema); !compiled) {
       co_return fail(context.env.log, "create topic", compiled.error());
     }
   }
-  auto topic = co_await context.broker.create_topic(std::move(spec.value()));
+  if (!spec.value().link.parent.empty()) {
+    co_return co_await create_child(context, call, std::move(spec.value()));
+  }
+  auto topic = co_await context.broker.create_topic(std::move(settings));
   if (!topic) co_return fail_write(context, call, "create topic", topic.error());
   co_return http::json_response(201, topic_body(topic.value()));
 }
@@ -109,7 +114,12 @@ Task<http::Response> get_topic(Context& context, http::Request request) {
   }
   auto stats = co_await context.broker.partition_stats(name, partition);
   if (!stats) co_return fail(context.env.log, "get topic", stats.error());
-  co_return http::json_response(200, topic_body(row->topic, stats.value()));
+  std::vector<ChildLag> lags;
+  if (row->topic.replica || !metastore::replicas_of(*view, *row).empty()) {
+    const std::string parent = row->topic.replica ? row->topic.parent : name;
+    lags = co_await lag_of_children(context, view, parent);
+  }
+  co_return http::json_response(200, topic_body(*view, *row, stats.value(), lags));
 }
 
 Task<http::Response> change_topic(Context& context, http::Request request) {

@@ -59,6 +59,7 @@ Broker::Broker(Env& env, std::string node_id, Parts parts,
       on_consume_end_(std::move(parts.on_consume_end)),
       readiness_(std::move(readiness)),
       unfit_(std::move(parts.unfit)),
+      read_ranges_(std::move(parts.read_ranges)),
       barriers_(
           env, [this](Nanos deadline) { return metastore_.barrier(deadline); }, kCatchUpRound),
       tasks_(env) {}
@@ -159,6 +160,20 @@ Task<Result<void>> Broker::put_schema(std::string name, Incarnation incarnation,
                                       std::uint32_t version, std::string schema) {
   return metastore::put_schema(metastore_, std::move(name), incarnation, version,
                                std::move(schema));
+}
+
+Task<Result<Topic>> Broker::create_child(metastore::ChildSpec spec) {
+  return metastore::create_child(env_, metastore_, read_ranges_, std::move(spec));
+}
+
+Task<Result<Topic>> Broker::attach_child(std::string child, Incarnation incarnation,
+                                         metastore::LinkSpec link) {
+  return metastore::attach_child(env_, metastore_, read_ranges_, std::move(child), incarnation,
+                                 std::move(link));
+}
+
+Task<Result<void>> Broker::detach_child(std::string parent, std::string child) {
+  return metastore::detach_child(metastore_, std::move(parent), std::move(child));
 }
 
 Task<Result<std::vector<api::PartitionStat>>> Broker::partition_stats(

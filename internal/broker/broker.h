@@ -44,6 +44,8 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
     // Returns why this node must not accept messages, such as a lost data directory; empty if it
     // may.
     std::function<std::string()> unfit = {};
+    // Asks the owners of a parent where a new child begins.
+    metastore::RangeReader read_ranges = {};
   };
   Broker(Env& env, std::string node_id, Parts parts, std::function<api::Readiness()> readiness);
 
@@ -55,6 +57,10 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   Task<Result<void>> delete_topic(std::string name) override;
   Task<Result<void>> put_schema(std::string name, Incarnation incarnation, std::uint32_t version,
                                 std::string schema) override;
+  Task<Result<Topic>> create_child(metastore::ChildSpec spec) override;
+  Task<Result<Topic>> attach_child(std::string child, Incarnation incarnation,
+                                   metastore::LinkSpec link) override;
+  Task<Result<void>> detach_child(std::string parent, std::string child) override;
   Task<Result<std::vector<api::PartitionStat>>> partition_stats(
       std::string topic, std::optional<PartitionId> partition) override;
   Task<Result<void>> produce(MessagePtr message) override;
@@ -145,6 +151,7 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   const ConsumeObserver on_consume_end_;
   std::function<api::Readiness()> readiness_;
   const std::function<std::string()> unfit_;
+  const metastore::RangeReader read_ranges_;
   cluster::ReadIndexBatcher barriers_;  // of catch_up()
   bool waits_ended_ = false;
   Rotation rotation_;  // which owner an unpinned consume polls first

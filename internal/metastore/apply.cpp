@@ -1,6 +1,7 @@
 #include "internal/metastore/apply.h"
 
 #include "internal/metastore/apply_commands.h"
+#include "internal/metastore/plan_tracking.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -17,10 +18,13 @@ CommandResult run(State& state, RaftIndex, const BootstrapCluster& c) {
                 cat("this is cluster ", state.cluster_id, ", not ", c.cluster_id));
 }
 
-CommandResult run(State& state, RaftIndex, const RaiseFeatureLevel& c) {
+CommandResult run(State& state, RaftIndex index, const RaiseFeatureLevel& c) {
   if (c.level <= state.feature_level) return done();
   if (c.members != state.versions.members) {
     return refuse(ResultCode::conflict, "the members changed while their releases were checked");
+  }
+  if (state.feature_level < kPlansFeatureLevel && c.level >= kPlansFeatureLevel) {
+    store_pins_from_history(state, index);
   }
   state.feature_level = c.level;
   return done();

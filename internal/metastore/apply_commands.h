@@ -19,6 +19,22 @@ CommandResult run(State& state, RaftIndex index, const DeleteTopic& c);
 CommandResult run(State& state, RaftIndex index, const PutSchema& c);
 CommandResult run(State& state, RaftIndex index, const AssignPartition& c);
 CommandResult run(State& state, RaftIndex index, const MarkUsed& c);
+// The two steps of creating a topic. The first fills in `row` without assignments, or returns the
+// refusal. The second places the partitions (`nodes` is CreateChild::nodes) and stores the row.
+std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
+                                           const CreateTopic& c, TopicRow& row);
+Topic store_new_topic(State& state, RaftIndex index, TopicRow row,
+                      const std::vector<std::string>& nodes);
+
+// apply_fanout.cpp
+CommandResult run(State& state, RaftIndex index, const AttachChild& c);
+CommandResult run(State& state, RaftIndex index, const CreateChild& c);
+CommandResult run(State& state, RaftIndex index, const DetachChild& c);
+// Takes a deleted topic off its parent, or makes its children standalone.
+void remove_links(State& state, RaftIndex index, const TopicRow& deleted);
+// Sets the partition's attach offset to 0 in every child of its topic. Called when the partition
+// may lose the end of its log. REQUIRES: the topic exists.
+void zero_attach_offsets(State& state, RaftIndex index, const TopicPartition& partition);
 
 // apply_moves.cpp
 CommandResult run(State& state, RaftIndex index, const SetTarget& c);
@@ -39,8 +55,18 @@ CommandResult run(State& state, RaftIndex index, const RegisterMember& c);
 CommandResult run(State& state, RaftIndex index, const Heartbeats& c);
 CommandResult run(State& state, RaftIndex index, const MarkDead& c);
 CommandResult run(State& state, RaftIndex index, const SetDraining& c);
+CommandResult run(State& state, RaftIndex index, const SetDiskDraining& c);
 CommandResult run(State& state, RaftIndex index, const Leaving& c);
 CommandResult run(State& state, RaftIndex index, const RemoveMember& c);
+
+// apply_plans.cpp
+CommandResult run(State& state, RaftIndex index, const RecordPlanPart& c);
+CommandResult run(State& state, RaftIndex index, const QueuePlanPart& c);
+CommandResult run(State& state, RaftIndex index, const StartPlanEntry& c);
+CommandResult run(State& state, RaftIndex index, const EndPlanEntries& c);
+CommandResult run(State& state, RaftIndex index, const CancelPlan& c);
+CommandResult run(State& state, RaftIndex index, const SetPlanRate& c);
+CommandResult run(State& state, RaftIndex index, const SetPins& c);
 
 // apply_users.cpp
 CommandResult run(State& state, RaftIndex index, const CreateUser& c);
@@ -50,6 +76,11 @@ CommandResult run(State& state, RaftIndex index, const DeleteUser& c);
 
 inline CommandResult refuse(ResultCode code, std::string text) {
   return {code, std::move(text), std::monostate{}};
+}
+// For an invalid_argument or conflict error of a rule.
+inline CommandResult refuse(const Error& error) {
+  return refuse(error.code() == Errc::conflict ? ResultCode::conflict : ResultCode::invalid,
+                error.text());
 }
 inline CommandResult invalid(std::string text) {
   return refuse(ResultCode::invalid, std::move(text));

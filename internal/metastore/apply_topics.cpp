@@ -3,7 +3,9 @@
 
 #include "internal/metastore/apply.h"
 #include "internal/metastore/apply_commands.h"
+#include "internal/metastore/fanout_rules.h"
 #include "internal/metastore/move_history.h"
+#include "internal/metastore/plan_tracking.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore::commands {
@@ -24,25 +26,94 @@ std::string settings_problem(const Topic& t) {
   return {};
 }
 
-// Creates row.assignments from `first` on. Partitions go round-robin to the members that can
-// receive them (Member::receives()), in id order, and round-robin to each member's disks. If there
-// is no such member, they stay unassigned.
-void place(State& state, TopicRow& row, std::uint32_t first, RaftIndex index) {
-  std::vector<const Member*> receivers;
+// A member that can receive partitions, with its disks that are not being drained.
+struct Receiver {
+  const Member* member = nullptr;
+  std::vector<std::string> disks;
+};
+
+std::vector<Receiver> receivers_of(const State& state) {
+  std::vector<Receiver> receivers;
   state.members.for_each([&](const std::shared_ptr<const Member>& m) {
-    if (m->receives()) receivers.push_back(m.get());
+    if (!m->receives()) return;
+    Receiver& receiver = receivers.emplace_back(Receiver{m.get(), m->disks});
+    std::erase_if(receiver.disks, [&](const std::string& disk) { return m->is_draining(disk); });
   });
-  row.assignments.resize(row.topic.partitions);
-  for (std::uint32_t p = first; p < row.topic.partitions; ++p) {
-    Assignment& a = row.assignments[p];
+  return receivers;
+}
+
+// Returns the topics whose partitions hold the same records as those of `child`: its parent first,
+// then the parent's replicas. There are none unless it is a child with its parent's partition
+// count.
+std::vector<const TopicRow*> other_copies(const State& state, const Topic& child) {
+  const TopicRow* parent =
+      child.role == TopicRole::child ? state.topics.find(child.parent) : nullptr;
+  if (parent == nullptr || parent->topic.partitions != child.partitions) return {};
+  std::vector<const TopicRow*> copies{parent};
+  for (const TopicRow* replica : replicas_of(state, *parent)) {
+    if (replica->topic.name != child.name) copies.push_back(replica);
+  }
+  return copies;
+}
+
+// Rates a node as the owner of one more copy of partition `p`; 0 is best. Sharing the parent's node
+// is worse than sharing with all other copies, and a node that a copy is moving to is avoided too.
+std::size_t sharing_cost(const std::vector<const TopicRow*>& copies, PartitionId p,
+                         const std::string& node) {
+  std::size_t cost = 0;
+  for (const TopicRow* copy : copies) {
+    if (p.value() >= copy->assignments.size()) continue;
+    const Assignment& a = copy->assignments[p.value()];
+    const std::size_t weight = copy == copies.front() ? 2 * copies.size() : 1;
+    if (a.owner_node == node) cost += 2 * weight;
+    if (a.target_node == node) cost += weight;
+  }
+  return cost;
+}
+
+// Creates the assignments that the row lacks. Partitions go round-robin to the members that can
+// receive them (Member::receives()), in id order, and round-robin to each member's disks. If there
+// is no such member, they stay unassigned. A child's partition passes over the members that hold
+// another copy of it, unless `nodes` names its owner.
+void place(State& state, TopicRow& row, RaftIndex index, const std::vector<std::string>& nodes) {
+  const std::vector<Receiver> receivers = receivers_of(state);
+  const std::vector<const TopicRow*> copies = other_copies(state, row.topic);
+  while (row.assignments.size() < row.topic.partitions) {
+    const PartitionId p(static_cast<std::uint32_t>(row.assignments.size()));
+    Assignment& a = row.assignments.emplace_back();
     a.incarnation = row.topic.incarnation;
     a.changed_at = index;
     if (receivers.empty()) continue;
+    const auto cost = [&](const Receiver& r) -> std::size_t {
+      const bool named = p.value() < nodes.size() && nodes[p.value()] == r.member->id;
+      return named ? 0 : 1 + sharing_cost(copies, p, r.member->id);
+    };
     const std::uint64_t turn = state.placed++;
-    const Member& member = *receivers[turn % receivers.size()];
-    a.owner_node = member.id;
-    a.owner_disk = member.disks[turn / receivers.size() % member.disks.size()];
+    const Receiver* best = &receivers[turn % receivers.size()];
+    for (std::size_t i = 1; i < receivers.size(); ++i) {
+      const Receiver& next = receivers[(turn + i) % receivers.size()];
+      if (cost(next) < cost(*best)) best = &next;
+    }
+    a.owner_node = best->member->id;
+    a.owner_disk = best->disks[turn / receivers.size() % best->disks.size()];
   }
+}
+
+// Gives the replicas of a topic that has grown its new partition count.
+void grow_replicas(State& state, RaftIndex index, const std::string& name) {
+  const TopicRowPtr parent = state.topics.get(name);
+  for (const TopicRow* old : replicas_of(state, *parent)) {
+    TopicRow replica = *old;
+    replica.topic.partitions = parent->topic.partitions;
+    place(state, replica, index, {});
+    store(state, std::move(replica), index);
+  }
+}
+
+void add_schema(State& state, RaftIndex index, TopicRow row,
+                std::shared_ptr<const SchemaVersion> version) {
+  row.schemas.push_back(std::move(version));
+  store(state, std::move(row), index);
 }
 
 void remember_deleted(State& state, const Topic& topic, RaftIndex index) {
@@ -59,10 +130,10 @@ void remember_deleted(State& state, const Topic& topic, RaftIndex index) {
 
 }  // namespace
 
-CommandResult run(State& state, RaftIndex index, const CreateTopic& c) {
+std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
+                                           const CreateTopic& c, TopicRow& row) {
   if (auto name = validate_topic_name(c.name); !name) return invalid(name.error().text());
   if (c.incarnation.value() == 0) return invalid("incarnation must not be 0");
-  TopicRow row;
   row.topic.name = c.name;
   row.topic.incarnation = c.incarnation;
   row.topic.partitions = c.partitions;
@@ -77,7 +148,7 @@ CommandResult run(State& state, RaftIndex index, const CreateTopic& c) {
     return invalid(cat("schema must have 1 to ", kSchemaBytesMax, " bytes"));
   }
   if (const TopicRow* old = state.topics.find(c.name)) {
-    return {ResultCode::exists, "topic already exists", old->topic};
+    return CommandResult{ResultCode::exists, "topic already exists", old->topic};
   }
   if (state.was_deleted(c.name, c.incarnation)) {
     return refuse(ResultCode::conflict,
@@ -86,14 +157,25 @@ CommandResult run(State& state, RaftIndex index, const CreateTopic& c) {
   if (c.schema) {
     row.schemas.push_back(
         std::make_shared<const SchemaVersion>(SchemaVersion{1, *c.schema, index}));
-    state.versions.schemas = index;
   }
-  place(state, row, 0, index);
+  return std::nullopt;
+}
+
+Topic store_new_topic(State& state, RaftIndex index, TopicRow row,
+                      const std::vector<std::string>& nodes) {
+  place(state, row, index, nodes);
+  if (!row.schemas.empty()) state.versions.schemas = index;
   state.versions.topics = index;
   state.versions.assignments = index;
   Topic topic = row.topic;
   store(state, std::move(row), index);
-  return done(std::move(topic));
+  return topic;
+}
+
+CommandResult run(State& state, RaftIndex index, const CreateTopic& c) {
+  TopicRow row;
+  if (auto refusal = new_topic_row(state, index, c, row)) return std::move(*refusal);
+  return done(store_new_topic(state, index, std::move(row), {}));
 }
 
 CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
@@ -111,6 +193,11 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
   }
   const std::uint32_t before = row.topic.partitions;
   if (c.partitions) {
+    if (row.topic.replica) {
+      return refuse(ResultCode::conflict,
+                    cat(c.name, " is a replica and grows with its parent: add partitions to ",
+                        row.topic.parent));
+    }
     if (*c.partitions <= before) {
       return invalid(cat("partitions can only grow: the topic has ", before));
     }
@@ -118,13 +205,18 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
   }
   if (auto problem = settings_problem(row.topic); !problem.empty()) return invalid(problem);
   if (row.topic == old->topic) return done(row.topic);
+  for (const TopicRow* child : children_of(state, row)) {
+    const auto covered = check_retention_covers(row.topic, child->topic.fanout_delay_ms);
+    if (!covered) return refuse(covered.error().with_context(cat("child ", child->topic.name)));
+  }
   if (c.partitions) {
-    place(state, row, before, index);
+    place(state, row, index, {});
     state.versions.assignments = index;
   }
   state.versions.topics = index;
   Topic topic = row.topic;
   store(state, std::move(row), index);
+  if (c.partitions) grow_replicas(state, index, c.name);
   return done(std::move(topic));
 }
 
@@ -134,9 +226,11 @@ CommandResult run(State& state, RaftIndex index, const DeleteTopic& c) {
   if (old->topic.incarnation != c.incarnation) return other_incarnation(old->topic);
   Topic topic = old->topic;
   end_move_records(state, *old, index);
+  remove_links(state, index, *old);
   if (!old->schemas.empty()) state.versions.schemas = index;
   state.versions.topics = index;
   state.versions.assignments = index;
+  drop_plan_entries(state, index, c.name);
   state.topics.erase(c.name);
   remember_deleted(state, topic, index);
   return done(std::move(topic));
@@ -149,6 +243,10 @@ CommandResult run(State& state, RaftIndex index, const PutSchema& c) {
   if (c.schema.empty() || c.schema.size() > kSchemaBytesMax) {
     return invalid(cat("schema must have 1 to ", kSchemaBytesMax, " bytes"));
   }
+  if (old->topic.role == TopicRole::child) {
+    return refuse(ResultCode::conflict,
+                  "cannot change the schema of a child topic: it uses its parent's schema");
+  }
   const std::uint64_t next = old->schemas.size() + 1;
   if (c.version != next) {
     const std::string text =
@@ -156,12 +254,17 @@ CommandResult run(State& state, RaftIndex index, const PutSchema& c) {
     if (old->schemas.empty()) return refuse(ResultCode::conflict, text);
     return {ResultCode::conflict, text, *old->schema()};
   }
-  TopicRow row = *old;
-  SchemaVersion version{c.version, c.schema, index};
-  row.schemas.push_back(std::make_shared<const SchemaVersion>(version));
+  const std::vector<const TopicRow*> children = children_of(state, *old);
+  if (!children.empty()) {
+    const auto fits = check_schema_budget(state, c.schema.size() * (children.size() + 1));
+    if (!fits) return refuse(fits.error());
+  }
+  const auto version =
+      std::make_shared<const SchemaVersion>(SchemaVersion{c.version, c.schema, index});
+  for (const TopicRow* child : children) add_schema(state, index, *child, version);
+  add_schema(state, index, *old, version);
   state.versions.schemas = index;
-  store(state, std::move(row), index);
-  return done(std::move(version));
+  return done(*version);
 }
 
 CommandResult run(State& state, RaftIndex index, const AssignPartition& c) {
@@ -188,6 +291,10 @@ CommandResult run(State& state, RaftIndex index, const AssignPartition& c) {
   }
   if (std::find(member->disks.begin(), member->disks.end(), c.disk) == member->disks.end()) {
     return {ResultCode::conflict, cat("member ", c.node, " has no disk ", c.disk), *member};
+  }
+  if (member->is_draining(c.disk)) {
+    return {ResultCode::conflict, cat("disk ", c.disk, " of member ", c.node, " is draining"),
+            *member};
   }
   TopicRow row = *old;
   Assignment& a = row.assignments[c.partition.value()];

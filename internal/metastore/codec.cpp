@@ -2,6 +2,7 @@
 
 #include "internal/metastore/features.h"
 #include "internal/metastore/fields.h"
+#include "internal/metastore/plan_fields.h"
 
 namespace narad::metastore {
 namespace {
@@ -19,6 +20,7 @@ struct Summary {
   Versions versions;
   std::uint64_t placed = 0;
   std::optional<std::uint64_t> move_rate;
+  bool moves_gentle = false;
   bool moves_paused = false;
   std::uint64_t feature_level = 0;  // 0: the base level, which is not written
 };
@@ -32,8 +34,10 @@ void describe(C& s, F& f) {
   f("assignments_version", s.versions.assignments);
   f("members_version", s.versions.members);
   f("users_version", s.versions.users);
+  f.later("plans_version", s.versions.plans);
   f("placed", s.placed);
   f("move_rate", s.move_rate);
+  f.later("moves_gentle", s.moves_gentle);
   f.later("moves_paused", s.moves_paused);
   f.later("feature_level", s.feature_level);
 }
@@ -55,6 +59,8 @@ void describe(C& row, F& f) {
   f("parent", t.parent);
   f("attach_epoch", t.attach_epoch);
   f("fanout_delay_ms", t.fanout_delay_ms);
+  f.later("attach_offsets", t.attach_offsets);
+  f.later("replica", t.replica);
   f("changed_at", row.changed_at);
 }
 
@@ -74,6 +80,9 @@ void describe(C& a, F& f) {
   f.later("move_rate", a.move_rate);
   f.later("reset_id", a.reset_id);
   f.later_hex("log", a.log);
+  f.later("pinned", a.pinned);
+  f.later("pin_on_arrival", a.pin_on_arrival);
+  f.later("plan", a.plan);
   f("changed_at", a.changed_at);
 }
 
@@ -105,6 +114,8 @@ void describe(C& m, F& f) {
   f.later("held_at_ms", m.held_at);
   f.later("version", m.version);
   f.later("feature_level", m.feature_level);
+  f.later("draining_disks", m.draining_disks);
+  f.later("disk_paths", m.disk_paths);
   f("changed_at", m.changed_at);
 }
 
@@ -178,7 +189,8 @@ Result<T> decode(std::string_view what, std::string_view text) {
 }  // namespace
 
 std::string encode_summary(const State& s) {
-  return encode(Summary{s.cluster_id, s.applied, s.versions, s.placed, s.move_rate, s.moves_paused,
+  return encode(Summary{s.cluster_id, s.applied, s.versions, s.placed, s.move_rate, s.moves_gentle,
+                        s.moves_paused,
                         s.feature_level == kBaseFeatureLevel ? 0 : s.feature_level});
 }
 std::string encode_topic(const Topic& topic, RaftIndex changed_at) {
@@ -191,6 +203,8 @@ std::string encode_tombstone(const Tombstone& tombstone) { return encode(tombsto
 std::string encode_deleted_topic(const DeletedTopic& deleted) { return encode(deleted); }
 std::string encode_move(const MoveRecord& move) { return encode(move); }
 std::string encode_user(const User& user) { return encode(user); }
+std::string encode_plan(const PlanRow& plan) { return encode(plan); }
+std::string encode_plan_part(const PlanPart& part) { return encode(part); }
 
 Result<void> decode_summary(std::string_view text, State& out) {
   NARAD_TRY(auto s, decode<Summary>("summary", text));
@@ -199,6 +213,7 @@ Result<void> decode_summary(std::string_view text, State& out) {
   out.versions = s.versions;
   out.placed = s.placed;
   out.move_rate = s.move_rate;
+  out.moves_gentle = s.moves_gentle;
   out.moves_paused = s.moves_paused;
   out.feature_level = s.feature_level == 0 ? kBaseFeatureLevel : s.feature_level;
   return check_supported(out.feature_level);
@@ -228,6 +243,16 @@ Result<DeletedTopic> decode_deleted_topic(std::string_view text) {
     return Error(Errc::data_loss, cat("stored deleted topic has the bad id ", deleted.id));
   }
   return deleted;
+}
+Result<PlanRow> decode_plan(std::string_view text) {
+  NARAD_TRY(auto plan, decode<PlanRow>("plan", text));
+  plan.row_key = plan_key(plan.id);
+  return plan;
+}
+Result<PlanPart> decode_plan_part(std::string_view text) {
+  NARAD_TRY(auto part, decode<PlanPart>("part of a plan", text));
+  part.row_key = plan_part_key(part.plan, part.part);
+  return part;
 }
 Result<User> decode_user(std::string_view text) { return decode<User>("user", text); }
 

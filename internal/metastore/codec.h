@@ -20,6 +20,8 @@ std::string encode_tombstone(const Tombstone& tombstone);
 std::string encode_deleted_topic(const DeletedTopic& deleted);
 std::string encode_move(const MoveRecord& move);
 std::string encode_user(const User& user);
+std::string encode_plan(const PlanRow& plan);
+std::string encode_plan_part(const PlanPart& part);
 
 struct DecodedTopic {
   Topic topic;
@@ -33,5 +35,7 @@ Result<Tombstone> decode_tombstone(std::string_view text);
 Result<DeletedTopic> decode_deleted_topic(std::string_view text);
 Result<MoveRecord> decode_move(std::string_view text);
 Result<User> decode_user(std::string_view text);
+Result<PlanRow> decode_plan(std::string_view text);
+Result<PlanPart> decode_plan_part(std::string_view text);
 
 }  // namespace narad::metastore

@@ -3,6 +3,7 @@
 #include <type_traits>
 
 #include "internal/metastore/fields.h"
+#include "internal/metastore/plan_fields.h"
 #include "pkg/base/assert.h"
 
 namespace narad::metastore {
@@ -76,6 +77,31 @@ template <>
 constexpr std::string_view kOp<ReleaseMember> = "release_member";
 template <>
 constexpr std::string_view kOp<RaiseFeatureLevel> = "raise_feature_level";
+
+template <>
+constexpr std::string_view kOp<AttachChild> = "attach_child";
+template <>
+constexpr std::string_view kOp<CreateChild> = "create_child";
+template <>
+constexpr std::string_view kOp<DetachChild> = "detach_child";
+
+template <>
+constexpr std::string_view kOp<SetDiskDraining> = "set_disk_draining";
+
+template <>
+constexpr std::string_view kOp<RecordPlanPart> = "record_plan_part";
+template <>
+constexpr std::string_view kOp<QueuePlanPart> = "queue_plan_part";
+template <>
+constexpr std::string_view kOp<StartPlanEntry> = "start_plan_entry";
+template <>
+constexpr std::string_view kOp<EndPlanEntries> = "end_plan_entries";
+template <>
+constexpr std::string_view kOp<CancelPlan> = "cancel_plan";
+template <>
+constexpr std::string_view kOp<SetPlanRate> = "set_plan_rate";
+template <>
+constexpr std::string_view kOp<SetPins> = "set_pins";
 
 // The partition that a command about a move is about.
 template <class C, class F>
@@ -158,6 +184,7 @@ void describe(C& c, F& f) {
 template <Described<SetMoveRate> C, class F>
 void describe(C& c, F& f) {
   f("bytes_per_second", c.bytes_per_second);
+  f.later("gentle", c.gentle);
 }
 
 template <Described<PauseMove> C, class F>
@@ -204,6 +231,38 @@ void describe(C& c, F& f) {
   f("created_at", c.created_at_s);
   f("owner", c.owner);
   f("schema", c.schema);
+}
+
+template <Described<NewLink> C, class F>
+void describe(C& c, F& f) {
+  f("parent", c.parent);
+  f.hex("parent_incarnation", c.parent_incarnation);
+  f.hex("epoch", c.epoch);
+  f("delay_ms", c.delay_ms);
+  f("offsets", c.offsets);
+  f("owned_by_move", c.owned_by_move);
+}
+
+template <Described<AttachChild> C, class F>
+void describe(C& c, F& f) {
+  f("name", c.name);
+  f.hex("incarnation", c.incarnation);
+  describe(c.link, f);
+}
+
+template <Described<CreateChild> C, class F>
+void describe(C& c, F& f) {
+  describe(c.topic, f);
+  describe(c.link, f);
+  f("replica", c.replica);
+  f.later("nodes", c.nodes);
+}
+
+template <Described<DetachChild> C, class F>
+void describe(C& c, F& f) {
+  f("name", c.name);
+  f.hex("incarnation", c.incarnation);
+  f("attach_epoch", c.attach_epoch);
 }
 
 template <Described<UpdateTopic> C, class F>
@@ -260,6 +319,14 @@ void describe(C& c, F& f) {
   f("now_ms", c.now);
   f.later("version", c.version);
   f.later("feature_level", c.feature_level);
+  f.later("disk_paths", c.disk_paths);
+}
+
+template <Described<SetDiskDraining> C, class F>
+void describe(C& c, F& f) {
+  f("node", c.node);
+  f("disk", c.disk);
+  f("draining", c.draining);
 }
 
 template <Described<RaiseFeatureLevel> C, class F>

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "internal/metastore/plan_commands.h"
 #include "internal/metastore/state.h"
 #include "pkg/base/result.h"
 
@@ -62,6 +63,50 @@ struct PutSchema {
   std::string schema;
 };
 
+// ---- fan-out
+// These commands need feature level 4. fanout_rules.h has the rules that they check.
+
+// A new link from a parent to a child.
+struct NewLink {
+  std::string parent;
+  Incarnation parent_incarnation{0};
+  std::uint64_t epoch = 0;  // 64 random bits, drawn by the proposer
+  std::int64_t delay_ms = 0;
+  // For each partition of the parent: where copying begins, as its owner reported it, and the
+  // Assignment::owned_by_move under which the owner was asked. If that has changed, the offset may
+  // describe another log, and the result is conflict. Partitions that were added since begin at 0.
+  std::vector<Offset> offsets;
+  std::vector<RaftIndex> owned_by_move;
+};
+
+// Makes an existing topic a child. A child without a schema adopts its parent's versions. The
+// result's row is the parent. Repeating it returns done.
+struct AttachChild {
+  std::string name;
+  Incarnation incarnation{0};
+  NewLink link;
+};
+
+// Creates a topic as a child, or changes nothing. Each partition is placed on another node than the
+// same partition of the parent, if a member there can receive it. The result's row is the child.
+struct CreateChild {
+  CreateTopic topic;
+  NewLink link;
+  bool replica = false;
+  // By partition, the member that should own it. An entry that is missing or empty, or that names a
+  // member that cannot receive partitions, leaves the choice to the rule above.
+  std::vector<std::string> nodes = {};
+};
+
+// Ends the link that has the given epoch. The child keeps its messages and schemas.
+struct DetachChild {
+  std::string name;
+  Incarnation incarnation{0};
+  std::string attach_epoch;
+};
+
+// ---- assignments and members
+
 // Gives a partition an owner. The partition must need one (State::needs_home()), and the node must
 // be able to receive it (Member::receives()) and have that disk.
 struct AssignPartition {
@@ -95,6 +140,8 @@ struct RegisterMember {
   // Its release. Needs feature level 2; see set_release() in features.h.
   std::string version = {};
   std::uint64_t feature_level = 0;
+  // The path of each disk, or none. Needs feature level 4; see set_disk_paths() in features.h.
+  std::vector<std::string> disk_paths = {};
 };
 
 // Records a heartbeat for each live member in `ids`. Dead and unknown members are ignored.
@@ -275,6 +322,7 @@ struct ResetPartition {
 // uses its own configuration.
 struct SetMoveRate {
   std::optional<std::uint64_t> bytes_per_second;
+  bool gentle = false;  // sets State::moves_gentle; excludes a rate, and needs feature level 4
 };
 
 // Pauses or resumes one move. A later move of the same partition is not affected.
@@ -320,19 +368,29 @@ struct RaiseFeatureLevel {
   RaftIndex members{0};  // Versions::members
 };
 
+// Begins or cancels the drain of one disk of a member. A draining disk receives no partitions, and
+// the leader moves those that it holds. Refused for the member's last disk that is not draining.
+struct SetDiskDraining {
+  std::string node;
+  std::string disk;  // id
+  bool draining = false;
+};
+
 // Anything this build cannot apply.
 struct Unsupported {
   std::string op;  // as far as it could be read
   std::int64_t version = 0;
 };
 
-using Command =
-    std::variant<BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema,
-                 AssignPartition, MarkUsed, RegisterMember, Heartbeats, MarkDead, SetDraining,
-                 Leaving, RemoveMember, CreateUser, SetUserGrants, SetUserPassword, DeleteUser,
-                 SetTarget, ArmFreeze, VoidFreeze, CompleteMove, ForcePromote, ClearTarget,
-                 SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel,
-                 ResetPartition, Unsupported>;
+using Command = std::variant<
+    BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema, AssignPartition, MarkUsed,
+    RegisterMember, Heartbeats, MarkDead, SetDraining, Leaving, RemoveMember, CreateUser,
+    SetUserGrants, SetUserPassword, DeleteUser, SetTarget, ArmFreeze, VoidFreeze, CompleteMove,
+    ForcePromote, ClearTarget, SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember,
+    RaiseFeatureLevel, ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
+    RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan, SetPlanRate, SetPins,
+    // Unsupported stays last.
+    Unsupported>;
 
 // Limits on the fields of RegisterMember.
 inline constexpr std::size_t kMemberIdBytesMax = 255;

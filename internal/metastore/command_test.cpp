@@ -34,6 +34,8 @@ std::vector<Command> one_of_each() {
   update.partitions = 6;
   RegisterMember member{"narad-1", "127.0.0.1:7942", "127.0.0.1:7943",
                         "b0",      {"d1", "d2"},     UnixMillis(1'783'615'000'123)};
+  const NewLink link{"bills", Incarnation(1),         0xab,
+                     500,     {Offset(9), Offset(0)}, {RaftIndex(40), RaftIndex(0)}};
   return {
       BootstrapCluster{"00000000000000ab"},
       create,
@@ -80,7 +82,12 @@ std::vector<Command> one_of_each() {
                      "narad-2", "d3", LogId(0xfedcba9876543210u), "reset",
                      "reset by admin: owner_dead", UnixMillis(5)},
       MarkUsed{"orders", Incarnation(1), PartitionId(2), "narad-2", "d3",
-               LogId(0xfedcba9876543210u)}};
+               LogId(0xfedcba9876543210u)},
+      AttachChild{"audit", Incarnation(2), link},
+      CreateChild{plain, link, true, {"narad-2", ""}},
+      DetachChild{"audit", Incarnation(2), "00000000000000ab"},
+      SetDiskDraining{"narad-1", "d2", true},
+      SetMoveRate{{}, true}};
 }
 
 TEST(Command, Encoding_RoundTrips) {

@@ -2,16 +2,36 @@
 
 #include <set>
 
+#include "internal/metastore/disk_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
+namespace {
+
+template <class... T>
+bool is_one_of(const Command& command) {
+  return (std::holds_alternative<T>(command) || ...);
+}
+
+}  // namespace
 
 std::uint64_t level_needed(const Command& command) {
+  if (is_one_of<RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan,
+                SetPlanRate, SetPins>(command)) {
+    return kPlansFeatureLevel;
+  }
+  if (is_one_of<AttachChild, CreateChild, DetachChild>(command)) return kFanoutFeatureLevel;
+  if (const auto* rate = std::get_if<SetMoveRate>(&command); rate != nullptr && rate->gentle) {
+    return kPlansFeatureLevel;
+  }
   if (std::holds_alternative<ResetPartition>(command)) return kRecoveryFeatureLevel;
   if (const auto* used = std::get_if<MarkUsed>(&command)) {
     return used->log == LogId(0) ? kBaseFeatureLevel : kRecoveryFeatureLevel;
   }
   const auto* member = std::get_if<RegisterMember>(&command);
+  if (is_one_of<SetDiskDraining>(command) || (member != nullptr && !member->disk_paths.empty())) {
+    return kDisksFeatureLevel;
+  }
   const bool names_release =
       member != nullptr && (member->feature_level != 0 || !member->version.empty());
   return names_release ? 2 : kBaseFeatureLevel;
@@ -21,6 +41,10 @@ void set_release(RegisterMember& command, const State& state, const NodeRelease&
   if (state.feature_level < 2) return;
   command.version = release.version;
   command.feature_level = release.feature_level;
+}
+
+void set_disk_paths(RegisterMember& command, const State& state, std::vector<std::string> paths) {
+  if (state.feature_level >= kDisksFeatureLevel) command.disk_paths = std::move(paths);
 }
 
 Result<void> check_supported(std::uint64_t level) {

@@ -17,6 +17,9 @@ std::uint64_t level_needed(const Command& command);
 // Puts the member's release into the command if the cluster's level allows it.
 void set_release(RegisterMember& command, const State& state, const NodeRelease& release);
 
+// Puts the paths of the member's disks into the command if the cluster's level allows it.
+void set_disk_paths(RegisterMember& command, const State& state, std::vector<std::string> paths);
+
 // Returns an error with upgrade advice if this binary does not support that cluster level.
 Result<void> check_supported(std::uint64_t level);
 

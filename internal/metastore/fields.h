@@ -35,12 +35,37 @@ class FieldWriter {
     writer_.end_array();
     return *this;
   }
+  template <class Tag>
+  FieldWriter& operator()(std::string_view name, const std::vector<StrongNumber<Tag>>& values) {
+    writer_.key(name).begin_array();
+    for (StrongNumber<Tag> v : values) writer_.value(v.value());
+    writer_.end_array();
+    return *this;
+  }
   FieldWriter& operator()(std::string_view name, const std::vector<Grant>& grants) {
     writer_.key(name).begin_array();
     for (const Grant& g : grants) {
       writer_.begin_object();
       choice("action", g.action, kGrantActions);
       (*this)("patterns", g.patterns);
+      writer_.end_object();
+    }
+    writer_.end_array();
+    return *this;
+  }
+  FieldWriter& operator()(std::string_view name, const std::vector<std::uint32_t>& values) {
+    writer_.key(name).begin_array();
+    for (const std::uint32_t v : values) writer_.value(v);
+    writer_.end_array();
+    return *this;
+  }
+  // An array of objects, whose type has its own describe().
+  template <class T>
+  FieldWriter& objects(std::string_view name, const std::vector<T>& items) {
+    writer_.key(name).begin_array();
+    for (const T& item : items) {
+      writer_.begin_object();
+      describe(item, *this);
       writer_.end_object();
     }
     writer_.end_array();
@@ -69,6 +94,10 @@ class FieldWriter {
   FieldWriter& later(std::string_view name, bool value) {
     if (value) writer_.member(name, true);
     return *this;
+  }
+  template <class T>
+  FieldWriter& later(std::string_view name, const std::vector<T>& values) {
+    return values.empty() ? *this : (*this)(name, values);
   }
   // 16 hex digits.
   FieldWriter& hex(std::string_view name, std::uint64_t value) {
@@ -116,6 +145,42 @@ class FieldReader {
     decoder_.field(name, value);
     return *this;
   }
+  template <class Tag>
+  FieldReader& operator()(std::string_view name, std::vector<StrongNumber<Tag>>& values) {
+    require(name);
+    values.clear();
+    decoder_.each(name, [&values, name](json::Value item) -> Result<void> {
+      const std::int64_t number = item.is(json::Kind::number) ? item.as_int64().value_or(-1) : -1;
+      if (number < 0) {
+        return Error(Errc::invalid_argument,
+                     cat("field \"", name, "\" must hold non-negative integers"));
+      }
+      values.emplace_back(static_cast<std::uint64_t>(number));
+      return ok();
+    });
+    return *this;
+  }
+  FieldReader& operator()(std::string_view name, std::vector<std::uint32_t>& values) {
+    std::vector<Offset> wide;
+    (*this)(name, wide);
+    values.clear();
+    for (const Offset v : wide) {
+      values.push_back(static_cast<std::uint32_t>(v.value()));
+      if (values.back() != v.value()) fail(cat("field \"", name, "\" holds too large a number"));
+    }
+    return *this;
+  }
+  template <class T>
+  FieldReader& objects(std::string_view name, std::vector<T>& items) {
+    require(name);
+    items.clear();
+    decoder_.each(name, [&items](json::Value item) -> Result<void> {
+      FieldReader f(item);
+      describe(items.emplace_back(), f);
+      return f.finish();
+    });
+    return *this;
+  }
   FieldReader& operator()(std::string_view name, std::vector<Grant>& grants) {
     require(name);
     grants.clear();
@@ -151,6 +216,11 @@ class FieldReader {
     value = false;
     decoder_.field(name, value);
     return *this;
+  }
+  template <class T>
+  FieldReader& later(std::string_view name, std::vector<T>& values) {
+    values.clear();
+    return has(name) ? (*this)(name, values) : *this;
   }
   FieldReader& hex(std::string_view name, std::uint64_t& value) {
     std::string text;

@@ -1,6 +1,7 @@
 #include "internal/metastore/snapshot.h"
 
 #include "internal/metastore/codec.h"
+#include "internal/metastore/plan_rows.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -21,6 +22,8 @@ enum class Table : std::uint8_t {
   deleted = 7,
   user = 8,
   move = 9,
+  plan = 10,
+  plan_part = 11,
   end = 255,
 };
 
@@ -62,6 +65,8 @@ Result<void> write_snapshot(const State& state, const std::function<Result<void>
   state.deleted.for_each([&](const auto& d) { add(Table::deleted, encode_deleted_topic(*d)); });
   state.users.for_each([&](const UserPtr& u) { add(Table::user, encode_user(*u)); });
   state.moves.for_each([&](const auto& m) { add(Table::move, encode_move(*m)); });
+  state.plans.for_each([&](const auto& p) { add(Table::plan, encode_plan(*p)); });
+  state.plan_parts.for_each([&](const auto& p) { add(Table::plan_part, encode_plan_part(*p)); });
   Bytes count;
   ByteWriter(count).u64(rows);
   put(Table::end, count);
@@ -135,6 +140,16 @@ Result<void> SnapshotReader::row(std::uint8_t table, std::string_view doc) {
     case Table::move: {
       NARAD_TRY(auto move, decode_move(doc));
       state_.moves.put(std::make_shared<const MoveRecord>(std::move(move)));
+      return ok();
+    }
+    case Table::plan: {
+      NARAD_TRY(auto plan, decode_plan(doc));
+      state_.plans.put(std::make_shared<const PlanRow>(std::move(plan)));
+      return ok();
+    }
+    case Table::plan_part: {
+      NARAD_TRY(auto part, decode_plan_part(doc));
+      state_.plan_parts.put(std::make_shared<const PlanPart>(std::move(part)));
       return ok();
     }
     case Table::end:

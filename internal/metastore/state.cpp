@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "internal/metastore/codec.h"
+#include "internal/metastore/fanout_rules.h"
+#include "internal/metastore/plan_rows.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -118,6 +120,8 @@ std::uint64_t digest(const State& state) {
   state.deleted.for_each([&](const auto& d) { add(encode_deleted_topic(*d)); });
   state.users.for_each([&](const UserPtr& u) { add(encode_user(*u)); });
   state.moves.for_each([&](const auto& m) { add(encode_move(*m)); });
+  state.plans.for_each([&](const auto& p) { add(encode_plan(*p)); });
+  state.plan_parts.for_each([&](const auto& p) { add(encode_plan_part(*p)); });
   return sum;
 }
 
@@ -160,6 +164,7 @@ void check_topic(const State& state, const TopicRow& row) {
     NARAD_ASSERT(a.reset_id <= a.owned_by_move, t.name);
     check_partition_names(state, t.name, a);
   }
+  check_link_invariants(state, row);
   for (std::size_t i = 0; i < row.schemas.size(); ++i) {
     NARAD_ASSERT(row.schemas[i]->version == i + 1, t.name);
     NARAD_ASSERT(row.schemas[i]->index <= row.changed_at, t.name);
@@ -211,6 +216,7 @@ void check_invariants(const State& state) {
   NARAD_ASSERT(state.deleted.size() <= kDeletedTopicsKept);
   state.users.check_invariants();
   state.moves.check_invariants();
+  check_plans(state);
   NARAD_ASSERT(state.moves.size() <= kMovesKept);
   state.moves.for_each([&](const auto& m) { check_move(state, *m); });
   for (RaftIndex version :

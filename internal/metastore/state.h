@@ -3,6 +3,7 @@
 // assignments, members and users. It is a pure value that only apply() (apply.h) changes. Copies
 // share their rows, so every applied state can be published cheaply as an immutable view, which a
 // reader may keep for as long as it needs.
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -65,13 +66,30 @@ struct Member {
   // Its release as of its last start; stored from feature level 2 on, and empty and 0 before.
   std::string version = {};
   std::uint64_t feature_level = 0;
+  // Ids of the disks that an operator is emptying. They receive no partitions.
+  std::vector<std::string> draining_disks = {};
+  // The path of each of `disks`, in the same order; stored from feature level 4 on, and empty
+  // before.
+  std::vector<std::string> disk_paths = {};
 
   std::string_view key() const { return id; }
   bool held() const { return hold_id.value() != 0; }
   UnixMillis held_until() const { return held_at.plus(static_cast<std::int64_t>(hold_ms)); }
+  bool is_draining(std::string_view disk) const {
+    return std::find(draining_disks.begin(), draining_disks.end(), disk) != draining_disks.end();
+  }
+  // Whether the member has this disk, and the disk is not draining.
+  bool receives_on(std::string_view disk) const {
+    return std::find(disks.begin(), disks.end(), disk) != disks.end() && !is_draining(disk);
+  }
+  // True only if the member has lost a disk since its other disks began to drain.
+  bool all_disks_drain() const {
+    return !draining_disks.empty() &&
+           std::all_of(disks.begin(), disks.end(), [&](const auto& d) { return is_draining(d); });
+  }
   // Whether partitions may be assigned or moved to this member.
   bool receives() const {
-    return status == MemberStatus::alive && !draining && !leaving && !held();
+    return status == MemberStatus::alive && !draining && !leaving && !held() && !all_disks_drain();
   }
   friend bool operator==(const Member&, const Member&) = default;
 };
@@ -134,6 +152,10 @@ struct MoveRecord {
 };
 std::string move_key(RaftIndex move_id);  // keys sort in log order
 
+// Defined in plan_rows.h.
+struct PlanRow;
+struct PlanPart;
+
 // Bounds of a move rate limit, in bytes per second. Below the minimum a move would never finish.
 inline constexpr std::uint64_t kMoveRateMin = 1024;
 inline constexpr std::uint64_t kMoveRateMax = std::uint64_t{1} << 50;
@@ -158,6 +180,7 @@ struct Versions {
   RaftIndex assignments{0};
   RaftIndex members{0};  // address, disks, status, draining and so on; not heartbeats
   RaftIndex users{0};
+  RaftIndex plans{0};  // plans that have started, and pins
   friend bool operator==(const Versions&, const Versions&) = default;
 };
 
@@ -169,6 +192,9 @@ struct State {
   // The move throttle: the bytes per second that each node may receive, and separately may send. 0
   // means no limit. If not set, each node uses its own configuration.
   std::optional<std::uint64_t> move_rate;
+  // `throttle set gentle`: moves without a rate limit yield to every client write. Implies that
+  // move_rate is not set.
+  bool moves_gentle = false;
   bool moves_paused = false;  // all moves in the cluster are paused
   std::uint64_t feature_level = kBaseFeatureLevel;
   RowMap<TopicRow> topics;
@@ -177,6 +203,8 @@ struct State {
   RowMap<DeletedTopic> deleted;
   RowMap<MoveRecord> moves;  // the latest ones, running and ended
   RowMap<User> users;
+  RowMap<PlanRow> plans;
+  RowMap<PlanPart> plan_parts;
 
   // Returns the first partition, in topic order, whose owner or target is the member, if any.
   std::optional<TopicPartition> partition_naming(std::string_view member) const;

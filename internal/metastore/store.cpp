@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "internal/metastore/codec.h"
+#include "internal/metastore/plan_rows.h"
 #include "internal/metastore/stored_state.h"
 #include "internal/raftnode/damage_advice.h"
 #include "pkg/base/assert.h"
@@ -39,6 +40,8 @@ constexpr const char* kLaterTables = R"(
       WITHOUT ROWID;
   CREATE TABLE IF NOT EXISTS user(name TEXT PRIMARY KEY, doc TEXT NOT NULL) WITHOUT ROWID;
   CREATE TABLE IF NOT EXISTS move(id TEXT PRIMARY KEY, doc TEXT NOT NULL) WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS plan(id TEXT PRIMARY KEY, doc TEXT NOT NULL) WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS plan_part(id TEXT PRIMARY KEY, doc TEXT NOT NULL) WITHOUT ROWID;
 )";
 
 // A statement that is prepared when it is first run, since most processes need only a few of them.
@@ -81,6 +84,10 @@ struct Statements {
   Lazy drop_user{db, "DELETE FROM user WHERE name = ?1"};
   Lazy move{db, "INSERT OR REPLACE INTO move VALUES(?1, ?2)"};
   Lazy drop_move{db, "DELETE FROM move WHERE id = ?1"};
+  Lazy plan{db, "INSERT OR REPLACE INTO plan VALUES(?1, ?2)"};
+  Lazy drop_plan{db, "DELETE FROM plan WHERE id = ?1"};
+  Lazy plan_part{db, "INSERT OR REPLACE INTO plan_part VALUES(?1, ?2)"};
+  Lazy drop_plan_part{db, "DELETE FROM plan_part WHERE id = ?1"};
 };
 
 // The error for a damaged file: its path, the damage and the recovery steps.
@@ -226,6 +233,31 @@ Result<void> load_moves(sqlite::Database& db, State& state) {
   }
 }
 
+// Loads the rows that `query` selects as (key, document).
+template <class Row>
+Result<void> load_keyed(sqlite::Database& db, const char* query,
+                        Result<Row> (*decode)(std::string_view), RowMap<Row>& out) {
+  NARAD_TRY(auto rows, db.prepare(query));
+  for (;;) {
+    NARAD_TRY(bool more, rows.step());
+    if (!more) return ok();
+    NARAD_TRY(auto row, decode(rows.text(1)));
+    if (row.key() != rows.text(0)) {
+      return inconsistent(cat("key ", rows.text(0), " holds the row of ", row.key()));
+    }
+    out.put(std::make_shared<const Row>(std::move(row)));
+  }
+}
+
+Result<void> load_plans(sqlite::Database& db, State& state) {
+  return load_keyed(db, "SELECT id, doc FROM plan ORDER BY id", decode_plan, state.plans);
+}
+
+Result<void> load_plan_parts(sqlite::Database& db, State& state) {
+  return load_keyed(db, "SELECT id, doc FROM plan_part ORDER BY id", decode_plan_part,
+                    state.plan_parts);
+}
+
 Result<State> load(sqlite::Database& db, std::int64_t version) {
   State state;
   NARAD_TRY(load_summary(db, state));
@@ -233,7 +265,8 @@ Result<State> load(sqlite::Database& db, std::int64_t version) {
   NARAD_TRY(load_members(db, state));
   for (const auto& [table, load_rows] :
        {std::pair("deleted_topic", &load_deleted), std::pair("user", &load_users),
-        std::pair("move", &load_moves)}) {
+        std::pair("move", &load_moves), std::pair("plan", &load_plans),
+        std::pair("plan_part", &load_plan_parts)}) {
     NARAD_TRY(const bool there, has_table(db, table));
     if (!there) continue;
     NARAD_TRY(load_rows(db, state));
@@ -309,6 +342,15 @@ Result<void> write_difference(Statements& sql, const State& before, const State&
   before.moves.diff(after.moves, [&](const MoveRecord* a, const MoveRecord* b) {
     if (failure) return;
     note(b != nullptr ? sql.move.run(b->id, encode_move(*b)) : sql.drop_move.run(a->id));
+  });
+  before.plans.diff(after.plans, [&](const PlanRow* a, const PlanRow* b) {
+    if (failure) return;
+    note(b != nullptr ? sql.plan.run(b->row_key, encode_plan(*b)) : sql.drop_plan.run(a->row_key));
+  });
+  before.plan_parts.diff(after.plan_parts, [&](const PlanPart* a, const PlanPart* b) {
+    if (failure) return;
+    note(b != nullptr ? sql.plan_part.run(b->row_key, encode_plan_part(*b))
+                      : sql.drop_plan_part.run(a->row_key));
   });
   if (failure) return *failure;
   if (after.feature_level != before.feature_level) {

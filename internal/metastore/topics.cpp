@@ -22,7 +22,7 @@ Task<Result<Topic>> topic_after(Proposer& proposer, Command command) {
 
 }  // namespace
 
-Task<Result<Topic>> create_topic(Env& env, Proposer& proposer, TopicSpec spec) {
+CreateTopic create_command(Env& env, TopicSpec spec) {
   CreateTopic c;
   c.name = std::move(spec.name);
   c.incarnation = draw_incarnation(env);
@@ -34,7 +34,11 @@ Task<Result<Topic>> create_topic(Env& env, Proposer& proposer, TopicSpec spec) {
   c.created_at_s = env.clock.wall_millis().value() / 1000;
   c.owner = std::move(spec.owner);
   c.schema = std::move(spec.schema);
-  Command command = std::move(c);
+  return c;
+}
+
+Task<Result<Topic>> create_topic(Env& env, Proposer& proposer, TopicSpec spec) {
+  Command command = create_command(env, std::move(spec));
   co_return co_await topic_after(proposer, std::move(command));
 }
 

@@ -29,6 +29,8 @@ struct TopicPatch {
   std::optional<std::uint32_t> partitions;  // must exceed the current count
 };
 
+// Returns the command that creates the topic, with a random incarnation and the current time.
+CreateTopic create_command(Env& env, TopicSpec spec);
 // Returns the new topic. Errors: exists, invalid_argument, and those of Proposer::propose.
 Task<Result<Topic>> create_topic(Env& env, Proposer& proposer, TopicSpec spec);
 // Returns the changed topic. Errors: not_found, invalid_argument (the partition count does not

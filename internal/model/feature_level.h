@@ -6,6 +6,7 @@
 //   1  release 0.1.0, which has no notion of levels
 //   2  the level itself is stored, and each member's row records its release
 //   3  recovery: partition resets, and the entries and peer calls of the other recovery commands
+//   4  fan-out, plans, pins and disk drains
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -14,7 +15,9 @@ namespace narad {
 
 inline constexpr std::uint64_t kBaseFeatureLevel = 1;
 inline constexpr std::uint64_t kRecoveryFeatureLevel = 3;
-inline constexpr std::uint64_t kSupportedFeatureLevel = 3;  // by this binary
+inline constexpr std::uint64_t kFanoutFeatureLevel = 4;
+inline constexpr std::uint64_t kPlansFeatureLevel = 4;
+inline constexpr std::uint64_t kSupportedFeatureLevel = 4;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 
 // The software that a node runs. The default describes a node that reports nothing.

@@ -13,6 +13,8 @@ std::string_view to_string(TopicRole role);
 
 inline constexpr std::int64_t kRetentionMillisMin = 3'600'000;
 inline constexpr std::uint32_t kPartitionsMax = 108;
+inline constexpr std::size_t kChildrenMax = 108;
+inline constexpr std::int64_t kFanoutDelayMillisMax = 31'536'000'000;  // one year
 
 struct Topic {
   std::string name;
@@ -29,6 +31,21 @@ struct Topic {
   std::string parent;                 // children only
   std::string attach_epoch;           // children only, 16 hex digits
   std::int64_t fanout_delay_ms = 0;   // delay children only
+
+  // Children only: where copying begins in each partition that the parent had at the attach. An
+  // offset becomes 0 when its partition is reset or force-promoted, because the partition may then
+  // write new records below it.
+  std::vector<Offset> attach_offsets;
+
+  // Children only: the topic is a second copy of its parent. It has no delay, and always has as
+  // many partitions as its parent. A detach clears the mark.
+  bool replica = false;
+
+  // Returns where copying from a partition of the parent begins: 0 for one that was added later.
+  Offset attach_offset(PartitionId partition) const {
+    return partition.value() < attach_offsets.size() ? attach_offsets[partition.value()]
+                                                     : Offset(0);
+  }
   friend bool operator==(const Topic&, const Topic&) = default;
 };
 
@@ -96,6 +113,15 @@ struct Assignment {
   // another log id holds records that were given up, and no node may serve it.
   RaftIndex reset_id{0};
   LogId log{0};
+
+  // Whether an operator has pinned the partition, so that the balancer does not move it.
+  bool pinned = false;
+
+  // The value that `pinned` gets when the move in progress flips. False if there is no target.
+  bool pin_on_arrival = false;
+
+  // The plan that has yet to place the partition, or 0. It means nothing once that plan has ended.
+  RaftIndex plan{0};
 
   friend bool operator==(const Assignment&, const Assignment&) = default;
 };

@@ -198,6 +198,27 @@ Task<Result<void>> Client::delete_topic(std::string name) {
   co_return ok();
 }
 
+Task<Result<client::TopicInfo>> Client::attach_child(std::string parent, std::string child,
+                                                     client::AttachOptions options) {
+  std::string target = cat(topic_target(parent), "/children");
+  std::string body = client::encode_attach(child, options);
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::post, std::move(target), std::move(body),
+                                          "application/json"));
+  co_return client::decode_topic(std::move(answer.body));
+}
+
+Task<Result<void>> Client::detach_child(std::string parent, std::string child) {
+  std::string target = cat(topic_target(parent), "/children/", encode_component(child));
+  NARAD_CO_TRY(co_await call(kNoContent, Method::delete_, std::move(target)));
+  co_return ok();
+}
+
+Task<Result<std::vector<client::ChildInfo>>> Client::children(std::string parent) {
+  std::string target = cat(topic_target(parent), "/children");
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, std::move(target)));
+  co_return client::decode_children(std::move(answer.body));
+}
+
 Task<Result<void>> Client::produce(std::string topic, std::string payload,
                                    client::ProduceOptions options) {
   std::string target = topic_target(topic, "/produce");

@@ -80,6 +80,13 @@ class Client {
   Task<Result<client::TopicInfo>> change_topic(std::string name, client::TopicChange change);
   Task<Result<void>> delete_topic(std::string name);
 
+  // Makes an existing topic a fan-out child, and returns the parent.
+  Task<Result<client::TopicInfo>> attach_child(std::string parent, std::string child,
+                                               client::AttachOptions options = {});
+  Task<Result<void>> detach_child(std::string parent, std::string child);
+  // Returns the topic's children with their lag, in the order of attachment.
+  Task<Result<std::vector<client::ChildInfo>>> children(std::string parent);
+
   Task<Result<void>> produce(std::string topic, std::string payload,
                              client::ProduceOptions options = {});
   // Produces all of the records or none, and returns the number accepted. Returns invalid_argument

@@ -77,6 +77,17 @@ class Reader {
   std::optional<Error> error_;
 };
 
+Result<PartitionCopy> read_copy(json::Value value) {
+  PartitionCopy copy;
+  Reader r(value);
+  r.text("topic", copy.topic).text("role", copy.role).text("owner_node", copy.owner_node);
+  if (r.member("lag_messages", json::Kind::number)) {
+    r.number("lag_messages", copy.lag_messages.emplace());
+  }
+  NARAD_TRY(r.finish());
+  return copy;
+}
+
 Result<PartitionStats> read_stats(json::Value value) {
   PartitionStats s;
   Reader r(value);
@@ -84,7 +95,12 @@ Result<PartitionStats> read_stats(json::Value value) {
   r.number("oldest_offset", s.oldest_offset).number("next_offset", s.next_offset);
   r.number("high_watermark", s.high_watermark).number("size_bytes", s.size_bytes);
   r.number("oldest_segment_at", s.oldest_segment_at_s).text("owner_node", s.owner_node);
+  auto copies = r.member("copies", json::Kind::array);
   NARAD_TRY(r.finish());
+  for (std::size_t i = 0; copies && i < copies->size(); ++i) {
+    NARAD_TRY(auto copy, read_copy(copies->element(i)));
+    s.copies.push_back(std::move(copy));
+  }
   return s;
 }
 
@@ -97,7 +113,9 @@ Result<TopicInfo> read_topic(json::Value value) {
   r.number("max_in_flight_per_partition", t.max_in_flight_per_partition);
   r.number("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition);
   r.number("created_at", t.created_at_s).text("owner", t.owner).text("role", t.role);
-  r.text("parent", t.parent).number("fanout_delay_ms", t.fanout_delay_ms);
+  r.text("parent", t.parent)
+      .number("fanout_delay_ms", t.fanout_delay_ms)
+      .flag("replica", t.replica);
   auto children = r.member("children", json::Kind::array);
   for (std::size_t i = 0; children && i < children->size(); ++i) {
     json::Value child = children->element(i);
@@ -193,6 +211,17 @@ std::string encode_new_topic(const NewTopic& topic) {
   if (!topic.schema.empty()) w.key("schema").raw(topic.schema);
   if (!topic.parent.empty()) w.member("parent", topic.parent);
   if (topic.fanout_delay_ms != 0) w.member("fanout_delay_ms", topic.fanout_delay_ms);
+  if (topic.from_earliest) w.member("from", "earliest");
+  if (topic.replica) w.member("replica", true);
+  w.end_object();
+  return w.take();
+}
+
+std::string encode_attach(std::string_view child, const AttachOptions& options) {
+  json::Writer w;
+  w.begin_object().member("child", child);
+  if (options.delay_ms != 0) w.member("delay_ms", options.delay_ms);
+  if (options.from_earliest) w.member("from", "earliest");
   w.end_object();
   return w.take();
 }
@@ -266,6 +295,23 @@ Result<std::vector<AckResult>> decode_ack_results(std::string text) {
     results.push_back(std::move(result));
   }
   return results;
+}
+
+Result<std::vector<ChildInfo>> decode_children(std::string text) {
+  NARAD_TRY(auto document, parse(std::move(text)));
+  Reader r(document.root());
+  auto list = r.member("children", json::Kind::array);
+  NARAD_TRY(r.finish());
+  std::vector<ChildInfo> children;
+  for (std::size_t i = 0; list && i < list->size(); ++i) {
+    ChildInfo child;
+    Reader item(list->element(i));
+    item.text("name", child.name).number("delay_ms", child.delay_ms).flag("replica", child.replica);
+    item.number("lag_messages", child.lag_messages).flag("lag_complete", child.lag_complete);
+    NARAD_TRY(item.finish());
+    children.push_back(std::move(child));
+  }
+  return children;
 }
 
 Result<std::vector<MemberInfo>> decode_members(std::string text) {

@@ -12,6 +12,14 @@
 
 namespace narad::client {
 
+// One copy of a partition of a topic that has replicas.
+struct PartitionCopy {
+  std::string topic;
+  std::string role;  // "parent" or "replica"
+  std::string owner_node;
+  std::optional<std::uint64_t> lag_messages;  // of a replica; not set if it is unknown
+};
+
 struct PartitionStats {
   PartitionId index{0};
   std::int64_t segments = 0;
@@ -21,6 +29,7 @@ struct PartitionStats {
   std::uint64_t size_bytes = 0;
   std::int64_t oldest_segment_at_s = 0;  // Unix seconds; 0 when unknown
   std::string owner_node;
+  std::vector<PartitionCopy> copies;  // empty unless the topic has replicas or is one
 };
 
 struct TopicInfo {
@@ -37,6 +46,20 @@ struct TopicInfo {
   std::string parent;
   std::int64_t fanout_delay_ms = 0;
   std::vector<PartitionStats> stats;  // only from Client::topic()
+  bool replica = false;
+};
+
+struct ChildInfo {
+  std::string name;
+  std::int64_t delay_ms = 0;
+  std::uint64_t lag_messages = 0;  // records of the parent that have not been copied yet
+  bool lag_complete = false;       // false until every partition of the parent has reported
+  bool replica = false;
+};
+
+struct AttachOptions {
+  std::int64_t delay_ms = 0;
+  bool from_earliest = false;  // also copy the records that the parent still retains
 };
 
 struct TopicPage {
@@ -54,7 +77,9 @@ struct NewTopic {
   std::int64_t max_acked_ahead_per_partition = 0;
   std::string parent{};
   std::int64_t fanout_delay_ms = 0;
-  std::string schema{};  // a JSON text
+  std::string schema{};        // a JSON text
+  bool from_earliest = false;  // with a parent: see AttachOptions
+  bool replica = false;        // with a parent and no delay
 };
 
 // 0 and empty mean "unchanged".
@@ -109,11 +134,13 @@ struct MemberInfo {
 std::string encode_batch(const std::vector<BatchRecord>& records);
 std::string encode_new_topic(const NewTopic& topic);
 std::string encode_topic_change(const TopicChange& change);
+std::string encode_attach(std::string_view child, const AttachOptions& options);
 
 // The decoders ignore unknown members, which a newer server may add. They return data_loss if the
 // text is not JSON or lacks a required member.
 Result<TopicInfo> decode_topic(std::string text);
 Result<TopicPage> decode_topic_page(std::string text);
+Result<std::vector<ChildInfo>> decode_children(std::string text);
 Result<Received> decode_received(std::string text);
 Result<std::vector<Received>> decode_received_list(std::string text);
 Result<std::vector<AckResult>> decode_ack_results(std::string text);

@@ -95,5 +95,29 @@ TEST(ErrorText, ErrorMemberThenBodyThenPlaceholder_IsChosen) {
   EXPECT_EQ(error_text(" \n"), "<empty body>");
 }
 
+TEST(Fanout, Requests_NameOnlyWhatIsSet) {
+  EXPECT_EQ(encode_attach("kid", {}), R"({"child":"kid"})");
+  EXPECT_EQ(encode_attach("kid", {5, true}), R"({"child":"kid","delay_ms":5,"from":"earliest"})");
+  EXPECT_EQ(encode_new_topic({.name = "c", .parent = "p", .from_earliest = true, .replica = true}),
+            R"({"name":"c","parent":"p","from":"earliest","replica":true})");
+}
+
+TEST(Fanout, ChildrenAndCopies_AreDecoded) {
+  const auto children = decode_children(
+      R"({"children":[{"name":"kid","delay_ms":5,"lag_messages":7,"lag_complete":true}]})");
+  ASSERT_TRUE(children && children.value().size() == 1);
+  const ChildInfo& child = children.value()[0];
+  EXPECT_EQ(std::tuple(child.name, child.delay_ms, child.lag_messages, child.lag_complete),
+            std::tuple("kid", 5, 7u, true));
+  const auto topic = decode_topic(
+      R"({"name":"c","replica":true,"partition_stats":[{"copies":[{"topic":"p","role":"parent"},)"
+      R"({"topic":"c","role":"replica","owner_node":"n2","lag_messages":3}]}]})");
+  ASSERT_TRUE(topic && topic.value().replica);
+  const std::vector<PartitionCopy>& copies = topic.value().stats.at(0).copies;
+  EXPECT_EQ(copies.at(0).lag_messages, std::nullopt);
+  EXPECT_EQ(copies.at(1).lag_messages, 3u);
+  EXPECT_EQ(copies.at(1).owner_node, "n2");
+}
+
 }  // namespace
 }  // namespace narad::client
