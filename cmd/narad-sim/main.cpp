@@ -6,6 +6,7 @@
 //   narad-sim --scenario members ...       four to six nodes: one joins, one leaves, segments rot
 //   narad-sim --scenario moves ...         one partition moves under load, with a fault in a phase
 //   narad-sim --scenario recovery ...      an accident, and the command that recovers from it
+//   narad-sim --scenario fanout ...        parent and child topics are linked and moved
 //   narad-sim --scenario walk --every K    one move, with a fault at each important step and at
 //                                          every K-th other step (docs/internals/simulation.md)
 //   narad-sim --seed-list FILE             run the scenario's seeds in FILE on all processors;
@@ -60,18 +61,20 @@ struct Arguments {
 };
 
 [[noreturn]] void usage(const std::string& why) {
-  std::fprintf(
-      stderr,
-      "narad-sim: %s\n"
-      "usage: narad-sim [--scenario single-node|cluster|members|moves|recovery|walk] and one of\n"
-      "       narad-sim --seed N [--trace] [--log] [--defect NAME]\n"
-      "       narad-sim --plan FILE [--trace] [--log] [--defect NAME]\n"
-      "       narad-sim --seeds N [--from N] [--defect NAME]\n"
-      "       narad-sim --seed-list FILE\n"
-      "       narad-sim --seconds N [--from N] [--mark NAME]\n"
-      "       narad-sim --scenario walk --every K [--start S] [--seed N] [--deed NAME]\n"
-      "       narad-sim --defects\n",
-      why.c_str());
+  std::string names;
+  for (const auto& scenario : simtest::scenarios())
+    names += cat(names.empty() ? "" : "|", scenario.name);
+  std::fprintf(stderr,
+               "narad-sim: %s\n"
+               "usage: narad-sim [--scenario %s] and one of\n"
+               "       narad-sim --seed N [--trace] [--log] [--defect NAME]\n"
+               "       narad-sim --plan FILE [--trace] [--log] [--defect NAME]\n"
+               "       narad-sim --seeds N [--from N] [--defect NAME]\n"
+               "       narad-sim --seed-list FILE\n"
+               "       narad-sim --seconds N [--from N] [--mark NAME]\n"
+               "       narad-sim --scenario walk --every K [--start S] [--seed N] [--deed NAME]\n"
+               "       narad-sim --defects\n",
+               why.c_str(), names.c_str());
   std::exit(2);
 }
 
@@ -121,11 +124,8 @@ Arguments parse(int argc, char** argv) {
       a.echo = true;
     } else if (word == "--scenario") {
       a.scenario = value();
-      if (a.scenario != simtest::kClusterScenario && a.scenario != simtest::kMovesScenario &&
-          a.scenario != simtest::kWalkScenario && a.scenario != simtest::kMembersScenario &&
-          a.scenario != simtest::kRecoveryScenario && a.scenario != "single-node") {
-        usage(cat("no scenario is called \"", a.scenario,
-                  "\": use single-node, cluster, members, moves, recovery or walk"));
+      if (simtest::find_scenario(a.scenario) == nullptr) {
+        usage(cat("no scenario is called \"", a.scenario, "\""));
       }
     } else if (word == "--defect") {
       const std::string name = value();
@@ -139,7 +139,9 @@ Arguments parse(int argc, char** argv) {
       for (const auto& info : simtest::all_defects()) {
         if (a.scenario == simtest::kMovesScenario && (!info.of_moves || info.of_walk)) continue;
         if (a.scenario == simtest::kWalkScenario && !info.of_walk) continue;
-        if (a.scenario == simtest::kRecoveryScenario && info.violation.empty()) continue;
+        if (a.scenario == simtest::kRecoveryScenario && (info.violation.empty() || info.of_fanout))
+          continue;
+        if (a.scenario == simtest::kFanoutScenario && !info.of_fanout) continue;
         std::printf("%s\n", std::string(info.name).c_str());
       }
       std::exit(0);
@@ -167,12 +169,7 @@ sim::RunOptions options_of(const Arguments& a) {
 
 // How plans are drawn from seeds.
 sim::Plan (*plans_of(const Arguments& a))(std::uint64_t) {
-  if (a.scenario == simtest::kMovesScenario) return simtest::moves_plan_of;
-  if (a.scenario == simtest::kRecoveryScenario) return simtest::recovery_plan_of;
-  if (a.scenario == simtest::kMembersScenario) return simtest::members_plan_of;
-  if (a.scenario == simtest::kWalkScenario)
-    return [](std::uint64_t seed) { return simtest::walk_plan(seed); };
-  return a.scenario == simtest::kClusterScenario ? simtest::cluster_plan_of : simtest::plan_of;
+  return simtest::find_scenario(a.scenario)->plan_of;
 }
 
 sim::Scenario scenario_of(const Arguments& a) {

@@ -56,6 +56,7 @@ App::App(Env& env, World& world, int index)
               options.dispatch = world.knobs_.dispatch;
               options.dispatch.plan.defects = plan_defects(world.defect_);
               options.moves = move_hooks(world.defect_);
+              options.fanout = world.fanout_hooks_of(index);
               if (const auto n = world.plan_.option("snapshot_entries", 0); n > 0) {
                 options.raft_snapshot_entries = static_cast<std::uint64_t>(n);
               }
@@ -102,9 +103,14 @@ Task<void> App::main() {
   if (world_.knobs_.recovery) {
     for (std::uint32_t i = 0; index_ == 0 && i < kRecoveryTopics; ++i)
       clients_.spawn("make topic", make_topic(kTopics[i], 1 + 2 * i));
+  } else if (world_.knobs_.fanout) {
+    const auto nodes = static_cast<std::uint32_t>(world_.knobs_.nodes);
+    for (auto i = static_cast<std::uint32_t>(index_); i < std::size(kFanoutTopics); i += nodes)
+      clients_.spawn("fan-out operator", fanout_operator(i));
   } else if (index_ < 2) {
     clients_.spawn("administrator", administrator());
   }
+  if (world_.plan_.scenario == kDisksScenario) clients_.spawn("disk operator", disk_operator());
   const bool moves = world_.knobs_.moves && world_.plan_.option("mover", 1) != 0;
   if (index_ < 2 && moves) clients_.spawn("mover", mover());
 }
@@ -132,7 +138,7 @@ MessagePtr App::make_message(Rng& random, const Topic& topic, std::uint64_t& id)
   auto message = std::make_shared<Message>();
   message->topic = topic.name;
   message->incarnation = topic.incarnation;
-  message->key = cat("k", random.below(20));
+  message->key = cat("k", random.below(world_.knobs_.keys));
   message->partition = partition_of_key(message->key, topic.partitions);
   world_.oracle_.belongs_to(id, message->partition);
   message->accepted_at = env_.clock.wall_millis();
@@ -382,6 +388,7 @@ void App::expect_valid(std::string_view what, const Error* refusal) {
 
 const char* App::draw_topic(Rng& random) const {
   if (world_.knobs_.under_load) return kTopics[0];
+  if (world_.knobs_.fanout) return kFanoutTopics[random.below(kFanoutClientTopics)];
   return kTopics[random.below(world_.knobs_.recovery ? kRecoveryTopics : std::size(kTopics))];
 }
 
@@ -454,7 +461,7 @@ Task<void> App::drain() {
     // Where every owner says that all the rest is leased, only now and then.
     const bool asks =
         round % 5 == 0 || !world_.each_node([](App& a) { return a.nothing_to_hand_out(); });
-    for (const char* topic : kTopics) {
+    for (const char* topic : world_.topic_names()) {
       while (asks && co_await consume_some(random, topic, true)) got = true;
     }
     empty_rounds = got || world_.undispatched() > 0 ? 0 : empty_rounds + 1;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "internal/simtest/passing.h"
+
 namespace narad::simtest {
 namespace {
 
@@ -102,12 +104,10 @@ class DefectiveFs final : public FileSystem {
   FileSystem& inner_;
 };
 
-class DefectiveTarget final : public dispatch::CommitTarget {
+class DefectiveTarget final : public PassingTarget {
  public:
-  DefectiveTarget(Defect defect, dispatch::CommitTarget& inner) : defect_(defect), inner_(inner) {}
-  dispatch::Route route(const TopicPartition& partition, Incarnation incarnation) const override {
-    return inner_.route(partition, incarnation);
-  }
+  DefectiveTarget(Defect defect, dispatch::CommitTarget& inner)
+      : PassingTarget(inner), defect_(defect) {}
   Task<Result<CommitOutcome>> commit(TopicPartition partition, CommitBatch batch) override {
     if (defect_ == Defect::double_append) batch.origin = OriginId(0);
     if (defect_ == Defect::batch_cut_short && batch.records.size() > 1) batch.records.pop_back();
@@ -115,14 +115,9 @@ class DefectiveTarget final : public dispatch::CommitTarget {
     if (!outcome && defect_ == Defect::failure_taken_for_success) co_return CommitOutcome{};
     co_return outcome;
   }
-  Task<Result<bool>> confirm_gone(std::string topic, Incarnation incarnation) override {
-    return inner_.confirm_gone(std::move(topic), incarnation);
-  }
-  Event& routing_changed() override { return inner_.routing_changed(); }
 
  private:
   Defect defect_;
-  dispatch::CommitTarget& inner_;
 };
 
 }  // namespace
@@ -159,6 +154,15 @@ const std::vector<DefectInfo>& all_defects() {
        "was accepted and is lost"},
       {Defect::former_member_deletes, "former_member_deletes", false, false, "has deleted records"},
       {Defect::disk_rolled_back, "disk_rolled_back", false, false, "says that it has lost data"},
+      {Defect::copy_left_out, "copy_left_out", false, false, "was never copied", true},
+      {Defect::cursor_starts_late, "cursor_starts_late", false, false, "was never copied", true},
+      {Defect::cursor_starts_at_zero, "cursor_starts_at_zero", false, false,
+       "from before the attach", true},
+      {Defect::copies_reversed, "copies_reversed", false, false, "overtook", true},
+      {Defect::copies_diverted, "copies_diverted", false, false, "the wrong partition", true},
+      {Defect::delay_cut_short, "delay_cut_short", false, false, "ms early", true},
+      {Defect::drops_not_counted, "drops_not_counted", false, false,
+       "without being copied or counted", true},
   };
   return all;
 }

@@ -11,6 +11,7 @@
 
 #include "internal/dispatch/plan.h"
 #include "internal/dispatch/target.h"
+#include "internal/fanout/hooks.h"
 #include "internal/moves/host/move_hooks.h"
 #include "pkg/env/fs.h"
 
@@ -49,6 +50,14 @@ enum class Defect : std::uint8_t {
   removed_without_salvage,  // a quarantined copy is removed with its stranded records
   former_member_deletes,    // a member of an old epoch deletes its partitions when it stops
   disk_rolled_back,         // a node is restored from a snapshot that no fault accounts for
+  // Fan-out:
+  copy_left_out,          // the last record of a batch is not copied, and the cursor passes it
+  cursor_starts_late,     // a new cursor starts at the watermark instead of the attach offset
+  cursor_starts_at_zero,  // a new cursor copies records from before the attach
+  copies_reversed,        // a batch is committed in reverse order
+  copies_diverted,        // every copy goes to the child's first partition
+  delay_cut_short,        // a record is copied after three quarters of its delay
+  drops_not_counted,      // a cursor passes expired records without reporting them
 };
 
 struct DefectInfo {
@@ -56,8 +65,9 @@ struct DefectInfo {
   std::string_view name;
   bool of_moves = false;  // only runs with moves expose it
   bool of_walk = false;   // only the faults of a walk expose it
-  // Set for a defect that tests one check in the recovery scenario: a part of its violation.
+  // Set for a defect that tests one check: a part of its violation.
   std::string_view violation = {};
+  bool of_fanout = false;  // that check runs in the scenario "fanout" instead of "recovery"
 };
 const std::vector<DefectInfo>& all_defects();
 // Returns whether fsck runs. It does not with a planted bug that the oracle itself must find.
@@ -68,6 +78,8 @@ std::unique_ptr<FileSystem> plant(Defect defect, FileSystem& inner);
 dispatch::PlanDefects plan_defects(Defect defect);
 // Returns the move hooks that plant the defect (defects_moves.cpp).
 moves::host::MoveHooks move_hooks(Defect defect);
+// Returns the fan-out hooks that plant the defect (defects_fanout.cpp).
+fanout::Hooks fanout_hooks(Defect defect);
 // Returns a commit target that wraps `inner` and has the defect, or null if the defect is of
 // another kind. `inner` must outlive it.
 std::unique_ptr<dispatch::CommitTarget> plant(Defect defect, dispatch::CommitTarget& inner);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/simtest/defects.h"
+#include "internal/simtest/passing.h"
 
 namespace narad::simtest {
 namespace {
@@ -12,18 +13,10 @@ using metastore::Command;
 using metastore::CommandResult;
 using metastore::ViewPtr;
 
-// Passes everything on; the defects below replace what they bend.
-class PassingProposer : public metastore::Proposer {
+// Lets a planted bug repeat a refused flip.
+class FlippingProposer : public PassingProposer {
  public:
-  explicit PassingProposer(metastore::Proposer& inner) : inner_(inner) {}
-  Task<Result<CommandResult>> propose(Command command) override {
-    return inner_.propose(std::move(command));
-  }
-  ViewPtr view() const override { return inner_.view(); }
-  Event& changed() override { return inner_.changed(); }
-  Task<Result<RaftIndex>> barrier(Nanos deadline) override { return inner_.barrier(deadline); }
-  metastore::LeaderView leader() const override { return inner_.leader(); }
-  bool caught_up() const override { return inner_.caught_up(); }
+  using PassingProposer::PassingProposer;
 
  protected:
   // The flip under a freeze that is armed for it; `refused` if that cannot be had.
@@ -37,15 +30,13 @@ class PassingProposer : public metastore::Proposer {
     Command again = std::move(flip);
     co_return co_await inner_.propose(std::move(again));
   }
-
-  metastore::Proposer& inner_;
 };
 
 // A flip that is refused because its freeze is over is made to fit the freeze that is in force, or
 // a new one: as if no entry compared the epochs.
-class FlipWithoutEpoch final : public PassingProposer {
+class FlipWithoutEpoch final : public FlippingProposer {
  public:
-  using PassingProposer::PassingProposer;
+  using FlippingProposer::FlippingProposer;
   Task<Result<CommandResult>> propose(Command command) override {
     auto* flip = std::get_if<metastore::CompleteMove>(&command);
     if (flip == nullptr) co_return co_await inner_.propose(std::move(command));
@@ -59,9 +50,9 @@ class FlipWithoutEpoch final : public PassingProposer {
 // A flip that is refused because another move has taken the place of its own is made to fit that
 // one, and a freeze of it: as if no entry compared move ids. (An epoch alone would refuse it, too:
 // none ever comes again. So both are left out here.)
-class FlipWithoutMoveId final : public PassingProposer {
+class FlipWithoutMoveId final : public FlippingProposer {
  public:
-  using PassingProposer::PassingProposer;
+  using FlippingProposer::FlippingProposer;
   Task<Result<CommandResult>> propose(Command command) override {
     auto* flip = std::get_if<metastore::CompleteMove>(&command);
     if (flip == nullptr) co_return co_await inner_.propose(std::move(command));

@@ -86,6 +86,31 @@ void each_log(const metastore::State* state,
   });
 }
 
+void read_segment(ByteView bytes, LogId log, Offset base, Offset from,
+                  const std::function<void(StoredRecord)>& found) {
+  seglog::MemorySource source(bytes);
+  seglog::ScanOptions options;
+  options.log = log;
+  options.expected = base;
+  options.bytes = bytes.size();
+  options.verify_from = from;
+  seglog::SegmentScanner scanner(source, options);
+  Bytes scratch;
+  for (auto more = scanner.next(); more && more.value(); more = scanner.next()) {
+    const auto& item = scanner.item();
+    if (!item.verified || item.header.is_control()) continue;
+    const auto raw = seglog::raw_payload(item.header, item.stored, scratch);
+    if (!raw) continue;
+    seglog::RecordReader records(raw.value());
+    Offset offset = item.header.base;
+    for (auto r = records.next(); r && r.value(); r = records.next(), offset = offset.next()) {
+      if (offset < from) continue;
+      found({offset, item.header.commit_time, std::string(r.value()->key),
+             std::string(r.value()->payload)});
+    }
+  }
+}
+
 void read_copy(FileSystem& fs, const std::string& directory,
                const std::function<void(Offset, std::string_view payload)>& found) {
   const auto copy = moves::read_local_copy(fs, directory);
@@ -94,24 +119,8 @@ void read_copy(FileSystem& fs, const std::string& directory,
     const auto bytes =
         read_file(fs, join_path(directory, seglog::segment_name(segment.base)), 1u << 28);
     if (!bytes) continue;
-    seglog::MemorySource source(bytes.value());
-    seglog::ScanOptions options;
-    options.log = *copy.value().log;
-    options.expected = segment.base;
-    options.bytes = bytes.value().size();
-    seglog::SegmentScanner scanner(source, options);
-    Bytes scratch;
-    for (auto more = scanner.next(); more && more.value(); more = scanner.next()) {
-      const auto& item = scanner.item();
-      if (!item.verified || item.header.is_control()) continue;
-      const auto raw = seglog::raw_payload(item.header, item.stored, scratch);
-      if (!raw) continue;
-      seglog::RecordReader records(raw.value());
-      Offset offset = item.header.base;
-      for (auto r = records.next(); r && r.value(); r = records.next()) {
-        found(std::exchange(offset, offset.next()), r.value()->payload);
-      }
-    }
+    read_segment(bytes.value(), *copy.value().log, segment.base, segment.base,
+                 [&](const StoredRecord& record) { found(record.offset, record.payload); });
   }
 }
 

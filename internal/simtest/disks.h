@@ -19,6 +19,10 @@ inline constexpr const char* kWalDirectory = "/data/ingress";
 // Returns a clone of the disk as a new process would see it, without the disk's faults.
 std::unique_ptr<sim::SimFs> image_of(const sim::SimFs& disk);
 
+// Calls `found` for each intact record of a segment, from the offset `from` on.
+void read_segment(ByteView bytes, LogId log, Offset base, Offset from,
+                  const std::function<void(StoredRecord)>& found);
+
 // Calls `found` for each intact record in a copy of a partition, whatever the state of the
 // directory.
 void read_copy(FileSystem& fs, const std::string& directory,

@@ -1,6 +1,7 @@
 // Applies a plan's faults to the machines and the network.
 #include <algorithm>
 
+#include "internal/simtest/fanout_watch.h"
 #include "internal/simtest/parts.h"
 #include "pkg/base/assert.h"
 
@@ -19,6 +20,7 @@ void World::went_down(int node) {
   const auto at = static_cast<std::size_t>(node);
   went_down_at_[at] = sim_.now();
   sim::Machine& machine = *machines_[at];
+  if (fanout_) fanout_->went_down(machine);
   if (const auto& exit = machine.last_exit(); exit && exit->code == kExitSyncFailed) {
     reach_.hit("exit after a failed sync");
   }
@@ -80,6 +82,8 @@ void World::apply(const sim::Fault& fault) {
     });
   } else if (fault.kind == "empty_raft") {
     empty_raft(machine.id());
+  } else if (fault.kind == "hit_disk_move") {
+    hit_disk_move(number, 600);
   } else if (fault.kind == "unmount") {
     unmount(machine.id(), 1s + std::chrono::milliseconds(number));
   } else if (fault.kind.starts_with(kAtSource)) {

@@ -160,6 +160,31 @@ Knobs draw_recovery_knobs(const sim::Sim& sim) {
   return k;
 }
 
+Knobs draw_fanout_knobs(const sim::Sim& sim) {
+  Rng r = sim.stream("fan-out knobs");
+  Knobs k = draw_knobs(sim, true, true, true, r.below(4) == 0 ? 4 : 3);
+  k.fanout = k.resets = true;
+  k.pauses_moves = false;
+  k.log.segment_bytes = 4096;
+  k.log.frame_raw_bytes = 2048;
+  k.message_bytes_max = r.below(2) == 0 ? 100 : 600;
+  k.keys = 5;
+  k.producers = std::min<std::uint32_t>(k.producers, 2);
+  k.consumers = 1;
+  k.dispatch.plan.batch_records_max = std::max<std::size_t>(7, k.dispatch.plan.batch_records_max);
+  k.config.timing.retention_check = 1s;
+  Config::Fanout& fanout = k.config.fanout;
+  const std::uint32_t batches[] = {3, 20, 4096}, lingers[] = {0, 25, 300};
+  fanout.max_batch_records = batches[r.below(std::size(batches))];
+  if (r.below(4) == 0) fanout.max_batch_bytes = 1000;
+  fanout.linger_ms = lingers[r.below(std::size(lingers))];
+  k.text = cat("fan-out; nodes ", k.nodes, ", producers ", k.producers, ", batch ",
+               fanout.max_batch_records, " records or ", fanout.max_batch_bytes, " bytes, linger ",
+               fanout.linger_ms, " ms, dead after ", format_duration(k.config.timing.dead_after),
+               k.reroutes ? ", reroutes" : "");
+  return k;
+}
+
 Knobs walk_knobs(const sim::Sim& sim) {
   Knobs k = draw_load_knobs(sim);
   set_nodes(k, 3);

@@ -18,6 +18,7 @@ struct Knobs {
   Config config;
   std::uint32_t producers = 1, consumers = 1;
   std::size_t message_bytes_max = 200;
+  std::uint32_t keys = 20;  // the number of different message keys
   bool reroutes = false;
   int nodes = 1;
   bool joiner = false;        // the last node is not a bootstrap member and starts later
@@ -27,8 +28,9 @@ struct Knobs {
   bool pauses_moves = false;  // an operator pauses, throttles and resumes moves
   // One partition moves under constant load, and faults hit the participants of the move.
   bool under_load = false;
-  bool recovery = false;   // the scenario "recovery": fixed topics, and one accident
-  bool resets = false;     // the operator resets lost partitions instead of deleting their topics
+  bool recovery = false;  // the scenario "recovery": fixed topics, and one accident
+  bool fanout = false;    // the scenario "fanout": parents and children instead of the usual topics
+  bool resets = false;    // the operator resets lost partitions instead of deleting their topics
   Nanos slow_disk_max{0};  // one disk call in ten takes up to this long
   std::string text;
 };
@@ -44,6 +46,8 @@ Knobs draw_member_knobs(const sim::Sim& sim);
 Knobs draw_load_knobs(const sim::Sim& sim);
 // For the scenario "recovery": a quick cluster with moves, whose logs have many small segments.
 Knobs draw_recovery_knobs(const sim::Sim& sim);
+// For the scenario "fanout": a quick cluster with moves, small batches and frequent retention.
+Knobs draw_fanout_knobs(const sim::Sim& sim);
 // For the scenario "walk": three nodes, one partition, and no randomness that could change a step.
 Knobs walk_knobs(const sim::Sim& sim);
 // Fixed settings, small enough that the script rolls segments and WAL files.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/metastore/move_rules.h"
+#include "internal/simtest/fanout_watch.h"
 #include "internal/simtest/parts.h"
 #include "pkg/json/decode.h"
 
@@ -36,7 +37,8 @@ Task<void> App::mover() {
 }
 
 Task<void> App::move_somewhere(Rng& random) {
-  const auto row = node_.broker().view()->topics.get(kTopics[random.below(std::size(kTopics))]);
+  const auto names = world_.topic_names();
+  const auto row = node_.broker().view()->topics.get(names[random.below(names.size())]);
   if (!row) co_return;
   const PartitionId partition(static_cast<std::uint32_t>(random.below(row->topic.partitions)));
   auto command = draw_move(random, *row, partition);
@@ -137,6 +139,7 @@ void World::look() {
     }
     // Only now: an owner that was replaced may be back within the same look.
     if (newer) note_deaths(*view);
+    if (newer && fanout_) fanout_->shown(view);
   }
   ownership_.asked_all(sim_.now());
   if (any) check_former_owners();
@@ -157,11 +160,15 @@ void World::note_promotions(const metastore::State& before, const metastore::Sta
   before.moves.diff(now.moves, [&](const auto*, const metastore::MoveRecord* move) {
     if (move == nullptr || move->ended_at <= before.applied) return;
     const LogName log{{move->topic, move->partition}, move->incarnation};
-    if (move->outcome == metastore::MoveOutcome::reset) return oracle_.promoted(log, Offset(0));
-    if (move->outcome != metastore::MoveOutcome::promoted) return;
-    const auto receipt = json::parse_body(move->receipt);
-    const Offset hwm(receipt.value().root().find("end").value().as_uint64().value());
+    Offset hwm(0);
+    if (move->outcome == metastore::MoveOutcome::promoted) {
+      const auto receipt = json::parse_body(move->receipt);
+      hwm = Offset(receipt.value().root().find("end").value().as_uint64().value());
+    } else if (move->outcome != metastore::MoveOutcome::reset) {
+      return;
+    }
     oracle_.promoted(log, hwm);
+    if (fanout_) fanout_->oracle().promoted(log, hwm);
   });
 }
 
@@ -201,14 +208,19 @@ void World::changed_hands(const Ownership::Change& change) {
     const bool same_boot = sim_.now() - went_down_at_[at] > 15s;
     oracle_.moved(change.log, same_boot ? change.armed_after : Nanos(0),
                   boot_id(at, machine.boots()));
+    if (fanout_) fanout_->oracle().moved(change.log);
   } else if (change.how == MoveOutcome::promoted) {
     check_promotion_delay(change);
   }
-  if (change.from == change.to) return;  // it owns it again
+  if (change.between_disks) reach_.hit("disks: flipped");
+  if (change.from == change.to && !change.between_disks) return;  // it owns it again
   if (!machine.up() || !machine.component<App>().started()) return;
   // One that is not open may be opened by the same node when it owns the partition again.
   for (const auto& open : machine.component<App>().node().partitions().open_now()) {
     if (open->id != change.log.partition || open->incarnation != change.log.incarnation) continue;
+    const TopicPartition& id = open->id;
+    const RaftIndex flip = ownership_.newest()->assignment(id.topic, id.partition)->owned_by_move;
+    if (change.between_disks && open->by_move >= flip) continue;  // open on the new disk
     former_owners_.push_back({change.log, from, machine.boots(), open->opening, open->log->hwm()});
   }
 }

@@ -103,7 +103,8 @@ void Oracle::seen(const LogName& log, const StoredRecord& record) {
         cat(where(), " holds a payload that nobody sent (", record.payload.size(), " bytes)"));
   }
   const Sent& m = messages_.at(*id);
-  if (m.topic != log.partition.topic || m.incarnation != log.incarnation) {
+  const bool is_own = m.topic == log.partition.topic && m.incarnation == log.incarnation;
+  if (!is_own && !links_.contains({m.incarnation, log.incarnation})) {
     violation(cat(where(), " holds message ", *id, " of another life or topic"));
   }
   if (m.state == State::refused) {
@@ -113,7 +114,9 @@ void Oracle::seen(const LogName& log, const StoredRecord& record) {
   // What a dead owner wrote last may stand where its successor wrote something else.
   if (p.id != 0 && p.id != *id) {
     if (contested(log) && record.offset >= contested_.at(log)) {
-      incarnations_[{m.topic, m.incarnation}].rivals.emplace(p.id, *id);
+      if (is_own && messages_.at(p.id).incarnation == log.incarnation) {
+        incarnations_[{m.topic, m.incarnation}].rivals.emplace(p.id, *id);
+      }
     } else {
       violation(cat(where(), " was message ", p.id, " and is now ", *id));
     }
@@ -127,7 +130,10 @@ void Oracle::delivered(const LogName& log, const StoredRecord& record, int boot,
   seen(log, record);
   Position& p = logs_[log][record.offset];
   ++counts_.delivered;
-  if (p.id != 0) messages_.at(p.id).delivered = true;
+  // The delivery of a copy says nothing about the message in its own topic.
+  if (p.id != 0 && messages_.at(p.id).incarnation == log.incarnation) {
+    messages_.at(p.id).delivered = true;
+  }
   if (std::exchange(p.delivered, true)) ++counts_.redelivered;
   // An answer that took longer than a lease lasts (a slow disk under another partition of it) says
   // what was so once: since then others may have had the record, and acked it.
@@ -271,6 +277,18 @@ void Oracle::retention(const std::string& topic, Incarnation incarnation, Nanos 
   auto& state = incarnations_[{topic, incarnation}];
   // The shortest that ever held counts: what it allowed to delete may be gone.
   if (!state.retention || retention < *state.retention) state.retention = retention;
+}
+
+bool Oracle::is_copy(const std::string& topic, std::string_view payload) const {
+  if (links_.empty()) return false;
+  const auto origin = topic_of(payload);
+  return origin && origin->first != topic;
+}
+
+bool Oracle::ever_deleted(const std::string& topic) const {
+  return std::ranges::any_of(incarnations_, [&](const auto& item) {
+    return item.first.first == topic && item.second.deleted;
+  });
 }
 
 void Oracle::drained() {

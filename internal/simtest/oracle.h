@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "internal/model/message.h"
+#include "internal/model/topic.h"
 #include "pkg/base/text.h"
 
 namespace narad::simtest {
@@ -110,6 +111,14 @@ class Oracle {
   // records may then be removed at any age.
   void clocks_unsure() { clocks_unsure_ = true; }
 
+  // ---- fan-out; FanoutOracle checks the copies themselves
+  // From now on, `child` may hold copies of the messages that were sent to `parent`.
+  void linked(Incarnation parent, const Topic& child) { links_.emplace(parent, child.incarnation); }
+  // Returns true if the message was sent to another topic than `topic`, and some link exists.
+  bool is_copy(const std::string& topic, std::string_view payload) const;
+  // Returns true if the deletion of any incarnation of the topic was requested.
+  bool ever_deleted(const std::string& topic) const;
+
   // ---- final checks
   // Consumers receive no more messages. Every message that was accepted by now and is read back
   // later must have been delivered, whatever lag the broker reports.
@@ -195,7 +204,8 @@ class Oracle {
   std::map<IncarnationKey, IncarnationState> incarnations_;
   std::map<LogName, Offset> contested_;  // force-promoted logs, with the lowest HWM at a promotion
   bool clocks_unsure_ = false;
-  std::map<LogName, std::set<std::uint64_t>> lost_;  // ids in copies on lost disks
+  std::set<std::pair<Incarnation, Incarnation>> links_;  // parent and child
+  std::map<LogName, std::set<std::uint64_t>> lost_;      // ids in copies on lost disks
   std::vector<std::string> violations_;
   Counts counts_;
 };

@@ -39,7 +39,9 @@ void Ownership::look_at(const metastore::TopicRow& row, const metastore::State& 
     Change change{log, std::exchange(known.owner, a.owner_node), a.owner_node};
     const auto* move = state.moves.find(metastore::move_key(a.owned_by_move));
     if (move != nullptr && move->to_node == a.owner_node) change.how = move->outcome;
-    change.armed_after = same_owner ? Nanos(0) : armed_after;
+    change.between_disks = same_owner && change.how == metastore::MoveOutcome::moved &&
+                           move->from_node == move->to_node;
+    change.armed_after = same_owner && !change.between_disks ? Nanos(0) : armed_after;
     change.reset = std::exchange(known.reset_id, a.reset_id) != a.reset_id;
     known.changed = ++changes_;
     out.push_back(std::move(change));

@@ -23,7 +23,8 @@ class Ownership {
     // For a move: the freeze of its flip was armed after this time, so acks confirmed earlier are
     // in the copy.
     Nanos armed_after{0};
-    bool reset = false;  // the partition was reset, perhaps before a further change
+    bool between_disks = false;  // it moved to another disk of the same node
+    bool reset = false;          // the partition was reset, perhaps before a further change
   };
 
   // Takes a node's current state and returns the ownership changes since the newest state seen

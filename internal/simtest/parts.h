@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "internal/simtest/knobs.h"
 #include "internal/simtest/ownership.h"
 #include "internal/simtest/world.h"
+#include "internal/wire/disk_messages.h"
 #include "pkg/async/task_group.h"
 #include "pkg/sim/machine.h"
 
@@ -25,6 +27,10 @@ using sim::Rng;
 inline constexpr const char* kTopics[] = {"orders", "clicks", "audit", "short"};
 // The scenario "recovery" uses only this many of them.
 inline constexpr std::uint32_t kRecoveryTopics = 2;
+// The topics of the scenario "fanout": two parents, then a plain, a replica and a delay child.
+// Clients use the first kFanoutClientTopics of them.
+inline constexpr const char* kFanoutTopics[] = {"orders", "short", "feed", "mirror", "later"};
+inline constexpr std::uint32_t kFanoutClientTopics = 3;
 
 // The range of clock rates in runs with moves. Any two clocks differ by less than a factor of two.
 inline constexpr sim::Ppm kSlowestClock = 700'000, kFastestClock = 1'350'000;
@@ -51,6 +57,7 @@ struct MoveFault {
 enum class Phase { faults, calm, read_back };
 
 class App;
+class FanoutWatch;
 
 // Owns the machines, the network and the oracle. Survives every crash.
 class World {
@@ -150,6 +157,11 @@ class World {
   void note_new_epoch(const metastore::State& before, const metastore::State& now);
   void roll_back(int node);
 
+  // ---- moves between the disks of one node, and drains of disks (disk_moves.cpp)
+  void hit_disk_move(std::uint64_t number, int looks);
+  bool swap_drained_disk(int node, const wire::DiskReports& report);
+  bool end_disk_drains();
+
   // ---- cluster membership (members.cpp)
   void boot(int node);  // for the first time
   void join();
@@ -164,6 +176,12 @@ class World {
   bool come_to_rest(const char* what);
   bool check_one_change(const char* what, const std::function<void()>& change);
   void check_planner();
+
+  // ---- fan-out (fanout.cpp)
+  void watch_fanout();
+  fanout::Hooks fanout_hooks_of(int node);
+  // Waits until the children have caught up, and checks their copies.
+  void check_copies();
 
   // ---- retention and clocks (expiry.cpp)
   // From now on, records of this incarnation may be removed once they are `after` old.
@@ -212,6 +230,10 @@ class World {
   void walk_went_down(int node);
 
   sim::Machine& machine(int node) { return *machines_[static_cast<std::size_t>(node)]; }
+  std::span<const char* const> topic_names() const {
+    if (knobs_.fanout) return kFanoutTopics;
+    return kTopics;
+  }
   bool each_node(const std::function<bool(App&)>& holds);
   std::uint64_t undispatched();
   bool has_disk(int node, const std::string& disk);
@@ -267,8 +289,9 @@ class World {
   Knobs knobs_;
   Oracle oracle_;
   sim::Reach reach_;
-  std::optional<FsckCheck> fsck_;  // see runs_fsck()
-  bool check_crashes_ = true;      // fsck checks each node that goes down
+  std::optional<FsckCheck> fsck_;        // see runs_fsck()
+  std::shared_ptr<FanoutWatch> fanout_;  // null outside the scenario "fanout"
+  bool check_crashes_ = true;            // fsck checks each node that goes down
   Rng operator_random_;
   Phase phase_ = Phase::faults;
   bool clean_stop_ = false;
@@ -435,6 +458,10 @@ class App {
   Task<void> consumer(std::uint32_t index);
   Task<void> administrator();
   Task<void> mover();
+  Task<void> disk_operator();
+  Task<void> fanout_operator(std::uint32_t topic);
+  Task<void> create_or_attach(Rng& random, std::string name);
+  Task<void> change_fanout_topic(Rng& random, Topic topic);
   Task<void> pause_workload();
   Task<void> pause_or_throttle(Rng& random);
   std::optional<metastore::Command> draw_pause(Rng& random);

@@ -102,6 +102,24 @@ std::vector<std::string> recovery_marks() {
   return marks;
 }
 
+std::vector<std::string> fanout_marks() {
+  std::vector<std::string> marks{"power cuts", "partition promoted", "salvage: records returned"};
+  for (const char* mark :
+       {"attached", "attached again", "attach unavailable", "created with a parent", "detached",
+        "parent deleted", "child deleted", "child grew", "plain copy", "delayed copy",
+        "copy to a replica", "duplicate copy", "copy from before the attach",
+        "copy from a partition that was added later", "copy after the detach",
+        "copied record stranded", "expired records counted"}) {
+    marks.push_back(cat("fan-out: ", mark));
+  }
+  for (const char* event :
+       {"parent moved", "delay parent moved", "child moved", "parent promoted",
+        "delay parent promoted", "child promoted", "parent crashed", "delay parent crashed"}) {
+    marks.push_back(cat("fan-out: ", event, " with copies pending"));
+  }
+  return marks;
+}
+
 }  // namespace
 
 sim::Plan plan_of(std::uint64_t seed) {
@@ -228,6 +246,54 @@ sim::Plan recovery_plan_of(std::uint64_t seed) {
   return plan;
 }
 
+sim::Plan fanout_plan_of(std::uint64_t seed) {
+  constexpr std::int64_t kSeconds = 15;
+  sim::PlanShape shape;
+  shape.scenario = kFanoutScenario;
+  shape.nodes = {0, 1, 2, 3};
+  shape.duration_ms = (kSeconds - 1) * 1000;
+  shape.faults_max = 14;
+  shape.kinds = cluster_faults(kSeconds, true);
+  std::erase_if(shape.kinds, [](const sim::FaultKind& k) { return k.kind == "source_unmount"; });
+  for (sim::FaultKind& kind : shape.kinds) {
+    if (kind.kind == "source_away" || kind.kind == "doom") kind.weight *= 2;
+    if (kind.kind == "wall_step") kind.weight = 3;
+  }
+  sim::Plan plan = sim::draw_plan(shape, seed);
+  for (sim::Fault& fault : std::exchange(plan.faults, {})) {
+    // Commit times never fall, so a clock that was an hour ahead would hold up a delay child for an
+    // hour. These steps are multiples of 3 s, between -9 s and 9 s.
+    if (fault.kind == "wall_step") fault.number = 3'600 + (fault.number % 7 - 3) * 3;
+    // Late enough for links to exist, and early enough for the source to be replaced.
+    if (fault.kind == "source_away") fault.at_ms = 2'000 + fault.at_ms / 3;
+    add_fault(plan, fault);
+  }
+  draw_snapshots(plan);
+  plan.options["seconds"] = kSeconds;
+  plan.options["founded"] = 1;
+  plan.options["last_stop"] = 0;
+  return plan;
+}
+
+const std::vector<ScenarioInfo>& scenarios() {
+  static const std::vector<ScenarioInfo> all{
+      {"single-node", plan_of},
+      {kClusterScenario, cluster_plan_of},
+      {kMembersScenario, members_plan_of},
+      {kMovesScenario, moves_plan_of},
+      {kRecoveryScenario, recovery_plan_of},
+      {kDisksScenario, disks_plan_of},
+      {kFanoutScenario, fanout_plan_of},
+      {kWalkScenario, [](std::uint64_t seed) { return walk_plan(seed); }},
+  };
+  return all;
+}
+
+const ScenarioInfo* find_scenario(std::string_view name) {
+  const auto at = std::ranges::find(scenarios(), name, &ScenarioInfo::name);
+  return at == scenarios().end() ? nullptr : &*at;
+}
+
 sim::Plan scripted_plan(std::uint64_t seed, std::uint64_t call, bool torn) {
   sim::Plan plan;
   plan.scenario = "single-node";
@@ -242,6 +308,15 @@ sim::Plan scripted_plan(std::uint64_t seed, std::uint64_t call, bool torn) {
 
 std::vector<std::string> required_marks(std::string_view scenario) {
   if (scenario == kRecoveryScenario) return recovery_marks();
+  if (scenario == kDisksScenario) {
+    return {"disks: flipped",
+            "disks: drain cancelled",
+            "disks: drained disk swapped",
+            "disks: drained in the calm",
+            "disks: failing during a move",
+            "disks: full during a move"};
+  }
+  if (scenario == kFanoutScenario) return fanout_marks();
   std::vector<std::string> marks{"power cuts",
                                  "torn writes",
                                  "dropped writes",

@@ -6,6 +6,7 @@
 #include "internal/salvage/copy_reader.h"
 #include "internal/salvage/wal_reader.h"
 #include "internal/simtest/disks.h"
+#include "internal/simtest/fanout_watch.h"
 #include "internal/simtest/parts.h"
 #include "pkg/async/timeout.h"
 #include "pkg/seglog/names.h"
@@ -172,6 +173,10 @@ void World::salvage_copy(int node, const QuarantinedCopy& copy) {
   bool needed = false;  // some record belongs to a topic that still exists
   for (const std::string& directory : copies_below(*image, copy.path)) {
     read_copy(*image, directory, [&](Offset offset, std::string_view payload) {
+      if (oracle_.is_copy(copy.topic, payload)) {
+        needed = needed || !oracle_.ever_deleted(copy.topic);
+        return;
+      }
       oracle_.salvaging(payload, copy.partition, offset);
       needed = needed || topic_of(payload) != nullptr;
     });
@@ -270,6 +275,7 @@ void World::produce_salvaged(const std::vector<MessagePtr>& messages) {
 
 void World::salvage_everything() {
   salvaging_ = true;
+  if (fanout_) fanout_->oracle().salvage_begins();
   command_crashes_ = 0;
   look();
   // The oracle must know which records the owners may have expired.

@@ -61,6 +61,7 @@ void World::check_standstill(std::size_t node) {
     const Assignment* row = view->assignment(open->id.topic, open->id.partition);
     if (row == nullptr || row->incarnation != open->incarnation || row->target_node.empty())
       continue;
+    if (row->target_node == row->owner_node) continue;  // needs no lease
     const Offset hwm = open->log->hwm();
     const auto [known, first] =
         unreachable_[node].hwms.insert({{open->opening, row->move_id}, hwm});

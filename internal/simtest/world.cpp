@@ -21,12 +21,14 @@ Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
   if (plan.scenario == kMovesScenario) return draw_load_knobs(sim);
   if (plan.scenario == kWalkScenario) return walk_knobs(sim);
   if (plan.scenario == kRecoveryScenario) return draw_recovery_knobs(sim);
-  Knobs knobs =
-      plan.scenario == kMembersScenario
-          ? draw_member_knobs(sim)
-          : draw_knobs(sim, plan.scenario == kClusterScenario, plan.option("moves", 0) != 0,
-                       plan.option("seconds", kFaultSeconds) < kFaultSeconds,
-                       static_cast<int>(plan.option("nodes", 0)));
+  if (plan.scenario == kFanoutScenario) return draw_fanout_knobs(sim);
+  const bool cluster = plan.scenario == kClusterScenario ||
+                       (plan.scenario == kDisksScenario && plan.option("alone", 0) == 0);
+  Knobs knobs = plan.scenario == kMembersScenario
+                    ? draw_member_knobs(sim)
+                    : draw_knobs(sim, cluster, plan.option("moves", 0) != 0,
+                                 plan.option("seconds", kFaultSeconds) < kFaultSeconds,
+                                 static_cast<int>(plan.option("nodes", 0)));
   knobs.volume = plan.option("volume", 0) != 0;
   knobs.resets = plan.option("resets", 0) != 0;
   return knobs;
@@ -87,11 +89,12 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
   }
   clocks_begin_ = machines_[0]->clock().wall() - sim_.now();
   expires_after_["short"] = short_retention();
+  if (knobs_.fanout) watch_fanout();
 }
 
 Config World::config_of(int node) const {
   Config config = knobs_.config;
-  if (knobs_.nodes > 1) config.cluster.node_id = host_of(node);
+  if (knobs_.nodes > 1 || knobs_.moves) config.cluster.node_id = host_of(node);
   // The bootstrap members do not know about the node that joins later.
   if (knobs_.joiner && node + 1 < knobs_.nodes) config.cluster.peers.pop_back();
   config.storage.data_dirs = volumes_of(node);
@@ -306,7 +309,7 @@ bool World::deliver_everything() {
 
 RunResult World::run() {
   for (int i = 0; i < knobs_.nodes - (knobs_.joiner ? 1 : 0); ++i) boot(i);
-  if (knobs_.nodes > 1) look_regularly();
+  if (knobs_.nodes > 1 || knobs_.moves) look_regularly();
   run_faults();
   disk_calls_ = machines_[0]->disk().ops();
   check_all_disks("at the end of the faults", FsckCheck::Copies::may_remain);
@@ -332,13 +335,15 @@ RunResult World::run() {
     for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }
-    if (knobs_.moves && end_moves() && changes_in_calm()) check_planner();
+    if (knobs_.moves && end_moves() && end_disk_drains() && changes_in_calm()) check_planner();
     if (walk_.on) check_walk_abort();
+    check_copies();
     salvage_everything();
     phase_ = Phase::read_back;
     read_back("after the faults");
     kill_all(sim::Machine::Kill::power_cut, "after a last power cut");
     if (!walk_.on && plan_.option("last_stop", 1) != 0) stop_all_cleanly();
+    check_copies();
   }
   check_restore_errors();
   clean_stop_ = true;
@@ -346,6 +351,7 @@ RunResult World::run() {
   for (const auto& machine : machines_) {
     if (machine->up()) machine->kill(sim::Machine::Kill::process_exit);
   }
+  sim_.set_step_observer({});
   collect_reach();
   RunResult result;
   result.outcome.take(sim_);

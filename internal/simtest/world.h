@@ -43,6 +43,14 @@ enum class Accident : std::uint8_t {
   quorum_lost,     // all nodes but one lose power
 };
 
+// A cluster of three or four nodes in which an operator attaches, detaches, grows, deletes and
+// moves parent and child topics under faults.
+inline constexpr const char* kFanoutScenario = "fanout";
+
+// A single node or a cluster, with two disks on each node. An operator moves partitions between the
+// disks of a node, drains disks and replaces them.
+inline constexpr const char* kDisksScenario = "disks";
+
 // One move of the partition of "moves", with a fault at one chosen step. A step is a disk change on
 // the source, the destination or the leader, or a message between nodes. The plan names the step
 // and the fault (option "deed"). A plan without a fault only counts the steps.
@@ -58,6 +66,16 @@ sim::Plan cluster_plan_of(std::uint64_t seed);
 sim::Plan members_plan_of(std::uint64_t seed);
 sim::Plan moves_plan_of(std::uint64_t seed);
 sim::Plan recovery_plan_of(std::uint64_t seed);
+sim::Plan disks_plan_of(std::uint64_t seed);
+sim::Plan fanout_plan_of(std::uint64_t seed);
+
+struct ScenarioInfo {
+  std::string_view name;
+  sim::Plan (*plan_of)(std::uint64_t seed);
+};
+const std::vector<ScenarioInfo>& scenarios();
+// Returns null if no scenario has that name.
+const ScenarioInfo* find_scenario(std::string_view name);
 
 // Returns a plan with a fixed script instead of the random workload: create, produce across segment
 // rolls, consume, ack out of order, retention, delete, recreate. If `call` is not 0, the power is

@@ -106,6 +106,26 @@ TEST(MovesWorld, StruckAtItsSteps_PromisesHold) {
   EXPECT_GT(stranded, 0u) << "by a promotion, and then salvaged";
 }
 
+// The mutants in testdata/mutants/fanout rely on these seeds.
+TEST(FanoutWorld, UnderRandomFaults_ChildrenGetEveryRecordInOrderAndOnTime) {
+  for (std::uint64_t seed = 101; seed <= 120; ++seed) {
+    const RunResult r = run(fanout_plan_of(seed));
+    ASSERT_EQ(r.outcome.violation, "") << "seed " << seed << " (" << r.options << ")";
+  }
+}
+
+TEST(DisksWorld, UnderRandomFaults_PromisesHoldAndDrainedDisksAreEmpty) {
+  sim::Reach reach;
+  for (std::uint64_t seed = 1; seed <= 24; ++seed) {
+    const RunResult r = run(disks_plan_of(seed));
+    ASSERT_EQ(r.outcome.violation, "") << "seed " << seed << " (" << r.options << ")";
+    reach.add(r.outcome.reach);
+  }
+  for (const std::string& mark : required_marks(kDisksScenario)) {
+    EXPECT_GT(reach.count(mark), 0u) << mark;
+  }
+}
+
 TEST(World, SameSeed_RepeatsEventForEvent) {
   const auto scenario = [](const sim::Plan& plan, const sim::RunRequest& wish) {
     return run(plan, wish).outcome;
@@ -123,10 +143,7 @@ TEST(FoundPlans, OfWholeNodes_StayFixed) {
     std::ifstream in(entry.path());
     auto plan = sim::parse_plan(std::string(std::istreambuf_iterator<char>(in), {}));
     ASSERT_TRUE(plan) << entry.path() << ": " << plan.error().text();
-    const std::string& scenario = plan.value().scenario;
-    if (scenario != "single-node" && scenario != kClusterScenario && scenario != kMovesScenario &&
-        scenario != kMembersScenario && scenario != kRecoveryScenario)
-      continue;
+    if (find_scenario(plan.value().scenario) == nullptr) continue;
     ++plans;
     EXPECT_EQ(run(plan.value()).outcome.violation, "") << entry.path();
   }
@@ -195,12 +212,14 @@ std::vector<DefectInfo> planted_violations() {
   return planted;
 }
 
-// Each check on fsck, salvage and recovery must report the violation that is planted for it.
+// Each check on fsck, salvage, recovery and fan-out must report the violation that is planted for
+// it.
 class PlantedViolation : public testing::TestWithParam<DefectInfo> {};
 
 TEST_P(PlantedViolation, IsReported_ByItsCheck) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    const std::string found = run(recovery_plan_of(seed), {}, GetParam().defect).outcome.violation;
+    const sim::Plan plan = GetParam().of_fanout ? fanout_plan_of(seed) : recovery_plan_of(seed);
+    const std::string found = run(plan, {}, GetParam().defect).outcome.violation;
     if (found.find(GetParam().violation) != found.npos) return;
   }
   FAIL() << "no seed reports \"" << GetParam().violation << "\"";

@@ -147,6 +147,7 @@ bool Sim::step() {
           ++handlers_;
           NARAD_ASSERT(++handlers_in_a_row_ < kSpinning, cat("node ", node, " spins"));
           mix(0x11 + static_cast<std::uint64_t>(node));
+          if (observer_) observer_(node);
           return true;
         }
       }
@@ -170,6 +171,7 @@ bool Sim::step() {
   event.body->run(false);
   event.body.reset();
   running_ = kWorld;
+  if (observer_ && event.owner != kWorld) observer_(event.owner);
   return true;
 }
 

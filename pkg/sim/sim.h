@@ -92,6 +92,9 @@ class Sim {
   void run_for(Nanos delay) { run_until(later(delay)); }
   // Runs for at most `limit`, checking `done()` after each step. Returns whether it became true.
   bool run_until(const std::function<bool()>& done, Nanos limit);
+  // Calls `observer` with the node after each of its handlers and events. The node may have gone
+  // down in that step. The observer must not run the simulation.
+  void set_step_observer(std::function<void(NodeId)> observer) { observer_ = std::move(observer); }
 
   // ---- trace and counters ---------------------------------------------------------------------
   std::uint64_t trace() const { return hash_; }
@@ -166,6 +169,7 @@ class Sim {
   std::set<NodeId> paused_;
   std::map<NodeId, std::vector<EventId>> put_off_;  // overdue events of paused nodes
   NodeId running_ = kWorld;
+  std::function<void(NodeId)> observer_;
   std::uint64_t handlers_in_a_row_ = 0;
   std::uint64_t events_ = 0, handlers_ = 0, hash_ = 0xcbf29ce484222325ull;
   struct TraceLine {
