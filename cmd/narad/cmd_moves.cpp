@@ -5,6 +5,7 @@
 #include "cmd/narad/moves_view.h"
 #include "cmd/narad/operator.h"
 #include "cmd/narad/watch.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 #include "pkg/json/writer.h"
@@ -37,18 +38,35 @@ std::string list_target(const Session& s, bool detail, bool history) {
   return cat("/v1/cluster/moves", query);
 }
 
+// Fails if --topic names a topic that does not exist. Other errors are left to the request for the
+// moves, which does not depend on the topic's owners.
+Task<Result<void>> check_topic(Session& s) {
+  const std::string topic = s.args.text("topic");
+  if (topic.empty()) co_return ok();
+  const auto answer = co_await s.client.call(client::kOk, Method::get,
+                                             cat("/v1/topics/", http::encode_component(topic)));
+  if (answer || answer.error().code() != Errc::not_found) co_return ok();
+  co_return Error(Errc::not_found,
+                  cat("there is no topic \"", printable(topic, false), "\"; see narad topic list"));
+}
+
 Task<Result<int>> list(Session& s) {
   const bool history = s.args.flag("history");
   // The text table shows phases and bytes, so it always needs the destinations' reports.
   const bool detail = s.args.flag("detail") || (wants_text(s) && !history);
   std::string target = list_target(s, detail, history);
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, std::move(target)));
+  // The history also has the moves of deleted topics.
+  if (const auto view = read_moves(answer.body);
+      view && view.value().moves.empty() && view.value().history.empty()) {
+    NARAD_CO_TRY(co_await check_topic(s));
+  }
   co_return show_response(s, std::move(answer.body), read_moves, [&](const MovesView& view) {
     if (history) return history_table(view.history);
     std::string page = moves_table(view.moves, s.args.flag("detail"));
     if (!s.args.flag("detail")) page += slow_lines(view.moves);
     if (view.paused) page += "moves: all are paused\n";
-    if (view.rate) page += throttle_text({view.rate, std::nullopt});
+    if (view.rate || view.gentle) page += throttle_text({view.rate, std::nullopt, view.gentle});
     return page;
   });
 }
@@ -98,6 +116,7 @@ class WatchedMoves final : public Watched {
 Task<Result<int>> moves(Session& s) {
   if (!s.args.flag("watch")) co_return co_await list(s);
   if (s.args.flag("history")) co_return usage(s, "--watch and --history cannot be combined");
+  NARAD_CO_TRY(co_await check_topic(s));
   WatchedMoves what(s);
   co_return co_await watch(s, what);
 }
@@ -123,11 +142,14 @@ Task<Result<int>> show(Session& s) {
 Task<Result<int>> start(Session& s) {
   const auto partition = partition_operand(s);
   if (!partition) co_return kUsage;
-  if (s.args.text("to").empty()) co_return usage(s, "--to NODE is required");
+  const std::string to = s.args.text("to"), disk = s.args.text("disk");
+  if (to.empty() && disk.empty()) {
+    co_return usage(s, "--to NODE is required, or --disk DISK for another disk of the same node");
+  }
   json::Writer w;
   w.begin_object().member("topic", s.args.operand(0)).member("partition", *partition);
-  w.member("to", s.args.text("to"));
-  if (const std::string disk = s.args.text("disk"); !disk.empty()) w.member("disk", disk);
+  if (!to.empty()) w.member("to", to);
+  if (!disk.empty()) w.member("disk", disk);
   if (const std::string text = s.args.text("max-rate"); !text.empty()) {
     const auto rate = parse_rate(text);
     if (!rate) co_return usage(s, rate.error().text());
@@ -282,10 +304,14 @@ Task<Result<int>> throttle(Session& s) {
     NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::delete_, target));
     co_return show_response(s, std::move(answer.body), read_throttle, throttle_text);
   }
-  const auto rate = parse_rate(words.back());
-  if (!rate) co_return usage(s, rate.error().text());
   json::Writer w;
-  w.begin_object().member("max_bytes_per_second", rate.value()).end_object();
+  if (words.back() == "gentle") {
+    w.begin_object().member("gentle", true).end_object();
+  } else {
+    const auto rate = parse_rate(words.back());
+    if (!rate) co_return usage(s, cat(rate.error().text(), ", or gentle"));
+    w.begin_object().member("max_bytes_per_second", rate.value()).end_object();
+  }
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::put, target, w.take(),
                                                    "application/json"));
   co_return show_response(s, std::move(answer.body), read_throttle, throttle_text);

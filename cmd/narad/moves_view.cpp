@@ -33,7 +33,17 @@ MoveReportView read_report(const Fields& f) {
   r.attempts = f.count("attempts");
   r.frozen_ms = f.count("frozen_ms");
   r.last_error = f.text("last_error");
+  r.slowed_by = f.text("slowed_by");
   return r;
+}
+
+// Whether the destination reports a reason whose explanation says what to do about a dead source.
+// The general explanation of source_dead would then repeat or contradict it.
+bool explains_dead_source(const std::vector<std::string>& blocked) {
+  return std::ranges::any_of(blocked, [](const std::string& reason) {
+    return reason == "source_dead_copy_behind" || reason == "source_went_back" ||
+           reason == "source_data_missing" || reason == "copy_unverifiable";
+  });
 }
 
 MoveView read_running(const Fields& f) {
@@ -47,10 +57,13 @@ MoveView read_running(const Fields& f) {
   m.to = f.text("to");
   m.to_disk = f.text("to_disk");
   m.to_status = f.text("to_status");
+  m.from_disk_path = f.text("from_disk_path");
+  m.to_disk_path = f.text("to_disk_path");
   m.reason = f.text("reason");
   m.blocked = f.texts("blocked");
   const auto details = f.objects("blocked_details");
   for (const Fields& d : details.value_or(std::vector<Fields>())) {
+    if (d.text("rule") == "source_dead" && explains_dead_source(m.blocked)) continue;
     m.blocked_details.push_back(cat(d.text("rule"), ": ", d.text("detail")));
   }
   m.paused_by = f.texts("paused_by");
@@ -139,6 +152,20 @@ std::uint64_t percent(std::uint64_t done, std::uint64_t total) {
 std::string side(const std::string& node, const std::string& status) {
   return status.empty() || status == "alive" ? node : cat(node, " (", status, ')');
 }
+// Returns the node, with the disk if the move is between two disks of that node.
+template <class Move>
+std::string end_of(const Move& m, const std::string& disk, const std::string& node) {
+  return m.from == m.to && m.from_disk != m.to_disk ? cat(node, ':', disk) : node;
+}
+std::string source_of(const MoveView& m) {
+  return end_of(m, m.from_disk_path.empty() ? m.from_disk : m.from_disk_path, m.from);
+}
+std::string destination_of(const MoveView& m) {
+  return end_of(m, m.to_disk_path.empty() ? m.to_disk : m.to_disk_path, m.to);
+}
+std::string source_of(const EndedMoveView& m) { return end_of(m, m.from_disk, m.from); }
+std::string destination_of(const EndedMoveView& m) { return end_of(m, m.to_disk, m.to); }
+
 std::string joined(const std::vector<std::string>& words) {
   std::string out;
   for (const std::string& w : words) out += cat(out.empty() ? "" : ", ", w);
@@ -166,6 +193,9 @@ std::string blockers(const MoveView& m) {
   std::vector<std::string> all = m.blocked;
   for (const std::string& by : m.paused_by) all.push_back(pause_label(by, m.from, m.to));
   if (!all.empty()) return joined(all);
+  if (m.report && !m.report->slowed_by.empty()) {
+    return cat("commit latency on ", m.report->slowed_by);
+  }
   return m.report_error.empty() ? "-" : cat("(", m.report_error, ")");
 }
 
@@ -196,7 +226,8 @@ const std::vector<Column> kMoveColumns{
     {"%", true},   {"RATE", true}, {"LEFT", true}, {"FROZEN", true}, {"HELD UP BY"}};
 
 Row move_row(const MoveView& m) {
-  Row row{name_of(m), side(m.from, m.from_status), side(m.to, m.to_status), phase_of(m)};
+  Row row{name_of(m), side(source_of(m), m.from_status), side(destination_of(m), m.to_status),
+          phase_of(m)};
   if (!m.report || m.report->bytes_total == 0) {
     row.insert(row.end(), {"-", "-", "-", "-"});
   } else {
@@ -267,12 +298,12 @@ void add_phases(std::string& page, const ReceiptView& r) {
           span_text(r.flip_ms)));
 }
 std::string outcome_text(const EndedMoveView& m) {
-  if (m.outcome == "moved") return cat("moved to ", m.to);
+  if (m.outcome == "moved") return cat("moved to ", destination_of(m));
   if (m.outcome == "promoted")
     return cat("force-promoted on ", m.to, " because ", m.from, " was dead");
   if (m.outcome == "given")
     return cat("reassigned to ", m.to, " without a copy: it was never used");
-  if (m.outcome == "cleared") return cat("aborted; the partition stays on ", m.from);
+  if (m.outcome == "cleared") return cat("aborted; the partition stays on ", source_of(m));
   if (m.outcome == "replaced") return "replaced by a later move";
   if (m.outcome == "reset")
     return cat("reset on ", m.to, "; its messages on ", m.from, " were given up");
@@ -384,6 +415,7 @@ Result<MovesView> read_moves(std::string body) {
   for (const Fields& m : *list) out.moves.push_back(read_running(m));
   out.paused = fields.flag("paused");
   out.rate = fields.maybe("max_bytes_per_second");
+  out.gentle = fields.flag("gentle");
   const auto history = fields.objects("history");
   for (const Fields& m : history.value_or(std::vector<Fields>())) {
     out.history.push_back(read_ended(m));
@@ -419,6 +451,7 @@ Result<StartedMove> read_started(std::string body) {
   m.from = f.text("from");
   m.to = f.text("to");
   m.to_disk = f.text("to_disk");
+  m.to_disk_path = f.text("to_disk_path");
   m.outcome = f.text("outcome");
   if (const auto slow = f.object("will_not_converge")) {
     m.written = slow->count("write_bytes_per_second");
@@ -429,13 +462,14 @@ Result<StartedMove> read_started(std::string body) {
 
 std::string started_text(const StartedMove& m) {
   const std::string name = cat(m.topic, '/', m.partition);
+  const std::string& disk = m.to_disk_path.empty() ? m.to_disk : m.to_disk_path;
   if (m.outcome == "there") return cat(name, " is already on ", m.to, "\n");
   if (m.outcome == "given") {
-    return cat(name, " is on ", m.to, " now (disk ", m.to_disk, "): it was never used (move ", m.id,
+    return cat(name, " is on ", m.to, " now (disk ", disk, "): it was never used (move ", m.id,
                ")\n");
   }
   return cat(name, m.outcome == "started" ? " is moving from " : " is already moving from ", m.from,
-             " to ", m.to, " (disk ", m.to_disk, "): move ", m.id, "\n",
+             " to ", m.to, " (disk ", disk, "): move ", m.id, "\n",
              m.budget == 0 ? std::string() : slower_than_writes(name, m.budget, m.written) + "\n",
              "see narad cluster moves --watch --topic ", m.topic, "\n");
 }
@@ -491,7 +525,8 @@ Result<ThrottleView> read_throttle(std::string body) {
                   Error(Errc::data_loss, "the server's response is not a valid throttle setting")));
   const Fields f(document.root());
   ThrottleView out;
-  if (f.flag("set")) out.rate = f.count("max_bytes_per_second");
+  out.gentle = f.flag("gentle");
+  if (f.flag("set") && !out.gentle) out.rate = f.count("max_bytes_per_second");
   if (document.root().find("changed")) out.changed = f.flag("changed");
   return out;
 }
@@ -500,6 +535,7 @@ std::string throttle_text(const ThrottleView& t) {
   const bool before = t.changed && !*t.changed;
   std::string text = "moves: no cluster throttle; each node uses its own setting";
   if (t.rate) text = cat("moves: ", limit_text(*t.rate));
+  if (t.gentle) text = "moves: gentle; they copy slowly to a node that clients write to";
   return cat(text, before ? " (no change)\n" : "\n");
 }
 
@@ -591,8 +627,8 @@ std::string history_table(const std::vector<EndedMoveView>& moves) {
       {"OUTCOME"}, {"TOOK", true}, {"BYTES", true}, {"FROZEN", true}, {"WHY"}};
   std::vector<Row> rows;
   for (const EndedMoveView& m : moves) {
-    rows.push_back({time_text(m.ended_at), cat(m.id), name_of(m), m.from, m.to, m.outcome,
-                    m.took_ms ? span_text(*m.took_ms) : "-",
+    rows.push_back({time_text(m.ended_at), cat(m.id), name_of(m), source_of(m), destination_of(m),
+                    m.outcome, m.took_ms ? span_text(*m.took_ms) : "-",
                     m.receipt ? short_bytes(m.receipt->bytes) : "-",
                     m.receipt ? span_text(m.receipt->frozen_ms) : "-",
                     m.why.empty() ? m.reason : cat(m.reason, "; ", m.why)});
@@ -618,6 +654,7 @@ std::string move_page(const MoveView& m) {
     }
     add(page, "rate",
         cat(rate_of(r.bytes_per_second), "; producers write ", rate_of(r.write_bytes_per_second)));
+    if (!r.slowed_by.empty()) add(page, "slowed by", cat("commit latency on ", r.slowed_by));
     add(page, "left", left_of(r));
     add(page, "warning", too_slow(m));
     add(page, "freeze", freeze_now(r));
@@ -694,7 +731,7 @@ std::vector<std::string> changes(const std::vector<MoveView>& before,
     if (was != nullptr && !changed(*was, m)) continue;
     std::string line = cat(name_of(m), ": ");
     if (was == nullptr) {
-      line += cat("move ", m.id, " from ", m.from, " to ", m.to);
+      line += cat("move ", m.id, " from ", source_of(m), " to ", destination_of(m));
       if (!m.reason.empty()) line += cat(" (", m.reason, ')');
       line += "; ";
     }

@@ -24,6 +24,7 @@ struct MoveReportView {
   std::optional<std::uint64_t> seconds_left, stalled_seconds;
   std::uint64_t passes = 0, attempts = 0, frozen_ms = 0;
   std::string last_error;
+  std::string slowed_by;  // the node whose commit latency slows the copy, if any
 };
 
 struct MoveView {
@@ -32,6 +33,7 @@ struct MoveView {
   std::uint64_t partition = 0;
   std::string from, from_disk, from_status;
   std::string to, to_disk, to_status;
+  std::string from_disk_path, to_disk_path;  // empty if not reported
   std::string reason;
   std::vector<std::string> blocked;
   std::vector<std::string> blocked_details;  // explanations of `blocked`, if the server sent any
@@ -64,6 +66,7 @@ struct MovesView {
   std::vector<MoveView> moves;
   bool paused = false;                // all moves are paused
   std::optional<std::uint64_t> rate;  // the cluster throttle, if set; 0 means no limit
+  bool gentle = false;                // the cluster throttle is gentle
   std::vector<EndedMoveView> history;
 };
 
@@ -85,6 +88,7 @@ struct StartedMove {
   std::string topic;
   std::uint64_t partition = 0;
   std::string from, to, to_disk, outcome;
+  std::string to_disk_path;  // empty if not reported
   // In bytes per second. Set only if the move will not converge.
   std::uint64_t written = 0, budget = 0;
 };
@@ -109,6 +113,7 @@ std::string pause_text(const PauseView& pause);
 struct ThrottleView {
   std::optional<std::uint64_t> rate;  // unset: each node's configuration applies; 0: no limit
   std::optional<bool> changed;        // present only after set or clear
+  bool gentle = false;                // instead of a rate
 };
 Result<ThrottleView> read_throttle(std::string body);
 // Returns the limit as one line.

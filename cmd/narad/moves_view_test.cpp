@@ -57,6 +57,33 @@ TEST(MovesTable, OBS_2_WhatHoldsMovesUp_IsSaidInASentenceEachOnce) {
   EXPECT_TRUE(lines[0].ends_with("; held up by source_dead; source_dead: n1 is dead")) << lines[0];
 }
 
+TEST(MovesTable, DeadSourceAndIncompleteCopy_IsExplainedOnce) {
+  const MovesView view = read_moves(R"({"moves":[
+      {"id":7,"topic":"a","partition":0,"from":"n1","to":"n2",
+       "blocked":["source_dead","source_dead_copy_behind"],
+       "blocked_details":[{"rule":"source_dead","detail":"general"},
+                          {"rule":"source_dead_copy_behind","detail":"specific"}]}]})")
+                             .value();
+  const std::string table = moves_table(view.moves, false);
+  EXPECT_TRUE(
+      table.ends_with("source_dead, source_dead_copy_behind\n"
+                      "source_dead_copy_behind: specific\n"))
+      << table;
+}
+
+TEST(MovesTable, MoveThatBacksOff_NamesTheNode) {
+  MoveView move = copying();
+  move.report->slowed_by = "n4";
+  EXPECT_TRUE(moves_table({move}, false).ends_with("  commit latency on n4\n"));
+}
+
+TEST(MovesTable, MoveWithinOneNode_NamesTheDisks) {
+  MoveView move = copying();
+  move.to = move.from;
+  move.to_disk_path = "/mnt/b";
+  EXPECT_NE(moves_table({move}, false).find("n1:d1  n1:/mnt/b"), std::string::npos);
+}
+
 TEST(MovesTable, OBS_3_Detail_AddsWhatTheDestinationSays) {
   const std::string table = moves_table(some_moves(), true);
   EXPECT_NE(
@@ -352,6 +379,8 @@ TEST(ThrottleView, IsASentence) {
             "moves: at most 8.0MiB/s into and out of each node\n");
   EXPECT_EQ(said(R"({"set":false,"changed":false})"),
             "moves: no cluster throttle; each node uses its own setting (no change)\n");
+  EXPECT_EQ(said(R"({"set":true,"max_bytes_per_second":0,"gentle":true})"),
+            "moves: gentle; they copy slowly to a node that clients write to\n");
   EXPECT_EQ(read_throttle("[]").error().code(), Errc::data_loss);
   EXPECT_EQ(read_moves(R"({"moves":[],"max_bytes_per_second":4096})").value().rate, 4096u);
 }

@@ -13,16 +13,18 @@ CommandSpec moves_start_command() {
           .operands = "TOPIC PARTITION",
           .operands_min = 2,
           .operands_max = 2,
-          .summary = "Move a partition to another node",
+          .summary = "Move a partition to another node or disk",
           .details =
               "Returns once the move has started. The current owner serves the partition until the "
               "move completes. If the partition is already moving to a different destination, the "
               "new move replaces that one.\n\n"
               "Exits 0 also if the partition is already on that node or moving to it.\n\n"
-              "  narad cluster moves start orders 3 --to n4",
-          .flags = {{"to", 0, text, "", "NODE", "destination node (required)"},
+              "  narad cluster moves start orders 3 --to n4\n"
+              "  narad cluster moves start orders 3 --disk /mnt/b",
+          .flags = {{"to", 0, text, "", "NODE",
+                     "destination node (default with --disk: the current owner)"},
                     {"disk", 0, text, "", "DISK",
-                     "destination disk (default: the node's emptiest disk)"},
+                     "destination disk, by path or id (default: the node's emptiest disk)"},
                     {"max-rate", 0, text, "", "RATE",
                      "rate limit for this move, such as 5MB/s; the cluster throttle also applies"},
                     kOutput},
@@ -112,7 +114,8 @@ CommandSpec moves_group() {
           "- COPIED and RATE: how much the destination has copied, and how fast.\n"
           "- LEFT: the estimated time left, or \"stalled\" if no data has arrived for 30 seconds.\n"
           "- FROZEN: how long the partition has been frozen.\n"
-          "- HELD UP BY: the problem or pause that blocks the move.\n\n"
+          "- HELD UP BY: the problem or pause that blocks the move, or the node whose commit "
+          "latency slows it.\n\n"
           "On a terminal, --watch redraws the list every second. Otherwise it prints a line for "
           "each change, or with -o json the whole list whenever it changes. Interrupting --watch "
           "exits 130 and does not affect the moves.",
@@ -123,7 +126,8 @@ CommandSpec moves_group() {
                 {"limit", 0, integer, "20", "N", "with --history, list at most N moves", 1,
                  kMovesMax},
                 {"node", 0, text, "", "NODE", "list only moves from or to this node"},
-                {"topic", 0, text, "", "TOPIC", "list only moves of this topic"},
+                {"topic", 0, text, "", "TOPIC",
+                 "list only moves of this topic; exits 1 if it is unknown"},
                 kOutput},
       .connects = true,
       .exit_style = ExitCodeStyle::operators,

@@ -1,5 +1,7 @@
 #include "internal/api/move_json.h"
 
+#include "internal/metastore/disk_rules.h"
+
 #include <algorithm>
 #include <vector>
 
@@ -61,6 +63,7 @@ void write_report(json::Writer& w, const wire::MoveReport& r, std::uint64_t budg
   w.member("bytes_per_second", r.bytes_per_second);
   w.member("write_bytes_per_second", r.write_bytes_per_second);
   if (budget != 0) w.member("budget_bytes_per_second", budget);
+  if (!r.slowed_by.empty()) w.member("slowed_by", r.slowed_by);
   if (const auto left = seconds_left(r)) w.member("seconds_left", *left);
   if (const auto stalled = stalled_seconds(r)) w.member("stalled_seconds", *stalled);
   w.member("passes", r.passes).member("attempts", r.attempts).member("frozen_ms", r.frozen_ms);
@@ -115,6 +118,11 @@ void write_running(json::Writer& w, const State& state, const metastore::Receive
   w.member("topic", running.partition.topic).member("partition", running.partition.partition);
   w.member("from", a.owner_node).member("to", a.target_node).member("id", a.move_id);
   w.member("from_disk", a.owner_disk).member("to_disk", a.target_disk);
+  if (const metastore::Member* node = state.members.find(a.owner_node);
+      node != nullptr && a.target_node == a.owner_node) {
+    w.member("from_disk_path", metastore::disk_path(*node, a.owner_disk));
+    w.member("to_disk_path", metastore::disk_path(*node, a.target_disk));
+  }
   if (running.record != nullptr) w.member("reason", running.record->reason);
   w.member("from_status", metastore::standing_of(state, a.owner_node));
   w.member("to_status", metastore::standing_of(state, a.target_node));
@@ -222,6 +230,7 @@ std::string moves_body(const State& state, const MovesShown& shown) {
   w.end_array();
   if (state.moves_paused) w.member("paused", true);
   if (state.move_rate) w.member("max_bytes_per_second", *state.move_rate);
+  if (state.moves_gentle) w.member("gentle", true);
   if (shown.history) {
     w.key("history").begin_array();
     for (const MoveRecord* m : ended_moves(state, shown)) {
@@ -295,23 +304,31 @@ std::string abort_body(const TopicPartition& partition, const metastore::AbortAn
   return w.take() + "\n";
 }
 
-std::string throttle_body(std::optional<std::uint64_t> rate, std::optional<bool> changed) {
+std::string throttle_body(const ThrottleSetting& throttle, std::optional<bool> changed) {
+  const bool set = throttle.rate || throttle.gentle;
   json::Writer w;
-  w.begin_object().member("set", rate.has_value());
-  if (rate) w.member("max_bytes_per_second", *rate);
+  w.begin_object().member("set", set);
+  if (set) w.member("max_bytes_per_second", throttle.rate.value_or(0));
+  if (throttle.gentle) w.member("gentle", true);
   if (changed) w.member("changed", *changed);
   w.end_object();
   return w.take() + "\n";
 }
 
-Result<std::uint64_t> parse_throttle(std::string body) {
-  std::optional<std::uint64_t> rate;
+Result<ThrottleSetting> parse_throttle(std::string body) {
+  ThrottleSetting throttle;
   NARAD_TRY(auto document, json::parse_body(std::move(body)));
   json::Decoder d(document.root());
-  d.field("max_bytes_per_second", rate);
+  d.field("max_bytes_per_second", throttle.rate).field("gentle", throttle.gentle);
   NARAD_TRY(d.finish());
-  if (!rate) return invalid("max_bytes_per_second is required (0 for no limit)");
-  return *rate;
+  if (!throttle.gentle) {
+    if (throttle.rate) return throttle;
+    return invalid("max_bytes_per_second is required (0 for no limit), unless gentle is true");
+  }
+  if (throttle.rate.value_or(0) != 0) {
+    return invalid("a gentle throttle has no rate: give either gentle or max_bytes_per_second");
+  }
+  return ThrottleSetting{std::nullopt, true};
 }
 
 std::string pause_body(const State& state, const metastore::PauseRequest& request,
@@ -343,7 +360,9 @@ Result<metastore::MoveRequest> parse_move_request(std::string body) {
   NARAD_TRY(d.finish());
   if (request.partition.topic.empty()) return invalid("topic is required");
   if (!partition) return invalid("partition is required");
-  if (request.to.empty()) return invalid("to is required: the id of the destination node");
+  if (request.to.empty() && request.disk.empty()) {
+    return invalid("to is required: the id of the destination node");
+  }
   request.partition.partition = PartitionId(*partition);
   return request;
 }

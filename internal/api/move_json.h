@@ -58,11 +58,17 @@ std::string start_body(const TopicPartition& partition, const metastore::StartAn
                        const std::optional<TooSlow>& slow);
 std::string abort_body(const TopicPartition& partition, const metastore::AbortAnswer& answer);
 
-// Returns `{"set":false}`, or `{"set":true,"max_bytes_per_second":…}` if the cluster-wide throttle
-// is set. `changed` is included in the response to a request that sets or clears it.
-std::string throttle_body(std::optional<std::uint64_t> rate, std::optional<bool> changed);
-// Parses `{"max_bytes_per_second":…}`. All errors are invalid_argument.
-Result<std::uint64_t> parse_throttle(std::string body);
+// The cluster-wide throttle: a rate (0 for no limit), gentle, or neither if it is not set.
+struct ThrottleSetting {
+  std::optional<std::uint64_t> rate;
+  bool gentle = false;
+};
+// Returns `{"set":false}`, or `{"set":true,"max_bytes_per_second":…}` if the throttle is set. The
+// gentle throttle has the rate 0 and `"gentle":true`. `changed` is included in the response to a
+// request that sets or clears it.
+std::string throttle_body(const ThrottleSetting& throttle, std::optional<bool> changed);
+// Parses `{"max_bytes_per_second":…}` or `{"gentle":true}`. All errors are invalid_argument.
+Result<ThrottleSetting> parse_throttle(std::string body);
 
 // Returns the response body for a pause or resume request. `state` supplies the pauses that still
 // apply to the move. REQUIRES: the request was not refused.

@@ -637,12 +637,28 @@ TEST(Throttle, IsSetForAllNodes_AndShown) {
   EXPECT_EQ(f.get("/v1/cluster/moves").body, "{\"moves\":[]}\n");
 }
 
+TEST(Throttle, Gentle_NeedsFeatureLevel4_AndReplacesARate) {
+  Moving f;
+  const std::string path = "/v1/cluster/throttle";
+  EXPECT_EQ(f.put(path, R"({"gentle":true})").status, 409);
+  f.apply(metastore::RaiseFeatureLevel{kPlansFeatureLevel, f.broker.view()->versions.members});
+  ASSERT_EQ(f.put(path, R"({"max_bytes_per_second":5000})").status, 200);
+  EXPECT_EQ(f.put(path, R"({"gentle":true})").body,
+            "{\"set\":true,\"max_bytes_per_second\":0,\"gentle\":true,\"changed\":true}\n");
+  EXPECT_EQ(f.broker.view()->move_rate, std::nullopt);
+  expect_fits("Throttle", f.get(path).body);
+  EXPECT_EQ(f.get("/v1/cluster/moves").body, "{\"moves\":[],\"gentle\":true}\n");
+  EXPECT_EQ(f.remove(path).body, "{\"set\":false,\"changed\":true}\n");
+  EXPECT_FALSE(f.broker.view()->moves_gentle);
+}
+
 TEST(Throttle, Nonsense_IsRefusedAndChangesNothing) {
   Moving f;
-  for (const char* body :
-       {"", "{}", R"({"max_bytes_per_second":null})", R"({"max_bytes_per_second":-1})",
-        R"({"max_bytes_per_second":1023})", R"({"max_bytes_per_second":"5MB"})",
-        R"({"max_bytes_per_second":5000,"node":"n1"})"}) {
+  for (const char* body : {"", "{}", R"({"max_bytes_per_second":null})",
+                           R"({"max_bytes_per_second":-1})", R"({"max_bytes_per_second":1023})",
+                           R"({"max_bytes_per_second":"5MB"})", R"({"gentle":false})",
+                           R"({"gentle":"yes"})", R"({"gentle":true,"max_bytes_per_second":5000})",
+                           R"({"max_bytes_per_second":5000,"node":"n1"})"}) {
     EXPECT_EQ(f.put("/v1/cluster/throttle", body).status, 400) << body;
   }
   EXPECT_EQ(f.broker.view()->move_rate, std::nullopt);

@@ -419,6 +419,7 @@ Task<void> Ingress::Impl::write_group() {
   const Nanos began = env.clock.mono();
   Done done = co_await blocking(env, "wal append", std::move(job));
   last_write = env.clock.mono() - began;
+  if (o.timed) o.timed(last_write);
   flying = 0;
   if (group->frames.capacity() <= kSpareBytesMax) {
     std::swap(spare, group->frames);

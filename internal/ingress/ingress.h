@@ -15,6 +15,7 @@
 // clears. A failed sync ends the process with kExitSyncFailed. README.md lists every disk error.
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -39,6 +40,8 @@ struct Options {
   // Minimum time between checkpoint writes. An idle, fully dispatched WAL shrinks below 1 MiB after
   // two intervals.
   Nanos checkpoint_interval = std::chrono::seconds(1);
+  // Receives, on the loop, how long each group took to write and sync. May be empty.
+  std::function<void(Nanos)> timed = {};
 };
 
 enum class State : std::uint8_t {

@@ -19,12 +19,14 @@ struct BlockText {
 inline constexpr std::array kBlockTexts{
     BlockText{
         "source_dead",
-        "FROM, which has the partition, is dead. TO takes over automatically after 2 minutes if "
+        "FROM, which has the partition, is dead. TO takes over automatically after 2 minutes "
+        "(moves.force_promote_after) if "
         "its copy is complete and the move is not paused. If the copy is incomplete, restart FROM "
         "with its disks. Do not abort the move: if FROM's disk is lost, TO has the only copy"},
-    BlockText{"target_dead",
-              "the destination TO is dead: restart it. If FROM is alive, the move is aborted "
-              "automatically after 2 minutes and the partition stays on FROM"},
+    BlockText{
+        "target_dead",
+        "the destination TO is dead: restart it. If FROM is alive, the move is aborted "
+        "automatically after 2 minutes (moves.dead_target_after) and the partition stays on FROM"},
     BlockText{"target_not_member",
               "the destination TO is no longer a cluster member. The move will be aborted "
               "automatically and the partition stays on FROM"},
@@ -41,7 +43,8 @@ inline constexpr std::array kBlockTexts{
     BlockText{
         "source_went_back",
         "FROM no longer has the data that TO copied from it. Stop FROM, mount the correct disk and "
-        "restart it. If that disk is lost, leave FROM stopped: TO takes over after 2 minutes if "
+        "restart it. If that disk is lost, leave FROM stopped: TO takes over after 2 minutes "
+        "(moves.force_promote_after) if "
         "its copy is complete. Do not abort the move: TO may have the only copy"},
     BlockText{"source_data_missing",
               "FROM cannot find the partition's files, and TO has not copied anything. Stop FROM, "
@@ -50,6 +53,10 @@ inline constexpr std::array kBlockTexts{
     BlockText{"repeated_failure",
               "the same step has failed five times in the same way on TO. TO keeps trying: fix the "
               "cause that the last error names. If FROM is alive, the move can also be aborted"},
+    BlockText{
+        "awaiting_sweep",
+        "the partition has only just moved to FROM, and its old copy is still being compared "
+        "and deleted. The move to TO starts by itself when that is done, or after 60 seconds"},
 };
 
 // Returns the explanation of the reason code `word` with the node ids filled in. Returns an empty

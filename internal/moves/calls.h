@@ -42,6 +42,18 @@ class SourceCalls {
                                                   wire::FreezeRequest request) = 0;
 };
 
+inline constexpr Nanos kStatusDeadline = std::chrono::seconds(1);
+
+// Calls with which a destination decides when and how fast to copy. No record's safety depends on
+// their results. Calls to another node need feature level 4.
+class StatusCalls {
+ public:
+  virtual ~StatusCalls() = default;
+  virtual Task<Result<wire::SourceStatus>> source_status(std::string node, wire::MoveRef move) = 0;
+  // `node` was the source of `move`, which has flipped.
+  virtual Task<Result<wire::SweepStatus>> sweep_status(std::string node, wire::MoveRef move) = 0;
+};
+
 // Calls for facts that only the leader knows. Proposals and leader reads go through
 // metastore::Proposer (a barrier is a leader read on any node).
 class LeaderCalls {

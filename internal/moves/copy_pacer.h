@@ -1,8 +1,8 @@
 #pragma once
-// CopyPacer makes the copies of incoming moves yield to client writes. Data that a copy sends to a
-// disk delays every sync on that disk. So while records are written to this node, copies write in
-// small pieces and leave the disk idle after each; otherwise they use its full bandwidth. A node
-// has one CopyPacer for all its disks. Pure.
+// CopyPacer implements the gentle throttle, under which the copies of incoming moves yield to every
+// client write. Data that a copy sends to a disk delays every sync on that disk. So while records
+// are written to this node, copies write in small pieces and leave the disk idle after each;
+// otherwise they use its full bandwidth. A node has one CopyPacer for all its disks. Pure.
 #include <algorithm>
 #include <cstdint>
 #include <functional>

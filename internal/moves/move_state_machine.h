@@ -62,8 +62,13 @@ struct RunnerTiming {
   // The source is frozen without convergence once either of these limits is reached.
   std::uint32_t passes_max = 20;
   std::uint32_t passes_without_progress_max = 3;
-  // Rate limit of all incoming moves. 0: none; copies yield to client writes (copy_pacer.h).
+  // Rate limit of all incoming moves. 0: none; copies follow the commit latency (latency_pacer.h).
   std::uint64_t bytes_per_second = 0;
+  // Bounds the memory of workers. Those that are blocked, are paused or have a dead source hold no
+  // buffers and do not count.
+  std::uint32_t workers_max = 16;
+  // How long a move waits for the sweep of the copy that the partition's previous move left.
+  Nanos sweep_wait = std::chrono::seconds(60);
   std::uint32_t max_disk_percent = 90;  // a copy does not start if it would fill the disk further
   // Small chunks stay in the caches and reuse memory that was just freed.
   std::uint64_t chunk_bytes = 256u << 10;
@@ -71,7 +76,7 @@ struct RunnerTiming {
   // Copied bytes per sync. A quarter of this while records are written to this node, because their
   // syncs queue behind it.
   std::uint64_t sync_every_bytes = 4u << 20;
-  // Bytes fetched and written at once while a copy yields to client writes (copy_pacer.h).
+  // Bytes fetched and written at once under the gentle throttle (copy_pacer.h).
   std::uint64_t piece_bytes_yielding = 64u << 10;
   // Lets tests inject a fault in a chosen phase: a worker waits for `hold` before its first step in
   // the phase named `hold_phase`. 0: never.

@@ -71,18 +71,13 @@ Runner::Impl::Seen Runner::Impl::versions() const {
   return {view->versions.topics, view->versions.assignments};
 }
 
-// Bounds the memory of workers. It is twice the number of moves that the planner ever starts, so
-// that moves requested by an operator do not block others. Workers that are blocked, are paused
-// or have a dead source hold no buffers and do not count.
-constexpr std::ptrdiff_t kWorkersMax = 16;
-
 // Starts a worker for each move to this node that has none. Returns false if a move has to wait.
 bool Runner::Impl::read_assignments() {
   const metastore::ViewPtr view = context.metastore.view();
   bool all = true;
   receivers = {};
   std::ptrdiff_t free_slots =
-      kWorkersMax -
+      std::ptrdiff_t{context.timing.workers_max} -
       std::count_if(workers.begin(), workers.end(), [](auto& w) { return !w.second->idle(); });
   view->topics.for_each([&](const metastore::TopicRowPtr& row) {
     for (std::size_t p = 0; p < row->assignments.size(); ++p) {
@@ -328,6 +323,13 @@ std::vector<Promise> Runner::promises() const {
 void Runner::yield_to(std::function<std::uint64_t()> written) {
   impl_->context.pacer.follow(std::move(written));
 }
+
+void Runner::pace_by(StatusCalls& status, CommitLatency& latency) {
+  impl_->context.status = &status;
+  impl_->context.latency = &latency;
+}
+
+void Runner::wait_for(Sweep& sweep) { impl_->context.sweep = &sweep; }
 
 void Runner::on_tick(std::function<void()> listener) {
   impl_->listeners.push_back(std::move(listener));

@@ -18,6 +18,9 @@
 
 namespace narad::moves {
 
+class CommitLatency;
+class Sweep;
+
 // A disk of this node that may receive a copy.
 struct MoveDisk {
   std::string id;
@@ -99,8 +102,15 @@ class Runner {
   bool idle() const;
   // Returns the reserved space of each move that has received a listing.
   std::vector<Promise> promises() const;
-  // Copies yield to client writes while the number that `written` returns grows (copy_pacer.h).
+  // Under the gentle throttle, copies yield to client writes while the number that `written`
+  // returns grows (copy_pacer.h).
   void yield_to(std::function<std::uint64_t()> written);
+  // Lets moves follow the commit latency of both nodes, and report the current write rate. Without
+  // this call they run at full speed. The references must outlive this object.
+  void pace_by(StatusCalls& status, CommitLatency& latency);
+  // Lets moves wait for the sweep of their partition's previous move. `sweep` is this node's, and
+  // must outlive this object. REQUIRES: pace_by() was called.
+  void wait_for(Sweep& sweep);
   // Calls `listener` after each tick. The sweep uses this for its schedule.
   void on_tick(std::function<void()> listener);
 

@@ -326,12 +326,19 @@ TEST_F(PausedMove, ThatIsAborted_IsDisposedOf) {
   EXPECT_FALSE(world.row().paused);
 }
 
+void set_gentle(World& world) {
+  const RaftIndex members = world.node().metastore->view()->versions.members;
+  ASSERT_TRUE(world.propose(metastore::RaiseFeatureLevel{kPlansFeatureLevel, members}));
+  ASSERT_TRUE(world.propose(metastore::SetMoveRate{std::nullopt, true}).value().done());
+}
+
 // How long the same copy takes, up to the freeze, on a disk whose syncs take 10 ms.
 Nanos copy_beside(std::function<std::uint64_t()> durable) {
   World world{make_file_site};
   world.log.append(100, 1000);
   world.timing.piece_bytes_yielding /= 2;  // half of the simulated write-backs take no time
   EXPECT_TRUE(world.boot());
+  set_gentle(world);
   world.machine.disk().faults.sync_latency = 10ms;
   world.node().runner->yield_to(std::move(durable));
   world.set_target();
@@ -360,6 +367,7 @@ struct GivingWay : RunnerTest {
     world.timing.piece_bytes_yielding = kPiece;
     world.source.faults.latency = 10ms;
     ASSERT_TRUE(world.boot());
+    if (gentle) set_gentle(world);
     world.node().runner->yield_to([this] { return written += clients_write; });
     world.source.on_chunk = [this](Offset, std::uint64_t, std::string& bytes) {
       if (world.source.armed == 0) largest = std::max(largest, bytes.size());
@@ -367,6 +375,7 @@ struct GivingWay : RunnerTest {
     world.set_target(kSelf, {}, rate);
     ASSERT_TRUE(world.until([&] { return world.source.chunks > 5; }, 10s));
   }
+  bool gentle = true;
   bool clients_write = true;
   std::uint64_t written = 0;
   std::size_t largest = 0;
@@ -379,6 +388,12 @@ TEST_F(GivingWay, EndsWithinAPass_WhenClientsStopWriting) {
   ASSERT_TRUE(arrives());
   EXPECT_GT(largest, kPiece);
   expect_whole_move();
+}
+
+TEST_F(GivingWay, IsOnlyForTheGentleThrottle) {
+  gentle = false;
+  begin();
+  EXPECT_GT(largest, kPiece);
 }
 
 TEST_F(GivingWay, IsNotForAMoveWhoseRateWasNamed) {

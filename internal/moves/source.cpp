@@ -104,8 +104,11 @@ struct Source::Impl {
   std::map<TopicPartition, EntryPtr> entries;
   std::set<TopicPartition> closed;  // those of the entries that take no commits
   Event closed_changed;
-  bool moved = false;  // an owner changed, so an open partition may have to be closed
+  bool moved = false;        // an owner changed, so an open partition may have to be closed
+  bool left_a_copy = false;  // one of those partitions may have been on this node
   Event moved_away;
+  std::function<void()> stale_copy_listener = [] {};
+  CommitLatency latency{timing.commit_latency_target};
   SourceStats counters;
   Shield shield;  // lets a freeze complete even if its caller is cancelled
   TaskGroup tasks;
@@ -227,6 +230,7 @@ Task<void> Source::Impl::become_known() {
 // Runs from the start, so that a partition is unfrozen even if it is never used again.
 Task<void> Source::Impl::follow() {
   co_await become_known();
+  left_a_copy = true;
   moved = true;  // what was opened before may live elsewhere
   moved_away.notify_all();
   ViewPtr seen = std::make_shared<const metastore::State>();
@@ -271,6 +275,7 @@ void Source::Impl::on_assignment_change(const TopicPartition& id, const Assignme
   }
   if (before == nullptr || now == nullptr || ownership_of(*before) == ownership_of(*now)) return;
   partitions->wake(id);
+  if (before->owner_node == node_id) left_a_copy = true;
   moved = true;
   moved_away.notify_all();
 }
@@ -278,7 +283,9 @@ void Source::Impl::on_assignment_change(const TopicPartition& id, const Assignme
 Task<void> Source::Impl::close_moved() {
   for (;;) {
     while (!std::exchange(moved, false)) co_await moved_away.wait();
+    const bool sweep = std::exchange(left_a_copy, false);
     co_await partitions->close_elsewhere();
+    if (sweep) stale_copy_listener();
   }
 }
 
@@ -517,12 +524,18 @@ Task<Result<wire::Listing>> Source::listing(wire::MoveRef move) {
 Task<Result<std::string>> Source::chunk(wire::MoveRef move, Offset base, std::uint64_t from,
                                         std::uint64_t length) {
   NARAD_CO_TRY(impl_->served(move));
-  co_return co_await impl_->partitions->read(std::move(move), base, from, length);
+  impl_->latency.begin_copy(impl_->now());
+  auto bytes = co_await impl_->partitions->read(std::move(move), base, from, length);
+  impl_->latency.end_copy(impl_->now());
+  co_return bytes;
 }
 
 Task<Result<wire::SegmentDigests>> Source::digests(wire::MoveRef move, Offset base) {
   NARAD_CO_TRY(impl_->served(move));
-  co_return co_await impl_->partitions->digests(std::move(move), base);
+  impl_->latency.begin_copy(impl_->now());
+  auto digests = co_await impl_->partitions->digests(std::move(move), base);
+  impl_->latency.end_copy(impl_->now());
+  co_return digests;
 }
 
 Task<Result<wire::FreezeAnswer>> Source::freeze(wire::FreezeRequest request) {
@@ -530,6 +543,20 @@ Task<Result<wire::FreezeAnswer>> Source::freeze(wire::FreezeRequest request) {
   Task<Result<wire::FreezeAnswer>> arming = impl_->arm(std::move(request.move));
   co_return co_await impl_->shield.run("freeze", std::move(arming));
 }
+
+Task<Result<wire::SourceStatus>> Source::status(wire::MoveRef move) {
+  NARAD_CO_TRY(impl_->served(move));
+  wire::SourceStatus status = impl_->partitions->status(move.partition);
+  status.commits = impl_->latency.counts().all;
+  status.slow_commits = impl_->latency.counts().slow;
+  co_return status;
+}
+
+void Source::on_stale_copy(std::function<void()> listener) {
+  impl_->stale_copy_listener = std::move(listener);
+}
+
+CommitLatency& Source::commit_latency() { return impl_->latency; }
 
 SourceStats Source::stats() const {
   SourceStats stats = impl_->counters;

@@ -14,6 +14,7 @@
 
 #include "internal/metastore/metastore.h"
 #include "internal/moves/calls.h"
+#include "internal/moves/commit_latency.h"
 #include "internal/moves/move_lease.h"
 #include "internal/partition/partition.h"
 #include "pkg/async/task_group.h"
@@ -26,6 +27,7 @@ struct SourceTiming {
   Nanos move_lease = std::chrono::seconds(15);         // since the last answered heartbeat was sent
   Nanos barrier_deadline = std::chrono::seconds(5);
   Nanos retry = std::chrono::seconds(1);
+  Nanos commit_latency_target = std::chrono::milliseconds(5);
 };
 
 // The source's interface to this node's partitions, implemented in host/source_partitions.h.
@@ -41,6 +43,8 @@ class SourcePartitions {
   virtual Task<Result<std::string>> read(wire::MoveRef move, Offset base, std::uint64_t from,
                                          std::uint64_t length) = 0;
   virtual Task<Result<wire::SegmentDigests>> digests(wire::MoveRef move, Offset base) = 0;
+  // Returns the partition's size and write rate, which are 0 if it is not open.
+  virtual wire::SourceStatus status(const TopicPartition& partition) = 0;
   // Waits up to `at_most` for the partition's message leases to end. Returns at once if it is not
   // open.
   virtual Task<void> wait_for_leases(TopicPartition partition, Nanos at_most) = 0;
@@ -74,6 +78,9 @@ class Source {
   void attach(SourcePartitions& partitions);  // outlives the use of this, up to stop()
   void start();                               // follows the metastore
   Task<void> stop();
+  // Calls `listener` whenever this node may have a new stale copy: after the first barrier, and
+  // when a partition has left it or has moved to another of its disks.
+  void on_stale_copy(std::function<void()> listener);
 
   // ---- Gates, for partitions and the local broker
 
@@ -92,7 +99,10 @@ class Source {
                                   std::uint64_t length);
   Task<Result<wire::SegmentDigests>> digests(wire::MoveRef move, Offset base);
   Task<Result<wire::FreezeAnswer>> freeze(wire::FreezeRequest request);
+  Task<Result<wire::SourceStatus>> status(wire::MoveRef move);
 
+  // The latency of this node's commits, which paces the moves from it and to it.
+  CommitLatency& commit_latency();
   SourceStats stats() const;
 
  private:

@@ -1,5 +1,6 @@
 #include "internal/moves/sweep.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "internal/moves/histories.h"
@@ -10,6 +11,9 @@ namespace narad::moves {
 namespace {
 
 constexpr Nanos kBarrierDeadline = std::chrono::seconds(5);
+// The first try after a flip often comes before the new owner has applied it. The delay doubles.
+constexpr Nanos kFirstRetry = std::chrono::milliseconds(50);
+constexpr Nanos kRetryMax = std::chrono::seconds(30);
 
 Classification unreadable(const Error& why) {
   return {SweepVerdict::defer, cat("this copy cannot be read: ", why.text())};
@@ -25,14 +29,66 @@ Sweep::Sweep(Env& env, std::string node_id, metastore::Proposer& metastore, Sour
       owners_(owners),
       place_(place) {}
 
+void Sweep::request() {
+  requested_ = true;
+  due_.notify_all();
+}
+
+Task<void> Sweep::until_due() {
+  if (requested_) co_return;
+  if (retry_after_ && *retry_after_ < kRetryMax) {
+    (void)co_await due_.wait_for(*retry_after_);
+  } else {
+    co_await due_.wait();
+  }
+}
+
 Task<Result<std::size_t>> Sweep::run() {
   ++stats_.sweeps;
-  NARAD_CO_TRY(auto copies, co_await place_.stale_copies());
+  auto left = co_await sweep_all();
+  if (left && left.value() == 0) {
+    retry_after_.reset();
+  } else {
+    retry_after_ = retry_after_ ? std::min(*retry_after_ * 2, kRetryMax) : kFirstRetry;
+  }
+  co_return left;
+}
+
+// Checking a large copy takes long, so a request that arrives meanwhile is taken up between two
+// copies, and the copies that a move is waiting for go first.
+Task<Result<std::size_t>> Sweep::sweep_all() {
+  const auto is_moving = [this](const StaleCopy& copy) {
+    const auto view = metastore_.view();
+    const Assignment* row = view->assignment(copy.partition.topic, copy.partition.partition);
+    return row != nullptr && !row->target_node.empty();
+  };
   std::size_t left = 0;
-  for (StaleCopy& copy : copies) {
+  std::vector<StaleCopy> copies;
+  for (bool list = true; list || !copies.empty(); list = requested_) {
+    if (list) {
+      if (std::exchange(requested_, false)) retry_after_.reset();
+      NARAD_CO_TRY(copies, co_await place_.stale_copies());
+      left = 0;
+      if (copies.empty()) break;
+    }
+    auto next = std::find_if(copies.begin(), copies.end(), is_moving);
+    if (next == copies.end()) next = copies.begin();
+    StaleCopy copy = std::move(*next);
+    copies.erase(next);
     if (!co_await sweep_one(std::move(copy))) ++left;
   }
   co_return left;
+}
+
+Task<Result<wire::SweepStatus>> Sweep::status(wire::MoveRef move) {
+  const auto view = metastore_.view();
+  const Assignment* row = view->assignment(move.partition.topic, move.partition.partition);
+  if (row == nullptr || row->incarnation != move.incarnation) {
+    co_return wire::SweepStatus{view->applied < move.move_id};
+  }
+  if (row->owned_by_move < move.move_id) co_return wire::SweepStatus{true};  // flip not applied
+  NARAD_CO_TRY(const bool pending, co_await place_.has_copy(std::move(move.partition)));
+  co_return wire::SweepStatus{pending};
 }
 
 SweepTerms Sweep::terms(const StaleCopy& copy) const {

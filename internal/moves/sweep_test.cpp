@@ -184,6 +184,9 @@ class FakePlace final : public StaleCopyStore {
     co_return std::string("/d/orders/3.quarantine");
   }
   bool clock_trusted() const override { return true; }
+  Task<Result<bool>> has_copy(TopicPartition) override { co_return true; }
+  void allow(RaftIndex) override {}
+  void forbid(RaftIndex) override {}
 
   LocalCopy copy;
   bool used = true;
@@ -319,6 +322,20 @@ TEST(Sweep, RUN_8_SWP_1_every_thirtieth_tick) {
     due += now ? 1 : 0;
   }
   EXPECT_EQ(due, 3);
+}
+
+TEST(Sweep, ThatCannotDecide_IsDueAgainSoon_AndThenLessOften) {
+  World world;
+  world.owner.error = Error(Errc::not_owner, "the flip is not applied yet");
+  std::vector<Nanos> waits;
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(world.run(), 1u);
+    const Nanos began = world.solo.sim.now();
+    world.solo.run([&](Env&) { return world.sweep.until_due(); });
+    waits.push_back(world.solo.sim.now() - began);
+  }
+  EXPECT_LT(waits[0], std::chrono::milliseconds(100));
+  EXPECT_GT(waits[2], waits[0] * 3);
 }
 
 }  // namespace

@@ -34,7 +34,10 @@ Worker::Worker(WorkerContext& context, MoveKey key)
 
 Worker::~Worker() = default;
 
-Task<void> Worker::stop() { co_await tasks_.stop(); }
+Task<void> Worker::stop() {
+  forbid_sweep();
+  co_await tasks_.stop();
+}
 
 std::string Worker::path() const {
   return context_.place.partition_directory(key_.disk, key_.partition);
@@ -100,6 +103,10 @@ Task<void> Worker::run() {
     if (step.what == Action::wait) {
       const Nanos longest = context_.timing.full_pass;
       (void)co_await wake_.wait_for(std::min(longest, step.until - now()));
+      continue;
+    }
+    if (step.what == Action::pass && !may_copy_) {
+      co_await await_sweep();
       continue;
     }
     if (co_await hold()) continue;
@@ -237,6 +244,7 @@ Task<void> Worker::resolve() {
 // ---- freeze, verify, fence
 
 Task<void> Worker::prepare() {
+  forbid_sweep();
   auto prepared = co_await context_.place.prepare(key_.partition, key_.incarnation, key_.disk);
   if (!prepared) {
     fail(prepared.error());
@@ -460,6 +468,7 @@ Task<void> Worker::finish(Step step) {
 // ---- install and flip
 
 Task<void> Worker::install() {
+  forbid_sweep();
   auto installed =
       co_await context_.place.install(key_.partition, key_.incarnation, key_.disk, staged_path());
   if (!installed) {
@@ -649,6 +658,7 @@ void Worker::count_landed(std::uint64_t bytes) {
   while (landed_.front().first + kRateWindow < last_landed_) landed_.pop_front();
   if (landed_.size() == 1) landing_since_ = last_landed_;
   context_.stats.bytes += bytes;
+  copied_bytes_ += bytes;
   if (auto it = context_.reserved.find(key_.move_id); it != context_.reserved.end()) {
     it->second.bytes -= std::min(bytes, it->second.bytes);
   }
@@ -686,6 +696,7 @@ wire::MoveReport Worker::report() const {
   r.frozen_ms = millis(machine_.frozen_for(now()));
   r.blocked = std::string(machine_.blocked());
   r.last_error = machine_.last_error();
+  add_status(r);
   return r;
 }
 

@@ -4,8 +4,8 @@
 // the source, the staging directory, the Installer and the metastore. The Runner owns it, and it
 // runs on the node's loop.
 //
-// worker_copy.cpp has the passes, worker_end.cpp the cleanup, worker_promote.cpp the promotion by
-// an operator, and worker.cpp the other steps.
+// worker_copy.cpp has the passes, worker_watch.cpp the status calls to other nodes, worker_end.cpp
+// the cleanup, worker_promote.cpp the promotion by an operator, and worker.cpp the other steps.
 #include <deque>
 #include <map>
 #include <memory>
@@ -13,6 +13,7 @@
 #include <string>
 
 #include "internal/moves/copy_pacer.h"
+#include "internal/moves/latency_pacer.h"
 #include "internal/moves/runner.h"
 #include "internal/moves/staging.h"
 #include "internal/moves/throttle.h"
@@ -42,6 +43,10 @@ struct WorkerContext {
   // node never waits behind more than one piece.
   Mutex syncing{env};
   CopyPacer pacer{};
+  // Null unless Runner::pace_by() and Runner::wait_for() were called.
+  StatusCalls* status = nullptr;
+  CommitLatency* latency = nullptr;
+  Sweep* sweep = nullptr;
   // By source node: this node's share of that source's sending rate (metastore/move_budget.h).
   // Entries are never removed, because workers hold references to them.
   std::map<std::string, Throttle> from{};
@@ -70,7 +75,7 @@ class Worker {
   wire::MoveReport report() const;
   std::string_view blocked() const { return machine_.blocked(); }
   // Whether the move is paused, is blocked or has a dead source. An idle worker does not count
-  // against kWorkersMax.
+  // against RunnerTiming::workers_max.
   bool idle() const {
     return machine_.suspended() || machine_.source_dead() || !machine_.blocked().empty();
   }
@@ -136,9 +141,13 @@ class Worker {
   // Starts a background sync of a staged file; one runs at a time. `whole`: the segment is fully
   // written, and is also read back unless the source is frozen.
   Task<Result<void>> begin_sync(Offset base, bool whole);
-  // Whether the bulk pass is running while records are written to this node and no rate is
-  // configured. Later passes never yield: they must outrun the partition's own traffic.
+  // Whether the bulk pass is running and no rate is configured. Later passes never slow down: they
+  // must outrun the partition's own traffic.
+  bool may_slow_down() const;
+  // Whether the copy rests between pieces, because the throttle is gentle and clients write here.
   bool yields_to_clients();
+  // Whether the copy runs below full speed because commits are slow.
+  bool backs_off() const;
   std::uint64_t piece_bytes();  // bytes per write-back or sync
   std::uint64_t chunk_bytes();  // bytes per request to the source
   Task<Result<void>> end_sync();
@@ -153,6 +162,19 @@ class Worker {
   void count_landed(std::uint64_t bytes);
   void update_figures();
   std::uint64_t bytes_per_second() const;
+
+  // ---- status calls (worker_watch.cpp)
+  // Runs before the first pass. Waits until the source of the partition's previous move has swept
+  // its copy, for RunnerTiming::sweep_wait at most. Returns early if the move is interrupted.
+  Task<void> await_sweep();
+  Task<bool> sweep_pending();
+  // Ends the sweep's permission to remove what lies in this move's place.
+  void forbid_sweep();
+  // Polls the source's status and feeds the pacer, concurrently with the steps.
+  Task<void> watch_load();
+  bool can_ask(const std::string& node) const;
+  // Adds the results of those calls to a report.
+  void add_status(wire::MoveReport& report) const;
 
   // ---- disposal of the staging directory (worker_end.cpp)
   Task<Result<void>> dispose_of(std::string source, RaftIndex move_id, bool uninstalled);
@@ -205,6 +227,13 @@ class Worker {
   MoveStateMachine machine_;
   Throttle own_;    // limits this move
   Throttle& from_;  // limits all moves from its source to this node
+  LatencyPacer latency_pacer_;
+  Throttle paced_{env_, 0};                          // enforces the rate of latency_pacer_
+  std::optional<wire::SourceStatus> source_status_;  // the latest
+  std::uint64_t copied_bytes_ = 0;                   // by this worker
+  std::optional<Nanos> sweep_wait_ends_;             // set when the wait for the sweep begins
+  bool awaiting_sweep_ = false;                      // the sweep was found to be pending
+  bool may_copy_ = false;                            // that wait is over
   Event wake_;
   std::string staged_path_;  // set by check_installed(), which is the first step
   std::shared_ptr<Staging> staging_;

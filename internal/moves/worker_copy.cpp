@@ -411,21 +411,33 @@ Task<Result<void>> Worker::begin_sync(Offset base, bool whole) {
   co_return ok();
 }
 
-bool Worker::yields_to_clients() {
+bool Worker::may_slow_down() const {
   const bool rate_given = own_.rate() != 0 || context_.throttle.rate() != 0 ||
                           context_.metastore.view()->move_rate.has_value();  // "off" too
-  return machine_.bulk() && !rate_given && !interrupted() && context_.pacer.clients_write(now());
+  return machine_.bulk() && !rate_given && !interrupted();
+}
+
+bool Worker::yields_to_clients() {
+  return context_.metastore.view()->moves_gentle && may_slow_down() &&
+         context_.pacer.clients_write(now());
+}
+
+bool Worker::backs_off() const {
+  return latency_pacer_.slowed_by() != LatencyPacer::Side::none &&
+         !context_.metastore.view()->moves_gentle && may_slow_down();
 }
 
 std::uint64_t Worker::piece_bytes() {
   const RunnerTiming& t = context_.timing;
   if (yields_to_clients()) return t.piece_bytes_yielding;
-  return context_.pacer.clients_write(now()) ? t.sync_every_bytes / 4 : t.sync_every_bytes;
+  const std::uint64_t beside_clients = t.sync_every_bytes / 4;
+  if (backs_off()) return latency_pacer_.piece_bytes(beside_clients);
+  return context_.pacer.clients_write(now()) ? beside_clients : t.sync_every_bytes;
 }
 
 std::uint64_t Worker::chunk_bytes() {
   std::uint64_t bytes = std::min(context_.timing.chunk_bytes, wire::kChunkBytesMax);
-  if (yields_to_clients()) bytes = std::min(bytes, piece_bytes());
+  if (yields_to_clients() || backs_off()) bytes = std::min(bytes, piece_bytes());
   return own_.at_once(from_.at_once(context_.throttle.at_once(bytes)));
 }
 
@@ -440,10 +452,14 @@ Task<void> Worker::sync_beside(Worker* self, std::shared_ptr<Sync> sync) {
   }
   const bool yields_to_clients = self->yields_to_clients();
   // Only the sync of a whole file is relied on (Staging::after_sync).
-  const auto to_disk = yields_to_clients && !sync->whole ? write_back : sync_file;
+  const bool slowed = yields_to_clients || self->backs_off();
+  const auto to_disk = slowed && !sync->whole ? write_back : sync_file;
   auto work = [&fs = self->env_.fs, path = sync->path, to_disk] { return to_disk(fs, path); };
   const Nanos began = self->now();
+  CommitLatency* const latency = self->context_.latency;
+  if (latency != nullptr) latency->begin_copy(began);
   Result<void> synced = co_await blocking(self->env_, "sync copy", std::move(work));
+  if (latency != nullptr) latency->end_copy(self->now());
   if (yields_to_clients) pacer.on_synced(began, self->now());
   guard.release();
   if (synced && sync->check) {
@@ -499,6 +515,9 @@ Task<void> Worker::fetch_some(std::shared_ptr<Fetch> fetch) {
       context_.throttle.take_now(range.bytes);
     } else {
       const Mutex::Guard turn = co_await fetch->paying.lock();
+      if (must_stop(*fetch)) co_return;
+      paced_.set_rate(backs_off() ? latency_pacer_.rate() : 0);
+      co_await paced_.take(range.bytes);
       if (must_stop(*fetch)) co_return;
       co_await own_.take(range.bytes);
       if (must_stop(*fetch)) co_return;

@@ -373,10 +373,10 @@ TEST_F(PartitionTest, WriteRate_FollowsWhatIsCommitted) {
     solo.sim.run_for(1s);
   }
   const std::uint64_t rate = partition->stats().bytes_per_second;
-  EXPECT_GT(rate, 8'000u);
+  EXPECT_GT(rate, 7'000u);
   EXPECT_LT(rate, 12'000u);
-  solo.sim.run_for(60s);
-  EXPECT_LT(partition->stats().bytes_per_second, 10u);
+  solo.sim.run_for(3s);  // four seconds after the last commit
+  EXPECT_EQ(partition->stats().bytes_per_second, 0u);
 }
 
 // ---- disks

@@ -1,8 +1,10 @@
 #pragma once
-// WriteRate estimates recent bytes per second as an exponentially weighted moving average with a
-// half-life of kHalf. The caller supplies the time.
+// WriteRate measures the bytes per second over the last kWindow. Older writes have no effect, so a
+// burst that has ended is soon forgotten. The caller supplies the time, which must not be negative.
+#include <algorithm>
+#include <array>
 #include <chrono>
-#include <cmath>
+#include <cstddef>
 #include <cstdint>
 
 namespace narad {
@@ -10,32 +12,35 @@ namespace narad {
 class WriteRate {
  public:
   using Nanos = std::chrono::nanoseconds;
-  static constexpr Nanos kHalf = std::chrono::seconds(5);
+  static constexpr Nanos kWindow = std::chrono::seconds(4);
 
   void add(std::uint64_t bytes, Nanos now) {
-    fade(now);
-    recent_ += static_cast<double>(bytes);
+    const std::int64_t slot = std::max(newest_, now / kSlot);
+    for (std::int64_t s = std::max(newest_ + 1, slot - kSlots + 1); s <= slot; ++s) {
+      bytes_[index(s)] = 0;
+    }
+    newest_ = slot;
+    bytes_[index(slot)] += bytes;
   }
-  // At a steady rate r, recent_ converges to r * kHalf / ln 2.
+
   std::uint64_t per_second(Nanos now) const {
-    const double half_seconds = std::chrono::duration<double>(kHalf).count();
-    const double rate = recent_ * factor(now) * std::log(2.0) / half_seconds;
-    return static_cast<std::uint64_t>(std::llround(rate));
+    std::uint64_t recent = 0;
+    const std::int64_t oldest = std::max(newest_, now / kSlot) - kSlots + 1;
+    for (std::int64_t s = std::max<std::int64_t>(oldest, 0); s <= newest_; ++s) {
+      recent += bytes_[index(s)];
+    }
+    // The current slot has not ended yet.
+    const auto span_ms = (kWindow - kSlot + now % kSlot) / std::chrono::milliseconds(1);
+    return recent * 1000 / static_cast<std::uint64_t>(span_ms);
   }
 
  private:
-  double factor(Nanos now) const {
-    if (now <= at_) return 1;
-    return std::exp2(-std::chrono::duration<double>(now - at_) /
-                     std::chrono::duration<double>(kHalf));
-  }
-  void fade(Nanos now) {
-    recent_ *= factor(now);
-    at_ = now > at_ ? now : at_;
-  }
+  static constexpr std::int64_t kSlots = 16;
+  static constexpr Nanos kSlot = kWindow / kSlots;
+  static std::size_t index(std::int64_t slot) { return static_cast<std::size_t>(slot % kSlots); }
 
-  double recent_ = 0;  // bytes, weighted by age
-  Nanos at_{0};
+  std::array<std::uint64_t, kSlots> bytes_{};
+  std::int64_t newest_ = 0;  // the slot of the last write
 };
 
 }  // namespace narad

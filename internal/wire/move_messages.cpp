@@ -146,8 +146,9 @@ void write(json::Writer& w, const MoveReport& m) {
       .member("attempts", m.attempts)
       .member("frozen_ms", m.frozen_ms)
       .member("blocked", m.blocked)
-      .member("last_error", fitted(m.last_error))
-      .end_object();
+      .member("last_error", fitted(m.last_error));
+  if (!m.slowed_by.empty()) w.member("slowed_by", m.slowed_by);
+  w.end_object();
 }
 
 // ---- reading -----------------------------------------------------------------------------------
@@ -356,6 +357,7 @@ void read(MoveFields& f, MoveReport& m) {
       .span("frozen_ms", m.frozen_ms)
       .text("blocked", m.blocked, kWordBytesMax)
       .text("last_error", m.last_error, kTextBytesMax);
+  if (f.has("slowed_by")) f.text("slowed_by", m.slowed_by, kIdBytesMax);
 }
 
 }  // namespace
@@ -472,6 +474,23 @@ std::string encode(const HeartbeatAgeAnswer& m) {
   return w.take();
 }
 
+std::string encode(const SourceStatus& m) {
+  json::Writer w;
+  w.begin_object()
+      .member("bytes", m.bytes)
+      .member("write_bytes_per_second", m.write_bytes_per_second)
+      .member("commits", m.commits)
+      .member("slow_commits", m.slow_commits)
+      .end_object();
+  return w.take();
+}
+
+std::string encode(const SweepStatus& m) {
+  json::Writer w;
+  w.begin_object().member("pending", m.pending).end_object();
+  return w.take();
+}
+
 std::string encode(const Receipt& m) {
   json::Writer w;
   write(w, m);
@@ -533,6 +552,21 @@ Result<HeartbeatAgeAnswer> decode_heartbeat_age_answer(std::string_view body) {
                                          [](MoveFields& f, HeartbeatAgeAnswer& m) {
                                            f.span("silent_ms", m.silent_ms).count("term", m.term);
                                          });
+}
+
+Result<SourceStatus> decode_source_status(std::string_view body) {
+  return decode_move<SourceStatus>("the source's status", body, [](MoveFields& f, SourceStatus& m) {
+    f.count("bytes", m.bytes)
+        .count("write_bytes_per_second", m.write_bytes_per_second)
+        .count("commits", m.commits)
+        .count("slow_commits", m.slow_commits);
+  });
+}
+
+Result<SweepStatus> decode_sweep_status(std::string_view body) {
+  return decode_move<SweepStatus>("the sweep's status", body, [](MoveFields& f, SweepStatus& m) {
+    f.flag("pending", m.pending);
+  });
 }
 
 }  // namespace narad::wire

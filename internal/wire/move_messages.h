@@ -201,6 +201,7 @@ struct MoveReport {
   std::uint64_t frozen_ms = 0;  // of the freeze in force, or the last one
   std::string blocked;          // copy_unverifiable, source_dead_copy_behind, source_went_back, …
   std::string last_error;
+  std::string slowed_by = {};  // the node whose commit latency slows the copy now, if any
   friend bool operator==(const MoveReport&, const MoveReport&) = default;
 };
 // The disk usage of a node's data directory in bytes, as last measured.
@@ -226,12 +227,30 @@ struct HeartbeatAgeAnswer {
   friend bool operator==(const HeartbeatAgeAnswer&, const HeartbeatAgeAnswer&) = default;
 };
 
+// The current load of a move's source, which the destination polls. Needs feature level 4.
+struct SourceStatus {
+  std::uint64_t bytes = 0;                   // of the partition; 0 if it is not open
+  std::uint64_t write_bytes_per_second = 0;  // into the partition
+  // The commits of the whole node since it started, and those that exceeded its latency target.
+  std::uint64_t commits = 0;
+  std::uint64_t slow_commits = 0;
+  friend bool operator==(const SourceStatus&, const SourceStatus&) = default;
+};
+
+// Whether the source of an ended move has yet to sweep its copy. Needs feature level 4.
+struct SweepStatus {
+  bool pending = false;
+  friend bool operator==(const SweepStatus&, const SweepStatus&) = default;
+};
+
 std::string encode(const Listing& m);
 std::string encode(const FreezeRequest& m);
 std::string encode(const FreezeAnswer& m);
 std::string encode(const SegmentDigests& m);
 std::string encode(const MoveReports& m);
 std::string encode(const HeartbeatAgeAnswer& m);
+std::string encode(const SourceStatus& m);
+std::string encode(const SweepStatus& m);
 std::string encode(const Receipt& m);  // at most metastore::kReceiptBytesMax
 
 Result<Listing> decode_listing(std::string_view body);
@@ -240,5 +259,7 @@ Result<FreezeAnswer> decode_freeze_answer(std::string_view body);
 Result<SegmentDigests> decode_segment_digests(std::string_view body);
 Result<MoveReports> decode_move_reports(std::string_view body);
 Result<HeartbeatAgeAnswer> decode_heartbeat_age_answer(std::string_view body);
+Result<SourceStatus> decode_source_status(std::string_view body);
+Result<SweepStatus> decode_sweep_status(std::string_view body);
 
 }  // namespace narad::wire

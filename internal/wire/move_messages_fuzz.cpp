@@ -27,7 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace narad::wire;
   if (size == 0) return 0;
   const std::string_view body(reinterpret_cast<const char*>(data) + 1, size - 1);
-  switch (data[0] % 7) {
+  switch (data[0] % 9) {
     case 0:
       check(decode_listing(body), &decode_listing);
       break;
@@ -45,6 +45,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 5:
       check(decode_heartbeat_age_answer(body), &decode_heartbeat_age_answer);
+      break;
+    case 7:
+      check(decode_source_status(body), &decode_source_status);
+      break;
+    case 8:
+      check(decode_sweep_status(body), &decode_sweep_status);
       break;
     default:
       check_marker(body);

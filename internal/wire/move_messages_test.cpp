@@ -294,5 +294,18 @@ TEST(MoveMarker, AnyFlippedBitAndAnyCut_IsNoMarker) {
   EXPECT_FALSE(decode_marker_file(std::string(kMarkerFileBytesMax + 1, '\n')));
 }
 
+TEST(MoveMessages, Statuses_AndTheNodeThatSlowsAMove_SurviveTheWire) {
+  const SourceStatus status{9, 8, 7, 1};
+  EXPECT_EQ(encode(status),
+            R"({"bytes":9,"write_bytes_per_second":8,"commits":7,"slow_commits":1})");
+  EXPECT_EQ(decode_source_status(encode(status)).value(), status);
+  EXPECT_EQ(decode_source_status(R"({"bytes":9})").error().code(), Errc::invalid_argument);
+  EXPECT_TRUE(decode_sweep_status(R"({"pending":true})").value().pending);
+  EXPECT_FALSE(decode_sweep_status(encode(SweepStatus{})).value().pending);
+  MoveReports slowed = reports();
+  slowed.moves[0].slowed_by = "narad-1";
+  EXPECT_EQ(decode_move_reports(encode(slowed)).value(), slowed);
+}
+
 }  // namespace
 }  // namespace narad::wire

@@ -110,6 +110,13 @@ class Schema {
     number("moves.max_bytes_per_second", "NARAD_MOVES_MAX_BYTES_PER_SECOND",
            c.moves.max_bytes_per_second);
     number("moves.max_disk_percent", "NARAD_MOVES_MAX_DISK_PERCENT", c.moves.max_disk_percent);
+    number("moves.max_in_flight", "NARAD_MOVES_MAX_IN_FLIGHT", c.moves.max_in_flight);
+    duration("moves.commit_latency_target", "NARAD_MOVES_COMMIT_LATENCY_TARGET",
+             c.moves.commit_latency_target);
+    duration("moves.force_promote_after", "NARAD_MOVES_FORCE_PROMOTE_AFTER",
+             c.moves.force_promote_after, force_promote_wait(c));
+    duration("moves.dead_target_after", "NARAD_MOVES_DEAD_TARGET_AFTER", c.moves.dead_target_after,
+             dead_target_wait(c));
     number("limits.requests_per_second", "NARAD_LIMITS_REQUESTS_PER_SECOND",
            c.limits.requests_per_second);
     number("limits.bytes_per_second", "NARAD_LIMITS_BYTES_PER_SECOND", c.limits.bytes_per_second);
@@ -212,7 +219,12 @@ class Schema {
     };
   }
   void duration(std::string_view path, std::string_view env, Nanos& out) {
-    Setting& s = add(path, env, format_duration(out));
+    duration(path, env, out, out);
+  }
+  // `out` may be an optional whose default depends on other settings. `value` is the one in effect.
+  template <class T>
+  void duration(std::string_view path, std::string_view env, T& out, Nanos value) {
+    Setting& s = add(path, env, format_duration(value));
     s.from_text = [&out](std::string_view v) -> Result<void> {
       NARAD_TRY(out, parse_duration(v));
       return ok();
@@ -477,6 +489,14 @@ int compression_level_of(const Config::Storage& storage) {
   if (storage.compression_level == "better") return 7;
   if (storage.compression_level == "default") return 3;
   return 1;
+}
+
+Nanos force_promote_wait(const Config& config) {
+  return config.moves.force_promote_after.value_or(config.timing.dead_after * 4);
+}
+
+Nanos dead_target_wait(const Config& config) {
+  return config.moves.dead_target_after.value_or(config.timing.dead_after * 4);
 }
 
 std::vector<SettingInfo> describe_settings() {

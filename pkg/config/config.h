@@ -83,6 +83,11 @@ struct Config {
   struct Moves {
     std::uint64_t max_bytes_per_second = 0;  // 0: no limit
     std::uint32_t max_disk_percent = 90;     // no move is taken that would fill a disk beyond it
+    std::uint32_t max_in_flight = 8;         // in the cluster; the leader's value applies
+    Nanos commit_latency_target = std::chrono::milliseconds(5);
+    // Read these two through force_promote_wait() and dead_target_wait(), which supply the default.
+    std::optional<Nanos> force_promote_after;
+    std::optional<Nanos> dead_target_after;
   } moves;
   struct Limits {
     std::uint64_t requests_per_second = 0;  // per user; 0: no limit
@@ -150,6 +155,11 @@ Result<std::string> secret_in(std::string_view content, std::string_view file);
 
 // zstd level of storage.compression_level: fastest 1, default 3, better 7, best 11.
 int compression_level_of(const Config::Storage& storage);
+
+// Return moves.force_promote_after and moves.dead_target_after. The default of both is four times
+// timing.dead_after, which is two minutes outside tests.
+Nanos force_promote_wait(const Config& config);
+Nanos dead_target_wait(const Config& config);
 
 // One setting as the help, the manual page and docs/configuration.md show it.
 struct SettingInfo {

@@ -74,16 +74,34 @@ constexpr Meaning kMeanings[] = {
     {"topic.default_max_acked_ahead_per_partition",
      "Default limit on the acks that one partition holds for messages after its oldest unacked "
      "message."},
-    {"fanout.max_batch_records", "Reserved for fan-out, which is not implemented. Has no effect."},
-    {"fanout.max_batch_bytes", "Reserved for fan-out, which is not implemented. Has no effect."},
-    {"fanout.linger_ms", "Reserved for fan-out, which is not implemented. Has no effect."},
+    {"fanout.max_batch_records",
+     "The most records that are copied from a partition to a child topic in one batch. Values "
+     "above 65536 count as 65536."},
+    {"fanout.max_batch_bytes",
+     "The most bytes of keys and payloads in such a batch; a larger record is copied alone. Values "
+     "above 16 MiB count as 16 MiB."},
+    {"fanout.linger_ms",
+     "How long such a batch waits for more records before it is copied. 0 means the default."},
     {"moves.max_bytes_per_second",
      "Limit on the move traffic that this node receives, and separately on what it sends. With 0 "
-     "there is no fixed limit, and copying yields to client writes. A cluster throttle overrides "
-     "this setting."},
+     "there is no fixed limit, and moves follow moves.commit_latency_target. A cluster throttle "
+     "that is a rate or `off` overrides this setting."},
     {"moves.max_disk_percent",
      "The node refuses an incoming move that would fill the disk beyond this percentage. From 1 to "
      "100."},
+    {"moves.max_in_flight",
+     "The planner and plans start no further move while this many run in the cluster. The "
+     "leader's value applies, so give every node the same one. From 1 to 256."},
+    {"moves.commit_latency_target",
+     "A move without a rate limit slows down while more than 2% of this node's commits take "
+     "longer than this. On a disk that is slow even without moves, twice its usual 99th "
+     "percentile applies instead. From 1ms to 10s."},
+    {"moves.force_promote_after",
+     "How long the source of a move must be dead before this node, as the destination, takes "
+     "over with its complete copy. Nodes may have different values. From 30s to 24h."},
+    {"moves.dead_target_after",
+     "How long the destination of a move may be silent before the move is cancelled. The "
+     "leader's value applies. From 30s to 24h."},
     {"limits.requests_per_second",
      "Request rate limit for each user on this node. Above it, requests get 429. 0 means no "
      "limit."},

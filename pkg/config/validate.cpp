@@ -58,6 +58,32 @@ void validate_peers(const Config& c, Problems& problems) {
   }
 }
 
+void validate_moves(const Config& c, Problems& problems) {
+  const Config::Moves& moves = c.moves;
+  if (moves.max_disk_percent < 1 || moves.max_disk_percent > 100) {
+    problems.push_back("moves.max_disk_percent: must be from 1 to 100");
+  }
+  if (moves.max_in_flight < 1 || moves.max_in_flight > 256) {
+    problems.push_back("moves.max_in_flight: must be from 1 to 256");
+  }
+  if (moves.commit_latency_target < std::chrono::milliseconds(1) ||
+      moves.commit_latency_target > std::chrono::seconds(10)) {
+    problems.push_back("moves.commit_latency_target: must be from 1ms to 10s");
+  }
+  const auto check_wait = [&](std::string_view path, std::optional<Nanos> wait,
+                              std::string_view why) {
+    if (!wait || (*wait >= c.timing.dead_after && *wait <= std::chrono::hours(24))) return;
+    problems.push_back(cat(path, ": must be from ", format_duration(c.timing.dead_after), " to 24h",
+                           *wait < c.timing.dead_after ? why : ""));
+  };
+  // The lower bound is twice the move lease, which no setting outside timing.* changes. It
+  // therefore holds for a source with any configuration and of any release.
+  check_wait("moves.force_promote_after", moves.force_promote_after,
+             ", so that a source that is cut off has stopped committing before it is replaced");
+  check_wait("moves.dead_target_after", moves.dead_target_after,
+             ", because a node is not marked dead any sooner");
+}
+
 std::string names_of_phases() {
   std::string names;
   for (const std::string_view phase : kMovePhases) names += cat(names.empty() ? "" : ", ", phase);
@@ -118,8 +144,7 @@ std::vector<std::string> validate(Config& c) {
           "topic.default_max_acked_ahead_per_partition: must be above 0");
   require(c.fanout.max_batch_records > 0, "fanout.max_batch_records: must be above 0");
   require(c.fanout.max_batch_bytes > 0, "fanout.max_batch_bytes: must be above 0");
-  require(c.moves.max_disk_percent >= 1 && c.moves.max_disk_percent <= 100,
-          "moves.max_disk_percent: must be from 1 to 100");
+  validate_moves(c, problems);
   for (const std::string& origin : c.http.trusted_origins) {
     require(is_origin(origin),
             cat("http.trusted_origins: \"", origin,

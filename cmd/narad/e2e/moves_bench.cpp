@@ -1,6 +1,6 @@
 // Benchmarks moves between real nodes on one machine, relative to baselines from the same run:
-// copying, freezes, the effect on other partitions, the throttle, memory, and draining unused
-// partitions. With --check, exits 1 if a limit is missed.
+// copying on an idle cluster and under load, freezes, the effect on other partitions, the throttle,
+// memory, and draining unused partitions. With --check, exits 1 if a limit is missed.
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -14,6 +14,7 @@
 #include <fstream>
 #include <functional>
 #include <random>
+#include <set>
 #include <thread>
 
 #include "cmd/narad/e2e/cluster.h"
@@ -35,6 +36,7 @@ struct Trouble {
 struct Sizes {
   std::uint64_t copy_mib = 5120;
   std::size_t freezes = 60;
+  std::size_t runs = 5;  // of the parts `copy` and `load`
 };
 
 Answer must(std::optional<Answer> answer, int status, const std::string& what) {
@@ -293,6 +295,21 @@ Copied copy_once(Cluster& cluster, std::size_t from, std::size_t to) {
   return out;
 }
 
+// Waits until the old copies of "big" are gone, so that checking them disturbs no measurement.
+void await_swept(Cluster& cluster, std::size_t owner) {
+  const auto swept = [&] {
+    drain_output(cluster);
+    for (std::size_t i = 0; i < cluster.size(); ++i) {
+      const auto data = std::filesystem::path(cluster.directory()) / Cluster::id(i);
+      if (std::filesystem::exists(data / ".moves/big-0")) return false;
+      if (i != owner && std::filesystem::exists(data / "topics/big/p00000")) return false;
+    }
+    return true;
+  };
+  if (!soon(swept, 600s, 50ms)) fail("an old copy is not deleted");
+  ::sync();
+}
+
 // One that has done nothing yet: memory is measured over that.
 void restart(Cluster& cluster) {
   for (std::size_t i = 0; i < cluster.size(); ++i) {
@@ -313,7 +330,7 @@ void copying(const Sizes& sizes) {
   double memory[2] = {0, 0};
   std::size_t at = from;
   const std::string plain = cluster.directory() + "/plain";
-  for (int round = 0; round < 3; ++round) {
+  for (std::size_t round = 0; round < sizes.runs; ++round) {
     const auto files = segments_of(cluster, at, "big", 0);
     const double mib = static_cast<double>(size_of(files)) / (1 << 20);
     if (round == 0) state("partition", mib, "MiB");
@@ -322,7 +339,7 @@ void copying(const Sizes& sizes) {
     ::sync();
     const std::size_t to = (at + 1) % cluster.size();
     const Copied copied = copy_once(cluster, at, to);
-    ::sync();
+    await_swept(cluster, to);
     const double after = plain_copy(segments_of(cluster, to, "big", 0), plain);
     const double rate = mib / copied.seconds;
     state("  copied and synced through sockets", 2 * mib / (before + after), "MiB/s");
@@ -332,7 +349,8 @@ void copying(const Sizes& sizes) {
     memory[1] = std::max(memory[1], copied.destination_mib);
     at = to;
   }
-  report("moving / copying through sockets, median of 3", percentile(ratios, 0.5), "x", 0.7);
+  report(cat("moving / copying through sockets, median of ", sizes.runs), percentile(ratios, 0.5),
+         "x", 0.7);
   report("memory of the source over idle", memory[0], "MiB", 64, true);
   report("memory of the destination over idle", memory[1], "MiB", 64, true);
 }
@@ -459,7 +477,133 @@ void others(const Sizes& sizes) {
   state("produce on other partitions, during moves, p50", percentile(busy, 0.5), "ms");
   state("produce on other partitions, quiet, p99", before, "ms");
   state("produce on other partitions, during moves, p99", during, "ms");
-  report("  during eight moves / quiet, p99", during / before, "x", 2, true);
+}
+
+// ---- under load --------------------------------------------------------------------------------
+
+// Produces 1,000 single messages a second into "others", a third through each node.
+class Load {
+ public:
+  explicit Load(Cluster& cluster) : took_(cluster.size()) {
+    for (std::size_t i = 0; i < cluster.size(); ++i) {
+      threads_.emplace_back([this, i, port = cluster.node(i).port()] { run(port, i); });
+    }
+  }
+  ~Load() { join(); }
+  // Stops, and returns the 99th percentile of the requests in milliseconds.
+  double p99() {
+    join();
+    if (failed_) fail("a produce request failed");
+    std::vector<double> all;
+    for (const auto& some : took_) all.insert(all.end(), some.begin(), some.end());
+    if (all.empty()) fail("nothing was produced");
+    return percentile(all, 0.99);
+  }
+
+ private:
+  void join() {
+    stop_ = true;
+    for (std::thread& thread : threads_) thread.join();
+    threads_.clear();
+  }
+  void run(std::uint16_t port, std::size_t index) {
+    Http http(port);
+    const std::string body(256, 'x');
+    auto next = Clock::now() + 1ms * static_cast<int>(index);
+    for (std::size_t n = 0; !stop_; ++n) {
+      std::this_thread::sleep_until(next);
+      const auto start = Clock::now();
+      const auto answer = http.post(cat("/v1/topics/others/produce?key=k", n % 50), body);
+      if (!answer || answer->status != 202) failed_ = true;
+      took_[index].push_back(seconds_since(start) * 1000);
+      next = std::max(next + 3ms, Clock::now() - 30ms);
+    }
+  }
+  std::atomic<bool> stop_{false}, failed_{false};
+  std::vector<std::vector<double>> took_;
+  std::vector<std::thread> threads_;
+};
+
+struct Mode {
+  std::string name;
+  std::string throttle;  // the request body; empty for none
+  Duration limit;        // after this the move is aborted, and its rate so far counts
+  std::vector<double> mib_per_second = {}, p99_ms = {};
+};
+
+// Moves "big" to the next node under load, and adds the figures to `mode`. Returns the owner.
+std::size_t move_under_load(Cluster& cluster, std::size_t from, Mode& mode) {
+  const std::size_t to = (from + 1) % cluster.size();
+  Http http(cluster.node(to).port());
+  const Http::Headers headers{{"Content-Type", "application/json"}};
+  must(http.request(mode.throttle.empty() ? "DELETE" : "PUT", "/v1/cluster/throttle", mode.throttle,
+                    headers),
+       200, "throttle");
+  Load load(cluster);
+  std::this_thread::sleep_for(50ms);
+  const auto start = Clock::now();
+  const std::int64_t id = order(http, "big", 0, to);
+  json::object move;
+  double looks = 0, slowed = 0;
+  const auto ended = [&] {
+    drain_output(cluster);
+    move = json::parse(must(http.get(cat("/v1/cluster/moves/", id)), 200, "move").body).as_object();
+    ++looks;
+    if (move.contains("report") && move.at("report").as_object().contains("slowed_by")) ++slowed;
+    return move.at("outcome").as_string() != "running";
+  };
+  const bool done = soon(ended, mode.limit, 100ms) && moved(http, id);
+  const double seconds =
+      done ? move.at("took_ms").to_number<double>() / 1000 : seconds_since(start);
+  if (!done && !move.contains("report")) fail("a move has no report");
+  const json::value& bytes =
+      done ? move.at("receipt").at("bytes") : move.at("report").at("bytes_done");
+  mode.mib_per_second.push_back(bytes.to_number<double>() / (1 << 20) / seconds);
+  mode.p99_ms.push_back(load.p99());
+  std::printf("  %-8s %7.1f MiB/s, produce p99 %6.2f ms, backed off %3.0f %% of the time\n",
+              mode.name.c_str(), mode.mib_per_second.back(), mode.p99_ms.back(),
+              100 * slowed / looks);
+  if (!done) (void)http.post("/v1/cluster/moves/big/0/abort");  // 409 if it has just ended
+  const std::size_t owner = owners(cluster, "big", to).at(0);
+  await_swept(cluster, owner);
+  return owner;
+}
+
+// Compares the default with `throttle set off` and `gentle`. The runs are interleaved, and their
+// order rotates, so that a machine whose speed drifts favours none of them.
+void under_load(const Sizes& sizes) {
+  Cluster cluster(3);
+  begin(cluster);
+  create(cluster, "others", 6);
+  create(cluster, "big", 1);
+  std::size_t at = owners(cluster, "big").at(0);
+  put(cluster, "big", std::min<std::uint64_t>(sizes.copy_mib, 1024), at);
+  produce_while(cluster, [n = 0]() mutable { return n++ < 500; });  // first segments
+  ::sync();
+  std::vector<Mode> modes{{"default", "", 120s},
+                          {"off", R"({"max_bytes_per_second":0})", 120s},
+                          {"gentle", R"({"gentle":true})", 4s}};
+  std::vector<double> quiet;
+  for (std::size_t run = 0; run < sizes.runs; ++run) {
+    Load load(cluster);
+    std::this_thread::sleep_for(4s);
+    quiet.push_back(load.p99());
+    std::printf("  no move                 produce p99 %6.2f ms\n", quiet.back());
+    for (std::size_t i = 0; i < modes.size(); ++i) {
+      at = move_under_load(cluster, at, modes[(run + i) % modes.size()]);
+    }
+  }
+  const double quiet_p99 = percentile(quiet, 0.5);
+  state(cat("medians of ", sizes.runs, ": produce p99 without a move"), quiet_p99, "ms");
+  for (Mode& mode : modes) {
+    state(cat("copy rate, ", mode.name), percentile(mode.mib_per_second, 0.5), "MiB/s");
+    state("  produce p99 on other partitions", percentile(mode.p99_ms, 0.5), "ms");
+  }
+  report("copy rate, default / off",
+         percentile(modes[0].mib_per_second, 0.5) / percentile(modes[1].mib_per_second, 0.5), "x",
+         0.7);
+  report("produce p99 during a default move", percentile(modes[0].p99_ms, 0.5), "ms",
+         std::max(3 * quiet_p99, quiet_p99 + 5), true);
 }
 
 // ---- throttle ----------------------------------------------------------------------------------
@@ -567,10 +711,11 @@ void draining() {
   state("the node has left after", seconds_since(start), "s");
 }
 
-int bench(bool check, const std::string& only, const Sizes& sizes) {
-  const auto wanted = [&](std::string_view part) { return only.empty() || only == part; };
+int bench(bool check, const std::set<std::string>& only, const Sizes& sizes) {
+  const auto wanted = [&](const char* part) { return only.empty() || only.contains(part); };
   try {
     if (wanted("copy")) copying(sizes);
+    if (wanted("load")) under_load(sizes);
     if (wanted("freeze")) freezing(sizes);
     if (wanted("freeze")) freezing_in_memory(sizes);
     if (wanted("others")) others(sizes);
@@ -586,11 +731,13 @@ int bench(bool check, const std::string& only, const Sizes& sizes) {
 }  // namespace
 }  // namespace narad::e2e
 
-// moves_bench [--check] [--mib N] [--freezes N] [copy | freeze | others | throttle | drain]
+// moves_bench [--check] [--mib N] [--runs N] [--freezes N] [PART...]
+// The parts `load` and `others` move 1 GiB at most.
 int main(int argc, char** argv) {
   ::setenv("NARAD_BUILD_DIR", "build/release", 0);
   bool check = false;
-  std::string only;
+  const std::set<std::string> parts{"copy", "load", "freeze", "others", "throttle", "drain"};
+  std::set<std::string> only;
   narad::e2e::Sizes sizes;
   for (int i = 1; i < argc; ++i) {
     const std::string word = argv[i];
@@ -600,8 +747,15 @@ int main(int argc, char** argv) {
       sizes.copy_mib = std::strtoull(argv[++i], nullptr, 10);
     } else if (word == "--freezes" && i + 1 < argc) {
       sizes.freezes = std::strtoull(argv[++i], nullptr, 10);
+    } else if (word == "--runs" && i + 1 < argc) {
+      sizes.runs = std::max<std::size_t>(1, std::strtoull(argv[++i], nullptr, 10));
+    } else if (parts.contains(word)) {
+      only.insert(word);
     } else {
-      only = word;
+      std::printf(
+          "unknown argument %s; the parts are copy, load, freeze, others, throttle, drain\n",
+          word.c_str());
+      return 2;
     }
   }
   return narad::e2e::bench(check, only, sizes);

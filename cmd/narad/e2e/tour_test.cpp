@@ -1,9 +1,11 @@
-// Runs the commands of docs/getting-started.md as they are written, with other ports and
-// directories.
+// Runs the commands of docs/getting-started.md and of the page on moves as they are written, with
+// other ports and directories.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/manual_page.h"
+#include "pkg/base/text.h"
 
 namespace narad::e2e {
 namespace {
@@ -19,6 +21,17 @@ TEST(GettingStarted, EveryCommandOfTheTour_Works) {
   EXPECT_THAT(ran.out, HasSubstr("events/0 is on n2"));
   EXPECT_THAT(ran.out, HasSubstr("n3 exited with status 77"));
   EXPECT_THAT(ran.err, HasSubstr("verify: 20000 accepted, 20000 delivered, 0 lost"));
+}
+
+TEST(MovingPartitions, ThrottleCommandsOfTheManual_Work) {
+  const TempDir directory;
+  Broker node(directory / "data");
+  ASSERT_TRUE(node.start()) << node.why();
+  PageOptions options;
+  options.env["NARAD_ADDR"] = cat("http://127.0.0.1:", node.port());
+  const Ran ran = run_page("docs/operate/move-partitions.md", options);
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out, HasSubstr("gentle"));
 }
 
 }  // namespace

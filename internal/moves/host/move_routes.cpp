@@ -156,6 +156,22 @@ Task<http::Response> freeze(HandlersPtr handlers, http::Request request) {
   co_return answer(wire::encode(frozen.value()));
 }
 
+Task<http::Response> source_status(HandlersPtr handlers, http::Request request) {
+  auto move = move_of(request);
+  if (!move) co_return refuse(move.error());
+  auto found = co_await handlers->status->source_status({}, std::move(move.value()));
+  if (!found) co_return refuse(found.error());
+  co_return answer(wire::encode(found.value()));
+}
+
+Task<http::Response> sweep_status(HandlersPtr handlers, http::Request request) {
+  auto move = move_of(request);
+  if (!move) co_return refuse(move.error());
+  auto found = co_await handlers->status->sweep_status({}, std::move(move.value()));
+  if (!found) co_return refuse(found.error());
+  co_return answer(wire::encode(found.value()));
+}
+
 Task<http::Response> reports(HandlersPtr handlers, http::Request) {
   co_return answer(wire::encode(handlers->reports()));
 }
@@ -207,6 +223,10 @@ void add_move_routes(peer::Server& server, MoveHandlers handlers) {
   // An armed freeze must not be left half-way: it ends by its time, or by an entry of the log.
   steady.runs_to_its_end = true;
   add("POST /peer/v1/partitions/{topic}/{partition}/freeze", Lane::control, freeze, steady);
+  if (shared->status != nullptr) {
+    add("GET /peer/v1/partitions/{topic}/{partition}/status", Lane::data, source_status);
+    add("GET /peer/v1/partitions/{topic}/{partition}/sweep", Lane::data, sweep_status);
+  }
   add("GET /peer/v1/moves", Lane::control, reports);
   add("GET /peer/v1/quarantine", Lane::control, quarantine);
   add("GET /peer/v1/copies", Lane::control, copies);

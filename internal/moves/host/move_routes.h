@@ -24,6 +24,8 @@ struct MoveHandlers {
   std::function<Task<Result<wire::QuarantinedCopies>>()> copies = {};
   // Salvages or removes one of this node's quarantined copies.
   std::function<Task<Result<wire::CopyReport>>(wire::CopyRequest)> work_on_copy = {};
+  // This node's load and the progress of its sweep. It ignores the `node` argument.
+  StatusCalls* status = nullptr;
 };
 
 // Anything that `handlers` refers to must outlive `server`. REQUIRES: `server` is not listening

@@ -77,5 +77,15 @@ TEST(MoveTiming, HoweverShort_KeepsItsProportions) {
   EXPECT_EQ(runner_timing(config).force_promote_after, 12s);
 }
 
+// Nodes may have different waits, so the shortest one must cover the lease of every source.
+TEST(MoveTiming, ForcePromoteWait_DoesNotChangeTheLease) {
+  Config config;
+  for (const Nanos wait : {Nanos(30s), Nanos(24h)}) {
+    config.moves.force_promote_after = wait;
+    EXPECT_EQ(runner_timing(config).force_promote_after, wait);
+    EXPECT_EQ(source_timing(config).move_lease, 15s);
+  }
+}
+
 }  // namespace
 }  // namespace narad::moves::host

@@ -173,6 +173,22 @@ Task<Result<wire::FreezeAnswer>> RemoteSource::freeze(std::string node,
   co_return answer;
 }
 
+Task<Result<wire::SourceStatus>> RemoteStatus::source_status(std::string node, wire::MoveRef move) {
+  if (node == self_) co_return co_await own_.source_status(std::move(node), std::move(move));
+  peer::Call call = get(cat(partition_path(move.partition), "/status", move_query(move)));
+  const Asked how{Lane::data, kStatusDeadline};
+  NARAD_CO_TRY(auto body, co_await ask_node(caller_, node, how, std::move(call)));
+  co_return understood(node, wire::decode_source_status(body));
+}
+
+Task<Result<wire::SweepStatus>> RemoteStatus::sweep_status(std::string node, wire::MoveRef move) {
+  if (node == self_) co_return co_await own_.sweep_status(std::move(node), std::move(move));
+  peer::Call call = get(cat(partition_path(move.partition), "/sweep", move_query(move)));
+  const Asked how{Lane::data, kStatusDeadline};
+  NARAD_CO_TRY(auto body, co_await ask_node(caller_, node, how, std::move(call)));
+  co_return understood(node, wire::decode_sweep_status(body));
+}
+
 Task<Result<wire::HeartbeatAgeAnswer>> RemoteLeader::ask(std::string leader, std::string node) {
   if (leader == self_) co_return co_await own_(std::move(node));
   peer::Call call = get(cat("/peer/v1/members/", http::encode_component(node), "/silence"));
@@ -193,6 +209,13 @@ Task<Result<wire::MoveReports>> ask_for_moves(peer::Caller& caller, std::string 
   const Asked how{Lane::control, deadline};
   NARAD_CO_TRY(auto body, co_await ask_node(caller, node, how, get("/peer/v1/moves")));
   co_return understood(node, wire::decode_move_reports(body));
+}
+
+Task<Result<wire::DiskReports>> ask_for_disks(peer::Caller& caller, std::string node,
+                                              Nanos deadline) {
+  const Asked how{Lane::control, deadline};
+  NARAD_CO_TRY(auto body, co_await ask_node(caller, node, how, get("/peer/v1/disks")));
+  co_return understood(node, wire::decode_disk_reports(body));
 }
 
 Task<Result<wire::QuarantinedCopies>> ask_for_copies(peer::Caller& caller, std::string node,

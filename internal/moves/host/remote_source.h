@@ -11,6 +11,7 @@
 
 #include "internal/moves/calls.h"
 #include "internal/peer/peers.h"
+#include "internal/wire/disk_messages.h"
 #include "internal/wire/operation_messages.h"
 #include "internal/wire/quarantine_messages.h"
 
@@ -35,6 +36,20 @@ class RemoteSource final : public SourceCalls {
   const std::string self_;
   SourceCalls& own_;
   const std::size_t page_;
+};
+
+class RemoteStatus final : public StatusCalls {
+ public:
+  // Calls to `self` go to `own`. Both references must outlive this object.
+  RemoteStatus(peer::Caller& caller, std::string self, StatusCalls& own)
+      : caller_(caller), self_(std::move(self)), own_(own) {}
+  Task<Result<wire::SourceStatus>> source_status(std::string node, wire::MoveRef move) override;
+  Task<Result<wire::SweepStatus>> sweep_status(std::string node, wire::MoveRef move) override;
+
+ private:
+  peer::Caller& caller_;
+  const std::string self_;
+  StatusCalls& own_;
 };
 
 // Asks the current leader for a node's heartbeat age.
@@ -71,6 +86,10 @@ Task<Result<wire::MoveReports>> ask_for_moves(peer::Caller& caller, std::string 
 // level 3.
 Task<Result<wire::QuarantinedCopies>> ask_for_copies(peer::Caller& caller, std::string node,
                                                      Nanos deadline);
+
+// Returns the report of `node` on its disks. Needs feature level 4.
+Task<Result<wire::DiskReports>> ask_for_disks(peer::Caller& caller, std::string node,
+                                              Nanos deadline);
 
 // Returns the copies that `node` has in quarantine.
 Task<Result<wire::QuarantinedCopies>> ask_for_quarantine(peer::Caller& caller, std::string node,

@@ -113,8 +113,9 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quie
   set_segments(listing, *log);
   listing.bytes_per_second = pin->log->stats().bytes_per_second;
   if (move.move_id != RaftIndex(0)) {
-    listing.cursors = with_anchors(std::move(listing.cursors), found.records, listing.links,
-                                   move.incarnation, log->oldest(), log->hwm);
+    listing.cursors = with_anchors(std::move(listing.cursors), found.records,
+                                   partition_links(*now, move.partition), move.incarnation,
+                                   log->oldest(), log->hwm);
   }
 
   const UnixMillis listed_at = env_.clock.wall_millis();
@@ -211,6 +212,17 @@ Task<Result<void>> SourcePartitions::confirm_lost(const storage::Pin& pin, wire:
   const auto active = co_await blocking(env_, "move: the active segment", std::move(stat));
   if (!active) co_return as_unavailable(why);
   co_return ok();
+}
+
+wire::SourceStatus SourcePartitions::status(const TopicPartition& partition) {
+  wire::SourceStatus status;
+  const auto open = partitions_.find_open(partition);
+  if (!open) return status;
+  const seglog::LogViewPtr view = open->log->view();
+  status.bytes = view->active.bytes;
+  for (const seglog::SegmentInfo& segment : *view->sealed) status.bytes += segment.bytes;
+  status.write_bytes_per_second = open->log->stats().bytes_per_second;
+  return status;
 }
 
 Task<void> SourcePartitions::wait_for_leases(TopicPartition partition, Nanos at_most) {

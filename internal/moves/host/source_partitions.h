@@ -34,6 +34,7 @@ class SourcePartitions final : public moves::SourcePartitions {
   Task<Result<std::string>> read(wire::MoveRef move, Offset base, std::uint64_t from,
                                  std::uint64_t length) override;
   Task<Result<wire::SegmentDigests>> digests(wire::MoveRef move, Offset base) override;
+  wire::SourceStatus status(const TopicPartition& partition) override;
   Task<void> wait_for_leases(TopicPartition partition, Nanos at_most) override;
   void wake(const TopicPartition& partition) override { partitions_.wake_topic(partition.topic); }
   Task<void> close_elsewhere() override { (void)co_await partitions_.close_elsewhere(); }

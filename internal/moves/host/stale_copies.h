@@ -2,6 +2,7 @@
 // StaleCopies implements StaleCopyStore (internal/moves/sweep.h): it finds, reads, deletes and
 // quarantines partition directories on this node's disks for the sweep. Runs on the node's loop.
 #include <functional>
+#include <set>
 #include <string>
 
 #include "internal/datadir/data_dir.h"
@@ -22,6 +23,9 @@ class StaleCopies final : public StaleCopyStore {
   Task<Result<void>> reclaim(StaleCopy copy, LocalCopy seen) override;
   Task<Result<std::string>> quarantine(StaleCopy copy, std::string why) override;
   bool clock_trusted() const override { return clock_trusted_(); }
+  Task<Result<bool>> has_copy(TopicPartition partition) override;
+  void allow(RaftIndex move) override { allowed_.insert(move); }
+  void forbid(RaftIndex move) override { allowed_.erase(move); }
 
  private:
   // Returns `conflict` unless the applied state still shows the facts that classified the copy.
@@ -33,6 +37,7 @@ class StaleCopies final : public StaleCopyStore {
   storage::Partitions& partitions_;
   metastore::Proposer& metastore_;
   const std::function<bool()> clock_trusted_;
+  std::set<RaftIndex> allowed_;  // moves to this node that have no installed copy
 };
 
 }  // namespace narad::moves::host
