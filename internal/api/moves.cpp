@@ -103,7 +103,9 @@ Task<http::Response> start_move(Context& context, http::Request request) {
   auto params = parse_move_request(std::move(request.body));
   if (!params) co_return fail(context.env.log, "start move", params.error());
   const TopicPartition partition = params.value().partition;
-  call.target = cat(to_string(partition), " to ", params.value().to);
+  const metastore::MoveRequest& asked = params.value();
+  call.target = cat(to_string(partition), " to ", asked.to.empty() ? "its node" : asked.to,
+                    asked.disk.empty() ? "" : ", disk ", asked.disk);
   auto answer = co_await context.admin.start_move(std::move(params.value()));
   if (!answer) co_return fail_operation(context, call, "start move", answer.error());
   using metastore::StartOutcome;

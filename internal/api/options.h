@@ -16,6 +16,8 @@ inline constexpr std::uint32_t kConsumeMax = 1'000;   // messages per response
 inline constexpr std::size_t kSettleMax = 1'000;      // handles per ack:batch request
 inline constexpr std::size_t kMovesShownMax = 1'000;  // ended moves per response
 
+class Disks;
+
 struct Options {
   std::uint32_t default_partitions = 3;
   std::uint32_t max_partitions = 108;
@@ -28,6 +30,7 @@ struct Options {
   std::uint64_t response_bytes_max = std::uint64_t{256} << 20;  // total for all unsent responses
   std::vector<std::string> trusted_origins;  // exempt from the checks in browser_guard.h
   bool local_hosts_only = false;             // apply check_host(), for a development broker
+  Disks* disks = nullptr;                    // outlives the Api; null: the disk routes respond 503
 };
 
 inline constexpr Nanos kWaitCeiling = std::chrono::seconds(30);

@@ -267,6 +267,15 @@ Result<std::optional<std::string>> parse_quarantine_query(http::Query query) {
   return strict_param(query, "node");
 }
 
+Result<DiskQuery> parse_disk_query(http::Query query) {
+  DiskQuery out;
+  NARAD_TRY(auto disk, strict_param(query, "disk"));
+  if (!disk) return invalid("disk is required: a path or id that GET /v1/cluster/disks lists");
+  out.disk = std::move(*disk);
+  NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
+  return out;
+}
+
 Result<CopyQuery> parse_copy_query(http::Query query) {
   CopyQuery out;
   NARAD_TRY(auto path, strict_param(query, "path"));

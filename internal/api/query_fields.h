@@ -85,8 +85,14 @@ Result<PromoteQuery> parse_promote_query(http::Query query);
 // Parses `node`: the node whose moves to pause or resume. Returns "" for all moves.
 Result<std::string> parse_pause_query(http::Query query);
 
-// Parses `node`: the node whose quarantined copies to list. nullopt means every member.
+// Parses `node`: the node whose quarantined copies or disks to list. nullopt means every member.
 Result<std::optional<std::string>> parse_quarantine_query(http::Query query);
+
+struct DiskQuery {
+  std::string disk;  // its path or id; never empty
+  bool dry_run = false;
+};
+Result<DiskQuery> parse_disk_query(http::Query query);
 
 struct CopyQuery {
   std::string path;  // of the quarantined copy; never empty

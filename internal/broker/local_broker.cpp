@@ -18,6 +18,14 @@ constexpr std::uint64_t kAnswerBytes = 16u << 20;
 // Also the error for a handle whose partition was never used, and so has no leases.
 Error stale_handle() { return Error(Errc::gone, "receipt handle is not a live lease"); }
 
+// Whether a flip has ended the ownership that `row` shows. After a move between two disks, this
+// node is still the owner, but the partition that was open on the old disk is closed.
+bool has_flipped(const metastore::State& now, const metastore::TopicRow& row, PartitionId p) {
+  const Assignment* a = now.assignment(row.topic.name, p);
+  return a != nullptr && a->incarnation == row.topic.incarnation &&
+         a->owned_by_move != row.assignments[p.value()].owned_by_move;
+}
+
 Result<void> settle_result(delivery::SettleStatus status) {
   switch (status) {
     case delivery::SettleStatus::done:
@@ -139,9 +147,11 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(TopicPar
     co_return messages;  // waiting consumers are woken when leasing resumes
   }
   // A partition that was closed because it has just moved is not unavailable.
-  const auto unless_moved = [&](const Error& error) {
+  const auto unless_moved = [&](const Error& error) -> Result<std::vector<api::LeasedMessage>> {
     const auto may = may_lease(id, incarnation);
-    return !may && may.error().code() == Errc::not_owner ? may.error() : error;
+    if (!may && may.error().code() == Errc::not_owner) return may.error();
+    if (has_flipped(*metastore_.view(), *row, id.partition)) return messages;
+    return error;
   };
   auto opened = co_await partitions_.open(id, incarnation, storage::OpenFor::read);
   if (!opened) co_return unless_moved(opened.error());
@@ -152,8 +162,13 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(TopicPar
   options.visibility = visibility_of(row->topic);
   options.caps = caps_of(row->topic);
   // Checked when leases are taken, so that a freeze that began meanwhile counts.
-  if (moves_ != nullptr)
-    options.may_lease = [this, &id, incarnation] { return !!may_lease(id, incarnation); };
+  if (moves_ != nullptr) {
+    options.may_lease = [this, &id, &pin] {
+      if (!may_lease(id, pin->incarnation)) return false;
+      const metastore::ViewPtr view = metastore_.view();
+      return view->assignment(id.topic, id.partition)->owned_by_move == pin->by_move;
+    };
+  }
   auto result = co_await pin->delivery->consume(std::move(options));
   if (!result) co_return unless_moved(result.error());
   messages.reserve(result.value().records.size());
@@ -182,7 +197,9 @@ Task<Result<std::optional<StoredRecord>>> LocalBroker::replay(TopicPartition id,
   if (!batch) {
     // The partition may have been closed during the read because it moved.
     auto may = may_settle(id, incarnation);
-    co_return !may && may.error().code() == Errc::not_owner ? may.error() : batch.error();
+    if (!may && may.error().code() == Errc::not_owner) co_return may.error();
+    if (!has_flipped(*metastore_.view(), *topic, id.partition)) co_return batch.error();
+    co_return co_await replay(std::move(id), incarnation, offset);
   }
   for (auto& record : batch.value().records) {
     if (record.offset == offset) co_return std::optional<StoredRecord>(std::move(record));

@@ -315,6 +315,13 @@ Result<Identity> DataDir::adopt_cluster(FileSystem& fs, const std::string& data_
   return identity;
 }
 
+Result<Identity> DataDir::expect_disks(FileSystem& fs, const std::string& data_dir,
+                                       Identity identity, std::vector<std::string> ids) {
+  identity.expected_disk_ids = std::move(ids);
+  NARAD_TRY(write_identity(fs, join_path(data_dir, kIdentityName), identity));
+  return identity;
+}
+
 std::size_t DataDir::disks_missing() const {
   return static_cast<std::size_t>(
       std::ranges::count_if(disks_, [](const Disk& disk) { return !disk.missing.empty(); }));

@@ -63,6 +63,10 @@ class DataDir {
   // the node belongs to another cluster. Touches only the file, so it can run in a blocking job.
   static Result<Identity> adopt_cluster(FileSystem& fs, const std::string& data_dir,
                                         Identity identity, Adoption adoption);
+  // Replaces Identity::expected_disk_ids in node.json. It returns, writes and blocks as
+  // adopt_cluster() does, and must not run at the same time.
+  static Result<Identity> expect_disks(FileSystem& fs, const std::string& data_dir,
+                                       Identity identity, std::vector<std::string> ids);
   void set_identity(Identity identity) { identity_ = std::move(identity); }
   const std::vector<Disk>& disks() const { return disks_; }
   std::size_t disks_missing() const;

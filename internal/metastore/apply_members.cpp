@@ -1,6 +1,9 @@
 // Applies the commands that change cluster members.
+#include <algorithm>
+
 #include "internal/metastore/apply.h"
 #include "internal/metastore/apply_commands.h"
+#include "internal/metastore/disk_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore::commands {
@@ -19,11 +22,26 @@ std::string member_problem(const RegisterMember& c) {
     if (disk.empty()) return "a disk needs an id";
     if (disk.size() > kMemberIdBytesMax) return "the id of a disk is too long";
   }
+  if (!c.disk_paths.empty() && c.disk_paths.size() != c.disks.size()) {
+    return "a member needs one path for each disk, or none";
+  }
+  for (const std::string& path : c.disk_paths) {
+    if (path.size() > kMemberAddressBytesMax) return "the path of a disk is too long";
+  }
   if (c.version.size() > kVersionBytesMax) return "the version of the member is too long";
   for (const std::string* text : {&c.http_addr, &c.cluster_addr, &c.boot_id}) {
     if (text->size() > kMemberAddressBytesMax) return "an address of the member is too long";
   }
   return {};
+}
+
+// Ends the drains of the disks that have been taken out of the member. An absent disk that still
+// holds partitions may only be unmounted, so its drain continues when it is back.
+void forget_removed_disks(const State& state, Member& m) {
+  std::erase_if(m.draining_disks, [&](const std::string& disk) {
+    return std::ranges::find(m.disks, disk) == m.disks.end() &&
+           disk_loads(state)[m.id][disk].partitions == 0;
+  });
 }
 
 void end_hold(Member& m) {
@@ -108,6 +126,8 @@ CommandResult run(State& state, RaftIndex index, const RegisterMember& c) {
   member.cluster_addr = c.cluster_addr;
   member.boot_id = c.boot_id;
   member.disks = c.disks;
+  member.disk_paths = c.disk_paths;
+  forget_removed_disks(state, member);
   member.version = c.version;
   member.feature_level = c.feature_level;
   member.status = MemberStatus::alive;
@@ -172,6 +192,26 @@ CommandResult run(State& state, RaftIndex index, const SetDraining& c) {
   member.draining = c.draining;
   if (member.draining != old->draining) member.drain_id = c.draining ? index : RaftIndex(0);
   member.wal_lost = c.draining && (old->wal_lost || c.wal_lost);
+  member.changed_at = index;
+  state.versions.members = index;
+  store(state, member);
+  return done(std::move(member));
+}
+
+CommandResult run(State& state, RaftIndex index, const SetDiskDraining& c) {
+  const Member* old = state.members.find(c.node);
+  if (old == nullptr) return member_not_found(c.node);
+  if (old->is_draining(c.disk) == c.draining) return done(*old);
+  Member member = *old;
+  if (c.draining) {
+    if (std::ranges::find(old->disks, c.disk) == old->disks.end()) {
+      return {ResultCode::conflict, cat("member ", c.node, " has no disk ", c.disk), *old};
+    }
+    if (auto why = why_not_drainable(*old, c.disk)) return {ResultCode::conflict, *why, *old};
+    member.draining_disks.push_back(c.disk);
+  } else {
+    std::erase(member.draining_disks, c.disk);
+  }
   member.changed_at = index;
   state.versions.members = index;
   store(state, member);

@@ -112,6 +112,7 @@ class Planner {
       if (!m->receives() || (!request_.to.empty() && m->id != request_.to)) return;
       const bool silent = std::ranges::find(r.unanswered, m->id) != r.unanswered.end();
       for (const std::string& disk : m->disks) {
+        if (!m->receives_on(disk)) continue;
         const bool doubtful = silent || (m->id == r.owner && disk == r.owner_disk);
         const std::tuple rank(doubtful, on_node_[m->id], on_disk_[{m->id, disk}]);
         if (best && *best <= rank) continue;

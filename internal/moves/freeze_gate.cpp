@@ -43,7 +43,7 @@ Error unsure_error() {
 }
 Error frozen_error() {
   return Error(Errc::unavailable,
-               "the partition is frozen for the last step of its move to another node; try again");
+               "the partition is frozen for the last step of its move; try again");
 }
 Error over_error() {
   return Error(Errc::conflict, "that freeze is not in force; request a new one");
@@ -60,6 +60,7 @@ void FreezeGate::see(const Assignment* row, bool known) {
     return;
   }
   row_move_ = row->move_id;
+  row_stays_on_node_ = row->target_node == row->owner_node;
   row_epoch_ = row->freeze_epoch;
   row_armed_ = row->freeze_armed;
   switch (phase_) {

@@ -105,8 +105,9 @@ class FreezeGate {
   Result<void> may_settle() const;
   // Whether commits need the move lease, which they do while the partition is being moved. The row
   // shows a move from its first listing to its end, since its listings are served only then; and
-  // nothing is committed before the first barrier after a start.
-  bool needs_lease() const { return row_move_ != RaftIndex(0); }
+  // nothing is committed before the first barrier after a start. A move between two disks of this
+  // node needs no lease, because it cannot be force-promoted.
+  bool needs_lease() const { return row_move_ != RaftIndex(0) && !row_stays_on_node_; }
 
   GatePhase phase() const { return phase_; }
   const Ownership& ownership() const { return ownership_; }
@@ -131,6 +132,7 @@ class FreezeGate {
   RaftIndex row_move_{0};
   std::uint64_t row_epoch_ = 0;
   bool row_armed_ = false;
+  bool row_stays_on_node_ = false;
 
   std::uint64_t epoch_ = 0;  // of the freeze that keeps it closed
   RaftIndex move_{0};        // the move that holds or requests that freeze

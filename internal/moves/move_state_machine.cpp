@@ -70,6 +70,9 @@ AssignmentView assignment_view(const metastore::State& state, const MoveKey& key
   }
   if (const metastore::Member* source = state.members.find(key.source)) {
     seen.source_is_member = true;
+    // The source of a move between two disks is this process. It may be cut off and marked dead,
+    // but it still has every record, so such a move is never force-promoted.
+    if (key.source == key.self) return seen;
     seen.source_dead = source->status == metastore::MemberStatus::dead;
     seen.dead_mark = source->dead_mark;
   }

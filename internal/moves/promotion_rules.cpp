@@ -48,6 +48,12 @@ Result<wire::Promotion> check_promotable_move(const metastore::State& state,
                    cat(name, " is not being moved, so there is no copy to promote",
                        plan.source.empty() ? "" : "; its owner is ", plan.source));
   }
+  if (plan.target == plan.source) {
+    return refused(plan, "same_node",
+                   cat(name, " is moving between two disks of ", plan.source,
+                       ", and such a move is never promoted. If the old disk is lost, abort the "
+                       "move, reset the partition, and salvage the quarantined copy"));
+  }
   if (source != nullptr && source->status != metastore::MemberStatus::dead) {
     return refused(plan, "source_alive",
                    cat("the source ", plan.source,

@@ -72,7 +72,8 @@ Task<Result<DisposalCase>> Worker::gather_disposal_case(std::string source, Raft
   // The partition here is then older than the staged copy, and proves nothing about it.
   if (c.owned_here && row->owned_by_move < staged_by) c.owned_here = c.row_exists = false;
   const metastore::Member* member = view->members.find(source);
-  c.source_gone = member == nullptr || member->status == metastore::MemberStatus::dead;
+  c.source_gone =
+      source != key_.self && (member == nullptr || member->status == metastore::MemberStatus::dead);
   if (c.owned_here) {
     auto read = [&fs = env_.fs, path = path()] { return read_marker(fs, path); };
     NARAD_CO_TRY(auto marker, co_await blocking(env_, "move marker", std::move(read)));

@@ -6,6 +6,7 @@
 #include "internal/moves/host/free_space.h"
 #include "internal/moves/host/move_timing.h"
 #include "internal/moves/host/own_source.h"
+#include "internal/moves/host/own_status.h"
 #include "internal/moves/host/partition_installer.h"
 #include "internal/moves/host/promote_calls.h"
 #include "internal/moves/host/remote_source.h"
@@ -17,16 +18,19 @@
 
 namespace narad::node {
 
-// Set by attach(). The members from `owners` on are set only on a node with peers.
+// Set by attach(). The members from `owners` on are set only on a node that can receive a move, and
+// `owners` only on one with peers.
 struct MoveParts::Parts {
   std::unique_ptr<moves::host::SourcePartitions> source_partitions;
   std::unique_ptr<moves::host::OwnSource> own;
   std::unique_ptr<moves::host::RemoteSource> owners;
-  std::unique_ptr<moves::host::RemoteLeader> leader;
+  std::unique_ptr<moves::LeaderCalls> leader;
   std::unique_ptr<moves::host::PartitionInstaller> place;
   std::unique_ptr<moves::host::StaleCopies> stale_copies;
   std::unique_ptr<moves::Runner> runner;
   std::unique_ptr<moves::Sweep> sweep;
+  std::unique_ptr<moves::host::OwnStatus> own_status;
+  std::unique_ptr<moves::host::RemoteStatus> peer_status;
 };
 
 namespace {
@@ -51,7 +55,6 @@ MoveParts::MoveParts(Env& env, const Config& config, const datadir::DataDir& dat
       source_metastore_(wrapped(hooks_.source_metastore, metastore)),
       runner_metastore_(wrapped(hooks_.runner_metastore, metastore)),
       parts_(std::make_unique<Parts>()),
-      sweep_due_(env),
       tasks_(env) {
   moves::SourceTiming timing = moves::host::source_timing(config);
   timing.move_lease = hooks_.move_lease.value_or(timing.move_lease);
@@ -84,15 +87,23 @@ void MoveParts::attach(storage::Partitions& partitions, std::function<bool()> cl
   parts_->own = std::make_unique<moves::host::OwnSource>(*source_);
   source_->attach(*parts_->source_partitions);
   source_->start();
-  if (plane_ != nullptr) open_runner(partitions, std::move(clock_trusted));
+  // A disk that has been removed counts too: a move from it may have left a staged copy.
+  const bool several_disks = data_.identity().disk_ids.size() > 1;
+  if (plane_ != nullptr || several_disks) open_runner(partitions, std::move(clock_trusted));
 }
 
 void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool()> clock_trusted) {
   Parts& p = *parts_;
-  p.owners = std::make_unique<moves::host::RemoteSource>(plane_->caller(), node_id_, *p.own);
-  p.leader = std::make_unique<moves::host::RemoteLeader>(
-      plane_->caller(), node_id_, [this] { return metastore_.leader().node; },
-      [this](std::string node) { return plane_->heartbeat_age(std::move(node)); });
+  moves::SourceCalls* owners = p.own.get();
+  if (plane_ != nullptr) {
+    p.owners = std::make_unique<moves::host::RemoteSource>(plane_->caller(), node_id_, *p.own);
+    owners = p.owners.get();
+    p.leader = std::make_unique<moves::host::RemoteLeader>(
+        plane_->caller(), node_id_, [this] { return metastore_.leader().node; },
+        [this](std::string node) { return plane_->heartbeat_age(std::move(node)); });
+  } else {
+    p.leader = std::make_unique<moves::host::OwnLeader>();
+  }
   p.place = std::make_unique<moves::host::PartitionInstaller>(env_, node_id_, data_, partitions,
                                                               metastore_);
   p.stale_copies = std::make_unique<moves::host::StaleCopies>(env_, node_id_, data_, partitions,
@@ -101,13 +112,24 @@ void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool(
   timing.plant_believes_less = hooks_.believes_less;
   p.runner = std::make_unique<moves::Runner>(env_, node_id_,
                                              runner_metastore_ ? *runner_metastore_ : metastore_,
-                                             *p.owners, *p.leader, *p.place, timing);
-  moves::host::add_promote_route(plane_->server(), *p.runner);
-  p.sweep = std::make_unique<moves::Sweep>(env_, node_id_, metastore_, *p.owners, *p.stale_copies);
+                                             *owners, *p.leader, *p.place, timing);
+  p.sweep = std::make_unique<moves::Sweep>(env_, node_id_, metastore_, *owners, *p.stale_copies);
   p.runner->on_tick([this] {
     const bool leaves = has_unchecked_copies(emptied_under());
-    if (parts_->sweep->tick() || leaves) sweep_due_.notify_all();
+    if (parts_->sweep->tick() || leaves) parts_->sweep->wake();
   });
+  source_->on_stale_copy([this] { parts_->sweep->request(); });
+  p.own_status = std::make_unique<moves::host::OwnStatus>(*source_, *p.sweep);
+  moves::StatusCalls* status = p.own_status.get();
+  if (plane_ != nullptr) {
+    p.peer_status =
+        std::make_unique<moves::host::RemoteStatus>(plane_->caller(), node_id_, *status);
+    status = p.peer_status.get();
+  }
+  p.runner->pace_by(*status, source_->commit_latency());
+  p.runner->wait_for(*p.sweep);
+  if (plane_ == nullptr) return;
+  moves::host::add_promote_route(plane_->server(), *p.runner);
   plane_->membership().heartbeats().report_capacity([this] { return capacity_; });
 }
 
@@ -115,6 +137,7 @@ moves::host::MoveHandlers MoveParts::handlers() {
   NARAD_ASSERT(parts_->runner != nullptr);
   moves::host::MoveHandlers handlers;
   handlers.source = parts_->own.get();
+  handlers.status = parts_->own_status.get();
   handlers.heartbeat_age = [this](std::string node) {
     return plane_->heartbeat_age(std::move(node));
   };
@@ -131,6 +154,10 @@ void MoveParts::start(std::function<std::uint64_t()> accepted) {
   parts_->runner->start();
 }
 
+void MoveParts::on_commit(Nanos took) {
+  source_->commit_latency().on_commit(env_.clock.mono(), took);
+}
+
 Task<void> MoveParts::capacity_loop() {
   for (;;) {
     auto job = [&fs = env_.fs, disks = data_.disks()] { return datadir::free_space(fs, disks); };
@@ -145,7 +172,7 @@ Task<void> MoveParts::capacity_loop() {
 // Runs in its own task, so that it blocks no move. Ticks that arrive during a sweep are skipped.
 Task<void> MoveParts::sweep_loop() {
   for (;;) {
-    co_await sweep_due_.wait();
+    co_await parts_->sweep->until_due();
     // The staging directory of an aborted move may also hold the only copy.
     const RaftIndex emptied = parts_->runner->idle() ? emptied_under() : RaftIndex(0);
     const auto left = co_await parts_->sweep->run();

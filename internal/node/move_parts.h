@@ -35,7 +35,7 @@ struct MoveStats {
 
 class MoveParts {
  public:
-  // The references must outlive this object. `plane` is null on a node without peers or moves.
+  // The references must outlive this object. `plane` is null on a node without peers.
   MoveParts(Env& env, const Config& config, const datadir::DataDir& data,
             metastore::Proposer& metastore, ClusterPlane* plane, moves::host::MoveHooks hooks);
   ~MoveParts();  // REQUIRES: stop() has returned, or the node was killed
@@ -48,10 +48,13 @@ class MoveParts {
               std::function<storage::TrustedClock::Misdated()> misdated);
   // Returns the handlers for ClusterPlane::listen(). REQUIRES: attach() was called; a plane exists.
   moves::host::MoveHandlers handlers();  // without `reports`, which covers the whole node
-  // Starts the moves to this node and the sweep; does nothing without a plane. Copying yields to
+  // Starts the moves to this node and the sweep; does nothing on a node with neither peers nor a
+  // second disk. Under the gentle throttle, copying yields to
   // client writes, measured by local commits and by `accepted`, a growing count of accepted
   // records. REQUIRES: attach() was called.
   void start(std::function<std::uint64_t()> accepted);
+  // Records how long a sync of the ingress WAL or of a partition took. Moves are paced by this.
+  void on_commit(Nanos took);
   Task<void> stop_working();
   Task<void> stop();
 
@@ -60,6 +63,8 @@ class MoveParts {
 
   std::vector<wire::MoveReport> reports() const;
   MoveStats stats() const;
+  // Returns the free space of this node's disks as last measured; no disks before start().
+  const wire::MemberCapacity& capacity() const { return capacity_; }
   // Returns wire::DrainStatus::unchecked_copies for that drain (0: none). The caller passes the
   // drain because, after a restart, the node may know of it before its metastore does.
   bool has_unchecked_copies(RaftIndex drain) const;
@@ -86,8 +91,7 @@ class MoveParts {
   std::unique_ptr<moves::Source> source_;
   std::unique_ptr<Parts> parts_;
   wire::MemberCapacity capacity_;  // of this node's disks, as last measured
-  Event sweep_due_;
-  RaftIndex swept_under_{0};  // the drain under which nothing was left for the sweep
+  RaftIndex swept_under_{0};       // the drain under which nothing was left for the sweep
   TaskGroup tasks_;
 };
 

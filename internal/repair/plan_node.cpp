@@ -150,6 +150,25 @@ std::optional<Identity> plan_identity(const Survey& survey, Plan& plan) {
 
 // ---- disk.id ------------------------------------------------------------------------------------
 
+// Returns the disks of `node` that may hold a directory of a partition that the node owns. Besides
+// the partition's own disk, those are the ends of its moves between the node's disks.
+std::set<std::string> disks_of(const State& state, const std::string& node,
+                               const TopicPartition& partition) {
+  const Assignment* a = state.assignment(partition.topic, partition.partition);
+  if (a == nullptr || a->owner_node != node) return {};
+  std::set<std::string> disks{a->owner_disk};
+  if (a->target_node == node) disks.insert(a->target_disk);
+  if (a->owned_by_move == RaftIndex(0)) return disks;
+  state.moves.for_each([&](const auto& move) {
+    if (move->incarnation == a->incarnation && move->partition == partition.partition &&
+        move->from_node == node && move->to_node == node) {
+      disks.insert(move->from_disk);
+      disks.insert(move->to_disk);
+    }
+  });
+  return disks;
+}
+
 // Returns the ids that a disk may have: those of node.json that no other disk has.
 std::vector<std::string> possible_ids(const Survey& survey, const Identity& identity,
                                       const NodeView& node, std::size_t disk) {
@@ -165,8 +184,7 @@ std::vector<std::string> possible_ids(const Survey& survey, const Identity& iden
   }
   for (const TopicFacts& topic : survey.disks[disk].topics) {
     for (const PartitionFacts& partition : topic.partitions) {
-      const Assignment* a = node.state->assignment(topic.name, partition.id);
-      if (disk != 0 && a != nullptr && a->owner_node == node.node_id) named.insert(a->owner_disk);
+      if (disk != 0) named.merge(disks_of(*node.state, node.node_id, {topic.name, partition.id}));
     }
   }
   // An additional disk that holds only partitions of other nodes is not this node's.

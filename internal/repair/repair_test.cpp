@@ -577,6 +577,23 @@ TEST(Repair, SegmentsOfAnotherPartition_AreNotAdopted) {
   EXPECT_THAT(s.user.shown, HasSubstr("holds the segments of another partition"));
 }
 
+TEST(Repair, DiskWithOnlyTheStaleCopyOfAMoveBetweenDisks_GetsItsOwnIdBack) {
+  Store s;
+  ASSERT_TRUE(s.start());
+  const auto moved = [&] {
+    return s.c.broker(1).view()->assignment("t", PartitionId(1))->owned_by_move != RaftIndex(0);
+  };
+  s.fs().fail_call(sim::FsCall::rename, 1, true, EIO, "/disk2/");  // keeps the stale copy
+  ASSERT_TRUE(s.c.on(1, s.c.admin(1).start_move({{"t", PartitionId(1)}, "", "/data"})));
+  ASSERT_TRUE(s.c.sim.run_until(moved, 1min));
+  stop(s.c, 1);
+  s.fs().clear_failures();
+  const auto id = s.fs().seen_bytes("/disk2/disk.id");
+  s.remove("/disk2/disk.id");
+  ASSERT_TRUE(s.run_repair()) << s.user.shown;
+  EXPECT_EQ(s.fs().seen_bytes("/disk2/disk.id"), id) << s.user.shown;
+}
+
 TEST(Repair, AnyDiskInUse_StopsBothTheRepairAndTheNode) {
   Store s;
   for (const std::string& disk : s.request.disks) {

@@ -82,6 +82,8 @@ std::vector<StorageWatch::Probe> StorageWatch::probes(bool closed_too) const {
       if (!row.used || row.owner_node != data_.identity().node_id) continue;
       Probe probe{{topic->topic.name, PartitionId(p)}, row, {}, {}, {}, {}};
       probe.open = partitions_.find_open(probe.id);
+      // Just after a move between two disks, the directory on the old disk may still be open.
+      if (probe.open && probe.open->by_move != row.owned_by_move) probe.open = nullptr;
       if (!probe.open && !closed_too && !missing_.contains(probe.id)) continue;
       if (const datadir::Disk* disk = data_.disk(row.owner_disk);
           disk != nullptr && disk->missing.empty()) {

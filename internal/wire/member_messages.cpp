@@ -33,6 +33,11 @@ void write_member(json::Writer& w, const MemberInfo& m) {
       .begin_array();
   for (const std::string& disk : m.disks) w.value(disk);
   w.end_array();
+  if (!m.disk_paths.empty()) {
+    w.key("disk_paths").begin_array();
+    for (const std::string& path : m.disk_paths) w.value(path);
+    w.end_array();
+  }
   write_release(w, m.release);
   w.end_object();
 }
@@ -61,6 +66,16 @@ void read_member(Fields& outer, MemberInfo& m) {
         }
         m.disks.emplace_back(v.as_string());
       });
+  if (f.has("disk_paths")) {
+    f.each("disk_paths", kDisksMax, [&](json::Value v) {
+      if (!v.is(json::Kind::string) || v.as_string().size() > kAddressBytesMax) {
+        f.fail("disk_paths", "contains an invalid path");
+        return;
+      }
+      m.disk_paths.emplace_back(v.as_string());
+    });
+    if (m.disk_paths.size() != m.disks.size()) f.fail("disk_paths", "needs one path for each disk");
+  }
   read_release(f, m.release);
   if (f.problem().empty() && m.id.empty()) f.fail("id", "is empty");
   if (f.problem().empty() && m.replica.value() == 0) f.fail("replica", "is 0");

@@ -49,6 +49,8 @@ struct MemberInfo {
   std::string cluster_addr;
   std::vector<std::string> disks;
   NodeRelease release = {};
+  // The path of each of `disks`, in the same order. An older release sends none.
+  std::vector<std::string> disk_paths = {};
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
 };
 

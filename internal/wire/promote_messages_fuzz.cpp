@@ -1,5 +1,7 @@
-// Feeds arbitrary bytes to the decoders of promote_messages.h and progress_messages.h. Whatever
-// decodes must survive an encode and decode round trip.
+// Feeds arbitrary bytes to the decoders of promote_messages.h, progress_messages.h and
+// disk_messages.h. Whatever decodes must survive an encode and decode round trip.
+#include "internal/wire/disk_messages.h"
+#include "internal/wire/fanout_messages.h"
 #include "internal/wire/progress_messages.h"
 #include "internal/wire/promote_messages.h"
 #include "pkg/base/assert.h"
@@ -24,5 +26,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check(&narad::wire::decode_promote_request, body);
   check(&narad::wire::decode_promotion, body);
   check(&narad::wire::decode_progress, body);
+  check(&narad::wire::decode_disk_reports, body);
+  check(&narad::wire::decode_fanout_query, body);
+  check(&narad::wire::decode_fanout_report, body);
   return 0;
 }

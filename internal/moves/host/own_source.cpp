@@ -19,4 +19,6 @@ Task<Result<wire::FreezeAnswer>> OwnSource::freeze(std::string, wire::FreezeRequ
   co_return co_await source_.freeze(std::move(request));
 }
 
+Task<Result<Nanos>> OwnLeader::heartbeat_age(std::string) { co_return Nanos(0); }
+
 }  // namespace narad::moves::host

@@ -1,6 +1,7 @@
 #pragma once
 // OwnSource adapts this node's Source to the SourceCalls interface, so that it can be called like a
-// remote one. Runs on the node's loop.
+// remote one. OwnLeader does the same for LeaderCalls on a node without peers. Both run on the
+// node's loop.
 #include <string>
 
 #include "internal/moves/calls.h"
@@ -22,6 +23,12 @@ class OwnSource final : public SourceCalls {
 
  private:
   Source& source_;
+};
+
+// The only member of a cluster is the source of all its moves, so it is never silent.
+class OwnLeader final : public LeaderCalls {
+ public:
+  Task<Result<Nanos>> heartbeat_age(std::string node) override;
 };
 
 }  // namespace narad::moves::host

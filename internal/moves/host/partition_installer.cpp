@@ -128,8 +128,9 @@ Task<Result<std::string>> PartitionInstaller::prepare(TopicPartition partition,
     NARAD_TRY(datadir::make_topic_directory(fs, disk, topic, incarnation));
     return quarantined;
   };
-  NARAD_CO_TRY(const std::string quarantined,
-               co_await partitions_.with_closed(partition, std::move(may), std::move(work)));
+  NARAD_CO_TRY(
+      const std::string quarantined,
+      co_await partitions_.with_closed(partition, std::move(may), std::move(work), disk.id));
   if (!quarantined.empty()) {
     NARAD_LOG_WARN(env_.log, "quarantined the directory of an earlier incarnation of the topic",
                    {"topic", partition.topic}, {"path", quarantined});
@@ -162,7 +163,7 @@ Task<Result<std::string>> PartitionInstaller::put(TopicPartition partition, Inca
     NARAD_TRY(sync_install(fs, path, staged));
     return quarantined;
   };
-  auto done = co_await partitions_.with_closed(partition, std::move(may), std::move(work));
+  auto done = co_await partitions_.with_closed(partition, std::move(may), std::move(work), disk.id);
   if (done && !done.value().empty()) {
     NARAD_LOG_ERROR(
         env_.log, "move: the partition's path held records from an earlier ownership; quarantined",
@@ -190,13 +191,14 @@ Task<Result<void>> PartitionInstaller::uninstall(TopicPartition partition, Incar
       return Error(Errc::conflict, cat(path, " does not hold the copy of move ", move_id));
     }
     if (at_path) {
-      // Proof: our REQUIRES; nothing is removed, and this node does not own the partition.
+      // Proof: our REQUIRES; nothing is removed, and the partition is not served from this disk.
       NARAD_TRY(fs.rename(path, staged));
     }
     NARAD_TRY(sync_install(fs, path, staged));
     return std::string();
   };
-  NARAD_CO_TRY(co_await partitions_.with_closed(partition, std::move(may), std::move(work)));
+  NARAD_CO_TRY(
+      co_await partitions_.with_closed(partition, std::move(may), std::move(work), disk.id));
   co_return ok();
 }
 

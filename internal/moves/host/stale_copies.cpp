@@ -10,17 +10,20 @@ namespace narad::moves::host {
 namespace {
 
 // Whether the partition is definitely owned somewhere other than that disk, and is not being moved
-// to this node.
-bool elsewhere(const Assignment& a, const std::string& self, const std::string& disk) {
+// to that disk. The moves in `allowed` do not count, because they have no installed copy.
+bool elsewhere(const Assignment& a, const std::string& self, const std::string& disk,
+               const std::set<RaftIndex>& allowed) {
   const bool here = a.owner_node == self && (a.owner_disk.empty() || a.owner_disk == disk);
-  return !a.owner_node.empty() && !here && a.target_node != self;
+  const bool coming = a.target_node == self && a.target_disk == disk;
+  const bool may_be_installed = a.freeze_armed || !allowed.contains(a.move_id);
+  return !a.owner_node.empty() && !here && !(coming && may_be_installed);
 }
 
 // Finds the stale copies of one topic. Incarnation and ownership come from the same state, and the
 // directory must have that incarnation.
 Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk,
                            const metastore::TopicRow& row, const std::string& self,
-                           std::vector<StaleCopy>& found) {
+                           const std::set<RaftIndex>& allowed, std::vector<StaleCopy>& found) {
   const std::string& topic = row.topic.name;
   const auto on_disk = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
   if (!on_disk && on_disk.error().code() == Errc::not_found) return ok();
@@ -32,7 +35,7 @@ Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk,
   for (const PartitionId p : partitions) {
     if (p.value() >= row.assignments.size()) continue;
     const Assignment& a = row.assignments[p.value()];
-    if (!elsewhere(a, self, disk.id)) continue;
+    if (!elsewhere(a, self, disk.id, allowed)) continue;
     const TopicPartition id{topic, p};
     found.push_back({id, row.topic.incarnation, disk.id, datadir::partition_path(disk, id),
                      a.owner_node, a.used});
@@ -67,8 +70,8 @@ StaleCopies::StaleCopies(Env& env, std::string node_id, const datadir::DataDir& 
 Task<Result<std::vector<StaleCopy>>> StaleCopies::stale_copies() {
   // An old log needs no comparison with the owner's log, and is kept even if it has expired.
   (void)co_await storage::quarantine_old_logs(env_, data_, partitions_, metastore_);
-  auto job = [&fs = env_.fs, disks = data_.disks(), view = metastore_.view(),
-              self = node_id_]() -> Result<std::vector<StaleCopy>> {
+  auto job = [&fs = env_.fs, disks = data_.disks(), view = metastore_.view(), self = node_id_,
+              allowed = allowed_]() -> Result<std::vector<StaleCopy>> {
     std::vector<StaleCopy> found;
     for (const datadir::Disk& disk : disks) {
       if (!disk.missing.empty()) continue;
@@ -76,12 +79,31 @@ Task<Result<std::vector<StaleCopy>>> StaleCopies::stale_copies() {
       for (const std::string& topic : topics) {
         const auto row = view->topics.get(topic);
         if (!row) continue;
-        NARAD_TRY(find_in_topic(fs, disk, *row, self, found));
+        NARAD_TRY(find_in_topic(fs, disk, *row, self, allowed, found));
       }
     }
     return found;
   };
   co_return co_await blocking(env_, "stale copies", std::move(job));
+}
+
+Task<Result<bool>> StaleCopies::has_copy(TopicPartition partition) {
+  const auto view = metastore_.view();
+  const Assignment* row = view->assignment(partition.topic, partition.partition);
+  if (row == nullptr) co_return false;
+  std::vector<std::string> paths;
+  for (const datadir::Disk& disk : data_.disks()) {
+    const bool owns = row->owner_node == node_id_ && row->owner_disk == disk.id;
+    if (disk.missing.empty() && !owns) paths.push_back(datadir::partition_path(disk, partition));
+  }
+  auto job = [&fs = env_.fs, paths = std::move(paths)]() -> Result<bool> {
+    for (const std::string& path : paths) {
+      NARAD_TRY(const bool there, exists(fs, path));
+      if (there) return true;
+    }
+    return false;
+  };
+  co_return co_await blocking(env_, "stale copy", std::move(job));
 }
 
 Task<Result<LocalCopy>> StaleCopies::inspect(StaleCopy copy) {
@@ -96,9 +118,9 @@ Result<void> StaleCopies::still_stale(const StaleCopy& copy) const {
   const std::uint32_t p = copy.partition.partition.value();
   if (p >= row->assignments.size()) return other_incarnation(copy);
   const Assignment& a = row->assignments[p];
-  if (!elsewhere(a, node_id_, copy.disk_id) || a.owner_node != copy.owner) {
+  if (!elsewhere(a, node_id_, copy.disk_id, allowed_) || a.owner_node != copy.owner) {
     return Error(Errc::conflict,
-                 "the partition has a new owner or is being moved back to this node");
+                 "the partition has a new owner or is being moved back to this disk");
   }
   if (a.used != copy.used) {
     return Error(Errc::conflict, "the partition has been used since this copy was checked");

@@ -1,0 +1,57 @@
+#include "internal/wire/disk_messages.h"
+
+#include "internal/wire/json_fields.h"
+#include "pkg/json/writer.h"
+
+namespace narad::wire {
+namespace {
+
+constexpr std::size_t kBodyBytesMax = 4u << 20;
+constexpr std::size_t kIdBytesMax = 255;
+
+void read(Fields& f, DiskReport& d) {
+  f.text("id", d.id, kIdBytesMax)
+      .text("path", d.path, kDiskTextBytesMax)
+      .text("problem", d.problem, kDiskTextBytesMax)
+      .number("total_bytes", d.total_bytes)
+      .number("available_bytes", d.available_bytes)
+      .number("staged", d.staged)
+      .number("stale", d.stale)
+      .number("quarantined", d.quarantined)
+      .flag("drained", d.drained);
+}
+
+}  // namespace
+
+std::string encode(const DiskReports& m) {
+  json::Writer w;
+  w.begin_object().key("disks").begin_array();
+  for (const DiskReport& d : m.disks) {
+    w.begin_object()
+        .member("id", d.id)
+        .member("path", d.path)
+        .member("problem", d.problem)
+        .member("total_bytes", d.total_bytes)
+        .member("available_bytes", d.available_bytes)
+        .member("staged", d.staged)
+        .member("stale", d.stale)
+        .member("quarantined", d.quarantined)
+        .member("drained", d.drained)
+        .end_object();
+  }
+  w.end_array().end_object();
+  return w.take();
+}
+
+Result<DiskReports> decode_disk_reports(std::string_view body) {
+  const auto fields = [](Fields& f, DiskReports& m) {
+    f.each("disks", kDiskReportsMax, [&](json::Value v) {
+      Fields item(v);
+      read(item, m.disks.emplace_back());
+      if (!item.ok()) f.fail("disks", item.problem());
+    });
+  };
+  return decode_object<DiskReports>({"the report on disks", kBodyBytesMax}, body, fields);
+}
+
+}  // namespace narad::wire
