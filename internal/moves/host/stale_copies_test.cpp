@@ -371,6 +371,34 @@ Task<void> coming_back(World& w) {
 }
 TEST(StaleCopies, SWP_16_TargetBackHereIsSkipped) { in_world(coming_back); }
 
+// The directory may be the installed copy of the move, unless its worker says otherwise.
+Task<void> allowed_by_the_move(World& w) {
+  co_await w.commit();
+  co_await w.flip();
+  metastore::Command back = metastore::SetTarget{
+      "orders", w.topic.incarnation, kP, "there", w.row().move_id, "here", w.disk().id, "operator"};
+  co_await w.propose(std::move(back));
+  const RaftIndex move = w.row().move_id;
+  w.copies->allow(move);
+  auto found = co_await w.copies->stale_copies();
+  EXPECT_EQ(found.value().size(), 1u);
+  const StaleCopy copy = found.value().at(0);
+  auto seen = co_await w.copies->inspect(copy);
+
+  w.copies->forbid(move);
+  auto forbidden = co_await w.copies->reclaim(copy, seen.value());
+  EXPECT_TRUE(!forbidden && forbidden.error().code() == Errc::conflict);
+
+  w.copies->allow(move);
+  metastore::Command arm = metastore::ArmFreeze{"orders", w.topic.incarnation, kP, "there", move};
+  co_await w.propose(std::move(arm));
+  auto frozen = co_await w.copies->reclaim(copy, seen.value());
+  EXPECT_TRUE(!frozen && frozen.error().code() == Errc::conflict);
+}
+TEST(StaleCopies, InThePlaceOfAMove_IsRemovedOnlyWhileThatMoveAllowsIt) {
+  in_world(allowed_by_the_move);
+}
+
 // It came back before the sweep, to another disk of this node.
 Task<void> other_disk(World& w) {
   metastore::Command disks = metastore::RegisterMember{
