@@ -91,6 +91,8 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
   Runtime runtime(runtime_options);
   client::ClientOptions client_options;
   client_options.pool.idle_max = options.connections;
+  if (options.response_bytes_max != 0)
+    client_options.pool.body_bytes_max = options.response_bytes_max;
   if (const Nanos timeout = args.duration("timeout"); timeout > Nanos(0)) {
     client_options.timeout = std::min(timeout, kTimeoutMax);
   }

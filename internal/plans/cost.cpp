@@ -1,0 +1,251 @@
+#include "internal/plans/cost.h"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <set>
+#include <unordered_map>
+
+#include "internal/plans/resolve.h"
+#include "pkg/base/text.h"
+
+namespace narad::plans {
+namespace {
+
+// These follow the defaults of moves::RunnerTiming. A move copies in passes, each of which fetches
+// what was written during the one before. It freezes the partition after a small pass, or when it
+// gives up.
+constexpr double kSmallPassBytes = 4 << 20;
+constexpr int kPassesMax = 20;
+constexpr int kPassesWithoutProgress = 4;
+
+constexpr double kShortestFreezeMs = 20;
+constexpr double kEstimateMax = 1e12;
+constexpr auto kAssumed = static_cast<double>(kAssumedBytesPerSecond);
+
+std::uint64_t rounded_up(double value) {
+  return static_cast<std::uint64_t>(std::ceil(std::min(value, kEstimateMax)));
+}
+
+// Sets the move's freeze. Returns the bytes that it copies before the freeze.
+double run_passes(MoveCost& move) {
+  const double rate =
+      move.bytes_per_second == 0 ? kAssumed : static_cast<double>(move.bytes_per_second);
+  const double growth = static_cast<double>(move.write_bytes_per_second) / rate;
+  move.converges = move.bytes_per_second == 0 || growth < 1;
+  double pass = static_cast<double>(move.bytes.value_or(0));
+  double copied = 0;
+  for (int i = 0; i < (growth < 1 ? kPassesMax : kPassesWithoutProgress); ++i) {
+    copied += pass;
+    const bool last = i > 0 && pass <= kSmallPassBytes;
+    pass *= growth;
+    if (last) break;
+  }
+  move.freeze_ms = rounded_up(kShortestFreezeMs + 1000 * pass / kAssumed);
+  return copied;
+}
+
+class Estimator {
+ public:
+  Estimator(const PlanRequest& request, const Layout& layout)
+      : request_(request), layout_(layout) {}
+
+  Cost run() && {
+    for (const LayoutMember& member : layout_.members) cost_.nodes.push_back({.id = member.id});
+    for (const LayoutTopic& topic : layout_.topics) count_present(topic);
+    for (const ReplicaChange& change : request_.replica_changes) note_change(change);
+    for (const Placement& entry : request_.entries) add(entry);
+    estimate_time();
+    warn_of_moves();
+    warn_of_shared_nodes();
+    warn_of_space();
+    return std::move(cost_);
+  }
+
+ private:
+  NodeCost* node(const std::string& id) {
+    const LayoutMember* member = find_member(layout_, id);
+    if (member == nullptr) return nullptr;
+    return &cost_.nodes[static_cast<std::size_t>(member - layout_.members.data())];
+  }
+
+  void count_present(const LayoutTopic& topic) {
+    for (const LayoutPartition& partition : topic.partitions) {
+      NodeCost* owner = node(partition.owner);
+      if (owner == nullptr) continue;
+      owner->partitions_after = ++owner->partitions_before;
+      owner->bytes_after = owner->bytes_before += partition.bytes.value_or(0);
+    }
+  }
+
+  void note_change(const ReplicaChange& change) {
+    if (change.detach) detached_.insert(change.child);
+    const LayoutTopic* parent = find_topic(layout_, change.parent);
+    if (change.detach || parent == nullptr) return;
+    parent_of_new_[change.child] = parent->name;
+    for (const LayoutPartition& p : parent->partitions) cost_.replica_bytes += p.bytes.value_or(0);
+  }
+
+  void add(const Placement& entry) {
+    const auto parent = parent_of_new_.find(entry.partition.topic);
+    const bool is_new = parent != parent_of_new_.end();
+    const LayoutPartition* now =
+        find_partition(layout_, is_new ? TopicPartition{parent->second, entry.partition.partition}
+                                       : entry.partition);
+    NodeCost* to = node(entry.to);
+    if (now == nullptr || to == nullptr) return;
+    if (!is_new) planned_[now] = entry.to;
+    if (!is_new && now->owner == entry.to && (entry.disk.empty() || entry.disk == now->disk))
+      return;
+    MoveCost& move = cost_.moves.emplace_back();
+    move.placement = entry;
+    move.kind = is_new ? MoveKind::new_replica : now->used ? MoveKind::copy : MoveKind::reassign;
+    move.bytes = now->used ? now->bytes : 0;
+    move.write_bytes_per_second = now->write_bytes_per_second;
+    const std::uint64_t bytes = move.bytes.value_or(0);
+    ++to->partitions_after;
+    to->bytes_after += bytes;
+    to->bytes_in += bytes;
+    if (is_new) return;
+    move.from = now->owner;
+    cost_.bytes += bytes;
+    if (NodeCost* from = node(now->owner)) {
+      --from->partitions_after;
+      from->bytes_after -= std::min(bytes, from->bytes_after);
+      from->bytes_out += bytes;
+    }
+  }
+
+  // The moves in flight share the plan's limit. Those into or out of one node share the throttle.
+  void estimate_time() {
+    struct Direction {
+      std::uint64_t moves = 0;
+      double bytes = 0;
+    };
+    std::map<std::string_view, Direction> sends, receives;
+    std::uint64_t copies = 0;
+    for (const MoveCost& move : cost_.moves) {
+      if (move.kind != MoveKind::copy) continue;
+      ++copies;
+      ++sends[move.from].moves;
+      ++receives[move.placement.to].moves;
+    }
+    const std::uint64_t in_flight =
+        std::max<std::uint64_t>(1, std::min(copies, layout_.max_in_flight));
+    const std::uint64_t limit = request_.max_bytes_per_second;
+    double total = 0, busiest = 0;
+    for (MoveCost& move : cost_.moves) {
+      if (move.kind != MoveKind::copy) continue;
+      Direction& out = sends[move.from];
+      Direction& in = receives[move.placement.to];
+      const std::uint64_t rivals = std::min(in_flight, std::max(out.moves, in.moves));
+      const std::uint64_t share =
+          std::min(limit == 0 ? UINT64_MAX : limit / in_flight,
+                   layout_.throttle == 0 ? UINT64_MAX : layout_.throttle / rivals);
+      move.bytes_per_second = share == UINT64_MAX ? 0 : std::max<std::uint64_t>(share, 1);
+      const double copied = run_passes(move);
+      total += copied;
+      out.bytes += copied;
+      in.bytes += copied;
+      busiest = std::max({busiest, out.bytes, in.bytes});
+    }
+    double seconds = limit == 0 ? 0 : total / static_cast<double>(limit);
+    if (layout_.throttle != 0)
+      seconds = std::max(seconds, busiest / static_cast<double>(layout_.throttle));
+    cost_.seconds = rounded_up(limit == 0 && layout_.throttle == 0 ? busiest / kAssumed : seconds);
+  }
+
+  void warn_of_moves() {
+    std::vector<std::string> slow, unknown;
+    for (const MoveCost& move : cost_.moves) {
+      if (!move.bytes) unknown.push_back(to_string(move.placement.partition));
+      if (move.converges) continue;
+      slow.push_back(cat(to_string(move.placement.partition), " (written at ",
+                         format_bytes(move.write_bytes_per_second), "/s, copied at ",
+                         format_bytes(move.bytes_per_second), "/s)"));
+    }
+    if (!slow.empty()) {
+      cost_.warnings.push_back(
+          cat(counted(slow.size(), "move"), " will not converge: ", some_of(slow),
+              ". What remains is copied while the partition is frozen. Raise --max-rate or the "
+              "cluster throttle, or move fewer partitions at once"));
+    }
+    if (!unknown.empty()) {
+      cost_.warnings.push_back(cat("the estimate leaves out ", some_of(unknown),
+                                   ", because the owner did not report a size"));
+    }
+  }
+
+  std::string_view node_after(const LayoutPartition& partition) const {
+    const auto planned = planned_.find(&partition);
+    if (planned != planned_.end()) return planned->second;
+    return partition.target.empty() ? partition.owner : partition.target;
+  }
+
+  // Returns whether a copy that the plan places ends on the same node as another copy.
+  bool shares_node(const LayoutTopic& parent, std::uint32_t number) const {
+    std::vector<const LayoutPartition*> copies{&parent.partitions[number]};
+    for (const std::string& child : parent.replicas) {
+      const LayoutPartition* copy = find_partition(layout_, {child, PartitionId(number)});
+      if (copy != nullptr && !detached_.contains(child)) copies.push_back(copy);
+    }
+    return std::ranges::any_of(copies, [&](const LayoutPartition* copy) {
+      const auto node_of = [&](const LayoutPartition* other) { return node_after(*other); };
+      return planned_.contains(copy) && std::ranges::count(copies, node_after(*copy), node_of) > 1;
+    });
+  }
+
+  void warn_of_shared_nodes() {
+    std::vector<std::string> shared;
+    for (const LayoutTopic& topic : layout_.topics) {
+      for (std::uint32_t p = 0; !topic.replicas.empty() && p < topic.partitions.size(); ++p) {
+        if (shares_node(topic, p)) shared.push_back(cat(topic.name, '/', p));
+      }
+    }
+    if (shared.empty()) return;
+    cost_.warnings.push_back(cat("two copies of ", some_of(shared),
+                                 " will be on the same node, so losing that node loses both"));
+  }
+
+  void warn_of_space() {
+    std::vector<std::string> full;
+    for (std::size_t n = 0; n < cost_.nodes.size(); ++n) {
+      const NodeCost& node = cost_.nodes[n];
+      const std::vector<LayoutDisk>& disks = layout_.members[n].disks;
+      if (disks.empty() || std::ranges::count(disks, 0U, &LayoutDisk::total_bytes) > 0) continue;
+      std::uint64_t free = 0;
+      for (const LayoutDisk& disk : disks) free += disk.draining ? 0 : disk.free_bytes;
+      if (node.bytes_after <= node.bytes_before + free) continue;
+      full.push_back(cat(node.id, " (it gains ", format_bytes(node.bytes_after - node.bytes_before),
+                         " and has ", format_bytes(free), " free)"));
+    }
+    if (!full.empty()) cost_.warnings.push_back(cat("the plan does not fit on ", some_of(full)));
+  }
+
+  const PlanRequest& request_;
+  const Layout& layout_;
+  std::map<std::string, std::string> parent_of_new_;
+  std::set<std::string> detached_;
+  std::unordered_map<const LayoutPartition*, std::string_view> planned_;  // the destination
+  Cost cost_;
+};
+
+}  // namespace
+
+std::string_view to_string(MoveKind kind) {
+  switch (kind) {
+    case MoveKind::copy:
+      return "copy";
+    case MoveKind::reassign:
+      return "reassign";
+    case MoveKind::new_replica:
+      return "new_replica";
+  }
+  return "?";
+}
+
+Cost estimate_cost(const PlanRequest& request, const Layout& layout) {
+  return Estimator(request, layout).run();
+}
+
+}  // namespace narad::plans

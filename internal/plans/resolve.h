@@ -1,0 +1,64 @@
+#pragma once
+// Translates between plan files and a cluster: broker ids become member ids, paths become disk ids,
+// and the further items of Kafka's `replicas` become entries for replica children. The server
+// checks the rest (PlanCheck). Pure.
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "internal/plans/messages.h"
+#include "internal/plans/plan_file.h"
+
+namespace narad::plans {
+
+// Return null if there is no such item.
+const LayoutTopic* find_topic(const Layout& layout, std::string_view name);
+const LayoutPartition* find_partition(const Layout& layout, const TopicPartition& partition);
+const LayoutMember* find_member(const Layout& layout, std::string_view id);
+
+// Member ids by broker id, from --map.
+using BrokerMap = std::map<std::string, std::string, std::less<>>;
+// Parses items such as "4=n4". Returns invalid_argument if one is malformed or contradicts another.
+Result<BrokerMap> parse_broker_map(const std::vector<std::string>& items);
+
+// Returns the id of the member that `name` stands for: the one in `map`, or else the member with
+// that id, or else, for a number, the only member whose id ends in that number. The error is
+// not_found, and says how to name the member.
+Result<std::string> member_named(const Layout& layout, const BrokerMap& map, std::string_view name);
+
+struct ResolveOptions {
+  BrokerMap map{};
+  bool change_replicas = false;
+};
+
+struct Resolved {
+  PlanRequest request;                  // without the entries that have a problem
+  std::vector<std::size_t> file_entry;  // for each of request.entries, its index in the file
+  // For the operator, most important first: changes to the number of copies, ignored nodes, and
+  // the file's own notices. Their number does not grow with the file.
+  std::vector<std::string> notices;
+  std::uint64_t problem_count = 0;
+  std::vector<Problem> problems;  // the first kProblemsListed; `entry` is an index in the file
+};
+Resolved resolve(const PlanFile& file, const Layout& layout, const ResolveOptions& options);
+
+// Adds the problems that the server found in `resolved.request`, in the order of the file.
+void add_problems(Resolved& resolved, const PlanCheck& check);
+
+// Returns the plan file in Narad's form that asks for `placements`, with the present location of
+// each partition as its `from`. Partitions that do not exist are left out.
+PlanFile to_file(const std::vector<Placement>& placements, const Layout& layout);
+
+// Returns `file` in Kafka's form. A partition and its replicas become one entry. A member is
+// written as a broker id if member_named() maps one to it, and otherwise as a string, with a
+// notice.
+PlanFile to_kafka_form(const PlanFile& file, const Layout& layout, const BrokerMap& map);
+
+// Returns "1 move" or "2 moves". `plural` is needed only if it is not the noun with an "s".
+std::string counted(std::uint64_t count, std::string_view noun, std::string_view plural = {});
+// Returns "a, b, c, d, e and 7 more".
+std::string some_of(const std::vector<std::string>& names);
+
+}  // namespace narad::plans
