@@ -23,7 +23,7 @@ void set_paused(metastore::Command& command, bool paused) {
 std::vector<metastore::Command> releases(const metastore::State& state,
                                          std::optional<std::uint64_t> rate) {
   std::vector<metastore::Command> out;
-  if (state.move_rate != rate) out.emplace_back(metastore::SetMoveRate{rate});
+  if (state.move_rate != rate || state.moves_gentle) out.emplace_back(metastore::SetMoveRate{rate});
   if (state.moves_paused) out.emplace_back(metastore::PauseMoves{"", false});
   state.members.for_each([&](const auto& m) {
     if (m->moves_paused) out.emplace_back(metastore::PauseMoves{m->id, false});
@@ -72,7 +72,12 @@ std::optional<metastore::Command> App::draw_pause(Rng& random) {
 Task<void> App::pause_or_throttle(Rng& random) {
   if (random.below(4) == 0) {
     const std::optional<std::uint64_t> rates[] = {std::nullopt, 0, 20'000, 100'000};
-    metastore::Command rate = metastore::SetMoveRate{rates[random.below(std::size(rates))]};
+    metastore::SetMoveRate throttle{rates[random.below(std::size(rates))]};
+    // Without a rate, alternate between the gentle throttle and none.
+    const metastore::ViewPtr view = node_.metastore().view();
+    throttle.gentle = !throttle.bytes_per_second && !view->moves_gentle &&
+                      view->feature_level >= kPlansFeatureLevel;
+    metastore::Command rate = throttle;
     auto set = co_await node_.metastore().propose(std::move(rate));
     if (set && set.value().done()) world_.reach_.hit("operator: throttled moves");
     co_return;
