@@ -227,6 +227,8 @@ Result<bool> parse_raise_query(http::Query query) {
   return parse_strict_switch(query, "skip_dead");
 }
 
+Result<bool> parse_layout_query(http::Query query) { return parse_strict_switch(query, "sizes"); }
+
 Result<bool> parse_rebalance_query(http::Query query) {
   return parse_strict_switch(query, "dry_run");
 }

@@ -73,6 +73,8 @@ Result<std::uint64_t> parse_hold_query(http::Query query);
 Result<bool> parse_raise_query(http::Query query);
 // Parses `dry_run` for a rebalance.
 Result<bool> parse_rebalance_query(http::Query query);
+// Returns the value of `sizes`.
+Result<bool> parse_layout_query(http::Query query);
 // Parses `target`: abort the move only if it has this destination. nullopt means any destination.
 Result<std::optional<std::string>> parse_abort_query(http::Query query);
 
