@@ -92,7 +92,7 @@ void check_cursors(Context& in, const Copy& copy, const std::vector<std::string>
           .problem(Code::cursor_damaged, path,
                    cursor ? cat("holds the cursor of another child topic, ", cursor->child)
                           : std::string("has no valid slot"))
-          .remedy = "none needed: the child topic is sent the retained records again";
+          .remedy = "none needed: the child topic is sent the records since its attach again";
     } else if (cursor->next > hwm) {
       Finding& f = in.report.problem(
           Code::cursor_ahead_of_log, path,

@@ -16,7 +16,7 @@ struct MoveRunner {
   using Seen = std::pair<RaftIndex, RaftIndex>;
   static Seen of(const Versions& v) { return {v.topics, v.assignments}; }
 };
-// A stub of what keeps one cursor going per link of a partition: it also looks where children live.
+// A loop like the one that starts fan-out cursors, with a third input.
 struct FanOutReconciler {
   struct Seen {
     RaftIndex topics{0}, assignments{0}, members{0};

@@ -23,6 +23,8 @@ struct FanoutCursor {
 // "fanout-<child>.offset"; a name that would not fit a file system is shortened and hashed.
 std::string cursor_file_name(const std::string& child);
 bool is_cursor_file_name(std::string_view name);
+// Follows the name while a new file is being written.
+inline constexpr std::string_view kCursorTemporarySuffix = ".tmp";
 
 // Returns a file with one valid slot.
 Bytes encode_cursor_file(const FanoutCursor& cursor, Incarnation parent);

@@ -16,6 +16,16 @@ namespace narad::moves {
 // Returns the links of `parent`, in the order in which they were attached.
 std::vector<wire::ChildLink> links_of(const metastore::State& state, const std::string& parent);
 
+// A link as one partition of the parent sees it.
+struct PartitionLink {
+  wire::ChildLink id;
+  std::optional<Offset> attach_offset = {};  // empty if the link has no offsets
+};
+PartitionLink partition_link(const Topic& child, PartitionId partition);
+// Returns the links of the partition's topic, in the order in which they were attached.
+std::vector<PartitionLink> partition_links(const metastore::State& state,
+                                           const TopicPartition& parent);
+
 // Returns `links`, followed by the entries of `more` that are not among them.
 std::vector<wire::ChildLink> joined_links(std::vector<wire::ChildLink> links,
                                           const std::vector<wire::ChildLink>& more);
@@ -34,6 +44,8 @@ const FanoutCursor* cursor_of(const LinkRecords& records, const wire::ChildLink&
 struct CursorStart {
   enum class From : std::uint8_t {
     cursor,  // resume; records sent after the cursor was stored are sent again
+    attach,  // the cursor is new or lost; send everything since the attach
+    // For a link without offsets:
     oldest,  // the cursor is lost; resend every retained record, to avoid a gap
     tail,    // a new attachment; send no earlier records
   };
@@ -42,8 +54,9 @@ struct CursorStart {
   friend bool operator==(const CursorStart&, const CursorStart&) = default;
 };
 // Returns where the link starts. `oldest` is the partition's oldest retained offset. The result
-// never exceeds `hwm`, because a higher offset may still be given to another record.
-CursorStart cursor_start(const LinkRecords& records, const wire::ChildLink& link, Offset oldest,
+// never exceeds `hwm`, because a higher offset may still be given to another record. It may be
+// below `oldest`, so that the reader can count the records that have expired.
+CursorStart cursor_start(const LinkRecords& records, const PartitionLink& link, Offset oldest,
                          Offset hwm);
 
 // Returns the cursor files for a listing: `shipped`, plus a cursor for each link without one,
@@ -51,7 +64,7 @@ CursorStart cursor_start(const LinkRecords& records, const wire::ChildLink& link
 // link for one with a lost cursor, or the reverse. `hwm` is the listing's.
 std::vector<wire::Sidecar> with_anchors(std::vector<wire::Sidecar> shipped,
                                         const LinkRecords& records,
-                                        const std::vector<wire::ChildLink>& links,
-                                        Incarnation parent, Offset oldest, Offset hwm);
+                                        const std::vector<PartitionLink>& links, Incarnation parent,
+                                        Offset oldest, Offset hwm);
 
 }  // namespace narad::moves

@@ -19,7 +19,38 @@ FanoutCursor cursor(const wire::ChildLink& link, std::uint64_t next) {
   return {3, *parse_hex16(link.epoch), Offset(next), link.child};
 }
 CursorStart start(const LinkRecords& records, const wire::ChildLink& link) {
-  return cursor_start(records, link, kOldest, kHwm);
+  return cursor_start(records, {link}, kOldest, kHwm);
+}
+CursorStart start(const LinkRecords& records, const wire::ChildLink& link, std::uint64_t attach) {
+  return cursor_start(records, {link, Offset(attach)}, kOldest, kHwm);
+}
+
+TEST(CursorRules, CUR_7_CUR_9_CUR_10_LinkWithoutItsCursor_BeginsAtItsAttachOffset) {
+  std::vector<LinkRecords> cases(5);
+  cases[1].installed = {kAgain};
+  cases[2].damaged = {cursor_file_name(kAgain.child)};
+  cases[3].marker_unreadable = true;
+  cases[4].cursors = {cursor(kA, 90)};
+  for (const LinkRecords& records : cases) {
+    EXPECT_EQ(start(records, kAgain, 60), (CursorStart{From::attach, Offset(60)}));
+    EXPECT_EQ(start(records, kAgain, 10), (CursorStart{From::attach, Offset(10)}));
+    EXPECT_EQ(start(records, kAgain, 101), (CursorStart{From::attach, kHwm}));
+  }
+  EXPECT_EQ(start(cases[4], kA, 60), (CursorStart{From::cursor, Offset(90)}));
+}
+
+TEST(CursorRules, CUR_7_AnchorOfALinkWithOffsets_IsItsAttachOffsetAndNotTheWatermark) {
+  Topic child;
+  child.name = kA.child;
+  child.attach_epoch = kA.epoch;
+  child.attach_offsets = {Offset(55), Offset(60)};
+  const auto anchor = [&](std::uint32_t partition) {
+    const auto all = with_anchors({}, {}, {partition_link(child, PartitionId(partition))},
+                                  kIncarnation, kOldest, kHwm);
+    return decode_cursor_file(as_bytes(all.at(0).bytes), kIncarnation)->next;
+  };
+  EXPECT_EQ(anchor(1), Offset(60));
+  EXPECT_EQ(anchor(2), Offset(0)) << "a partition that was added after the attach";
 }
 
 TEST(CursorRules, CUR_3_StoredPosition_IsGoneOnFrom) {
@@ -80,7 +111,8 @@ TEST(CursorRules, LinkWithoutACursor_IsAnchoredWhereItWouldStartAtTheSource) {
   records.installed = {kB};
   const wire::ChildLink fresh{"orders-c", "000000000000000c"};
   const std::vector<wire::Sidecar> shipped{{kA.child, "as it is"}};
-  const auto all = with_anchors(shipped, records, {kA, kB, fresh}, kIncarnation, kOldest, kHwm);
+  const auto all =
+      with_anchors(shipped, records, {{kA}, {kB}, {fresh}}, kIncarnation, kOldest, kHwm);
   ASSERT_EQ(all.size(), 3u);
   EXPECT_EQ(all[0], shipped[0]);
   const auto lost = decode_cursor_file(as_bytes(all[1].bytes), kIncarnation);
@@ -93,7 +125,8 @@ TEST(CursorRules, CursorOfAnEarlierAttachment_MakesWayForTheAnchor) {
   LinkRecords records;
   records.cursors = {cursor(kA, 50)};
   const std::vector<wire::Sidecar> shipped{{kA.child, "of the attachment before"}};
-  const auto all = with_anchors(shipped, records, {kAgain}, kIncarnation, kOldest, kHwm);
+  const auto all =
+      with_anchors(shipped, records, {PartitionLink{kAgain}}, kIncarnation, kOldest, kHwm);
   ASSERT_EQ(all.size(), 1u);
   EXPECT_EQ(decode_cursor_file(as_bytes(all[0].bytes), kIncarnation),
             (FanoutCursor{1, 0xaa, kHwm, kA.child}));

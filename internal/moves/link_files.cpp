@@ -54,4 +54,22 @@ Result<LinkFiles> read_link_files(FileSystem& fs, const std::string& directory,
   return out;
 }
 
+Result<LinkRecords> read_link(FileSystem& fs, const std::string& directory, Incarnation parent,
+                              const std::string& child) {
+  LinkFiles out;
+  const std::string name = cursor_file_name(child);
+  const auto file = read_file(fs, join_path(directory, name), wire::kSidecarBytesMax);
+  if (file || file.error().code() == Errc::too_large) {
+    const auto cursor = file ? decode_cursor_file(file.value(), parent) : std::nullopt;
+    if (cursor) out.records.cursors.push_back(*cursor);
+    if (!cursor) out.records.damaged.push_back(name);
+  } else if (file.error().code() != Errc::not_found) {
+    return file.error();
+  }
+  // A marker that cannot be read is reported as such, because it only decides between starts.
+  const auto marker = take_marker(fs, join_path(directory, wire::kMoveMarkerFileName), out);
+  if (!marker && marker.error().code() != Errc::not_found) out.records.marker_unreadable = true;
+  return std::move(out.records);
+}
+
 }  // namespace narad::moves

@@ -20,4 +20,10 @@ struct LinkFiles {
 // directory or reading the marker.
 Result<LinkFiles> read_link_files(FileSystem& fs, const std::string& directory, Incarnation parent);
 
+// Reads the cursor file of one child, and the marker. REQUIRES: nothing is writing that file.
+// Errors: a disk error from the cursor file, so that a passing failure does not make a good cursor
+// count as lost.
+Result<LinkRecords> read_link(FileSystem& fs, const std::string& directory, Incarnation parent,
+                              const std::string& child);
+
 }  // namespace narad::moves

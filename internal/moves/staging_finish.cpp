@@ -220,7 +220,7 @@ Result<void> Staging::write_cursors(Offset hwm) {
 }
 
 // Removes cursors that an earlier finish() wrote and the source no longer lists. A link without a
-// cursor restarts at the oldest record, whereas a stale cursor might skip records.
+// cursor restarts at its attach offset, whereas a stale cursor might skip records.
 Result<void> Staging::remove_stale_cursors(const std::vector<std::string>& written) {
   NARAD_TRY(std::vector<std::string> names, fs_.list(directory_));
   for (const std::string& name : names) {

@@ -645,7 +645,7 @@ TEST_F(StagingTest, CUR_8_CUR_9_LinkThatAnOlderSourceDoesNotName_IsNamedByTheDes
   ASSERT_EQ(copy.records.installed.size(), 2u);
   EXPECT_EQ(copy.records.installed, copy.marker->links);
   for (const wire::ChildLink& link : p.links) {
-    EXPECT_EQ(cursor_start(copy.records, link, Offset(4), Offset(10)),
+    EXPECT_EQ(cursor_start(copy.records, {link}, Offset(4), Offset(10)),
               (CursorStart{CursorStart::From::oldest, Offset(4)}));
   }
 }

@@ -1,268 +1,206 @@
-// Tests a parent topic's fan-out links across a move under load. A stub replaces the fan-out
-// engine: it follows each link on the partition's current owner and resumes by the cursor rules.
-#include <gtest/gtest.h>
-
-#include "internal/moves/host/links_for_test.h"
-#include "internal/moves/link_files.h"
-#include "internal/node/cluster_for_test.h"
-#include "pkg/base/two_slot.h"
+// Tests fan-out in a cluster while the parent's partition is moved, promoted or reset, and while
+// nodes are down or cut off. Node 2 owns the parent's partition, and node 1 those of the children.
+#include "internal/node/fanout_for_test.h"
 
 namespace narad::node {
 namespace {
 
 using namespace std::chrono_literals;
-using namespace moves::host::testing;
-using From = moves::CursorStart::From;
 
-const PartitionId kP{0};
-
-// What the stubs of all nodes share.
-struct FanOut {
-  std::shared_ptr<StubLinks> links = std::make_shared<StubLinks>(StubLinks{"orders", {}});
-  std::set<std::string> unfollowed;  // attached, and nobody has come to them yet
-  std::set<std::string> file_lost;   // before the next owner takes it up
-  struct Start {
-    moves::CursorStart start;
-    Offset hwm{0};
-    Offset gone_out{0};  // by the owner before
-  };
-  struct Child {
-    std::vector<Start> starts;  // one per owner
-    std::map<Offset, int> got;  // how often each record has come
-    Offset next{0};             // of the present owner
-  };
-  std::map<std::string, Child> children;
+class FanoutMove : public FanoutTest {
+ protected:
+  // Keeps the node's cursors from writing their files, so that a new one cannot start.
+  void hold_cursors(int node) {
+    c.machine(node).disk().fail_call(sim::FsCall::pwrite, 1, true, ENOSPC,
+                                     "/topics/orders/p00000/fanout-");
+  }
+  void kill(int node) { c.machine(node).kill(sim::Machine::Kill::power_cut); }
+  // Starts a slow move to node 3, and promotes its incomplete copy after `meanwhile` and the death
+  // of node 2. Returns the end of that copy.
+  int promote_part_of_the_log(const std::function<void()>& meanwhile) {
+    EXPECT_TRUE(c.on(1, c.admin(1).set_move_rate(64'000)));
+    order_move(c, parent, 3);
+    wait_until([&] { return segments_in(c.machine(3), "/.moves/").size() == 2; });
+    meanwhile();
+    kill(2);
+    c.sim.run_for(20s);
+    wire::PromoteRequest request;
+    request.partition = {parent.name, PartitionId(0)};
+    request.accept_loss = true;
+    const wire::Promotion done = c.on(1, c.admin(1).promote_move(std::move(request))).value();
+    EXPECT_EQ(done.outcome, wire::PromoteOutcome::promoted) << done.detail;
+    return static_cast<int>(done.copy.end.value());
+  }
 };
 
-// The link's slot in the file, overwritten in place.
-Result<void> store(FileSystem& fs, const std::string& directory, const moves::FanoutCursor& cursor,
-                   Incarnation parent) {
-  const Bytes file = moves::encode_cursor_file(cursor, parent);
-  const std::uint64_t at = two_slot::slot_offset(cursor.sequence);
-  const auto slot = ByteView(file).subspan(static_cast<std::size_t>(at), two_slot::kSlotBytes);
-  const std::string path = join_path(directory, moves::cursor_file_name(cursor.child));
-  NARAD_TRY(auto out, fs.open(path, OpenMode::create));
-  NARAD_TRY(write_all(*out, slot, at));
-  return out->datasync();
+TEST_F(FanoutMove, CUR_3_MovesUnderLoad_LoseNothingAndRepeatAtMostABatchEach) {
+  configure = [](Config& config) { config.fanout.max_batch_records = 8; };
+  start(3);
+  const Topic child = create_child("copy");
+  produce(100);
+  for (const int to : {3, 2, 1}) {
+    order_move(c, parent, to);
+    for (int i = 0; i < 5000 && owner_of(c, parent) != to; ++i) {
+      send(1);
+      c.sim.run_for(5ms);
+    }
+    ASSERT_EQ(owner_of(c, parent), to);
+    produce(10);
+  }
+  catch_up();
+  EXPECT_EQ(first_copies(child), numbers(0, produced));
+  EXPECT_LE(received(child).size(), static_cast<std::size_t>(produced) + 3 * 8);
 }
 
-// Follows the links of the partition on one node.
-class Follower {
- public:
-  Follower(Env& env, Node& node, std::shared_ptr<FanOut> all)
-      : env_(env), node_(node), all_(std::move(all)) {}
+TEST_F(FanoutMove, CUR_7_CUR_9_CUR_10_LinkWithoutACursor_BeginsAtItsAttachOffset) {
+  start(3);
+  produce(5);
+  const Topic lost = create_child("lost");
+  produce(5);
+  hold_cursors(2);
+  const Topic fresh = create_child("fresh");
+  produce(5);
+  ASSERT_EQ(cursor_path(2, fresh), "");
+  // The new owner cannot read its cursor files until one of them has been lost.
+  sim::SimFs& disk = c.machine(3).disk();
+  disk.fail_call(sim::FsCall::pread, 1, true, EIO, "/topics/orders/p00000/fanout-");
+  ASSERT_TRUE(move_to(c, parent, 3));
+  EXPECT_EQ(stored_cursor(3, fresh), Offset(10));
+  ASSERT_TRUE(disk.remove(cursor_path(3, lost)));
+  disk.clear_failures();
+  const Topic late = create_child("late");
+  produce(5);
+  catch_up();
+  EXPECT_EQ(first_copies(lost), numbers(5, 20));
+  EXPECT_EQ(std::ranges::count(received(lost), 5), 2);
+  EXPECT_EQ(received(fresh), numbers(10, 20));
+  EXPECT_EQ(received(late), numbers(15, 20));
+}
 
-  static Task<void> run(std::shared_ptr<Follower> self) {
-    for (;;) {
-      co_await sleep_for(self->env_, 10ms);
-      co_await self->pass();
-    }
+TEST_F(FanoutMove, PendingDelayWindow_MovesToANodeWhoseClockIsBehind_AndNothingIsEarly) {
+  start(3);
+  const Topic child = create_child("later", 30'000);
+  c.machine(3).clock().step_wall(-20s);
+  produce(20);
+  ASSERT_TRUE(move_to(c, parent, 3));
+  produce(20);
+  EXPECT_TRUE(received(child).empty());
+  catch_up();
+  const std::vector<StoredRecord> originals = records(parent), copies = records(child);
+  EXPECT_TRUE(std::ranges::is_sorted(originals, {}, &StoredRecord::commit_time));
+  ASSERT_EQ(received(child), numbers(0, 40));
+  for (std::size_t i = 0; i < copies.size(); ++i) {
+    EXPECT_GE(copies[i].commit_time, originals[i].commit_time.plus(30'000));
   }
+}
+
+TEST_F(FanoutMove, CUR_6_ForcePromoteBelowTheCursorAndTheAttachOffset_SkipsNoNewRecord) {
+  options.log.segment_bytes = 100'000;
+  start(3);
+  const Topic early = create_child("early");
+  padding = 3000;
+  for (int i = 0; i < 20; ++i) produce(10);
+  Topic late;
+  const int end = promote_part_of_the_log([&] {
+    late = create_child("late");
+    hold_cursors(3);
+  });
+  ASSERT_LT(end, 190);
+  // The new log grows past the old offsets before a new cursor can start.
+  padding = 0;
+  produce(250);
+  c.machine(3).disk().clear_failures();
+  catch_up();
+  EXPECT_EQ(first_copies(early), numbers(0, 450));
+  EXPECT_TRUE(std::ranges::includes(first_copies(late), numbers(200, 450)));
+}
+
+TEST_F(FanoutMove, Reset_CopiesTheNewLogFromItsBeginning) {
+  start(3);
+  produce(5);
+  const Topic child = create_child("copy");
+  produce(2);
+  kill(2);
+  c.sim.run_for(20s);
+  ResetRequest request;
+  request.partition = TopicPartition{parent.name, PartitionId(0)};
+  ASSERT_TRUE(c.on(1, c.admin(1).reset_partitions(std::move(request))));
+  produce(10);
+  catch_up();
+  EXPECT_EQ(received(child), numbers(5, 17));
+}
+
+TEST_F(FanoutMove, ChildsOwnerDown_IsWaitedFor) {
+  start(3);
+  const Topic child = create_child("copy");
+  place(child, 3);
+  produce(5);
+  kill(3);
+  produce(5);
+  c.sim.run_for(20s);
+  EXPECT_EQ(lags().at(0).messages(), 5u);
+  c.machine(3).boot();
+  catch_up();
+  EXPECT_EQ(received(child), numbers(0, 10));
+}
+
+TEST_F(FanoutMove, ParentsOwnerSilent_LagIsIncompleteWithinTwoSecondsAndAnAttachFails) {
+  start(3, 2);
+  create_child("copy");
+  produce(5);
+  c.machine(2).pause();
+  const Nanos asked = c.machine(1).clock().mono();
+  const api::ChildLag lag = lags().at(0);
+  EXPECT_LT(c.machine(1).clock().mono() - asked, 2s);
+  EXPECT_EQ(lag.partitions, (std::vector<std::optional<std::uint64_t>>{std::nullopt, 0}));
+  c.sim.run_for(10s);
+  const auto refused = c.on(1, c.broker(1).create_child({topic_spec("other", 1), link()}));
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code(), Errc::unavailable);
+}
+
+// A metastore whose barriers fail while `*confirms` is false, although it seems to be caught up.
+class Unconfirmed final : public metastore::Proposer {
+ public:
+  Unconfirmed(metastore::Proposer& inner, std::shared_ptr<bool> confirms)
+      : inner_(inner), confirms_(std::move(confirms)) {}
+  Task<Result<RaftIndex>> barrier(Nanos deadline) override {
+    if (!*confirms_) co_return Error(Errc::unavailable, "no leader");
+    co_return co_await inner_.barrier(deadline);
+  }
+  Task<Result<metastore::CommandResult>> propose(metastore::Command command) override {
+    return inner_.propose(std::move(command));
+  }
+  metastore::ViewPtr view() const override { return inner_.view(); }
+  Event& changed() override { return inner_.changed(); }
+  metastore::LeaderView leader() const override { return inner_.leader(); }
+  bool caught_up() const override { return inner_.caught_up(); }
 
  private:
-  Task<void> pass() {
-    const auto view = node_.broker().view();
-    const Assignment* row = view->assignment("orders", kP);
-    if (row == nullptr || row->owner_node != node_.node_id() || !row->used) {
-      cursors_.clear();
-      co_return;
-    }
-    const Incarnation incarnation = row->incarnation;
-    auto pin =
-        co_await node_.partitions().open({"orders", kP}, incarnation, storage::OpenFor::read);
-    if (!pin) co_return;
-    const std::vector<wire::ChildLink> links = all_->links->links;
-    for (const wire::ChildLink& link : links) {
-      if (all_->unfollowed.contains(link.child)) continue;
-      if (!cursors_.contains(link.child)) co_await take_up(pin.value().shared(), link);
-      co_await go_on(pin.value().shared(), link);
-    }
-  }
-  Task<void> take_up(std::shared_ptr<storage::OpenPartition> at, wire::ChildLink link) {
-    const bool lost = all_->file_lost.erase(link.child) > 0;
-    auto job = [&fs = env_.fs, at, link, lost]() -> Result<moves::LinkFiles> {
-      const std::string path = join_path(at->directory, moves::cursor_file_name(link.child));
-      // Proof: the test's own loss.
-      if (lost) {
-        NARAD_TRY(fs.remove(path));
-      }
-      return moves::read_link_files(fs, at->directory, at->incarnation);
-    };
-    auto files = co_await blocking(env_, "stub: link files", std::move(job));
-    EXPECT_TRUE(files) << files.error().text();
-    if (!files) co_return;
-    const Offset hwm = at->log->hwm();
-    const auto start = moves::cursor_start(files.value().records, link, at->log->oldest(), hwm);
-    FanOut::Child& child = all_->children[link.child];
-    child.starts.push_back({start, hwm, child.next});
-    child.next = start.next;
-    moves::FanoutCursor cursor{2, *parse_hex16(link.epoch), start.next, link.child};
-    if (const auto* stored = moves::cursor_of(files.value().records, link)) {
-      cursor.sequence = stored->sequence + 1;
-    }
-    cursors_[link.child] = {cursor, 0};
-    co_await keep(at, cursor);
-  }
-  // A few records to the child; where that has brought it is stored now and then.
-  Task<void> go_on(std::shared_ptr<storage::OpenPartition> at, wire::ChildLink link) {
-    const auto it = cursors_.find(link.child);
-    if (it == cursors_.end()) co_return;
-    auto [cursor, rounds] = it->second;
-    auto batch = co_await at->log->read(cursor.next, 5, 1 << 16);
-    if (!batch || batch.value().records.empty()) co_return;
-    FanOut::Child& child = all_->children[link.child];
-    for (const StoredRecord& record : batch.value().records) ++child.got[record.offset];
-    child.next = cursor.next = batch.value().next;
-    const bool due = ++rounds % 16 == 0;
-    if (due) ++cursor.sequence;
-    cursors_[link.child] = {cursor, rounds};
-    if (due) co_await keep(at, cursor);
-  }
-  Task<void> keep(std::shared_ptr<storage::OpenPartition> at, moves::FanoutCursor cursor) {
-    auto job = [&fs = env_.fs, at, cursor] {
-      return store(fs, at->directory, cursor, at->incarnation);
-    };
-    auto stored = co_await blocking(env_, "stub: store a cursor", std::move(job));
-    EXPECT_TRUE(stored) << stored.error().text();
-  }
-
-  Env& env_;
-  Node& node_;
-  const std::shared_ptr<FanOut> all_;
-  std::map<std::string, std::pair<moves::FanoutCursor, int>> cursors_;  // and rounds made
+  metastore::Proposer& inner_;
+  const std::shared_ptr<bool> confirms_;
 };
 
-Task<void> create(Running* r, std::shared_ptr<std::optional<Topic>> out) {
-  metastore::TopicSpec spec;
-  spec.name = "orders";
-  spec.partitions = 1;
-  spec.visibility_timeout_ms = 30'000;
-  spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 100;
-  auto made = co_await r->node.broker().create_topic(std::move(spec));
-  EXPECT_TRUE(made) << made.error().text();
-  if (made) *out = made.value();
-}
-
-Task<void> load(Env* env, Running* r, Topic topic, std::shared_ptr<bool> stop) {
-  for (int n = 0; !*stop; ++n) {
-    auto message = std::make_shared<Message>();
-    message->topic = topic.name;
-    message->incarnation = topic.incarnation;
-    message->key = "k";
-    message->payload = cat("record ", n);
-    MessagePtr sent = std::move(message);
-    (void)co_await r->node.broker().produce(std::move(sent));
-    co_await sleep_for(*env, 5ms);
-  }
-}
-
-Task<void> propose(Running* r, metastore::Command entry) {
-  auto done = co_await r->node.metastore().propose(std::move(entry));
-  EXPECT_TRUE(done && done.value().done());
-}
-
-class LinksThroughAMove : public ::testing::Test {
- protected:
-  void SetUp() override {
-    for (int i = 1; i <= 3; ++i) boot(i);
-    ASSERT_TRUE(c.sim.run_until([&] { return c.all_ready(); }, 2min));
-    auto made = std::make_shared<std::optional<Topic>>();
-    c.running(1).tasks.spawn("create", create(&c.running(1), made));
-    ASSERT_TRUE(c.sim.run_until([&] { return made->has_value(); }, 30s));
-    topic = **made;
-    for (int i = 1; i <= 3; ++i) {
-      auto follower = std::make_shared<Follower>(c.machine(i).env(), c.running(i).node, all);
-      c.running(i).tasks.spawn("stub of fan-out", Follower::run(std::move(follower)));
-    }
-    c.running(1).tasks.spawn("load", load(&c.machine(1).env(), &c.running(1), topic, stopped));
-  }
-  void boot(int i) {
-    c.machine(i).boot([this, i](Env& env) {
-      NodeOptions options = Running::options();
-      const auto linked = [links = all->links](metastore::Proposer& inner) {
-        return std::make_unique<LinkedMetastore>(inner, links);
-      };
-      options.moves.source_metastore = linked;
-      options.moves.runner_metastore = linked;
-      return std::make_shared<Running>(env, cluster_config(cat("n", i), 3), std::move(options));
-    });
-  }
-  Assignment row() { return *c.broker(1).view()->assignment("orders", kP); }
-  Offset hwm() {
-    const int owner = row().owner_node.back() - '0';
-    const auto open = c.running(owner).node.partitions().find_open({"orders", kP});
-    return open ? open->log->hwm() : Offset(0);
-  }
-  void move_to_another() {
-    const std::string from = row().owner_node;
-    const std::string to = from == "n1" ? "n2" : "n1";
-    const std::string disk = c.broker(1).view()->members.find(to)->disks.front();
-    metastore::Command entry = metastore::SetTarget{
-        "orders", topic.incarnation, kP, from, row().move_id, to, disk, "operator"};
-    c.running(1).tasks.spawn("set target", propose(&c.running(1), std::move(entry)));
-    ASSERT_TRUE(c.sim.run_until([&] { return row().owner_node == to; }, 1min));
-  }
-  // Every record from `from` to the watermark has come to the child.
-  void expect_no_gap(const std::string& child, Offset from, Offset to) {
-    for (Offset o = from; o < to; o = o.plus(1)) {
-      ASSERT_TRUE(all->children[child].got.contains(o)) << child << " lacks record " << o.value();
-    }
-  }
-
-  Cluster c{7};
-  Topic topic;
-  std::shared_ptr<FanOut> all = std::make_shared<FanOut>();
-  std::shared_ptr<bool> stopped = std::make_shared<bool>(false);
-};
-
-TEST_F(LinksThroughAMove, CUR_3_CUR_9_CUR_10_EachIsTakenUpWhereNothingOfItIsMissed) {
-  const wire::ChildLink kept{"orders.kept", "0000000000000001"};
-  const wire::ChildLink lost{"orders.lost", "0000000000000002"};
-  const wire::ChildLink fresh{"orders.fresh", "0000000000000003"};
-  const wire::ChildLink late{"orders.late", "0000000000000004"};
-  all->links->links = {kept, lost};
-  ASSERT_TRUE(c.sim.run_until([&] { return hwm() > Offset(300); }, 1min));
-  // Attached just now: the owner has not come to it before the freeze.
-  all->unfollowed = {fresh.child};
-  all->links->links.push_back(fresh);
-  all->file_lost = {lost.child};
-  ASSERT_NO_FATAL_FAILURE(move_to_another());
-  all->unfollowed.clear();
-  all->links->links.push_back(late);  // after the install
-  c.sim.run_for(2s);
-  *stopped = true;
-  ASSERT_TRUE(c.sim.run_until(
-      [&] {
-        return hwm() > Offset(0) &&
-               std::all_of(all->children.begin(), all->children.end(),
-                           [&](const auto& child) { return child.second.next == hwm(); });
-      },
-      1min));
-
-  ASSERT_EQ(all->children.size(), 4u);
-  const auto& took = [&](const wire::ChildLink& link) {
-    return all->children[link.child].starts.back();
+TEST_F(FanoutMove, WithoutTheLeadersConfirmation_NoCursorFileIsCreatedOrDeleted) {
+  const auto confirms = std::make_shared<bool>(true);
+  options.fanout.metastore = [confirms](metastore::Proposer& inner) {
+    return std::make_unique<Unconfirmed>(inner, confirms);
   };
-  EXPECT_EQ(took(kept).start.from, From::cursor);
-  EXPECT_GT(took(kept).start.next, Offset(100));
-  EXPECT_LT(took(kept).start.next, took(kept).gone_out) << "what went out behind it goes out twice";
-  EXPECT_EQ(took(lost).start, (moves::CursorStart{From::oldest, Offset(0)}));
-  EXPECT_EQ(took(fresh).start.from, From::cursor) << "anchored under the freeze";
-  EXPECT_GT(took(fresh).start.next, Offset(300));
-  EXPECT_LE(took(fresh).start.next, took(fresh).hwm);
-  EXPECT_EQ(took(late).start, (moves::CursorStart{From::tail, took(late).hwm}));
-  // Attached as the first records came: where the first owner began is where the child does.
-  const auto began = [&](const wire::ChildLink& link) {
-    return all->children[link.child].starts.front().start.next;
-  };
-  EXPECT_LT(began(lost), Offset(100));
-  expect_no_gap(kept.child, began(kept), hwm());
-  expect_no_gap(lost.child, Offset(0), hwm());
-  expect_no_gap(fresh.child, took(fresh).start.next, hwm());
-  EXPECT_EQ(all->children[fresh.child].got.begin()->first, took(fresh).start.next);
-  EXPECT_EQ(all->children[late.child].got.begin()->first, took(late).start.next);
-  EXPECT_EQ(all->children[lost.child].got[Offset(100)], 2);
-  EXPECT_EQ(all->children[kept.child].got[Offset(100)], 1);
+  start(3);
+  const Topic detached = create_child("detached");
+  produce(1);
+  catch_up();
+  *confirms = false;
+  ASSERT_TRUE(c.on(1, c.broker(1).detach_child(parent.name, detached.name)));
+  const Topic attached = create_child("attached");
+  produce(1);
+  c.sim.run_for(65s);
+  EXPECT_NE(cursor_path(2, detached), "");
+  EXPECT_EQ(cursor_path(2, attached), "");
+  *confirms = true;
+  c.sim.run_for(35s);
+  EXPECT_EQ(cursor_path(2, detached), "");
+  EXPECT_EQ(received(attached), Numbers{1});
 }
 
 }  // namespace

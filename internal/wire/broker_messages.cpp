@@ -177,7 +177,9 @@ Result<CommitCall> decode_commit(std::string_view body) {
     message->accepted_at = UnixMillis(static_cast<std::int64_t>(in.u64()));
     message->key = in.string();
     message->payload = in.string();
-    if (sequence <= previous || message->key.empty()) in.fail();
+    // Fan-out, which has origin 0, passes on whatever key the parent's log holds.
+    const bool lacks_key = message->key.empty() && call.batch.origin != OriginId(0);
+    if (sequence <= previous || lacks_key) in.fail();
     previous = sequence;
     call.batch.records.push_back({sequence, std::move(message)});
   }

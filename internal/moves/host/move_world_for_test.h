@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "internal/broker/local_broker.h"
-#include "internal/moves/host/links_for_test.h"
 #include "internal/moves/host/source_partitions.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -29,7 +28,6 @@ class FakeLeaderLink final : public metastore::Proposer {
   bool reachable = true;
   // Applied, but the answer is lost.
   bool lose_answers = false;
-  const std::shared_ptr<StubLinks> links = std::make_shared<StubLinks>(StubLinks{"orders", {}});
   std::uint64_t proposals = 0;
   Nanos first_use_takes{0};  // not zero: and then nobody knows what came of it
 
@@ -46,7 +44,7 @@ class FakeLeaderLink final : public metastore::Proposer {
     if (late || lose_answers) co_return Error(Errc::unknown_outcome, "the answer was lost");
     co_return result;
   }
-  metastore::ViewPtr view() const override { return linked_.in(inner_.view()); }
+  metastore::ViewPtr view() const override { return inner_.view(); }
   Event& changed() override { return inner_.changed(); }
   Task<Result<RaftIndex>> barrier(Nanos deadline) override {
     if (!reachable) {
@@ -63,7 +61,6 @@ class FakeLeaderLink final : public metastore::Proposer {
  private:
   Env& env_;
   metastore::Metastore& inner_;
-  const LinkedView linked_{links};
 };
 
 template <class T>

@@ -414,15 +414,31 @@ TEST_F(MoveListing, CUR_1_CUR_4_CursorsThatVerifyAreSentAndOthersAreNot) {
 }
 
 // Four links: one with a cursor, one that came here without its own, one whose own is damaged, and
-// one that is new here.
+// one that has not started yet.
 TEST_F(MoveListing, CUR_7_EveryLinkIsShippedACursor) {
   begin();
   ASSERT_TRUE(produce(0, 3));
-  const wire::ChildLink kept{"orders.kept", "0000000000000009"};
-  const wire::ChildLink lost{"orders.lost", "000000000000000a"};
-  const wire::ChildLink torn{"orders.torn", "000000000000000b"};
-  const wire::ChildLink fresh{"orders.fresh", "000000000000000c"};
-  booted->leader_link->links->links = {kept, lost, torn, fresh};
+  propose(
+      metastore::RaiseFeatureLevel{kFanoutFeatureLevel, booted->store->view()->versions.members});
+  std::vector<wire::ChildLink> links;
+  const auto attach = [&](const std::string& name, std::uint64_t epoch, Offset from) {
+    metastore::TopicSpec spec;
+    spec.name = name;
+    spec.partitions = 1;
+    spec.visibility_timeout_ms = 30'000;
+    spec.max_in_flight_per_partition = spec.max_acked_ahead_per_partition = 100;
+    const Topic child = run(metastore::create_topic(env, *booted->store, spec)).value();
+    propose(metastore::AttachChild{
+        name,
+        child.incarnation,
+        {"orders", topic.incarnation, epoch, 0, std::vector(topic.partitions, from),
+         std::vector(topic.partitions, RaftIndex(0))}});
+    return links.emplace_back(wire::ChildLink{name, to_hex16(epoch)});
+  };
+  const wire::ChildLink kept = attach("orders.kept", 9, Offset(1));
+  const wire::ChildLink lost = attach("orders.lost", 10, Offset(2));
+  const wire::ChildLink torn = attach("orders.torn", 11, Offset(4));
+  const wire::ChildLink fresh = attach("orders.fresh", 12, Offset(6));
   const Bytes file = encode_cursor_file({1, 9, Offset(3), kept.child}, topic.incarnation);
   write_file(cursor_file_name(kept.child), as_chars(file));
   write_file(cursor_file_name(torn.child), "torn");
@@ -444,17 +460,17 @@ TEST_F(MoveListing, CUR_7_EveryLinkIsShippedACursor) {
     }
     return next;
   };
-  EXPECT_EQ(next_of(list().value(), fresh), Offset(8));
+  EXPECT_EQ(next_of(list().value(), fresh), Offset(6));
   ASSERT_TRUE(produce(0, 2));
   wire::FreezeAnswer answer = freeze().value();
   for (const wire::Listing& l : {*answer.listing, list().value()}) {
-    EXPECT_EQ(l.links, booted->leader_link->links->links);
+    EXPECT_EQ(l.links, links);
     ASSERT_TRUE(l.marker);
     EXPECT_EQ(l.hwm, Offset(10));
     EXPECT_EQ(next_of(l, kept), Offset(3));
-    EXPECT_EQ(next_of(l, lost), Offset(0)) << "never the tail: its backlog would be skipped";
-    EXPECT_EQ(next_of(l, torn), Offset(0));
-    EXPECT_EQ(next_of(l, fresh), Offset(10)) << "nothing from before its attachment";
+    EXPECT_EQ(next_of(l, lost), Offset(2)) << "never the tail: its backlog would be skipped";
+    EXPECT_EQ(next_of(l, torn), Offset(4));
+    EXPECT_EQ(next_of(l, fresh), Offset(6)) << "everything since its attachment";
   }
 }
 

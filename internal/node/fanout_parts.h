@@ -1,0 +1,44 @@
+#pragma once
+// Constructs and connects the parts of a node that copy records from parent topics to their
+// children (internal/fanout). It makes no decisions of its own. Owned by Node; runs on its loop.
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "internal/fanout/queries.h"
+#include "pkg/config/config.h"
+
+namespace narad::node {
+
+class ClusterPlane;
+
+class FanoutParts {
+ public:
+  // The referenced objects must outlive this one. `plane` is null on a node without peers, and must
+  // not be listening yet.
+  struct Uses {
+    metastore::Proposer& metastore;
+    storage::Partitions& partitions;
+    metrics::Registry& registry;
+    ClusterPlane* plane;
+  };
+  FanoutParts(Env& env, const Config& config, Uses uses, fanout::Hooks hooks,
+              std::uint64_t memory_bytes);
+
+  // Starts the cursors. `target` must stay valid until stop() has returned.
+  void start(dispatch::CommitTarget& target);
+  Task<void> stop();
+
+  void opened(const storage::OpenPartition& partition) { engine_.opened(partition); }
+  api::Fanout& lag() { return queries_; }
+  metastore::RangeReader range_reader();
+
+ private:
+  const fanout::Hooks hooks_;
+  const std::unique_ptr<metastore::Proposer> wrapped_metastore_;  // null without a hook
+  std::unique_ptr<dispatch::CommitTarget> wrapped_target_;
+  fanout::Engine engine_;
+  fanout::Queries queries_;
+};
+
+}  // namespace narad::node
