@@ -6,6 +6,7 @@
 //   narad-sim --scenario members ...       four to six nodes: one joins, one leaves, segments rot
 //   narad-sim --scenario moves ...         one partition moves under load, with a fault in a phase
 //   narad-sim --scenario recovery ...      an accident, and the command that recovers from it
+//   narad-sim --scenario plans ...         plans are executed, retargeted, cancelled and reverted
 //   narad-sim --scenario fanout ...        parent and child topics are linked and moved
 //   narad-sim --scenario walk --every K    one move, with a fault at each important step and at
 //                                          every K-th other step (docs/internals/simulation.md)

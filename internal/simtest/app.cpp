@@ -111,6 +111,8 @@ Task<void> App::main() {
     clients_.spawn("administrator", administrator());
   }
   if (world_.plan_.scenario == kDisksScenario) clients_.spawn("disk operator", disk_operator());
+  if (index_ < 3 && world_.plan_.option("plan_slots", 0) != 0)
+    clients_.spawn("plans", plan_operator());
   const bool moves = world_.knobs_.moves && world_.plan_.option("mover", 1) != 0;
   if (index_ < 2 && moves) clients_.spawn("mover", mover());
 }

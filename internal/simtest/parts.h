@@ -20,6 +20,10 @@
 #include "pkg/async/task_group.h"
 #include "pkg/sim/machine.h"
 
+namespace narad::plans {
+struct PlanRequest;
+}
+
 namespace narad::simtest {
 
 using sim::Rng;
@@ -161,6 +165,11 @@ class World {
   void hit_disk_move(std::uint64_t number, int looks);
   bool swap_drained_disk(int node, const wire::DiskReports& report);
   bool end_disk_drains();
+
+  // ---- plans for moving partitions (reassignments.cpp)
+  bool await_plans();
+  void check_plan_and_revert();
+  bool end_plans();
 
   // ---- cluster membership (members.cpp)
   void boot(int node);  // for the first time
@@ -458,6 +467,9 @@ class App {
   Task<void> consumer(std::uint32_t index);
   Task<void> administrator();
   Task<void> mover();
+  Task<void> plan_operator();
+  Task<void> execute_plan(plans::PlanRequest request, const char* mark);
+  Task<void> cancel_plan(RaftIndex plan);
   Task<void> disk_operator();
   Task<void> fanout_operator(std::uint32_t topic);
   Task<void> create_or_attach(Rng& random, std::string name);

@@ -284,6 +284,7 @@ const std::vector<ScenarioInfo>& scenarios() {
       {kRecoveryScenario, recovery_plan_of},
       {kDisksScenario, disks_plan_of},
       {kFanoutScenario, fanout_plan_of},
+      {kPlansScenario, plans_plan_of},
       {kWalkScenario, [](std::uint64_t seed) { return walk_plan(seed); }},
   };
   return all;
@@ -317,6 +318,17 @@ std::vector<std::string> required_marks(std::string_view scenario) {
             "disks: full during a move"};
   }
   if (scenario == kFanoutScenario) return fanout_marks();
+  if (scenario == kPlansScenario) {
+    return {"plans: executed",
+            "plans: retargeted",
+            "plans: reverted",
+            "plans: cancel stopped a move",
+            "plans: cancel emptied the queue",
+            "plans: done",
+            "plans: incomplete",
+            "plans: cancelled",
+            "plans: there and back without faults"};
+  }
   std::vector<std::string> marks{"power cuts",
                                  "torn writes",
                                  "dropped writes",

@@ -98,6 +98,9 @@ Config World::config_of(int node) const {
   // The bootstrap members do not know about the node that joins later.
   if (knobs_.joiner && node + 1 < knobs_.nodes) config.cluster.peers.pop_back();
   config.storage.data_dirs = volumes_of(node);
+  if (const std::int64_t slots = plan_.option("plan_slots", 0); slots != 0) {
+    config.moves.max_in_flight = static_cast<std::uint32_t>(slots);
+  }
   if (phase_ == Phase::read_back) {
     // Nobody is to be found dead any more, and hurried heartbeats are much of what a start costs.
     config.timing.heartbeat = Config::Timing{}.heartbeat;
@@ -335,7 +338,8 @@ RunResult World::run() {
     for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }
-    if (knobs_.moves && end_moves() && end_disk_drains() && changes_in_calm()) check_planner();
+    if (knobs_.moves && end_plans() && end_moves() && end_disk_drains() && changes_in_calm())
+      check_planner();
     if (walk_.on) check_walk_abort();
     check_copies();
     salvage_everything();

@@ -51,6 +51,11 @@ inline constexpr const char* kFanoutScenario = "fanout";
 // disks of a node, drains disks and replaces them.
 inline constexpr const char* kDisksScenario = "disks";
 
+// A run of "cluster" or "members" in which operators execute, retarget, cancel and revert plans for
+// moving partitions. The option "plan_slots" turns that on, and limits the moves in flight.
+inline constexpr const char* kPlansScenario = "plans";
+sim::Plan plans_plan_of(std::uint64_t seed);
+
 // One move of the partition of "moves", with a fault at one chosen step. A step is a disk change on
 // the source, the destination or the leader, or a message between nodes. The plan names the step
 // and the fault (option "deed"). A plan without a fault only counts the steps.

@@ -126,6 +126,18 @@ TEST(DisksWorld, UnderRandomFaults_PromisesHoldAndDrainedDisksAreEmpty) {
   }
 }
 
+TEST(PlansWorld, UnderRandomFaults_PromisesHoldAndEveryPlanEndsWithoutAThrottle) {
+  sim::Reach reach;
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    const RunResult r = run(plans_plan_of(seed));
+    ASSERT_EQ(r.outcome.violation, "") << "seed " << seed << " (" << r.options << ")";
+    reach.add(r.outcome.reach);
+  }
+  for (const std::string& mark : required_marks(kPlansScenario)) {
+    EXPECT_GT(reach.count(mark), 0u) << mark;
+  }
+}
+
 TEST(World, SameSeed_RepeatsEventForEvent) {
   const auto scenario = [](const sim::Plan& plan, const sim::RunRequest& wish) {
     return run(plan, wish).outcome;
