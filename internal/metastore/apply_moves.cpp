@@ -5,6 +5,8 @@
 #include "internal/metastore/apply.h"
 #include "internal/metastore/apply_commands.h"
 #include "internal/metastore/move_history.h"
+#include "internal/metastore/move_rules.h"
+#include "internal/metastore/plan_tracking.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore::commands {
@@ -54,24 +56,39 @@ CommandResult put(State& state, const Place& p, RaftIndex index, Assignment a) {
   return done(std::move(result));
 }
 
+// Like put(), for a change that starts or ends a move, which a plan may have to follow.
+CommandResult put(State& state, const Place& p, RaftIndex index, Assignment a, MoveEvent event,
+                  std::string_view reason, UnixMillis now) {
+  const bool planned = find_running_plan(state, a.plan) != nullptr;
+  CommandResult result = put(state, p, index, std::move(a));
+  if (!planned) return result;
+  follow_move(state, index, now, p.tp, event, reason);
+  return done(AssignmentRow{p.tp, *state.assignment(p.tp.topic, p.tp.partition)});
+}
+
 // Ends the armed freeze, if any. A source that is still frozen sees the higher epoch and unfreezes.
 void end_freeze(Assignment& a) {
   if (a.freeze_armed) ++a.freeze_epoch;
   a.freeze_armed = false;
 }
-void end_move(Assignment& a) {
-  a.target_node.clear();
-  a.target_disk.clear();
-  a.move_id = RaftIndex(0);
-  a.paused = false;
-  a.move_rate = 0;
-}
 void flip(Assignment& a) {
   a.owner_node = a.target_node;
   a.owner_disk = a.target_disk;
   a.owned_by_move = a.move_id;
-  end_move(a);
-  a.freeze_armed = false;
+  a.pinned = a.pin_on_arrival;
+  a.freeze_armed = false;  // the freeze has led to its flip, so the epoch stays
+  clear_move(a);
+}
+
+// Begins move `index`. An operator's move pins the partition. Any other move keeps a pin only if it
+// stays on the same node.
+template <class C>
+void set_target(const State& state, RaftIndex index, const C& c, Assignment& a) {
+  const bool pins = c.reason == kByOperator && state.feature_level >= kPlansFeatureLevel;
+  a.pin_on_arrival = pins || (a.pinned && c.target_node == a.owner_node);
+  a.target_node = c.target_node;
+  a.target_disk = c.target_disk;
+  a.move_id = index;
 }
 
 // Returns why the member cannot receive a partition on that disk, or an empty string.
@@ -83,23 +100,14 @@ std::string not_a_receiver(const Member& m, const std::string& disk) {
   if (std::find(m.disks.begin(), m.disks.end(), disk) == m.disks.end()) {
     return cat("member ", m.id, " has no disk ", disk);
   }
-  return {};
-}
-
-// Returns why the rate limit is invalid, or an empty string. 0 means no limit.
-std::string rate_problem(std::uint64_t rate) {
-  if (rate != 0 && rate < kMoveRateMin) {
-    return cat("the move rate must be at least ", kMoveRateMin, " bytes per second (0: no limit)");
-  }
-  if (rate > kMoveRateMax)
-    return cat("the move rate must be at most ", kMoveRateMax, " bytes per second");
+  if (m.is_draining(disk)) return cat("disk ", disk, " of member ", m.id, " is draining");
   return {};
 }
 
 }  // namespace
 
 CommandResult run(State& state, RaftIndex index, const SetTarget& c) {
-  if (auto problem = rate_problem(c.max_bytes_per_second); !problem.empty())
+  if (auto problem = move_rate_problem(c.max_bytes_per_second); !problem.empty())
     return invalid(problem);
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
@@ -120,21 +128,16 @@ CommandResult run(State& state, RaftIndex index, const SetTarget& c) {
   begin_move_record(state, a,
                     {index, c.name, c.partition, c.target_node, c.target_disk, c.reason, c.now});
   end_freeze(a);
+  set_target(state, index, c, a);
   if (!a.used) {
     // The partition was never written to, so there is nothing to copy. The old owner cannot write a
     // first frame either: it must apply MarkUsed first, which is refused from this entry on.
     end_move_record(state, index, {index, MoveOutcome::given, c.now, {}, {}});
-    a.target_node = c.target_node;
-    a.target_disk = c.target_disk;
-    a.move_id = index;
     flip(a);  // gives the new ownership a unique owned_by_move
-    return put(state, p, index, std::move(a));
+  } else {
+    a.move_rate = c.max_bytes_per_second;
   }
-  a.target_node = c.target_node;
-  a.target_disk = c.target_disk;
-  a.move_id = index;
-  a.move_rate = c.max_bytes_per_second;
-  return put(state, p, index, std::move(a));
+  return put(state, p, index, std::move(a), MoveEvent::placed, c.reason, c.now);
 }
 
 CommandResult run(State& state, RaftIndex index, const ArmFreeze& c) {
@@ -176,7 +179,7 @@ CommandResult run(State& state, RaftIndex index, const CompleteMove& c) {
   Assignment a = *p.now;
   end_move_record(state, a.move_id, {index, MoveOutcome::moved, c.now, {}, c.receipt});
   flip(a);
-  return put(state, p, index, std::move(a));
+  return put(state, p, index, std::move(a), MoveEvent::flipped, {}, c.now);
 }
 
 CommandResult run(State& state, RaftIndex index, const ForcePromote& c) {
@@ -189,6 +192,9 @@ CommandResult run(State& state, RaftIndex index, const ForcePromote& c) {
   if (!state.members.contains(p.now->target_node)) {
     return conflict_with(p, cat("the destination ", p.now->target_node, " is no longer a member"));
   }
+  if (p.now->target_node == p.now->owner_node) {
+    return conflict_with(p, "a move between two disks of one node is never force-promoted");
+  }
   const Member* source = state.members.find(c.source_node);
   const RaftIndex mark = source == nullptr ? RaftIndex(0) : source->dead_mark;
   if (mark != c.dead_mark || (source != nullptr && source->status != MemberStatus::dead)) {
@@ -197,9 +203,10 @@ CommandResult run(State& state, RaftIndex index, const ForcePromote& c) {
   }
   Assignment a = *p.now;
   end_move_record(state, a.move_id, {index, MoveOutcome::promoted, c.now, c.reason, c.receipt});
+  zero_attach_offsets(state, index, p.tp);  // the new owner's log may be shorter
   ++a.freeze_epoch;
   flip(a);
-  return put(state, p, index, std::move(a));
+  return put(state, p, index, std::move(a), MoveEvent::flipped, {}, c.now);
 }
 
 CommandResult run(State& state, RaftIndex index, const ClearTarget& c) {
@@ -211,9 +218,8 @@ CommandResult run(State& state, RaftIndex index, const ClearTarget& c) {
   }
   Assignment a = *p.now;
   end_move_record(state, a.move_id, {index, MoveOutcome::cleared, c.now, c.reason, {}});
-  end_freeze(a);
-  end_move(a);
-  return put(state, p, index, std::move(a));
+  clear_move(a);
+  return put(state, p, index, std::move(a), MoveEvent::cleared, c.reason, c.now);
 }
 
 CommandResult run(State& state, RaftIndex index, const ResetPartition& c) {
@@ -237,21 +243,22 @@ CommandResult run(State& state, RaftIndex index, const ResetPartition& c) {
   begin_move_record(state, a,
                     {index, c.name, c.partition, c.target_node, c.target_disk, c.reason, c.now});
   end_move_record(state, index, {index, MoveOutcome::reset, c.now, c.why, {}});
-  a.target_node = c.target_node;
-  a.target_disk = c.target_disk;
-  a.move_id = index;
+  set_target(state, index, c, a);
   flip(a);  // a new period of ownership, even for the same node and disk
   ++a.freeze_epoch;
   a.used = false;
+  zero_attach_offsets(state, index, p.tp);  // the new log begins at offset 0
   a.reset_id = index;
   a.log = c.log;
-  return put(state, p, index, std::move(a));
+  return put(state, p, index, std::move(a), MoveEvent::placed, c.reason, c.now);
 }
 
 CommandResult run(State& state, RaftIndex, const SetMoveRate& c) {
-  const auto problem = rate_problem(c.bytes_per_second.value_or(0));
+  const auto problem = move_rate_problem(c.bytes_per_second.value_or(0));
   if (!problem.empty()) return invalid(problem);
+  if (c.gentle && c.bytes_per_second) return invalid("a gentle throttle has no rate");
   state.move_rate = c.bytes_per_second;
+  state.moves_gentle = c.gentle;
   return done();
 }
 

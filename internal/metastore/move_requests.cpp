@@ -11,15 +11,6 @@ constexpr std::string_view kCheckMovesHint = "check with narad cluster moves";
 
 Error to_error(const MoveRefusal& refusal) { return Error(refusal.code, refusal.detail); }
 
-// After this succeeds, the local view includes everything that the leader had committed.
-Task<Result<void>> catch_up(Proposer& proposer) {
-  auto confirmed = co_await proposer.barrier(kOrderBarrier);
-  if (confirmed) co_return ok();
-  co_return Error(Errc::unavailable,
-                  cat("no leader confirmed the current state, so nothing was changed: ",
-                      confirmed.error().text()));
-}
-
 Assignment row_of(const State& state, const TopicPartition& partition) {
   const Assignment* row = state.assignment(partition.topic, partition.partition);
   return row != nullptr ? *row : Assignment{};
@@ -64,7 +55,7 @@ StartAnswer overtaken(const State& state, const MoveRequest& request, const Assi
       Errc::conflict, other_owner ? "owner_changed" : "move_changed",
       cat(to_string(request.partition), " changed while the request was in progress: it is on ",
           answer.now.owner_node, ' ', target, ". Repeat the request if it should still move to ",
-          request.to)};
+          request.to.empty() ? cat("disk ", request.disk) : request.to)};
   return answer;
 }
 
@@ -133,6 +124,14 @@ std::optional<Result<AbortAnswer>> read_back(const State& state, const TopicPart
 
 }  // namespace
 
+Task<Result<void>> catch_up(Proposer& proposer) {
+  auto confirmed = co_await proposer.barrier(kOrderBarrier);
+  if (confirmed) co_return ok();
+  co_return Error(Errc::unavailable,
+                  cat("no leader confirmed the current state, so nothing was changed: ",
+                      confirmed.error().text()));
+}
+
 Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest request) {
   NARAD_CO_TRY(co_await catch_up(proposer));
   StartVerdict verdict = decide_start(*proposer.view(), request);
@@ -192,24 +191,38 @@ Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortRequest 
   co_return metastore::to_error(result.value());
 }
 
-Task<Result<RateAnswer>> set_move_rate(Proposer& proposer, std::optional<std::uint64_t> rate) {
+namespace {
+
+Task<Result<RateAnswer>> set_throttle(Proposer& proposer, SetMoveRate wanted) {
+  const auto in_effect = [&] {
+    const ViewPtr view = proposer.view();
+    return view->move_rate == wanted.bytes_per_second && view->moves_gentle == wanted.gentle;
+  };
   NARAD_CO_TRY(co_await catch_up(proposer));
-  RateAnswer answer;
-  answer.changed = proposer.view()->move_rate != rate;
-  answer.now = rate;
+  const RateAnswer answer{!in_effect(), wanted.bytes_per_second, wanted.gentle};
   if (!answer.changed) co_return answer;
-  Command command = SetMoveRate{rate};
+  Command command = wanted;
   auto result = co_await proposer.propose(std::move(command));
   if (!result && result.error().code() == Errc::unknown_outcome) {
     // The command may have been applied; if so, a read after a barrier shows it.
     const auto confirmed = co_await proposer.barrier(kOrderBarrier);
-    if (confirmed && proposer.view()->move_rate == rate) co_return answer;
+    if (confirmed && in_effect()) co_return answer;
     co_return result.error().with_context(
         "it is not known whether the throttle was changed; check with narad cluster throttle");
   }
   if (!result) co_return result.error();
   if (!result.value().done()) co_return metastore::to_error(result.value());
   co_return answer;
+}
+
+}  // namespace
+
+Task<Result<RateAnswer>> set_move_rate(Proposer& proposer, std::optional<std::uint64_t> rate) {
+  return set_throttle(proposer, {rate, false});
+}
+
+Task<Result<RateAnswer>> set_moves_gentle(Proposer& proposer) {
+  return set_throttle(proposer, {std::nullopt, true});
 }
 
 namespace {

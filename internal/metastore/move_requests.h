@@ -13,6 +13,10 @@ namespace narad::metastore {
 // The deadline of each read barrier.
 inline constexpr Nanos kOrderBarrier = std::chrono::seconds(2);
 
+// Passes a read barrier, after which the local view includes everything that the leader had
+// committed. Errors: unavailable.
+Task<Result<void>> catch_up(Proposer& proposer);
+
 enum class StartOutcome : std::uint8_t {
   started,
   given,       // the partition was never used, so it was reassigned without a copy
@@ -48,10 +52,13 @@ Task<Result<AbortAnswer>> abort_move(Env& env, Proposer& proposer, AbortRequest 
 struct RateAnswer {
   bool changed = false;
   std::optional<std::uint64_t> now;  // State::move_rate
+  bool gentle = false;               // State::moves_gentle
 };
 // Sets the move throttle (State::move_rate), whatever its previous value. Errors: invalid_argument;
 // unavailable (nothing was changed); unknown_outcome.
 Task<Result<RateAnswer>> set_move_rate(Proposer& proposer, std::optional<std::uint64_t> rate);
+// Replaces the move throttle with State::moves_gentle. Errors as for set_move_rate().
+Task<Result<RateAnswer>> set_moves_gentle(Proposer& proposer);
 
 struct PauseAnswer {
   bool changed = false;

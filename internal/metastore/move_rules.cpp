@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "internal/metastore/disk_rules.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -47,45 +48,14 @@ bool is_at(const MoveRequest& request, const std::string& node, const std::strin
   return node == request.to && (request.disk.empty() || request.disk == disk);
 }
 
-std::optional<MoveRefusal> not_a_receiver(const Member& m, const std::string& disk) {
-  if (m.status == MemberStatus::dead) {
-    return conflict("target_dead",
-                    cat("node ", m.id, " is dead: start it, or choose another node"));
-  }
-  if (m.leaving) {
-    return conflict("target_leaving", cat("node ", m.id, " is leaving the cluster"));
-  }
-  if (m.draining) {
-    return conflict("target_draining",
-                    cat("node ", m.id, " is draining: cancel the drain with narad cluster ",
-                        "decommission ", m.id, " --cancel, or choose another node"));
-  }
-  if (m.held()) {
-    return conflict("target_held",
-                    cat("node ", m.id, " is held for a stop: release it with narad cluster ",
-                        "safe-to-stop ", m.id, " --release, or choose another node"));
-  }
-  if (disk.empty() || std::find(m.disks.begin(), m.disks.end(), disk) != m.disks.end()) {
-    return std::nullopt;
-  }
-  std::string disks;
-  for (const std::string& d : m.disks) disks += cat(disks.empty() ? "" : ", ", d);
-  return conflict("no_such_disk",
-                  cat("node ", m.id, " has no disk ", disk, "; its disks are ", disks));
-}
-
 // Counts partitions as the planner does: a moving partition counts at its destination.
+// REQUIRES: a disk of the member is not draining.
 std::string emptiest_disk(const State& state, const Member& m) {
-  std::map<std::string_view, std::size_t> load;
-  state.topics.for_each([&](const TopicRowPtr& topic) {
-    for (const Assignment& a : topic->assignments) {
-      const bool moves = !a.target_node.empty();
-      if ((moves ? a.target_node : a.owner_node) != m.id) continue;
-      ++load[moves ? a.target_disk : a.owner_disk];
-    }
+  std::map<std::string, DiskLoad> loads = disk_loads(state)[m.id];
+  return *std::ranges::min_element(m.disks, {}, [&](const std::string& disk) {
+    const DiskLoad& load = loads[disk];
+    return std::pair(m.is_draining(disk), load.partitions - load.outbound + load.inbound);
   });
-  return *std::min_element(m.disks.begin(), m.disks.end(),
-                           [&](const auto& a, const auto& b) { return load[a] < load[b]; });
 }
 
 StartVerdict refused(const Assignment& row, MoveRefusal refusal) {
@@ -116,11 +86,25 @@ std::string_view standing_of(const State& state, std::string_view node) {
   return member->draining || member->leaving ? "draining" : "alive";
 }
 
+bool source_is_lost(const State& state, const Assignment& assignment) {
+  const Member* source = state.members.find(assignment.owner_node);
+  return source == nullptr || source->status == MemberStatus::dead;
+}
+
+std::string move_rate_problem(std::uint64_t bytes_per_second) {
+  if (bytes_per_second != 0 && bytes_per_second < kMoveRateMin) {
+    return cat("the move rate must be at least ", kMoveRateMin, " bytes per second (0: no limit)");
+  }
+  if (bytes_per_second > kMoveRateMax) {
+    return cat("the move rate must be at most ", kMoveRateMax, " bytes per second");
+  }
+  return {};
+}
+
 std::vector<std::string_view> blocks_of(const State& state, const Assignment& move) {
   NARAD_ASSERT(!move.target_node.empty());
   std::vector<std::string_view> blocks;
-  const std::string_view source = standing_of(state, move.owner_node);
-  if (source == "dead" || source == "not_a_member") blocks.emplace_back("source_dead");
+  if (source_is_lost(state, move)) blocks.emplace_back("source_dead");
   const std::string_view target = standing_of(state, move.target_node);
   if (target == "dead") blocks.emplace_back("target_dead");
   if (target == "not_a_member") blocks.emplace_back("target_not_member");
@@ -141,20 +125,57 @@ std::vector<std::string_view> pauses_of(const State& state, const Assignment& mo
   return by;
 }
 
-StartVerdict decide_start(const State& state, const MoveRequest& request) {
+std::optional<MoveRefusal> check_receiver(const Member& m, const std::string& disk) {
+  if (m.status == MemberStatus::dead) {
+    return conflict("target_dead",
+                    cat("node ", m.id, " is dead: start it, or choose another node"));
+  }
+  if (m.leaving) {
+    return conflict("target_leaving", cat("node ", m.id, " is leaving the cluster"));
+  }
+  if (m.draining) {
+    return conflict("target_draining",
+                    cat("node ", m.id, " is draining: cancel the drain with narad cluster ",
+                        "decommission ", m.id, " --cancel, or choose another node"));
+  }
+  if (m.held()) {
+    return conflict("target_held",
+                    cat("node ", m.id, " is held for a stop: release it with narad cluster ",
+                        "safe-to-stop ", m.id, " --release, or choose another node"));
+  }
+  if (disk.empty() && m.all_disks_drain()) {
+    return conflict("disk_draining", cat("every disk of node ", m.id, " is draining"));
+  }
+  if (disk.empty()) return std::nullopt;
+  if (const auto found = find_disk(m, disk); !found) {
+    return conflict("no_such_disk", std::string(found.error().text()));
+  }
+  if (!m.is_draining(disk)) return std::nullopt;
+  return conflict("disk_draining",
+                  cat("disk ", describe_disk(m, disk), " of node ", m.id,
+                      " is draining: cancel the drain with narad cluster disks drain ", m.id, ' ',
+                      disk, " --cancel, or choose another disk"));
+}
+
+StartVerdict decide_start(const State& state, const MoveRequest& asked) {
+  MoveRequest request = asked;
   const Found found = find(state, request.partition);
   if (found.refusal) return refused({}, *found.refusal);
   const Assignment& row = *found.row;
+  if (request.to.empty()) request.to = row.owner_node;
   const Member* target = state.members.find(request.to);
-  if (target == nullptr) {
+  if (target == nullptr && !request.to.empty()) {
     return refused(row, not_found("no_such_member", cat("no member is called ", request.to,
                                                         "; narad cluster members lists them")));
   }
-  if (row.owner_node.empty()) {
+  if (row.owner_node.empty() || target == nullptr) {
     return refused(row, conflict("no_owner",
                                  "the partition has no owner yet: the leader assigns one as soon "
                                  "as a live member can take it"));
   }
+  const Result<std::string> disk =
+      request.disk.empty() ? Result<std::string>(std::string()) : find_disk(*target, request.disk);
+  if (disk) request.disk = disk.value();  // an unknown disk is refused by check_receiver()
   const bool moves = !row.target_node.empty();
   if (moves && is_at(request, row.target_node, row.target_disk)) {
     return decided(row, StartDecision::on_its_way);
@@ -166,16 +187,16 @@ StartVerdict decide_start(const State& state, const MoveRequest& request) {
                                         " is taking it to ", row.target_node,
                                         ": abort that move to keep it there")));
   }
-  if (request.to == row.owner_node) {
+  if (auto why = check_receiver(*target, request.disk)) return refused(row, *why);
+  if (request.to == row.owner_node && state.feature_level < kDisksFeatureLevel) {
     return refused(
-        row, conflict("same_node",
-                      cat("the partition is already on ", request.to, ", on disk ", row.owner_disk,
-                          ": Narad does not move partitions between the disks of one node. Move it "
-                          "to another node, and then back to the disk that you want")));
+        row,
+        conflict("upgrade_needed",
+                 cat("moving a partition between two disks of a node needs cluster feature "
+                     "level ",
+                     kDisksFeatureLevel, ": narad cluster features shows the nodes to upgrade")));
   }
-  if (auto why = not_a_receiver(*target, request.disk)) return refused(row, *why);
-  const Member* source = state.members.find(row.owner_node);
-  if (moves && (source == nullptr || source->status == MemberStatus::dead)) {
+  if (moves && source_is_lost(state, row)) {
     return refused(row,
                    conflict("source_dead",
                             cat("the owner ", row.owner_node, " is dead, and the data that move ",

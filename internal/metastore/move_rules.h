@@ -15,6 +15,12 @@ namespace narad::metastore {
 // Returns "alive", "dead", "draining" (which implies alive) or "not_a_member".
 std::string_view standing_of(const State& state, std::string_view node);
 
+// Whether the partition's owner is dead or no longer a member.
+bool source_is_lost(const State& state, const Assignment& assignment);
+
+// Returns why a rate limit is invalid, or an empty string. 0 means no limit.
+std::string move_rate_problem(std::uint64_t bytes_per_second);
+
 // Returns the reasons that the metadata shows for a move being blocked: "source_dead" (dead, or no
 // longer a member), "target_dead", "target_not_member". REQUIRES: a move is in progress.
 std::vector<std::string_view> blocks_of(const State& state, const Assignment& move);
@@ -40,10 +46,14 @@ inline constexpr std::string_view kTargetFull = "target_full: ";
 
 // ---- start
 
+// Returns why the member cannot receive a partition on the disk with this id, or on any of its
+// disks if `disk` is empty.
+std::optional<MoveRefusal> check_receiver(const Member& member, const std::string& disk);
+
 struct MoveRequest {
   TopicPartition partition;
-  std::string to;                          // node
-  std::string disk;                        // empty: the node's disk with the fewest partitions
+  std::string to;    // node; empty: the partition's owner, for a move to another of its disks
+  std::string disk;  // id or path; empty: the node's disk with the fewest partitions
   std::uint64_t max_bytes_per_second = 0;  // this move's limit, on top of the throttle; 0: none
 };
 
@@ -55,7 +65,7 @@ struct StartVerdict {
   Assignment row;       // the current assignment; empty if there is no such partition
 };
 // A running move to another destination is replaced in a single entry.
-StartVerdict decide_start(const State& state, const MoveRequest& request);
+StartVerdict decide_start(const State& state, const MoveRequest& asked);
 
 // ---- abort
 
