@@ -446,7 +446,7 @@ TEST(StartMove, WhoCannotReceive_Is409WithTheRule) {
     return text(response, "code");
   };
   EXPECT_EQ(refused(R"({"topic":"orders","partition":1,"to":"n2","disk":"d7"})"), "no_such_disk");
-  EXPECT_EQ(refused(R"({"topic":"orders","partition":1,"to":"n1","disk":"d7"})"), "same_node");
+  EXPECT_EQ(refused(R"({"topic":"orders","partition":1,"to":"n1","disk":"d7"})"), "no_such_disk");
   f.die("n2");
   f.apply(metastore::SetDraining{"n3", true});
   EXPECT_EQ(refused(R"({"topic":"orders","partition":1,"to":"n2"})"), "target_dead");

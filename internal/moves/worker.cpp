@@ -459,7 +459,7 @@ Task<void> Worker::finish(Step step) {
   if (made.cursors_dropped > 0) {
     NARAD_LOG_WARN(
         env_.log,
-        "move: damaged fan-out cursors were dropped; those children restart at the oldest record",
+        "move: damaged fan-out cursors were dropped; those children restart where they began",
         {"partition", to_string(key_.partition)}, {"cursors", made.cursors_dropped});
   }
   machine_.on_finished(now());
