@@ -30,7 +30,7 @@ constexpr Nanos kRetryPause = milliseconds(20);
 constexpr Nanos kLook = milliseconds(200);
 constexpr Nanos kPatience = seconds(180);
 constexpr std::size_t kNodes = 3;
-constexpr std::size_t kPartitions = 6;  // of each of two topics
+constexpr std::size_t kPartitions = 6;  // of each of the three topics
 constexpr std::size_t kBarWidth = 20;
 // Moves are throttled so that a person can watch them: copying all the input would take this many
 // seconds.
@@ -102,8 +102,11 @@ class Demo {
 
   Task<Result<void>> play() {
     for (const char* topic : {"packages", "files"}) {
-      NARAD_CO_TRY(co_await create(topic));
+      NARAD_CO_TRY(co_await create(topic, ""));
     }
+    NARAD_CO_TRY(co_await create(kReplica, "packages"));
+    say("topics",
+        cat("packages and files; ", kReplica, " keeps a copy of packages on other nodes"));
     NARAD_CO_TRY(co_await introduce());
     begin_ = env_.clock.mono();
     traffic_.start();
@@ -136,10 +139,12 @@ class Demo {
   }
 
   // Retries, because the first user is created shortly after the first node is ready.
-  Task<Result<void>> create(std::string topic) {
+  Task<Result<void>> create(std::string topic, std::string replica_of) {
     client::NewTopic fresh;
     fresh.name = std::move(topic);
     fresh.partitions = kPartitions;
+    fresh.replica = !replica_of.empty();
+    fresh.parent = std::move(replica_of);
     fresh.visibility_timeout_ms = std::chrono::duration_cast<milliseconds>(kLease).count();
     const Nanos until = env_.clock.mono() + seconds(20);
     for (;;) {
@@ -184,7 +189,7 @@ class Demo {
       say(i == 0 ? "members" : "",
           cat(name(i), ": pid ", cluster_.node(i).child().pid(), ", http://127.0.0.1:",
               cluster_.node(i).port(), ", owns ", owned_by(members, name(i)), " of ",
-              2 * kPartitions, " partitions", name(i) == leader_of(members) ? ", leader" : ""));
+              3 * kPartitions, " partitions", name(i) == leader_of(members) ? ", leader" : ""));
     }
     co_return ok();
   }
@@ -374,8 +379,10 @@ class Demo {
 
   int report() {
     const Totals t = traffic_.totals();
+    const Totals copies = traffic_.replica_totals();
     const bool good = t.lost == 0 && t.damaged == 0 && t.delivered >= t.accepted &&
-                      t.accepted == traffic_.accepted();
+                      t.accepted == traffic_.accepted() && copies.accepted > 0 &&
+                      copies.lost == 0 && copies.damaged == 0;
     say("compared", cat(t.delivered, " of ", t.accepted, " messages, ", mib(t.delivered_bytes),
                         t.damaged == 0 ? ": all byte for byte identical to what was sent" : ""));
     say("duplicate",
@@ -385,8 +392,12 @@ class Demo {
             t.duplicates_unacked,
             " redelivered (a node died before its response arrived, or in the 0.1 s before the ack "
             "was on disk)"));
-    say("damaged", cat(t.damaged));
-    say("lost", cat(t.lost));
+    say("replica",
+        cat(copies.delivered, " of the ", copies.accepted,
+            " messages of packages were also consumed from ", kReplica, ", with ",
+            copies.duplicates, " duplicates (a crash or a move repeats a batch of copies)"));
+    say("damaged", cat(t.damaged + copies.damaged));
+    say("lost", cat(t.lost + copies.lost));
     std::cout << (good ? "nothing lost" : "FAILED") << std::endl;
     return good ? 0 : 1;
   }

@@ -1,6 +1,7 @@
 #include "cmd/narad-demo/traffic.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "pkg/base/text.h"
 
@@ -20,7 +21,7 @@ constexpr std::size_t kAckTries = 5;
 
 client::ClientOptions pool() {
   client::ClientOptions options;
-  options.pool.idle_max = kProducers + 2 * kConsumersPerTopic;
+  options.pool.idle_max = kProducers + 3 * kConsumersPerTopic;
   options.timeout = seconds(10);
   return options;
 }
@@ -63,7 +64,8 @@ void Traffic::start() {
   producing_ = kProducers;
   for (std::size_t i = 0; i < kProducers; ++i) tasks_.spawn("producer", produce());
   for (std::size_t i = 0; i < kConsumersPerTopic; ++i) {
-    for (const char* topic : {"packages", "files"}) tasks_.spawn("consumer", consume(topic));
+    for (const char* topic : {"packages", "files", kReplica})
+      tasks_.spawn("consumer", consume(topic));
   }
 }
 
@@ -95,11 +97,14 @@ Task<void> Traffic::produce() {
     if (book_.size() >= items_.size()) co_await sleep_for(env_, kSteadyPause);
     const std::size_t number = next_item();
     const Item* item = &book_.item(number);
+    std::optional<std::size_t> copy;
+    if (item->topic == "packages") copy = replica_book_.add({kReplica, item->key, item->payload});
     client::ProduceOptions options;
     options.key = item->key;
     for (;;) {
       auto sent = co_await anyone().produce(item->topic, item->payload, options);
       book_.sent(number, sent.has_value());
+      if (copy) replica_book_.sent(*copy, sent.has_value());
       if (sent) break;
       co_await sleep_for(env_, kRetryPause);
     }
@@ -115,6 +120,7 @@ Task<void> Traffic::produce() {
 Task<void> Traffic::consume(std::string topic) {
   client::ConsumeOptions options;
   options.wait = kPoll;
+  Book* book = topic == kReplica ? &replica_book_ : &book_;
   for (;;) {
     auto messages = co_await anyone().consume(topic, options);
     if (!messages) {
@@ -123,7 +129,7 @@ Task<void> Traffic::consume(std::string topic) {
     }
     for (const client::Received& m : messages.value()) {
       last_delivery_ = env_.clock.mono();
-      book_.delivered(m.topic, m.key, m.payload, m.partition.value(), m.offset.value());
+      book->delivered(m.topic, m.key, m.payload, m.partition.value(), m.offset.value());
       co_await ack(topic, m.receipt_handle);
     }
   }
@@ -133,17 +139,18 @@ Task<void> Traffic::consume(std::string topic) {
 Task<void> Traffic::ack(std::string topic, std::string handle) {
   for (std::size_t i = 0; i < kAckTries; ++i) {
     auto acked = co_await anyone().ack(topic, handle);
-    if (acked) ++acked_;
+    if (acked && topic != kReplica) ++acked_;
     progress_.notify_all();
     if (acked || acked.error().code() == Errc::gone) co_return;
     co_await sleep_for(env_, kRetryPause);
   }
 }
 
-// All is there, and a quiet moment, longer than a lease, has shown that no copy follows.
+// Whether every message has arrived, and no duplicate has followed for longer than a lease.
 bool Traffic::finished() const {
   const Nanos quiet = env_.clock.mono() - last_delivery_;
-  return (book_.all_delivered() && quiet > kLease + kPoll) || quiet > kPatience;
+  const bool all_delivered = book_.all_delivered() && replica_book_.all_delivered();
+  return (all_delivered && quiet > kLease + kPoll) || quiet > kPatience;
 }
 
 }  // namespace narad::demo

@@ -16,6 +16,9 @@ namespace narad::demo {
 // The visibility timeout. A message in flight to a client when a node dies is redelivered after it.
 inline constexpr Nanos kLease = std::chrono::seconds(5);
 
+// The replica child of the topic "packages". It has its own consumers and its own Book.
+inline constexpr const char* kReplica = "packages-replica";
+
 class Traffic {
  public:
   // Sends `items` as fast as possible, then resends the text items under new keys at a steady rate
@@ -42,6 +45,7 @@ class Traffic {
   // Returns the longest interval since the last call in which no node accepted a message.
   Nanos take_longest_gap();
   Totals totals() const { return book_.totals(); }
+  Totals replica_totals() const { return replica_book_.totals(); }
 
  private:
   Task<void> produce();
@@ -57,6 +61,7 @@ class Traffic {
   std::map<std::string, std::unique_ptr<Client>> clients_;
   std::vector<std::unique_ptr<Client>> left_;  // calls may still be under way
   Book book_;
+  Book replica_book_;
   Event progress_;
   bool ending_ = false;
   std::size_t producing_ = 0;

@@ -34,9 +34,19 @@ constexpr FlagSpec kVisibility = {"visibility",
                                   "how long a consumer has to ack a message before it is delivered "
                                   "again, such as 30s (0 = the server's default)"};
 constexpr FlagSpec kDelay = {
-    "delay",    0,
-    duration,   "0",
-    "DURATION", "delay messages by this long in a fan-out child (not supported by the server yet)"};
+    "delay",
+    0,
+    duration,
+    "0",
+    "DURATION",
+    "copy each message to the child this long after the parent committed it, up to 8760h"};
+constexpr FlagSpec kFrom = {
+    "from",
+    0,
+    choice,
+    "latest",
+    "latest|earliest",
+    "copy only new messages to the child, or also those that the parent still retains"};
 
 CommandSpec topic_add_command() {
   return {
@@ -48,15 +58,22 @@ CommandSpec topic_add_command() {
       .details =
           "Prints the new topic as JSON. Settings that you omit take the server's defaults.\n\n"
           "  narad topic add orders --partitions 6 --retention 168h\n\n"
-          "The server does not support fan-out yet, so it refuses --parent and --delay.",
+          "With --parent, the topic is a fan-out child: it gets a copy of every message that the "
+          "parent commits from now on. It has the parent's partition count unless you give "
+          "another, "
+          "and its partitions are placed on other nodes than the parent's.\n\n"
+          "  narad topic add orders-retry --parent orders --delay 10m\n"
+          "  narad topic add orders-copy --parent orders --replica --from earliest",
       .flags =
           {{"partitions", 0, integer, "0", "N", "number of partitions (0 = the server's default)",
             0, kPartitionMax},
            kRetention,
            kVisibility,
-           {"parent", 0, text, "", "TOPIC",
-            "create the topic as a fan-out child of this topic (not supported by the server yet)"},
+           {"parent", 0, text, "", "TOPIC", "create the topic as a fan-out child of this topic"},
            kDelay,
+           kFrom,
+           {"replica", 0, boolean, "false", "",
+            "make the child a second copy of its parent, partition by partition"},
            {"max-in-flight", 0, integer, "0", "N",
             "maximum number of delivered but unacked messages per partition (0 = the server's "
             "default)"},
@@ -99,6 +116,8 @@ CommandSpec topic_group() {
        .operands_min = 1,
        .operands_max = 1,
        .summary = "Show the settings and partitions of a topic as JSON",
+       .details = "If the topic has replicas or is one, each partition lists its copies with their "
+                  "nodes and lag.",
        .connects = true,
        .run = topic_info},
       topic_edit_command(),
@@ -114,26 +133,30 @@ CommandSpec topic_group() {
        .operands = "PARENT CHILD",
        .operands_min = 2,
        .operands_max = 2,
-       .summary = "Attach a fan-out child to a topic (not supported yet)",
-       .details = "Fan-out copies the messages produced to PARENT into CHILD. The server does not "
-                  "support fan-out yet, so this command fails.",
-       .flags = {kDelay},
+       .summary = "Attach a fan-out child to a topic",
+       .details = "Every message that PARENT commits from now on is copied to the existing topic "
+                  "CHILD, at least once. Prints the parent as JSON.\n\n"
+                  "With --delay, the retention of PARENT must be at least an hour longer than the "
+                  "delay, and producers can no longer write to CHILD.",
+       .flags = {kDelay, kFrom},
        .connects = true,
        .run = topic_attach},
       {.name = "detach",
        .operands = "PARENT CHILD",
        .operands_min = 2,
        .operands_max = 2,
-       .summary = "Detach a fan-out child from a topic (not supported yet)",
-       .details = "The server does not support fan-out yet, so this command fails.",
+       .summary = "Detach a fan-out child from a topic",
+       .details = "CHILD becomes a standalone topic and keeps its messages. Messages that have not "
+                  "been copied yet, including delayed ones that are not due, are not copied.",
        .connects = true,
        .run = topic_detach},
       {.name = "children",
        .operands = "PARENT",
        .operands_min = 1,
        .operands_max = 1,
-       .summary = "List the fan-out children of a topic (not supported yet)",
-       .details = "The server does not support fan-out yet, so this command fails.",
+       .summary = "List the fan-out children of a topic with their lag",
+       .details = "Prints JSON. lag_messages counts the messages that have not been copied yet. "
+                  "lag_complete is false while a partition of PARENT has not reported.",
        .connects = true,
        .run = topic_children},
   };
@@ -362,14 +385,16 @@ CommandSpec throttle_command() {
           .details =
               "- show: print the current limit.\n"
               "- set RATE: set the limit, such as 50MB/s or 8MiB, or off for no limit.\n"
+              "- set gentle: copy slowly, at about 10MB/s, to any node that clients write to.\n"
               "- clear: remove the setting, so that each node uses its configured "
               "moves.max_bytes_per_second again.\n\n"
               "You can omit the words show and set.\n\n"
               "RATE limits, per second, the total that each node receives for moves and, "
               "separately, the total that it sends. It overrides moves.max_bytes_per_second on "
               "every node and takes effect at once, also for moves in progress.\n\n"
-              "When no rate is set, moves yield to client writes: a node that is being written to "
-              "copies at about 10MB/s. With any rate, including off, moves do not yield.\n\n"
+              "Without a throttle, a move runs at full speed and slows down only while commits on "
+              "its source or destination take longer than moves.commit_latency_target. With any "
+              "rate, including off, it never slows down for clients.\n\n"
               "If the limit already had that value, the command reports that and exits 0.",
           .flags = {kOutput},
           .connects = true,
@@ -435,6 +460,10 @@ CommandSpec cluster_group() {
        .exit_style = ExitCodeStyle::operators,
        .run = cluster_members},
       moves_group(),
+      plan_group(),
+      pin_command(),
+      unpin_command(),
+      disks_command(),
       decommission_command(),
       safe_to_stop_command(),
       features_group(),

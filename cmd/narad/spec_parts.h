@@ -18,8 +18,12 @@ inline constexpr FlagSpec kOutput = {
 CommandSpec config_group();
 CommandSpec moves_group();
 CommandSpec moves_promote_command();
+CommandSpec plan_group();
+CommandSpec pin_command();
+CommandSpec unpin_command();
 CommandSpec decommission_command();
 CommandSpec safe_to_stop_command();
+CommandSpec disks_command();
 CommandSpec quarantine_command();
 CommandSpec reset_partition_command();
 CommandSpec fsck_group();

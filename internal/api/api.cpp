@@ -7,6 +7,7 @@
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
+#include "internal/plans/messages.h"
 #include "pkg/env/net.h"
 #include "pkg/json/document.h"
 #include "pkg/json/text.h"
@@ -123,12 +124,18 @@ std::string error_text(const http::Response& response) {
 
 std::vector<RouteSpec> route_table(const Options& options) {
   const http::RouteOptions json = body_of(kJsonBodyMax);
+  const http::RouteOptions plan = body_of(plans::kRequestBytesMax);
   return {
       {"POST /v1/topics", create_topic, json, Right::create_named, "create_topic"},
       {"GET /v1/topics", list_topics, json, Right::any_user},
       {"GET /v1/topics/{topic}", get_topic, json, Right::any_user},
       {"PATCH /v1/topics/{topic}", change_topic, json, Right::manage_when_read, "change_topic"},
       {"DELETE /v1/topics/{topic}", delete_topic, json, Right::manage, "delete_topic"},
+      {"POST /v1/topics/{topic}/children", attach_child, json, Right::manage_when_read,
+       "attach_child"},
+      {"GET /v1/topics/{topic}/children", list_children, json, Right::any_user},
+      {"DELETE /v1/topics/{topic}/children/{child}", detach_child, json, Right::manage_when_read,
+       "detach_child"},
       {"POST /v1/topics/{topic}/produce", produce, body_of(kMessageBytesMax), Right::produce},
       {"POST /v1/topics/{topic}/produce:batch", produce_batch, body_of(options.max_batch_bytes),
        Right::produce},
@@ -168,9 +175,73 @@ std::vector<RouteSpec> route_table(const Options& options) {
        "cluster.move.resume"},
       {"POST /v1/cluster/moves/pause", pause_moves, json, Right::admin, "cluster.moves.pause"},
       {"POST /v1/cluster/moves/resume", resume_moves, json, Right::admin, "cluster.moves.resume"},
+      {"GET /v1/cluster/layout",
+       get_layout,
+       json,
+       Right::any_user,
+       {},
+       !kHasDryRun,
+       kPlansFeatureLevel},
+      {"GET /v1/cluster/plans",
+       list_plans,
+       json,
+       Right::any_user,
+       {},
+       !kHasDryRun,
+       kPlansFeatureLevel},
+      {"POST /v1/cluster/plans", execute_plan, plan, Right::admin, "cluster.plan.execute",
+       !kHasDryRun, kPlansFeatureLevel},
+      {"POST /v1/cluster/plans/check",
+       check_plan,
+       plan,
+       Right::any_user,
+       {},
+       !kHasDryRun,
+       kPlansFeatureLevel},
+      {"POST /v1/cluster/plans/verify",
+       verify_plan_entries,
+       plan,
+       Right::any_user,
+       {},
+       !kHasDryRun,
+       kPlansFeatureLevel},
+      {"POST /v1/cluster/plans/cancel", cancel_plan_entries, plan, Right::admin,
+       "cluster.plan.cancel", !kHasDryRun, kPlansFeatureLevel},
+      {"GET /v1/cluster/plans/{id}",
+       get_plan,
+       json,
+       Right::any_user,
+       {},
+       !kHasDryRun,
+       kPlansFeatureLevel},
+      {"GET /v1/cluster/plans/{id}/verify",
+       verify_plan,
+       json,
+       Right::any_user,
+       {},
+       !kHasDryRun,
+       kPlansFeatureLevel},
+      {"GET /v1/cluster/plans/{id}/revert",
+       revert_plan,
+       json,
+       Right::any_user,
+       {},
+       !kHasDryRun,
+       kPlansFeatureLevel},
+      {"POST /v1/cluster/plans/{id}/cancel", cancel_plan, json, Right::admin, "cluster.plan.cancel",
+       !kHasDryRun, kPlansFeatureLevel},
+      {"POST /v1/cluster/pins", add_pins, json, Right::admin, "cluster.pin", !kHasDryRun,
+       kPlansFeatureLevel},
+      {"POST /v1/cluster/pins/remove", remove_pins, json, Right::admin, "cluster.unpin",
+       !kHasDryRun, kPlansFeatureLevel},
       {"GET /v1/cluster/throttle", get_throttle, json, Right::any_user},
       {"PUT /v1/cluster/throttle", set_throttle, json, Right::admin, "cluster.throttle.set"},
       {"DELETE /v1/cluster/throttle", clear_throttle, json, Right::admin, "cluster.throttle.clear"},
+      {"GET /v1/cluster/disks", list_disks, json, Right::any_user},
+      {"POST /v1/cluster/members/{id}/disks/drain", drain_disk, json, Right::admin,
+       "cluster.disk.drain", kHasDryRun, kPlansFeatureLevel},
+      {"DELETE /v1/cluster/members/{id}/disks/drain", cancel_disk_drain, json, Right::admin,
+       "cluster.disk.drain.cancel", false, kPlansFeatureLevel},
       {"GET /v1/cluster/quarantine", list_quarantine, json, Right::any_user},
       {"POST /v1/cluster/members/{id}/quarantine/salvage", salvage_quarantined, json, Right::admin,
        "cluster.quarantine.salvage", kHasDryRun, kRecoveryFeatureLevel},
@@ -218,6 +289,10 @@ Api::Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
 }
 
 Api::~Api() = default;
+
+void Api::set_plans(plans::Service& plans) { context_->plans = &plans; }
+
+void Api::set_fanout(Fanout& fanout) { context_->fanout = &fanout; }
 
 http::Admit Api::admit() const {
   return [place = http::admit_with(router_), &context = *context_](http::Request& r) {

@@ -17,8 +17,13 @@
 #include "pkg/http/server.h"
 #include "pkg/metrics/registry.h"
 
+namespace narad::plans {
+class Service;
+}
+
 namespace narad::api {
 
+class Fanout;
 struct Context;
 struct RouteSpec;
 
@@ -32,6 +37,11 @@ class Api {
       metrics::Registry& registry, Options options, std::vector<RouteSpec> routes);
   Api(const Api&) = delete;
   ~Api();
+
+  // Sets the source of the lag of fan-out children. It must outlive the Api.
+  void set_fanout(Fanout& fanout);
+  // Sets the service behind the routes for plans and pins. It must outlive the Api.
+  void set_plans(plans::Service& plans);
 
   const http::Router& router() const { return router_; }
   // Returns the server's admission hook, which matches the route and sets the body size limit.

@@ -47,6 +47,11 @@ class NullBroker final : public Broker, public Admin {
                                                            std::optional<PartitionId>) override {
     co_return no();
   }
+  Task<Result<Topic>> create_child(metastore::ChildSpec) override { co_return no(); }
+  Task<Result<Topic>> attach_child(std::string, Incarnation, metastore::LinkSpec) override {
+    co_return no();
+  }
+  Task<Result<void>> detach_child(std::string, std::string) override { co_return no(); }
   Task<Result<void>> produce(MessagePtr) override { co_return ok(); }
   Task<Result<void>> produce_batch(std::vector<MessagePtr>) override { co_return ok(); }
   Task<Result<std::vector<LeasedMessage>>> consume(ConsumeRequest request) override {

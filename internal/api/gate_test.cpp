@@ -132,7 +132,10 @@ TEST(Login, SecurityOff_AllowsEverythingAndNamesNobody) {
 TEST(Rights, EveryRoute_HasOne) {
   for (const RouteSpec& spec : route_table(Options{})) {
     EXPECT_NE(spec.right, Right::unset) << spec.pattern;
-    const bool changes = !spec.pattern.starts_with("GET ");
+    // These two routes only read, and are POSTs because a plan does not fit in a URL.
+    const bool reads =
+        spec.pattern.ends_with("/plans/check") || spec.pattern.ends_with("/plans/verify");
+    const bool changes = !spec.pattern.starts_with("GET ") && !reads;
     const bool messages = spec.pattern.find("/produce") != std::string_view::npos ||
                           spec.pattern.find("/ack") != std::string_view::npos;
     EXPECT_EQ(!spec.audit.empty(), changes && !messages) << spec.pattern;
@@ -164,6 +167,15 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
       {"GET /v1/topics/{topic}", "/v1/topics/orders", "", everybody},
       {"PATCH /v1/topics/{topic}", "/v1/topics/orders", R"({"retention_ms":-1})", {"owner"}},
       {"DELETE /v1/topics/{topic}", "/v1/topics/orders", "", {"owner"}},
+      {"POST /v1/topics/{topic}/children",
+       "/v1/topics/orders/children",
+       R"({"child":"c"})",
+       {"owner"}},
+      {"GET /v1/topics/{topic}/children", "/v1/topics/orders/children", "", everybody},
+      {"DELETE /v1/topics/{topic}/children/{child}",
+       "/v1/topics/orders/children/orders",
+       "",
+       {"owner"}},
       {"POST /v1/topics/{topic}/produce", "/v1/topics/orders/produce", "x", {"producer"}},
       {"POST /v1/topics/{topic}/produce:batch",
        "/v1/topics/orders/produce:batch",
@@ -221,9 +233,30 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        {}},
       {"POST /v1/cluster/moves/pause", "/v1/cluster/moves/pause", "", {}},
       {"POST /v1/cluster/moves/resume", "/v1/cluster/moves/resume", "", {}},
+      {"GET /v1/cluster/layout", "/v1/cluster/layout", "", everybody},
+      {"GET /v1/cluster/plans", "/v1/cluster/plans", "", everybody},
+      {"POST /v1/cluster/plans", "/v1/cluster/plans", "", {}},
+      {"POST /v1/cluster/plans/check", "/v1/cluster/plans/check", "", everybody},
+      {"POST /v1/cluster/plans/verify", "/v1/cluster/plans/verify", "", everybody},
+      {"POST /v1/cluster/plans/cancel", "/v1/cluster/plans/cancel", "", {}},
+      {"GET /v1/cluster/plans/{id}", "/v1/cluster/plans/7", "", everybody},
+      {"GET /v1/cluster/plans/{id}/verify", "/v1/cluster/plans/7/verify", "", everybody},
+      {"GET /v1/cluster/plans/{id}/revert", "/v1/cluster/plans/7/revert", "", everybody},
+      {"POST /v1/cluster/plans/{id}/cancel", "/v1/cluster/plans/7/cancel", "", {}},
+      {"POST /v1/cluster/pins", "/v1/cluster/pins", "", {}},
+      {"POST /v1/cluster/pins/remove", "/v1/cluster/pins/remove", "", {}},
       {"GET /v1/cluster/throttle", "/v1/cluster/throttle", "", everybody},
       {"PUT /v1/cluster/throttle", "/v1/cluster/throttle", R"({"max_bytes_per_second":0})", {}},
       {"DELETE /v1/cluster/throttle", "/v1/cluster/throttle", "", {}},
+      {"GET /v1/cluster/disks", "/v1/cluster/disks", "", everybody},
+      {"POST /v1/cluster/members/{id}/disks/drain",
+       "/v1/cluster/members/n1/disks/drain?disk=x",
+       "",
+       {}},
+      {"DELETE /v1/cluster/members/{id}/disks/drain",
+       "/v1/cluster/members/n1/disks/drain?disk=x",
+       "",
+       {}},
       {"GET /v1/cluster/quarantine", "/v1/cluster/quarantine", "", everybody},
       {"POST /v1/cluster/members/{id}/quarantine/salvage",
        "/v1/cluster/members/n1/quarantine/salvage?path=x",

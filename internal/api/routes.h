@@ -5,6 +5,7 @@
 
 #include "internal/api/admin.h"
 #include "internal/api/broker.h"
+#include "internal/api/fanout.h"
 #include "internal/api/gate.h"
 #include "internal/api/http_metrics.h"
 #include "internal/api/options.h"
@@ -12,6 +13,10 @@
 #include "internal/api/schemas.h"
 #include "pkg/http/message.h"
 #include "pkg/http/query.h"
+
+namespace narad::plans {
+class Service;
+}
 
 namespace narad::api {
 
@@ -31,7 +36,9 @@ struct Context {
   security::Security& security;
   metrics::Registry& registry;
   const Options options;
+  plans::Service* plans = nullptr;  // set before the first request
   HttpMetrics http_metrics;
+  Fanout* fanout = nullptr;  // null: the lag of children is unknown
   SchemaCache schemas;
   ResponseBudget responses{options.response_bytes_max};
   std::uint64_t generated_keys = 0;  // since the start of the process
@@ -61,6 +68,14 @@ Task<http::Response> list_topics(Context& context, http::Request request);
 Task<http::Response> get_topic(Context& context, http::Request request);
 Task<http::Response> change_topic(Context& context, http::Request request);
 Task<http::Response> delete_topic(Context& context, http::Request request);
+// children.cpp
+Task<http::Response> attach_child(Context& context, http::Request request);
+Task<http::Response> list_children(Context& context, http::Request request);
+Task<http::Response> detach_child(Context& context, http::Request request);
+// The rest of create_topic() for a valid request that names a parent. `call` outlives the task.
+Task<http::Response> create_child(Context& context, const Call& call, metastore::ChildSpec spec);
+Task<std::vector<ChildLag>> lag_of_children(Context& context, metastore::ViewPtr view,
+                                            std::string parent);
 // produce.cpp
 Task<http::Response> produce(Context& context, http::Request request);
 Task<http::Response> produce_batch(Context& context, http::Request request);
@@ -86,12 +101,29 @@ Task<http::Response> pause_move(Context& context, http::Request request);
 Task<http::Response> resume_move(Context& context, http::Request request);
 Task<http::Response> pause_moves(Context& context, http::Request request);
 Task<http::Response> resume_moves(Context& context, http::Request request);
+// plans.cpp
+Task<http::Response> get_layout(Context& context, http::Request request);
+Task<http::Response> list_plans(Context& context, http::Request request);
+Task<http::Response> get_plan(Context& context, http::Request request);
+Task<http::Response> verify_plan(Context& context, http::Request request);
+Task<http::Response> revert_plan(Context& context, http::Request request);
+Task<http::Response> check_plan(Context& context, http::Request request);
+Task<http::Response> verify_plan_entries(Context& context, http::Request request);
+Task<http::Response> execute_plan(Context& context, http::Request request);
+Task<http::Response> cancel_plan(Context& context, http::Request request);
+Task<http::Response> cancel_plan_entries(Context& context, http::Request request);
+Task<http::Response> add_pins(Context& context, http::Request request);
+Task<http::Response> remove_pins(Context& context, http::Request request);
 // promote.cpp
 Task<http::Response> promote_move(Context& context, http::Request request);
 // throttle.cpp
 Task<http::Response> get_throttle(Context& context, http::Request request);
 Task<http::Response> set_throttle(Context& context, http::Request request);
 Task<http::Response> clear_throttle(Context& context, http::Request request);
+// disks.cpp
+Task<http::Response> list_disks(Context& context, http::Request request);
+Task<http::Response> drain_disk(Context& context, http::Request request);
+Task<http::Response> cancel_disk_drain(Context& context, http::Request request);
 // quarantine.cpp
 Task<http::Response> list_quarantine(Context& context, http::Request request);
 Task<http::Response> salvage_quarantined(Context& context, http::Request request);

@@ -7,6 +7,7 @@
 
 #include "internal/api/api.h"
 #include "internal/metastore/apply.h"
+#include "internal/plans/service.h"
 #include "internal/security/credentials.h"
 #include "pkg/base/text.h"
 #include "pkg/env/net.h"
@@ -149,6 +150,23 @@ class FakeBroker final : public Broker, public Admin {
       out.push_back(s);
     }
     co_return out;
+  }
+  // Returns the range of each partition of a parent. By default they are all empty.
+  metastore::RangeReader read_ranges = empty_ranges;
+  static Task<Result<std::vector<metastore::OffsetRange>>> empty_ranges(
+      metastore::TopicRowPtr row) {
+    co_return std::vector<metastore::OffsetRange>(row->topic.partitions);
+  }
+  Task<Result<Topic>> create_child(metastore::ChildSpec spec) override {
+    return metastore::create_child(*env, *proposer, read_ranges, std::move(spec));
+  }
+  Task<Result<Topic>> attach_child(std::string child, Incarnation incarnation,
+                                   metastore::LinkSpec link) override {
+    return metastore::attach_child(*env, *proposer, read_ranges, std::move(child), incarnation,
+                                   std::move(link));
+  }
+  Task<Result<void>> detach_child(std::string parent, std::string child) override {
+    return metastore::detach_child(*proposer, std::move(parent), std::move(child));
   }
   Task<Result<void>> produce(MessagePtr message) override {
     if (refuse_produce) co_return *refuse_produce;
@@ -341,6 +359,12 @@ struct Fixture {
   FakeBroker broker;
   FakeProposer proposer{solo.env(), broker};
   security::Security security;
+  plans::UsageByNode usage;  // what the nodes report for the layout
+  static Task<plans::UsageByNode> reported(plans::UsageByNode usage) { co_return usage; }
+  plans::Service plan_service{
+      solo.env(),
+      {proposer, [this](metastore::ChildSpec spec) { return broker.create_child(std::move(spec)); },
+       [this] { return reported(usage); }, 8}};
   std::unique_ptr<Api> api;
   std::map<std::string, std::string> headers;  // of the following requests
 
@@ -350,6 +374,7 @@ struct Fixture {
     broker.env = &solo.env();
     broker.proposer = &proposer;
     api = std::make_unique<Api>(solo.env(), broker, broker, security, registry, options);
+    api->set_plans(plan_service);
   }
   ~Fixture() {
     solo.run([this](Env&) { return security.stop(); });

@@ -8,7 +8,6 @@
 #include "internal/broker/broker.h"
 #include "internal/broker/drain.h"
 #include "internal/cluster/placement.h"
-#include "internal/cluster/raft_consensus.h"
 #include "internal/datadir/disk_reserve.h"
 #include "internal/datadir/quarantine.h"
 #include "internal/dispatch/source.h"
@@ -18,9 +17,13 @@
 #include "internal/node/balance_metrics.h"
 #include "internal/node/cluster_plane.h"
 #include "internal/node/descriptor_budget.h"
+#include "internal/node/disks.h"
+#include "internal/node/fanout_parts.h"
 #include "internal/node/move_parts.h"
 #include "internal/node/node_metrics.h"
+#include "internal/node/plan_parts.h"
 #include "internal/node/restore_watch.h"
+#include "internal/node/single_node.h"
 #include "internal/quarantine/service.h"
 #include "internal/security/security.h"
 #include "internal/storage/clock_watch.h"
@@ -82,18 +85,6 @@ struct Node::Impl {
   api::Readiness readiness() const;
   bool replaced() const { return broker && plane && plane->membership().heartbeats().replaced(); }
 
-  // Cluster operations on a node without peers, which is the leader and the only member.
-  struct Alone {
-    Alone(Env& env, metastore::Metastore& metastore, const std::string& node, broker::Drain& drain)
-        : consensus(metastore),
-          leadership(env),
-          operations(env, {consensus, leadership, node, nullptr, nullptr,
-                           [&drain] { return drain.status(); }}) {}
-    cluster::RaftConsensus consensus;
-    cluster::Leadership leadership;
-    cluster::Operations operations;
-  };
-
   Env& env;
   Config config;
   NodeOptions options;
@@ -115,19 +106,22 @@ struct Node::Impl {
   std::unique_ptr<metastore::Metastore> metastore;
   std::unique_ptr<storage::TopicCleanup> cleanup;
   std::unique_ptr<storage::ClockWatch> clock;
-  std::unique_ptr<Alone> alone;      // null on a node with peers: the plane has its operations
-  std::unique_ptr<MoveParts> moves;  // outlives the partitions, which use its gates
+  std::unique_ptr<SingleNode> alone;  // null on a node with peers: the plane has its operations
+  std::unique_ptr<MoveParts> moves;   // outlives the partitions, which use its gates
   std::unique_ptr<storage::Partitions> partitions;
   std::unique_ptr<storage::StorageWatch> storage;
+  std::unique_ptr<Disks> disks;
   std::unique_ptr<ingress::Ingress> ingress;
   std::unique_ptr<quarantine::Service> copies;
   std::unique_ptr<RestoreWatch> restore;  // null on a node without peers
+  std::unique_ptr<FanoutParts> fanout;
   std::unique_ptr<broker::LocalBroker> local;
   std::unique_ptr<broker::LongPollNotifier> notifier;
   wire::DiskUse disk_use;  // as last measured for the metrics
   std::unique_ptr<broker::Drain> drain;
   std::unique_ptr<broker::Broker> broker;
   std::unique_ptr<Admin> admin;
+  std::unique_ptr<PlanParts> plans;
   std::unique_ptr<dispatch::CommitTarget> wrapped_target;
   std::unique_ptr<Source> source;
   std::unique_ptr<dispatch::Dispatcher> dispatcher;
@@ -145,6 +139,9 @@ Task<Result<void>> Node::start() { return impl_->start(); }
 Task<void> Node::stop() { return impl_->stop(); }
 api::Broker& Node::broker() { return *impl_->broker; }
 api::Admin& Node::admin() { return *impl_->admin; }
+plans::Service& Node::plans() { return impl_->plans->service(); }
+api::Disks& Node::disks() { return *impl_->disks; }
+api::Fanout& Node::fanout_lag() { return impl_->fanout->lag(); }
 bool Node::has_disk(const std::string& id) const {
   const datadir::Disk* disk = impl_->data->disk(id);
   return disk != nullptr && disk->missing.empty();
@@ -305,6 +302,7 @@ void Node::Impl::become_ready() {
   if (ready) return;
   ready = true;
   moves->start([this] { return ingress->durable_end().value(); });
+  if (alone) alone->start();
   const Nanos took = env.clock.mono() - options.started_at;
   registry.gauge("narad_boot_duration_seconds").set(std::chrono::duration<double>(took).count());
   NARAD_LOG_INFO(env.log, "node ready", {"node", data->identity().node_id},
@@ -420,6 +418,7 @@ Task<Result<void>> Node::Impl::bootstrap_alone() {
   for (const datadir::Disk& disk : data->disks()) {
     if (disk.missing.empty()) member.disks.push_back(disk.id);
   }
+  metastore::set_disk_paths(member, *metastore->view(), disk_paths(*data));
   member.now = env.clock.wall_millis();
   metastore::Command command = std::move(member);
   NARAD_CO_TRY(co_await enter(std::move(command)));
@@ -474,6 +473,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   };
   partition_options.opened = [this](const storage::OpenPartition& partition) {
     if (restore) restore->on_opened(partition);
+    if (fanout) fanout->opened(partition);
   };
   partition_options.timed = [this](const TopicPartition& id, DiskWork work, Nanos took) {
     publisher.timed(id, work, took);
@@ -487,6 +487,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   partitions =
       std::make_unique<storage::Partitions>(env, std::move(partition_options), *data, *metastore);
   storage = std::make_unique<storage::StorageWatch>(env, *data, *partitions, *metastore);
+  disks = std::make_unique<Disks>(env, *data, *metastore, *partitions,
+                                  plane ? &plane->caller() : nullptr);
+  if (plane) disks->add_route(plane->server());
   // A stale copy that was written while the clock was behind may not be as old as it looks.
   moves->attach(
       *partitions, [this] { return clock->trusted() && clock->misdated().by == Nanos(0); },
@@ -509,6 +512,13 @@ Task<Result<void>> Node::Impl::open_parts() {
 
   copies = std::make_unique<quarantine::Service>(env, *data, *metastore, moves->source(),
                                                  plane ? &plane->caller() : nullptr);
+  fanout = std::make_unique<FanoutParts>(
+      env, config, FanoutParts::Uses{*metastore, *partitions, registry, plane.get()},
+      options.fanout, options.read_ahead_bytes);
+  plans = std::make_unique<PlanParts>(
+      env,
+      PlanParts::Parts{*metastore, *partitions, plane.get(), node_id, config.moves.max_in_flight,
+                       [this](auto spec) { return broker->create_child(std::move(spec)); }});
   local = std::make_unique<broker::LocalBroker>(env, node_id, *metastore, *partitions,
                                                 &moves->source());
   if (plane) {
@@ -528,12 +538,14 @@ Task<Result<void>> Node::Impl::open_parts() {
   broker::Broker::Parts parts{*metastore, *ingress,       *partitions, *local,
                               nullptr,    notifier.get(), drain.get()};
   if (plane) parts.remote = &plane->owners();
+  parts.read_ranges = fanout->range_reader();
   parts.unfit = [this] { return why_unfit(); };
   parts.on_consume_end = std::bind_front(&NodeMetrics::consumed, &publisher);
   broker = std::make_unique<broker::Broker>(env, node_id, std::move(parts),
                                             [this] { return readiness(); });
   open_admin();
   start_dispatching();
+  fanout->start(*broker);
   co_return ok();
 }
 
@@ -546,8 +558,13 @@ moves::host::MoveHandlers Node::Impl::move_handlers() {
 }
 
 void Node::Impl::open_admin() {
-  if (!plane) alone = std::make_unique<Alone>(env, *metastore, node_id(), *drain);
-  Admin::Parts parts{plane ? plane->operations() : alone->operations, *metastore, *partitions,
+  if (!plane) {
+    SingleNode::Status status{[this] { return drain->status(); },
+                              [this] { return moves->capacity(); }};
+    alone =
+        std::make_unique<SingleNode>(env, config, node_id(), *metastore, *local, std::move(status));
+  }
+  Admin::Parts parts{plane ? plane->operations() : alone->operations(), *metastore, *partitions,
                      [this] { return move_reports(); },
                      [this] { return datadir::list_quarantined(env, data->disks()); }};
   if (plane) {
@@ -575,8 +592,11 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   security =
       std::make_shared<security::Security>(env, *metastore, security_options(config, options));
   NARAD_CO_TRY(co_await security->start());
-  api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry,
-                                   api_options(config, options));
+  api::Options how = api_options(config, options);
+  how.disks = disks.get();
+  api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry, std::move(how));
+  api->set_fanout(fanout->lag());
+  api->set_plans(plans->service());
   http::ServerOptions server_options;
   server_options.read_timeout = config.http.read_timeout;
   server_options.write_timeout = config.http.write_timeout;
@@ -629,6 +649,7 @@ Task<std::optional<http::Response>> Node::Impl::refuse_large_body() const {
 void Node::Impl::start_loops() {
   tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
   tasks.spawn("storage watch", storage_loop());
+  tasks.spawn("disk drains", disks->run());
   if (restore) tasks.spawn("restore watch", restore->run());
   tasks.spawn("retention", storage::retention_loop(env, *data, *partitions, *metastore, *clock,
                                                    {config.timing.retention_check, [this] {
@@ -777,7 +798,7 @@ Task<void> Node::Impl::metrics_loop() {
   BalanceMetrics balance_publisher(registry);
   for (;;) {
     move_publisher.publish(moves->stats().runner, moves->reports(), metastore->view(), node_id());
-    balance_publisher.publish(plane ? plane->balance() : cluster::BalancerReport{});
+    balance_publisher.publish(plane ? plane->balance() : alone->balance());
     publisher.publish(*metastore->view(), *partitions, *ingress, *dispatcher, clock->trusted());
     publisher.publish_raft(metastore->raft_status());
     registry.gauge("narad_cluster_feature_level")
@@ -857,15 +878,19 @@ Task<void> Node::Impl::stop() {
 // Closes the parts that were opened, in reverse start order.
 Task<void> Node::Impl::close_parts() {
   if (security) co_await security->stop();
+  if (alone) co_await alone->stop();
   if (moves) co_await moves->stop_working();
   if (copies) co_await copies->stop();
   if (dispatcher) co_await dispatcher->stop();
+  if (fanout) co_await fanout->stop();
   if (broker) co_await broker->stop();
   if (admin) co_await admin->stop();
+  if (plans) co_await plans->stop();
   if (restore) co_await restore->stop();
   if (notifier) co_await notifier->stop();
   if (drain) co_await drain->stop();
   if (plane) co_await plane->stop(kPeerGrace);
+  if (disks) co_await disks->stop();
   if (moves) co_await moves->stop();
   if (ingress) {
     if (auto closed = co_await ingress->close(); !closed) {
@@ -882,13 +907,16 @@ Task<void> Node::Impl::close_parts() {
   source.reset();
   wrapped_target.reset();
   admin.reset();
+  plans.reset();
   broker.reset();
   drain.reset();
   notifier.reset();
   local.reset();
+  fanout.reset();
   copies.reset();
   restore.reset();
   ingress.reset();
+  disks.reset();
   storage.reset();
   partitions.reset();
   moves.reset();

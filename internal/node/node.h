@@ -10,16 +10,26 @@
 
 #include "internal/api/admin.h"
 #include "internal/api/broker.h"
+#include "internal/api/fanout.h"
 #include "internal/datadir/disk_reserve.h"
 #include "internal/dispatch/dispatcher.h"
+#include "internal/fanout/hooks.h"
 #include "internal/ingress/ingress.h"
 #include "internal/node/move_parts.h"
 #include "internal/storage/partitions.h"
 #include "pkg/config/config.h"
 #include "pkg/metrics/registry.h"
 
+namespace narad::api {
+class Disks;
+}
+
 namespace narad::security {
 class PasswordKeeper;
+}
+
+namespace narad::plans {
+class Service;
 }
 
 namespace narad::node {
@@ -33,16 +43,17 @@ struct NodeOptions {
   ingress::Options ingress;    // directory and backlog limit come from the configuration
   dispatch::Options dispatch;  // retry and grace come from the configuration
   std::size_t cache_bytes = 128u << 20;
-  std::uint64_t read_ahead_bytes = 64u << 20;
-  std::size_t request_body_bytes = 256u << 20;          // of clients, all connections together
-  std::size_t response_bytes = 256u << 20;              // not yet sent to clients
-  std::size_t peer_body_bytes = 512u << 20;             // of requests from other nodes
+  std::uint64_t read_ahead_bytes = 64u << 20;   // for consumers, and as much again for fan-out
+  std::size_t request_body_bytes = 256u << 20;  // of clients, all connections together
+  std::size_t response_bytes = 256u << 20;      // not yet sent to clients
+  std::size_t peer_body_bytes = 512u << 20;     // of requests from other nodes
   security::PasswordKeeper* password_keeper = nullptr;  // must outlive the node
   // Raft log entries between two snapshots. A tenth as many are kept after a snapshot covers them.
   std::uint64_t raft_snapshot_entries = raftnode::Options().snapshot_entries;
   // For simulation: wraps the broker as the dispatcher's commit target. Empty: no wrapper.
   std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)> wrap_target;
   moves::host::MoveHooks moves;
+  fanout::Hooks fanout;
   // Like the node's Env, but with a TLS network. They must outlive the node. Null: the node's Env.
   Env* http_env = nullptr;
   Env* cluster_env = nullptr;
@@ -76,6 +87,9 @@ class Node {
   // REQUIRES: start() has succeeded.
   api::Broker& broker();
   api::Admin& admin();
+  plans::Service& plans();
+  api::Fanout& fanout_lag();
+  api::Disks& disks();
   // Returns the addresses on which HTTP listens; empty if serve_http is off.
   std::vector<Endpoint> http_endpoints() const;
   const std::string& node_id() const;

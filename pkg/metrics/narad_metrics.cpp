@@ -93,19 +93,20 @@ std::vector<Family> narad_families() {
   const std::vector<double> kBatchBytes = powers(1024, 4, 10);
   const std::vector<double> kMoveSeconds = powers(0.25, 2, 14);
   add("narad_fanout_lag_messages", gauge,
-      "Records of the parent not yet copied to the child. Reserved for fan-out.",
+      "Records of the parent's partition that are not yet copied to the child, due or not.",
       {"parent", "child", "partition"});
   add("narad_fanout_committed_total", counter,
-      "Records committed to the child. Reserved for fan-out.", {"parent", "child"});
+      "Records that fan-out has committed to the child, including repeated ones.",
+      {"parent", "child"});
   // This counter lacks the usual suffix _total, but its name is public.
   add("narad_fanout_child_dropped_messages", counter,
-      "Records that never reached the child. Reserved for fan-out.", {"parent", "child"});
-  add("narad_fanout_batch_records", histogram, "Records in each batch. Reserved for fan-out.", {},
-      kBatchRecords);
-  add("narad_fanout_batch_bytes", histogram, "Bytes in each batch. Reserved for fan-out.", {},
-      kBatchBytes);
+      "Records that fan-out skipped because they had expired or were unreadable.",
+      {"parent", "child"});
+  add("narad_fanout_batch_records", histogram, "Records in each fan-out batch.", {}, kBatchRecords);
+  add("narad_fanout_batch_bytes", histogram, "Bytes of keys and payloads in each fan-out batch.",
+      {}, kBatchBytes);
   add("narad_fanout_due_lag_seconds", gauge,
-      "How far a delay child is behind its due time. Reserved for fan-out.",
+      "How long the next record for a delay child has been due; 0 if none is.",
       {"parent", "child", "partition"});
   add("narad_moves_inflight", gauge, "Moves in progress whose destination is this node.");
   add("narad_moves_total", counter,

@@ -5,7 +5,7 @@
 
 namespace narad::metrics {
 
-// Returns every family. Those of fan-out are declared, but nothing updates them.
+// Returns every family.
 std::vector<Family> narad_families();
 void declare_narad_metrics(Registry& registry);
 

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <thread>
 
+#include "cmd/narad/e2e/batches.h"
 #include "cmd/narad/e2e/broker.h"
 #include "cmd/narad/e2e/figures.h"
 #include "cmd/narad/e2e/flow.h"
@@ -38,17 +39,6 @@ Wrk wrk(const std::string& url, const std::string& script, int connections, int 
   return result;
 }
 
-std::int64_t stored(std::uint16_t port, const std::string& topic) {
-  Http http(port);
-  auto info = http.get("/v1/topics/" + topic);
-  std::int64_t sum = 0;
-  for (std::size_t at = 0;
-       info && (at = info->body.find("\"high_watermark\":", at)) != std::string::npos; ++at) {
-    sum += std::atoll(info->body.c_str() + at + 17);
-  }
-  return sum;
-}
-
 // Waits until the topic holds what was answered 202, and reports how it differs from that.
 // `unanswered`: how many more may have been under way when the client stopped listening.
 void account_for(std::uint16_t port, const std::string& topic, std::int64_t accepted,
@@ -64,45 +54,12 @@ void account_for(std::uint16_t port, const std::string& topic, std::int64_t acce
   report("  stored and not answered 202", beyond(there - accepted - unanswered), "msg", 0, true);
 }
 
-std::string binary_batch(int records, std::size_t bytes) {
-  Bytes out;
-  ByteWriter w(out);
-  w.bytes(as_bytes("NRB1"));
-  w.u32(static_cast<std::uint32_t>(records));
-  const std::string value(bytes, 'v');
-  for (int i = 0; i < records; ++i) {
-    const std::string key = cat("k", i);
-    w.u32(static_cast<std::uint32_t>(key.size()));
-    w.u32(static_cast<std::uint32_t>(value.size()));
-    w.bytes(as_bytes(key));
-    w.bytes(as_bytes(value));
-  }
-  return to_text(out);
-}
-
 std::string ndjson_batch(int records, std::size_t bytes) {
   std::string out;
   const std::string value(bytes, 'v');
   for (int i = 0; i < records; ++i)
     out += cat("{\"key\":\"k", i, "\",\"value\":\"", value, "\"}\n");
   return out;
-}
-
-// Messages a second that `work(http)` moves on `threads` connections for `time`; `work` answers how
-// many.
-template <class F>
-double rate(std::uint16_t port, int threads, seconds time, F work) {
-  std::atomic<std::int64_t> moved{0};
-  std::vector<std::thread> workers;
-  const auto start = Clock::now();
-  for (int t = 0; t < threads; ++t) {
-    workers.emplace_back([&] {
-      Http http(port);
-      while (Clock::now() - start < time) moved += work(http);
-    });
-  }
-  for (auto& w : workers) w.join();
-  return static_cast<double>(moved) / seconds_since(start);
 }
 
 std::vector<std::string> handles_in(const std::string& body) {
@@ -175,7 +132,6 @@ void produce_latency(Broker& broker, double sync_us) {
 }
 
 constexpr int kBatch = 1000;
-constexpr const char* kBinary = "application/vnd.narad.batch";
 
 // Each answers how many messages it moved.
 std::int64_t produce_batch(Http& http, const std::string& topic, const std::string& body,
@@ -218,7 +174,7 @@ void all_the_way(Broker& broker) {
   const std::string body = binary_batch(kBatch, 256);
   std::atomic<std::int64_t> waiting{0};
   const double batched = rate(broker.port(), 3, seconds(5), [&](Http& http) {
-    if (waiting < 20'000) waiting += produce_batch(http, "batched", body, kBinary);
+    if (waiting < 20'000) waiting += produce_batch(http, "batched", body, kBinaryBatch);
     const std::int64_t acked = consume_and_ack_batch(http, "batched");
     waiting -= acked;
     return acked;
@@ -260,7 +216,7 @@ int bench(bool check) {
     if (!broker.start()) throw Trouble{"the broker does not start: " + broker.why()};
     single_produce(broker, script, bare);
     produce_latency(broker, sync_us);
-    batch_produce(broker, "binary", binary_batch(kBatch, 256), kBinary, 400'000);
+    batch_produce(broker, "binary", binary_batch(kBatch, 256), kBinaryBatch, 400'000);
     batch_produce(broker, "NDJSON", ndjson_batch(kBatch, 256), "application/x-ndjson", 100'000);
     all_the_way(broker);
     idle_partitions(dir / "idle");

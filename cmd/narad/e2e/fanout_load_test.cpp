@@ -1,0 +1,147 @@
+// Tests fan-out on real clusters whose nodes leave or lose their disks.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <boost/json.hpp>
+#include <filesystem>
+
+#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/moves_for_test.h"
+#include "pkg/base/text.h"
+
+namespace narad::e2e {
+namespace {
+
+namespace json = boost::json;
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+constexpr std::chrono::milliseconds kDelay = 30s;
+constexpr std::size_t kPartitions = 8;
+
+// Sends the numbers 0, 1, 2, ... to "orders", and consumes them from its delay child, "later".
+class DelayedTraffic {
+ public:
+  explicit DelayedTraffic(const Broker& node) : http_(node.port()) {}
+
+  // Sends one message if `produce` is set, and takes what has arrived.
+  void step(bool produce) {
+    if (produce) {
+      const std::size_t number = sent_.size();
+      sent_.push_back(Clock::now());
+      const auto answer =
+          http_.post(cat("/v1/topics/orders/produce?key=k", number % 64), cat(number));
+      if (!answer || answer->status != 202) problems_.push_back(cat(number, " was refused"));
+    }
+    const auto answer = http_.get("/v1/topics/later/consume?max=100");
+    if (!answer || answer->status != 200) return;
+    const auto now = Clock::now();
+    const json::value messages = json::parse(answer->body);
+    for (const auto& message : messages.as_array()) {
+      const auto number = message.at("payload").to_number<std::size_t>();
+      // The parent committed the message after it was sent. Commit times are whole milliseconds.
+      if (now - sent_.at(number) < kDelay - 1ms) problems_.push_back(cat(number, " came early"));
+      arrived_.insert(number);
+      const std::string handle(message.at("receipt_handle").as_string());
+      (void)http_.post("/v1/topics/later/ack?receipt_handle=" + url_encode(handle));
+    }
+  }
+  // Keeps up the traffic until `holds` returns true.
+  bool until(const std::function<bool()>& holds) {
+    return soon([&] { return step(true), holds(); }, 120s, 10ms);
+  }
+  std::size_t arrived() const { return arrived_.size(); }
+  std::size_t pending() const { return sent_.size() - arrived_.size(); }
+  const std::vector<std::string>& problems() const { return problems_; }
+
+ private:
+  Http http_;
+  std::vector<Clock::time_point> sent_;
+  std::set<std::size_t> arrived_;
+  std::vector<std::string> problems_;
+};
+
+TEST(DelayChild, ParentWithAFullWindowIsMovedAndItsNodeDrained_EveryMessageArrivesAndNoneEarly) {
+  Cluster cluster(4);
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  cluster.create_topic("orders", kPartitions);
+  Http http(cluster.node(0).port());
+  const auto created = http.post(
+      "/v1/topics",
+      cat(R"({"name":"later","parent":"orders","fanout_delay_ms":)", kDelay.count(), "}"));
+  ASSERT_TRUE(created && created->status == 201) << (created ? created->body : "no response");
+  DelayedTraffic traffic(cluster.node(0));
+  // The window is full once the first messages come out of it.
+  ASSERT_TRUE(traffic.until([&] { return traffic.arrived() > 0; }));
+
+  const std::string leaving = Cluster::id(3), target = Cluster::id(1);
+  std::int64_t partition = -1;
+  for (const auto& [index, owner] : owners(cluster, 0)) {
+    if (owner == leaving) partition = index;
+  }
+  const Ran started =
+      run({narad_binary(), "cluster", "moves", "start", "orders", cat(partition), "--to", target,
+           "--server", cat("http://127.0.0.1:", cluster.node(0).port())});
+  ASSERT_EQ(started.exit.code, 0) << started.err;
+  ASSERT_TRUE(traffic.until([&] { return owners(cluster, 0)[partition] == target; }))
+      << describe(cluster, 0);
+  const auto drain = http.post(cat("/v1/cluster/members/", leaving, "/decommission"));
+  ASSERT_TRUE(drain && drain->status / 100 == 2) << (drain ? drain->body : "no response");
+  ASSERT_TRUE(traffic.until([&] { return !cluster.node(3).child().running(); }))
+      << describe(cluster, 0);
+  std::filesystem::remove_all(cat(cluster.directory(), "/", leaving));
+  EXPECT_GT(traffic.pending(), 0u);
+
+  EXPECT_TRUE(soon([&] { return traffic.step(false), traffic.pending() == 0; }, 120s, 10ms))
+      << traffic.pending() << " messages did not arrive";
+  EXPECT_THAT(traffic.problems(), IsEmpty());
+}
+
+// Starts three nodes, and stores three messages on each partition of `orders` before it has a
+// replica. n3 then loses the disk with its partitions.
+constexpr const char* kLostDisk = R"sh(
+mkdir -p /tmp/narad-tour
+export NARAD_CLUSTER_PEERS=n1@127.0.0.1:7951,n2@127.0.0.1:7952,n3@127.0.0.1:7953
+export NARAD_CLUSTER_SECRET=$RANDOM$RANDOM-a-secret-for-this-test-alone NARAD_ADDR=http://127.0.0.1:7961
+sleep() { command sleep 0.1; ((SECONDS < 200)) || exit 1; }
+launch() {
+  local n=$1
+  (NARAD_CLUSTER_ADDR=127.0.0.1:795$n exec narad serve --node-id n$n --addr 127.0.0.1:796$n \
+    --data-dir /tmp/narad-tour/n$n) >>/tmp/narad-tour/n$n.log 2>&1 &
+  pid[n]=$!
+}
+await() { local n=$1; until curl -sf -o /dev/null http://127.0.0.1:796$n/readyz; do sleep; done; }
+holds() { until curl -s "$NARAD_ADDR/v1/topics/$1/consume?partition=$2&offset=2" | grep -q "order $2-3"; do sleep; done; }
+for n in 1 2 3; do launch $n; done
+for n in 1 2 3; do await $n; done
+narad topic add orders --partitions 3
+for p in 0 1 2; do for i in 1 2 3; do narad pub orders "order $p-$i" --partition $p; done; holds orders $p; done
+narad topic add orders-replica --parent orders --replica --from earliest
+for p in 0 1 2; do holds orders-replica $p; done
+kill -9 ${pid[3]}; wait ${pid[3]} || true
+rm -r /tmp/narad-tour/n3/topics
+launch 3; await 3
+report() {
+  set +e
+  for p in 0 1; do (holds orders-replica-2 $p) && echo "the new replica has partition $p"; done
+  kill -9 $(jobs -p) 2>/dev/null || true
+}
+trap report EXIT
+)sh";
+
+TEST(ReplicaRecovery, EveryCommandOfThePage_BringsBackTheLostPartition) {
+  PageOptions options;
+  options.setup = kLostDisk;
+  options.env = {{"NARAD_SECURITY_ENABLED", "false"}};
+  const Ran ran = run_page("docs/operate/replica-recovery.md", options);
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  for (const char* expected :
+       {"order 2-1", "order 2-2", "order 2-3", "the new replica has partition 0",
+        "the new replica has partition 1"}) {
+    EXPECT_THAT(ran.out, HasSubstr(expected));
+  }
+}
+
+}  // namespace
+}  // namespace narad::e2e
