@@ -10,6 +10,24 @@
 #include "pkg/base/text.h"
 
 namespace narad::cluster {
+namespace {
+
+// Returns true if the planner could start no move: an operator's plan rules out moves for balance,
+// and no member or disk is draining, held or full. A running plan causes a pass after each of its
+// moves, so those passes should not scan every partition for nothing.
+bool planner_is_idle(const metastore::State& state, const Capacities& capacities) {
+  bool idle = metastore::any_plan_runs(state);
+  state.members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
+    idle = idle && !m->draining && !m->held() && m->draining_disks.empty();
+  });
+  for (const auto& [node, capacity] : capacities) {
+    for (const wire::DiskCapacity& disk : capacity.disks) idle = idle && disk.capacity > 0;
+  }
+  return idle;
+}
+
+}  // namespace
+
 Balancer::Balancer(Env& env, Consensus& consensus, Leadership& leadership, BalancerOptions options)
     : env_(env),
       consensus_(consensus),
@@ -154,6 +172,11 @@ Task<void> Balancer::clear_targets(RebalanceOutcome& out) {
 
 Task<void> Balancer::set_targets(RebalanceOutcome& out) {
   const metastore::ViewPtr view = consensus_.view();
+  if (planner_is_idle(*view, leadership_.capacities)) {
+    watched_ = moves_under_way(*view);
+    more_at_once_ = false;
+    co_return;
+  }
   PlannerLimits limits =
       with_orders(options_.planner, *view, env_.clock.wall_millis(), options_.hold_aborted);
   MovePlan plan =
