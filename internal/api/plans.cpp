@@ -23,16 +23,21 @@ Result<RaftIndex> plan_id(const http::Request& request) {
   return RaftIndex(*id);
 }
 
+http::Response json_line(int status, std::string body) {
+  body += '\n';
+  return http::json_response(status, std::move(body));
+}
+
 http::Response respond(Context& context, std::string_view op, Result<std::string> body) {
   if (!body) return fail(context.env.log, op, body.error());
-  return http::json_response(200, std::move(body.value()));
+  return json_line(200, std::move(body.value()));
 }
 
 template <class T>
 http::Response respond(Context& context, const Call& call, std::string_view op,
                        const Result<T>& outcome) {
   if (!outcome) return fail_operation(context, call, op, outcome.error());
-  return http::json_response(200, plans::encode(outcome.value()));
+  return json_line(200, plans::encode(outcome.value()));
 }
 
 // Responds with what `describe` says about the plan in the path.
@@ -139,8 +144,8 @@ Task<http::Response> execute_plan(Context& context, http::Request request) {
   if (!executed) co_return fail_operation(context, call, "execute plan", executed.error());
   if (const auto& plan = executed.value().plan)
     call.target = cat("plan ", plan->id, ": ", call.target);
-  co_return http::json_response(executed.value().outcome == "refused" ? 409 : 202,
-                                plans::encode(executed.value()));
+  co_return json_line(executed.value().outcome == "refused" ? 409 : 202,
+                      plans::encode(executed.value()));
 }
 
 Task<http::Response> cancel_plan(Context& context, http::Request request) {
