@@ -168,7 +168,8 @@ TEST_F(FanoutCursor, LogRestoredToBeforeTheAttach_SkipsNoneOfTheRecordsThatReuse
   const std::string directory = parent_path(segments_in(c.machine(1), "/orders/").at(0));
   std::map<std::string, Bytes> backup;
   for (const std::string& path : disk().all_paths()) {
-    if (parent_path(path) == directory) backup[path] = disk().seen_bytes(path).value();
+    const auto bytes = disk().seen_bytes(path);
+    if (bytes && parent_path(path) == directory) backup[path] = *bytes;
   }
   produce(3);
   const Topic child = create_child("copy");

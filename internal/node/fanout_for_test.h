@@ -99,8 +99,9 @@ class FanoutTest : public ::testing::Test {
   }
   Topic create_child(std::string name, std::int64_t delay_ms = 0, std::uint32_t partitions = 1) {
     metastore::ChildSpec spec{topic_spec(std::move(name), partitions), link(delay_ms)};
-    spec.nodes = {"n1"};
-    return c.on(1, c.broker(1).create_child(std::move(spec))).value();
+    Topic child = c.on(1, c.broker(1).create_child(std::move(spec))).value();
+    place(child, 1);
+    return child;
   }
 
   // Produces the next `count` records to partition 0, and returns before they are committed.

@@ -98,11 +98,16 @@ TEST_F(FanoutMove, CUR_6_ForcePromoteBelowTheCursorAndTheAttachOffset_SkipsNoNew
   options.log.segment_bytes = 100'000;
   start(3);
   const Topic early = create_child("early");
+  place(early, 3);
   padding = 3000;
+  // Moved by an operator, so that the balancer does not give it to the node that will die.
+  const Topic late = c.on(1, c.broker(1).create_topic(topic_spec("late", 1))).value();
+  produce_some(c, late, 0, 1);
+  place(late, 3);
+  place(late, 1);
   for (int i = 0; i < 20; ++i) produce(10);
-  Topic late;
   const int end = promote_part_of_the_log([&] {
-    late = create_child("late");
+    EXPECT_TRUE(c.on(1, c.broker(1).attach_child(late.name, late.incarnation, link())));
     hold_cursors(3);
   });
   ASSERT_LT(end, 190);
