@@ -447,6 +447,34 @@ TEST(Explain, SaysWhereAndWhy) {
 
 // ---- the document -----------------------------------------------------------------------------
 
+TEST(OperationAnswers, NameTheCopiesThePinAndTheQueuedMove) {
+  const std::vector<PartitionCopy> copies{{"copy", "n2", true}};
+  const std::string copies_json = R"("copies":[{"topic":"copy","node":"n2","alive":true}])";
+  DrainVerdict drain = waiting_n3();
+  drain.replicated = {2, {{{"orders", PartitionId(3)}, copies}}};
+  StopVerdict stop;
+  stop.replicated = drain.replicated;
+  const std::string replicated =
+      cat(R"("replicated":{"count":2,"partitions":[{"topic":"orders","partition":3,)", copies_json);
+  for (const auto& [schema, body] : {std::pair("DrainVerdict", verdict_body(drain, {})),
+                                     std::pair("StopVerdict", stop_body(stop))}) {
+    EXPECT_NE(body.find(replicated), std::string::npos) << body;
+    expect_fits(schema, body);
+  }
+  Explanation e;
+  e.pinned = true;
+  e.queued_plan = RaftIndex(12);
+  e.queued_to = "n4";
+  e.copies = copies;
+  e.colocated = "why";
+  const std::string body = explanation_body(e, std::nullopt);
+  EXPECT_NE(body.find(cat(R"("pinned":true,"queued":{"plan":12,"to":"n4","to_disk":""},)",
+                          copies_json, R"(,"colocated":"why")")),
+            std::string::npos)
+      << body;
+  expect_fits("Explanation", body);
+}
+
 TEST(OperationAnswers, FitTheirSchemas) {
   expect_fits("DrainVerdict", verdict_body(hopeless_n3(), {}));
   expect_fits("Refusal", refuse(hopeless_drain(hopeless_n3())).body);
