@@ -125,6 +125,22 @@ Task<Result<int>> info(Session& s) {
   return show(s, client::kOk, Method::get, topic_path(s.args.operand(0)));
 }
 
+// Names the replicas of a topic that delete messages sooner than it does. The notice is optional,
+// so a failed request is not an error.
+Task<void> note_shorter_replicas(Session& s, std::string topic_json) {
+  const auto parent = client::decode_topic(std::move(topic_json));
+  if (!parent || parent.value().children.empty()) co_return;
+  const auto topics = co_await s.client.all_topics();
+  if (!topics) co_return;
+  const std::int64_t parent_ms = parent.value().retention_ms;
+  for (const client::TopicInfo& t : topics.value()) {
+    if (!t.replica || t.parent != parent.value().name || t.retention_ms == 0) continue;
+    if (parent_ms != 0 && t.retention_ms >= parent_ms) continue;
+    s.terminal.err(cat("note: the replica ", printable(t.name, false), " keeps messages for only ",
+                       retention_text(t.retention_ms), "; change its retention too\n"));
+  }
+}
+
 Task<Result<int>> edit(Session& s) {
   bool retention = s.args.given("retention");
   bool visibility = s.args.given("visibility");
@@ -140,8 +156,12 @@ Task<Result<int>> edit(Session& s) {
   if (visibility) w.member("visibility_timeout_ms", millis(s.args.duration("visibility")));
   w.end_object();
   std::string body = w.take();
-  co_return co_await show(s, client::kOk, Method::patch, topic_path(s.args.operand(0)),
-                          std::move(body));
+  std::string target = topic_path(s.args.operand(0));
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::patch, std::move(target),
+                                                   std::move(body), "application/json"));
+  print_json(s.terminal, answer.body);
+  if (retention) co_await note_shorter_replicas(s, std::move(answer.body));
+  co_return 0;
 }
 
 Task<Result<int>> rm(Session& s) {

@@ -136,6 +136,20 @@ TEST(Children, ReplicaFromEarliest_ShowsEachCopysNodeAndLag) {
   EXPECT_THAT(f.get("/v1/topics/audit").body, Not(HasSubstr("copies")));
 }
 
+TEST(Children, DefaultRetention_IsTheParentsOnlyForAReplica) {
+  Children f;
+  ASSERT_EQ(f.patch("/v1/topics/orders", R"({"retention_ms":-1})").status, 200);
+  const std::pair<std::string_view, std::string_view> cases[] = {
+      {R"("replica":true)", "0"},
+      {R"("replica":true,"retention_ms":3600000)", "3600000"},
+      {R"("replica":false)", "604800000"}};
+  for (const auto& [fields, retention] : cases) {
+    EXPECT_THAT(f.create(cat(R"("parent":"orders",)", fields)),
+                HasSubstr(cat(R"("retention_ms":)", retention, ",")));
+    f.remove("/v1/topics/kid");
+  }
+}
+
 TEST(Children, OwnerReplacedWhileItWasAsked_IsAskedAgain) {
   Children f;
   f.proposer.before_apply = [&f] {

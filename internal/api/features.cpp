@@ -12,8 +12,9 @@ namespace {
 
 using metastore::MemberSupport;
 
-// How long a request waits for a level that every member already supports.
-constexpr int kLevelPolls = 50;
+// How long a request waits for a level that every member already supports. A new leader raises
+// the level only after each member's next heartbeat.
+constexpr int kLevelPolls = 100;
 constexpr Nanos kLevelPollInterval = std::chrono::milliseconds(100);
 
 constexpr Nanos kAskDeadline = std::chrono::milliseconds(1500);

@@ -66,6 +66,7 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
     auto denied = check_manage(call.caller, *context.broker.view(), body.value().parent);
     if (denied) co_return std::move(*denied);
   }
+  const bool inherits_retention = body.value().replica && body.value().retention_ms == 0;
   auto spec = resolve_create(std::move(body.value()), context.options);
   if (!spec) co_return fail(context.env.log, "create topic", spec.error());
   metastore::TopicSpec& settings = spec.value().topic;
@@ -74,6 +75,13 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
     if (auto compiled = compile_schema(*settings.schema); !compiled) {
       co_return fail(context.env.log, "create topic", compiled.error());
     }
+  }
+  if (inherits_retention) {
+    if (auto current = co_await context.broker.catch_up(); !current) {
+      co_return fail_write(context, call, "create topic", current.error());
+    }
+    const auto parent = context.broker.view()->topics.get(spec.value().link.parent);
+    if (parent != nullptr) settings.retention_ms = parent->topic.retention_ms;
   }
   if (!spec.value().link.parent.empty()) {
     co_return co_await create_child(context, call, std::move(spec.value()));

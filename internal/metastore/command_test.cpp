@@ -87,7 +87,17 @@ std::vector<Command> one_of_each() {
       CreateChild{plain, link, true, {"narad-2", ""}},
       DetachChild{"audit", Incarnation(2), "00000000000000ab"},
       SetDiskDraining{"narad-1", "d2", true},
-      SetMoveRate{{}, true}};
+      SetMoveRate{{}, true},
+      RecordPlanPart{{1, 2, 3, 1, 4096, "admin"},
+                     0,
+                     {{"orders", Incarnation(1), PartitionId(2), "narad-2", "d3"}},
+                     UnixMillis(5)},
+      QueuePlanPart{RaftIndex(80), 0, UnixMillis(5)},
+      StartPlanEntry{RaftIndex(80), 0, "narad-1", RaftIndex(0), "d3", UnixMillis(5)},
+      EndPlanEntries{RaftIndex(80), {0, 1}, "full", UnixMillis(5)},
+      CancelPlan{RaftIndex(80), "cancelled", UnixMillis(5)},
+      SetPlanRate{RaftIndex(80), 8192},
+      SetPins{"orders", Incarnation(1), {2}, true}};
 }
 
 TEST(Command, Encoding_RoundTrips) {

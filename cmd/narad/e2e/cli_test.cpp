@@ -369,6 +369,16 @@ TEST_F(Cli, Plans_OfALoneNode_AreThatEverythingStays) {
   EXPECT_EQ(narad({"cluster", "explain", "orders", "x"}).exit.code, 2);
 }
 
+TEST_F(Cli, MovesOfATopicThatDoesNotExist_IsAnError) {
+  good({"topic", "add", "orders"});
+  EXPECT_EQ(good({"cluster", "moves", "--topic", "orders", "-o", "text"}), "no moves\n");
+  for (const char* flag : {"--detail", "--history", "--watch"}) {
+    const Ran typo = narad({"cluster", "moves", "--topic", "ordres", flag});
+    EXPECT_EQ(typo.exit.code, 1) << flag;
+    EXPECT_THAT(typo.err, HasSubstr("there is no topic \"ordres\"")) << flag;
+  }
+}
+
 TEST_F(Cli, Throttle_IsSetShownAndCleared) {
   const auto throttle = [&](std::vector<std::string> words) {
     words.insert(words.begin(), {"cluster", "throttle", "-o", "text"});
@@ -384,6 +394,8 @@ TEST_F(Cli, Throttle_IsSetShownAndCleared) {
   EXPECT_EQ(narad({"cluster", "throttle", "set"}).exit.code, 2);
   EXPECT_EQ(narad({"cluster", "throttle", "clear", "5MB/s"}).exit.code, 2);
   EXPECT_EQ(throttle({"show"}), "moves: at most 4.0MiB/s into and out of each node\n");
+  EXPECT_THAT(throttle({"set", "gentle"}), StartsWith("moves: gentle"));
+  EXPECT_THAT(good({"cluster", "moves", "-o", "text"}), HasSubstr("moves: gentle"));
   EXPECT_EQ(throttle({"off"}), "moves: no limit\n");
   EXPECT_EQ(json::parse(good({"cluster", "throttle"})).at("max_bytes_per_second").as_int64(), 0);
   EXPECT_EQ(throttle({"clear"}), "moves: no cluster throttle; each node uses its own setting\n");

@@ -25,6 +25,7 @@ TEST(FanoutPage, EveryCommand_Works) {
   EXPECT_THAT(ran.out, HasSubstr("replica of orders"));
   EXPECT_THAT(ran.out, HasSubstr("lag_complete"));
   EXPECT_THAT(ran.out, HasSubstr("copies"));
+  EXPECT_THAT(ran.err, HasSubstr("the replica orders-copy keeps messages for only 168h"));
 }
 
 }  // namespace

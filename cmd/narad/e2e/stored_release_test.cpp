@@ -103,7 +103,11 @@ class StoredRelease : public testing::TestWithParam<std::string> {
   void expect_history() {
     const json::value* reset = expected_.as_object().if_contains("reset");
     const json::value history = get("/v1/cluster/moves?history=1").at("history");
-    ASSERT_EQ(history.as_array().size(), reset == nullptr ? 1u : 2u);
+    if (const json::value* stored = expected_.as_object().if_contains("history")) {
+      ASSERT_GE(history.as_array().size(), stored->to_number<std::size_t>());
+    } else {
+      ASSERT_EQ(history.as_array().size(), reset == nullptr ? 1u : 2u);
+    }
     if (reset == nullptr) return;
     const json::value record = get(cat("/v1/cluster/moves/", reset->at("id").as_int64()));
     EXPECT_THAT(json::serialize(record), testing::HasSubstr(R"("outcome":"reset")"));
@@ -113,6 +117,31 @@ class StoredRelease : public testing::TestWithParam<std::string> {
           return std::filesystem::exists(dir_ / (text_of(reset->at("old_log")) + ".quarantine"));
         },
         60s));
+  }
+
+  void expect_plan_and_pins() {
+    const json::value* plan = expected_.as_object().if_contains("plan");
+    if (plan == nullptr) return;
+    const std::string target = cat("/v1/cluster/plans/", plan->at("id").as_int64());
+    EXPECT_EQ(get(target).at("state"), "done");
+    EXPECT_EQ(get(target + "/revert").at("entries"), plan->at("revert"));
+    for (const json::value& pin : expected_.at("pins").as_array()) {
+      EXPECT_EQ(get("/v1/cluster/explain/" + text_of(pin)).at("pinned"), true) << pin;
+    }
+  }
+
+  // The replica continues at its stored cursor: the next record follows its last one.
+  void expect_children() {
+    const json::value* children = expected_.as_object().if_contains("children");
+    if (children == nullptr) return;
+    for (const auto& [name, fields] : children->as_object()) {
+      const json::value topic = get("/v1/topics/" + std::string(name));
+      for (const auto& [field, value] : fields.as_object()) EXPECT_EQ(topic.at(field), value);
+    }
+    ASSERT_EQ(admin("POST", "/v1/topics/events/produce?partition=0&key=new", "x").status, 202);
+    const std::size_t next = expected_.at("records").at("events-copy").at("0").as_array().size();
+    EXPECT_EQ(get(cat("/v1/topics/events-copy/consume?partition=0&offset=", next)).at("key"),
+              "new");
   }
 
   void finish_paused_move() {
@@ -138,14 +167,17 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   ASSERT_NO_FATAL_FAILURE(expect_every_record());
   expect_only_unacked_orders();
   expect_history();
+  expect_plan_and_pins();
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 
   // Also after the feature level has risen, and through the files that this release has written.
-  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 2; },
+  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 3; },
                    60s, 100ms));
   for (const auto& node : nodes_) node->kill9();
   ASSERT_NO_FATAL_FAILURE(start());
   ASSERT_NO_FATAL_FAILURE(expect_every_record());
+
+  expect_children();
 
   const json::value& user = expected_.at("user");
   const std::string login = cat(text_of(user.at(0)), ":", text_of(user.at(1)));
@@ -154,7 +186,8 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   EXPECT_EQ(as(login, "POST", "/v1/topics/Blobs.raw/produce", "x").status, 403);
 }
 
-INSTANTIATE_TEST_SUITE_P(All, StoredRelease, testing::Values("bccbb52", "level2", "level3"),
+INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
+                         testing::Values("bccbb52", "level2", "level3", "level4"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace
