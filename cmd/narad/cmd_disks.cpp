@@ -314,6 +314,7 @@ CommandSpec drain_command() {
           "and quarantined copies. The node then starts without it, or with an empty disk in its "
           "place. The first disk of a node (storage.data_dir) still holds the ingress WAL and the "
           "metastore, so it must be copied to its replacement.\n\n"
+          "--wait prints its progress as text. With -o json, it prints only the last response.\n\n"
           "Exit status:\n\n"
           "- 0: the drain has started or was already in progress. With --wait, the disk is "
           "drained.\n"

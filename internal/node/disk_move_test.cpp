@@ -5,6 +5,7 @@
 
 #include "internal/api/disks.h"
 #include "internal/metastore/disk_rules.h"
+#include "internal/moves/move_state_machine.h"
 #include "internal/node/traffic_for_test.h"
 
 namespace narad::node {
@@ -124,7 +125,7 @@ TEST(DiskMove, PowerFailsAtAnyDiskCall_TheMoveFinishesWithEveryRecord) {
     t.order("/volume");
     t.c.machine(1).kill_at_disk_call(call, Kill::power_cut, sim::SimFs::Cut::during_call);
     if (!t.c.sim.run_until([&] { return !t.c.machine(1).up(); }, 3s)) break;
-    t.start();
+    t.restart_with({"/volume"});
     t.expect_only_on("/volume");
     if (HasFailure()) return;
   }
@@ -150,6 +151,20 @@ TEST(DiskMove, NewDiskFailsOrFillsAtAnyWrite_ThePartitionIsServedWhole) {
       if (HasFailure()) return;
     }
   }
+}
+
+TEST(DiskMove, PartitionOpensOnAFullDisk_ItCommitsAgainOnceThereIsRoom) {
+  TwoDisks t;
+  t.config.storage.idle_log_eviction_ms = 0;  // opening it again would repair it too
+  t.config.timing.retention_check = 1h;       // and so would any other command
+  t.restart_with({"/volume"});
+  t.fs().fail_call(sim::FsCall::pwrite, 1, true, ENOSPC, "/data/topics/t/p00000/00");
+  ASSERT_TRUE(t.c.on(1, t.c.broker(1).produce(message_for(t.topic, PartitionId(0), "waits"))));
+  t.c.sim.run_for(5s);
+  const auto partition = t.node().partitions().open_now().at(0)->log;
+  ASSERT_TRUE(partition->latched());
+  t.fs().clear_failures();
+  EXPECT_TRUE(t.until([&] { return partition->hwm() == Offset(kRecords + 1); }));
 }
 
 TEST(DiskMove, NewDiskIsMissingAfterTheFlip_TheOldCopyIsKept) {
@@ -201,6 +216,19 @@ TEST(DiskMove, NodeIsCutOffAndMarkedDead_ItKeepsCommittingAndTheMoveWaits) {
   t.expect_only_on("/volume");
   EXPECT_EQ(t.c.broker(1).view()->moves.find(metastore::move_key(move))->outcome,
             metastore::MoveOutcome::moved);
+}
+
+TEST(DiskMove, OwnNodeIsMarkedDead_TheWorkerDoesNotCountItsSourceAsDead) {
+  metastore::Member self;
+  self.id = "n1";
+  self.status = metastore::MemberStatus::dead;
+  metastore::State state;
+  state.members.put(std::make_shared<const metastore::Member>(self));
+  moves::MoveKey key;
+  key.source = key.self = "n1";
+  EXPECT_FALSE(moves::assignment_view(state, key).source_dead);
+  key.self = "n2";
+  EXPECT_TRUE(moves::assignment_view(state, key).source_dead);
 }
 
 TEST(DiskDrain, DrainedDisk_CanBeSwappedOrRemoved) {

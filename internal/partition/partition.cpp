@@ -142,8 +142,11 @@ Task<Result<std::shared_ptr<Partition>>> Partition::open(Env& env, PartitionOpti
     co_return log.error().with_context(context);
   }
   log_open_report(env, options, *log.value());
-  co_return std::shared_ptr<Partition>(
+  std::shared_ptr<Partition> partition(
       new Partition(env, std::move(options), std::move(log.value())));
+  // A log that was opened on a full disk refuses commits, so no commit would start its repair.
+  if (partition->latched()) partition->wake_worker();
+  co_return partition;
 }
 
 Partition::Partition(Env& env, PartitionOptions options, std::unique_ptr<seglog::SegmentedLog> log)

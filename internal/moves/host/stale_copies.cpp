@@ -107,7 +107,15 @@ Task<Result<bool>> StaleCopies::has_copy(TopicPartition partition) {
 }
 
 Task<Result<LocalCopy>> StaleCopies::inspect(StaleCopy copy) {
-  auto job = [&fs = env_.fs, directory = copy.directory] { return read_local_copy(fs, directory); };
+  const auto view = metastore_.view();
+  const Assignment* now = view->assignment(copy.partition.topic, copy.partition.partition);
+  auto job = [&fs = env_.fs, directory = copy.directory,
+              row = now != nullptr ? *now : Assignment{}]() -> Result<LocalCopy> {
+    // quarantine_old_logs() does nothing until this node has caught up, so it may have missed one.
+    NARAD_TRY(const bool old, storage::holds_old_log(fs, directory, row));
+    if (old) return Error(Errc::conflict, "it is from before a reset, and will be quarantined");
+    return read_local_copy(fs, directory);
+  };
   co_return co_await blocking(env_, "stale copy", std::move(job));
 }
 
