@@ -3,12 +3,6 @@
 #include "pkg/base/text.h"
 
 namespace narad::fanout {
-namespace {
-
-constexpr std::string_view kLag = "narad_fanout_lag_messages";
-constexpr std::string_view kDueLag = "narad_fanout_due_lag_seconds";
-
-}  // namespace
 
 metrics::LabelValues Metrics::labels_of(const CursorSpec& cursor) {
   topics_.insert(cursor.parent.id.topic);
@@ -32,8 +26,8 @@ void Metrics::finished(const Batch& batch) {
 }
 
 void Metrics::reset(const metastore::State& state) {
-  registry_.clear(kLag);
-  registry_.clear(kDueLag);
+  registry_.clear("narad_fanout_lag_messages");
+  registry_.clear("narad_fanout_due_lag_seconds");
   std::erase_if(topics_, [&](const std::string& topic) {
     if (state.topics.find(topic) != nullptr) return false;
     registry_.remove_series("parent", topic);
@@ -46,9 +40,10 @@ void Metrics::set_lag(const CursorSpec& cursor, std::uint64_t messages,
                       std::chrono::milliseconds overdue) {
   const TopicPartition& parent = cursor.parent.id;
   const metrics::LabelValues labels{parent.topic, cursor.child, to_string(parent.partition)};
-  registry_.gauge(kLag, labels).set(static_cast<double>(messages));
+  registry_.gauge("narad_fanout_lag_messages", labels).set(static_cast<double>(messages));
   if (cursor.delay_ms > 0) {
-    registry_.gauge(kDueLag, labels).set(std::chrono::duration<double>(overdue).count());
+    registry_.gauge("narad_fanout_due_lag_seconds", labels)
+        .set(std::chrono::duration<double>(overdue).count());
   }
 }
 

@@ -22,7 +22,7 @@ std::set<std::string_view> first_arguments(std::string_view text, std::string_vi
 
 }  // namespace
 
-Findings check_metrics(const Tree& tree, std::string_view unfed) {
+Findings check_metrics(const Tree& tree) {
   std::set<std::string_view> declared, fed;
   for (const SourceFile& file : tree) {
     if (!is_cpp(file.path) || is_test(file.path) || file.path.ends_with("_bench.cpp")) continue;
@@ -38,9 +38,7 @@ Findings check_metrics(const Tree& tree, std::string_view unfed) {
   };
   if (declared.empty()) say("no declaration was found");
   for (const std::string_view name : declared) {
-    const bool excused = !unfed.empty() && name.starts_with(unfed);
-    if (!excused && !fed.contains(name)) say(cat(name, " is fed nowhere"));
-    if (excused && fed.contains(name)) say(cat(name, " is fed: it is no exception any more"));
+    if (!fed.contains(name)) say(cat(name, " is fed nowhere"));
   }
   return out;
 }

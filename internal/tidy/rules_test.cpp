@@ -204,11 +204,9 @@ TEST(Metrics, FamilyThatIsOnlyMentioned_IsNamed) {
       {"pkg/metrics/narad_metrics.cpp", R"(add("a", gauge); add("b", gauge);)"},
       {"internal/x/x.cpp", "r.gauge(\n \"a\").set(1); r.clear(\"b\"); // r.gauge(\"b\")\n"},
       {"internal/x/x_test.cpp", R"(r.gauge("b").set(1);)"}};
-  EXPECT_THAT(check_metrics(tree, ""),
+  EXPECT_THAT(check_metrics(tree),
               ElementsAre(::testing::Field(&Finding::text, "b is fed nowhere")));
-  EXPECT_EQ(to_text(check_metrics(tree, "b")), "");
-  EXPECT_EQ(check_metrics(tree, "a").size(), 2u) << "an exception that is none";
-  EXPECT_EQ(check_metrics({}, "").size(), 1u) << "the declarations have moved";
+  EXPECT_EQ(check_metrics({}).size(), 1u) << "the declarations have moved";
 }
 
 TEST(LogLines, AWarningThatOperatorsDoNotFind_IsNamed) {

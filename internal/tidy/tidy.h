@@ -92,9 +92,8 @@ Findings check_test_names(const Tree& tree);
 Findings check_log_lines(const Tree& tree, std::string_view page);
 
 // Every metric family declared in pkg/metrics/narad_metrics.cpp must be updated: outside tests and
-// benchmarks, its name is the first argument of counter(), gauge(), histogram() or add(). Families
-// with the prefix `unfed` (none if empty) are known exceptions, and must not be updated.
-Findings check_metrics(const Tree& tree, std::string_view unfed);
+// benchmarks, its name is the first argument of counter(), gauge(), histogram() or add().
+Findings check_metrics(const Tree& tree);
 
 inline constexpr std::size_t kFunctionLinesMax = 70;
 // Finds functions longer than kFunctionLinesMax. Advisory only.

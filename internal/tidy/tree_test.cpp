@@ -97,9 +97,7 @@ TEST(Repository, Warnings_AreExplainedToOperators) {
   EXPECT_EQ(to_text(check_log_lines(tree(), slurp("docs/operate/troubleshooting.md"))), "");
 }
 
-TEST(Repository, Metrics_AreFedButForThoseOfFanOut) {
-  EXPECT_EQ(to_text(check_metrics(tree(), "narad_fanout_")), "");
-}
+TEST(Repository, Metrics_AreAllFed) { EXPECT_EQ(to_text(check_metrics(tree())), ""); }
 
 TEST(Repository, LongFunctions_AreReported) { std::cout << to_text(advise_long_functions(tree())); }
 
