@@ -39,7 +39,9 @@ CommitLatency::Nanos CommitLatency::threshold() {
   const auto at = [&](std::size_t i) { return sorted.begin() + static_cast<std::ptrdiff_t>(i); };
   const std::size_t p99 = (count - 1) * 99 / 100;
   std::nth_element(at(0), at(p99), at(count));
-  threshold_ = 2 * sorted[p99];
+  // Waiting for even the smallest piece of a copy doubles a commit's time on a disk that is
+  // limited by seeks, so a factor of two could never be met there.
+  threshold_ = 3 * sorted[p99];
   return threshold_;
 }
 

@@ -17,7 +17,7 @@ constexpr std::array<Speed, 7> kSteps{{{1, 0}, {2, 0}, {4, 0}, {4, 2}, {4, 4}, {
 
 constexpr std::uint64_t kCommitsPerSlowOne = 50;
 constexpr std::uint32_t kWindowSamplesMax = 8;
-constexpr std::uint32_t kPatienceMax = 16;
+constexpr std::uint32_t kPatienceMax = 32;
 constexpr std::uint64_t kRateMin = 1u << 20;
 
 }  // namespace
@@ -38,6 +38,10 @@ LatencyPacer::Verdict LatencyPacer::Window::judge(CommitCounts now) {
 }
 
 void LatencyPacer::on_sample(const Sample& sample) {
+  const bool no_commits =
+      last_ && last_->destination.all == sample.destination.all &&
+      (!sample.source || (last_->source && last_->source->all == sample.source->all));
+  if (no_commits) patience_ = 1;  // there is no client to disturb
   measure(sample);
   const Verdict here = destination_.judge(sample.destination);
   const Verdict there = sample.source ? source_.judge(*sample.source) : Verdict::good;

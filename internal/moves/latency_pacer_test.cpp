@@ -160,7 +160,7 @@ TEST(LatencyPacer, ClientsStop_FullSpeedReturnsWithinSeconds) {
   disk.run(30s);
   ASSERT_NE(disk.pacer.rate(), 0u);
   disk.clients = false;
-  disk.run(7s);
+  disk.run(4s);
   EXPECT_EQ(disk.pacer.slowed_by(), LatencyPacer::Side::none);
 }
 

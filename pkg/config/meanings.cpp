@@ -94,7 +94,7 @@ constexpr Meaning kMeanings[] = {
      "leader's value applies, so give every node the same one. From 1 to 256."},
     {"moves.commit_latency_target",
      "A move without a rate limit slows down while more than 2% of this node's commits take "
-     "longer than this. On a disk that is slow even without moves, twice its usual 99th "
+     "longer than this. On a disk that is slow even without moves, three times its usual 99th "
      "percentile applies instead. From 1ms to 10s."},
     {"moves.force_promote_after",
      "How long the source of a move must be dead before this node, as the destination, takes "
