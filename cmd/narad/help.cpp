@@ -207,9 +207,11 @@ std::string help_text(const CommandPath& path) {
   if (!c.details.empty()) out += cat("\n", details_text(c.details));
   if (!c.children.empty()) {
     out += "\nCommands:\n";
+    std::size_t width = 14;
+    for (const CommandSpec& child : c.children) width = std::max(width, child.name.size() + 2);
     for (const CommandSpec& child : c.children) {
       std::string name(child.name);
-      name.resize(14, ' ');
+      name.resize(width, ' ');
       out += cat("  ", name, child.summary, "\n");
     }
     out += cat("\nRun '", path.text(), " COMMAND --help' for details.\n");

@@ -122,6 +122,10 @@ TEST(Parser, GroupWithoutCommand_PrintsHelpAndSucceeds) {
   }
 }
 
+TEST(Parser, HelpOfAGroup_ShowsLongCommandNamesInFull) {
+  EXPECT_THAT(parse_line("cluster --help").out, HasSubstr("  reset-partition  "));
+}
+
 TEST(Parser, HelpOfACommand_ListsItsFlags) {
   Parsed p = parse_line("pub -h");
   EXPECT_EQ(p.status, 0);

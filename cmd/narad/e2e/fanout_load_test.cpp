@@ -99,12 +99,12 @@ TEST(DelayChild, ParentWithAFullWindowIsMovedAndItsNodeDrained_EveryMessageArriv
 }
 
 // Starts three nodes, and stores three messages on each partition of `orders` before it has a
-// replica. n3 then loses the disk with its partitions.
+// replica. n3 then loses its disk, and starts again with an empty one.
 constexpr const char* kLostDisk = R"sh(
 mkdir -p /tmp/narad-tour
 export NARAD_CLUSTER_PEERS=n1@127.0.0.1:7951,n2@127.0.0.1:7952,n3@127.0.0.1:7953
 export NARAD_CLUSTER_SECRET=$RANDOM$RANDOM-a-secret-for-this-test-alone NARAD_ADDR=http://127.0.0.1:7961
-sleep() { command sleep 0.1; ((SECONDS < 200)) || exit 1; }
+sleep() { command sleep 0.1; ((SECONDS < 100)) || exit 1; }
 launch() {
   local n=$1
   (NARAD_CLUSTER_ADDR=127.0.0.1:795$n exec narad serve --node-id n$n --addr 127.0.0.1:796$n \
@@ -120,10 +120,12 @@ for p in 0 1 2; do for i in 1 2 3; do narad pub orders "order $p-$i" --partition
 narad topic add orders-replica --parent orders --replica --from earliest
 for p in 0 1 2; do holds orders-replica $p; done
 kill -9 ${pid[3]}; wait ${pid[3]} || true
-rm -r /tmp/narad-tour/n3/topics
+rm -r /tmp/narad-tour/n3
 launch 3; await 3
+until narad cluster reset-partition --node n3 --dry-run -o text | grep -q orders-replica/; do sleep; done
 report() {
   set +e
+  SECONDS=80
   for p in 0 1; do (holds orders-replica-2 $p) && echo "the new replica has partition $p"; done
   kill -9 $(jobs -p) 2>/dev/null || true
 }
