@@ -381,6 +381,10 @@ Task<Result<int>> verify_file(Session& s, const Options& options, std::uint64_t&
   say_problems(s, plan);
   if (has_problems && request.entries.empty()) co_return kRefused;
   const int status = report_verification(s, verification, options.rows_max);
+  if (has_problems) {
+    complain(s.terminal, cat(counted(plan.resolved.problem_count, "entry", "entries"),
+                             " could not be verified"));
+  }
   if (copies_differ)
     complain(s.terminal,
              "the number of copies differs from the plan's; see narad cluster plan show");

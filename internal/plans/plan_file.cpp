@@ -27,6 +27,13 @@ constexpr std::size_t kNameBytesMax = 4096;
 constexpr std::size_t kUnknownFieldsShown = 5;
 constexpr std::string_view kAnyDisk = "any";
 
+// Accepts "any" in either letter case, and with spaces around it.
+bool means_any_disk(std::string_view text) {
+  while (text.starts_with(' ')) text.remove_prefix(1);
+  while (text.ends_with(' ')) text.remove_suffix(1);
+  return std::ranges::equal(text, kAnyDisk, [](char c, char lower) { return (c | 0x20) == lower; });
+}
+
 // Reads the values of one document, and names the position and the entry in every error.
 class Reader {
  public:
@@ -155,7 +162,7 @@ class Reader {
     if (!value->is(Kind::string) || value->as_string().size() > kNameBytesMax) {
       return wrong(*value, field, R"("any", or the path or id of a disk)");
     }
-    return std::string(value->as_string() == kAnyDisk ? "" : value->as_string());
+    return std::string(means_any_disk(value->as_string()) ? "" : value->as_string());
   }
 
   Result<FilePlace> place(Value object, std::string_view node_field, std::string_view disk_field) {

@@ -39,7 +39,7 @@ const std::string kCurrent =
     "\n\n";
 const std::string kProposed = "Proposed partition reassignment configuration";
 
-PlanFile read(const std::string& text) {
+PlanFile parsed(const std::string& text) {
   auto file = read_plan_file(text);
   EXPECT_TRUE(file) << file.error().text();
   return file ? std::move(file).value() : PlanFile{};
@@ -85,7 +85,7 @@ Layout five_nodes() {
 // ---- files
 
 TEST(PlanFile, KafkaJson_IsReadWithItsLines) {
-  const PlanFile file = read(kKafka);
+  const PlanFile file = parsed(kKafka);
   ASSERT_EQ(file.entries.size(), 2U);
   EXPECT_THAT(file.entries[1].to,
               ElementsAre(FilePlace{"2", "/mnt/b/"}, FilePlace{"4", ""}, FilePlace{"0", ""}));
@@ -111,10 +111,11 @@ TEST(PlanFile, EveryWayOfSavingIt_GivesTheSamePlan) {
       replaced(replaced(kKafka, "]}\n", "],},\n"), "4]", "4,]"),
       replaced(replaced(kKafka, ": 3,", ": \"3\","), "[1, 2,", "[\"1\", 2.0,"),
       replaced(kKafka, "  ", "\xC2\xA0 "),
+      replaced(kKafka, "\"any\"", "\" Any \""),
       "```json\n" + kKafka + "```\n",
   };
   for (const std::string& text : variants) {
-    EXPECT_EQ(write_plan_file(read(text)), write_plan_file(read(kKafka))) << text;
+    EXPECT_EQ(write_plan_file(parsed(text)), write_plan_file(parsed(kKafka))) << text;
   }
 }
 
@@ -123,8 +124,8 @@ TEST(PlanFile, PastedOutputOfGenerate_GivesTheProposalAndRemembersTheCurrentAssi
        {cat(kCurrent, kProposed, '\n', kKafka), cat(kCurrent, kProposed, ' ', kKafka),
         cat("$ ${KAFKA}/bin/reassign --generate\nSLF4J: libs/*\n", kCurrent, kProposed, "\n\n",
             kKafka, "$ ")}) {
-    const PlanFile file = read(text);
-    EXPECT_EQ(digest_of(file), digest_of(read(kKafka)));
+    const PlanFile file = parsed(text);
+    EXPECT_EQ(digest_of(file), digest_of(parsed(kKafka)));
     EXPECT_THAT(file.notices, ElementsAre(HasSubstr("its proposed assignment is used")));
     const PlanFile back = reversed(file).value_or(PlanFile{});
     EXPECT_THAT(write_plan_file(back), HasSubstr(R"("partition": 3, "replicas": [0, 1, 2])"));
@@ -133,8 +134,8 @@ TEST(PlanFile, PastedOutputOfGenerate_GivesTheProposalAndRemembersTheCurrentAssi
 
 TEST(PlanFile, CurrentAssignmentAlone_IsUsedOnlyIfKafkaSavedItForARollback) {
   EXPECT_THAT(error_of(read_plan_file(kCurrent)), HasSubstr("paste the proposal too"));
-  const PlanFile file =
-      read(kCurrent + "Save this to use as the --reassignment-json-file option during rollback\n");
+  const PlanFile file = parsed(
+      kCurrent + "Save this to use as the --reassignment-json-file option during rollback\n");
   EXPECT_EQ(file.entries.size(), 2U);
   EXPECT_THAT(file.notices, ElementsAre(HasSubstr("saved for a rollback")));
 }
@@ -175,7 +176,7 @@ TEST(PlanFile, AMistake_IsNamedWithItsPosition) {
 }
 
 TEST(PlanFile, AnUnknownField_GetsOneNotice) {
-  EXPECT_THAT(read(replaced(kKafka, "log_dirs", "log_dir")).notices,
+  EXPECT_THAT(parsed(replaced(kKafka, "log_dirs", "log_dir")).notices,
               ElementsAre(R"(line 4, column 64: the unknown field "log_dir" is ignored)"));
 }
 
@@ -206,7 +207,7 @@ TEST(PlanFile, AGeneratedFile_HasAFixedFormAndRevertsPlaceAndPin) {
   ]
 }
 )");
-  const PlanFile back = read(write_plan_file(reversed(read(text)).value_or(PlanFile{})));
+  const PlanFile back = parsed(write_plan_file(reversed(parsed(text)).value_or(PlanFile{})));
   EXPECT_THAT(resolve(back, five_nodes(), {}).request.entries,
               ElementsAre(Placement{{"orders", PartitionId(1)}, "n0", "a", false}));
 }
@@ -234,7 +235,7 @@ TEST(BrokerIds, ANumber_NamesTheMemberWithThatIdOrTheOnlyOneThatEndsInIt) {
 TEST(ResolvePlan, FurtherReplicas_PlaceTheChildrenAndTheSurplusIsIgnoredWithANotice) {
   Layout layout = five_nodes();
   add_topic(layout, "copy", Names(8, "n3"), "orders");
-  const Resolved plan = resolve(read(replaced(kKafka, "4]", "99]")), layout, {});
+  const Resolved plan = resolve(parsed(replaced(kKafka, "4]", "99]")), layout, {});
   EXPECT_THAT(described(plan.request.entries),
               ElementsAre("orders/3 n1", "copy/3 n2", "orders/7 n2:b", "copy/7 n4"));
   EXPECT_EQ(plan.problem_count, 0U);
@@ -247,7 +248,7 @@ TEST(ResolvePlan, FurtherReplicas_PlaceTheChildrenAndTheSurplusIsIgnoredWithANot
 TEST(ResolvePlan, ChangeReplicasWithMoreNodes_CreatesChildrenUnderFreeNames) {
   Layout layout = five_nodes();
   add_topic(layout, "orders-replica", {"n0"});
-  const Resolved plan = resolve(read(kKafka), layout, {.change_replicas = true});
+  const Resolved plan = resolve(parsed(kKafka), layout, {.change_replicas = true});
   EXPECT_THAT(plan.request.replica_changes,
               ElementsAre(ReplicaChange{"orders", "orders-replica-2", false},
                           ReplicaChange{"orders", "orders-replica-3", false}));
@@ -262,7 +263,7 @@ TEST(ResolvePlan, FewerNodes_DetachTheNewestReplicaOnlyWithChangeReplicas) {
   add_topic(layout, "old", Names(8, "n1"), "orders");
   add_topic(layout, "new", Names(8, "n2"), "orders");
   const PlanFile file =
-      read(with_entries(R"({"topic": "orders", "partition": 0, "replicas": [3, 4]})"));
+      parsed(with_entries(R"({"topic": "orders", "partition": 0, "replicas": [3, 4]})"));
   EXPECT_THAT(resolve(file, layout, {}).request.replica_changes, IsEmpty());
   const Resolved plan = resolve(file, layout, {.change_replicas = true});
   EXPECT_THAT(plan.request.replica_changes, ElementsAre(ReplicaChange{"orders", "new", true}));
@@ -271,7 +272,7 @@ TEST(ResolvePlan, FewerNodes_DetachTheNewestReplicaOnlyWithChangeReplicas) {
 
 TEST(ResolvePlan, ChangeReplicasWithDifferentCounts_IsAProblem) {
   const PlanFile file =
-      read(with_entries(R"({"topic": "orders", "partition": 0, "replicas": [3, 4]},
+      parsed(with_entries(R"({"topic": "orders", "partition": 0, "replicas": [3, 4]},
                                              {"topic": "orders", "partition": 1, "replicas": [3]})"));
   const Resolved plan = resolve(file, five_nodes(), {.change_replicas = true});
   ASSERT_EQ(plan.problems.size(), 1U);
@@ -281,7 +282,7 @@ TEST(ResolvePlan, ChangeReplicasWithDifferentCounts_IsAProblem) {
 
 TEST(ResolvePlan, ProblemsOfBothSides_NameTheEntriesOfTheFile) {
   const PlanFile file =
-      read(with_entries(R"({"topic": "orders", "partition": 0, "to": 1, "disk": "/kafka"},
+      parsed(with_entries(R"({"topic": "orders", "partition": 0, "to": 1, "disk": "/kafka"},
                                              {"topic": "gone", "partition": 0, "to": 1},
                                              {"topic": "orders", "partition": 1, "to": 9})"));
   Resolved plan = resolve(file, five_nodes(), {});
@@ -290,6 +291,19 @@ TEST(ResolvePlan, ProblemsOfBothSides_NameTheEntriesOfTheFile) {
   for (const Problem& p : plan.problems) lines.push_back(cat(p.entry.value_or(99), ": ", p.detail));
   EXPECT_THAT(lines, ElementsAre(HasSubstr("0: node n1 has no disk /kafka"), "1: no topic",
                                  HasSubstr("2: broker id 9")));
+}
+
+TEST(ResolvePlan, AFileFromAnotherStateOrCluster_GetsNotices) {
+  Layout layout = five_nodes();
+  const PlanFile file =
+      to_file({{{"orders", PartitionId(0)}, "n1"}, {{"orders", PartitionId(1)}, "n1"}}, layout);
+  layout.topics[0].partitions[0].owner = "n1";
+  EXPECT_THAT(resolve(file, layout, {}).notices, IsEmpty());
+  layout.topics[0].partitions[1].owner = "n2";
+  layout.cluster_id = "c2";
+  EXPECT_THAT(resolve(file, layout, {}).notices,
+              ElementsAre(HasSubstr("since the plan was made: orders/1"),
+                          HasSubstr(R"(for the cluster "c1")")));
 }
 
 TEST(KafkaForm, AMoveOfAReplica_IsWrittenInItsParentsEntryAndMeansTheSame) {
@@ -305,7 +319,7 @@ TEST(KafkaForm, AMoveOfAReplica_IsWrittenInItsParentsEntryAndMeansTheSame) {
       text,
       HasSubstr(
           R"({"topic": "orders", "partition": 0, "replicas": [0, 7], "log_dirs": ["any", "any"]})"));
-  EXPECT_THAT(described(resolve(read(text), layout, {map}).request.entries),
+  EXPECT_THAT(described(resolve(parsed(text), layout, {map}).request.entries),
               ElementsAre("orders/0 n0", "copy/0 spare"));
 }
 

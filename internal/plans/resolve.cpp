@@ -175,6 +175,22 @@ class Resolver {
     }
   }
 
+  // A partition that is already at its destination is not worth a notice: that is the plan's work.
+  void note_moved_since() {
+    std::vector<std::string> moved;
+    for (const FileEntry& entry : file_.entries) {
+      if (entry.lists_replicas || entry.from.empty()) continue;
+      const LayoutPartition* now = find_partition(layout_, entry.partition);
+      const Result<FilePlace>& from = ids_of(entry.from.front());
+      if (now == nullptr || !from || from.value().node == now->owner) continue;
+      const Result<FilePlace>& to = ids_of(entry.to.front());
+      if (to && to.value().node != now->owner) moved.push_back(to_string(entry.partition));
+    }
+    if (moved.empty()) return;
+    out_.notices.push_back(
+        cat("partitions have moved to other nodes since the plan was made: ", some_of(moved)));
+  }
+
   void write_notices() {
     std::vector<std::string>& notices = out_.notices;
     if (changed_topics_ > kChangesShown) {
@@ -199,6 +215,7 @@ class Resolver {
           "it "
           "does not take over by itself when the owner fails");
     }
+    note_moved_since();
     const std::string& origin = file_.computed_from.cluster_id;
     if (!origin.empty() && origin != layout_.cluster_id) {
       notices.push_back(cat("the plan was generated for the cluster ", quoted_name(origin),
