@@ -1,5 +1,6 @@
 // The scenario "fanout": an operator who creates, attaches, detaches, grows and deletes parents and
 // children, and the connection between the World and its FanoutWatch.
+#include "internal/simtest/disks.h"
 #include "internal/simtest/fanout_watch.h"
 #include "internal/simtest/parts.h"
 #include "pkg/async/timeout.h"
@@ -37,6 +38,29 @@ metastore::LinkSpec draw_link(Rng& random, std::string_view child) {
   return link;
 }
 
+// Runs `moves promote` for each move whose source is dead, and accepts the loss.
+Task<void> promote_partial_copies(node::Node& node, sim::Reach& reach) {
+  const metastore::ViewPtr view = node.broker().view();
+  std::vector<TopicPartition> stalled;
+  each_log(view.get(), [&](const LogName& log, const Topic&, const Assignment& a) {
+    if (a.target_node.empty()) return;
+    if (view->members.find(a.owner_node)->status == metastore::MemberStatus::dead) {
+      stalled.push_back(log.partition);
+    }
+  });
+  for (const TopicPartition& id : stalled) {
+    wire::PromoteRequest request{.partition = id};
+    const auto plan = co_await node.admin().promote_move(request);
+    if (!plan || plan.value().outcome != wire::PromoteOutcome::planned) continue;
+    if (plan.value().wait_ms > 0) continue;
+    request = {id, true, "simulation", plan.value().move_id, plan.value().dead_mark, {}};
+    const auto done = co_await node.admin().promote_move(request);
+    if (done && done.value().outcome == wire::PromoteOutcome::promoted) {
+      reach.hit("fan-out: promoted by the operator");
+    }
+  }
+}
+
 }  // namespace
 
 // ---- the operator ------------------------------------------------------------------------------
@@ -50,6 +74,7 @@ Task<void> App::fanout_operator(std::uint32_t topic) {
     const bool settled = row != nullptr && (is_parent(name) || !row->topic.parent.empty());
     co_await sleep_for(env_, pause(random, settled ? 3s : is_parent(name) ? 100ms : 1'500ms));
     if (world_.phase_ != Phase::faults) break;
+    co_await promote_partial_copies(node_, world_.reach_);
     if (settled) {
       co_await change_fanout_topic(random, row->topic);
     } else {
@@ -90,7 +115,7 @@ Task<void> App::create_or_attach(Rng& random, std::string name) {
   }
 }
 
-// Most calls change nothing, so that many links last until the end of the run.
+// Few calls end a link, so that many links last until the end of the run.
 Task<void> App::change_fanout_topic(Rng& random, Topic topic) {
   api::Broker& broker = node_.broker();
   const std::uint64_t dice = random.below(60);
@@ -101,6 +126,27 @@ Task<void> App::change_fanout_topic(Rng& random, Topic topic) {
     world_.oracle_.topic_deleted(topic.name, topic.incarnation);
     auto deleted = co_await broker.delete_topic(topic.name);
     if (deleted) world_.reach_.hit(cat("fan-out: ", to_string(topic.role), " deleted"));
+  } else if (dice >= 30 && dice < 54) {
+    // This move may never catch up while clients produce, so its copy is often partial.
+    metastore::MoveRequest move;
+    move.partition = {topic.name,
+                      PartitionId(static_cast<std::uint32_t>(random.below(topic.partitions)))};
+    move.to =
+        host_of(static_cast<int>(random.below(static_cast<std::uint64_t>(world_.knobs_.nodes))));
+    move.max_bytes_per_second = metastore::kMoveRateMin * 4;
+    const TopicPartition id = move.partition;
+    (void)co_await node_.admin().start_move(std::move(move));
+    if (world_.plan_.option("lost_source", 0) == 0) co_return;
+    // Once in a run, the source of such a move is lost for long enough to be replaced.
+    world_.later(pause(random, 1'500ms), [&world = world_, id, isolated = dice % 2 == 0] {
+      constexpr std::string_view kLost = "fan-out: source lost";
+      const Assignment* row = world.ownership_.newest()->assignment(id.topic, id.partition);
+      if (row == nullptr || row->target_node.empty() || world.reach_.count(kLost) > 0) return;
+      world.reach_.hit(kLost);
+      const int source = world.node_of(row->owner_node);
+      if (isolated) return world.apply({0, "away", source, 0});
+      world.keep_away(source, false);
+    });
   } else if (dice >= 54 && !topic.replica && topic.partitions < kGrownPartitionsMax) {
     metastore::TopicPatch patch;
     patch.partitions = topic.partitions + 1;

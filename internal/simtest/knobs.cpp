@@ -173,6 +173,9 @@ Knobs draw_fanout_knobs(const sim::Sim& sim) {
   k.consumers = 1;
   k.dispatch.plan.batch_records_max = std::max<std::size_t>(7, k.dispatch.plan.batch_records_max);
   k.config.timing.retention_check = 1s;
+  // A dead owner is replaced after five times this, which leaves time to produce to its successor.
+  k.config.timing.dead_after = 1s;
+  k.config.timing.heartbeat = 250ms;
   Config::Fanout& fanout = k.config.fanout;
   const std::uint32_t batches[] = {3, 20, 4096}, lingers[] = {0, 25, 300};
   fanout.max_batch_records = batches[r.below(std::size(batches))];
@@ -180,8 +183,7 @@ Knobs draw_fanout_knobs(const sim::Sim& sim) {
   fanout.linger_ms = lingers[r.below(std::size(lingers))];
   k.text = cat("fan-out; nodes ", k.nodes, ", producers ", k.producers, ", batch ",
                fanout.max_batch_records, " records or ", fanout.max_batch_bytes, " bytes, linger ",
-               fanout.linger_ms, " ms, dead after ", format_duration(k.config.timing.dead_after),
-               k.reroutes ? ", reroutes" : "");
+               fanout.linger_ms, " ms", k.reroutes ? ", reroutes" : "");
   return k;
 }
 

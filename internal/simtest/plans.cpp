@@ -109,7 +109,7 @@ std::vector<std::string> fanout_marks() {
         "parent deleted", "child deleted", "child grew", "plain copy", "delayed copy",
         "copy to a replica", "duplicate copy", "copy from before the attach",
         "copy from a partition that was added later", "copy after the detach",
-        "copied record stranded", "expired records counted"}) {
+        "copied record stranded", "promoted by the operator", "expired records counted"}) {
     marks.push_back(cat("fan-out: ", mark));
   }
   for (const char* event :
@@ -256,7 +256,7 @@ sim::Plan fanout_plan_of(std::uint64_t seed) {
   shape.kinds = cluster_faults(kSeconds, true);
   std::erase_if(shape.kinds, [](const sim::FaultKind& k) { return k.kind == "source_unmount"; });
   for (sim::FaultKind& kind : shape.kinds) {
-    if (kind.kind == "source_away" || kind.kind == "doom") kind.weight *= 2;
+    if (kind.kind == "source_away") kind.weight = 4;
     if (kind.kind == "wall_step") kind.weight = 3;
   }
   sim::Plan plan = sim::draw_plan(shape, seed);
@@ -268,6 +268,7 @@ sim::Plan fanout_plan_of(std::uint64_t seed) {
     if (fault.kind == "source_away") fault.at_ms = 2'000 + fault.at_ms / 3;
     add_fault(plan, fault);
   }
+  if (sim::derive(seed, "lost source") % 3 != 0) plan.options["lost_source"] = 1;
   draw_snapshots(plan);
   plan.options["seconds"] = kSeconds;
   plan.options["founded"] = 1;
