@@ -16,7 +16,8 @@ namespace {
 
 constexpr const char* kVolume = "/volume";
 constexpr std::int64_t kLoneSeconds = 15;
-constexpr Nanos kReportDeadline = 2s;
+// Long enough for a scan that began while the disk was slow.
+constexpr Nanos kReportDeadline = 2min;
 constexpr int kEio = 5, kEnospc = 28;
 
 Task<Result<wire::DiskReports>> report_of(App& app, std::string node) {
