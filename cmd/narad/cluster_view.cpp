@@ -256,7 +256,7 @@ std::string members_table(const std::vector<MemberView>& members) {
   for (const MemberView& m : members) {
     if (m.status != "dead" || m.owned == 0) continue;
     out += cat("\n", m.id, " is dead and owns ", partitions_text(m.owned),
-               ": no other node has a copy. Restart it with its disks. "
+               ": no other node takes over. Restart it with its disks. "
                "If they are lost for good, see narad cluster reset-partition\n");
   }
   return out;

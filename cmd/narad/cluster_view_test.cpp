@@ -38,7 +38,7 @@ TEST(MembersTable, OBS_7_DEC_16_DrainsAndDeadNodes_SayWhy) {
       "\n"
       "n4 is empty and is leaving the cluster\n"
       "\n"
-      "node-2 is dead and owns 1 partition: no other node has a copy. Restart it with its disks. "
+      "node-2 is dead and owns 1 partition: no other node takes over. Restart it with its disks. "
       "If they are lost for good, see narad cluster reset-partition\n");
 }
 

@@ -47,7 +47,7 @@ Task<Result<void>> check_topic(Session& s) {
                                              cat("/v1/topics/", http::encode_component(topic)));
   if (answer || answer.error().code() != Errc::not_found) co_return ok();
   co_return Error(Errc::not_found,
-                  cat("there is no topic \"", printable(topic, false), "\"; see narad topic list"));
+                  cat("there is no topic \"", printable(topic, false), "\"; see narad topic ls"));
 }
 
 Task<Result<int>> list(Session& s) {

@@ -68,7 +68,13 @@ std::string plan_lines(const std::string& name, const Fields& r) {
   for (const std::string& node : unanswered) {
     out += cat("  copy:      ", node, " did not list its copies, and may have one\n");
   }
-  if (copies.empty() && unanswered.empty()) out += "  copy:      no live node has one\n";
+  const std::vector<Fields> replicas = r.objects("replicas").value_or(std::vector<Fields>());
+  for (const Fields& replica : replicas) {
+    out += cat("  copy:      ", replica.text("topic"), '/', r.count("partition"), " on ",
+               replica.text("node"), ", which a reset leaves as it is\n");
+  }
+  if (copies.empty() && unanswered.empty() && replicas.empty())
+    out += "  copy:      no live node has one\n";
   if (!r.flag("allowed")) return cat(out, "  refused:   ", r.text("rule"), "\n");
   return cat(out, "  new owner: ", r.text("to"), ", disk ", r.text("to_disk"), "\n");
 }

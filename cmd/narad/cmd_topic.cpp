@@ -1,4 +1,5 @@
 #include "cmd/narad/commands.h"
+#include "cmd/narad/fanout_notes.h"
 #include "cmd/narad/format.h"
 #include "cmd/narad/session.h"
 #include "pkg/base/text.h"
@@ -63,7 +64,13 @@ Task<Result<int>> add(Session& s) {
     if (s.args.flag("replica")) co_return refuse("--replica needs --parent");
   }
   std::string body = w.take();
-  co_return co_await show(s, client::kCreated, Method::post, "/v1/topics", std::move(body));
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kCreated, Method::post, "/v1/topics",
+                                                   std::move(body), "application/json"));
+  print_json(s.terminal, answer.body);
+  if (s.args.flag("replica") && s.args.text("from") != "earliest") {
+    s.terminal.err(late_replica_note(std::move(answer.body)));
+  }
+  co_return 0;
 }
 
 std::string role_text(const client::TopicInfo& t) {
@@ -74,10 +81,6 @@ std::string role_text(const client::TopicInfo& t) {
     return cat("child of ", t.parent, " (delay ", delay, ")");
   }
   return t.role == "parent" ? "parent" : "-";
-}
-
-std::string retention_text(std::int64_t ms) {
-  return ms <= 0 ? "forever" : format_duration(std::chrono::milliseconds(ms));
 }
 
 std::string topic_row(std::string_view name, std::string_view partitions,
@@ -125,22 +128,6 @@ Task<Result<int>> info(Session& s) {
   return show(s, client::kOk, Method::get, topic_path(s.args.operand(0)));
 }
 
-// Names the replicas of a topic that delete messages sooner than it does. The notice is optional,
-// so a failed request is not an error.
-Task<void> note_shorter_replicas(Session& s, std::string topic_json) {
-  const auto parent = client::decode_topic(std::move(topic_json));
-  if (!parent || parent.value().children.empty()) co_return;
-  const auto topics = co_await s.client.all_topics();
-  if (!topics) co_return;
-  const std::int64_t parent_ms = parent.value().retention_ms;
-  for (const client::TopicInfo& t : topics.value()) {
-    if (!t.replica || t.parent != parent.value().name || t.retention_ms == 0) continue;
-    if (parent_ms != 0 && t.retention_ms >= parent_ms) continue;
-    s.terminal.err(cat("note: the replica ", printable(t.name, false), " keeps messages for only ",
-                       retention_text(t.retention_ms), "; change its retention too\n"));
-  }
-}
-
 Task<Result<int>> edit(Session& s) {
   bool retention = s.args.given("retention");
   bool visibility = s.args.given("visibility");
@@ -160,13 +147,14 @@ Task<Result<int>> edit(Session& s) {
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::patch, std::move(target),
                                                    std::move(body), "application/json"));
   print_json(s.terminal, answer.body);
-  if (retention) co_await note_shorter_replicas(s, std::move(answer.body));
+  if (retention) s.terminal.err(co_await shorter_replicas_note(s.client, std::move(answer.body)));
   co_return 0;
 }
 
 Task<Result<int>> rm(Session& s) {
   const std::string& name = s.args.operand(0);
   if (!s.args.flag("force")) {
+    s.terminal.err(co_await children_note(s.client, name));
     s.terminal.out(cat("delete topic ", name, " and all its messages? [y/N] "));
     std::string answer = s.terminal.read_line();
     if (answer != "y" && answer != "Y" && answer != "yes") co_return refuse("aborted");
@@ -185,8 +173,11 @@ Task<Result<int>> attach(Session& s) {
 
 Task<Result<int>> detach(Session& s) {
   std::string child = http::encode_component(s.args.operand(1));
-  return show(s, client::kNoContent, Method::delete_,
-              topic_path(s.args.operand(0), cat("/children/", child)));
+  std::string target = topic_path(s.args.operand(0), cat("/children/", child));
+  const std::string note = co_await uncopied_note(s.client, s.args.operand(0), s.args.operand(1));
+  NARAD_CO_TRY(co_await show(s, client::kNoContent, Method::delete_, std::move(target)));
+  s.terminal.err(note);
+  co_return 0;
 }
 
 Task<Result<int>> children(Session& s) {

@@ -92,7 +92,8 @@ TEST(Children, InvalidAttach_IsRefusedWithoutAskingTheOwners) {
   EXPECT_THAT(f.attach(R"({"child":"orders"})"), refused(400, "its own parent"));
   EXPECT_THAT(f.attach(R"({"child":"audit","delay_ms":-1})"), refused(400, "the delay must be"));
   EXPECT_THAT(f.attach(R"({"child":"audit","delay_ms":31536000001})"), refused(400, "one year"));
-  EXPECT_THAT(f.attach(R"({"child":"audit","fanout_delay_ms":1})"), refused(400, "unknown field"));
+  EXPECT_THAT(f.attach(R"({"child":"audit","fanout_delay_ms":1})"),
+              refused(400, "calls the delay"));
   EXPECT_THAT(f.attach(R"({"child":"audit","from":"oldest"})"), refused(400, "from must be"));
   EXPECT_THAT(f.attach(R"({"child":"nobody"})"), refused(404, "child topic not found: nobody"));
   EXPECT_THAT(f.attach(R"({"child":"audit"})", "nobody"), refused(404, "parent topic not found"));
@@ -105,7 +106,7 @@ TEST(Children, InvalidCreate_CreatesNothing) {
   EXPECT_THAT(f.create(R"("from":"earliest")"), refused(400, "from needs a parent"));
   EXPECT_THAT(f.create(R"("replica":true)"), refused(400, "replica needs a parent"));
   EXPECT_THAT(f.create(R"("parent":"kid")"), refused(400, "its own parent"));
-  EXPECT_THAT(f.create(R"("parent":"orders","delay_ms":1)"), refused(400, "unknown field"));
+  EXPECT_THAT(f.create(R"("parent":"orders","delay_ms":1)"), refused(400, "calls the delay"));
   EXPECT_THAT(f.create(R"("parent":"orders","replica":true,"fanout_delay_ms":1)"),
               refused(400, "a replica cannot have a delay"));
   EXPECT_THAT(f.create(R"("parent":"nobody")"), refused(404, "parent topic not found"));
@@ -134,6 +135,18 @@ TEST(Children, ReplicaFromEarliest_ShowsEachCopysNodeAndLag) {
     EXPECT_THAT(body, HasSubstr(R"({"topic":"kid","role":"replica","owner_node":"n1"}])"));
   }
   EXPECT_THAT(f.get("/v1/topics/audit").body, Not(HasSubstr("copies")));
+}
+
+TEST(Children, ResetOfAPartitionWithAReplica_NamesTheReplicaUnlessItsDiskIsLost) {
+  Children f;
+  ASSERT_THAT(f.create(R"("parent":"orders","replica":true)"), StartsWith("201"));
+  PartitionReset& reset = f.broker.resets.emplace_back();
+  reset.partition = {"orders", PartitionId(0)};
+  reset.owner = "n1";
+  const char* target = "/v1/cluster/partitions/orders/0/reset?dry_run=1";
+  EXPECT_THAT(f.post(target).body, HasSubstr(R"("replicas":[{"topic":"kid","node":"n2"}])"));
+  f.broker.apply(metastore::RegisterMember{"n2", "h:1", "c:1", "boot", {"new"}, UnixMillis(1)});
+  EXPECT_THAT(f.post(target).body, Not(HasSubstr("replicas")));
 }
 
 TEST(Children, DefaultRetention_IsTheParentsOnlyForAReplica) {

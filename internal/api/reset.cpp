@@ -1,17 +1,35 @@
 // Handlers that reset one partition, or the lost partitions of a member.
 #include <algorithm>
+#include <utility>
 
 #include "internal/api/gate.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
+#include "internal/api/topic_json.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
 
-void write_reset(json::Writer& w, const PartitionReset& r) {
+// Lists the other topics that have the partition on another node, unless that disk is lost too.
+void write_replicas(json::Writer& w, const metastore::State& state, const PartitionReset& r) {
+  const metastore::TopicRow* row = state.topics.find(r.partition.topic);
+  if (row == nullptr) return;
+  bool any = false;
+  for (const metastore::TopicRow* copy : copies_of(state, *row)) {
+    const Assignment* a = state.assignment(copy->topic.name, r.partition.partition);
+    if (copy == row || a == nullptr || a->owner_node == r.owner) continue;
+    const metastore::Member* owner = state.members.find(a->owner_node);
+    if (owner == nullptr || std::ranges::count(owner->disks, a->owner_disk) == 0) continue;
+    if (!std::exchange(any, true)) w.key("replicas").begin_array();
+    w.begin_object().member("topic", copy->topic.name).member("node", a->owner_node).end_object();
+  }
+  if (any) w.end_array();
+}
+
+void write_reset(json::Writer& w, const metastore::State& state, const PartitionReset& r) {
   w.begin_object().member("topic", r.partition.topic).member("partition", r.partition.partition);
   w.member("owner", r.owner).member("owner_disk", r.owner_disk);
   w.member("allowed", r.allowed()).member("reset", r.done());
@@ -22,6 +40,7 @@ void write_reset(json::Writer& w, const PartitionReset& r) {
     w.member("rule", r.refusal).member("detail", r.refusal_text);
   }
   if (r.done()) w.member("id", r.id).member("log_id", to_hex16(r.log.value()));
+  write_replicas(w, state, r);
   w.key("copies").begin_array();
   for (const UnservedCopy& copy : r.copies) {
     w.begin_object().member("node", copy.node).member("state", copy.state);
@@ -32,10 +51,11 @@ void write_reset(json::Writer& w, const PartitionReset& r) {
   w.end_array().end_object();
 }
 
-std::string resets_body(const std::vector<PartitionReset>& resets, bool dry_run) {
+std::string resets_body(const metastore::State& state, const std::vector<PartitionReset>& resets,
+                        bool dry_run) {
   json::Writer w;
   w.begin_object().member("dry_run", dry_run).key("partitions").begin_array();
-  for (const PartitionReset& r : resets) write_reset(w, r);
+  for (const PartitionReset& r : resets) write_reset(w, state, r);
   w.end_array().end_object();
   return w.take() + "\n";
 }
@@ -93,7 +113,7 @@ Task<http::Response> reset(Context& context, const http::Request& request, Reset
   if (!dry_run && !std::ranges::all_of(resets.value(), &PartitionReset::allowed)) {
     co_return refuse_resets(resets.value());
   }
-  co_return http::json_response(200, resets_body(resets.value(), dry_run));
+  co_return http::json_response(200, resets_body(*context.broker.view(), resets.value(), dry_run));
 }
 
 }  // namespace

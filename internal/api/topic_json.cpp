@@ -12,6 +12,14 @@ constexpr std::int64_t kKeepForEver = -1;
 
 Error invalid(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
 
+// The delay has one name when a child is created, and another when it is attached.
+Result<void> refuse_other_delay_field(json::Value body, std::string_view other,
+                                      std::string_view own) {
+  if (!body.is(json::Kind::object) || !body.find(other)) return ok();
+  return invalid(cat("invalid json: unknown field \"", other, "\"; this request calls the delay \"",
+                     own, "\""));
+}
+
 void write_fields(json::Writer& w, const Topic& t) {
   w.member("name", t.name)
       .member("partitions", t.partitions)
@@ -43,18 +51,6 @@ const ChildLag* find_lag(const std::vector<ChildLag>& lags, const std::string& c
     if (lag.child == child) return &lag;
   }
   return nullptr;
-}
-
-// Returns the topics that hold a copy of the row's partitions, itself included: a parent and then
-// its replicas. Returns none if the topic has no replica and is not one.
-std::vector<const metastore::TopicRow*> copies_of(const metastore::State& state,
-                                                  const metastore::TopicRow& row) {
-  const metastore::TopicRow* parent =
-      row.topic.replica ? state.topics.find(row.topic.parent) : &row;
-  if (parent == nullptr) return {};
-  auto copies = metastore::replicas_of(state, *parent);
-  if (!copies.empty()) copies.insert(copies.begin(), parent);
-  return copies;
 }
 
 void write_copies(json::Writer& w, const std::vector<const metastore::TopicRow*>& copies,
@@ -146,6 +142,16 @@ Result<metastore::LinkSpec> resolve_link(const NewTopic& body) {
 
 }  // namespace
 
+std::vector<const metastore::TopicRow*> copies_of(const metastore::State& state,
+                                                  const metastore::TopicRow& row) {
+  const metastore::TopicRow* parent =
+      row.topic.replica ? state.topics.find(row.topic.parent) : &row;
+  if (parent == nullptr) return {};
+  auto copies = metastore::replicas_of(state, *parent);
+  if (!copies.empty()) copies.insert(copies.begin(), parent);
+  return copies;
+}
+
 std::string topic_body(const Topic& topic) {
   json::Writer w;
   w.begin_object();
@@ -205,6 +211,7 @@ Result<NewTopic> read_create(std::string body) {
   NewTopic out;
   std::string owner_ignored;
   NARAD_TRY(auto document, json::parse_body(std::move(body)));
+  NARAD_TRY(refuse_other_delay_field(document.root(), "delay_ms", "fanout_delay_ms"));
   json::Decoder d(document.root());
   d.field("name", out.name)
       .field("partitions", out.partitions)
@@ -251,6 +258,7 @@ Result<Attachment> parse_attach(std::string parent, std::string body) {
   std::int64_t delay_ms = 0;
   std::optional<std::string> from;
   NARAD_TRY(auto document, json::parse_body(std::move(body)));
+  NARAD_TRY(refuse_other_delay_field(document.root(), "fanout_delay_ms", "delay_ms"));
   json::Decoder d(document.root());
   d.field("child", out.child).field("delay_ms", delay_ms).field("from", from);
   NARAD_TRY(d.finish());

@@ -62,4 +62,9 @@ struct TopicChange {
 // request changes nothing.
 Result<TopicChange> parse_change(std::string body, const Options& options);
 
+// Returns the topics that hold a copy of the row's partitions, itself included: a parent and then
+// its replicas. Returns none if the topic has no replica and is not one.
+std::vector<const metastore::TopicRow*> copies_of(const metastore::State& state,
+                                                  const metastore::TopicRow& row);
+
 }  // namespace narad::api

@@ -647,6 +647,8 @@ TEST(PlannerReplicas, ReplicatedPartitions_AreThoseWithACopyOnAnotherNode) {
               ElementsAre(ReplicatedPartition{{"copy", PartitionId(3)}, {{"orders", "b", true}}},
                           ReplicatedPartition{{"orders", PartitionId(0)}, {{"copy", "b", true}}},
                           ReplicatedPartition{{"orders", PartitionId(2)}, {{"copy", "c", false}}}));
+  c.join("b", {"replacement"});
+  EXPECT_EQ(replicated_partitions(c.state, "a").count, 1u) << "the copies on b are lost";
 }
 
 TEST(PlannerReplicas, LatePlacement_AvoidsCopiesAndDrainingDisks) {

@@ -1,5 +1,6 @@
 #include "internal/cluster/replicas.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace narad::cluster {
@@ -21,11 +22,11 @@ std::vector<PartitionCopy> copies_in(const State& state, const std::vector<Relat
                                      PartitionId partition) {
   std::vector<PartitionCopy> copies;
   for (const RelatedTopic& topic : related) {
-    const std::string& node = topic.row->assignments[partition.value()].owner_node;
-    if (!topic.copy || node.empty()) continue;
-    const metastore::Member* member = state.members.find(node);
-    const bool alive = member != nullptr && member->status == metastore::MemberStatus::alive;
-    copies.push_back({topic.row->topic.name, node, alive});
+    const Assignment& a = topic.row->assignments[partition.value()];
+    const metastore::Member* owner = topic.copy ? state.members.find(a.owner_node) : nullptr;
+    if (owner == nullptr || std::ranges::count(owner->disks, a.owner_disk) == 0) continue;
+    copies.push_back(
+        {topic.row->topic.name, a.owner_node, owner->status == metastore::MemberStatus::alive});
   }
   return copies;
 }

@@ -43,7 +43,8 @@ class RelatedNodes {
 // Returns the node that will own the partition once its move, if it has one, has finished.
 const std::string& next_owner(const Assignment& assignment);
 
-// Returns the partition's copies that have an owner, on any node. REQUIRES: the partition exists.
+// Returns the partition's copies on any node, except those whose owner no longer has their disk.
+// REQUIRES: the partition exists.
 std::vector<PartitionCopy> copies_of(const metastore::State& state,
                                      const TopicPartition& partition);
 

@@ -95,7 +95,9 @@ Task<Result<void>> detach_child(Proposer& proposer, std::string parent, std::str
   const TopicRow* row = view->topics.find(child);
   if (row == nullptr) co_return Error(Errc::not_found, cat("child topic not found: ", child));
   if (row->topic.parent != parent) {
-    co_return Error(Errc::not_found, cat(child, " is not a child of ", parent));
+    const bool swapped = view->topics.find(parent)->topic.parent == child;
+    co_return Error(Errc::not_found,
+                    cat(child, " is not a child of ", parent, swapped ? "; it is its parent" : ""));
   }
   Command command = DetachChild{std::move(child), row->topic.incarnation, row->topic.attach_epoch};
   NARAD_CO_TRY(require_done(co_await proposer.propose(std::move(command))));

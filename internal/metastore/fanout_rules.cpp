@@ -117,9 +117,11 @@ Result<void> check_delay(std::int64_t delay_ms) {
 Result<void> check_retention_covers(const Topic& parent, std::int64_t delay_ms) {
   const std::int64_t needed_ms = delay_ms + kRetentionMillisMin;
   if (delay_ms == 0 || parent.retention_ms == 0 || parent.retention_ms >= needed_ms) return ok();
-  return conflict(cat("a retention of ", parent.retention_ms, " ms is too short for ", parent.name,
-                      ": delayed messages wait in the parent, so a child with a delay of ",
-                      delay_ms, " ms needs a parent with retention_ms of at least ", needed_ms));
+  return conflict(cat(
+      "a retention of ", parent.retention_ms, " ms is too short for ", parent.name,
+      ": delayed messages wait in the parent, so a child with a delay of ",
+      format_duration(std::chrono::milliseconds(delay_ms)), " needs a retention of at least ",
+      format_duration(std::chrono::milliseconds(needed_ms)), " (retention_ms ", needed_ms, ")"));
 }
 
 Result<void> check_schema_budget(const State& state, std::uint64_t bytes) {

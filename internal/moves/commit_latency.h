@@ -2,11 +2,12 @@
 // CommitLatency counts a node's commits (syncs of the ingress WAL and of partitions), and those of
 // them that were slow. Moves back off while too many are slow (latency_pacer.h). Pure.
 //
-// A commit is slow if it took longer than the target, and also more than twice as long as commits
-// take without a move. Without the second condition, a disk that is always slower than the target
-// would hold back every move. The latency without a move is the 99th percentile of the last quiet
-// commits, which are those that did not overlap any disk work of a copy. A move that has backed off
-// leaves gaps, so quiet commits are also seen on a node whose clients began to write during a move.
+// A commit is slow if it took longer than the target, and also more than three times as long as
+// commits take without a move. Without the second condition, a disk that is always slower than the
+// target would hold back every move. The latency without a move is the 99th percentile of the last
+// quiet commits, which are those that did not overlap any disk work of a copy. A move that has
+// backed off leaves gaps, so quiet commits are also seen on a node whose clients began to write
+// during a move.
 #include <array>
 #include <chrono>
 #include <cstddef>

@@ -112,9 +112,10 @@ launch() {
   pid[n]=$!
 }
 await() { local n=$1; until curl -sf -o /dev/null http://127.0.0.1:796$n/readyz; do sleep; done; }
-holds() { until curl -s "$NARAD_ADDR/v1/topics/$1/consume?partition=$2&offset=2" | grep -q "order $2-3"; do sleep; done; }
+holds() { until curl -s -u "admin:$NARAD_PASS" "$NARAD_ADDR/v1/topics/$1/consume?partition=$2&offset=2" | grep -q "order $2-3"; do sleep; done; }
 for n in 1 2 3; do launch $n; done
 for n in 1 2 3; do await $n; done
+until narad topic ls >/dev/null; do sleep; done
 narad topic add orders --partitions 3
 for p in 0 1 2; do for i in 1 2 3; do narad pub orders "order $p-$i" --partition $p; done; holds orders $p; done
 narad topic add orders-replica --parent orders --replica --from earliest
@@ -135,12 +136,14 @@ trap report EXIT
 TEST(ReplicaRecovery, EveryCommandOfThePage_BringsBackTheLostPartition) {
   PageOptions options;
   options.setup = kLostDisk;
-  options.env = {{"NARAD_SECURITY_ENABLED", "false"}};
+  options.env = {{"NARAD_ADMIN_PASSWORD", "a password for this test"},
+                 {"NARAD_USER", "admin"},
+                 {"NARAD_PASS", "a password for this test"}};
   const Ran ran = run_page("docs/operate/replica-recovery.md", options);
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   for (const char* expected :
-       {"order 2-1", "order 2-2", "order 2-3", "the new replica has partition 0",
-        "the new replica has partition 1"}) {
+       {"orders-replica/2 on n", "no more messages", "order 2-1", "order 2-2", "order 2-3",
+        "the new replica has partition 0", "the new replica has partition 1"}) {
     EXPECT_THAT(ran.out, HasSubstr(expected));
   }
 }

@@ -1,0 +1,21 @@
+#pragma once
+// Notes for standard error about what a topic command means for the topic's children. Each function
+// returns whole lines, or nothing. A note is optional, so a request that fails is not an error.
+#include <string>
+
+#include "pkg/client/client.h"
+
+namespace narad::cli {
+
+std::string retention_text(std::int64_t ms);
+
+// Says that a new replica, given as its JSON, lacks the messages that its parent already had.
+std::string late_replica_note(std::string replica_json);
+// Names the replicas that delete messages sooner than their parent. The topic is either of the two.
+Task<std::string> shorter_replicas_note(Client& client, std::string topic_json);
+// Says what deleting `parent` does to its children.
+Task<std::string> children_note(Client& client, std::string parent);
+// Says how many messages `child` will never get if it is detached now.
+Task<std::string> uncopied_note(Client& client, std::string parent, std::string child);
+
+}  // namespace narad::cli
