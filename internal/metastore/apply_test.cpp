@@ -299,6 +299,32 @@ TEST(MarkUsed, ByTheOwnerOnly_AndOnce) {
   EXPECT_FALSE(m.state.assignment("orders", PartitionId(1))->used);
 }
 
+TEST(MarkUsed, AfterThePartitionWasGivenAwayAndBack_IsRefused) {
+  Machine m;
+  m.run(member("a"));
+  m.run(creation("orders", 1, 7));
+  m.run(member("b"));
+  m.state.feature_level = kMarkUsedVersionFeatureLevel;
+  const auto row = [&] { return *m.state.assignment("orders", PartitionId(0)); };
+  MarkUsed late{"orders", Incarnation(7), PartitionId(0), "a", "d1", LogId(0), row().changed_at};
+  for (const char* node : {"b", "a"}) {
+    SetTarget give;
+    give.name = "orders";
+    give.incarnation = Incarnation(7);
+    give.owner_node = row().owner_node;
+    give.target_node = node;
+    give.target_disk = "d1";
+    give.reason = "operator";
+    ASSERT_TRUE(m.run(give).done());
+    ASSERT_EQ(row().owner_node, node);
+  }
+  EXPECT_EQ(m.run(late).code, ResultCode::conflict);
+  EXPECT_FALSE(row().used);
+  late.version = row().changed_at;
+  EXPECT_TRUE(m.run(late).done());
+  EXPECT_TRUE(m.run(late).done()) << "a repetition changes nothing";
+}
+
 TEST(MarkUsed, UnassignedPartition_IsNobodys) {
   Machine m;
   m.run(creation("orders", 1, 7));

@@ -325,6 +325,11 @@ CommandResult run(State& state, RaftIndex index, const MarkUsed& c) {
             AssignmentRow{tp, current}};
   }
   if (current.used) return done(AssignmentRow{tp, current});
+  if (c.version != RaftIndex(0) && c.version != current.changed_at) {
+    return {ResultCode::conflict,
+            cat("the assignment of ", to_string(tp), " changed while its log was being created"),
+            AssignmentRow{tp, current}};
+  }
   if (const Member* owner = state.members.find(c.node); owner != nullptr && owner->held()) {
     // An operator was told that this member is safe to stop, so it must not acquire data.
     return {ResultCode::conflict,

@@ -307,6 +307,7 @@ void describe(C& c, F& f) {
   f("node", c.node);
   f("disk", c.disk);
   f.later_hex("log", c.log);
+  f.later("version", c.version);
 }
 
 template <Described<RegisterMember> C, class F>

@@ -117,6 +117,8 @@ struct AssignPartition {
   std::string disk;
 };
 
+inline constexpr std::uint64_t kMarkUsedVersionFeatureLevel = 4;
+
 // Sets Assignment::used, before the owner writes the partition's first frame. Node and disk must be
 // the owner's, and `log` the assignment's. Repeating it changes nothing.
 struct MarkUsed {
@@ -126,6 +128,9 @@ struct MarkUsed {
   std::string node;
   std::string disk;
   LogId log{0};  // Assignment::log; any other value than 0 needs feature level 3
+  // Assignment::changed_at when the owner created the log, or 0 for any. A partition that was given
+  // away and back since then may have lost that directory. Needs kMarkUsedVersionFeatureLevel.
+  RaftIndex version{0};
 };
 
 // Registers a node: a new one, one that restarted, or one whose addresses changed. A dead member

@@ -26,6 +26,7 @@ std::uint64_t level_needed(const Command& command) {
   }
   if (std::holds_alternative<ResetPartition>(command)) return kRecoveryFeatureLevel;
   if (const auto* used = std::get_if<MarkUsed>(&command)) {
+    if (used->version != RaftIndex(0)) return kMarkUsedVersionFeatureLevel;
     return used->log == LogId(0) ? kBaseFeatureLevel : kRecoveryFeatureLevel;
   }
   const auto* member = std::get_if<RegisterMember>(&command);

@@ -319,6 +319,9 @@ Task<Result<void>> Partitions::mark_used(TopicPartition id, Assignment row) {
   command.node = row.owner_node;
   command.disk = row.owner_disk;
   command.log = row.log;
+  if (metastore_.view()->feature_level >= metastore::kMarkUsedVersionFeatureLevel) {
+    command.version = row.changed_at;
+  }
   metastore::Command entry = std::move(command);
   NARAD_CO_TRY(metastore::require_done(co_await metastore_.propose(std::move(entry))));
   co_return ok();
