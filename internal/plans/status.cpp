@@ -106,11 +106,11 @@ void add_usage(Layout& layout, LayoutMember& member, const NodeUsage& usage) {
 // Counts the open entries that are moving, and lists what the others wait for.
 void add_waits(const State& state, const PlanRow& plan, PlanSummary& out) {
   std::map<std::string, std::uint64_t> obstacles;
-  std::uint64_t ready = 0;
+  std::uint64_t ready = 0, unused = 0;
   for_each_open_entry(state, plan, [&](std::uint32_t, const PlanEntry& e, const Assignment& a) {
     const metastore::EntryVerdict verdict = decide_entry(state, e, a);
     if (verdict.step == EntryStep::moving) ++out.moving;
-    if (verdict.step == EntryStep::start) ++ready;
+    if (verdict.step == EntryStep::start) ++(a.used ? ready : unused);
     if (verdict.obstacle != Obstacle::none) ++obstacles[explain(verdict.obstacle, e, a)];
   });
   const auto entries = [](std::uint64_t n) { return cat(n, n == 1 ? " entry" : " entries"); };
@@ -121,6 +121,9 @@ void add_waits(const State& state, const PlanRow& plan, PlanSummary& out) {
   if (ready > 0) {
     out.waiting_for.push_back(
         cat(entries(ready), ": queued for a free slot (moves.max_in_flight)"));
+  }
+  if (unused > 0) {
+    out.waiting_for.push_back(cat(entries(unused), ": queued to change owner without a copy"));
   }
 }
 
