@@ -29,6 +29,7 @@ constexpr Nanos kPollFirst = std::chrono::milliseconds(50);
 constexpr Nanos kPollMax = std::chrono::seconds(1);
 constexpr Nanos kRetryFor = std::chrono::minutes(2);
 constexpr std::uint64_t kResponseBytesMax = std::uint64_t{1} << 30;
+constexpr std::uint64_t kRateMin = 1024;
 constexpr const char* kPlans = "/v1/cluster/plans";
 
 // ---- requests
@@ -88,6 +89,11 @@ std::optional<Options> read_options(const Session& s) {
       s.args.given("max-rate") ? parse_rate(s.args.text("max-rate")) : Result<std::uint64_t>(0);
   if (!map || !rate) {
     (void)usage(s, map ? rate.error().text() : map.error().text());
+    return std::nullopt;
+  }
+  if (rate.value() > 0 && rate.value() < kRateMin) {
+    (void)usage(s,
+                "--max-rate must be at least 1KiB/s; a number without a unit is bytes per second");
     return std::nullopt;
   }
   return Options{{map.value(), s.args.given("change-replicas") && s.args.flag("change-replicas")},
@@ -269,11 +275,15 @@ Result<int> print_generated(Session& s, const Layout& layout, const plans::Broke
   NARAD_TRY(options.drain, members_of(s, "drain", layout, map));
   NARAD_TRY(const plans::Generated plan, plans::generate(layout, options));
   say(s, "notice", plan.notices);
-  PlanFile file = plans::to_file(plan.placements, layout);
+  plans::PlanRequest request{plan.placements};
+  request.entries.insert(request.entries.end(), plan.staying.begin(), plan.staying.end());
+  const plans::Cost cost = plans::estimate_cost(request, layout);
+  say(s, "warning", cost.warnings);
+  PlanFile file = plans::to_file(request.entries, layout);
   print_plan(s,
              s.args.text("format") == "kafka" ? to_kafka_form(file, layout, map) : std::move(file));
   if (plan.placements.empty() || s.terminal.err_is_terminal()) {
-    complain(s.terminal, moves_line(plans::estimate_cost({plan.placements}, layout)));
+    complain(s.terminal, moves_line(cost));
   }
   return 0;
 }

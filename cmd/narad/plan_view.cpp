@@ -169,7 +169,8 @@ std::string preview_page(const PlanPreview& p, std::size_t rows_max) {
   }
   if (p.cost.replica_bytes > 0) {
     out += cat("new replicas: ", short_bytes(p.cost.replica_bytes),
-               ", copied in the background and not limited by --max-rate\n");
+               ", copied in the background and not limited by --max-rate; the table counts only "
+               "the partitions in the file\n");
   }
   if (std::ranges::count(p.cost.moves, MoveKind::copy, &MoveCost::kind) > 0) out += time_line(p);
   return out;
@@ -327,7 +328,8 @@ std::string verification_page(const plans::Verification& verification, std::size
 }
 
 std::string cancelled_text(const plans::Cancelled& cancelled) {
-  std::string out = "nothing was cancelled\n";
+  std::string out =
+      "nothing was cancelled: no running plan has these entries; see narad cluster plan list\n";
   if (!cancelled.plans.empty()) {
     std::vector<std::string> ids;
     for (const std::uint64_t id : cancelled.plans) ids.push_back(cat(id));

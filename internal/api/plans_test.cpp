@@ -152,9 +152,9 @@ TEST(ExecutePlan, Progress_IsShownUntilThePlanIsDone) {
   EXPECT_EQ(
       cat(running.state, ' ', running.user, ' ', running.done, running.moving, running.queued),
       "running admin 112");
-  EXPECT_EQ(running.waiting_for,
-            (std::vector<std::string>{"1 entry: the destination n3 is dead",
-                                      "1 entry: queued for a free slot (moves.max_in_flight)"}));
+  EXPECT_EQ(running.waiting_for, (std::vector<std::string>{
+                                     "1 entry: the destination n3 is dead",
+                                     "1 entry: queued (at most moves.max_in_flight run at once)"}));
   const std::string states = f.states(f.send("/verify", request));
   EXPECT_EQ(states,
             cat("moving\nnot_started: queued in plan ", id, ": the destination n3 is dead\n",
@@ -186,6 +186,8 @@ TEST(ExecutePlan, RepeatedAfterAnUnknownOutcome_IsOnePlanEvenIfThatWasCancelled)
   // Without the request id, the same entries only change the throttle.
   EXPECT_EQ(f.execute({{to(1, "n2"), to(0, "n2")}, {}, 2048}).outcome, "repeated");
   EXPECT_EQ(f.row(0).move_rate, 2048u);
+  EXPECT_EQ(f.execute({{to(1, "n2"), to(0, "n2")}}).outcome, "repeated");
+  EXPECT_EQ(f.row(0).move_rate, 2048u) << "a request without a rate keeps the plan's";
   EXPECT_EQ(f.post(cat("/v1/cluster/plans/", id, "/cancel")).status, 200);
   EXPECT_EQ(f.execute(request).plan.value_or(PlanSummary{}).state, "cancelled");
   EXPECT_EQ(f.broker.view()->plans.size(), 1u);

@@ -59,6 +59,7 @@ class Estimator {
     warn_of_moves();
     warn_of_shared_nodes();
     warn_of_space();
+    warn_of_rebalancing();
     return std::move(cost_);
   }
 
@@ -220,6 +221,33 @@ class Estimator {
                          " and has ", format_bytes(free), " free)"));
     }
     if (!full.empty()) cost_.warnings.push_back(cat("the plan does not fit on ", some_of(full)));
+  }
+
+  // Warns if the plan makes the counts less even, and leaves the planner something to move.
+  void warn_of_rebalancing() {
+    std::vector<std::uint64_t> before, after;
+    for (std::size_t n = 0; n < cost_.nodes.size(); ++n) {
+      if (!layout_.members[n].receives()) continue;
+      before.push_back(cost_.nodes[n].partitions_before);
+      after.push_back(cost_.nodes[n].partitions_after);
+    }
+    if (after.empty()) return;
+    const std::uint64_t fewest = std::ranges::min(after), spread = std::ranges::max(after) - fewest;
+    if (spread <= 1 || spread <= std::ranges::max(before) - std::ranges::min(before)) return;
+    const auto may_move = [&](const LayoutPartition& p) {
+      const NodeCost* owner = node(p.owner);
+      return !p.pinned && !planned_.contains(&p) && owner != nullptr &&
+             owner->partitions_after > fewest + 1;
+    };
+    if (std::ranges::none_of(layout_.topics, [&](const LayoutTopic& topic) {
+          return std::ranges::any_of(topic.partitions, may_move);
+        })) {
+      return;
+    }
+    cost_.warnings.emplace_back(
+        "the plan leaves the partition counts uneven, so rebalancing will then move other "
+        "partitions, without the plan's --max-rate. To prevent that, pin them with narad cluster "
+        "pin");
   }
 
   const PlanRequest& request_;

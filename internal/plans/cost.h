@@ -46,7 +46,7 @@ struct Cost {
   std::uint64_t replica_bytes = 0;  // that fan-out copies into new replicas
   std::uint64_t seconds = 0;        // until the last move ends; new replicas are not included
   // One sentence for each kind of risk: moves that will not converge, copies that share a node,
-  // nodes without enough space, and unknown sizes.
+  // nodes without enough space, unknown sizes, and rebalancing after the plan.
   std::vector<std::string> warnings;
 };
 

@@ -64,7 +64,9 @@ class Generator {
     place_leaving();
     int rounds = 0;
     while (rounds++ < kRoundsMax && even_out()) continue;
-    return result();
+    Generated out = result();
+    if (spreads_ && std::ranges::any_of(nodes_, &Node::must_empty)) list_staying(selected, out);
+    return out;
   }
 
  private:
@@ -311,6 +313,20 @@ class Generator {
     note(pinned_, "pinned partitions stay where they are, unless you add --move-pinned: ");
     note(moved_pins, "the plan moves pinned partitions: ");
     return out;
+  }
+
+  // The planner would move partitions that stay to the nodes that the plan empties.
+  void list_staying(const std::vector<bool>& selected, Generated& out) const {
+    for (const Item& item : items_) {
+      if (!selected[item.topic] || item.home == kNowhere || item.node != item.home) continue;
+      if (item.now->pinned || !nodes_[item.node].receives) continue;
+      out.staying.push_back({{layout_.topics[item.topic].name, PartitionId(item.number)},
+                             layout_.members[item.node].id});
+    }
+    if (out.staying.empty()) return;
+    out.notices.push_back(cat("the plan also lists ", counted(out.staying.size(), "partition"),
+                              " already in place, to pin them; otherwise rebalancing would move "
+                              "them to the nodes that the plan leaves out"));
   }
 
   const Layout& layout_;

@@ -30,6 +30,8 @@ struct GenerateOptions {
 
 struct Generated {
   std::vector<Placement> placements;  // only the partitions that move, in the layout's order
+  // The selected topics' other partitions, if the options exclude a node. The plan pins them.
+  std::vector<Placement> staying;
   std::vector<std::string> notices;
 };
 

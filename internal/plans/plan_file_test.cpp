@@ -397,6 +397,22 @@ TEST(GeneratePlan, To_EmptiesTheOtherNodesOfTheSelectedTopicsOnly) {
   EXPECT_THAT(loads(layout), ElementsAre(1, 4, 4, 0, 0));
 }
 
+TEST(GeneratePlan, SomeNodesAreLeftOut_ThePartitionsInPlaceAreListedToo) {
+  Layout layout = layout_of({"n0", "n1", "n2"});
+  add_topic(layout, "a", {"n0", "n1", "n2"});
+  add_topic(layout, "other", {"n0", "n1", "n2"});
+  EXPECT_THAT(generate(layout, {.topics = {"a"}}).value().staying, IsEmpty());
+  const Generated plan = generate(layout, {.topics = {"a"}, .to = {"n1", "n2"}}).value();
+  EXPECT_EQ(plan.placements.size(), 1U);
+  EXPECT_THAT(described(plan.staying), ElementsAre("a/1 n1", "a/2 n2"));
+  EXPECT_THAT(estimate_cost({plan.placements}, layout).warnings,
+              ElementsAre(HasSubstr("rebalancing will then move other partitions")));
+  for (LayoutTopic& topic : layout.topics) {
+    for (LayoutPartition& p : topic.partitions) p.pinned = true;
+  }
+  EXPECT_THAT(estimate_cost({plan.placements}, layout).warnings, IsEmpty());
+}
+
 TEST(GeneratePlan, DrainAlone_MovesOnlyThatNodesPartitionsAndKeepsCopiesApart) {
   Layout layout = layout_of({"n0", "n1", "n2"});
   add_topic(layout, "a", {"n0", "n0"}).partitions[0].pinned = true;

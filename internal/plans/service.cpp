@@ -245,7 +245,7 @@ Task<Result<void>> Service::finish_execute(RequestPtr request, std::shared_ptr<P
                                            RaftIndex plan, Executed* out) {
   (void)co_await queue_parts();  // if this fails, the leader queues the rest
   const PlanRow* repeats = prepared->repeats;
-  if (repeats != nullptr && repeats->running() &&
+  if (repeats != nullptr && repeats->running() && request->max_bytes_per_second != 0 &&
       repeats->header.max_bytes_per_second != request->max_bytes_per_second) {
     Command command = metastore::SetPlanRate{plan, request->max_bytes_per_second};
     const Result<void> set = co_await propose(std::move(command));

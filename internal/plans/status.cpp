@@ -120,7 +120,7 @@ void add_waits(const State& state, const PlanRow& plan, PlanSummary& out) {
   }
   if (ready > 0) {
     out.waiting_for.push_back(
-        cat(entries(ready), ": queued for a free slot (moves.max_in_flight)"));
+        cat(entries(ready), ": queued (at most moves.max_in_flight run at once)"));
   }
   if (unused > 0) {
     out.waiting_for.push_back(cat(entries(unused), ": queued to change owner without a copy"));
