@@ -171,7 +171,7 @@ TEST(Links, RolesAndLimits_AreEnforced) {
 
 TEST(Links, RetentionOfTheParent_CoversEveryDelayByAnHour) {
   Links c;
-  EXPECT_THAT(c.refusal(c.child("late", kHourMillis + 1)), HasSubstr("at least 7200001"));
+  EXPECT_THAT(c.refusal(c.child("late", kHourMillis + 1)), HasSubstr("retention_ms 7200001"));
   c.must(c.child("late", kHourMillis));
   UpdateTopic change = update("orders");
   change.retention_ms = 2 * kHourMillis - 1;

@@ -508,7 +508,7 @@ TEST(PlanCost, UnknownSizesSharedNodesAndFullDisks_AreWarnedOf) {
   EXPECT_THAT(
       estimate_cost({{to_node(0, "n1"), to_node(1, "n2")}}, layout).warnings,
       ElementsAre(HasSubstr("leaves out orders/1"), HasSubstr("two copies of orders/0 will"),
-                  HasSubstr("does not fit on n1")));
+                  HasSubstr("does not fit on n1"), HasSubstr("counts uneven")));
 }
 
 }  // namespace

@@ -195,7 +195,13 @@ TEST_F(Quorum, FormerMajorityWithNewerMetadata_StopsAndRejoinsWithoutLosingAReco
   EXPECT_EQ(voters(1), "n1n2n3");
   EXPECT_EQ(copies_of("unknown"), unknown);
   EXPECT_EQ(copies_of("after the flip"), 1);
-  EXPECT_THAT(node::consume_all(c, 1, orders), ::testing::IsSupersetOf(stored[3]));
+  // The former majority had swept the old copies. The only ones are now on nodes that do not own
+  // them, and must stay there for a salvage.
+  EXPECT_THAT(troubles(2), HasSubstr("data_missing"));
+  for (int i : {2, 3}) {
+    for (const std::string& payload : stored[i]) EXPECT_EQ(copies_of(payload), 1) << payload;
+  }
+  EXPECT_THAT(node::consume_all(c, 1, orders), ::testing::IsSupersetOf(stored[1]));
 }
 
 TEST_F(Quorum, ThreeOfFiveLost_TheOtherSurvivorKeepsItsWalAndTheDeadAreDecommissioned) {

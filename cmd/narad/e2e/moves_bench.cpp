@@ -36,7 +36,8 @@ struct Trouble {
 struct Sizes {
   std::uint64_t copy_mib = 5120;
   std::size_t freezes = 60;
-  std::size_t runs = 5;  // of the parts `copy` and `load`
+  std::size_t runs = 5;        // of the parts `copy` and `load`
+  std::string latency_target;  // moves.commit_latency_target for `load`; empty for the default
 };
 
 Answer must(std::optional<Answer> answer, int status, const std::string& what) {
@@ -524,6 +525,8 @@ class Load {
   std::vector<std::thread> threads_;
 };
 
+constexpr auto kDiscardTime = 5s;
+
 struct Mode {
   std::string name;
   std::string throttle;  // the request body; empty for none
@@ -566,13 +569,19 @@ std::size_t move_under_load(Cluster& cluster, std::size_t from, Mode& mode) {
   if (!done) (void)http.post("/v1/cluster/moves/big/0/abort");  // 409 if it has just ended
   const std::size_t owner = owners(cluster, "big", to).at(0);
   await_swept(cluster, owner);
+  // A file system that discards freed blocks does so in the background, and that delays syncs. It
+  // must not count towards the next measurement.
+  if (done) std::this_thread::sleep_for(kDiscardTime);
   return owner;
 }
 
 // Compares the default with `throttle set off` and `gentle`. The runs are interleaved, and their
 // order rotates, so that a machine whose speed drifts favours none of them.
 void under_load(const Sizes& sizes) {
-  Cluster cluster(3);
+  ClusterOptions options;
+  if (!sizes.latency_target.empty())
+    options.env["NARAD_MOVES_COMMIT_LATENCY_TARGET"] = sizes.latency_target;
+  Cluster cluster(std::move(options));
   begin(cluster);
   create(cluster, "others", 6);
   create(cluster, "big", 1);
@@ -749,6 +758,8 @@ int main(int argc, char** argv) {
       sizes.freezes = std::strtoull(argv[++i], nullptr, 10);
     } else if (word == "--runs" && i + 1 < argc) {
       sizes.runs = std::max<std::size_t>(1, std::strtoull(argv[++i], nullptr, 10));
+    } else if (word == "--latency-target" && i + 1 < argc) {
+      sizes.latency_target = argv[++i];
     } else if (parts.contains(word)) {
       only.insert(word);
     } else {
