@@ -10,7 +10,7 @@
 
 namespace narad::node {
 
-// Decides the fate of the commits to children, on all nodes.
+// Decides the outcome of the commits to children, on all nodes.
 struct CommitScript {
   std::function<bool(const TopicPartition&)> refuse;  // without committing
   int answers_to_lose = 0;                            // after committing
