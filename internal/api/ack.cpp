@@ -1,5 +1,8 @@
 // Handlers for ack, extend and nack, singly and in batches.
+#include <utility>
+
 #include "internal/api/query_fields.h"
+#include "internal/api/request_body.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
 #include "pkg/base/text.h"
@@ -9,6 +12,10 @@
 namespace narad::api {
 namespace {
 
+// Limits of the `receipt_handles` form of the ack route.
+constexpr std::size_t kListHandlesMax = 100;
+constexpr std::size_t kListBytesMax = 64 * 1024;
+
 std::string_view op_of(SettleMode mode) {
   switch (mode) {
     case SettleMode::ack:
@@ -16,27 +23,29 @@ std::string_view op_of(SettleMode mode) {
     case SettleMode::extend:
       return "extend ack";
     case SettleMode::nack:
+    case SettleMode::release:
       return "nack";
   }
   return "ack";
 }
 
 struct SettleBatch {
-  SettleMode mode = SettleMode::ack;
+  Settlement how;
   std::vector<std::string> handles;
 };
 
 Result<SettleBatch> parse_settle_batch(std::string body) {
   SettleBatch batch;
   std::string mode;
+  std::optional<std::string> delay;
   NARAD_TRY(auto document, json::parse_body(std::move(body)));
   json::Decoder d(document.root());
-  d.field("mode", mode).field("handles", batch.handles);
+  d.field("mode", mode).field("handles", batch.handles).field("delay", delay);
   NARAD_TRY(d.finish());
   if (mode == "extend") {
-    batch.mode = SettleMode::extend;
+    batch.how.mode = SettleMode::extend;
   } else if (mode == "nack") {
-    batch.mode = SettleMode::nack;
+    batch.how.mode = SettleMode::nack;
   } else if (mode != "ack") {
     return Error(Errc::invalid_argument, "mode must be ack, extend or nack");
   }
@@ -44,65 +53,156 @@ Result<SettleBatch> parse_settle_batch(std::string body) {
     return Error(Errc::invalid_argument,
                  cat("handles must contain 1 to ", kSettleMax, " receipt handles"));
   }
+  if (delay) {
+    NARAD_TRY(batch.how.delay, parse_nack_delay(*delay, batch.how.mode));
+  }
   return batch;
 }
 
-}  // namespace
-
-Task<http::Response> ack(Context& context, http::Request request) {
-  LogSink& log = context.env.log;
-  auto query = parse_settle_query(http::Query(request.query()));
-  if (!query) co_return fail(log, "ack", query.error());
-  const std::string name(request.match.param("topic"));
-  const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
-  if (row == nullptr) co_return http::error_response(404, "topic not found");
-  const SettleMode mode = query.value().mode;
-  auto settled =
-      co_await context.broker.settle(name, row->topic.incarnation, query.value().handle, mode);
-  if (!settled) co_return fail(log, op_of(mode), settled.error());
-  co_return http::empty_response(204);
+Result<SettleBatch> parse_handle_list(const http::Query& query, std::string body) {
+  SettleBatch batch;
+  NARAD_TRY(batch.how, parse_settlement(query));
+  NARAD_TRY(auto document, json::parse_body(std::move(body)));
+  json::Decoder d(document.root());
+  d.field("receipt_handles", batch.handles);
+  NARAD_TRY(d.finish());
+  if (batch.handles.empty() || batch.handles.size() > kListHandlesMax) {
+    return Error(Errc::invalid_argument,
+                 cat("receipt_handles must contain 1 to ", kListHandlesMax, " receipt handles"));
+  }
+  return batch;
 }
 
-Task<http::Response> ack_batch(Context& context, http::Request request) {
+// Returns the `code` of a 410.
+std::string_view gone_code(const Error& error) {
+  return is_already_acked(error) ? "already_acked" : "lease_lost";
+}
+
+// Under contract 3, 502 means that the owner may have applied the request. A request that never
+// left this node gets 503.
+Error for_contract(const Error& error, bool contract_3) {
+  const bool not_sent = error.code() == Errc::unreachable && error.os_errno() == kNotSentErrno;
+  return contract_3 && not_sent ? Error(Errc::owner_down, error.text()) : error;
+}
+
+http::Response refuse_single(LogSink& log, SettleMode mode, const Error& error) {
+  if (error.code() != Errc::gone) return fail(log, op_of(mode), error);
+  json::Writer w;
+  w.begin_object().member("error", error.text()).member("code", gone_code(error)).end_object();
+  return http::json_response(410, w.take() + "\n");
+}
+
+// An owner below this level would ignore the delay.
+bool needs_higher_level(const Context& context, const Settlement& how) {
+  return how.delay && context.broker.view()->feature_level < kClientsFeatureLevel;
+}
+
+// The two batch forms differ in their results: ack:batch repeats each handle, and the
+// `receipt_handles` form gives the text of each error.
+enum class Form : std::uint8_t { batch, list };
+
+// Writes the members of a result that failed. The text of a 500 is logged instead of shown.
+void write_failure(json::Writer& w, Form form, const Error& error, std::string_view op) {
+  const int status = status_of(error.code());
+  w.member("status", status);
+  if (form == Form::list) w.member("error", status == 500 ? cat(op, " failed") : error.text());
+  if (error.code() == Errc::gone) w.member("code", gone_code(error));
+}
+
+// Serves both batch forms. REQUIRES: `request` outlives the task.
+Task<http::Response> settle_each(Context& context, http::Request& request, Form form) {
   LogSink& log = context.env.log;
-  if (auto type = request.headers.get("Content-Type");
-      type && media_type(*type) != "application/json") {
-    co_return http::error_response(415, "Content-Type must be application/json");
+  if (is_encoded(request)) {
+    auto refusal = co_await decode_body(context, request,
+                                        form == Form::list ? kListBytesMax : kMessageBytesMax);
+    if (refusal) co_return std::move(*refusal);
   }
-  auto parsed = parse_settle_batch(std::move(request.body));
+  auto parsed = form == Form::list
+                    ? parse_handle_list(http::Query(request.query()), std::move(request.body))
+                    : parse_settle_batch(std::move(request.body));
   if (!parsed) co_return fail(log, "ack", parsed.error());
   const SettleBatch batch = std::move(parsed.value());
+  if (needs_higher_level(context, batch.how)) {
+    auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
+    if (refusal) co_return std::move(*refusal);
+  }
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return http::error_response(404, "topic not found");
   // A malformed handle fails on its own; the other handles are still settled.
-  std::vector<int> statuses(batch.handles.size(), 0);
+  std::vector<Result<void>> parsed_handles(batch.handles.size(), ok());
   std::vector<ReceiptHandle> handles;
   for (std::size_t i = 0; i < batch.handles.size(); ++i) {
     auto handle = parse_receipt_handle(batch.handles[i]);
     if (handle) {
       handles.push_back(handle.value());
     } else {
-      statuses[i] = status_of(handle.error().code());
+      parsed_handles[i] = handle.error();
     }
   }
   std::vector<Result<void>> outcomes;
   if (!handles.empty()) {
     outcomes = co_await context.broker.settle_batch(name, row->topic.incarnation,
-                                                    std::move(handles), batch.mode);
+                                                    std::move(handles), batch.how);
   }
+  const bool contract_3 = uses_contract_3(context, request);
+  const std::string_view op = op_of(batch.how.mode);
   json::Writer w;
   w.begin_object().key("results").begin_array();
   std::size_t next = 0;
+  bool logged = false;
   for (std::size_t i = 0; i < batch.handles.size(); ++i) {
-    if (statuses[i] == 0) {
-      const Result<void>& outcome = outcomes.at(next++);
-      statuses[i] = outcome ? 204 : status_of(outcome.error().code());
+    const Result<void>& outcome = parsed_handles[i] ? outcomes.at(next++) : parsed_handles[i];
+    w.begin_object();
+    if (form == Form::batch) w.member("handle", batch.handles[i]);
+    if (outcome) {
+      w.member("status", 204);
+    } else {
+      write_failure(w, form, for_contract(outcome.error(), contract_3), op);
+      if (status_of(outcome.error().code()) == 500 && !std::exchange(logged, true)) {
+        (void)fail(log, op, outcome.error());
+      }
     }
-    w.begin_object().member("handle", batch.handles[i]).member("status", statuses[i]).end_object();
+    w.end_object();
   }
   w.end_array().end_object();
   co_return http::json_response(200, w.take() + "\n");
+}
+
+}  // namespace
+
+Task<http::Response> ack(Context& context, http::Request request) {
+  LogSink& log = context.env.log;
+  if (!request.body.empty() && http::Query(request.query()).count("receipt_handle") == 0) {
+    if (request.body.size() > kListBytesMax) co_return too_large();
+    co_return co_await settle_each(context, request, Form::list);
+  }
+  auto query = parse_settle_query(http::Query(request.query()));
+  if (!query) co_return fail(log, "ack", query.error());
+  const Settlement how(query.value().mode, query.value().delay);
+  if (needs_higher_level(context, how)) {
+    auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
+    if (refusal) co_return std::move(*refusal);
+  }
+  const std::string name(request.match.param("topic"));
+  const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
+  if (row == nullptr) co_return http::error_response(404, "topic not found");
+  auto settled =
+      co_await context.broker.settle(name, row->topic.incarnation, query.value().handle, how);
+  if (settled) co_return http::empty_response(204);
+  co_return refuse_single(log, how.mode,
+                          for_contract(settled.error(), uses_contract_3(context, request)));
+}
+
+Task<http::Response> ack_batch(Context& context, http::Request request) {
+  if (auto type = request.headers.get("Content-Type");
+      type && media_type(*type) != "application/json") {
+    co_return http::error_response(415, "Content-Type must be application/json");
+  }
+  if (http::Query(request.query()).count("delay") > 0) {
+    co_return http::error_response(400, "on this route, delay belongs in the request body");
+  }
+  co_return co_await settle_each(context, request, Form::batch);
 }
 
 }  // namespace narad::api

@@ -45,7 +45,7 @@ TEST(Ack, Refusals_KeepTheirStatus) {
   Fixture f;
   f.topic("orders");
   f.broker.refuse_settle.emplace("0:0:1", Error(Errc::gone, "no live lease"));
-  f.broker.refuse_settle.emplace("0:0:2", Error(Errc::unavailable, "acked-ahead window full"));
+  f.broker.refuse_settle.emplace("0:0:2", Error(Errc::unavailable, "the disk is failing"));
   f.broker.refuse_settle.emplace("0:0:3", Error(Errc::internal, "a bug"));
   EXPECT_EQ(f.post("/v1/topics/orders/ack?receipt_handle=0:0:1").status, 410);
   EXPECT_EQ(f.post("/v1/topics/orders/ack?receipt_handle=0:0:2").status, 503);
@@ -63,10 +63,10 @@ TEST(AckBatch, EachHandle_HasItsOwnResult) {
   const auto response = f.post("/v1/topics/orders/ack:batch",
                                R"({"mode":"nack","handles":["0:1:1","x\"","0:2:1","0:3:1"]})");
   EXPECT_EQ(response.status, 200);
-  EXPECT_EQ(response.body,
-            R"({"results":[{"handle":"0:1:1","status":410},{"handle":"x\"","status":400},)"
-            R"({"handle":"0:2:1","status":503},{"handle":"0:3:1","status":204}]})"
-            "\n");
+  EXPECT_EQ(response.body, R"({"results":[{"handle":"0:1:1","status":410,"code":"lease_lost"},)"
+                           R"({"handle":"x\"","status":400},)"
+                           R"({"handle":"0:2:1","status":503},{"handle":"0:3:1","status":204}]})"
+                           "\n");
   ASSERT_EQ(f.broker.settled.size(), 3u);
   for (const auto& [handle, mode] : f.broker.settled) EXPECT_EQ(mode, SettleMode::nack);
   // Nothing but malformed handles is an answer too.
@@ -94,6 +94,79 @@ TEST(AckBatch, BadBodies_SettleNothing) {
   EXPECT_EQ(f.post("/v1/topics/orders/ack:batch", good).status, 415);
   f.headers["Content-Type"] = "application/json; charset=utf-8";
   EXPECT_EQ(f.post("/v1/topics/orders/ack:batch", good).status, 200);
+}
+
+TEST(Ack, Gone_SaysWhyInEveryForm) {
+  Fixture f;
+  f.topic("orders");
+  f.broker.refuse_settle.emplace("0:0:1", already_acked());
+  f.broker.refuse_settle.emplace("0:1:1", lease_lost());
+  const std::string gone = R"("error":"receipt handle is not a live lease","code":)";
+  EXPECT_EQ(f.post("/v1/topics/orders/ack?receipt_handle=0:0:1").body,
+            "{" + gone + "\"already_acked\"}\n");
+  EXPECT_EQ(f.post("/v1/topics/orders/ack:batch", R"({"mode":"ack","handles":["0:0:1"]})").body,
+            R"({"results":[{"handle":"0:0:1","status":410,"code":"already_acked"}]})"
+            "\n");
+  EXPECT_EQ(f.post("/v1/topics/orders/ack", R"({"receipt_handles":["0:2:1","0:1:1","x"]})").body,
+            R"({"results":[{"status":204},{"status":410,)" + gone +
+                R"("lease_lost"},{"status":400,"error":"invalid receipt handle"}]})"
+                "\n");
+}
+
+TEST(Ack, HandleList_HasLimits) {
+  Fixture f;
+  f.topic("orders");
+  const auto status = [&](int handles, std::size_t spaces) {
+    std::string body = R"({"receipt_handles":[)" + std::string(spaces, ' ');
+    for (int i = 0; i < handles; ++i) body += i == 0 ? "\"0:0:1\"" : ",\"0:0:1\"";
+    return f.post("/v1/topics/orders/ack?extend=1", body + "]}").status;
+  };
+  EXPECT_EQ(status(0, 0), 400);
+  EXPECT_EQ(status(101, 0), 400);
+  EXPECT_EQ(status(1, 65'536), 413);
+  EXPECT_TRUE(f.broker.settled.empty());
+  EXPECT_EQ(status(100, 0), 200);
+  ASSERT_EQ(f.broker.settled.size(), 100u);
+  EXPECT_EQ(f.broker.settled.back().second, SettleMode::extend);
+}
+
+TEST(Ack, Delay_NeedsANackAndFeatureLevel5) {
+  Fixture f;
+  f.topic("orders");
+  const std::string one = "/v1/topics/orders/ack?receipt_handle=0:0:1";
+  const std::string batch = "/v1/topics/orders/ack:batch";
+  const std::string delayed = R"({"mode":"nack","handles":["0:0:1"],"delay":"12h"})";
+  EXPECT_EQ(f.post(one + "&extend=0&delay=30s").status, 409);
+  EXPECT_EQ(f.post(batch, delayed).status, 409);
+  f.broker.apply(
+      metastore::RaiseFeatureLevel{kClientsFeatureLevel, f.broker.view()->versions.members});
+  for (const char* bad : {"&delay=1s", "&extend=1&delay=1s", "&extend=0&delay=-1s",
+                          "&extend=0&delay=12h1ms", "&extend=0&delay=soon"}) {
+    EXPECT_EQ(f.post(one + bad).status, 400) << bad;
+  }
+  EXPECT_EQ(f.post(batch, R"({"mode":"ack","handles":["0:0:1"],"delay":"1s"})").status, 400);
+  EXPECT_EQ(f.post(batch + "?delay=1s", R"({"mode":"nack","handles":["0:0:1"]})").status, 400);
+  EXPECT_TRUE(f.broker.settled.empty());
+  EXPECT_EQ(f.post(one + "&extend=0&delay=30s").status, 204);
+  EXPECT_EQ(f.broker.last_delay, std::chrono::seconds(30));
+  EXPECT_EQ(f.post(batch, delayed).status, 200);
+  EXPECT_EQ(f.broker.last_delay, std::chrono::hours(12));
+  const std::string list = R"({"receipt_handles":["0:0:1"]})";
+  EXPECT_EQ(f.post("/v1/topics/orders/ack?extend=0&delay=0s", list).status, 200);
+  EXPECT_EQ(f.broker.last_delay, std::chrono::seconds(0));
+}
+
+TEST(Ack, NotSentToTheOwner_Is503UnderContract3) {
+  Fixture f;
+  f.topic("orders");
+  f.broker.refuse_settle.emplace("0:0:1", Error(Errc::unreachable, "refused", kNotSentErrno));
+  f.broker.refuse_settle.emplace("0:0:2", Error(Errc::unreachable, "timed out"));
+  EXPECT_EQ(f.post("/v1/topics/orders/ack?receipt_handle=0:0:1").status, 502);
+  f.headers["X-Narad-Client"] = "test";
+  const auto response = f.post("/v1/topics/orders/ack?receipt_handle=0:0:1");
+  EXPECT_EQ(response.status, 503);
+  EXPECT_EQ(response.headers.get("Retry-After"), "1");
+  EXPECT_EQ(f.post("/v1/topics/orders/ack?receipt_handle=0:0:2").status, 502);
 }
 
 }  // namespace

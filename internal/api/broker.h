@@ -3,6 +3,7 @@
 // settle messages. It is declared here so that the API does not depend on the implementation, which
 // is in internal/broker. All calls are made on the node's event loop and take their arguments by
 // value. status.cpp maps an error's code to the HTTP status, and its text is shown to the client.
+#include <cerrno>
 #include <optional>
 #include <string>
 #include <vector>
@@ -27,12 +28,21 @@ struct ConsumeRequest {
   bool local_only = false;               // read only this node's partitions and never wait
   // With an empty result, receives the number of partitions that could not be read. May be null.
   std::uint32_t* unavailable = nullptr;
+  // Leasing stops once keys and payloads reach this size. 0: the owner's own limit, which another
+  // node also uses below feature level 5.
+  std::uint64_t bytes_max = 0;
 };
 
 struct LeasedMessage {
   StoredRecord record;
   ReceiptHandle handle;  // carries the partition
+  // Includes this delivery. 0: unknown, because another node owns the partition and the cluster is
+  // below feature level 5.
+  std::uint32_t delivery_count = 1;
 };
+
+// The errno of an `unreachable` error whose request was certainly not sent to the owner.
+inline constexpr int kNotSentErrno = ENOTCONN;
 
 struct ReplayRequest {
   std::string topic;
@@ -50,6 +60,10 @@ struct PartitionStat {
   std::uint64_t size_bytes = 0;
   std::int64_t oldest_segment_at_s = 0;  // Unix seconds; 0 if unknown (omitted from the JSON)
   std::string owner_node;                // omitted from the JSON if empty
+  std::optional<ConsumerProgress> consumers = {};  // unset if the owner did not report it
+  // Empty if the owner reported. Otherwise the figures are zero, and this says why: "dead",
+  // "unreachable", "unknown" (the owner is not a member) or "unassigned".
+  std::string owner_liveness = {};
 };
 
 struct Readiness {
@@ -60,6 +74,8 @@ struct Readiness {
   std::vector<std::string> waiting_for;
   // If not empty, the reason why this node's writes would not be durable.
   std::string data_lost = {};
+  // Codes of the problems that /readyz lists as `degraded`, such as "raft_tls_ca_expired".
+  std::vector<std::string> degraded = {};
 };
 
 class Broker {
@@ -83,9 +99,9 @@ class Broker {
   // Deletes a topic. On return, its metadata is gone and its local data has been removed, or a
   // retry of the removal is pending. Errors: not_found.
   virtual Task<Result<void>> delete_topic(std::string name) = 0;
-  // Adds a schema version. Errors: not_found, conflict (`version` is no longer the latest + 1).
-  virtual Task<Result<void>> put_schema(std::string name, Incarnation incarnation,
-                                        std::uint32_t version, std::string schema) = 0;
+  // Adds a schema version. Errors: not_found, conflict (its number is no longer the latest + 1,
+  // or the schema history is full).
+  virtual Task<Result<void>> put_schema(metastore::PutSchema version) = 0;
   // Create, attach and detach a fan-out child. See metastore/children.h for results and errors.
   virtual Task<Result<Topic>> create_child(metastore::ChildSpec spec) = 0;
   virtual Task<Result<Topic>> attach_child(std::string child, Incarnation incarnation,
@@ -93,9 +109,15 @@ class Broker {
   virtual Task<Result<void>> detach_child(std::string parent, std::string child) = 0;
   // Returns one entry per assigned partition in ascending order, or only the entry for `partition`.
   // If no partition is assigned, returns a zero-valued entry for each. Errors: not_found,
-  // not_owner, unavailable.
+  // not_owner, unavailable, owner_down (an owner is dead or did not respond; the text names it).
   virtual Task<Result<std::vector<PartitionStat>>> partition_stats(
       std::string topic, std::optional<PartitionId> partition) = 0;
+  // Like partition_stats(), but waits at most two seconds for other nodes, and returns an entry
+  // with `owner_liveness` for each partition whose owner is missing or did not respond.
+  virtual Task<Result<std::vector<PartitionStat>>> partial_partition_stats(
+      std::string topic, std::optional<PartitionId> partition) {
+    return partition_stats(std::move(topic), partition);
+  }
 
   // ---- Messages.
 
@@ -112,14 +134,14 @@ class Broker {
   // watermark. Errors: not_found, gone (the offset is no longer retained, or is unreadable),
   // not_owner, unavailable.
   virtual Task<Result<std::optional<StoredRecord>>> replay(ReplayRequest request) = 0;
-  // Acks, extends or nacks a lease. Errors: gone (no active lease has the handle's nonce),
-  // unavailable (the acked-ahead window is full).
+  // Acks, extends, nacks or releases a lease. Errors: gone (lease_lost() or already_acked()),
+  // unavailable, owner_down, and unreachable, which alone leaves open whether it was applied.
   virtual Task<Result<void>> settle(std::string topic, Incarnation incarnation,
-                                    ReceiptHandle handle, SettleMode mode) = 0;
+                                    ReceiptHandle handle, Settlement how) = 0;
   // Like settle(), for several handles. Returns one result per handle, in the same order.
   virtual Task<std::vector<Result<void>>> settle_batch(std::string topic, Incarnation incarnation,
                                                        std::vector<ReceiptHandle> handles,
-                                                       SettleMode mode) = 0;
+                                                       Settlement how) = 0;
 
   // Returns the state that /healthz and /readyz report.
   virtual Readiness readiness() const = 0;

@@ -5,6 +5,7 @@
 #include <numeric>
 #include <utility>
 
+#include "internal/model/feature_level.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -25,7 +26,11 @@ constexpr Nanos kProbeInterval = 250ms;
 constexpr Nanos kOwnerRetryTimeout = 2s;
 constexpr Nanos kOwnerRetryInterval = 50ms;
 
-Error stale_handle() { return Error(Errc::gone, "receipt handle is not a live lease"); }
+// Builds the call to another owner, without the fields that the feature level does not allow.
+wire::ConsumeCall consume_call(const api::ConsumeRequest& request, std::uint64_t feature_level) {
+  return {request.topic, request.incarnation, request.partition, request.max,
+          feature_level >= kClientsFeatureLevel ? request.bytes_max : 0};
+}
 
 template <class T>
 bool is_not_owner(const Result<T>& result) {
@@ -156,10 +161,8 @@ Task<Result<void>> Broker::delete_topic(std::string name) {
   co_return ok();
 }
 
-Task<Result<void>> Broker::put_schema(std::string name, Incarnation incarnation,
-                                      std::uint32_t version, std::string schema) {
-  return metastore::put_schema(metastore_, std::move(name), incarnation, version,
-                               std::move(schema));
+Task<Result<void>> Broker::put_schema(metastore::PutSchema version) {
+  return metastore::put_schema(metastore_, std::move(version));
 }
 
 Task<Result<Topic>> Broker::create_child(metastore::ChildSpec spec) {
@@ -174,64 +177,6 @@ Task<Result<Topic>> Broker::attach_child(std::string child, Incarnation incarnat
 
 Task<Result<void>> Broker::detach_child(std::string parent, std::string child) {
   return metastore::detach_child(metastore_, std::move(parent), std::move(child));
-}
-
-Task<Result<std::vector<api::PartitionStat>>> Broker::partition_stats(
-    std::string topic, std::optional<PartitionId> only) {
-  const Deadline until = retry_deadline();
-  for (;;) {
-    auto stats = co_await gather_stats(topic, only);
-    if (!stats.elsewhere || !co_await wait_to_retry(until)) co_return std::move(stats.result);
-  }
-}
-
-Task<Broker::Routed<Broker::PartitionStats>> Broker::gather_stats(std::string topic,
-                                                                  std::optional<PartitionId> only) {
-  using Answer = Routed<PartitionStats>;
-  auto found = metastore_.view()->topics.get(topic);
-  if (!found) co_return Answer{Error(Errc::not_found, "topic not found")};
-  std::map<std::string, std::vector<PartitionId>> by_owner;
-  std::vector<api::PartitionStat> stats;
-  std::vector<PartitionId> unassigned;
-  for (std::uint32_t p = 0; p < found->assignments.size(); ++p) {
-    if (only && only->value() != p) continue;
-    if (found->assignments[p].owner_node.empty()) {
-      unassigned.push_back(PartitionId(p));
-      continue;
-    }
-    auto owner = owner_of(*found, PartitionId(p));
-    if (!owner && owner.error().code() == Errc::owner_down) {
-      // The API never returns partial statistics.
-      co_return Answer{Error(Errc::not_owner, owner.error().text())};
-    }
-    if (!owner) co_return Answer{owner.error()};
-    by_owner[owner.value()].push_back(PartitionId(p));
-  }
-  for (auto& [owner, partitions] : by_owner) {
-    Result<std::vector<api::PartitionStat>> part = Error(Errc::internal, "");
-    if (owner == node_id_) {
-      part = co_await local_.stats(topic, found->topic.incarnation, std::move(partitions));
-    } else {
-      wire::StatsCall call{topic, found->topic.incarnation, std::move(partitions)};
-      part = co_await remote_->stats(owner, std::move(call));
-    }
-    if (!part && part.error().code() == Errc::unreachable) {
-      co_return Answer{Error(Errc::internal, part.error().text())};  // the API responds 500
-    }
-    if (!part) co_return Answer{part.error(), view_differs(part)};
-    std::move(part.value().begin(), part.value().end(), std::back_inserter(stats));
-  }
-  // One entry per assigned partition. If none is assigned, one empty entry per partition.
-  if (by_owner.empty()) {
-    for (const PartitionId p : unassigned) {
-      api::PartitionStat unowned;
-      unowned.index = p;
-      stats.push_back(std::move(unowned));
-    }
-  }
-  std::sort(stats.begin(), stats.end(),
-            [](const auto& a, const auto& b) { return a.index < b.index; });
-  co_return Answer{std::move(stats)};
 }
 
 // ---- messages --------------------------------------------------------------------------------
@@ -336,7 +281,7 @@ Task<Result<Broker::Messages>> Broker::poll(const api::ConsumeRequest& request,
   }
   std::uint32_t failed = 0;
   auto here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
-                                      &failed);
+                                      &failed, request.bytes_max);
   const auto found_here = [&here] { return here && !here.value().empty(); };
   if (!request.local_only && !found_here()) {
     bool all_answered = true;
@@ -349,7 +294,7 @@ Task<Result<Broker::Messages>> Broker::poll(const api::ConsumeRequest& request,
     if (ticket.woken()) {
       failed = 0;
       here = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
-                                     &failed);
+                                     &failed, request.bytes_max);
     }
   }
   if (found_here()) ticket.used();
@@ -376,10 +321,10 @@ Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const api::ConsumeRequ
   if (!owner) co_return Answer{owner.error()};
   Result<Messages> found = Messages{};
   if (owner.value() == node_id_ || request.local_only) {
-    found =
-        co_await local_.consume(request.topic, request.incarnation, request.partition, request.max);
+    found = co_await local_.consume(request.topic, request.incarnation, request.partition,
+                                    request.max, nullptr, request.bytes_max);
   } else {
-    wire::ConsumeCall call{request.topic, request.incarnation, request.partition, request.max};
+    wire::ConsumeCall call = consume_call(request, local_.feature_level());
     found = co_await remote_->consume(std::move(owner.value()), std::move(call), kAskDeadline);
   }
   const bool elsewhere = view_differs(found);
@@ -407,7 +352,7 @@ Task<Broker::Messages> Broker::poll_remote_owners(const api::ConsumeRequest& req
                       Error(Errc::unreachable, cat("node ", owner, " is not responding")));
       continue;
     }
-    wire::ConsumeCall call{request.topic, request.incarnation, std::nullopt, request.max};
+    wire::ConsumeCall call = consume_call(request, local_.feature_level());
     const Deadline soon = Deadline::after(env_, kSlowFailure);
     // Use the full deadline: a call that is cut short would leave leases that no client holds.
     std::uint32_t failed = 0;
@@ -490,20 +435,20 @@ Task<Broker::Routed<std::optional<StoredRecord>>> Broker::replay_at_owner(
 }
 
 Task<Result<void>> Broker::settle(std::string topic, Incarnation incarnation, ReceiptHandle handle,
-                                  SettleMode mode) {
+                                  Settlement how) {
   const Deadline until = retry_deadline();
   for (;;) {
     NARAD_CO_TRY(auto found, row(topic, incarnation));
     auto owner = owner_of(*found, handle.partition);
     if (!owner && owner.error().code() == Errc::not_found) {  // rare: as one of a batch
       std::vector<ReceiptHandle> one{handle};
-      auto outcomes = co_await settle_batch(std::move(topic), incarnation, std::move(one), mode);
+      auto outcomes = co_await settle_batch(std::move(topic), incarnation, std::move(one), how);
       co_return std::move(outcomes.front());
     }
     if (!owner) co_return owner.error();
     std::vector<ReceiptHandle> one{handle};
     auto outcomes =
-        co_await settle_at(std::move(owner.value()), topic, incarnation, std::move(one), mode);
+        co_await settle_at(std::move(owner.value()), topic, incarnation, std::move(one), how);
     Result<void>& outcome = outcomes.front();
     if (!is_not_owner(outcome) || !co_await wait_to_retry(until)) co_return std::move(outcome);
   }
@@ -511,7 +456,7 @@ Task<Result<void>> Broker::settle(std::string topic, Incarnation incarnation, Re
 
 Task<std::vector<Result<void>>> Broker::settle_batch(std::string topic, Incarnation incarnation,
                                                      std::vector<ReceiptHandle> handles,
-                                                     SettleMode mode) {
+                                                     Settlement how) {
   const Deadline until = retry_deadline();
   std::vector<Result<void>> results(handles.size(), ok());
   std::vector<std::size_t> left(handles.size());
@@ -520,7 +465,7 @@ Task<std::vector<Result<void>>> Broker::settle_batch(std::string topic, Incarnat
     std::vector<ReceiptHandle> part;
     part.reserve(left.size());
     for (std::size_t i : left) part.push_back(handles[i]);
-    auto settled = co_await settle_some(topic, incarnation, std::move(part), mode);
+    auto settled = co_await settle_some(topic, incarnation, std::move(part), how);
     std::vector<std::size_t> again;
     for (std::size_t k = 0; k < left.size(); ++k) {
       results[left[k]] = std::move(settled[k].result);
@@ -534,7 +479,7 @@ Task<std::vector<Result<void>>> Broker::settle_batch(std::string topic, Incarnat
 Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
                                                             Incarnation incarnation,
                                                             std::vector<ReceiptHandle> handles,
-                                                            SettleMode mode) {
+                                                            Settlement how) {
   std::vector<Routed<void>> results(handles.size(), Routed<void>{ok()});
   auto found = row(topic, incarnation);
   // The topic may have grown. Clients do not retry a stale handle, so confirm with the leader
@@ -558,7 +503,7 @@ Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
       by_owner[owner.value()].push_back(i);
     } else if (owner.error().code() == Errc::not_found) {
       results[i].result =
-          current ? stale_handle()
+          current ? lease_lost()
                   : current.error().with_context("this node does not know the partition");
     } else {
       results[i].result = owner.error();
@@ -568,7 +513,7 @@ Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
     std::vector<ReceiptHandle> part;
     part.reserve(indices.size());
     for (std::size_t i : indices) part.push_back(handles[i]);
-    auto outcomes = co_await settle_at(owner, topic, incarnation, std::move(part), mode);
+    auto outcomes = co_await settle_at(owner, topic, incarnation, std::move(part), how);
     for (std::size_t k = 0; k < indices.size(); ++k) {
       const bool elsewhere = is_not_owner(outcomes[k]);
       results[indices[k]] = {std::move(outcomes[k]), elsewhere};
@@ -580,12 +525,15 @@ Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
 Task<std::vector<Result<void>>> Broker::settle_at(std::string owner, std::string topic,
                                                   Incarnation incarnation,
                                                   std::vector<ReceiptHandle> handles,
-                                                  SettleMode mode) {
+                                                  Settlement how) {
   if (owner == node_id_) {
-    co_return co_await local_.settle(std::move(topic), incarnation, std::move(handles), mode);
+    co_return co_await local_.settle(std::move(topic), incarnation, std::move(handles), how);
   }
   const std::size_t count = handles.size();
-  wire::SettleCall call{std::move(topic), incarnation, mode, std::move(handles)};
+  if (how.mode == SettleMode::release && local_.feature_level() < kClientsFeatureLevel) {
+    how.mode = SettleMode::nack;
+  }
+  wire::SettleCall call{std::move(topic), incarnation, how.mode, std::move(handles), how.delay};
   auto answer = co_await remote_->settle(std::move(owner), std::move(call));
   if (answer) co_return std::move(answer.value());
   co_return std::vector<Result<void>>(count, Result<void>(answer.error()));

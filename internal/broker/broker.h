@@ -55,23 +55,24 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   Task<Result<Topic>> create_topic(metastore::TopicSpec spec) override;
   Task<Result<Topic>> alter_topic(std::string name, metastore::TopicPatch patch) override;
   Task<Result<void>> delete_topic(std::string name) override;
-  Task<Result<void>> put_schema(std::string name, Incarnation incarnation, std::uint32_t version,
-                                std::string schema) override;
+  Task<Result<void>> put_schema(metastore::PutSchema version) override;
   Task<Result<Topic>> create_child(metastore::ChildSpec spec) override;
   Task<Result<Topic>> attach_child(std::string child, Incarnation incarnation,
                                    metastore::LinkSpec link) override;
   Task<Result<void>> detach_child(std::string parent, std::string child) override;
   Task<Result<std::vector<api::PartitionStat>>> partition_stats(
       std::string topic, std::optional<PartitionId> partition) override;
+  Task<Result<std::vector<api::PartitionStat>>> partial_partition_stats(
+      std::string topic, std::optional<PartitionId> partition) override;
   Task<Result<void>> produce(MessagePtr message) override;
   Task<Result<void>> produce_batch(std::vector<MessagePtr> messages) override;
   Task<Result<std::vector<api::LeasedMessage>>> consume(api::ConsumeRequest request) override;
   Task<Result<std::optional<StoredRecord>>> replay(api::ReplayRequest request) override;
   Task<Result<void>> settle(std::string topic, Incarnation incarnation, ReceiptHandle handle,
-                            SettleMode mode) override;
+                            Settlement how) override;
   Task<std::vector<Result<void>>> settle_batch(std::string topic, Incarnation incarnation,
                                                std::vector<ReceiptHandle> handles,
-                                               SettleMode mode) override;
+                                               Settlement how) override;
   api::Readiness readiness() const override;
 
   // Ends all current and future long polls at once. Called when the node is stopping.
@@ -130,14 +131,18 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   enum class Next : std::uint8_t { wait, wait_briefly, poll_again, give_up };
   Task<Next> prepare_to_wait(const api::ConsumeRequest& request);
   using PartitionStats = std::vector<api::PartitionStat>;
-  Task<Routed<PartitionStats>> gather_stats(std::string topic, std::optional<PartitionId> only);
+  // These are in topic_stats.cpp. They return one entry for each partition, and wait for `timeout`
+  // for the other nodes.
+  Task<Result<PartitionStats>> gather_stats(std::string topic, std::optional<PartitionId> only,
+                                            Nanos timeout);
+  Task<Result<PartitionStats>> stats_at(std::string owner, wire::StatsCall call, Nanos timeout);
   Task<Routed<std::optional<StoredRecord>>> replay_at_owner(api::ReplayRequest request);
   // One outcome per handle.
   Task<std::vector<Routed<void>>> settle_some(std::string topic, Incarnation incarnation,
-                                              std::vector<ReceiptHandle> handles, SettleMode mode);
+                                              std::vector<ReceiptHandle> handles, Settlement how);
   Task<std::vector<Result<void>>> settle_at(std::string owner, std::string topic,
                                             Incarnation incarnation,
-                                            std::vector<ReceiptHandle> handles, SettleMode mode);
+                                            std::vector<ReceiptHandle> handles, Settlement how);
 
   Env& env_;
   std::string node_id_;

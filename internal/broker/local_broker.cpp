@@ -14,9 +14,8 @@ constexpr Nanos kFillTime = std::chrono::milliseconds(10);
 // The limit on keys and payloads in one response, across partitions. One record may exceed it. A
 // response between nodes has space for two records of the largest size.
 constexpr std::uint64_t kAnswerBytes = 16u << 20;
-
-// Also the error for a handle whose partition was never used, and so has no leases.
-Error stale_handle() { return Error(Errc::gone, "receipt handle is not a live lease"); }
+// The same limit for take_exhausted(), whose records must fit one commit call.
+constexpr std::uint64_t kExhaustedBytes = 4u << 20;
 
 // Whether a flip has ended the ownership that `row` shows. After a move between two disks, this
 // node is still the owner, but the partition that was open on the old disk is closed.
@@ -26,18 +25,8 @@ bool has_flipped(const metastore::State& now, const metastore::TopicRow& row, Pa
          a->owned_by_move != row.assignments[p.value()].owned_by_move;
 }
 
-Result<void> settle_result(delivery::SettleStatus status) {
-  switch (status) {
-    case delivery::SettleStatus::done:
-      return ok();
-    case delivery::SettleStatus::stale:
-      return stale_handle();
-    case delivery::SettleStatus::ahead_full:
-      return Error(
-          Errc::unavailable,
-          "too many out-of-order acks are waiting for earlier ones; the lease is kept, retry");
-  }
-  return Error(Errc::internal, "unknown settle status");
+delivery::RetryRules retry_rules_of(const Topic& topic) {
+  return {topic.max_deliveries, std::chrono::milliseconds(topic.redelivery_backoff_ms)};
 }
 
 delivery::LeaseCaps caps_of(const Topic& topic) {
@@ -86,7 +75,7 @@ Result<void> LocalBroker::may_settle(const TopicPartition& id, Incarnation incar
 
 Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
     std::string name, Incarnation incarnation, std::optional<PartitionId> pinned, std::uint32_t max,
-    std::uint32_t* unavailable) {
+    std::uint32_t* unavailable, std::uint64_t bytes_max) {
   NARAD_CO_TRY(auto topic, row(name, incarnation));
   const auto count = static_cast<std::uint32_t>(topic->assignments.size());
   std::uint32_t begin = 0, to_poll = count;
@@ -107,16 +96,20 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
   std::vector<api::LeasedMessage> messages;
   Nanos first_lease{0};
   std::uint64_t bytes = 0;
+  bytes_max = bytes_max == 0 ? kAnswerBytes : std::min(bytes_max, kAnswerBytes);
   for (std::uint32_t i = 0; i < to_poll; ++i) {
     // The leases taken so far are already running. A slow disk must not use up their time.
     if (!messages.empty() && env_.clock.mono() - first_lease > kFillTime) break;
     const std::uint32_t p = (begin + i) % count;
     const Assignment& assignment = topic->assignments[p];
     if (!assignment.used || assignment.owner_node != node_id_) continue;
-    const auto remaining = max - static_cast<std::uint32_t>(messages.size());
-    const std::uint64_t left = kAnswerBytes - std::min(bytes, kAnswerBytes);
-    if (left == 0) break;
-    auto part = co_await consume_from(TopicPartition{name, PartitionId(p)}, topic, remaining, left);
+    if (bytes >= bytes_max) break;
+    delivery::ConsumeOptions options;
+    options.records_max = max - messages.size();
+    options.bytes_max = bytes_max - bytes;
+    options.visibility = visibility_of(topic->topic);
+    auto part =
+        co_await consume_from(TopicPartition{name, PartitionId(p)}, topic, std::move(options));
     if (!part) {
       // A failing partition does not block the others. One that has just moved is not a failure.
       if (!pinned && part.error().code() == Errc::not_owner) continue;
@@ -134,10 +127,8 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
   co_return *trouble;
 }
 
-Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(TopicPartition id,
-                                                                        metastore::TopicRowPtr row,
-                                                                        std::uint32_t max,
-                                                                        std::uint64_t bytes_max) {
+Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(
+    TopicPartition id, metastore::TopicRowPtr row, delivery::ConsumeOptions options) {
   const Incarnation incarnation = row->topic.incarnation;
   std::vector<api::LeasedMessage> messages;
   if (auto may = may_lease(id, incarnation); !may) {
@@ -156,10 +147,7 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(TopicPar
   auto opened = co_await partitions_.open(id, incarnation, storage::OpenFor::read);
   if (!opened) co_return unless_moved(opened.error());
   const storage::Pin& pin = opened.value();
-  delivery::ConsumeOptions options;
-  options.records_max = max;
-  options.bytes_max = bytes_max;
-  options.visibility = visibility_of(row->topic);
+  pin->delivery->set_retry_rules(retry_rules_of(row->topic));
   options.caps = caps_of(row->topic);
   // Checked when leases are taken, so that a freeze that began meanwhile counts.
   if (moves_ != nullptr) {
@@ -176,6 +164,7 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(TopicPar
     api::LeasedMessage message;
     message.handle = ReceiptHandle{id.partition, leased.record.offset, leased.nonce.value()};
     message.record = std::move(leased.record);
+    message.delivery_count = leased.deliveries;
     messages.push_back(std::move(message));
   }
   co_return messages;
@@ -227,6 +216,7 @@ Task<Result<api::PartitionStat>> LocalBroker::stat(TopicPartition id, metastore:
   stat.index = id.partition;
   stat.owner_node = assignment.owner_node;
   stat.segments = 1;  // the API reports one segment even for an unused partition
+  stat.consumers.emplace();
   if (!assignment.used) co_return stat;
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, row->topic.incarnation, storage::OpenFor::read));
@@ -236,6 +226,8 @@ Task<Result<api::PartitionStat>> LocalBroker::stat(TopicPartition id, metastore:
   stat.next_offset = pin->log->log_end();
   stat.high_watermark = pin->log->hwm();
   stat.size_bytes = log.bytes;
+  const delivery::DeliveryStats consumers = pin->delivery->stats();
+  stat.consumers = ConsumerProgress{consumers.frontier, consumers.backlog(), consumers.in_flight};
   // A lone segment was last modified by the last commit.
   const UnixMillis oldest = log.segments > 1 ? log.oldest_mtime : log.last_commit;
   stat.oldest_segment_at_s = oldest.value() / 1000;
@@ -246,8 +238,9 @@ Task<Result<api::PartitionStat>> LocalBroker::stat(TopicPartition id, metastore:
 
 Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnation incarnation,
                                                     std::vector<ReceiptHandle> handles,
-                                                    SettleMode mode) {
-  std::vector<Result<void>> results(handles.size(), Result<void>(stale_handle()));
+                                                    Settlement how) {
+  // A partition that was never used has no leases.
+  std::vector<Result<void>> results(handles.size(), Result<void>(lease_lost()));
   auto found = row(topic, incarnation);
   if (!found) {
     results.assign(handles.size(), Result<void>(found.error()));
@@ -273,13 +266,49 @@ Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnati
       leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
     }
     const Topic& settings = found.value()->topic;
-    auto statuses = pin.value()->delivery->settle_many(mode, leases, caps_of(settings),
-                                                       visibility_of(settings));
+    delivery::Delivery& consumers = *pin.value()->delivery;
+    consumers.set_retry_rules(retry_rules_of(settings));
+    const auto statuses = consumers.settle_many(how, leases, visibility_of(settings));
     for (std::size_t k = 0; k < indices.size(); ++k) {
-      results[indices[k]] = settle_result(statuses[k]);
+      if (statuses[k] == delivery::SettleStatus::done) {
+        results[indices[k]] = ok();
+      } else if (consumers.was_acked(leases[k].offset)) {
+        results[indices[k]] = already_acked();
+      }
     }
   }
   co_return results;
+}
+
+// ---- dead letters ----------------------------------------------------------------------------
+
+std::vector<LocalBroker::Exhausted> LocalBroker::exhausted() {
+  std::vector<Exhausted> found;
+  for (const auto& open : partitions_.open_now()) {
+    const auto topic = row(open->id.topic, open->incarnation);
+    if (!topic) continue;
+    open->delivery->set_retry_rules(retry_rules_of(topic.value()->topic));
+    if (topic.value()->topic.max_deliveries == 0) continue;
+    const std::uint64_t records = open->delivery->stats().exhausted;
+    if (records > 0) found.push_back({open->id, open->incarnation, records});
+  }
+  return found;
+}
+
+Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::take_exhausted(TopicPartition id,
+                                                                          Incarnation incarnation,
+                                                                          std::uint32_t max,
+                                                                          Nanos hold) {
+  NARAD_CO_TRY(auto topic, row(id.topic, incarnation));
+  if (id.partition.value() >= topic->assignments.size()) {
+    co_return Error(Errc::not_found, "no such partition");
+  }
+  delivery::ConsumeOptions options;
+  options.exhausted = true;
+  options.records_max = max;
+  options.bytes_max = kExhaustedBytes;
+  options.visibility = hold;
+  co_return co_await consume_from(std::move(id), std::move(topic), std::move(options));
 }
 
 // ---- dispatch --------------------------------------------------------------------------------

@@ -25,23 +25,50 @@ class LocalBroker {
   // rotating position. A partition that is frozen for a move returns no records. Errors: not_found,
   // not_owner (pinned only), unavailable, data_loss. If nothing was found and some partitions could
   // not be read, the error is that of one of them, and `unavailable` (which may be null) receives
-  // their number.
+  // their number. `bytes_max` is that of api::ConsumeRequest.
   Task<Result<std::vector<api::LeasedMessage>>> consume(std::string topic, Incarnation incarnation,
                                                         std::optional<PartitionId> partition,
                                                         std::uint32_t max,
-                                                        std::uint32_t* unavailable = nullptr);
+                                                        std::uint32_t* unavailable = nullptr,
+                                                        std::uint64_t bytes_max = 0);
   // See api::Broker::replay().
   Task<Result<std::optional<StoredRecord>>> replay(TopicPartition id, Incarnation incarnation,
                                                    Offset offset);
   // Returns one outcome per handle, in order. Errors: those of api::Broker::settle(), and
   // not_owner.
   Task<std::vector<Result<void>>> settle(std::string topic, Incarnation incarnation,
-                                         std::vector<ReceiptHandle> handles, SettleMode mode);
+                                         std::vector<ReceiptHandle> handles, Settlement how);
   // Returns statistics in the order of `partitions`. Errors: not_found, not_owner, unavailable.
   Task<Result<std::vector<api::PartitionStat>>> stats(std::string topic, Incarnation incarnation,
                                                       std::vector<PartitionId> partitions);
   // See dispatch::CommitTarget::commit(). Fails with not_owner if another node owns the partition.
   Task<Result<CommitOutcome>> commit(TopicPartition id, CommitBatch batch);
+  std::uint64_t feature_level() const { return metastore_.view()->feature_level; }
+
+  // ---- Dead letters. A record is "exhausted" once its topic has max_deliveries, the record has
+  // been delivered that often, and its last lease was nacked or has expired. Consumers no longer
+  // get it, and it stays unacked. Raising or removing max_deliveries makes it deliverable again,
+  // and retention deletes it like any other unacked record.
+
+  struct Exhausted {
+    TopicPartition id;
+    Incarnation incarnation{0};
+    std::uint64_t records = 0;  // including those that take_exhausted() has leased
+  };
+  // Returns the open partitions that have exhausted records under the topics' current settings.
+  // Such a partition is not closed as idle.
+  std::vector<Exhausted> exhausted();
+  // Notified when a partition gains exhausted records, but not when they are only given back.
+  Event& exhausted_added() { return partitions_.exhausted_added(); }
+  // Leases up to `max` exhausted records (about 4 MiB), lowest offset first, for the time `hold`.
+  // Opens the partition if necessary. The leases are not deliveries and ignore the topic's caps.
+  // Pass their handles to settle(): `ack` once the records are committed to the dead-letter topic,
+  // `release` if that failed. If the hold ends, or the partition closes or moves, before the ack,
+  // the ack fails and the records are offered again. A frozen partition returns no records.
+  // Errors: as for consume().
+  Task<Result<std::vector<api::LeasedMessage>>> take_exhausted(TopicPartition id,
+                                                               Incarnation incarnation,
+                                                               std::uint32_t max, Nanos hold);
 
  private:
   // Returns the row of that incarnation of the topic, or not_found.
@@ -50,8 +77,7 @@ class LocalBroker {
   Result<void> may_settle(const TopicPartition& id, Incarnation incarnation) const;
   Task<Result<std::vector<api::LeasedMessage>>> consume_from(TopicPartition id,
                                                              metastore::TopicRowPtr row,
-                                                             std::uint32_t max,
-                                                             std::uint64_t bytes_max);
+                                                             delivery::ConsumeOptions options);
   Task<Result<api::PartitionStat>> stat(TopicPartition id, metastore::TopicRowPtr row);
 
   Env& env_;

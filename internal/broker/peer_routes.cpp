@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "internal/api/status.h"
+#include "internal/model/feature_level.h"
 #include "internal/wire/broker_messages.h"
 
 namespace narad::broker {
@@ -34,12 +35,15 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   if (!call) co_return refuse(call.error());
   wire::ConsumeCall& c = call.value();
   std::uint32_t unavailable = 0;
-  auto found =
-      co_await local->consume(std::move(c.topic), c.incarnation, c.partition, c.max, &unavailable);
+  auto found = co_await local->consume(std::move(c.topic), c.incarnation, c.partition, c.max,
+                                       &unavailable, c.bytes_max);
   if (!found) co_return refuse(found.error(), unavailable);
   std::vector<wire::LeasedRecord> records;
   records.reserve(found.value().size());
-  for (auto& m : found.value()) records.push_back({m.handle, std::move(m.record)});
+  const bool with_counts = local->feature_level() >= kClientsFeatureLevel;
+  for (auto& m : found.value()) {
+    records.push_back({m.handle, std::move(m.record), with_counts ? m.delivery_count : 0});
+  }
   co_return answer(wire::encode(records));
 }
 
@@ -47,8 +51,14 @@ Task<http::Response> settle(LocalBroker* local, http::Request request) {
   auto call = wire::decode_settle(request.body);
   if (!call) co_return refuse(call.error());
   wire::SettleCall& c = call.value();
+  const Settlement how(c.mode, c.delay);
   auto outcomes =
-      co_await local->settle(std::move(c.topic), c.incarnation, std::move(c.handles), c.mode);
+      co_await local->settle(std::move(c.topic), c.incarnation, std::move(c.handles), how);
+  if (local->feature_level() < kClientsFeatureLevel) {
+    for (Result<void>& outcome : outcomes) {
+      if (!outcome && is_already_acked(outcome.error())) outcome = lease_lost();
+    }
+  }
   co_return answer(wire::encode(outcomes));
 }
 
@@ -72,6 +82,7 @@ Task<http::Response> stats(LocalBroker* local, http::Request request) {
   for (const auto& s : found.value()) {
     out.push_back({s.index, s.segments, s.oldest_offset, s.next_offset, s.high_watermark,
                    s.size_bytes, s.oldest_segment_at_s});
+    if (c.with_consumers) out.back().consumers = s.consumers;
   }
   co_return answer(wire::encode(out));
 }

@@ -38,8 +38,10 @@ Task<Result<std::string>> RemoteOwners::ask(std::string node, peer::Lane lane, s
   if (call.target == "/peer/v1/wake") call.otherwise = peer::Lane::control;
   auto answer = co_await caller_.call(node, lane, std::move(call), deadline);
   if (!answer) {
+    const bool not_sent = answer.error().code() == Errc::unavailable;
     co_return Error(Errc::unreachable,
-                    cat("node ", node, " did not answer: ", answer.error().text()));
+                    cat("node ", node, " did not answer: ", answer.error().text()),
+                    not_sent ? api::kNotSentErrno : 0);
   }
   if (answer.value().status == 200) co_return std::move(answer.value().body);
   if (unavailable != nullptr) {
@@ -64,7 +66,7 @@ Task<Result<std::vector<api::LeasedMessage>>> RemoteOwners::consume(std::string 
   NARAD_CO_TRY(auto records, wire::decode_leased(body));
   std::vector<api::LeasedMessage> messages;
   messages.reserve(records.size());
-  for (auto& r : records) messages.push_back({std::move(r.record), r.handle});
+  for (auto& r : records) messages.push_back({std::move(r.record), r.handle, r.delivery_count});
   co_return messages;
 }
 
@@ -100,6 +102,7 @@ Task<Result<std::vector<api::PartitionStat>>> RemoteOwners::stats(std::string no
   for (const wire::PartitionStat& s : answer) {
     stats.push_back({s.index, s.segments, s.oldest_offset, s.next_offset, s.high_watermark,
                      s.size_bytes, s.oldest_segment_at_s, owner});
+    stats.back().consumers = s.consumers;
   }
   co_return stats;
 }

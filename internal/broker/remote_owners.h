@@ -3,7 +3,8 @@
 // decodes the response or error. peer_routes.h is the server side. Runs on the node's event loop.
 //
 // Every call fails with `unreachable` if no complete response arrived in time; the other node may
-// or may not have acted. Otherwise an error is the one that the node returned.
+// or may not have acted, unless the errno is api::kNotSentErrno. Otherwise an error is the one that
+// the node returned.
 #include <optional>
 #include <string>
 #include <vector>

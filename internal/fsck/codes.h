@@ -23,7 +23,7 @@ namespace narad::fsck {
   /* The other files of a partition. */                                                            \
   X(consumer_snapshot_damaged) X(consumer_journal_damaged) X(consumer_state_foreign)               \
   X(consumer_ahead_of_log) X(cursor_damaged) X(cursor_ahead_of_log) X(marker_damaged)              \
-  X(marker_foreign) X(receipt_mismatch) X(staging_record_damaged)                                  \
+  X(marker_foreign) X(receipt_mismatch) X(staging_record_damaged) X(delivery_counts_damaged)       \
   /* The ingress WAL. */                                                                           \
   X(wal_missing) X(wal_checkpoint_missing) X(wal_checkpoint_damaged) X(wal_header_damaged)         \
   X(wal_corrupt) X(wal_refused) X(wal_remark)                                                      \

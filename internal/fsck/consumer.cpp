@@ -1,4 +1,5 @@
-// Checks a partition's consumer state: `consumer.offset` and `consumer.acks`.
+// Checks a partition's consumer state: `consumer.offset`, `consumer.acks` and
+// `consumer.deliveries`.
 #include <algorithm>
 
 #include "internal/delivery/consumer_state.h"
@@ -23,12 +24,14 @@ class ConsumerCheck {
       : in_(in),
         snapshot_path_(join_path(directory, delivery::kSnapshotFileName)),
         journal_path_(join_path(directory, delivery::kJournalFileName)),
+        history_path_(join_path(directory, delivery::kHistoryFileName)),
         incarnation_(incarnation),
         hwm_(hwm) {}
 
   void run() {
     check_snapshot();
     check_journal();
+    check_history();
   }
 
  private:
@@ -90,6 +93,25 @@ class ConsumerCheck {
     }
   }
 
+  // Offsets past the high watermark are not reported: the node drops them when it opens the log.
+  void check_history() {
+    const auto bytes = small_file(in_, history_path_, delivery::kHistoryFileBytesMax).bytes;
+    if (!bytes) return;
+    const delivery::DecodedHistory history = delivery::decode_history(*bytes);
+    if (history.readability == Readability::unknown_version) {
+      report_newer_format(in_, history_path_, history.problem);
+      return;
+    }
+    const bool foreign = incarnation_ && history.identity != incarnation_->value();
+    if (history.problem.empty() && !foreign) return;
+    in_.report
+        .problem(Code::delivery_counts_damaged, history_path_,
+                 history.problem.empty() ? "belongs to another incarnation of the topic"
+                                         : history.problem)
+        .remedy =
+        "none needed: the node starts its delivery counts again, and loses no message or ack";
+  }
+
   bool usable(const std::string& path, Readability readability, const std::string& problem,
               std::uint64_t identity) {
     if (readability == Readability::unknown_version) {
@@ -129,6 +151,7 @@ class ConsumerCheck {
   Context& in_;
   const std::string snapshot_path_;
   const std::string journal_path_;
+  const std::string history_path_;
   const std::optional<Incarnation> incarnation_;
   const Offset hwm_;
   std::optional<std::uint64_t> follows_;  // sequence of the snapshot

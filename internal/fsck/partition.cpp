@@ -32,9 +32,10 @@ constexpr const char* kNothingLost =
 
 bool is_side_file(std::string_view name) {
   return name == seglog::kHwmName || name == delivery::kSnapshotFileName ||
-         name == delivery::kJournalFileName || name == wire::kMoveMarkerFileName ||
-         name == moves::kStagingRecordName || name == datadir::kQuarantineNoteName ||
-         name == datadir::kSalvageRecordName || moves::is_cursor_file_name(name);
+         name == delivery::kJournalFileName || name == delivery::kHistoryFileName ||
+         name == wire::kMoveMarkerFileName || name == moves::kStagingRecordName ||
+         name == datadir::kQuarantineNoteName || name == datadir::kSalvageRecordName ||
+         moves::is_cursor_file_name(name);
 }
 
 // Whether a slot of the `hwm` file was written and does not verify.

@@ -255,6 +255,22 @@ TEST(CheckConsumer, AnyByteFlipped_IsFound) {
   }
 }
 
+TEST(CheckConsumer, DeliveryCounts_AreVerified) {
+  auto fs = partition();
+  const std::string path = join_path(kPartition, delivery::kHistoryFileName);
+  const auto store = [&](std::uint64_t identity) {
+    const delivery::DeliveryHistory history{{{Offset(50), 2, 0}}, {}};
+    testing::must(
+        replace_file(*fs, path, delivery::encode_history(identity, UnixMillis(1), history)));
+  };
+  store(99);
+  EXPECT_THAT(texts(check(*fs), Kind::problem), ElementsAre(HasSubstr("another incarnation")));
+  store(testing::kIncarnation.value());
+  EXPECT_THAT(check(*fs).findings(), IsEmpty());
+  ASSERT_TRUE(fs->corrupt(path, delivery::kConsumerHeaderBytes + 1, std::byte{2}));
+  EXPECT_EQ(check(*fs).findings().at(0).code, Code::delivery_counts_damaged);
+}
+
 TEST(CheckConsumer, TornLastEntry_IsANoteAndDamageBeforeOthersAProblem) {
   auto fs = partition();
   const std::size_t size = fs->seen_bytes(kJournal)->size();

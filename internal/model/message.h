@@ -14,7 +14,7 @@ struct Message {
   Incarnation incarnation{0};  // of the topic, when the message was accepted
   std::string topic;
   PartitionId partition{0};  // home partition: where the key hashes to
-  std::string key;           // never empty (a keyless produce got a generated key)
+  std::string key;           // any bytes; empty: the message has no key
   UnixMillis accepted_at{0};
   std::string payload;
 };
@@ -55,6 +55,14 @@ struct StoredRecord {
   UnixMillis commit_time{0};
   std::string key;
   std::string payload;
+};
+
+// How far the consumers of a partition have come.
+struct ConsumerProgress {
+  Offset committed_offset{0};   // every record below it is settled
+  std::uint64_t backlog = 0;    // retained records that are not acked, including those in flight
+  std::uint64_t in_flight = 0;  // leased records
+  friend bool operator==(const ConsumerProgress&, const ConsumerProgress&) = default;
 };
 
 }  // namespace narad

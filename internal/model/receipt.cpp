@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <limits>
 
 #include "pkg/base/text.h"
@@ -33,6 +34,14 @@ Result<ReceiptHandle> parse_receipt_handle(std::string_view text) {
   const std::uint64_t largest = std::numeric_limits<std::uint32_t>::max();
   return ReceiptHandle{PartitionId(static_cast<std::uint32_t>(std::min(fields[0], largest))),
                        Offset(fields[1]), fields[2]};
+}
+
+Error lease_lost() { return Error(Errc::gone, "receipt handle is not a live lease"); }
+
+Error already_acked() { return Error(Errc::gone, lease_lost().text(), EALREADY); }
+
+bool is_already_acked(const Error& error) {
+  return error.code() == Errc::gone && error.os_errno() == EALREADY;
 }
 
 }  // namespace narad

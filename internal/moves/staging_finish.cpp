@@ -254,6 +254,14 @@ Result<void> Staging::write_small_files(const FinishPlan& plan, Offset hwm) {
   const delivery::SnapshotId id{owner_.incarnation.value(), 1};
   const Bytes snapshot = delivery::encode_snapshot(id, copied.positions);
   NARAD_TRY(write_beside(delivery::kSnapshotFileName, snapshot));
+  // Counts that do not verify are left out. Delays continue on this node's clock.
+  delivery::DecodedHistory deliveries = delivery::decode_history(as_bytes(listing.deliveries));
+  if (deliveries.readability == delivery::Readability::intact &&
+      deliveries.identity == id.identity) {
+    (void)delivery::clamp_history(deliveries.history, hwm);
+    const Bytes file = delivery::encode_history(id.identity, plan.now, deliveries.history);
+    NARAD_TRY(write_beside(delivery::kHistoryFileName, file));
+  }
   return write_cursors(hwm);
 }
 

@@ -175,7 +175,22 @@ class TopicPlanner {
     }
   }
 
+  void plan_delivery_counts(const PartitionFacts& partition, Incarnation incarnation) {
+    std::string problem = partition.consumer.counts_problem;
+    if (partition.consumer.counts_written_for.value_or(incarnation) != incarnation) {
+      problem = "belongs to another incarnation of the topic";
+    }
+    if (problem.empty()) return;
+    const FileRef path = file(partition, delivery::kHistoryFileName);
+    plan_.steps.push_back(
+        {cat(full_path(survey_, path), " ", problem),
+         "set it aside",
+         {"Delivery counts start again, and delayed messages are available at once"},
+         {set_aside(path)}});
+  }
+
   void plan_consumer(const PartitionFacts& partition, Incarnation incarnation) {
+    plan_delivery_counts(partition, incarnation);
     const ConsumerFacts& consumer = partition.consumer;
     const bool foreign = std::ranges::any_of(
         consumer.written_for, [&](Incarnation other) { return other != incarnation; });

@@ -111,6 +111,18 @@ Result<void> read_consumer_state(FileSystem& fs, const std::string& directory,
   return ok();
 }
 
+Result<void> read_delivery_counts(FileSystem& fs, const std::string& directory,
+                                  PartitionFacts& partition) {
+  NARAD_TRY(const auto file, read_if_present(fs, join_path(directory, delivery::kHistoryFileName),
+                                             delivery::kHistoryFileBytesMax));
+  if (!file) return ok();
+  const delivery::DecodedHistory counts = delivery::decode_history(*file);
+  partition.newer |= counts.readability == Readability::unknown_version;
+  partition.consumer.counts_problem = counts.problem;
+  if (counts.problem.empty()) partition.consumer.counts_written_for = Incarnation(counts.identity);
+  return ok();
+}
+
 Result<PartitionFacts> read_partition(FileSystem& fs, const std::string& directory,
                                       PartitionId id) {
   PartitionFacts partition;
@@ -132,6 +144,7 @@ Result<PartitionFacts> read_partition(FileSystem& fs, const std::string& directo
   if (hwm) partition.hwm = examine_hwm(*hwm);
   partition.newer |= partition.hwm.health == Health::newer;
   NARAD_TRY(read_consumer_state(fs, directory, partition));
+  NARAD_TRY(read_delivery_counts(fs, directory, partition));
   return partition;
 }
 

@@ -44,6 +44,9 @@ struct ConsumerFacts {
   // be read, and its first offset that is not acked.
   std::optional<Bytes> merged;
   Offset frontier{0};
+  // Of consumer.deliveries, which is independent of the other files.
+  std::string counts_problem;
+  std::optional<Incarnation> counts_written_for;
 };
 
 struct PartitionFacts {

@@ -89,6 +89,7 @@ class Dumper {
     if (name == delivery::kSnapshotFileName || name == delivery::kJournalFileName) {
       limit = delivery::kConsumerFileBytesMax;
     }
+    if (name == delivery::kHistoryFileName) limit = delivery::kHistoryFileBytesMax;
     if (limit == 0) return;
     const auto read = read_file(fs_, join_path(copy.directory, name), limit);
     if (!read) return unreadable(read.error());
@@ -113,6 +114,8 @@ class Dumper {
         acks.number("at", entry.at).number("snapshot", entry.sequence);
         emit(acks.raw("acked", runs_json(entry.runs)));
       }
+    } else if (name == delivery::kHistoryFileName) {
+      delivery_counts(join_path(copy.directory, name), delivery::decode_history(bytes));
     } else {
       cursor(copy, name, bytes);
     }
@@ -125,6 +128,18 @@ class Dumper {
              .id("incarnation", snapshot.id.identity)
              .number("frontier", snapshot.positions.frontier.value())
              .raw("acked_ahead", runs_json(snapshot.positions.acked_ahead)));
+  }
+
+  void delivery_counts(const std::string& path, const delivery::DecodedHistory& decoded) {
+    if (!decoded.problem.empty()) {
+      return unreadable(Error(Errc::data_loss, cat(path, " ", decoded.problem)));
+    }
+    for (const delivery::DeliveryCount& count : decoded.history.counts) {
+      emit(line("delivery_count")
+               .number("offset", count.offset.value())
+               .number("deliveries", count.deliveries)
+               .number("wait_ms", count.wait_ms));
+    }
   }
 
   void cursor(const Copy& copy, const std::string& name, ByteView bytes) {

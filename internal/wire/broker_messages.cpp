@@ -1,5 +1,6 @@
 #include "internal/wire/broker_messages.h"
 
+#include <algorithm>
 #include <cstring>
 
 #include "internal/wire/data_missing.h"
@@ -12,6 +13,9 @@ namespace narad::wire {
 namespace {
 
 constexpr std::uint8_t kVersion = 1;
+// The byte that may follow the handles of a nack.
+constexpr std::uint8_t kNackUnseen = 1;
+constexpr std::uint8_t kNackDelayed = 2;  // followed by the delay in milliseconds
 
 class Out {
  public:
@@ -75,6 +79,8 @@ class In {
   }
   bool ok() const { return in_.ok() && version_ == 0; }
   void fail() { in_.fail(); }
+  // Whether optional fields follow at the end of the message.
+  bool has_trailer() const { return ok() && in_.remaining() > 0; }
   Result<void> finish() const {
     if (version_ != 0) {
       return Error(Errc::invalid_argument,
@@ -177,9 +183,7 @@ Result<CommitCall> decode_commit(std::string_view body) {
     message->accepted_at = UnixMillis(static_cast<std::int64_t>(in.u64()));
     message->key = in.string();
     message->payload = in.string();
-    // Fan-out, which has origin 0, passes on whatever key the parent's log holds.
-    const bool lacks_key = message->key.empty() && call.batch.origin != OriginId(0);
-    if (sequence <= previous || lacks_key) in.fail();
+    if (sequence <= previous) in.fail();
     previous = sequence;
     call.batch.records.push_back({sequence, std::move(message)});
   }
@@ -213,6 +217,7 @@ std::string encode(const ConsumeCall& call) {
   out.u8(call.partition ? 1 : 0);
   out.number(call.partition ? call.partition->value() : 0);
   out.number(call.max);
+  if (call.bytes_max != 0) out.number(call.bytes_max);
   return out.take();
 }
 
@@ -226,6 +231,7 @@ Result<ConsumeCall> decode_consume(std::string_view body) {
   if (pinned) call.partition = partition;
   call.max = in.u32();
   if (call.max == 0 || call.max > kItemsMax) in.fail();
+  if (in.has_trailer()) call.bytes_max = in.number();
   NARAD_TRY(in.finish());
   return call;
 }
@@ -239,6 +245,9 @@ std::string encode(const std::vector<LeasedRecord>& records) {
   for (const LeasedRecord& r : records) {
     put(out, r.handle);
     put(out, r.record);
+  }
+  if (!records.empty() && records.front().delivery_count != 0) {
+    for (const LeasedRecord& r : records) out.number(r.delivery_count);
   }
   return out.take();
 }
@@ -254,6 +263,9 @@ Result<std::vector<LeasedRecord>> decode_leased(std::string_view body) {
     r.record = take_record(in);
     records.push_back(std::move(r));
   }
+  if (in.has_trailer()) {
+    for (LeasedRecord& r : records) r.delivery_count = in.u32();
+  }
   NARAD_TRY(in.finish());
   return records;
 }
@@ -262,9 +274,16 @@ std::string encode(const SettleCall& call) {
   Out out;
   out.string(call.topic);
   out.u64(call.incarnation.value());
-  out.u8(static_cast<std::uint8_t>(call.mode));
+  const bool release = call.mode == SettleMode::release;
+  out.u8(static_cast<std::uint8_t>(release ? SettleMode::nack : call.mode));
   out.number(call.handles.size());
   for (const ReceiptHandle& h : call.handles) put(out, h);
+  if (release) {
+    out.u8(kNackUnseen);
+  } else if (call.mode == SettleMode::nack && call.delay) {
+    out.u8(kNackDelayed);
+    out.number(static_cast<std::uint64_t>(call.delay->count()));
+  }
   return out.take();
 }
 
@@ -279,6 +298,13 @@ Result<SettleCall> decode_settle(std::string_view body) {
   const std::size_t count = in.count(kHandleBytesMin);
   call.handles.reserve(count);
   for (std::size_t i = 0; i < count && in.ok(); ++i) call.handles.push_back(take_handle(in));
+  const std::uint8_t kind = call.mode == SettleMode::nack && in.has_trailer() ? in.u8() : 0;
+  if (kind == kNackUnseen) call.mode = SettleMode::release;
+  if (kind == kNackDelayed) {
+    const std::uint64_t delay_ms = in.number();
+    if (delay_ms > static_cast<std::uint64_t>(kRedeliveryDelayMax.count())) in.fail();
+    if (in.ok()) call.delay = std::chrono::milliseconds(delay_ms);
+  }
   NARAD_TRY(in.finish());
   return call;
 }
@@ -289,6 +315,10 @@ std::string encode(const std::vector<Result<void>>& outcomes) {
   for (const Result<void>& r : outcomes) {
     out.u8(r ? 0 : static_cast<std::uint8_t>(r.error().code()));
     out.string(r ? std::string_view() : std::string_view(r.error().text()));
+  }
+  const auto was_acked = [](const Result<void>& r) { return !r && is_already_acked(r.error()); };
+  if (std::ranges::any_of(outcomes, was_acked)) {
+    for (const Result<void>& r : outcomes) out.u8(was_acked(r) ? 1 : 0);
   }
   return out.take();
 }
@@ -301,6 +331,11 @@ Result<std::vector<Result<void>>> decode_settled(std::string_view body) {
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
     const std::uint8_t code = in.u8();
     outcomes.push_back(outcome_of(code, in.string()));
+  }
+  if (in.has_trailer()) {
+    for (Result<void>& r : outcomes) {
+      if (in.u8() == 1 && !r && r.error().code() == Errc::gone) r = already_acked();
+    }
   }
   NARAD_TRY(in.finish());
   return outcomes;
@@ -350,6 +385,7 @@ std::string encode(const StatsCall& call) {
   out.u64(call.incarnation.value());
   out.number(call.partitions.size());
   for (PartitionId p : call.partitions) out.number(p.value());
+  if (call.with_consumers) out.u8(1);
   return out.take();
 }
 
@@ -361,6 +397,7 @@ Result<StatsCall> decode_stats(std::string_view body) {
   const std::size_t count = in.count(1);
   call.partitions.reserve(count);
   for (std::size_t i = 0; i < count && in.ok(); ++i) call.partitions.push_back(in.partition());
+  call.with_consumers = in.has_trailer() && in.u8() == 1;
   NARAD_TRY(in.finish());
   return call;
 }
@@ -376,6 +413,12 @@ std::string encode(const std::vector<PartitionStat>& stats) {
     out.number(s.high_watermark.value());
     out.number(s.size_bytes);
     out.u64(static_cast<std::uint64_t>(s.oldest_segment_at_s));
+  }
+  for (const PartitionStat& s : stats) {
+    if (!s.consumers) break;
+    out.number(s.consumers->committed_offset.value());
+    out.number(s.consumers->backlog);
+    out.number(s.consumers->in_flight);
   }
   return out.take();
 }
@@ -395,6 +438,11 @@ Result<std::vector<PartitionStat>> decode_stats_answer(std::string_view body) {
     s.size_bytes = in.number();
     s.oldest_segment_at_s = static_cast<std::int64_t>(in.u64());
     stats.push_back(s);
+  }
+  if (in.has_trailer()) {
+    for (PartitionStat& s : stats) {
+      s.consumers = ConsumerProgress{Offset(in.number()), in.number(), in.number()};
+    }
   }
   NARAD_TRY(in.finish());
   return stats;

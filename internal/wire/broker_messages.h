@@ -5,6 +5,7 @@
 //
 // Every body begins with a version byte. Numbers are LEB128 or little-endian, and strings have a
 // length prefix. Bytes after the known fields are ignored, so that a later release can add fields.
+// The fields marked "level 5" are such additions. Leave them at their defaults below that level.
 // Golden file: testdata/wire/broker.v1.txt.
 #include <optional>
 #include <string>
@@ -34,10 +35,12 @@ struct ConsumeCall {
   Incarnation incarnation{0};
   std::optional<PartitionId> partition;  // nullopt: any partition
   std::uint32_t max = 1;
+  std::uint64_t bytes_max = 0;  // level 5; 0: the owner's own limit
 };
 struct LeasedRecord {
   ReceiptHandle handle;
   StoredRecord record;
+  std::uint32_t delivery_count = 0;  // level 5; for all records of an answer, or 0 for all
 };
 std::string encode(const ConsumeCall& call);
 Result<ConsumeCall> decode_consume(std::string_view body);
@@ -49,10 +52,12 @@ struct SettleCall {
   Incarnation incarnation{0};
   SettleMode mode = SettleMode::ack;
   std::vector<ReceiptHandle> handles;
+  // Level 5, like SettleMode::release.
+  std::optional<std::chrono::milliseconds> delay = {};
 };
 std::string encode(const SettleCall& call);
 Result<SettleCall> decode_settle(std::string_view body);
-// One outcome per handle, in their order.
+// One outcome per handle, in their order. Level 5: already_acked() keeps its identity.
 std::string encode(const std::vector<Result<void>>& outcomes);
 Result<std::vector<Result<void>>> decode_settled(std::string_view body);
 
@@ -70,6 +75,7 @@ struct StatsCall {
   std::string topic;
   Incarnation incarnation{0};
   std::vector<PartitionId> partitions;
+  bool with_consumers = false;  // requires feature level 5
 };
 struct PartitionStat {
   PartitionId index{0};
@@ -78,7 +84,8 @@ struct PartitionStat {
   Offset next_offset{0};
   Offset high_watermark{0};
   std::uint64_t size_bytes = 0;
-  std::int64_t oldest_segment_at_s = 0;  // Unix seconds; 0: unknown
+  std::int64_t oldest_segment_at_s = 0;            // Unix seconds; 0: unknown
+  std::optional<ConsumerProgress> consumers = {};  // for all partitions of an answer, or for none
   friend bool operator==(const PartitionStat&, const PartitionStat&) = default;
 };
 std::string encode(const StatsCall& call);

@@ -123,6 +123,36 @@ TEST(BrokerMessages, Answers_ComeBackWhole) {
   EXPECT_FALSE(nothing.value());
 }
 
+TEST(BrokerMessages, RetryFields_FollowTheFieldsThatEveryReleaseReads) {
+  const ReceiptHandle handle{PartitionId(2), Offset(1000), 17};
+  SettleCall call{"orders", Incarnation(1), SettleMode::nack, {handle}};
+  const std::string nack = encode(call);
+  call.delay = std::chrono::milliseconds(300);
+  EXPECT_EQ(encode(call), nack + "\x02\xac\x02");
+  EXPECT_EQ(decode_settle(encode(call)).value().delay, call.delay);
+  call.delay = kRedeliveryDelayMax + std::chrono::milliseconds(1);
+  EXPECT_FALSE(decode_settle(encode(call)));
+  call.mode = SettleMode::release;
+  EXPECT_EQ(encode(call), nack + "\x01");
+  EXPECT_EQ(decode_settle(encode(call)).value().mode, SettleMode::release);
+
+  std::vector<LeasedRecord> leased{{handle, record(1000, "x")}};
+  const std::string without_counts = encode(leased);
+  EXPECT_EQ(decode_leased(without_counts).value().at(0).delivery_count, 0u);
+  leased[0].delivery_count = 3;
+  EXPECT_EQ(encode(leased), without_counts + "\x03");
+  EXPECT_EQ(decode_leased(encode(leased)).value().at(0).delivery_count, 3u);
+
+  const auto settled =
+      decode_settled(encode(std::vector<Result<void>>{lease_lost(), already_acked(), ok()}))
+          .value();
+  EXPECT_FALSE(is_already_acked(settled.at(0).error()));
+  EXPECT_TRUE(is_already_acked(settled.at(1).error()));
+  EXPECT_TRUE(settled.at(2));
+  const ConsumeCall limited{"orders", Incarnation(1), std::nullopt, 10, 4096};
+  EXPECT_EQ(decode_consume(encode(limited)).value().bytes_max, 4096u);
+}
+
 TEST(BrokerMessages, Errors_KeepCodeAndText) {
   for (std::uint8_t c = 1; c <= static_cast<std::uint8_t>(kErrcLast); ++c) {
     const Error e = decode_error(encode_error(Error(static_cast<Errc>(c), "why \"so\"")));

@@ -100,6 +100,7 @@ void write_positions(json::Writer& w, const Listing& m) {
     w.begin_object().member("begin", r.begin).member("end", r.end).end_object();
   }
   w.end_array();
+  if (!m.deliveries.empty()) w.member("deliveries", to_base64(as_bytes(m.deliveries)));
   write(w, m.links);
   w.key("cursors").begin_array();
   for (const Sidecar& c : m.cursors) {
@@ -287,6 +288,18 @@ void read_acked(MoveFields& f, Listing& m) {
   });
 }
 
+void read_deliveries(MoveFields& f, Listing& m) {
+  if (!f.has("deliveries")) return;
+  std::string text;
+  f.text("deliveries", text, (kDeliveriesBytesMax + 2) / 3 * 4);
+  if (!f.ok()) return;
+  if (const auto bytes = parse_base64(text)) {
+    m.deliveries = to_text(*bytes);
+  } else {
+    f.fail("deliveries", "is not base64");
+  }
+}
+
 void read_cursors(MoveFields& f, Listing& m) {
   f.maybe_each("cursors", kSidecarsMax, [&](json::Value v) {
     f.nested("cursors", v, [&](MoveFields& c) {
@@ -324,6 +337,7 @@ void read(MoveFields& f, Listing& m) {
   if (f.has("log")) f.id("log", m.log);
   f.maybe_wall("listed_at_ms", m.listed_at).position("frontier", m.frontier);
   read_acked(f, m);
+  read_deliveries(f, m);
   read_links(f, m.links);
   read_cursors(f, m);
   f.position("hwm", m.hwm);
@@ -394,6 +408,7 @@ Listing page_of(Listing whole, std::optional<Offset> before, std::size_t most) {
   std::vector<ListedSegment>& segments = whole.segments;
   if (before) {
     whole.acked_ahead.clear();
+    whole.deliveries.clear();
     whole.links.clear();
     whole.cursors.clear();
     whole.marker.reset();
@@ -464,6 +479,11 @@ std::string encode(const MoveReports& m) {
   }
   write_release(w, m.release);
   if (m.partitions_missing != 0) w.member("partitions_missing", m.partitions_missing);
+  if (m.ingress) {
+    w.member("draining", m.ingress->draining);
+    w.member("produce_in_flight", m.ingress->produce_in_flight);
+    w.member("dispatch_backlog", m.ingress->dispatch_backlog);
+  }
   w.end_object();
   return w.take();
 }
@@ -541,6 +561,12 @@ Result<MoveReports> decode_move_reports(std::string_view body) {
     });
     read_release(f, m.release);
     if (f.has("partitions_missing")) f.count("partitions_missing", m.partitions_missing);
+    if (f.has("dispatch_backlog")) {
+      IngressStatus& ingress = m.ingress.emplace();
+      f.flag("draining", ingress.draining);
+      f.count("produce_in_flight", ingress.produce_in_flight);
+      f.count("dispatch_backlog", ingress.dispatch_backlog);
+    }
     if (!f.has("total_bytes")) return;
     f.count("data_bytes", m.disk.data).count("available_bytes", m.disk.available);
     f.count("total_bytes", m.disk.total);

@@ -26,6 +26,7 @@ inline constexpr std::uint64_t kSegmentBytesMax = std::uint64_t{1} << 40;
 inline constexpr std::uint64_t kSidecarsMax = 1024;
 inline constexpr std::uint64_t kSidecarBytesMax = 4096;
 inline constexpr std::uint64_t kAckedRunsMax = 1 << 16;
+inline constexpr std::uint64_t kDeliveriesBytesMax = 2u << 20;
 inline constexpr std::uint64_t kDigestsMax = 1 << 20;
 inline constexpr std::uint64_t kMoveReportsMax = 1 << 14;
 inline constexpr std::uint64_t kChunkBytesMax = 8u << 20;
@@ -129,6 +130,9 @@ struct Listing {
   // Ascending, disjoint runs above the frontier. Only the first kAckedRunsMax are sent; messages in
   // the remaining runs are delivered again.
   std::vector<AckedRun> acked_ahead;
+  // The content of `consumer.deliveries`, which the destination verifies. Empty below feature level
+  // 5, and if there is nothing to tell.
+  std::string deliveries;
   std::vector<ChildLink> links;
   std::vector<Sidecar> cursors;
   Offset hwm{0};
@@ -211,11 +215,20 @@ struct DiskUse {
   std::uint64_t total = 0;      // size of its file system; 0: unknown
   friend bool operator==(const DiskUse&, const DiskUse&) = default;
 };
+// The messages that a node has yet to pass on to their partitions.
+struct IngressStatus {
+  bool draining = false;  // the node knows that it is being decommissioned
+  std::uint64_t produce_in_flight = 0;
+  std::uint64_t dispatch_backlog = 0;  // records in its ingress WAL
+  friend bool operator==(const IngressStatus&, const IngressStatus&) = default;
+};
 struct MoveReports {
   std::vector<MoveReport> moves;
   DiskUse disk = {};
   NodeRelease release = {};
   std::uint64_t partitions_missing = 0;  // that the node owns, and whose files it cannot find
+  // Absent: a release before feature level 5, or the ingress WAL is not open.
+  std::optional<IngressStatus> ingress = {};
   friend bool operator==(const MoveReports&, const MoveReports&) = default;
 };
 

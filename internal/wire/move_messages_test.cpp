@@ -307,5 +307,14 @@ TEST(MoveMessages, Statuses_AndTheNodeThatSlowsAMove_SurviveTheWire) {
   EXPECT_EQ(decode_move_reports(encode(slowed)).value(), slowed);
 }
 
+TEST(MoveMessages, DeliveryCounts_TravelWithTheFirstPageOnly) {
+  Listing m;
+  m.incarnation = Incarnation(1);
+  EXPECT_EQ(encode(m).find("deliveries"), std::string::npos);
+  m.deliveries = std::string("\0\xff counts", 9);
+  EXPECT_EQ(decode_listing(encode(m)).value().deliveries, m.deliveries);
+  EXPECT_EQ(page_of(m, Offset(1)).deliveries, "");
+}
+
 }  // namespace
 }  // namespace narad::wire

@@ -144,6 +144,35 @@ TEST(Kill9, BetweenAckAndCrash_SettledMessagesStaySettled) {
   EXPECT_EQ(again.get("/v1/topics/t/consume")->status, 204);
 }
 
+TEST(Sigterm, DelayedMessage_LetsOthersPassAndKeepsItsDelay) {
+  TempDir dir;
+  Broker broker(dir / "data");
+  ASSERT_TRUE(broker.start()) << broker.why();
+  broker.create_topic("t", 1);
+  const auto lease = [](Http& http, std::string_view payload, int count) {
+    const std::string body = http.get("/v1/topics/t/consume?wait=5s").value().body;
+    EXPECT_EQ(text_field(body, "payload"), payload);
+    EXPECT_NE(body.find(cat("\"delivery_count\":", count)), body.npos) << body;
+    return "/v1/topics/t/ack?receipt_handle=" + url_encode(text_field(body, "receipt_handle"));
+  };
+  Http http(broker.port());
+  for (const char* payload : {"bad", "good", "slow"}) {
+    ASSERT_EQ(http.post("/v1/topics/t/produce", payload)->status, 202);
+  }
+  ASSERT_EQ(http.post(lease(http, "bad", 1) + "&extend=0")->status, 204);
+  ASSERT_EQ(http.post(lease(http, "bad", 2) + "&extend=0&delay=1h")->status, 204);
+  const std::string good = lease(http, "good", 1);
+  const std::string slow = lease(http, "slow", 1);
+  ASSERT_EQ(http.post(good)->status, 204);
+  ASSERT_TRUE(broker.terminate());
+  ASSERT_TRUE(broker.start()) << broker.why();
+  Http again(broker.port());
+  EXPECT_EQ(text_field(again.post(good)->body, "code"), "already_acked");
+  EXPECT_EQ(text_field(again.post(slow)->body, "code"), "lease_lost");
+  (void)lease(again, "slow", 2);
+  EXPECT_EQ(again.get("/v1/topics/t/consume")->status, 204);
+}
+
 TEST(Sigterm, UnderLoad_ExitsCleanlyWithinTheGraceAndKeepsEverything) {
   TempDir dir;
   Broker broker(dir / "data");

@@ -24,6 +24,17 @@ void set_positions(wire::Listing& listing, const delivery::ConsumerPositions& po
   }
 }
 
+static_assert(delivery::kHistoryFileBytesMax <= wire::kDeliveriesBytesMax);
+
+// A quiesced listing is the last one before the flip, which ends the leases that are still live.
+void set_deliveries(wire::Listing& listing, const delivery::Delivery& consumers, bool quiesced,
+                    UnixMillis now) {
+  const delivery::DeliveryHistory history = consumers.history(
+      quiesced ? delivery::LiveLeases::counted : delivery::LiveLeases::not_counted);
+  if (history == delivery::DeliveryHistory{}) return;
+  listing.deliveries = to_text(delivery::encode_history(listing.incarnation.value(), now, history));
+}
+
 void set_segments(wire::Listing& listing, const seglog::LogView& view) {
   listing.log = view.log;
   listing.segments.reserve(view.segments());
@@ -116,6 +127,9 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quie
     listing.cursors = with_anchors(std::move(listing.cursors), found.records,
                                    partition_links(*now, move.partition), move.incarnation,
                                    log->oldest(), log->hwm);
+    if (now->feature_level >= kClientsFeatureLevel) {
+      set_deliveries(listing, *pin->delivery, quiesced, env_.clock.wall_millis());
+    }
   }
 
   const UnixMillis listed_at = env_.clock.wall_millis();
