@@ -1,5 +1,5 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client pkg/config internal/node internal/salvage internal/fsck internal/recovery internal/repair internal/datadir internal/security internal/plans
+  DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client pkg/config internal/node internal/salvage internal/fsck internal/recovery internal/repair internal/datadir internal/security internal/plans internal/metastore
   EXT asio openssl
   TEST_DEPS internal/api pkg/metrics
   EXCLUDE main.cpp)

@@ -8,10 +8,13 @@
 #include "cmd/narad/moves_view.h"
 #include "cmd/narad/quarantine_view.h"
 #include "cmd/narad/view_parts.h"
+#include "internal/plans/resolve.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {
 namespace {
+
+using plans::counted;
 
 constexpr std::size_t kQuarantinedShown = 5;
 constexpr std::size_t kReplicatedShown = 20;
@@ -24,9 +27,12 @@ Error invalid_response(std::string_view what) {
 
 std::vector<DrainReasonView> read_reasons(const Fields& f) {
   std::vector<DrainReasonView> out;
-  const auto reasons = f.objects("reasons");
-  for (const Fields& r : reasons.value_or(std::vector<Fields>())) {
-    out.push_back({r.text("rule"), r.text("detail"), r.flag("hopeless")});
+  // Under contract 3, a dry run lists the reasons that only delay a drain separately.
+  for (const std::string_view name : {"reasons", "waiting_for"}) {
+    const auto reasons = f.objects(name);
+    for (const Fields& r : reasons.value_or(std::vector<Fields>())) {
+      out.push_back({r.text("rule"), r.text("detail"), r.flag("hopeless")});
+    }
   }
   return out;
 }
@@ -93,9 +99,6 @@ PlannedMoveView read_planned(const Fields& f) {
 
 // ---- text helpers
 
-std::string counted(std::uint64_t n, std::string_view one, std::string_view many) {
-  return cat(n, ' ', n == 1 ? one : many);
-}
 std::string partitions_text(std::uint64_t n) { return counted(n, "partition", "partitions"); }
 
 // Returns text such as "4 partitions left (1 never used), 2 incoming moves".
@@ -260,6 +263,39 @@ std::string members_table(const std::vector<MemberView>& members) {
                "If they are lost for good, see narad cluster reset-partition\n");
   }
   return out;
+}
+
+Result<std::string> member_status_table(std::string body) {
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("list of members")));
+  const auto list = Fields(document.root()).objects("members");
+  if (!list) return invalid_response("list of members");
+  const std::vector<Column> columns{{"NODE"},
+                                    {"HEARTBEAT", true},
+                                    {"PRODUCING", true},
+                                    {"TO DISPATCH", true},
+                                    {"QUARANTINED", true},
+                                    {"COPYING IN", true}};
+  std::vector<Row> rows;
+  std::string notes;
+  for (const Fields& f : *list) {
+    const auto age = f.maybe("heartbeat_age_seconds");
+    Row& row = rows.emplace_back(Row{f.text("id"), age ? cat(*age, "s ago") : "-"});
+    if (const auto status = f.object("node_status")) {
+      const auto kept = status->object("quarantine");
+      const std::uint64_t copies = kept ? kept->count("copies") : 0;
+      row.push_back(cat(status->count("produce_in_flight")));
+      row.push_back(cat(status->count("dispatch_backlog")));
+      row.push_back(copies == 0 ? "0" : cat(copies, " (", short_bytes(kept->count("bytes")), ')'));
+      row.push_back(cat(status->objects("moves").value_or(std::vector<Fields>()).size()));
+    } else {
+      const std::string error = f.text("status_error");
+      notes += cat(f.text("id"), " did not report its status: ",
+                   error.empty() ? "the server's release does not offer it" : error, "\n");
+    }
+    row.resize(columns.size(), "-");
+  }
+  return cat(together(align(columns, rows)), notes.empty() ? "" : "\n", notes);
 }
 
 std::string drain_line(const MemberView& m) {

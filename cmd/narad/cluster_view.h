@@ -44,6 +44,10 @@ Result<std::vector<MemberView>> read_members(std::string body);
 // or dead while they own partitions.
 std::string members_table(const std::vector<MemberView>& members);
 
+// Returns the table of `cluster members --detail` for the body of a detailed list of members: what
+// each node reports about itself, or why it did not.
+Result<std::string> member_status_table(std::string body);
+
 // A copy of data that a node has quarantined instead of deleting.
 struct QuarantinedCopyView {
   std::string node, kind, topic, path, why;

@@ -399,5 +399,26 @@ TEST(ReplicatedPartitions, AreListedByTheStopCheckAndTheDryRun) {
   EXPECT_EQ(verdict_page(read_verdict(body).value()), "n1 cannot be decommissioned\n" + lines);
 }
 
+TEST(VerdictView, ReasonsThatContract3ListsApart_AreRead) {
+  const auto verdict = read_verdict(
+      R"({"node":"n1","reasons":[],"waiting_for":[{"rule":"is_leader","detail":"it leads"}]})");
+  ASSERT_TRUE(verdict);
+  EXPECT_EQ(verdict.value().drain.reasons,
+            (std::vector<DrainReasonView>{{"is_leader", "it leads"}}));
+}
+
+TEST(MemberStatusTable, EachNode_ShowsItsStatusOrWhyItIsMissing) {
+  const auto table = member_status_table(
+      R"({"members":[{"id":"n1","heartbeat_age_seconds":2,"node_status":{"produce_in_flight":3,)"
+      R"("dispatch_backlog":40,"quarantine":{"copies":1,"bytes":2048},"moves":[{}]}},)"
+      R"({"id":"n2","status_error":"no answer"}]})");
+  ASSERT_TRUE(table);
+  EXPECT_EQ(table.value(),
+            "NODE  HEARTBEAT  PRODUCING  TO DISPATCH  QUARANTINED  COPYING IN\n"
+            "n1       2s ago          3           40   1 (2.0KiB)           1\n"
+            "n2            -          -            -            -           -\n"
+            "\nn2 did not report its status: no answer\n");
+}
+
 }  // namespace
 }  // namespace narad::cli

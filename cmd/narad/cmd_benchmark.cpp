@@ -232,6 +232,13 @@ class Bench {
     for (int empty = 0; !enough(empty);) {
       Nanos begin = env_.clock.mono();
       auto messages = co_await session_.client.consume(settings_.topic, options);
+      // The server may limit the consumes that one user has in flight. This worker then waits for
+      // the others.
+      if (!messages && messages.error().code() == Errc::busy &&
+          begin - std::max(last_delivery_, phase_start_) < kVerifyTimeout) {
+        co_await sleep_for(env_, std::chrono::milliseconds(10));
+        continue;
+      }
       if (!messages) {
         consumed_.note(messages.error());
         ++empty;

@@ -82,6 +82,7 @@ class WatchedMembers final : public Watched {
 
 Task<Result<int>> members(Session& s) {
   if (s.args.flag("watch")) {
+    if (s.args.flag("detail")) co_return usage(s, "--detail and --watch cannot be combined");
     WatchedMembers what;
     co_return co_await watch(s, what);
   }
@@ -90,13 +91,29 @@ Task<Result<int>> members(Session& s) {
     print_json(s.terminal, answer.body);
     co_return 0;
   }
-  NARAD_CO_TRY(const auto list, read_members(std::move(answer.body)));
+  NARAD_CO_TRY(const auto list, read_members(answer.body));
   std::vector<std::string> leaving;
   for (const MemberView& m : list) {
     if (m.draining) leaving.push_back(m.id);
   }
   const std::string kept = co_await quarantined(s, std::move(leaving));
   print_out(s.terminal, cat(members_table(list), kept.empty() ? "" : "\n", kept));
+  if (s.args.flag("detail")) {
+    NARAD_CO_TRY(const std::string status, member_status_table(std::move(answer.body)));
+    print_out(s.terminal, cat("\n", status));
+  }
+  co_return 0;
+}
+
+Task<Result<int>> forget(Session& s) {
+  const std::string& id = s.args.operand(0);
+  NARAD_CO_TRY(const bool voter, co_await s.client.forget_member(id));
+  if (wants_text(s)) {
+    print_out(s.terminal, cat("removed the Raft ", voter ? "voter " : "non-voter ", id, "\n"));
+  } else {
+    print_json(s.terminal,
+               cat("{\"id\":", json::quote(id), ",\"voter\":", voter ? "true" : "false", "}"));
+  }
   co_return 0;
 }
 
@@ -341,6 +358,7 @@ Task<Result<int>> explain(Session& s) {
 int cluster_members(const Arguments& a, Terminal& t) {
   return run_session(a, t, members, {.signals = a.flag("watch")});
 }
+int cluster_members_forget(const Arguments& a, Terminal& t) { return run_session(a, t, forget); }
 int cluster_decommission(const Arguments& a, Terminal& t) {
   return run_session(a, t, decommission, {.signals = a.flag("wait")});
 }

@@ -46,6 +46,8 @@ int ctx_add(const Arguments& args, Terminal& terminal) {
                                 std::move(ca_file)};
         if (store.current.empty()) store.current = name;
         NARAD_TRY(save_contexts(path, store));
+        const std::string warning = plaintext_login_warning(store.contexts[name]);
+        if (!warning.empty()) complain(terminal, warning);
         return cat("context \"", name, "\" saved (current: ", store.current, ")\n");
       });
 }

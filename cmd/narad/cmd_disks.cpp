@@ -5,6 +5,7 @@
 #include "cmd/narad/operator.h"
 #include "cmd/narad/spec_parts.h"
 #include "cmd/narad/view_parts.h"
+#include "internal/plans/resolve.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -81,9 +82,7 @@ Result<DisksView> read_disks(std::string body) {
 
 // ---- text
 
-std::string counted(std::uint64_t n, std::string_view one, std::string_view many) {
-  return cat(n, ' ', n == 1 ? one : many);
-}
+using plans::counted;
 
 // Returns the moves and leftover copies of a disk, such as "1 moving out, 2 stale copies".
 std::string activity(const DiskView& d) {

@@ -10,6 +10,7 @@
 #include "cmd/narad/moves_view.h"
 #include "cmd/narad/operator.h"
 #include "cmd/narad/plan_view.h"
+#include "internal/metastore/state.h"
 #include "internal/plans/file_text.h"
 #include "internal/plans/generate.h"
 #include "pkg/async/timeout.h"
@@ -29,7 +30,6 @@ constexpr Nanos kPollFirst = std::chrono::milliseconds(50);
 constexpr Nanos kPollMax = std::chrono::seconds(1);
 constexpr Nanos kRetryFor = std::chrono::minutes(2);
 constexpr std::uint64_t kResponseBytesMax = std::uint64_t{1} << 30;
-constexpr std::uint64_t kRateMin = 1024;
 constexpr const char* kPlans = "/v1/cluster/plans";
 
 // ---- requests
@@ -91,7 +91,7 @@ std::optional<Options> read_options(const Session& s) {
     (void)usage(s, map ? rate.error().text() : map.error().text());
     return std::nullopt;
   }
-  if (rate.value() > 0 && rate.value() < kRateMin) {
+  if (rate.value() > 0 && rate.value() < metastore::kMoveRateMin) {
     (void)usage(s,
                 "--max-rate must be at least 1KiB/s; a number without a unit is bytes per second");
     return std::nullopt;

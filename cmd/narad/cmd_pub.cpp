@@ -1,6 +1,7 @@
 #include "cmd/narad/commands.h"
 #include "cmd/narad/file.h"
 #include "cmd/narad/format.h"
+#include "cmd/narad/pub_lines.h"
 #include "cmd/narad/session.h"
 #include "pkg/base/text.h"
 
@@ -19,12 +20,13 @@ Result<std::string> read_message(const Session& s) {
 }
 
 Task<Result<int>> run(Session& s) {
-  NARAD_CO_TRY(auto message, read_message(s));
   client::ProduceOptions options;
   options.key = s.args.text("key");
   if (std::int64_t p = s.args.integer("partition"); p >= 0) {
     options.partition = PartitionId(static_cast<std::uint32_t>(p));
   }
+  if (s.args.flag("lines")) co_return co_await pub_lines(s, std::move(options));
+  NARAD_CO_TRY(auto message, read_message(s));
   std::int64_t count = s.args.integer("count");
   const std::string& topic = s.args.operand(0);
   if (count <= 1) {

@@ -27,23 +27,44 @@ Error refuse(std::string_view text) { return {Errc::invalid_argument, std::strin
 // Prints messages in the format that the flags select, and counts them.
 class Printer {
  public:
-  explicit Printer(const Session& s)
-      : terminal_(s.terminal), raw_(s.args.flag("raw")), utc_offset_s_(local_utc_offset_s()) {}
+  // `count_max` is the number of messages after which the printer is done(); 0 means no limit.
+  Printer(const Session& s, std::uint64_t count_max)
+      : terminal_(s.terminal),
+        raw_(s.args.flag("raw")),
+        json_(s.args.text("output") == "jsonl"),
+        with_handle_(s.args.given("no-ack") && s.args.flag("no-ack")),
+        count_max_(count_max),
+        utc_offset_s_(local_utc_offset_s()) {}
   void print(const client::Received& m) {
     bool escape = terminal_.out_is_terminal();
-    terminal_.out(raw_ ? raw_line(m, escape) : message_line(m, utc_offset_s_, escape));
+    if (json_) {
+      print_out(terminal_, json_line(m, with_handle_));
+    } else {
+      terminal_.out(raw_ ? raw_line(m, escape) : message_line(m, utc_offset_s_, escape));
+    }
     ++count_;
   }
   std::uint64_t count() const { return count_; }
   // Returns true once standard output has failed, for example because its pipe was closed.
   bool closed() const { return terminal_.out_failed(); }
+  bool done() const { return closed() || (count_max_ != 0 && count_ >= count_max_); }
 
  private:
   Terminal& terminal_;
   bool raw_;
+  bool json_;
+  bool with_handle_;
+  std::uint64_t count_max_;
   std::int64_t utc_offset_s_;
   std::uint64_t count_ = 0;
 };
+
+Result<void> check_format(const Arguments& args) {
+  if (args.flag("raw") && args.text("output") == "jsonl") {
+    return refuse("--raw and -o jsonl cannot be combined");
+  }
+  return ok();
+}
 
 // Returns whether a retry may help: the broker did not respond, is overloaded, or has no leader.
 // Any other error is permanent.
@@ -72,7 +93,10 @@ class RetryBackoff {
 Task<void> ack(Session& s, const client::Received& m) {
   for (int attempt = 1;; ++attempt) {
     auto done = co_await s.client.ack(s.args.operand(0), m.receipt_handle);
-    if (done || done.error().code() == Errc::gone) co_return;
+    if (done) co_return;
+    // A lost lease is reported, because the message will be delivered again.
+    const bool lease_lost = client::gone_code(done.error()) == client::kLeaseLost;
+    if (done.error().code() == Errc::gone && !lease_lost) co_return;
     if (attempt == kAckTries || !is_retryable(done.error())) {
       complain(s.terminal, cat("ack ", m.receipt_handle, ": ", done.error().text()));
       co_return;
@@ -81,7 +105,8 @@ Task<void> ack(Session& s, const client::Received& m) {
   }
 }
 
-// Runs until standard output is closed (ok), or until an error that retrying cannot fix.
+// Runs until the printer is done (ok), or until an error that retrying cannot fix. It leases one
+// message at a time, so it never takes a message that --count would not let it print.
 Task<Result<void>> consume_forever(Session& s, Printer& printer) {
   client::ConsumeOptions options;
   options.wait = kPoll;
@@ -91,7 +116,7 @@ Task<Result<void>> consume_forever(Session& s, Printer& printer) {
   std::uint32_t unavailable = 0;
   options.unavailable_partitions = &unavailable;
   RetryBackoff backoff(s);
-  while (!printer.closed()) {
+  while (!printer.done()) {
     const std::uint32_t reported = unavailable;
     auto messages = co_await s.client.consume(s.args.operand(0), options);
     if (unavailable > 0 && unavailable != reported) {
@@ -114,6 +139,21 @@ Task<Result<void>> consume_forever(Session& s, Printer& printer) {
   co_return ok();
 }
 
+// The error is not retryable, because the owner may stay away for a long time.
+Error owner_down(const Session& s, const client::PartitionStats& partition) {
+  return {Errc::not_owner, unavailable_text(s.args.operand(0), partition)};
+}
+
+// Returns `error`, which a read of the partition gave, or a clearer one if its owner is down.
+Task<Error> explain_read_error(Session& s, PartitionId partition, Error error) {
+  const auto topic = co_await s.client.topic(s.args.operand(0));
+  if (!topic) co_return error;
+  for (const client::PartitionStats& p : topic.value().stats) {
+    if (p.index == partition && !p.available()) co_return owner_down(s, p);
+  }
+  co_return error;
+}
+
 using Positions = std::map<PartitionId, Offset>;
 
 Task<Result<Positions>> peek_start(Session& s) {
@@ -123,6 +163,7 @@ Task<Result<Positions>> peek_start(Session& s) {
   Positions next;
   for (const client::PartitionStats& p : topic.stats) {
     if (only >= 0 && p.index.value() != only) continue;
+    if (!p.available()) co_return owner_down(s, p);
     next[p.index] = from >= 0 ? Offset(static_cast<std::uint64_t>(from)) : p.high_watermark;
   }
   if (next.empty()) co_return Error(Errc::not_found, cat("no partition ", only));
@@ -134,7 +175,7 @@ Task<void> jump_to_oldest(Session& s, PartitionId partition, Offset& next) {
   auto topic = co_await s.client.topic(s.args.operand(0));
   if (!topic) co_return;
   for (const client::PartitionStats& p : topic.value().stats) {
-    if (p.index != partition) continue;
+    if (p.index != partition || !p.available()) continue;
     next = p.oldest_offset > next ? p.oldest_offset : next.next();
   }
 }
@@ -143,11 +184,11 @@ Task<void> jump_to_oldest(Session& s, PartitionId partition, Offset& next) {
 Task<Result<bool>> peek_sweep(Session& s, Printer& printer, Positions& positions) {
   bool any = false;
   for (auto& [partition, next] : positions) {
-    for (int i = 0; i < kPeekPerSweep && !printer.closed(); ++i) {
+    for (int i = 0; i < kPeekPerSweep && !printer.done(); ++i) {
       auto message = co_await s.client.replay(s.args.operand(0), partition, next);
       if (!message) {
         Error error = message.error();
-        if (error.code() != Errc::gone) co_return error;
+        if (error.code() != Errc::gone) co_return co_await explain_read_error(s, partition, error);
         co_await jump_to_oldest(s, partition, next);
         break;
       }
@@ -162,7 +203,7 @@ Task<Result<bool>> peek_sweep(Session& s, Printer& printer, Positions& positions
 
 Task<Result<void>> peek_forever(Session& s, Printer& printer, Positions positions) {
   RetryBackoff backoff(s);
-  while (!printer.closed()) {
+  while (!printer.done()) {
     auto any = co_await peek_sweep(s, printer, positions);
     if (!any) {
       Error error = any.error();
@@ -191,7 +232,8 @@ Task<Result<int>> run_sub(Session& s) {
   bool from = s.args.integer("from") >= 0;
   if (from && !peek) co_return refuse("--from needs --peek; to read a range use narad replay");
   if (from && s.args.integer("partition") < 0) co_return refuse("--from needs --partition");
-  Printer printer(s);
+  NARAD_CO_TRY(check_format(s.args));
+  Printer printer(s, static_cast<std::uint64_t>(s.args.integer("count")));
   if (peek) {
     NARAD_CO_TRY(auto positions, co_await peek_start(s));
     auto reading = peek_forever(s, printer, std::move(positions));
@@ -212,6 +254,7 @@ Task<Result<Range>> replay_range(Session& s, PartitionId partition) {
   NARAD_CO_TRY(auto topic, co_await s.client.topic(s.args.operand(0)));
   for (const client::PartitionStats& p : topic.stats) {
     if (p.index != partition) continue;
+    if (!p.available()) co_return owner_down(s, p);
     Range range;
     range.from = from >= 0 ? Offset(static_cast<std::uint64_t>(from)) : p.oldest_offset;
     range.to = to >= 0 ? Offset(static_cast<std::uint64_t>(to)) : p.high_watermark;
@@ -224,12 +267,13 @@ Task<Result<Range>> replay_range(Session& s, PartitionId partition) {
 Task<Result<int>> run_replay(Session& s) {
   if (s.args.integer("partition") < 0) co_return refuse("--partition is required");
   PartitionId partition(static_cast<std::uint32_t>(s.args.integer("partition")));
+  NARAD_CO_TRY(check_format(s.args));
   NARAD_CO_TRY(auto range, co_await replay_range(s, partition));
-  Printer printer(s);
+  Printer printer(s, 0);
   for (Offset at = range.from; at < range.to && !printer.closed(); at = at.next()) {
     auto message = co_await s.client.replay(s.args.operand(0), partition, at);
     if (!message && message.error().code() == Errc::gone) continue;
-    if (!message) co_return message.error();
+    if (!message) co_return co_await explain_read_error(s, partition, message.error());
     if (!message.value()) break;
     printer.print(*message.value());
   }

@@ -1,15 +1,19 @@
 #include "cmd/narad/commands.h"
 #include "cmd/narad/fanout_notes.h"
+#include "cmd/narad/file.h"
 #include "cmd/narad/format.h"
 #include "cmd/narad/session.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
+#include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
 namespace narad::cli {
 namespace {
 
 using http::Method;
+
+constexpr std::int64_t kKeepForEver = -1;  // has this meaning under both contracts
 
 std::string topic_path(std::string_view topic, std::string_view rest = {}) {
   return cat("/v1/topics/", http::encode_component(topic), rest);
@@ -36,15 +40,50 @@ std::int64_t delay_millis(const Arguments& args) {
   return std::chrono::ceil<std::chrono::milliseconds>(args.duration("delay")).count();
 }
 
+// Returns --retention as the value of retention_ms, or 0 for the server's default. 0 must not be
+// sent, because under contract 3 it keeps messages for ever.
+std::int64_t retention_millis(const Arguments& args) {
+  return args.text("retention") == "forever" ? kKeepForEver : millis(args.duration("retention"));
+}
+
+// Returns the JSON text that --schema gives directly, as @FILE or as "-", or "" without the flag.
+Result<std::string> read_schema(const Session& s) {
+  if (!s.args.given("schema")) return std::string();
+  std::string text = s.args.text("schema");
+  if (text == "-") {
+    NARAD_TRY(text, s.terminal.read_all(client::kMessageBytesMax));
+  } else if (text.starts_with('@')) {
+    NARAD_TRY(text, read_whole(text.substr(1), client::kMessageBytesMax));
+  }
+  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
+  if (auto valid = json::check(text, json::kPayloadDepthMax); !valid) {
+    return refuse(cat("--schema is not valid JSON: ", valid.error().text(),
+                      "; give a JSON Schema, @FILE, or - for standard input"));
+  }
+  return json::compact(text).value_or(text);
+}
+
+// Writes the schema and the retry settings that were given. 0 and "" turn a retry setting off.
+void write_schema_and_retries(json::Writer& w, const Arguments& args, std::string_view schema) {
+  if (!schema.empty()) w.key("schema").raw(schema);
+  if (args.given("redelivery-backoff")) {
+    w.member("redelivery_backoff_ms", millis(args.duration("redelivery-backoff")));
+  }
+  if (args.given("max-deliveries")) w.member("max_deliveries", args.integer("max-deliveries"));
+  if (args.given("dead-letter-topic"))
+    w.member("dead_letter_topic", args.text("dead-letter-topic"));
+}
+
 Task<Result<int>> add(Session& s) {
+  NARAD_CO_TRY(const std::string schema, read_schema(s));
   json::Writer w;
   w.begin_object().member("name", s.args.operand(0));
   if (s.args.integer("partitions") > 0) w.member("partitions", s.args.integer("partitions"));
-  auto member_ms = [&](std::string_view name, std::string_view flag) {
-    if (millis(s.args.duration(flag)) > 0) w.member(name, millis(s.args.duration(flag)));
-  };
-  member_ms("retention_ms", "retention");
-  member_ms("visibility_timeout_ms", "visibility");
+  if (const std::int64_t ms = retention_millis(s.args); ms != 0) w.member("retention_ms", ms);
+  if (const std::int64_t ms = millis(s.args.duration("visibility")); ms != 0) {
+    w.member("visibility_timeout_ms", ms);
+  }
+  write_schema_and_retries(w, s.args, schema);
   if (s.args.integer("max-in-flight") > 0) {
     w.member("max_in_flight_per_partition", s.args.integer("max-in-flight"));
   }
@@ -124,30 +163,77 @@ Task<Result<int>> ls(Session& s) {
   co_return 0;
 }
 
+// The notes go to standard error, so that standard output is only the server's JSON.
 Task<Result<int>> info(Session& s) {
-  return show(s, client::kOk, Method::get, topic_path(s.args.operand(0)));
+  NARAD_CO_TRY(auto body, co_await s.client.topic_json(s.args.operand(0)));
+  print_json(s.terminal, body);
+  NARAD_CO_TRY(const auto topic, client::decode_topic(std::move(body)));
+  for (const client::PartitionStats& p : topic.stats) {
+    if (!p.available()) complain(s.terminal, unavailable_text(topic.name, p));
+  }
+  if (topic.dead_letter_topic_deleted) {
+    complain(s.terminal,
+             cat("the dead-letter topic ", topic.dead_letter_topic,
+                 " was deleted, so messages that have used up their deliveries stay in ",
+                 topic.name, "; set one with narad topic edit --dead-letter-topic"));
+  }
+  co_return 0;
+}
+
+Task<Result<int>> show_schema(Session& s) {
+  if (!s.args.flag("current")) {
+    co_return co_await show(s, client::kOk, Method::get, topic_path(s.args.operand(0), "/schema"));
+  }
+  NARAD_CO_TRY(const auto versions, co_await s.client.schema_history(s.args.operand(0)));
+  print_json(s.terminal, versions.empty() ? "no schema\n" : versions.back().schema);
+  co_return 0;
+}
+
+// A server that knows reset_retention may run contract 3. One that does not know it is older, and
+// takes a retention of 0 for its default.
+enum class DefaultRetention : std::uint8_t { by_reset, by_zero };
+
+std::string edit_body(const Arguments& args, std::string_view schema, DefaultRetention how) {
+  json::Writer w;
+  w.begin_object();
+  if (args.given("partitions")) w.member("partitions", args.integer("partitions"));
+  if (args.given("retention")) {
+    if (retention_millis(args) == 0 && how == DefaultRetention::by_reset) {
+      w.member("reset_retention", true);
+    } else {
+      w.member("retention_ms", retention_millis(args));
+    }
+  }
+  if (args.given("visibility")) {
+    w.member("visibility_timeout_ms", millis(args.duration("visibility")));
+  }
+  write_schema_and_retries(w, args, schema);
+  if (args.given("schema-base-version")) {
+    w.member("schema_base_version", args.integer("schema-base-version"));
+  }
+  w.end_object();
+  return w.take();
 }
 
 Task<Result<int>> edit(Session& s) {
-  bool retention = s.args.given("retention");
-  bool visibility = s.args.given("visibility");
-  bool partitions = s.args.given("partitions");
-  if (!retention && !visibility && !partitions) {
-    co_return refuse("nothing to change: give --retention, --visibility or --partitions");
+  if (s.args.given("schema-base-version") && !s.args.given("schema")) {
+    co_return refuse("--schema-base-version needs --schema");
   }
-  json::Writer w;
-  w.begin_object();
-  if (partitions) w.member("partitions", s.args.integer("partitions"));
-  // 0 asks for the server's default.
-  if (retention) w.member("retention_ms", millis(s.args.duration("retention")));
-  if (visibility) w.member("visibility_timeout_ms", millis(s.args.duration("visibility")));
-  w.end_object();
-  std::string body = w.take();
-  std::string target = topic_path(s.args.operand(0));
-  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::patch, std::move(target),
-                                                   std::move(body), "application/json"));
-  print_json(s.terminal, answer.body);
-  if (retention) s.terminal.err(co_await shorter_replicas_note(s.client, std::move(answer.body)));
+  NARAD_CO_TRY(const std::string schema, read_schema(s));
+  std::string body = edit_body(s.args, schema, DefaultRetention::by_reset);
+  if (body == "{}")
+    co_return refuse("nothing to change: give a setting; see narad help topic edit");
+  const std::string target = topic_path(s.args.operand(0));
+  auto answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
+  if (!answer && answer.error().text().ends_with("unknown field \"reset_retention\"")) {
+    body = edit_body(s.args, schema, DefaultRetention::by_zero);
+    answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
+  }
+  if (!answer) co_return answer.error();
+  print_json(s.terminal, answer.value().body);
+  if (s.args.given("retention")) {
+    s.terminal.err(co_await shorter_replicas_note(s.client, std::move(answer.value().body)));
+  }
   co_return 0;
 }
 
@@ -189,6 +275,7 @@ Task<Result<int>> children(Session& s) {
 int topic_add(const Arguments& a, Terminal& t) { return run_session(a, t, add); }
 int topic_ls(const Arguments& a, Terminal& t) { return run_session(a, t, ls); }
 int topic_info(const Arguments& a, Terminal& t) { return run_session(a, t, info); }
+int topic_schema(const Arguments& a, Terminal& t) { return run_session(a, t, show_schema); }
 int topic_edit(const Arguments& a, Terminal& t) { return run_session(a, t, edit); }
 int topic_rm(const Arguments& a, Terminal& t) { return run_session(a, t, rm); }
 int topic_attach(const Arguments& a, Terminal& t) { return run_session(a, t, attach); }

@@ -111,7 +111,8 @@ Connection resolve_connection(const Arguments& args, const std::string& password
   Connection stored;
   if (auto path = context_path()) {
     if (auto store = load_contexts(path.value())) {
-      auto at = store.value().contexts.find(store.value().current);
+      const std::string named = args.text("ctx");
+      auto at = store.value().contexts.find(named.empty() ? store.value().current : named);
       if (at != store.value().contexts.end()) stored = at->second;
     }
   }
@@ -131,6 +132,32 @@ Connection resolve_connection(const Arguments& args, const std::string& password
   c.user = pick(args.text("user"), "NARAD_USER", c.login_withheld ? "" : stored.user, "");
   c.ca_file = pick(args.text("cafile"), "NARAD_CAFILE", stored.ca_file, "");
   return c;
+}
+
+Result<void> check_named_context(const Arguments& args) {
+  // An empty name is an error too: it may be an unset shell variable, and the current context may
+  // be another cluster.
+  if (!args.given("ctx")) return ok();
+  for (const char* variable : {"NARAD_ADDR", "NARAD_USER", "NARAD_PASS", "NARAD_PASS_FILE"}) {
+    if (environment(variable).empty()) continue;
+    return Error(Errc::invalid_argument,
+                 cat("--ctx cannot be used while ", variable,
+                     " is set, because the variable would override the context; unset it"));
+  }
+  NARAD_TRY(const std::string path, context_path());
+  NARAD_TRY(const ContextStore store, load_contexts(path));
+  const std::string name = args.text("ctx");
+  if (!name.empty() && store.contexts.contains(name)) return ok();
+  return Error(Errc::not_found, cat("unknown context \"", name, "\"; narad ctx ls lists them"));
+}
+
+std::string plaintext_login_warning(const Connection& connection) {
+  const auto url = client::parse_server_url(connection.server);
+  if (connection.user.empty() || !url || url.value().tls || is_loopback(url.value().endpoint)) {
+    return {};
+  }
+  return cat("warning: the login of ", connection.user, " is sent unencrypted to ",
+             connection.server, "; use an https:// address");
 }
 
 }  // namespace narad::cli

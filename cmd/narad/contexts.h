@@ -37,10 +37,18 @@ std::string encode_contexts(const ContextStore& store);
 Result<ContextStore> decode_contexts(std::string text);
 
 // Resolves each field separately, from the first source that sets it: the flag, the environment
-// (NARAD_ADDR, NARAD_USER, NARAD_PASS, NARAD_CAFILE), then the current context. The default is
-// http://127.0.0.1:7942 without credentials. A context's password is used only for that context's
-// server. An unreadable contexts file is ignored. A `password` that is not empty replaces
+// (NARAD_ADDR, NARAD_USER, NARAD_PASS, NARAD_CAFILE), then the context that --ctx names or else the
+// current one. The default is http://127.0.0.1:7942 without credentials. A context's password is
+// used only for that context's server. An unreadable contexts file is ignored. A `password` that is
+// not empty replaces
 // --password.
 Connection resolve_connection(const Arguments& args, const std::string& password = {});
+
+// Fails if --ctx names no context, or if an environment variable would override its server or
+// login.
+Result<void> check_named_context(const Arguments& args);
+
+// Returns a warning if the connection sends a login without TLS to another machine, or else "".
+std::string plaintext_login_warning(const Connection& connection);
 
 }  // namespace narad::cli

@@ -98,5 +98,34 @@ TEST_F(Contexts, AnotherServer_DoesNotGetTheLoginOfTheContext) {
   EXPECT_EQ(resolve({}).password, "");
 }
 
+TEST_F(Contexts, NamedContext_ReplacesTheCurrentOneUnlessAVariableWouldOverrideIt) {
+  ContextStore store;
+  store.current = "a";
+  store.contexts["a"] = {"http://a", "user-a", "password-a"};
+  store.contexts["b"] = {"http://b", "user-b", "password-b"};
+  ASSERT_TRUE(save_contexts(context_path().value(), store));
+  const auto check = [](const std::string& name) {
+    return check_named_context(
+        *parse({"--password-stdin", "topic", "ls", "--ctx", name}).arguments);
+  };
+  EXPECT_EQ(resolve({"--ctx", "b"}).server, "http://b");
+  EXPECT_EQ(resolve({"--ctx", "b"}).password, "password-b");
+  EXPECT_TRUE(check("b"));
+  EXPECT_EQ(check("c").error().code(), Errc::not_found);
+  ::setenv("NARAD_USER", "other", 1);
+  EXPECT_EQ(check("b").error().code(), Errc::invalid_argument);
+}
+
+TEST(PlaintextLogin, OnlyALoginWithoutTlsToAnotherMachine_IsWarnedAbout) {
+  EXPECT_EQ(plaintext_login_warning({"broker.example:7942", "admin", "secret"}),
+            "warning: the login of admin is sent unencrypted to broker.example:7942; use an "
+            "https:// address");
+  EXPECT_EQ(plaintext_login_warning({"http://broker.example", "", ""}), "");
+  for (const char* safe :
+       {"https://broker.example", "http://localhost:1", "127.0.0.2", "[::1]:1"}) {
+    EXPECT_EQ(plaintext_login_warning({safe, "admin", "secret"}), "") << safe;
+  }
+}
+
 }  // namespace
 }  // namespace narad::cli

@@ -6,6 +6,7 @@
 #include "pkg/base/text.h"
 #include "pkg/json/document.h"
 #include "pkg/json/text.h"
+#include "pkg/json/writer.h"
 
 namespace narad::cli {
 namespace {
@@ -65,7 +66,11 @@ std::string message_line(const client::Received& m, std::int64_t utc_offset_s, b
     return for_terminal ? printable(text, keep_lines) : std::string(text);
   };
   std::string line = cat("[p", m.partition, " @", m.offset, "]");
-  if (!m.key.empty()) line += cat(" key=", shown(m.key, false));
+  if (!is_utf8(m.key)) {
+    line += cat(" key=", to_hex(as_bytes(m.key)), " (binary)");
+  } else if (!m.key.empty()) {
+    line += cat(" key=", shown(m.key, false));
+  }
   if (m.timestamp_s != 0) line += cat(' ', time_of_day(m.timestamp_s + utc_offset_s));
   if (!is_utf8(m.payload)) {
     return cat(line, " (binary, ", m.payload.size(), " bytes)\n", hex_dump(m.payload));
@@ -82,6 +87,37 @@ std::string raw_line(const client::Received& m, bool for_terminal) {
   bool text = is_utf8(m.payload) && !json::is_payload(m.payload);
   std::string line = text ? json::quote(m.payload) : m.payload;
   return cat(for_terminal ? printable(line, true) : line, "\n");
+}
+
+std::string json_line(const client::Received& m, bool with_handle) {
+  json::Writer w;
+  w.begin_object().member("topic", m.topic).member("partition", m.partition);
+  w.member("offset", m.offset);
+  if (!is_utf8(m.key)) {
+    w.member("key", to_base64(as_bytes(m.key))).member("key_encoding", "base64");
+  } else if (!m.key.empty()) {
+    w.member("key", m.key);
+  }
+  if (json::is_payload(m.payload)) {
+    const bool one_line = m.payload.find_first_of("\r\n") == std::string::npos;
+    w.key("payload").raw(one_line ? m.payload : json::compact(m.payload).value_or("null"));
+  } else if (is_utf8(m.payload)) {
+    w.member("payload", m.payload);
+  } else {
+    w.member("payload", to_base64(as_bytes(m.payload))).member("payload_encoding", "base64");
+  }
+  w.member("timestamp", m.timestamp_s);
+  if (with_handle && !m.receipt_handle.empty()) w.member("receipt_handle", m.receipt_handle);
+  if (m.delivery_count != 0) w.member("delivery_count", m.delivery_count);
+  w.end_object();
+  return cat(w.take(), "\n");
+}
+
+std::string unavailable_text(std::string_view topic, const client::PartitionStats& p) {
+  const std::string what = cat("partition ", p.index, " of ", topic, " is unavailable: ");
+  if (p.owner_node.empty()) return cat(what, "it has no owner");
+  return cat(what, "its owner ", p.owner_node, " is ",
+             p.owner_liveness == "unknown" ? "not a member of the cluster" : p.owner_liveness);
 }
 
 std::string short_duration(nanoseconds d) {

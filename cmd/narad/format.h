@@ -16,12 +16,19 @@ std::string right(std::string_view text, std::size_t width);
 
 // Formats one message as `sub` and `replay` print it, including the newline:
 //   [p2 @17] key=customer-42 10:31:05.000 {"id":1}
+// A key that is not UTF-8 is shown in hex, followed by "(binary)".
 // `utc_offset_s` is added to the time shown. `for_terminal` escapes control characters.
 std::string message_line(const client::Received& message, std::int64_t utc_offset_s,
                          bool for_terminal = false);
 // Formats only the payload, for --raw. JSON and binary payloads are unchanged, and other text is
 // quoted as a JSON string. Scripts rely on this format.
 std::string raw_line(const client::Received& message, bool for_terminal = false);
+// Formats a message as one line of JSON, with the members of the API's consume response. A JSON
+// payload that spans several lines is compacted.
+std::string json_line(const client::Received& message, bool with_handle);
+
+// Returns a sentence that names a partition that is not available(), its owner and the reason.
+std::string unavailable_text(std::string_view topic, const client::PartitionStats& partition);
 
 // Returns a hex dump with 16 bytes per line: offset, hex and printable characters.
 std::string hex_dump(std::string_view bytes);

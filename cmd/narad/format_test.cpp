@@ -94,5 +94,24 @@ TEST(Columns, LongText_StaysWhole) {
   EXPECT_EQ(left("abcdef", 4), "abcdef");
 }
 
+TEST(MessageLine, BinaryKey_IsShownInHex) {
+  client::Received m = message("1");
+  m.key = std::string("\xff\0", 2);
+  EXPECT_EQ(message_line(m, 0), "[p2 @17] key=ff00 (binary) 1\n");
+}
+
+TEST(JsonLine, EveryPayload_StaysOnOneLine) {
+  const auto line = [](std::string_view rest) {
+    return R"({"topic":"","partition":2,"offset":17,"payload":)" + std::string(rest) + "}\n";
+  };
+  EXPECT_EQ(json_line(message("{\r\n \"a\": 1}\n"), false), line(R"({"a":1},"timestamp":0)"));
+  EXPECT_EQ(json_line(message("a\nb"), false), line(R"("a\nb","timestamp":0)"));
+  client::Received m = message("\xff");
+  m.receipt_handle = "2:17:9";
+  m.delivery_count = 3;
+  EXPECT_EQ(json_line(m, true), line(R"("/w==","payload_encoding":"base64","timestamp":0,)"
+                                     R"("receipt_handle":"2:17:9","delivery_count":3)"));
+}
+
 }  // namespace
 }  // namespace narad::cli

@@ -11,14 +11,18 @@ namespace narad::cli {
 namespace {
 
 std::atomic<bool> interrupt_flag{false};
+std::atomic<int> exit_status{0};
 
 }  // namespace
 
-void defer_interrupts() {
+void defer_interrupts() { defer_interrupts(narad::fsck::kInterrupted); }
+
+void defer_interrupts(int status) {
+  exit_status = status;
   struct sigaction action{};
   action.sa_flags = SA_RESTART;
   action.sa_handler = [](int) {
-    if (interrupt_flag.exchange(true)) ::_exit(narad::fsck::kInterrupted);
+    if (interrupt_flag.exchange(true)) ::_exit(exit_status);
   };
   for (int number : {SIGINT, SIGTERM}) ::sigaction(number, &action, nullptr);
 }

@@ -46,6 +46,18 @@ bool explains_dead_source(const std::vector<std::string>& blocked) {
   });
 }
 
+// Returns every reason why the move is blocked. Under contract 3, `blocked` is at most one word,
+// and `blocked_details` names the others.
+std::vector<std::string> read_blocked(const Fields& f) {
+  std::vector<std::string> blocked = f.texts("blocked");
+  if (!blocked.empty()) return blocked;
+  const auto details = f.objects("blocked_details");
+  for (const Fields& d : details.value_or(std::vector<Fields>())) blocked.push_back(d.text("rule"));
+  const std::string word = f.text("blocked");
+  if (blocked.empty() && !word.empty()) blocked.push_back(word);
+  return blocked;
+}
+
 MoveView read_running(const Fields& f) {
   MoveView m;
   m.id = f.count("id");
@@ -60,7 +72,7 @@ MoveView read_running(const Fields& f) {
   m.from_disk_path = f.text("from_disk_path");
   m.to_disk_path = f.text("to_disk_path");
   m.reason = f.text("reason");
-  m.blocked = f.texts("blocked");
+  m.blocked = read_blocked(f);
   const auto details = f.objects("blocked_details");
   for (const Fields& d : details.value_or(std::vector<Fields>())) {
     if (d.text("rule") == "source_dead" && explains_dead_source(m.blocked)) continue;

@@ -472,5 +472,16 @@ TEST(MovesTable, ABudgetBelowWhatIsWritten_IsSaid) {
   for (const int enough : {0, 8193}) EXPECT_EQ(slow_lines(with(enough)), "") << enough;
 }
 
+TEST(MovesView, BlockedAsOneWordOrAbsent_IsCompletedFromTheDetails) {
+  const auto view =
+      read_moves(R"({"moves":[{"blocked":"source_dead","blocked_details":[{"rule":"source_dead"},)"
+                 R"({"rule":"target_dead"}]},{"blocked_details":[{"rule":"disk_full"}]},{}]})");
+  ASSERT_TRUE(view);
+  EXPECT_EQ(view.value().moves.at(0).blocked,
+            (std::vector<std::string>{"source_dead", "target_dead"}));
+  EXPECT_EQ(view.value().moves.at(1).blocked, std::vector<std::string>{"disk_full"});
+  EXPECT_TRUE(view.value().moves.at(2).blocked.empty());
+}
+
 }  // namespace
 }  // namespace narad::cli

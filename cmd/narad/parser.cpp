@@ -44,7 +44,7 @@ std::vector<const FlagSpec*> flags_of(const CommandSpec& command) {
 bool takes_next_word(std::string_view word) {
   for (const FlagSpec& f : connection_flags()) {
     bool short_form = word.size() == 2 && word[0] == '-' && word[1] == f.short_name;
-    if (short_form || word == cat("--", f.name)) return true;
+    if (short_form || word == cat("--", f.name)) return f.kind != FlagKind::boolean;
   }
   return false;
 }
@@ -92,7 +92,7 @@ Result<void> check_value(const FlagSpec& flag, const std::string& value) {
       return refuse(cat("must be from ", flag.min, " to ", flag.max));
     }
   }
-  if (flag.kind == FlagKind::duration) {
+  if (flag.kind == FlagKind::duration && !flag.value_name.ends_with(cat('|', value))) {
     auto d = parse_duration(value);
     if (!d) return refuse(d.error().text());
     if (d.value() < std::chrono::nanoseconds(0)) return refuse("must not be negative");

@@ -79,6 +79,9 @@ int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style) {
 
 int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*body)(Session&),
                 SessionOptions options) {
+  if (auto named = check_named_context(args); !named) {
+    return report(terminal, named.error(), args.command().exit_style);
+  }
   Connection connection = resolve_connection(args);
   if (auto login = complete_login(connection, args, terminal); !login) {
     return report(terminal, login.error(), args.command().exit_style);
@@ -109,6 +112,9 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
     if (!context) return report(terminal, context.error(), args.command().exit_style);
     tls = std::make_unique<TlsNet>(runtime.env().net, runtime.env().executor, context.value());
     client_options.tls = true;
+  }
+  if (const std::string warning = plaintext_login_warning(connection); !warning.empty()) {
+    complain(terminal, warning);
   }
   Env env = tls ? with_net(runtime.env(), *tls) : runtime.env();
   Client client(env, connection.server, connection.user, connection.password, client_options);

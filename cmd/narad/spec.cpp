@@ -24,8 +24,37 @@ constexpr FlagSpec kPasswordFile = {
 // ---- topics
 
 constexpr FlagSpec kRetention = {
-    "retention", 0,          duration,
-    "0",         "DURATION", "how long to keep messages, such as 168h (0 = the server's default)"};
+    "retention",        0,
+    duration,           "0",
+    "DURATION|forever", "how long to keep messages, such as 168h (0 = the server's default)"};
+constexpr FlagSpec kSchema = {
+    "schema",
+    0,
+    text,
+    "",
+    "SCHEMA",
+    "JSON Schema that every message must match: the JSON text, @FILE, or - for standard input"};
+constexpr FlagSpec kMaxDeliveries = {
+    "max-deliveries",
+    0,
+    integer,
+    "0",
+    "N",
+    "move a message to the dead-letter topic after N deliveries without an ack (0 = never)"};
+constexpr FlagSpec kDeadLetterTopic = {
+    "dead-letter-topic",
+    0,
+    text,
+    "",
+    "TOPIC",
+    "existing topic that receives the messages that have used up --max-deliveries"};
+constexpr FlagSpec kRedeliveryBackoff = {
+    "redelivery-backoff",
+    0,
+    duration,
+    "0",
+    "DURATION",
+    "how long a message waits after a nack or an expired lease, up to 12h (0 = no wait)"};
 constexpr FlagSpec kVisibility = {"visibility",
                                   0,
                                   duration,
@@ -69,6 +98,10 @@ CommandSpec topic_add_command() {
             0, kPartitionMax},
            kRetention,
            kVisibility,
+           kSchema,
+           kMaxDeliveries,
+           kDeadLetterTopic,
+           kRedeliveryBackoff,
            {"parent", 0, text, "", "TOPIC", "create the topic as a fan-out child of this topic"},
            kDelay,
            kFrom,
@@ -96,9 +129,47 @@ CommandSpec topic_edit_command() {
           .flags = {kRetention,
                     kVisibility,
                     {"partitions", 0, integer, "0", "N",
-                     "new number of partitions; it can only increase", 1, kPartitionMax}},
+                     "new number of partitions; it can only increase", 1, kPartitionMax},
+                    kSchema,
+                    {"schema-base-version", 0, integer, "0", "N",
+                     "with --schema, fail unless the topic's current schema is version N"},
+                    kMaxDeliveries,
+                    kDeadLetterTopic,
+                    kRedeliveryBackoff},
           .connects = true,
           .run = topic_edit};
+}
+
+CommandSpec topic_schema_command() {
+  return {.name = "schema",
+          .operands = "NAME",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Show the versions of the schema of a topic as JSON",
+          .flags = {{"current", 0, boolean, "false", "",
+                     "print only the newest schema, or \"no schema\""}},
+          .connects = true,
+          .run = topic_schema};
+}
+
+CommandSpec topic_redrive_command() {
+  return {.name = "redrive",
+          .operands = "DLQ",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Move the messages of a dead-letter topic to another topic",
+          .details =
+              "Moves the unacked messages that the topic DLQ holds when the command starts, with "
+              "their keys and bytes. Each message is acked only after the target has accepted it, "
+              "so a failure can duplicate a message but cannot lose it.\n\n"
+              "  narad topic redrive orders-dlq --to orders\n\n"
+              "A message that the target refuses, for example because of its schema, is appended "
+              "to DLQ again so that it does not hold up the others. If you may not produce to DLQ, "
+              "it stays at its offset.\n\n"
+              "The exit status is 0 if all messages were moved, and 1 otherwise.",
+          .flags = {{"to", 0, text, "", "TOPIC", "topic that receives the messages (required)"}},
+          .connects = true,
+          .run = topic_redrive};
 }
 
 CommandSpec topic_group() {
@@ -116,11 +187,16 @@ CommandSpec topic_group() {
        .operands_min = 1,
        .operands_max = 1,
        .summary = "Show the settings and partitions of a topic as JSON",
-       .details = "If the topic has replicas or is one, each partition lists its copies with their "
+       .details = "The settings include the schema version and any retry settings. A partition "
+                  "whose owner is down has the status owner_unavailable and zeros for its figures, "
+                  "and is also named on standard error.\n\n"
+                  "If the topic has replicas or is one, each partition lists its copies with their "
                   "nodes and lag.",
        .connects = true,
        .run = topic_info},
       topic_edit_command(),
+      topic_schema_command(),
+      topic_redrive_command(),
       {.name = "rm",
        .operands = "NAME",
        .operands_min = 1,
@@ -168,28 +244,46 @@ CommandSpec topic_group() {
 constexpr FlagSpec kRaw = {
     "raw",   0,  boolean,
     "false", "", "print only the payloads; text that is not JSON is printed as a JSON string"};
+constexpr FlagSpec kMessageOutput = {
+    "output",
+    'o',
+    choice,
+    "text",
+    "text|jsonl",
+    "output format; jsonl prints each message as a line of JSON, as the HTTP API returns it"};
+
 CommandSpec pub_command() {
-  return {.name = "pub",
-          .operands = "TOPIC [MESSAGE]",
-          .operands_min = 1,
-          .operands_max = 2,
-          .summary = "Produce a message",
-          .details =
-              "Sends MESSAGE, or the contents of --file if that flag is given. If MESSAGE is "
-              "omitted or is \"-\", all of standard input is sent as one message.\n\n"
-              "When the command prints \"accepted\", the broker has synced the message to disk.\n\n"
-              "  narad pub orders --key customer-42 '{\"order\":1}'",
-          .flags = {{"key", 'k', text, "", "KEY",
-                     "message key; messages with the same key go to the same partition and keep "
-                     "their order"},
-                    {"partition", 0, integer, "-1", "N", "produce to this partition", kNone,
-                     kPartitionMax},
-                    {"file", 'f', text, "", "PATH", "read the message from this file"},
-                    {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
-                    {"rate", 0, integer, "0", "N",
-                     "with --count, send N messages per second (0 = no limit)", 0, kRateMax}},
-          .connects = true,
-          .run = pub};
+  return {
+      .name = "pub",
+      .operands = "TOPIC [MESSAGE]",
+      .operands_min = 1,
+      .operands_max = 2,
+      .summary = "Produce a message, or one for each line of a file",
+      .details =
+          "Sends MESSAGE, or the contents of --file if that flag is given. If MESSAGE is "
+          "omitted or is \"-\", all of standard input is sent as one message.\n\n"
+          "When the command prints \"accepted\", the broker has synced the message to disk.\n\n"
+          "  narad pub orders --key customer-42 '{\"order\":1}'\n\n"
+          "With --lines, each line of a file or of standard input is one message, and MESSAGE "
+          "is the name of the file. Lines end with LF or CRLF and hold at most 1 MiB. Empty "
+          "lines and a UTF-8 byte order mark are skipped. Lines are sent in batches, as soon as "
+          "they can be read. The command stops at the first line that fails, and says which "
+          "lines were accepted.\n\n"
+          "  narad pub orders --lines --file orders.jsonl\n"
+          "  tail -f app.log | narad pub logs --lines",
+      .flags = {{"key", 'k', text, "", "KEY",
+                 "message key; messages with the same key go to the same partition and keep "
+                 "their order"},
+                {"partition", 0, integer, "-1", "N", "produce to this partition", kNone,
+                 kPartitionMax},
+                {"file", 'f', text, "", "PATH", "read the message from this file"},
+                {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
+                {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
+                {"rate", 0, integer, "0", "N",
+                 "with --count or --lines, send N messages per second (0 = no limit)", 0,
+                 kRateMax}},
+      .connects = true,
+      .run = pub};
 }
 
 CommandSpec sub_command() {
@@ -201,17 +295,22 @@ CommandSpec sub_command() {
       .summary = "Consume and print messages until interrupted",
       .details =
           "Prints each message and then acks it, so other consumers do not receive it. Each line "
-          "shows the partition, offset, key, time and payload.\n\n"
+          "shows the partition, offset, key, time and payload. A key that is not UTF-8 is shown in "
+          "hex and marked (binary).\n\n"
           "With --peek, the command prints new messages as they arrive without leasing or acking "
-          "them, so consumers are not affected.",
+          "them, so consumers are not affected. It fails if the owner of a partition is down.",
       .flags = {{"peek", 0, boolean, "false", "", "print messages without consuming them"},
                 {"partition", 0, integer, "-1", "N", "read only this partition", kNone,
                  kPartitionMax},
                 {"from", 0, integer, "-1", "OFFSET",
                  "start at this offset instead of the end (needs --peek and --partition)", kNone},
+                {"count", 0, integer, "0", "N",
+                 "exit after N messages (the default is to run until interrupted)", 1, kCountMax},
                 kRaw,
+                kMessageOutput,
                 {"no-ack", 0, boolean, "false", "",
-                 "do not ack; each message is delivered again after the visibility timeout"}},
+                 "do not ack; each message is delivered again after the visibility timeout, and -o "
+                 "jsonl shows its receipt handle"}},
       .connects = true,
       .run = sub};
 }
@@ -233,7 +332,8 @@ CommandSpec replay_command() {
                     {"to", 0, integer, "-1", "OFFSET",
                      "stop before this offset (-1 or omitted = the current end of the partition)",
                      kNone},
-                    kRaw},
+                    kRaw,
+                    kMessageOutput},
           .connects = true,
           .run = replay};
 }
@@ -435,6 +535,22 @@ CommandSpec features_group() {
   return group;
 }
 
+CommandSpec forget_command() {
+  return {.name = "forget",
+          .operands = "ID",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Remove a Raft server that is not a member",
+          .details =
+              "A node that was added to Raft but never registered, such as a peer that was never "
+              "started, may still count towards the quorum. This command removes it. It refuses a "
+              "member; remove a member with narad cluster decommission.",
+          .flags = {kOutput},
+          .connects = true,
+          .exit_style = ExitCodeStyle::operators,
+          .run = cluster_members_forget};
+}
+
 CommandSpec cluster_group() {
   CommandSpec group = {
       .name = "cluster",
@@ -455,7 +571,12 @@ CommandSpec cluster_group() {
                   "can be up to 30 seconds old. For a "
                   "node that is being decommissioned, it also shows the remaining work and "
                   "anything that blocks it.",
-       .flags = {{"watch", 'w', boolean, "false", "", "keep updating until interrupted"}, kOutput},
+       .flags =
+           {{"watch", 'w', boolean, "false", "", "keep updating until interrupted"},
+            {"detail", 0, boolean, "false", "",
+             "also show what each node reports about itself; JSON output always includes this"},
+            kOutput},
+       .children = {forget_command()},
        .connects = true,
        .exit_style = ExitCodeStyle::operators,
        .run = cluster_members},
@@ -518,7 +639,8 @@ CommandSpec server_group() {
       {.name = "report",
        .summary = "Show the message count and size of each topic",
        .details = "MESSAGES counts every message ever written to the topic, including those that "
-                  "were acked or have expired. At most 1000 topics are listed.",
+                  "were acked or have expired. Partitions whose owner is down are left out, and "
+                  "the row says how many. At most 1000 topics are listed.",
        .connects = true,
        .run = server_report},
   };
@@ -640,6 +762,9 @@ const std::vector<FlagSpec>& connection_flags() {
        "prompt if --user is given on a terminal)"},
       kPasswordStdin,
       kPasswordFile,
+      {"ctx", 0, text, "", "NAME",
+       "use this context instead of the current one; refused if NARAD_ADDR, NARAD_USER, NARAD_PASS "
+       "or NARAD_PASS_FILE is set"},
       {"cafile", 0, text, "", "FILE",
        "PEM file of CA certificates that verify an https:// server (default: NARAD_CAFILE, then "
        "the current context, then the system's CAs)"},

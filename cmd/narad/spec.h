@@ -16,9 +16,11 @@ enum class FlagKind : std::uint8_t {
   boolean,
   integer,  // decimal, from min to max
   text,
-  duration,  // Go syntax, such as "1h30m"; either 0 or at least 1ms
-  list,      // text that can be repeated
-  choice,    // one of the alternatives in value_name, such as "text|json"
+  // Go syntax, such as "1h30m"; either 0 or at least 1ms. A value_name such as "DURATION|forever"
+  // also allows the word after the bar.
+  duration,
+  list,    // text that can be repeated
+  choice,  // one of the alternatives in value_name, such as "text|json"
 };
 
 struct FlagSpec {
@@ -61,7 +63,7 @@ struct CommandSpec {
 
 const CommandSpec& root_command();
 // Returns the flags of every command that connects to a broker: --server, --user, --password,
-// --cafile and --timeout.
+// --ctx, --cafile and --timeout.
 const std::vector<FlagSpec>& connection_flags();
 
 // Returns the subcommand with that name or alias, or null.

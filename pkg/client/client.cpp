@@ -1,5 +1,6 @@
 #include "pkg/client/client.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include "pkg/base/text.h"
@@ -24,6 +25,9 @@ namespace {
 constexpr std::uint32_t kPageMax = 1000;
 constexpr std::size_t kLocationShownMax = 200;
 constexpr client::Success kMessageOrNone{200, 204};
+// Selects the responses of contract 3 for one request.
+constexpr const char* kClientHeader = "X-Narad-Client";
+constexpr const char* kClientName = "narad-cpp";
 
 Errc code_of(int status) {
   switch (status) {
@@ -84,7 +88,12 @@ std::optional<Error> not_a_success(const http::ClientResponse& r, std::string_vi
 http::ClientRequest request_of(Method method, std::string target, std::string body,
                                const std::string& content_type) {
   http::ClientRequest request(method, std::move(target));
-  if (!content_type.empty()) request.headers.add("Content-Type", content_type);
+  if (!content_type.empty()) {
+    request.headers.add("Content-Type", content_type);
+  } else if (method == Method::post || method == Method::put || method == Method::patch) {
+    // Contract 3 refuses these methods without a content type, even if they have no body.
+    request.headers.add("Content-Type", "application/json");
+  }
   request.repeatable = method == Method::get && body.empty();
   request.body = std::move(body);
   return request;
@@ -92,6 +101,23 @@ http::ClientRequest request_of(Method method, std::string target, std::string bo
 
 std::string topic_target(std::string_view topic, std::string_view rest = {}) {
   return cat("/v1/topics/", encode_component(topic), rest);
+}
+
+// Returns whether a binary batch cannot carry the record's key as it is.
+bool needs_base64(const client::BatchRecord& record) {
+  return record.key.empty() || !is_utf8(record.key);
+}
+
+Result<std::uint64_t> accepted_count(std::string body) {
+  auto document = json::Document::parse(std::move(body), json::kBodyDepthMax);
+  if (document && document.value().root().is(json::Kind::object)) {
+    auto accepted = document.value().root().find("accepted");
+    if (accepted && accepted->is(json::Kind::number)) {
+      if (auto n = accepted->as_uint64()) return *n;
+    }
+  }
+  return Error(Errc::data_loss,
+               "the server's response to a batch has no count of accepted records");
 }
 
 }  // namespace
@@ -182,8 +208,20 @@ Task<Result<std::vector<client::TopicInfo>>> Client::all_topics() {
 }
 
 Task<Result<client::TopicInfo>> Client::topic(std::string name) {
-  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, topic_target(name)));
-  co_return client::decode_topic(std::move(answer.body));
+  NARAD_CO_TRY(auto body, co_await topic_json(std::move(name)));
+  co_return client::decode_topic(std::move(body));
+}
+
+Task<Result<std::string>> Client::topic_json(std::string name) {
+  http::ClientRequest request = request_of(Method::get, topic_target(name), {}, {});
+  request.headers.add(kClientHeader, kClientName);
+  NARAD_CO_TRY(auto answer, co_await exchange(std::move(request), options_.timeout, kOk));
+  co_return std::move(answer.body);
+}
+
+Task<Result<std::vector<client::SchemaVersion>>> Client::schema_history(std::string name) {
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, topic_target(name, "/schema")));
+  co_return client::decode_schema_history(std::move(answer.body));
 }
 
 Task<Result<client::TopicInfo>> Client::change_topic(std::string name, client::TopicChange change) {
@@ -235,25 +273,28 @@ Task<Result<void>> Client::produce(std::string topic, std::string payload,
 
 Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
                                                   std::vector<client::BatchRecord> records,
-                                                  std::optional<PartitionId> partition) {
+                                                  std::optional<PartitionId> partition,
+                                                  client::Keys keys) {
   if (records.empty() || records.size() > client::kBatchRecordsMax) {
     co_return Error(Errc::invalid_argument,
                     cat("a batch must have 1 to ", client::kBatchRecordsMax, " records"));
   }
   std::string target = topic_target(topic, "/produce:batch");
   if (partition) target += cat("?partition=", *partition);
+  if (keys == client::Keys::exact && std::ranges::any_of(records, needs_base64)) {
+    std::string lines = client::encode_exact_batch(records);
+    auto sent =
+        co_await call(kAccepted, Method::post, target, std::move(lines), "application/x-ndjson");
+    if (sent) co_return accepted_count(std::move(sent.value().body));
+    // An older server has stored nothing, and gets the binary batch.
+    if (!sent.error().text().ends_with("unknown field \"key_base64\"")) {
+      co_return sent.error();
+    }
+  }
   std::string body = client::encode_batch(records);
   NARAD_CO_TRY(auto answer, co_await call(kAccepted, Method::post, std::move(target),
                                           std::move(body), "application/vnd.narad.batch"));
-  auto document = json::Document::parse(std::move(answer.body), json::kBodyDepthMax);
-  if (document && document.value().root().is(json::Kind::object)) {
-    auto accepted = document.value().root().find("accepted");
-    if (accepted && accepted->is(json::Kind::number)) {
-      if (auto n = accepted->as_uint64()) co_return *n;
-    }
-  }
-  co_return Error(Errc::data_loss,
-                  "the server's response to a batch has no count of accepted records");
+  co_return accepted_count(std::move(answer.body));
 }
 
 Task<Result<std::vector<client::Received>>> Client::consume(std::string topic,
@@ -263,6 +304,7 @@ Task<Result<std::vector<client::Received>>> Client::consume(std::string topic,
   if (options.wait > Nanos(0)) target += cat("&wait=", options.wait.count(), "ns");
   if (options.partition) target += cat("&partition=", *options.partition);
   http::ClientRequest request(Method::get, std::move(target));
+  if (options.max > 1) request.headers.add(kClientHeader, kClientName);
   Nanos timeout = options_.timeout + options.wait;
   NARAD_CO_TRY(auto answer, co_await exchange(std::move(request), timeout, kMessageOrNone));
   std::vector<client::Received> messages;
@@ -289,9 +331,9 @@ Task<Result<std::optional<client::Received>>> Client::replay(std::string topic,
 }
 
 Task<Result<void>> Client::settle_one(std::string topic, std::string handle,
-                                      std::string_view extend) {
+                                      std::string mode_query) {
   std::string target =
-      topic_target(topic, cat("/ack?receipt_handle=", encode_component(handle), extend));
+      topic_target(topic, cat("/ack?receipt_handle=", encode_component(handle), mode_query));
   NARAD_CO_TRY(co_await call(kNoContent, Method::post, std::move(target)));
   co_return ok();
 }
@@ -304,6 +346,10 @@ Task<Result<void>> Client::extend(std::string topic, std::string handle) {
 }
 Task<Result<void>> Client::nack(std::string topic, std::string handle) {
   return settle_one(std::move(topic), std::move(handle), "&extend=0");
+}
+Task<Result<void>> Client::nack(std::string topic, std::string handle, Nanos delay) {
+  return settle_one(std::move(topic), std::move(handle),
+                    cat("&extend=0&delay=", delay.count(), "ns"));
 }
 
 Task<Result<std::vector<client::AckResult>>> Client::settle(std::string topic, client::AckMode mode,
@@ -325,6 +371,17 @@ Task<Result<std::vector<client::AckResult>>> Client::settle(std::string topic, c
 Task<Result<std::vector<client::MemberInfo>>> Client::members() {
   NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, "/v1/cluster/members"));
   co_return client::decode_members(std::move(answer.body));
+}
+
+Task<Result<bool>> Client::forget_member(std::string id) {
+  std::string target = cat("/v1/cluster/members/", encode_component(id), "/forget");
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::post, std::move(target)));
+  auto document = json::Document::parse(std::move(answer.body), json::kBodyDepthMax);
+  if (document && document.value().root().is(json::Kind::object)) {
+    auto voter = document.value().root().find("voter");
+    if (voter && voter->is(json::Kind::boolean)) co_return voter->as_bool();
+  }
+  co_return Error(Errc::data_loss, "the server's response does not describe the removed server");
 }
 
 }  // namespace narad

@@ -9,6 +9,9 @@
 // A Client is used on a single loop. Calls may run concurrently, each on its own pooled connection.
 // Payloads are fetched as base64, so they arrive byte for byte as they were produced.
 //
+// The client works with both values of the server's http.contract, and with older servers. It sends
+// X-Narad-Client only to consume a batch and to read one topic.
+//
 // Errors:
 //  - A response with status 400 or above gives the text "http CODE: <the server's message>" and the
 //  matching Errc. If the server does not know the route, the text ends with "this server does not
@@ -76,7 +79,13 @@ class Client {
   Task<Result<client::TopicPage>> list_topics(std::uint32_t limit, std::string page_token);
   // Returns all topics, fetching every page.
   Task<Result<std::vector<client::TopicInfo>>> all_topics();
+  // Returns the topic with its partitions. A partition whose owner is down is not available(); an
+  // older server fails the whole call instead.
   Task<Result<client::TopicInfo>> topic(std::string name);
+  // Like topic(), but returns the server's JSON text.
+  Task<Result<std::string>> topic_json(std::string name);
+  // Returns the versions of the topic's schema, oldest first.
+  Task<Result<std::vector<client::SchemaVersion>>> schema_history(std::string name);
   Task<Result<client::TopicInfo>> change_topic(std::string name, client::TopicChange change);
   Task<Result<void>> delete_topic(std::string name);
 
@@ -90,10 +99,14 @@ class Client {
   Task<Result<void>> produce(std::string topic, std::string payload,
                              client::ProduceOptions options = {});
   // Produces all of the records or none, and returns the number accepted. Returns invalid_argument
-  // if there are none or more than kBatchRecordsMax.
+  // if there are none or more than kBatchRecordsMax. See also client::refused_record().
+  //
+  // With Keys::exact, a batch with a binary or absent key is sent in base64, which makes it a third
+  // larger. A server that cannot store such keys treats the batch as with Keys::generate_missing.
   Task<Result<std::uint64_t>> produce_batch(std::string topic,
                                             std::vector<client::BatchRecord> records,
-                                            std::optional<PartitionId> partition = {});
+                                            std::optional<PartitionId> partition = {},
+                                            client::Keys keys = client::Keys::generate_missing);
   // Leases up to `max` messages. Returns an empty list if none arrives within `wait`.
   Task<Result<std::vector<client::Received>>> consume(std::string topic,
                                                       client::ConsumeOptions options = {});
@@ -102,20 +115,27 @@ class Client {
   Task<Result<std::optional<client::Received>>> replay(std::string topic, PartitionId partition,
                                                        Offset offset);
 
+  // ack(), extend() and nack() return Errc::gone if the lease has ended; client::gone_code() says
+  // why.
   Task<Result<void>> ack(std::string topic, std::string handle);
   // Restarts the lease's timeout. The handle stays valid.
   Task<Result<void>> extend(std::string topic, std::string handle);
-  // Releases the lease, so that the message can be redelivered immediately.
+  // Releases the lease, so that the message is redelivered after the topic's backoff, if any.
   Task<Result<void>> nack(std::string topic, std::string handle);
+  // Like the call above, but `delay` replaces the topic's backoff. An older server ignores it.
+  Task<Result<void>> nack(std::string topic, std::string handle, Nanos delay);
   // Acks, extends or nacks a batch. Returns one result per handle, in order, or invalid_argument if
   // there are more than kAckHandlesMax.
   Task<Result<std::vector<client::AckResult>>> settle(std::string topic, client::AckMode mode,
                                                       std::vector<std::string> handles);
 
   Task<Result<std::vector<client::MemberInfo>>> members();
+  // Removes a Raft server that has no member record. Returns whether it was a voter.
+  Task<Result<bool>> forget_member(std::string id);
 
-  // Calls any route. `target` begins with "/v1/". If `content_type` is empty, no Content-Type is
-  // sent. Every 2xx status is a success. A redirect is not followed and is returned as an error.
+  // Calls any route. `target` begins with "/v1/". If `content_type` is empty, a POST, PUT or PATCH
+  // is sent as application/json. Every 2xx status is a success. A redirect is not followed and is
+  // returned as an error.
   Task<Result<client::Answer>> call(http::Method method, std::string target, std::string body = {},
                                     std::string content_type = {});
   // Like the call above, but the status must be one in `success`, and a 200 or 201 must have a JSON
@@ -127,7 +147,7 @@ class Client {
  private:
   Task<Result<client::Answer>> exchange(http::ClientRequest request, Nanos timeout,
                                         std::optional<client::Success> success);
-  Task<Result<void>> settle_one(std::string topic, std::string handle, std::string_view extend);
+  Task<Result<void>> settle_one(std::string topic, std::string handle, std::string mode_query);
 
   Env& env_;
   client::ClientOptions options_;

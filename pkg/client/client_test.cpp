@@ -261,5 +261,45 @@ TEST(Client, EmptyTopicName_IsRefusedWithoutARequest) {
   });
 }
 
+TEST(Client, Requests_HaveAContentTypeAndTheHeaderOnlyWhereContract3NeedsThem) {
+  run([](Client& client, Script& script) -> Task<void> {
+    (void)co_await client.nack("t", "h", seconds(2));
+    (void)co_await client.forget_member("n1");
+    (void)co_await client.consume("t");
+    (void)co_await client.consume("t", {.max = 2});
+    (void)co_await client.topic("t");
+    (void)co_await client.schema_history("t");
+    std::vector<std::string> seen;
+    for (const http::Request& r : script.seen) {
+      seen.push_back(cat(r.target, r.headers.get("content-type") ? " typed" : "",
+                         r.headers.get("x-narad-client") ? " named" : ""));
+    }
+    EXPECT_THAT(seen,
+                ::testing::ElementsAre(
+                    "/v1/topics/t/ack?receipt_handle=h&extend=0&delay=2000000000ns typed",
+                    "/v1/cluster/members/n1/forget typed", "/v1/topics/t/consume?encoding=base64",
+                    "/v1/topics/t/consume?encoding=base64&max=2 named", "/v1/topics/t named",
+                    "/v1/topics/t/schema"));
+  });
+}
+
+TEST(Client, Refusals_NameTheReasonOrTheRecord) {
+  run([](Client& client, Script& script) -> Task<void> {
+    script.answer = json_answer(410, R"({"error":"gone","code":"already_acked"})");
+    const auto acked = co_await client.ack("t", "h");
+    EXPECT_EQ(client::gone_code(acked.error()), client::kAlreadyAcked);
+    EXPECT_EQ(client::refused_record(acked.error()), std::nullopt);
+
+    // An older server does not know exact keys, and then gets the binary batch.
+    script.answer =
+        http::error_response(400, R"(record 1: invalid json: unknown field "key_base64")");
+    const std::vector<client::BatchRecord> records = {{"", "x"}};
+    const auto sent = co_await client.produce_batch("t", records, {}, client::Keys::exact);
+    EXPECT_EQ(client::refused_record(sent.error()), 1u);
+    EXPECT_EQ(script.seen.at(1).body, "{\"key_base64\":\"\",\"value_base64\":\"eA==\"}\n");
+    EXPECT_EQ(script.seen.at(2).body, client::encode_batch(records));
+  });
+}
+
 }  // namespace
 }  // namespace narad

@@ -46,6 +46,12 @@ class Reader {
     if (auto v = member(name, json::Kind::boolean)) out = v->as_bool();
     return *this;
   }
+  // Reads a member of any type as its JSON text.
+  Reader& json_text(std::string_view name, std::string& out) {
+    if (error_) return *this;
+    if (auto v = object_.find(name); v && !v->is(json::Kind::null)) out = v->raw();
+    return *this;
+  }
   std::optional<json::Value> member(std::string_view name, json::Kind kind) {
     if (error_) return std::nullopt;
     auto v = object_.find(name);
@@ -95,6 +101,12 @@ Result<PartitionStats> read_stats(json::Value value) {
   r.number("oldest_offset", s.oldest_offset).number("next_offset", s.next_offset);
   r.number("high_watermark", s.high_watermark).number("size_bytes", s.size_bytes);
   r.number("oldest_segment_at", s.oldest_segment_at_s).text("owner_node", s.owner_node);
+  std::string status = "ok";
+  r.text("status", status).text("owner_liveness", s.owner_liveness);
+  if (status != "ok" && s.owner_liveness.empty()) s.owner_liveness = "unknown";
+  if (r.member("committed_offset", json::Kind::number)) {
+    r.number("committed_offset", s.committed_offset.emplace(0));
+  }
   auto copies = r.member("copies", json::Kind::array);
   NARAD_TRY(r.finish());
   for (std::size_t i = 0; copies && i < copies->size(); ++i) {
@@ -116,6 +128,10 @@ Result<TopicInfo> read_topic(json::Value value) {
   r.text("parent", t.parent)
       .number("fanout_delay_ms", t.fanout_delay_ms)
       .flag("replica", t.replica);
+  r.text("id", t.id).number("schema_version", t.schema_version).json_text("schema", t.schema);
+  r.flag("partial", t.partial).number("redelivery_backoff_ms", t.redelivery_backoff_ms);
+  r.number("max_deliveries", t.max_deliveries).text("dead_letter_topic", t.dead_letter_topic);
+  r.flag("dead_letter_topic_deleted", t.dead_letter_topic_deleted);
   auto children = r.member("children", json::Kind::array);
   for (std::size_t i = 0; children && i < children->size(); ++i) {
     json::Value child = children->element(i);
@@ -146,12 +162,18 @@ Result<std::string> read_payload(json::Value payload, std::string_view encoding)
 
 Result<Received> read_received(json::Value value) {
   Received m;
-  std::string encoding;
+  std::string encoding, key_encoding;
   Reader r(value);
   r.text("topic", m.topic).number("partition", m.partition).number("offset", m.offset);
   r.text("key", m.key).text("payload_encoding", encoding).number("timestamp", m.timestamp_s);
-  r.text("receipt_handle", m.receipt_handle);
+  r.text("receipt_handle", m.receipt_handle).number("delivery_count", m.delivery_count);
+  r.text("key_encoding", key_encoding);
   NARAD_TRY(r.finish());
+  if (key_encoding == "base64") {
+    auto key = parse_base64(m.key);
+    if (!key) return malformed("key is not valid base64");
+    m.key = to_text(*key);
+  }
   auto payload = value.find("payload");
   if (!payload) return malformed("a message has no payload");
   NARAD_TRY(m.payload, read_payload(*payload, encoding));
@@ -194,6 +216,15 @@ std::string encode_batch(const std::vector<BatchRecord>& records) {
   return out;
 }
 
+std::string encode_exact_batch(const std::vector<BatchRecord>& records) {
+  std::string out;
+  for (const BatchRecord& r : records) {
+    out += cat(R"({"key_base64":")", to_base64(as_bytes(r.key)), R"(","value_base64":")",
+               to_base64(as_bytes(r.value)), "\"}\n");
+  }
+  return out;
+}
+
 std::string encode_new_topic(const NewTopic& topic) {
   json::Writer w;
   w.begin_object().member("name", topic.name);
@@ -213,6 +244,11 @@ std::string encode_new_topic(const NewTopic& topic) {
   if (topic.fanout_delay_ms != 0) w.member("fanout_delay_ms", topic.fanout_delay_ms);
   if (topic.from_earliest) w.member("from", "earliest");
   if (topic.replica) w.member("replica", true);
+  if (topic.redelivery_backoff_ms != 0) {
+    w.member("redelivery_backoff_ms", topic.redelivery_backoff_ms);
+  }
+  if (topic.max_deliveries != 0) w.member("max_deliveries", topic.max_deliveries);
+  if (!topic.dead_letter_topic.empty()) w.member("dead_letter_topic", topic.dead_letter_topic);
   w.end_object();
   return w.take();
 }
@@ -241,6 +277,11 @@ std::string encode_topic_change(const TopicChange& change) {
     w.member("max_acked_ahead_per_partition", change.max_acked_ahead_per_partition);
   }
   if (!change.schema.empty()) w.key("schema").raw(change.schema);
+  if (change.schema_base_version) w.member("schema_base_version", *change.schema_base_version);
+  if (change.redelivery_backoff_ms)
+    w.member("redelivery_backoff_ms", *change.redelivery_backoff_ms);
+  if (change.max_deliveries) w.member("max_deliveries", *change.max_deliveries);
+  if (change.dead_letter_topic) w.member("dead_letter_topic", *change.dead_letter_topic);
   w.end_object();
   return w.take();
 }
@@ -264,6 +305,23 @@ Result<TopicPage> decode_topic_page(std::string text) {
   return page;
 }
 
+Result<std::vector<SchemaVersion>> decode_schema_history(std::string text) {
+  NARAD_TRY(auto document, parse(std::move(text)));
+  Reader r(document.root());
+  auto list = r.member("versions", json::Kind::array);
+  NARAD_TRY(r.finish());
+  if (!list) return malformed("expected a list of schema versions");
+  std::vector<SchemaVersion> versions;
+  for (std::size_t i = 0; i < list->size(); ++i) {
+    SchemaVersion version;
+    Reader item(list->element(i));
+    item.number("version", version.version).json_text("schema", version.schema);
+    NARAD_TRY(item.finish());
+    versions.push_back(std::move(version));
+  }
+  return versions;
+}
+
 Result<Received> decode_received(std::string text) {
   NARAD_TRY(auto document, parse(std::move(text)));
   return read_received(document.root());
@@ -271,11 +329,14 @@ Result<Received> decode_received(std::string text) {
 
 Result<std::vector<Received>> decode_received_list(std::string text) {
   NARAD_TRY(auto document, parse(std::move(text)));
-  if (!document.root().is(json::Kind::array)) return malformed("expected an array of messages");
+  const json::Value root = document.root();
+  const std::optional<json::Value> list =
+      root.is(json::Kind::object) ? root.find("messages") : root;
+  if (!list || !list->is(json::Kind::array)) return malformed("expected an array of messages");
   std::vector<Received> messages;
-  messages.reserve(document.root().size());
-  for (std::size_t i = 0; i < document.root().size(); ++i) {
-    NARAD_TRY(auto m, read_received(document.root().element(i)));
+  messages.reserve(list->size());
+  for (std::size_t i = 0; i < list->size(); ++i) {
+    NARAD_TRY(auto m, read_received(list->element(i)));
     messages.push_back(std::move(m));
   }
   return messages;
@@ -290,7 +351,7 @@ Result<std::vector<AckResult>> decode_ack_results(std::string text) {
   for (std::size_t i = 0; list && i < list->size(); ++i) {
     AckResult result;
     Reader item(list->element(i));
-    item.text("handle", result.handle).number("status", result.status);
+    item.text("handle", result.handle).number("status", result.status).text("code", result.code);
     NARAD_TRY(item.finish());
     results.push_back(std::move(result));
   }
@@ -341,10 +402,32 @@ std::string error_text(std::string_view body) {
   if (document && document.value().root().is(json::Kind::object)) {
     auto error = document.value().root().find("error");
     if (error && error->is(json::Kind::string) && !error->as_string().empty()) {
-      return std::string(error->as_string());
+      std::string text(error->as_string()), hint, code;
+      Reader(document.value().root()).text("hint", hint).text("code", code);
+      if (!hint.empty()) text += cat(": ", hint);
+      return code.empty() ? text : cat(text, " (", code, ')');
     }
   }
   return std::string(body);
+}
+
+std::string_view gone_code(const Error& error) {
+  if (error.code() != Errc::gone) return {};
+  for (const std::string_view code : {kAlreadyAcked, kLeaseLost}) {
+    if (error.text().ends_with(cat(" (", code, ')'))) return code;
+  }
+  return {};
+}
+
+std::optional<std::size_t> refused_record(const Error& error) {
+  constexpr std::string_view kStatus = "http 400: ", kRecord = "record ";
+  std::string_view text = error.text();
+  if (!text.starts_with("http 4") || text.size() < kStatus.size()) return std::nullopt;
+  text.remove_prefix(kStatus.size());
+  if (!text.starts_with(kRecord)) return std::nullopt;
+  text.remove_prefix(kRecord.size());
+  const auto number = parse_number<std::size_t>(text.substr(0, text.find(':')));
+  return number == 0U ? std::nullopt : number;
 }
 
 }  // namespace narad::client

@@ -1,6 +1,7 @@
 #pragma once
 // The request and response types of the HTTP API, with pure functions that encode and decode them.
 // Times and sizes use the same units as the JSON fields.
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -30,6 +31,13 @@ struct PartitionStats {
   std::int64_t oldest_segment_at_s = 0;  // Unix seconds; 0 when unknown
   std::string owner_node;
   std::vector<PartitionCopy> copies;  // empty unless the topic has replicas or is one
+  // Empty if the owner reported. Otherwise "dead", "unreachable", "unknown" or "unassigned", and
+  // the offsets and sizes are 0.
+  std::string owner_liveness{};
+  // Every message below this offset is acked. Not set if the server does not report it.
+  std::optional<Offset> committed_offset{};
+
+  bool available() const { return owner_liveness.empty(); }
 };
 
 struct TopicInfo {
@@ -47,6 +55,19 @@ struct TopicInfo {
   std::int64_t fanout_delay_ms = 0;
   std::vector<PartitionStats> stats;  // only from Client::topic()
   bool replica = false;
+  std::string id{};                  // changes when the topic is deleted and created again
+  std::uint32_t schema_version = 0;  // 0 without a schema; only from Client::topic()
+  std::string schema{};              // a JSON text; only from Client::topic()
+  bool partial = false;              // some of `stats` are not available()
+  std::int64_t redelivery_backoff_ms = 0;
+  std::uint32_t max_deliveries = 0;  // 0 = no limit
+  std::string dead_letter_topic{};
+  bool dead_letter_topic_deleted = false;
+};
+
+struct SchemaVersion {
+  std::uint32_t version = 0;
+  std::string schema;  // a JSON text
 };
 
 struct ChildInfo {
@@ -80,6 +101,9 @@ struct NewTopic {
   std::string schema{};        // a JSON text
   bool from_earliest = false;  // with a parent: see AttachOptions
   bool replica = false;        // with a parent and no delay
+  std::int64_t redelivery_backoff_ms = 0;
+  std::uint32_t max_deliveries = 0;  // set this and `dead_letter_topic`, or neither
+  std::string dead_letter_topic{};
 };
 
 // 0 and empty mean "unchanged".
@@ -90,24 +114,39 @@ struct TopicChange {
   std::int64_t max_in_flight_per_partition = 0;
   std::int64_t max_acked_ahead_per_partition = 0;
   std::string schema{};
+  // With `schema`: the change is a conflict unless this is the topic's current version.
+  std::optional<std::uint32_t> schema_base_version{};
+  // These three are unchanged if they are not set. 0 or "" turns the setting off.
+  std::optional<std::int64_t> redelivery_backoff_ms{};
+  std::optional<std::uint32_t> max_deliveries{};
+  std::optional<std::string> dead_letter_topic{};
 };
 
 struct Received {
   std::string topic;
   PartitionId partition{0};
   Offset offset{0};
-  std::string key;
+  std::string key;      // any bytes; empty if the message has no key
   std::string payload;  // byte for byte what was produced
   std::int64_t timestamp_s = 0;
   std::string receipt_handle;  // empty on replay
+  // 1 on the first delivery. 0 on replay, and if the server does not count deliveries.
+  std::uint32_t delivery_count = 0;
+};
+
+// How a batch treats the keys of its records.
+enum class Keys : std::uint8_t {
+  generate_missing,  // keys are UTF-8; the server may generate a key for a record without one
+  exact,             // keys are any bytes, and a record without one is stored without one
 };
 
 struct BatchRecord {
-  std::string key;  // empty: the server generates one
+  std::string key;  // see Keys
   std::string value{};
 };
 inline constexpr std::size_t kBatchRecordsMax = 10'000;
 inline constexpr std::size_t kBatchBytesMax = std::size_t{16} << 20;
+inline constexpr std::size_t kMessageBytesMax = std::size_t{1} << 20;
 inline constexpr std::size_t kAckHandlesMax = 1'000;
 inline constexpr std::size_t kConsumeMax = 1'000;
 
@@ -116,8 +155,13 @@ std::string_view to_string(AckMode mode);
 
 struct AckResult {
   std::string handle;
-  int status = 0;  // the status that a single call would return: 204, 400, 410, 503
+  int status = 0;      // the status that a single call would return: 204, 400, 410, 503
+  std::string code{};  // with 410: kAlreadyAcked or kLeaseLost; empty if the server does not say
 };
+// The message is acked, for example by an earlier call whose response was lost.
+inline constexpr std::string_view kAlreadyAcked = "already_acked";
+// The lease ended without an ack, so the message may be delivered again.
+inline constexpr std::string_view kLeaseLost = "lease_lost";
 
 struct MemberInfo {
   std::string id;
@@ -132,6 +176,8 @@ struct MemberInfo {
 
 // `NRB1`, u32 count, then per record u32 key length, u32 value length, key, value.
 std::string encode_batch(const std::vector<BatchRecord>& records);
+// NDJSON with keys and values in base64, which preserves binary and absent keys.
+std::string encode_exact_batch(const std::vector<BatchRecord>& records);
 std::string encode_new_topic(const NewTopic& topic);
 std::string encode_topic_change(const TopicChange& change);
 std::string encode_attach(std::string_view child, const AttachOptions& options);
@@ -141,12 +187,21 @@ std::string encode_attach(std::string_view child, const AttachOptions& options);
 Result<TopicInfo> decode_topic(std::string text);
 Result<TopicPage> decode_topic_page(std::string text);
 Result<std::vector<ChildInfo>> decode_children(std::string text);
+Result<std::vector<SchemaVersion>> decode_schema_history(std::string text);
 Result<Received> decode_received(std::string text);
+// Accepts an array of messages, or an object that holds the array in `messages`.
 Result<std::vector<Received>> decode_received_list(std::string text);
 Result<std::vector<AckResult>> decode_ack_results(std::string text);
 Result<std::vector<MemberInfo>> decode_members(std::string text);
 // Returns the message of an error response: its `error` member, or the trimmed body, or "<empty
-// body>".
+// body>". The members `hint` and `code`, if present, are appended as ": HINT (CODE)".
 std::string error_text(std::string_view body);
+
+// Returns kAlreadyAcked or kLeaseLost for the error of an ack, extend or nack that got a 410.
+// Returns "" for any other error, and if the server does not say which.
+std::string_view gone_code(const Error& error);
+// Returns the record for which Client::produce_batch() was refused, counted from 1. Returns nullopt
+// if the error is not about one record.
+std::optional<std::size_t> refused_record(const Error& error);
 
 }  // namespace narad::client

@@ -119,5 +119,36 @@ TEST(Fanout, ChildrenAndCopies_AreDecoded) {
   EXPECT_EQ(copies.at(1).owner_node, "n2");
 }
 
+TEST(Message, BothListShapes_GiveBinaryKeysAndDeliveryCounts) {
+  const std::string list =
+      R"([{"key":"/wA=","key_encoding":"base64","payload":1,"delivery_count":2}])";
+  for (const std::string& text : {list, R"({"messages":)" + list + "}"}) {
+    const auto messages = decode_received_list(text);
+    ASSERT_TRUE(messages && messages.value().size() == 1) << text;
+    EXPECT_EQ(messages.value()[0].key, std::string("\xff\0", 2));
+    EXPECT_EQ(messages.value()[0].delivery_count, 2u);
+  }
+}
+
+TEST(Topic, RetrySettingsSchemasAndUnavailablePartitions_AreEncodedAndDecoded) {
+  EXPECT_EQ(encode_new_topic({.name = "a", .max_deliveries = 3, .dead_letter_topic = "d"}),
+            R"({"name":"a","max_deliveries":3,"dead_letter_topic":"d"})");
+  EXPECT_EQ(
+      encode_topic_change({.schema = "true", .schema_base_version = 0, .redelivery_backoff_ms = 0}),
+      R"({"schema":true,"schema_base_version":0,"redelivery_backoff_ms":0})");
+  const auto t = decode_topic(
+      R"({"schema_version":2,"schema":{"a":1},"max_deliveries":3,"partial":true,"partition_stats":[)"
+      R"({"status":"ok"},{"status":"owner_unavailable","owner_liveness":"dead"},{}]})");
+  ASSERT_TRUE(t) << t.error().text();
+  const TopicInfo& info = t.value();
+  EXPECT_EQ(std::tuple(info.schema_version, info.schema, info.max_deliveries, info.partial),
+            std::tuple(2u, R"({"a":1})", 3u, true));
+  EXPECT_TRUE(info.stats.at(0).available() && info.stats.at(2).available());
+  EXPECT_EQ(info.stats.at(1).owner_liveness, "dead");
+  const auto history = decode_schema_history(R"({"versions":[{"version":1,"schema":true}]})");
+  ASSERT_TRUE(history);
+  EXPECT_EQ(history.value().at(0).schema, "true");
+}
+
 }  // namespace
 }  // namespace narad::client

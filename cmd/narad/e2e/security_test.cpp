@@ -344,7 +344,7 @@ TEST_F(Security, ClientCommands_LogInWithFlagsEnvironmentAndContext) {
   EXPECT_EQ(narad(broker, {"topic", "ls"}).exit.code, 1);
   EXPECT_EQ(narad(broker, {"topic", "ls", "-u", "admin", "-p", "first"}).exit.code, 0);
   EXPECT_EQ(narad(broker, {"topic", "ls", "-p", "wrong"}, root).err,
-            "narad: http 401: authentication required\n")
+            "narad: http 401: authentication required: the user name or password is wrong\n")
       << "a flag wins over the environment";
   ASSERT_EQ(
       narad(broker, {"ctx", "add", "here", "--server", cat("http://127.0.0.1:", broker.port()),

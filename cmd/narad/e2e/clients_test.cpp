@@ -1,0 +1,179 @@
+// Runs docs/clients.md, and the CLI's commands for topics and messages, under both contracts.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "cmd/narad/e2e/cluster.h"
+#include "cmd/narad/e2e/manual_page.h"
+#include "pkg/base/text.h"
+
+namespace narad::e2e {
+namespace {
+
+using std::chrono::seconds;
+using ::testing::ContainsRegex;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+// Contract 3 refuses more requests than contract 2, so a pass under it covers both.
+TEST(ClientsPage, EveryCommand_Works) {
+  const Ran ran = run_page("docs/clients.md", {.setup = "", .env = {{"NARAD_HTTP_CONTRACT", "3"}}});
+  ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  for (const char* expected :
+       {R"("payload":{"order":1})", "charged 25 for order 2", "charged 40 for order 3",
+        "delivery 3 failed", R"("payload":{"order": 4})", R"("payload":{"order":7})"}) {
+    EXPECT_THAT(ran.out, HasSubstr(expected));
+  }
+}
+
+// The parameter is the value of http.contract.
+class ClientCommands : public ::testing::TestWithParam<int> {
+ protected:
+  static BrokerOptions broker_options() {
+    BrokerOptions options;
+    options.env["NARAD_HTTP_CONTRACT"] = cat(GetParam());
+    return options;
+  }
+  void SetUp() override { ASSERT_TRUE(broker_.start()) << broker_.why(); }
+
+  ChildOptions options() const {
+    ChildOptions o;
+    o.env = {{"NARAD_ADDR", cat("http://127.0.0.1:", broker_.port())},
+             {"NARAD_CONFIG_DIR", directory_ / "config"}};
+    o.cwd = directory_.path();
+    return o;
+  }
+  static std::vector<std::string> shell(const std::string& script) {
+    return {"/usr/bin/env", "bash", "-ec",
+            cat("narad() { '", narad_binary(), "' \"$@\"; }\n", script)};
+  }
+  Ran sh(const std::string& script) const { return run(shell(script), options()); }
+  std::string good(const std::string& script) const {
+    const Ran ran = sh(script);
+    EXPECT_EQ(ran.exit.code, 0) << script << "\n" << ran.out << ran.err;
+    return ran.out;
+  }
+  bool holds(const std::string& topic, int records) const {
+    return await_records(broker_.port(), topic, records, seconds(20));
+  }
+
+  TempDir directory_;
+  Broker broker_{directory_ / "data", broker_options()};
+};
+
+TEST_P(ClientCommands, TopicSettings_MeanTheSameUnderBothContracts) {
+  const auto retention = [](std::int64_t ms) {
+    return HasSubstr(cat("\"retention_ms\": ", ms, ','));
+  };
+  EXPECT_THAT(good("narad topic add t --retention 0"), retention(604'800'000));
+  EXPECT_THAT(good("narad topic edit t --retention forever"), retention(0));
+  EXPECT_THAT(good("narad topic edit t --retention 0"), retention(604'800'000));
+  EXPECT_THAT(good("narad topic add dlq --retention forever"), retention(0));
+
+  good("narad topic edit t --max-deliveries 4 --dead-letter-topic dlq --redelivery-backoff 2s");
+  EXPECT_EQ(good("narad topic schema t --current"), "no schema\n");
+  good(R"(echo '{"type":"integer"}' | narad topic edit t --schema - --schema-base-version 0)");
+  write_text(directory_ / "s.json", R"({"type":"number"})");
+  EXPECT_THAT(sh("narad topic edit t --schema @s.json --schema-base-version 7").err,
+              HasSubstr("409"));
+  good("narad topic edit t --schema @s.json --schema-base-version 1");
+  EXPECT_EQ(good("narad topic schema t --current"), "{\n  \"type\": \"number\"\n}\n");
+  EXPECT_THAT(good("narad topic schema t"), HasSubstr("integer"));
+  EXPECT_THAT(sh("narad topic edit t --schema s.json").err, HasSubstr("@FILE"));
+  const std::string info = good("narad topic info t");
+  for (const char* setting :
+       {R"("schema_version": 2)", R"("max_deliveries": 4)", R"("redelivery_backoff_ms": 2000)",
+        R"("dead_letter_topic": "dlq")"}) {
+    EXPECT_THAT(info, HasSubstr(setting));
+  }
+  EXPECT_THAT(good("narad topic edit t --max-deliveries 0"), Not(HasSubstr("dlq")));
+}
+
+TEST_P(ClientCommands, BodylessAndBatchRequests_PassTheGuards) {
+  good("narad topic add t; narad bench t --count 200 --batch 50 --workers 2");
+  EXPECT_THAT(good("narad cluster rebalance --dry-run; narad cluster members --detail -o text"),
+              HasSubstr("TO DISPATCH"));
+  EXPECT_THAT(sh("narad cluster members forget nobody").err, HasSubstr("http 404"));
+}
+
+TEST_P(ClientCommands, PubLines_StopsAtTheRefusedLineAndSubTakesOnlyItsCount) {
+  good(R"(narad topic add t --partitions 1 --schema '{"type":"integer"}')");
+  const Ran pub = sh("(seq 1500; echo; echo x; echo 9) >in; narad pub t --lines in");
+  EXPECT_EQ(pub.exit.code, 1);
+  EXPECT_THAT(pub.err, HasSubstr("refused line 1502: "));
+  EXPECT_THAT(pub.err, HasSubstr("accepted lines 1 to 1500 (1500 messages); nothing after"));
+  ASSERT_TRUE(holds("t", 1500));
+  EXPECT_EQ(good("narad sub t --count 2 --raw"), "1\n2\n");
+  EXPECT_THAT(good("narad sub t --count 1 -o jsonl"),
+              ContainsRegex(R"("payload":3,"timestamp":[0-9]+,"delivery_count":1)"));
+}
+
+TEST_P(ClientCommands, PubLines_SendsALineWhileThePipeStaysOpen) {
+  good("narad topic add t");
+  // The writer continues only after its first line has been consumed.
+  good("(echo first; narad sub t --count 1 --raw >got; printf last) | narad pub t --lines");
+  EXPECT_EQ(read_text(directory_ / "got"), "\"first\"\n");
+  EXPECT_EQ(good("narad sub t --count 1 --raw"), "\"last\"\n");
+}
+
+TEST_P(ClientCommands, Redrive_KeepsKeysAndBytesAndPassesARefusedMessage) {
+  good(R"(narad topic add dlq --partitions 1 --max-acked-ahead 5
+          narad topic add t --partitions 1 --schema '{"type":"integer"}')");
+  const auto produce = [&](const std::string& query, const std::string& payload) {
+    const auto answer = broker_.client().request("POST", "/v1/topics/dlq/produce" + query, payload,
+                                                 {{"X-Narad-Client", "test"}});
+    ASSERT_TRUE(answer && answer->status == 202);
+  };
+  produce("?key=bad", "\xff");
+  produce("?key=%FF%00", " 1 ");
+  produce("", "2");
+  good("seq 3 250 | narad pub dlq --lines");
+  ASSERT_TRUE(holds("dlq", 251));
+  const Ran redrive = sh("narad topic redrive dlq --to t");
+  EXPECT_EQ(redrive.exit.code, 1);
+  EXPECT_EQ(redrive.out, "moved 250 messages from dlq to t; 1 was refused and stays in dlq\n");
+  ASSERT_TRUE(holds("t", 250));
+  EXPECT_THAT(good("narad replay t --partition 0 --to 1"), HasSubstr("key=ff00 (binary)"));
+  const std::string moved = good("narad sub t --count 2 -o jsonl");
+  EXPECT_THAT(moved, HasSubstr(R"("key":"/wA=","key_encoding":"base64","payload": 1 ,)"));
+  EXPECT_THAT(moved, HasSubstr(R"("offset":1,"payload":2,)"));
+  EXPECT_THAT(good("narad sub dlq --count 1 -o jsonl"),
+              HasSubstr(R"("key":"bad","payload":"/w==")"));
+}
+
+TEST_P(ClientCommands, Redrive_EndsWhileMessagesReturnAndLosesNoneIfTheTargetFails) {
+  good("narad topic add dlq --partitions 1; narad topic add t; seq 300 | narad pub dlq --lines");
+  good("narad topic add closed --parent t --delay 1h; narad topic attach t dlq");
+  ASSERT_TRUE(holds("dlq", 300));
+  const Ran failed = sh("narad topic redrive dlq --to closed");
+  EXPECT_EQ(failed.exit.code, 1);
+  EXPECT_EQ(failed.out, "moved 0 messages from dlq to closed\n");
+  // The fan-out copies every message back.
+  EXPECT_EQ(good("narad topic redrive dlq --to t"), "moved 300 messages from dlq to t\n");
+}
+
+INSTANTIATE_TEST_SUITE_P(Contract, ClientCommands, ::testing::Values(2, 3),
+                         ::testing::PrintToStringParamName());
+
+TEST(ClientCommandsWithANodeDown, UnavailablePartition_IsNamedWithItsOwner) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.start());
+  cluster.create_topic("t", 3);
+  const auto narad = [&](std::vector<std::string> words) {
+    words.insert(words.begin(), {narad_binary(), "-s", cat("127.0.0.1:", cluster.node(0).port())});
+    return run(std::move(words));
+  };
+  ASSERT_THAT(narad({"topic", "info", "t"}).out, HasSubstr(Cluster::id(2)));
+  cluster.node(2).kill9();
+  const auto named =
+      ContainsRegex(cat("partition . of t is unavailable: its owner ", Cluster::id(2)));
+  const Ran info = narad({"topic", "info", "t"});
+  EXPECT_EQ(info.exit.code, 0);
+  EXPECT_THAT(info.err, named);
+  EXPECT_THAT(narad({"server", "report"}).out, HasSubstr("[1 of 3 partitions unavailable]"));
+  const Ran peek = narad({"sub", "t", "--peek"});
+  EXPECT_EQ(peek.exit.code, 1);
+  EXPECT_THAT(peek.err, named);
+}
+
+}  // namespace
+}  // namespace narad::e2e
