@@ -110,8 +110,8 @@ Task<void> produce_records(Session& session, salvage::Outbox& outbox, SalvageRep
     std::vector<client::BatchRecord> records;
     records.reserve(batch.size());
     for (const salvage::Record& record : batch) records.push_back({record.key, record.payload});
-    auto sent =
-        co_await session.client.produce_batch(report.destination, std::move(records), partition);
+    auto sent = co_await session.client.produce_batch(report.destination, std::move(records),
+                                                      partition, client::Keys::exact);
     if (sent && sent.value() != batch.size()) {
       sent = Error(Errc::data_loss, cat("the server accepted ", sent.value(), " of ", batch.size(),
                                         " records; check its address"));

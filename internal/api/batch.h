@@ -1,17 +1,22 @@
 #pragma once
-// Parsers for the request bodies of `produce:batch`. They are pure functions that accept arbitrary
-// bytes and return either the records or an error that names the first invalid record, counting
-// from 1. There are two formats:
+// Parsers for the request bodies of the two batch produce routes. They are pure functions that
+// accept arbitrary bytes and return either the records or an error that names the first invalid
+// record. There are three formats:
 //
-// application/vnd.narad.batch: "NRB1", a u32 record count, and then for each record a u32 key
-// length, a u32 value length, the key and the value. Integers are little-endian. No bytes may
-// follow the last record.
+// binary (`produce:batch`, application/vnd.narad.batch): "NRB1", a u32 record count, and then for
+// each record a u32 key length, a u32 value length, the key and the value. Integers are
+// little-endian. No bytes may follow the last record.
 //
-// application/x-ndjson: one object per line, either {"key":…,"value":…} or
-// {"key":…,"value_base64":…}. For a string value, the message is the string's content. For any
-// other JSON value, the message is its JSON text, byte for byte. Blank lines are skipped.
+// ndjson (`produce:batch`, application/x-ndjson): one object per line, with `value` or
+// `value_base64`, and optionally `key` or `key_base64`. For a string value, the message is the
+// string's content. For any other JSON value, the message is its JSON text, byte for byte. Blank
+// lines are skipped.
 //
-// If a key is empty or missing, the server generates one.
+// json (`produce/batch`): {"messages":[…]}. Each element has `payload`, and optionally
+// `payload_encoding`, `key`, `key_encoding` and `partition`. Without an encoding, the message is
+// the payload's JSON text, byte for byte, so a string keeps its quotes.
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,14 +25,35 @@
 
 namespace narad::api {
 
+enum class BatchFormat : std::uint8_t { binary, ndjson, json };
+
+inline constexpr std::size_t kJsonBatchMessagesMax = 1'000;
+
+// How the server treats a key.
+enum class KeyRule : std::uint8_t {
+  text,   // it must be UTF-8, and an empty one is replaced by a generated key
+  exact,  // it may be any bytes, and an empty one means that the message has no key
+};
+
 struct BatchRecord {
   std::string key;
   std::string value;  // 1 to kMessageBytesMax bytes
+  KeyRule key_rule = KeyRule::text;
+  std::uint32_t line = 0;                    // ndjson only; counted from 1
+  std::optional<std::uint64_t> partition{};  // json only; not yet checked against the topic
 };
 
-// Errors: invalid_argument (malformed, an empty batch or value, a key over kKeyBytesMax or not
-// UTF-8, more than kBatchRecordsMax records) or too_large (a value over kMessageBytesMax).
-Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body);
-Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body);
+// Returns the start of an error text about the record at `index`, which counts from 0: "record 1"
+// (binary), "record 1: line 3" (ndjson) or "message 0" (json). Clients parse these texts.
+std::string record_name(BatchFormat format, std::size_t index, std::uint32_t line = 0);
+
+// Errors: invalid_argument (malformed, an empty batch or value, a key that is over kKeyBytesMax or
+// breaks its rule, too many records) or too_large (a value over kMessageBytesMax).
+// `key_base64` and all keys of the json format follow KeyRule::exact.
+Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body,
+                                                    KeyRule rule = KeyRule::text);
+Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body,
+                                                    KeyRule rule = KeyRule::text);
+Result<std::vector<BatchRecord>> parse_json_batch(std::string_view body);
 
 }  // namespace narad::api

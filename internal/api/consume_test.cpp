@@ -13,10 +13,11 @@ TEST(Consume, OneMessage_IsTheObjectOfTheContract) {
   const auto response = f.get("/v1/topics/orders/consume");
   EXPECT_EQ(response.status, 200);
   EXPECT_EQ(response.content_type, "application/json");
-  EXPECT_EQ(response.body,
-            R"({"topic":"orders","partition":2,"offset":0,"key":"customer-42",)"
-            R"("payload":{"order_id":"ord_123"},"timestamp":1783615560,"receipt_handle":"2:0:17"})"
-            "\n");
+  EXPECT_EQ(
+      response.body,
+      R"({"topic":"orders","partition":2,"offset":0,"key":"customer-42",)"
+      R"("payload":{"order_id":"ord_123"},"timestamp":1783615560,"receipt_handle":"2:0:17","delivery_count":1})"
+      "\n");
   ASSERT_EQ(f.broker.consumes.size(), 1u);
   EXPECT_EQ(f.broker.consumes[0].max, 1u);
   EXPECT_EQ(f.broker.consumes[0].wait, Nanos(0));
@@ -82,11 +83,12 @@ TEST(Consume, Max_AnswersAListEvenOfOne) {
   f.broker.queue.push_back(leased(0, 4, 1, "", "1"));
   f.broker.queue.push_back(leased(1, 9, 2, "k", "text"));
   auto response = f.get("/v1/topics/orders/consume?max=2");
-  EXPECT_EQ(response.body,
-            R"([{"topic":"orders","partition":0,"offset":4,"payload":1,"timestamp":1783615560,)"
-            R"("receipt_handle":"0:4:1"},{"topic":"orders","partition":1,"offset":9,"key":"k",)"
-            R"("payload":"text","timestamp":1783615560,"receipt_handle":"1:9:2"}])"
-            "\n");
+  EXPECT_EQ(
+      response.body,
+      R"([{"topic":"orders","partition":0,"offset":4,"payload":1,"timestamp":1783615560,)"
+      R"("receipt_handle":"0:4:1","delivery_count":1},{"topic":"orders","partition":1,"offset":9,"key":"k",)"
+      R"("payload":"text","timestamp":1783615560,"receipt_handle":"1:9:2","delivery_count":1}])"
+      "\n");
   f.broker.queue.push_back(leased(0, 5, 3, "", "1"));
   response = f.get("/v1/topics/orders/consume?max=1");
   EXPECT_TRUE(response.body.starts_with("[{") && response.body.ends_with("}]\n"));
@@ -115,13 +117,13 @@ TEST(Consume, AcceptLines_AnswersOneMessageALine) {
   EXPECT_EQ(
       response.body,
       R"({"topic":"orders","partition":0,"offset":4,"payload":"ewp9","payload_encoding":"base64",)"
-      R"("timestamp":1783615560,"receipt_handle":"0:4:1"})"
+      R"("timestamp":1783615560,"receipt_handle":"0:4:1","delivery_count":1})"
       "\n"
       R"({"topic":"orders","partition":0,"offset":5,"payload":"YQ1i","payload_encoding":"base64",)"
-      R"("timestamp":1783615560,"receipt_handle":"0:5:2"})"
+      R"("timestamp":1783615560,"receipt_handle":"0:5:2","delivery_count":1})"
       "\n"
       R"({"topic":"orders","partition":0,"offset":6,"payload":"ab","timestamp":1783615560,)"
-      R"("receipt_handle":"0:6:3"})"
+      R"("receipt_handle":"0:6:3","delivery_count":1})"
       "\n");
 }
 
@@ -228,7 +230,7 @@ TEST(Consume, ResponsesThatAreNotRead_StayWithinTheBudgetAndTheRestIsGivenBack) 
   for (;;) {
     http::Response response = consume();
     EXPECT_EQ(response.body.size() / 500'000 + f.broker.settled.size(), 10u);
-    for (const auto& [handle, mode] : f.broker.settled) EXPECT_EQ(mode, SettleMode::nack);
+    for (const auto& [handle, mode] : f.broker.settled) EXPECT_EQ(mode, SettleMode::release);
     if (response.status != 200) {
       EXPECT_EQ(response.status, 503);
       EXPECT_EQ(response.headers.get("Retry-After"), "1");
@@ -241,6 +243,112 @@ TEST(Consume, ResponsesThatAreNotRead_StayWithinTheBudgetAndTheRestIsGivenBack) 
   EXPECT_EQ(f.get("/v1/topics").status, 200) << "small responses always go out";
   unread.clear();
   EXPECT_EQ(consume().status, 200);
+}
+
+TEST(Consume, BinaryKeyAndDeliveryCount_AreInTheMessage) {
+  Fixture f;
+  f.topic("t");
+  f.broker.queue.push_back(leased(0, 1, 2, "\xff", "1"));
+  f.broker.queue.back().delivery_count = 7;
+  EXPECT_EQ(f.get("/v1/topics/t/consume").body,
+            R"({"topic":"t","partition":0,"offset":1,"key":"/w==","key_encoding":"base64",)"
+            R"("payload":1,"timestamp":1783615560,"receipt_handle":"0:1:2","delivery_count":7})"
+            "\n");
+}
+
+TEST(Consume, MaxWithContract3_WrapsTheListUnlessLinesAreAccepted) {
+  Fixture f;
+  f.topic("t");
+  const auto consume = [&](const char* query) {
+    f.broker.queue = {leased(0, 1, 2, "", "1"), leased(0, 2, 3, "", "2")};
+    return f.get(cat("/v1/topics/t/consume", query)).body;
+  };
+  const std::string array = consume("?max=2"), single = consume("");
+  EXPECT_EQ(f.broker.consumes[0].bytes_max, 0u);
+  f.headers["X-Narad-Client"] = "test";
+  EXPECT_EQ(consume("?max=2"), cat("{\"messages\":", array.substr(0, array.size() - 1), "}\n"));
+  EXPECT_EQ(f.broker.consumes.back().bytes_max, 4u << 20);
+  EXPECT_EQ(consume(""), single);
+  f.headers["Accept"] = "application/x-ndjson";
+  EXPECT_EQ(consume("?max=1"), single);
+}
+
+TEST(Consume, MaxWithContract3_SendsAtMost8MiBButAlwaysOneMessage) {
+  Fixture f;
+  f.topic("t");
+  f.headers["X-Narad-Client"] = "test";
+  // In JSON, each of these bytes takes six.
+  for (const std::size_t bytes : {std::size_t{1} << 20, std::size_t{2} << 20}) {
+    f.broker.settled.clear();
+    f.broker.queue = {leased(0, 1, 1, "", std::string(bytes, '\1')),
+                      leased(0, 2, 2, "", std::string(1 << 19, '\1')), leased(0, 3, 3, "", "1")};
+    const auto response = f.get("/v1/topics/t/consume?max=10");
+    EXPECT_EQ(response.body.size() / 1000, 6 * bytes / 1000);
+    EXPECT_TRUE(response.body.ends_with("}]}\n"));
+    ASSERT_EQ(f.broker.settled.size(), 2u);
+    EXPECT_EQ(f.broker.settled[0].first.offset, Offset(2));
+    EXPECT_EQ(f.broker.settled[0].second, SettleMode::release);
+  }
+}
+
+TEST(Consume, WaitAboveTheCeiling_IsReported) {
+  Fixture f;
+  f.topic("t");
+  EXPECT_FALSE(f.get("/v1/topics/t/consume?wait=10s").headers.get("X-Narad-Wait-Clamped"));
+  EXPECT_EQ(f.get("/v1/topics/t/consume?wait=11s").headers.get("X-Narad-Wait-Clamped"), "10s");
+  f.broker.queue.push_back(leased(0, 1, 2, "", "1"));
+  EXPECT_EQ(f.get("/v1/topics/t/consume?wait=1h").headers.get("X-Narad-Wait-Clamped"), "10s");
+}
+
+TEST(Consume, EveryResponse_ForbidsCaching) {
+  Fixture f;
+  f.topic("t");
+  f.broker.queue.push_back(leased(0, 1, 2, "", "1"));
+  for (const char* rest : {"t/consume", "t/consume", "t/consume?partition=0&offset=0",
+                           "t/consume?max=0", "nope/consume"}) {
+    EXPECT_TRUE(f.get(cat("/v1/topics/", rest)).no_store) << rest;
+  }
+}
+
+TEST(Consume, OwnerThatIsDown_SaysWhenToRetry) {
+  Fixture f;
+  f.topic("t");
+  f.broker.refuse_consume.emplace(Errc::owner_down, "node n2 is down");
+  const auto response = f.get("/v1/topics/t/consume?partition=0");
+  EXPECT_EQ(response.status, 503);
+  EXPECT_EQ(response.headers.get("Retry-After"), "1");
+}
+
+// Makes a second request while the broker works on the first.
+Task<void> consume_meanwhile(Fixture* f, std::string target, http::Response* response) {
+  http::Request request;
+  request.method = http::Method::get;
+  request.target = std::move(target);
+  request.peer = std::make_shared<const Endpoint>(Endpoint{"127.0.0.1", 1});
+  request.match = f->api->router().match(request.method, request.path());
+  if (f->broker.consumes.size() == 1) *response = co_await f->api->handle(std::move(request));
+}
+
+TEST(Consume, BeyondTheInFlightLimit_Is429) {
+  Options options;
+  options.max_consumes_in_flight = 10;
+  Fixture f(options);
+  f.topic("t");
+  const auto beside_eight = [&](const char* query) {
+    http::Response second;
+    f.broker.consumes.clear();
+    f.broker.before_consume = [&] {
+      return consume_meanwhile(&f, cat("/v1/topics/t/consume", query), &second);
+    };
+    EXPECT_EQ(f.get("/v1/topics/t/consume?max=8").status, 204);
+    f.broker.before_consume = {};
+    return second;
+  };
+  const http::Response refused = beside_eight("?max=3");
+  EXPECT_EQ(refused.status, 429);
+  EXPECT_EQ(refused.headers.get("Retry-After"), "1");
+  EXPECT_EQ(beside_eight("?max=2").status, 204);
+  EXPECT_EQ(f.get("/v1/topics/t/consume?max=1000").status, 204);
 }
 
 }  // namespace

@@ -27,6 +27,17 @@ void append_base64(std::string& out, std::string_view payload) {
   out += R"(","payload_encoding":"base64")";
 }
 
+void append_key(std::string& out, std::string_view key) {
+  out += R"(,"key":)";
+  if (is_utf8(key)) {
+    append_json_string(out, key);
+    return;
+  }
+  out += '"';
+  out += to_base64(as_bytes(key));
+  out += R"(","key_encoding":"base64")";
+}
+
 void append_payload(std::string& out, std::string_view payload, MessageFormat format) {
   if (format.base64 || (format.lines && payload.find_first_of("\r\n") != std::string_view::npos)) {
     append_base64(out, payload);
@@ -44,7 +55,7 @@ void append_payload(std::string& out, std::string_view payload, MessageFormat fo
 }  // namespace
 
 void append_message(std::string& out, std::string_view topic, PartitionId partition,
-                    const StoredRecord& record, const ReceiptHandle* handle, MessageFormat format) {
+                    const StoredRecord& record, const LeaseFields* lease, MessageFormat format) {
   // Topic names contain only A-Z a-z 0-9 . _ -, so they need no escaping.
   out += R"({"topic":")";
   out += topic;
@@ -52,22 +63,20 @@ void append_message(std::string& out, std::string_view topic, PartitionId partit
   append_number(out, partition.value());
   out += R"(,"offset":)";
   append_number(out, record.offset.value());
-  if (!record.key.empty()) {
-    out += R"(,"key":)";
-    append_json_string(out, record.key);
-  }
+  if (!record.key.empty()) append_key(out, record.key);
   out += R"(,"payload":)";
   append_payload(out, record.payload, format);
   out += R"(,"timestamp":)";
   append_number(out, floor_to_seconds(record.commit_time));
-  if (handle != nullptr) {
+  if (lease != nullptr) {
     out += R"(,"receipt_handle":")";
-    append_number(out, handle->partition.value());
+    append_number(out, lease->handle.partition.value());
     out += ':';
-    append_number(out, handle->offset.value());
+    append_number(out, lease->handle.offset.value());
     out += ':';
-    append_number(out, handle->nonce);
-    out += '"';
+    append_number(out, lease->handle.nonce);
+    out += R"(","delivery_count":)";
+    append_number(out, lease->delivery_count);
   }
   out += '}';
 }

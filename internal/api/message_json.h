@@ -14,11 +14,18 @@ struct MessageFormat {
   bool lines = false;   // NDJSON: encode a payload that contains CR or LF as base64
 };
 
+// What a leased message has in addition to its record.
+struct LeaseFields {
+  ReceiptHandle handle;
+  std::uint32_t delivery_count = 1;
+};
+
 // Appends the message object to `out`, without a newline. The order of its keys is part of the API.
 // The payload is embedded unchanged if it is a single JSON value, written as a string if it is
-// UTF-8, and otherwise written as base64 with `payload_encoding`. For a replay, `handle` is null
-// and `receipt_handle` is omitted.
+// UTF-8, and otherwise written as base64 with `payload_encoding`. A key that is not UTF-8 is
+// written as base64 with `key_encoding`, and an empty key is omitted. For a replay, `lease` is
+// null, and `receipt_handle` and `delivery_count` are omitted.
 void append_message(std::string& out, std::string_view topic, PartitionId partition,
-                    const StoredRecord& record, const ReceiptHandle* handle, MessageFormat format);
+                    const StoredRecord& record, const LeaseFields* lease, MessageFormat format);
 
 }  // namespace narad::api

@@ -20,8 +20,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const auto& r : records.value()) {
     NARAD_ASSERT(!r.value.empty() && r.value.size() <= narad::api::kMessageBytesMax);
     NARAD_ASSERT(r.key.size() <= narad::api::kKeyBytesMax);
-    again += "{\"key\":";
-    narad::append_json_string(again, r.key);
+    again += "{\"key_base64\":\"" + narad::to_base64(narad::as_bytes(r.key)) + '"';
     again += ",\"value_base64\":\"" + narad::to_base64(narad::as_bytes(r.value)) + "\"}\n";
 
     narad::StoredRecord stored;

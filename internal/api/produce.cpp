@@ -1,4 +1,5 @@
 // Handlers for produce, singly and in batches.
+#include <algorithm>
 #include <array>
 #include <charconv>
 
@@ -11,8 +12,10 @@
 namespace narad::api {
 namespace {
 
-// A message or batch larger than this is validated in a blocking job instead of on the loop.
-constexpr std::size_t kValidateInlineBytesMax = 32 << 10;
+using Records = std::vector<BatchRecord>;
+
+// A batch larger than this is parsed in a blocking job instead of on the loop.
+constexpr std::size_t kParseInlineBytesMax = 1 << 20;
 
 // Generates a key for a message without one: "key-1", "key-2", … "key-a", from a per-process
 // counter in base 36.
@@ -23,51 +26,163 @@ std::string next_key(Context& context) {
   return cat("key-", std::string_view(digits.data(), end));
 }
 
+// Returns the topic's partitions in turn. The first is chosen at random, so that nodes do not all
+// begin with the same one.
+PartitionId next_partition(Context& context, const Topic& topic) {
+  auto& turns = context.keyless_turns;
+  auto turn = turns.find(topic.incarnation);
+  if (turn == turns.end()) {
+    // Forget the counters once most of them belong to deleted topics.
+    if (turns.size() > 2 * context.broker.view()->topics.size()) turns.clear();
+    turn = turns.emplace(topic.incarnation, context.env.random.next() % topic.partitions).first;
+  }
+  return PartitionId(static_cast<std::uint32_t>(turn->second++ % topic.partitions));
+}
+
+KeyRule key_rule_of(const Context& context, const http::Request& request) {
+  return uses_contract_3(context, request) ? KeyRule::exact : KeyRule::text;
+}
+
 // The topic's row and schema, looked up once per request.
 struct Destination {
   metastore::TopicRowPtr row;
   SchemaPtr schema;  // null if any payload is accepted
+  // Whether all members support KeyRule::exact. An older owner refuses to commit a message without
+  // a key, and an older node gives consumers U+FFFD for the bytes of a key that are not UTF-8.
+  bool exact_keys = false;
 };
 
 // The API reports a missing topic (404) before a conflict (409) and before any other error that
 // depends on the topic.
 Result<Destination> find_destination(Context& context, const std::string& name) {
+  const metastore::ViewPtr view = context.broker.view();
   Destination to;
-  to.row = context.broker.view()->topics.get(name);
+  to.row = view->topics.get(name);
   if (to.row == nullptr) return Error(Errc::not_found, "topic not found");
   if (to.row->topic.role == TopicRole::child && to.row->topic.fanout_delay_ms > 0) {
     context.http_metrics.rejected(name, "delayed_child");
     return Error(Errc::conflict, "direct produce to a delayed child topic is not allowed");
   }
   NARAD_TRY(to.schema, context.schemas.get(*to.row));
+  to.exact_keys = view->feature_level >= kClientsFeatureLevel;
   return to;
 }
 
-MessagePtr make_message(Context& context, const Topic& topic, std::string key,
-                        std::optional<PartitionId> pinned, std::string payload, UnixMillis now) {
+bool has_binary_key(const BatchRecord& record) { return !is_utf8(record.key); }
+
+// REQUIRES: the record's partition, if it has one, exists.
+MessagePtr make_message(Context& context, const Destination& to, BatchRecord&& record,
+                        UnixMillis now) {
+  const Topic& topic = to.row->topic;
   auto message = std::make_shared<Message>();
   message->incarnation = topic.incarnation;
   message->topic = topic.name;
-  message->key = key.empty() ? next_key(context) : std::move(key);
-  message->partition = pinned ? *pinned : partition_of_key(message->key, topic.partitions);
+  const bool may_lack_key = record.key_rule == KeyRule::exact && to.exact_keys;
+  message->key = record.key.empty() && !may_lack_key ? next_key(context) : std::move(record.key);
+  if (record.partition) {
+    message->partition = PartitionId(static_cast<std::uint32_t>(*record.partition));
+  } else if (message->key.empty()) {
+    message->partition = next_partition(context, topic);
+  } else {
+    message->partition = partition_of_key(message->key, topic.partitions);
+  }
   message->accepted_at = now;
-  message->payload = std::move(payload);
+  message->payload = std::move(record.value);
   return message;
 }
 
-// The number of the first record that violates the schema, and the violation.
-struct InvalidRecord {
-  std::size_t number;
-  Error why;
+Result<void> check_partition(const Destination& to, std::optional<std::uint64_t> partition) {
+  if (partition) {
+    NARAD_TRY(partition_in(to.row->topic, *partition));
+  }
+  return ok();
+}
+
+// Validates the first `count` records. REQUIRES: the destination has a schema.
+Task<std::optional<InvalidPayload>> check_schema(Context& context, const Destination& to,
+                                                 std::shared_ptr<const Records> records,
+                                                 std::size_t count) {
+  std::vector<std::string_view> payloads;
+  payloads.reserve(count);
+  for (std::size_t i = 0; i < count; ++i) payloads.push_back((*records)[i].value);
+  return context.validator.validate(to.schema, std::move(payloads), std::move(records));
+}
+
+// What the route, the query and the headers of a batch request say.
+struct BatchHead {
+  BatchFormat format = BatchFormat::json;
+  KeyRule key_rule = KeyRule::exact;
+  std::optional<std::uint64_t> partition;  // for all records
 };
-std::optional<InvalidRecord> first_refusal(const jsonschema::Schema& schema,
-                                           const std::vector<BatchRecord>& records) {
-  for (std::size_t i = 0; i < records.size(); ++i) {
-    if (auto valid = check_message(schema, records[i].value); !valid) {
-      return InvalidRecord{i + 1, valid.error()};
+
+Result<Records> parse_batch(const BatchHead& head, std::string_view body) {
+  if (head.format == BatchFormat::binary) return parse_binary_batch(body, head.key_rule);
+  if (head.format == BatchFormat::ndjson) return parse_ndjson_batch(body, head.key_rule);
+  return parse_json_batch(body);
+}
+
+// Returns the error of the first record that violates the schema or names a partition that does
+// not exist. Within one record the schema comes first, as for a single message.
+Task<Result<void>> check_records(Context& context, const Destination& to, BatchHead head,
+                                 std::shared_ptr<const Records> records) {
+  const auto about = [&](std::size_t index, const Error& error) {
+    return error.with_context(record_name(head.format, index, (*records)[index].line));
+  };
+  Result<void> in_range = ok();
+  std::size_t count = 0;
+  while (count < records->size() && in_range) {
+    in_range = check_partition(to, (*records)[count++].partition);
+  }
+  if (to.schema != nullptr) {
+    const auto invalid = co_await check_schema(context, to, records, count);
+    if (invalid) {
+      context.http_metrics.rejected(to.row->topic.name, "schema");
+      co_return about(invalid->index, invalid->error);
     }
   }
-  return std::nullopt;
+  if (!in_range) co_return about(count - 1, in_range.error());
+  co_return check_partition(to, head.partition);
+}
+
+// The part that both batch routes share. REQUIRES: `request` outlives the task.
+Task<http::Response> accept_batch(Context& context, http::Request& request, BatchHead head) {
+  LogSink& log = context.env.log;
+  if (request.body_too_large) co_return too_large();
+  if (is_encoded(request)) {
+    auto refusal = co_await decode_body(context, request, context.options.max_batch_bytes);
+    if (refusal) co_return std::move(*refusal);
+  }
+  Result<Records> parsed = Records();
+  if (request.body.size() <= kParseInlineBytesMax) {
+    parsed = parse_batch(head, request.body);
+    std::string().swap(request.body);
+  } else {
+    auto job = [head, body = std::exchange(request.body, {})] { return parse_batch(head, body); };
+    parsed = co_await blocking(context.env, "parse a batch", std::move(job));
+  }
+  if (!parsed) co_return fail(log, "produce", parsed.error());
+  const auto records = std::make_shared<Records>(std::move(parsed.value()));
+  auto to = find_destination(context, std::string(request.match.param("topic")));
+  if (!to) co_return fail(log, "produce", to.error());
+  const InFlightLimit::Permit permit(context.produces, request, records->size());
+  if (!permit.granted()) co_return context.produces.refusal();
+  const auto valid = co_await check_records(context, to.value(), head, records);
+  if (!valid) co_return fail(log, "produce", valid.error());
+  if (!to.value().exact_keys && std::ranges::any_of(*records, has_binary_key)) {
+    auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
+    if (refusal) co_return std::move(*refusal);
+    to.value().exact_keys = true;
+  }
+  std::vector<MessagePtr> messages;
+  messages.reserve(records->size());
+  const UnixMillis now = context.env.clock.wall_millis();
+  for (BatchRecord& record : *records) {
+    if (head.partition) record.partition = head.partition;
+    messages.push_back(make_message(context, to.value(), std::move(record), now));
+  }
+  auto accepted = co_await context.broker.produce_batch(std::move(messages));
+  if (!accepted) co_return fail(log, "produce", accepted.error());
+  co_return http::json_response(202, cat("{\"accepted\":", records->size(), "}\n"));
 }
 
 }  // namespace
@@ -76,36 +191,46 @@ Task<http::Response> produce(Context& context, http::Request request) {
   LogSink& log = context.env.log;
   auto query = parse_produce_query(http::Query(request.query()));
   if (!query) co_return fail(log, "produce", query.error());
+  BatchRecord record;
+  record.key = std::move(query.value().key);
+  record.key_rule = key_rule_of(context, request);
+  record.partition = query.value().partition;
+  const bool binary_key = has_binary_key(record);
+  if (binary_key && record.key_rule == KeyRule::text) {
+    co_return http::error_response(400, "key is not valid UTF-8");
+  }
   if (request.body_too_large) co_return too_large();
+  // Contract 2 stores a compressed body as it was sent.
+  if (record.key_rule == KeyRule::exact && is_encoded(request)) {
+    auto refusal = co_await decode_body(context, request, kMessageBytesMax);
+    if (refusal) co_return std::move(*refusal);
+  }
   if (request.body.empty()) co_return http::error_response(400, "message required");
+  record.value = std::move(request.body);
   const std::string name(request.match.param("topic"));
   auto to = find_destination(context, name);
   if (!to) co_return fail(log, "produce", to.error());
-  const metastore::TopicRowPtr row = to.value().row;
-  std::string payload = std::move(request.body);
-  if (const SchemaPtr schema = to.value().schema; schema != nullptr) {
-    auto valid = Result<void>(ok());
-    if (payload.size() <= kValidateInlineBytesMax) {
-      valid = check_message(*schema, payload);
-    } else {
-      auto shared = std::make_shared<std::string>(std::move(payload));
-      auto job = [schema, shared] { return check_message(*schema, *shared); };
-      valid = co_await blocking(context.env, "schema check", std::move(job));
-      payload = std::move(*shared);
-    }
-    if (!valid) {
+  const InFlightLimit::Permit permit(context.produces, request, 1);
+  if (!permit.granted()) co_return context.produces.refusal();
+  if (to.value().schema != nullptr) {
+    const auto shared = std::make_shared<Records>(1);
+    std::swap(shared->front().value, record.value);
+    const auto invalid = co_await check_schema(context, to.value(), shared, 1);
+    if (invalid) {
       context.http_metrics.rejected(name, "schema");
-      co_return fail(log, "produce", valid.error());
+      co_return fail(log, "produce", invalid->error);
     }
+    std::swap(shared->front().value, record.value);
   }
-  std::optional<PartitionId> pinned;
-  if (query.value().partition) {
-    auto in_topic = partition_in(row->topic, *query.value().partition);
-    if (!in_topic) co_return fail(log, "produce", in_topic.error());
-    pinned = in_topic.value();
+  if (const auto in_range = check_partition(to.value(), record.partition); !in_range) {
+    co_return fail(log, "produce", in_range.error());
   }
-  MessagePtr message = make_message(context, row->topic, std::move(query.value().key), pinned,
-                                    std::move(payload), context.env.clock.wall_millis());
+  if (binary_key && !to.value().exact_keys) {
+    auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
+    if (refusal) co_return std::move(*refusal);
+  }
+  MessagePtr message =
+      make_message(context, to.value(), std::move(record), context.env.clock.wall_millis());
   const PartitionId partition = message->partition;
   auto accepted = co_await context.broker.produce(std::move(message));
   if (!accepted) co_return fail(log, "produce", accepted.error());
@@ -115,57 +240,24 @@ Task<http::Response> produce(Context& context, http::Request request) {
 }
 
 Task<http::Response> produce_batch(Context& context, http::Request request) {
-  LogSink& log = context.env.log;
-  auto wanted = parse_batch_query(http::Query(request.query()));
-  if (!wanted) co_return fail(log, "produce", wanted.error());
+  const auto partition = parse_batch_query(http::Query(request.query()));
+  if (!partition) co_return fail(context.env.log, "produce", partition.error());
   const std::string type = media_type(request.headers.get("Content-Type").value_or(""));
   const bool binary = type == "application/vnd.narad.batch";
   if (!binary && type != "application/x-ndjson") {
     co_return http::error_response(
         415, "Content-Type must be application/vnd.narad.batch or application/x-ndjson");
   }
-  if (request.body_too_large) co_return too_large();
-  auto records = std::make_shared<std::vector<BatchRecord>>();
-  {
-    auto parsed = binary ? parse_binary_batch(request.body) : parse_ndjson_batch(request.body);
-    if (!parsed) co_return fail(log, "produce", parsed.error());
-    *records = std::move(parsed.value());
-  }
-  const std::size_t bytes = std::exchange(request.body, {}).size();
-  const std::string name(request.match.param("topic"));
-  auto to = find_destination(context, name);
-  if (!to) co_return fail(log, "produce", to.error());
-  const metastore::TopicRowPtr row = to.value().row;
-  if (const SchemaPtr schema = to.value().schema; schema != nullptr) {
-    std::optional<InvalidRecord> refusal;
-    if (bytes <= kValidateInlineBytesMax) {
-      refusal = first_refusal(*schema, *records);
-    } else {
-      auto job = [schema, records] { return first_refusal(*schema, *records); };
-      refusal = co_await blocking(context.env, "schema check", std::move(job));
-    }
-    if (refusal) {
-      context.http_metrics.rejected(name, "schema");
-      co_return fail(log, "produce", refusal->why.with_context(cat("record ", refusal->number)));
-    }
-  }
-  std::optional<PartitionId> pinned;
-  if (wanted.value()) {
-    auto in_topic = partition_in(row->topic, *wanted.value());
-    if (!in_topic) co_return fail(log, "produce", in_topic.error());
-    pinned = in_topic.value();
-  }
-  std::vector<MessagePtr> messages;
-  messages.reserve(records->size());
-  const UnixMillis now = context.env.clock.wall_millis();
-  for (BatchRecord& r : *records) {
-    messages.push_back(
-        make_message(context, row->topic, std::move(r.key), pinned, std::move(r.value), now));
-  }
-  const std::size_t count = messages.size();
-  auto accepted = co_await context.broker.produce_batch(std::move(messages));
-  if (!accepted) co_return fail(log, "produce", accepted.error());
-  co_return http::json_response(202, cat("{\"accepted\":", count, "}\n"));
+  const BatchHead head{binary ? BatchFormat::binary : BatchFormat::ndjson,
+                       key_rule_of(context, request), partition.value()};
+  co_return co_await accept_batch(context, request, head);
+}
+
+Task<http::Response> produce_json_batch(Context& context, http::Request request) {
+  const auto allowed = check_json_batch_query(http::Query(request.query()));
+  if (!allowed) co_return fail(context.env.log, "produce", allowed.error());
+  const BatchHead head;
+  co_return co_await accept_batch(context, request, head);
 }
 
 }  // namespace narad::api

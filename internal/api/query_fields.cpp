@@ -108,14 +108,12 @@ Result<ProduceQuery> parse_produce_query(http::Query query) {
   if (query.raw().empty()) return out;
   if (auto key = only_value(query, "key=")) {
     out.key = std::move(*key);
-    if (!is_utf8(out.key)) return invalid("key is not valid UTF-8");
     return out;
   }
   NARAD_TRY(check_names(query));
   NARAD_TRY(auto key, single(query, "key"));
   NARAD_TRY(out.partition, produce_partition(query));
   if (key) out.key = std::move(*key);
-  if (!is_utf8(out.key)) return invalid("key is not valid UTF-8");
   return out;
 }
 
@@ -124,6 +122,15 @@ Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query) {
   if (query.count("key") > 0)
     return invalid("key is not allowed in the query of a batch: set it on each record");
   return produce_partition(query);
+}
+
+Result<void> check_json_batch_query(http::Query query) {
+  NARAD_TRY(check_names(query));
+  for (const std::string_view name : {"key", "partition"}) {
+    if (query.count(name) == 0) continue;
+    return invalid(cat(name, " is not allowed in the query of a batch: set it on each message"));
+  }
+  return ok();
 }
 
 Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& options) {
@@ -154,11 +161,41 @@ Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& optio
     const Nanos ceiling =
         options.max_consume_wait > Nanos(0) ? options.max_consume_wait : kWaitCeiling;
     out.wait = std::clamp(wait.value(), Nanos(0), ceiling);
+    out.wait_clamped = wait.value() > ceiling;
   }
   out.local_only = given(query, "local_only") == "1";
   if (auto text = given(query, "encoding")) {
     if (*text != "base64") return invalid("encoding must be base64");
     out.base64 = true;
+  }
+  return out;
+}
+
+Result<std::chrono::milliseconds> parse_nack_delay(std::string_view text, SettleMode mode) {
+  if (mode != SettleMode::nack) {
+    return invalid("delay is only allowed with a nack (extend=0, or mode nack)");
+  }
+  const auto delay = parse_duration(text);
+  if (!delay) return invalid(cat("invalid delay: ", delay.error().text()));
+  if (delay.value() < Nanos(0) || delay.value() > kRedeliveryDelayMax) {
+    return invalid("delay must be between 0s and 12h");
+  }
+  return std::chrono::ceil<std::chrono::milliseconds>(delay.value());
+}
+
+Result<Settlement> parse_settlement(const http::Query& query) {
+  Settlement out;
+  const std::string extend = query.first("extend").value_or("");
+  if (extend == "true" || extend == "1") {
+    out.mode = SettleMode::extend;
+  } else if (extend == "0") {
+    out.mode = SettleMode::nack;
+  } else if (!extend.empty() && extend != "false") {
+    return invalid("extend must be true or 1 (extend), 0 (nack), or false (ack)");
+  }
+  NARAD_TRY(const auto delay, single(query, "delay"));
+  if (delay && !delay->empty()) {
+    NARAD_TRY(out.delay, parse_nack_delay(*delay, out.mode));
   }
   return out;
 }
@@ -171,14 +208,9 @@ Result<SettleQuery> parse_settle_query(http::Query query) {
   }
   NARAD_TRY(auto handle, query.get("receipt_handle"));
   if (!handle || handle->empty()) return invalid("receipt_handle required as a query parameter");
-  const std::string extend = query.first("extend").value_or("");
-  if (extend == "true" || extend == "1") {
-    out.mode = SettleMode::extend;
-  } else if (extend == "0") {
-    out.mode = SettleMode::nack;
-  } else if (!extend.empty() && extend != "false") {
-    return invalid("extend must be true or 1 (extend), 0 (nack), or false (ack)");
-  }
+  NARAD_TRY(const Settlement how, parse_settlement(query));
+  out.mode = how.mode;
+  out.delay = how.delay;
   NARAD_TRY(out.handle, parse_receipt_handle(*handle));
   return out;
 }
@@ -227,7 +259,12 @@ Result<bool> parse_raise_query(http::Query query) {
   return parse_strict_switch(query, "skip_dead");
 }
 
-Result<bool> parse_layout_query(http::Query query) { return parse_strict_switch(query, "sizes"); }
+Result<LayoutQuery> parse_layout_query(http::Query query) {
+  LayoutQuery out;
+  NARAD_TRY(out.sizes, parse_strict_switch(query, "sizes"));
+  NARAD_TRY(out.stale, parse_strict_switch(query, "stale"));
+  return out;
+}
 
 Result<bool> parse_rebalance_query(http::Query query) {
   return parse_strict_switch(query, "dry_run");

@@ -21,18 +21,21 @@ Result<ListQuery> parse_list_query(http::Query query);
 Result<std::optional<std::uint64_t>> parse_stats_query(http::Query query);
 
 struct ProduceQuery {
-  std::string key;                         // if empty, the server generates one
+  std::string key;                         // any bytes; empty if none is given
   std::optional<std::uint64_t> partition;  // not yet checked against the topic
 };
 Result<ProduceQuery> parse_produce_query(http::Query query);
 // Parses `partition` for a batch. `key` is refused, because each record has its own.
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query);
+// Refuses `key` and `partition` for `produce/batch`, where each message has its own.
+Result<void> check_json_batch_query(http::Query query);
 
 struct ConsumeQuery {
   std::optional<std::uint64_t> partition;
   std::optional<Offset> offset;      // replay
-  std::optional<std::uint32_t> max;  // if set, the response is an array
+  std::optional<std::uint32_t> max;  // if set, the response is a list
   Nanos wait{0};                     // clamped
+  bool wait_clamped = false;         // the request asked for a longer wait
   bool local_only = false;
   bool base64 = false;
 };
@@ -41,7 +44,12 @@ Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& optio
 struct SettleQuery {
   ReceiptHandle handle;
   SettleMode mode = SettleMode::ack;
+  std::optional<std::chrono::milliseconds> delay = {};
 };
+// Parses the delay of a nack, rounded up to a millisecond. Fails for any other mode.
+Result<std::chrono::milliseconds> parse_nack_delay(std::string_view text, SettleMode mode);
+// Parses `extend` and `delay`.
+Result<Settlement> parse_settlement(const http::Query& query);
 Result<SettleQuery> parse_settle_query(http::Query query);
 
 struct MovesQuery {
@@ -73,8 +81,11 @@ Result<std::uint64_t> parse_hold_query(http::Query query);
 Result<bool> parse_raise_query(http::Query query);
 // Parses `dry_run` for a rebalance.
 Result<bool> parse_rebalance_query(http::Query query);
-// Returns the value of `sizes`.
-Result<bool> parse_layout_query(http::Query query);
+struct LayoutQuery {
+  bool sizes = false;
+  bool stale = false;
+};
+Result<LayoutQuery> parse_layout_query(http::Query query);
 // Parses `target`: abort the move only if it has this destination. nullopt means any destination.
 Result<std::optional<std::string>> parse_abort_query(http::Query query);
 

@@ -44,10 +44,16 @@ int status_of(Errc code) {
 
 http::Response fail(LogSink& log, std::string_view op, const Error& error) {
   const int status = status_of(error.code());
-  if (error.code() == Errc::owner_down || error.code() == Errc::unreachable) {
-    return http::text_response(status, error.text());  // routing errors are plain text
+  if (status != 500) {
+    const Errc code = error.code();
+    const bool routing = code == Errc::owner_down || code == Errc::unreachable;  // plain text
+    http::Response response = routing ? http::text_response(status, error.text())
+                                      : http::error_response(status, error.text());
+    if (code == Errc::owner_down || code == Errc::unavailable) {
+      response.headers.add("Retry-After", "1");
+    }
+    return response;
   }
-  if (status != 500) return http::error_response(status, error.text());
   NARAD_LOG_ERROR(log, "request failed", {"op", op}, {"code", to_string(error.code())},
                   {"error", error});
   return http::error_response(status, cat(op, " failed"));
@@ -58,7 +64,9 @@ http::Response refuse(const Refusal& refusal) {
   w.begin_object().member("error", refusal.text).member("code", refusal.code);
   w.key("reasons").begin_array();
   for (const Reason& reason : refusal.reasons) {
-    w.begin_object().member("rule", reason.rule).member("detail", reason.detail).end_object();
+    w.begin_object().member("rule", reason.rule).member("detail", reason.detail);
+    if (!reason.code.empty()) w.member("code", reason.code).member("message", reason.detail);
+    w.end_object();
   }
   w.end_array();
   for (const auto& [name, value] : refusal.more) w.member(name, value);

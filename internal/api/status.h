@@ -15,13 +15,15 @@ int status_of(Errc code);
 
 // Returns the response to a request that failed with `error` during `op` (such as "create topic").
 // For a 500, the text is "<op> failed" and the cause is logged. Every other status carries the
-// error's own text.
+// error's own text. `owner_down` and `unavailable` add Retry-After.
 http::Response fail(LogSink& log, std::string_view op, const Error& error);
 
 // One rule that blocks a cluster operation.
 struct Reason {
   std::string rule;    // machine-readable name
   std::string detail;  // human-readable explanation
+  // The rule's name in contract 3. If it is set, the reason also has `code` and `message`.
+  std::string code = {};
 };
 // A refused cluster operation, with every rule that blocks it.
 struct Refusal {

@@ -48,6 +48,7 @@ http::ServerOptions http_options(const ServerOptions& o) {
   h.idle_timeout = o.idle_timeout;
   // The handshake enforces connections_max; the margin covers handshakes still in progress.
   h.connections_max = o.connections_max + o.handshakes_max;
+  h.sends_date = false;
   h.header_bytes_max = 16 * 1024;
   h.buffered_bytes_max = o.buffered_bytes_max;
   return h;

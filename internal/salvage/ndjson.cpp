@@ -58,10 +58,14 @@ Result<std::string> batch_line(const Record& record) {
     return Error(Errc::invalid_argument, cat("its key has ", record.key.size(),
                                              " bytes, and the limit is ", api::kKeyBytesMax));
   }
-  if (!is_utf8(record.key)) return Error(Errc::invalid_argument, "its key is not valid UTF-8");
   json::Writer line;
   line.begin_object();
-  if (!record.key.empty()) line.member("key", record.key);
+  // For an empty or missing `key`, a broker may generate one. It takes `key_base64` as it is.
+  if (!record.key.empty() && is_utf8(record.key)) {
+    line.member("key", record.key);
+  } else {
+    line.member("key_base64", to_base64(as_bytes(record.key)));
+  }
   write_value(line, record.payload);
   return line.end_object().take() + '\n';
 }

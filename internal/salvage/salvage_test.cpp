@@ -96,12 +96,14 @@ TEST(BatchLine, AnyKeyAndPayload_ComesBackFromTheBatchParserUnchanged) {
                                              std::string(depth, '[') + std::string(depth, ']'),
                                              std::string(api::kMessageBytesMax, '\0'),
                                              std::string(api::kMessageBytesMax, '"')};
-  for (const std::string& key : {std::string(), all_bytes.substr(0, 128)}) {
+  for (const std::string& key : {std::string(), all_bytes.substr(0, 128), all_bytes}) {
     for (const std::string& payload : payloads) {
       const std::string line = must(batch_line(record_of(key, payload)));
       const auto parsed = must(api::parse_ndjson_batch(line));
       ASSERT_EQ(parsed.size(), 1u);
       EXPECT_EQ(parsed[0].key, key);
+      if (key.empty())
+        EXPECT_EQ(parsed[0].key_rule, api::KeyRule::exact) << "gets no generated key";
       EXPECT_TRUE(parsed[0].value == payload) << line.substr(0, 80);
     }
   }
@@ -110,7 +112,6 @@ TEST(BatchLine, AnyKeyAndPayload_ComesBackFromTheBatchParserUnchanged) {
 }
 
 TEST(BatchLine, RecordThatABrokerWouldRefuse_IsAnError) {
-  EXPECT_FALSE(batch_line(record_of("\xff", "x")));
   EXPECT_FALSE(batch_line(record_of("k", "")));
   EXPECT_FALSE(batch_line(record_of(std::string(api::kKeyBytesMax + 1, 'k'), "x")));
   EXPECT_FALSE(batch_line(record_of("k", std::string(api::kMessageBytesMax + 1, 'x'))));
