@@ -254,6 +254,9 @@ TEST(Consume, BinaryKeyAndDeliveryCount_AreInTheMessage) {
             R"({"topic":"t","partition":0,"offset":1,"key":"/w==","key_encoding":"base64",)"
             R"("payload":1,"timestamp":1783615560,"receipt_handle":"0:1:2","delivery_count":7})"
             "\n");
+  f.broker.queue.push_back(leased(0, 1, 2, "", "1"));
+  f.broker.queue.back().delivery_count = 0;  // from an owner of an earlier release
+  EXPECT_TRUE(f.get("/v1/topics/t/consume").body.ends_with("\"0:1:2\"}\n"));
 }
 
 TEST(Consume, MaxWithContract3_WrapsTheListUnlessLinesAreAccepted) {

@@ -75,7 +75,10 @@ void append_message(std::string& out, std::string_view topic, PartitionId partit
     append_number(out, lease->handle.offset.value());
     out += ':';
     append_number(out, lease->handle.nonce);
-    out += R"(","delivery_count":)";
+    out += '"';
+  }
+  if (lease != nullptr && lease->delivery_count > 0) {
+    out += R"(,"delivery_count":)";
     append_number(out, lease->delivery_count);
   }
   out += '}';

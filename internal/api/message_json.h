@@ -17,7 +17,7 @@ struct MessageFormat {
 // What a leased message has in addition to its record.
 struct LeaseFields {
   ReceiptHandle handle;
-  std::uint32_t delivery_count = 1;
+  std::uint32_t delivery_count = 0;  // 0 if the owner did not report it; omitted then
 };
 
 // Appends the message object to `out`, without a newline. The order of its keys is part of the API.
