@@ -7,7 +7,7 @@ endif()
 set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "cmd/narad-sim: internal/simtest |\n")
 # The fixed seeds of each scenario. A test fails if a required mark was never reached.
 foreach(pair Simulation:single-node ClusterSimulation:cluster MembersSimulation:members
-    RecoverySimulation:recovery FanoutSimulation:fanout)
+    RecoverySimulation:recovery FanoutSimulation:fanout RetriesSimulation:retries)
   string(REPLACE ":" ";" pair ${pair})
   list(GET pair 0 suite)
   list(GET pair 1 scenario)

@@ -8,6 +8,7 @@
 //   narad-sim --scenario recovery ...      an accident, and the command that recovers from it
 //   narad-sim --scenario plans ...         plans are executed, retargeted, cancelled and reverted
 //   narad-sim --scenario fanout ...        parent and child topics are linked and moved
+//   narad-sim --scenario retries ...       consumers fail, and messages become dead letters
 //   narad-sim --scenario walk --every K    one move, with a fault at each important step and at
 //                                          every K-th other step (docs/internals/simulation.md)
 //   narad-sim --seed-list FILE             run the scenario's seeds in FILE on all processors;
@@ -140,9 +141,10 @@ Arguments parse(int argc, char** argv) {
       for (const auto& info : simtest::all_defects()) {
         if (a.scenario == simtest::kMovesScenario && (!info.of_moves || info.of_walk)) continue;
         if (a.scenario == simtest::kWalkScenario && !info.of_walk) continue;
-        if (a.scenario == simtest::kRecoveryScenario && (info.violation.empty() || info.of_fanout))
-          continue;
-        if (a.scenario == simtest::kFanoutScenario && !info.of_fanout) continue;
+        const bool has_own_checks = a.scenario == simtest::kRecoveryScenario ||
+                                    a.scenario == simtest::kFanoutScenario ||
+                                    a.scenario == simtest::kRetriesScenario;
+        if (has_own_checks && (info.violation.empty() || info.scenario != a.scenario)) continue;
         std::printf("%s\n", std::string(info.name).c_str());
       }
       std::exit(0);

@@ -2,6 +2,7 @@
 // commands change a parent or a child.
 #include "internal/metastore/apply_commands.h"
 #include "internal/metastore/fanout_rules.h"
+#include "internal/metastore/retry_rules.h"
 
 namespace narad::metastore::commands {
 namespace {
@@ -16,6 +17,8 @@ std::optional<CommandResult> refuse_link(const State& state, const TopicRow* par
   if (auto allowed = check_link(state, *parent, &child, link.delay_ms); !allowed) {
     return refuse(allowed.error());
   }
+  const auto kept = check_link_keeps_dead_letters(state, parent->topic, child.topic, link.delay_ms);
+  if (!kept) return refuse(kept.error());
   if (link.offsets.size() != link.owned_by_move.size() ||
       link.offsets.size() > parent->assignments.size()) {
     return invalid("a link needs one offset and one ownership for each partition of the parent");
@@ -43,8 +46,8 @@ void link_child(State& state, RaftIndex index, const TopicRow& parent, TopicRow&
   topic.attach_offsets.resize(parent.topic.partitions, Offset(0));
   if (!child.schemas.empty()) return;
   for (const auto& schema : parent.schemas) {
-    child.schemas.push_back(
-        std::make_shared<const SchemaVersion>(SchemaVersion{schema->version, schema->text, index}));
+    child.schemas.push_back(std::make_shared<const SchemaVersion>(
+        SchemaVersion{schema->version, schema->text, index, schema->strict}));
     state.versions.schemas = index;
   }
 }

@@ -6,6 +6,8 @@
 #include "internal/metastore/fanout_rules.h"
 #include "internal/metastore/move_history.h"
 #include "internal/metastore/plan_tracking.h"
+#include "internal/metastore/retry_rules.h"
+#include "internal/metastore/topic_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore::commands {
@@ -116,6 +118,15 @@ void add_schema(State& state, RaftIndex index, TopicRow row,
   store(state, std::move(row), index);
 }
 
+// Marks the dead-letter topic as deleted in each topic that sends its dead letters there.
+void unbind_dead_letter_topic(State& state, RaftIndex index, const Topic& deleted) {
+  for (const TopicRowPtr& old : dead_letter_sources(state, deleted)) {
+    TopicRow source = *old;
+    source.topic.dead_letter_incarnation = Incarnation(0);
+    store(state, std::move(source), index);
+  }
+}
+
 void remember_deleted(State& state, const Topic& topic, RaftIndex index) {
   state.deleted.put(std::make_shared<const DeletedTopic>(
       DeletedTopic{deleted_id(topic.name, topic.incarnation), index}));
@@ -150,13 +161,21 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
   if (const TopicRow* old = state.topics.find(c.name)) {
     return CommandResult{ResultCode::exists, "topic already exists", old->topic};
   }
+  if (c.check_letter_case) {
+    if (auto unique = check_letter_case(state, c.name); !unique) return refuse(unique.error());
+  }
   if (state.was_deleted(c.name, c.incarnation)) {
     return refuse(ResultCode::conflict,
                   "a deleted topic of this name had the same incarnation: retry with a new one");
   }
+  if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());
   if (c.schema) {
+    if (state.feature_level >= kClientsFeatureLevel) {
+      const auto fits = check_schema_room(state, nullptr, c.schema->size());
+      if (!fits) return refuse(fits.error());
+    }
     row.schemas.push_back(
-        std::make_shared<const SchemaVersion>(SchemaVersion{1, *c.schema, index}));
+        std::make_shared<const SchemaVersion>(SchemaVersion{1, *c.schema, index, c.strict_schema}));
   }
   return std::nullopt;
 }
@@ -191,6 +210,7 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
   if (c.max_acked_ahead_per_partition) {
     row.topic.max_acked_ahead_per_partition = *c.max_acked_ahead_per_partition;
   }
+  if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());
   const std::uint32_t before = row.topic.partitions;
   if (c.partitions) {
     if (row.topic.replica) {
@@ -232,6 +252,7 @@ CommandResult run(State& state, RaftIndex index, const DeleteTopic& c) {
   state.versions.assignments = index;
   drop_plan_entries(state, index, c.name);
   state.topics.erase(c.name);
+  unbind_dead_letter_topic(state, index, topic);
   remember_deleted(state, topic, index);
   return done(std::move(topic));
 }
@@ -255,12 +276,16 @@ CommandResult run(State& state, RaftIndex index, const PutSchema& c) {
     return {ResultCode::conflict, text, *old->schema()};
   }
   const std::vector<const TopicRow*> children = children_of(state, *old);
-  if (!children.empty()) {
+  // Below level 5, every node must decide as the releases that know only the cluster's limit do.
+  if (state.feature_level >= kClientsFeatureLevel) {
+    const auto fits = check_schema_room(state, old, c.schema.size());
+    if (!fits) return refuse(fits.error());
+  } else if (!children.empty()) {
     const auto fits = check_schema_budget(state, c.schema.size() * (children.size() + 1));
     if (!fits) return refuse(fits.error());
   }
   const auto version =
-      std::make_shared<const SchemaVersion>(SchemaVersion{c.version, c.schema, index});
+      std::make_shared<const SchemaVersion>(SchemaVersion{c.version, c.schema, index, c.strict});
   for (const TopicRow* child : children) add_schema(state, index, *child, version);
   add_schema(state, index, *old, version);
   state.versions.schemas = index;

@@ -61,6 +61,10 @@ void describe(C& row, F& f) {
   f("fanout_delay_ms", t.fanout_delay_ms);
   f.later("attach_offsets", t.attach_offsets);
   f.later("replica", t.replica);
+  f.later("redelivery_backoff_ms", t.redelivery_backoff_ms);
+  f.later("max_deliveries", t.max_deliveries);
+  f.later("dead_letter_topic", t.dead_letter_topic);
+  f.later_hex("dead_letter_incarnation", t.dead_letter_incarnation);
   f("changed_at", row.changed_at);
 }
 
@@ -91,6 +95,7 @@ void describe(C& s, F& f) {
   f("version", s.version);
   f("index", s.index);
   f("text", s.text);
+  f.later("strict", s.strict);
 }
 
 template <Described<Member> C, class F>

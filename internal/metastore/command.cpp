@@ -219,6 +219,13 @@ void describe(C& c, F& f) {
   f("cluster_id", c.cluster_id);
 }
 
+template <Described<RetryPatch> C, class F>
+void describe(C& c, F& f) {
+  f("redelivery_backoff_ms", c.redelivery_backoff_ms);
+  f("max_deliveries", c.max_deliveries);
+  f("dead_letter_topic", c.dead_letter_topic);
+}
+
 template <Described<CreateTopic> C, class F>
 void describe(C& c, F& f) {
   f("name", c.name);
@@ -231,6 +238,9 @@ void describe(C& c, F& f) {
   f("created_at", c.created_at_s);
   f("owner", c.owner);
   f("schema", c.schema);
+  f.later("strict_schema", c.strict_schema);
+  describe(c.retries, f);
+  f.later("check_letter_case", c.check_letter_case);
 }
 
 template <Described<NewLink> C, class F>
@@ -274,6 +284,7 @@ void describe(C& c, F& f) {
   f("max_in_flight_per_partition", c.max_in_flight_per_partition);
   f("max_acked_ahead_per_partition", c.max_acked_ahead_per_partition);
   f("partitions", c.partitions);
+  describe(c.retries, f);
 }
 
 template <Described<DeleteTopic> C, class F>
@@ -288,6 +299,7 @@ void describe(C& c, F& f) {
   f.hex("incarnation", c.incarnation);
   f("version", c.version);
   f("schema", c.schema);
+  f.later("strict", c.strict);
 }
 
 template <Described<AssignPartition> C, class F>

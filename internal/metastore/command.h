@@ -22,6 +22,17 @@ struct BootstrapCluster {
   std::string cluster_id;  // 16 hex digits, drawn once
 };
 
+// Sets those of a topic's retry settings that are present; 0 or an empty name turns one off. The
+// dead-letter topic is bound to the incarnation that has its name when the command is applied.
+// retry_rules.h has the rules. Unless it is empty, it needs feature level 5.
+struct RetryPatch {
+  std::optional<std::int64_t> redelivery_backoff_ms = {};
+  std::optional<std::uint32_t> max_deliveries = {};
+  std::optional<std::string> dead_letter_topic = {};
+
+  bool empty() const { return !redelivery_backoff_ms && !max_deliveries && !dead_letter_topic; }
+};
+
 // Creates a topic, whose name must be free. Its partitions are placed round-robin on the members
 // that can receive them (Member::receives()). If there are none, the partitions stay unassigned.
 struct CreateTopic {
@@ -35,6 +46,10 @@ struct CreateTopic {
   std::int64_t created_at_s = 0;      // by the proposer's clock
   std::string owner;                  // username or empty
   std::optional<std::string> schema;  // becomes version 1
+  bool strict_schema = false;         // SchemaVersion::strict; needs feature level 5
+  RetryPatch retries = {};
+  // Refuses a name that differs from an existing one only in letter case. Needs feature level 5.
+  bool check_letter_case = false;
 };
 
 // Changes the settings that are present. The partition count may only grow; new partitions are
@@ -47,6 +62,7 @@ struct UpdateTopic {
   std::optional<std::int64_t> max_in_flight_per_partition;
   std::optional<std::int64_t> max_acked_ahead_per_partition;
   std::optional<std::uint32_t> partitions;
+  RetryPatch retries = {};
 };
 
 struct DeleteTopic {
@@ -61,6 +77,7 @@ struct PutSchema {
   Incarnation incarnation{0};
   std::uint32_t version = 0;
   std::string schema;
+  bool strict = false;  // SchemaVersion::strict; needs feature level 5
 };
 
 // ---- fan-out

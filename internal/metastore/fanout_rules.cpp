@@ -16,19 +16,19 @@ Error conflict(std::string text) { return {Errc::conflict, std::move(text)}; }
 
 // Returns a text that is equal for two documents exactly when they are equal as JSON values, or
 // nothing if `text` is not JSON.
-std::optional<std::string> canonical(const std::string& text) {
+std::optional<std::string> canonical(const std::string& text, jsonschema::Precision precision) {
   const auto document = json::Document::parse(text, json::kBodyDepthMax);
   if (!document) return std::nullopt;
   std::string out;
-  jsonschema::append_canonical(out, document.value().root(),
+  jsonschema::append_canonical(out, document.value().root(), precision,
                                std::numeric_limits<std::uint32_t>::max());
   return out;
 }
 
-bool same_json(const std::string& a, const std::string& b) {
+bool same_json(const std::string& a, const std::string& b, jsonschema::Precision precision) {
   if (a == b) return true;
-  const auto first = canonical(a);
-  return first && first == canonical(b);
+  const auto first = canonical(a, precision);
+  return first && first == canonical(b, precision);
 }
 
 std::uint64_t schema_bytes(const TopicRow& row) {
@@ -58,7 +58,11 @@ Result<void> check_roles(const Topic& parent, const Topic* child) {
 }
 
 // REQUIRES: the child has a schema.
-Result<void> check_same_schemas(const TopicRow& parent, const TopicRow& child) {
+Result<void> check_same_schemas(const State& state, const TopicRow& parent, const TopicRow& child) {
+  // Below level 5, every node must decide as the releases that compare numbers as floats do.
+  const auto precision = state.feature_level >= kClientsFeatureLevel
+                             ? jsonschema::Precision::exact
+                             : jsonschema::Precision::floats;
   const auto differ = [&](std::string_view how) {
     return conflict(cat("the schemas of ", parent.topic.name, " and ", child.topic.name,
                         " differ (", how,
@@ -70,7 +74,7 @@ Result<void> check_same_schemas(const TopicRow& parent, const TopicRow& child) {
                       " and the child at version ", child.schemas.size()));
   }
   for (std::size_t i = 0; i < child.schemas.size(); ++i) {
-    if (!same_json(parent.schemas[i]->text, child.schemas[i]->text)) {
+    if (!same_json(parent.schemas[i]->text, child.schemas[i]->text, precision)) {
       return differ(cat("in version ", i + 1));
     }
   }
@@ -134,6 +138,21 @@ Result<void> check_schema_budget(const State& state, std::uint64_t bytes) {
                       ": delete topics with large schemas"));
 }
 
+Result<void> check_schema_room(const State& state, const TopicRow* row, std::uint64_t bytes) {
+  if (row == nullptr) return check_schema_budget(state, bytes);
+  const std::string& name = row->topic.name;
+  if (row->schemas.size() >= kSchemaVersionsMax) {
+    return conflict(cat(name, " has ", row->schemas.size(), " schema versions, and the limit is ",
+                        kSchemaVersionsMax, ": continue with a new topic"));
+  }
+  if (const std::uint64_t total = schema_bytes(*row) + bytes; total > kTopicSchemaBytesMax) {
+    return conflict(cat("the schema versions of ", name, " would take ", total,
+                        " bytes, and the limit is ", kTopicSchemaBytesMax,
+                        ": continue with a new topic"));
+  }
+  return check_schema_budget(state, bytes * (row->topic.children.size() + 1));
+}
+
 Result<void> check_link(const State& state, const TopicRow& parent, const TopicRow* child,
                         std::int64_t delay_ms) {
   if (child != nullptr && child->topic.name == parent.topic.name) {
@@ -145,7 +164,7 @@ Result<void> check_link(const State& state, const TopicRow& parent, const TopicR
   if (child == nullptr || child->schemas.empty()) {
     return check_schema_budget(state, schema_bytes(parent));
   }
-  NARAD_TRY(check_same_schemas(parent, *child));
+  NARAD_TRY(check_same_schemas(state, parent, *child));
   const bool is_new = !state.topics.contains(child->topic.name);
   return check_schema_budget(state, is_new ? schema_bytes(*child) : 0);
 }

@@ -9,9 +9,11 @@
 
 namespace narad::metastore {
 
-// A link or a parent's schema change is refused if the copies that it makes would take the schema
-// texts of all topics above this size.
+// The limit on the schema texts of all topics, including the copies that children hold.
 inline constexpr std::uint64_t kClusterSchemaBytesMax = 256 << 20;
+// The limits on the schema history of one topic.
+inline constexpr std::uint64_t kTopicSchemaBytesMax = 4 << 20;
+inline constexpr std::size_t kSchemaVersionsMax = 1000;
 
 // Returns the children of the topic, or only those that are replicas, in the order of attachment.
 // The pointers are valid until the state changes.
@@ -27,6 +29,10 @@ Result<void> check_retention_covers(const Topic& parent, std::int64_t delay_ms);
 
 // Returns conflict if the cluster's schemas would exceed kClusterSchemaBytesMax with `bytes` more.
 Result<void> check_schema_budget(const State& state, std::uint64_t bytes);
+
+// Returns conflict if one more schema version of `bytes` would exceed one of the three limits
+// above. A null `row` stands for a new topic. Existing histories may be over the limits.
+Result<void> check_schema_room(const State& state, const TopicRow* row, std::uint64_t bytes);
 
 // Checks whether `child` may become a child of `parent`. A null `child` stands for a new topic
 // without a schema. Errors: invalid_argument (a topic under itself, a bad delay), conflict (the

@@ -13,9 +13,31 @@ bool is_one_of(const Command& command) {
   return (std::holds_alternative<T>(command) || ...);
 }
 
+// Returns the part of the command that creates a topic, or null.
+const CreateTopic* created_topic(const Command& command) {
+  const auto* child = std::get_if<CreateChild>(&command);
+  return child != nullptr ? &child->topic : std::get_if<CreateTopic>(&command);
+}
+
+bool adds_strict_schema(const Command& command) {
+  if (const CreateTopic* create = created_topic(command)) return create->strict_schema;
+  const auto* put = std::get_if<PutSchema>(&command);
+  return put != nullptr && put->strict;
+}
+
+bool sets_retries(const Command& command) {
+  if (const CreateTopic* create = created_topic(command)) return !create->retries.empty();
+  const auto* update = std::get_if<UpdateTopic>(&command);
+  return update != nullptr && !update->retries.empty();
+}
+
 }  // namespace
 
 std::uint64_t level_needed(const Command& command) {
+  if (const CreateTopic* topic = created_topic(command); topic && topic->check_letter_case) {
+    return kClientsFeatureLevel;
+  }
+  if (adds_strict_schema(command) || sets_retries(command)) return kClientsFeatureLevel;
   if (is_one_of<RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan,
                 SetPlanRate, SetPins>(command)) {
     return kPlansFeatureLevel;

@@ -87,7 +87,8 @@ class FieldWriter {
     if (!value.empty()) writer_.member(name, value);
     return *this;
   }
-  FieldWriter& later(std::string_view name, std::uint64_t value) {
+  template <std::integral T>
+  FieldWriter& later(std::string_view name, T value) {
     if (value != 0) writer_.member(name, value);
     return *this;
   }
@@ -207,7 +208,8 @@ class FieldReader {
     decoder_.field(name, value);
     return *this;
   }
-  FieldReader& later(std::string_view name, std::uint64_t& value) {
+  template <std::integral T>
+  FieldReader& later(std::string_view name, T& value) {
     value = 0;
     decoder_.field(name, value);
     return *this;

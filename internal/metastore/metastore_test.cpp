@@ -431,8 +431,8 @@ TEST(Topics, CreateAlterDelete_GoThroughTheProposer) {
   EXPECT_EQ(refused.error().code(), Errc::invalid_argument);
 
   const Incarnation incarnation = created.value().incarnation;
-  EXPECT_TRUE(world.run(put_schema(*store, "orders", incarnation, 1, "true")));
-  auto raced = world.run(put_schema(*store, "orders", incarnation, 1, "true"));
+  EXPECT_TRUE(world.run(put_schema(*store, {"orders", incarnation, 1, "true"})));
+  auto raced = world.run(put_schema(*store, {"orders", incarnation, 1, "true"}));
   ASSERT_FALSE(raced);
   EXPECT_EQ(raced.error().code(), Errc::conflict);
 

@@ -5,6 +5,7 @@
 #include "internal/metastore/codec.h"
 #include "internal/metastore/fanout_rules.h"
 #include "internal/metastore/plan_rows.h"
+#include "internal/metastore/retry_rules.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -165,6 +166,7 @@ void check_topic(const State& state, const TopicRow& row) {
     check_partition_names(state, t.name, a);
   }
   check_link_invariants(state, row);
+  check_retry_invariants(state, t);
   for (std::size_t i = 0; i < row.schemas.size(); ++i) {
     NARAD_ASSERT(row.schemas[i]->version == i + 1, t.name);
     NARAD_ASSERT(row.schemas[i]->index <= row.changed_at, t.name);

@@ -20,8 +20,9 @@ namespace narad::metastore {
 
 struct SchemaVersion {
   std::uint32_t version = 0;  // 1, 2, …
-  std::string text;           // the JSON Schema document as it was given
+  std::string text;           // the JSON Schema document
   RaftIndex index{0};         // of the entry that added it
+  bool strict = false;        // validated by the rules of contract 3; needs feature level 5
   friend bool operator==(const SchemaVersion&, const SchemaVersion&) = default;
 };
 

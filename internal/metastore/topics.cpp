@@ -33,7 +33,10 @@ CreateTopic create_command(Env& env, TopicSpec spec) {
   c.max_acked_ahead_per_partition = spec.max_acked_ahead_per_partition;
   c.created_at_s = env.clock.wall_millis().value() / 1000;
   c.owner = std::move(spec.owner);
+  c.check_letter_case = spec.check_letter_case;
   c.schema = std::move(spec.schema);
+  c.strict_schema = spec.strict_schema;
+  c.retries = std::move(spec.retries);
   return c;
 }
 
@@ -54,6 +57,7 @@ Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch
   c.max_in_flight_per_partition = patch.max_in_flight_per_partition;
   c.max_acked_ahead_per_partition = patch.max_acked_ahead_per_partition;
   c.partitions = patch.partitions;
+  c.retries = std::move(patch.retries);
   Command command = std::move(c);
   co_return co_await topic_after(proposer, std::move(command));
 }
@@ -68,9 +72,8 @@ Task<Result<Incarnation>> delete_topic(Proposer& proposer, std::string name) {
   co_return incarnation;
 }
 
-Task<Result<void>> put_schema(Proposer& proposer, std::string name, Incarnation incarnation,
-                              std::uint32_t version, std::string schema) {
-  Command command = PutSchema{std::move(name), incarnation, version, std::move(schema)};
+Task<Result<void>> put_schema(Proposer& proposer, PutSchema version) {
+  Command command = std::move(version);
   NARAD_CO_TRY(require_done(co_await proposer.propose(std::move(command))));
   co_return ok();
 }

@@ -19,6 +19,9 @@ struct TopicSpec {
   std::int64_t max_acked_ahead_per_partition = 0;
   std::string owner;                  // username or empty
   std::optional<std::string> schema;  // JSON Schema text, already compiled once
+  bool strict_schema = false;         // SchemaVersion::strict
+  RetryPatch retries = {};
+  bool check_letter_case = false;  // see CreateTopic
 };
 
 struct TopicPatch {
@@ -27,6 +30,7 @@ struct TopicPatch {
   std::optional<std::int64_t> max_in_flight_per_partition;
   std::optional<std::int64_t> max_acked_ahead_per_partition;
   std::optional<std::uint32_t> partitions;  // must exceed the current count
+  RetryPatch retries = {};
 };
 
 // Returns the command that creates the topic, with a random incarnation and the current time.
@@ -38,9 +42,8 @@ Task<Result<Topic>> create_topic(Env& env, Proposer& proposer, TopicSpec spec);
 Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch patch);
 // Returns the incarnation that was deleted. Errors: not_found, conflict.
 Task<Result<Incarnation>> delete_topic(Proposer& proposer, std::string name);
-// Adds `schema` as `version`, which the caller computes as the newest version plus one. Returns
-// conflict if another version was added in the meantime.
-Task<Result<void>> put_schema(Proposer& proposer, std::string name, Incarnation incarnation,
-                              std::uint32_t version, std::string schema);
+// Adds a schema version, whose number the caller computes as the newest plus one. Returns conflict
+// if another version was added in the meantime, or if check_schema_room() fails.
+Task<Result<void>> put_schema(Proposer& proposer, PutSchema version);
 
 }  // namespace narad::metastore

@@ -7,6 +7,7 @@
 //   2  the level itself is stored, and each member's row records its release
 //   3  recovery: partition resets, and the entries and peer calls of the other recovery commands
 //   4  fan-out, plans, pins and disk drains
+//   5  retries and dead letters, strict schemas, and keys that are not UTF-8
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -17,7 +18,8 @@ inline constexpr std::uint64_t kBaseFeatureLevel = 1;
 inline constexpr std::uint64_t kRecoveryFeatureLevel = 3;
 inline constexpr std::uint64_t kFanoutFeatureLevel = 4;
 inline constexpr std::uint64_t kPlansFeatureLevel = 4;
-inline constexpr std::uint64_t kSupportedFeatureLevel = 4;  // by this binary
+inline constexpr std::uint64_t kClientsFeatureLevel = 5;
+inline constexpr std::uint64_t kSupportedFeatureLevel = 5;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 
 // The software that a node runs. The default describes a node that reports nothing.

@@ -14,7 +14,9 @@ std::string_view to_string(TopicRole role);
 inline constexpr std::int64_t kRetentionMillisMin = 3'600'000;
 inline constexpr std::uint32_t kPartitionsMax = 108;
 inline constexpr std::size_t kChildrenMax = 108;
-inline constexpr std::int64_t kFanoutDelayMillisMax = 31'536'000'000;  // one year
+inline constexpr std::int64_t kFanoutDelayMillisMax = 31'536'000'000;    // one year
+inline constexpr std::int64_t kRedeliveryBackoffMillisMax = 43'200'000;  // 12 hours
+inline constexpr std::uint32_t kMaxDeliveriesMax = 1'000;
 
 struct Topic {
   std::string name;
@@ -40,6 +42,22 @@ struct Topic {
   // Children only: the topic is a second copy of its parent. It has no delay, and always has as
   // many partitions as its parent. A detach clears the mark.
   bool replica = false;
+
+  // How long a message waits after a failed delivery before it is delivered again; 0 for no wait.
+  std::int64_t redelivery_backoff_ms = 0;
+
+  // A message that was delivered this many times without an ack goes to the dead-letter topic. It
+  // is 0, for no limit, exactly when `dead_letter_topic` is empty.
+  std::uint32_t max_deliveries = 0;
+  std::string dead_letter_topic = {};
+
+  // The incarnation of the dead-letter topic. It becomes 0 when that topic is deleted, so that a
+  // new topic of the same name is not the target. `max_deliveries` stays in force.
+  Incarnation dead_letter_incarnation{0};
+
+  bool dead_letter_topic_deleted() const {
+    return !dead_letter_topic.empty() && dead_letter_incarnation == Incarnation(0);
+  }
 
   // Returns where copying from a partition of the parent begins: 0 for one that was added later.
   Offset attach_offset(PartitionId partition) const {

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "internal/simtest/parts.h"
+#include "internal/simtest/retry_oracle.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::simtest {
@@ -57,6 +58,8 @@ App::App(Env& env, World& world, int index)
               options.dispatch.plan.defects = plan_defects(world.defect_);
               options.moves = move_hooks(world.defect_);
               options.fanout = world.fanout_hooks_of(index);
+              options.wrap_dead_letter_target =
+                  std::bind_front(plant_in_dead_letters, world.defect_);
               if (const auto n = world.plan_.option("snapshot_entries", 0); n > 0) {
                 options.raft_snapshot_entries = static_cast<std::uint64_t>(n);
               }
@@ -107,6 +110,8 @@ Task<void> App::main() {
     const auto nodes = static_cast<std::uint32_t>(world_.knobs_.nodes);
     for (auto i = static_cast<std::uint32_t>(index_); i < std::size(kFanoutTopics); i += nodes)
       clients_.spawn("fan-out operator", fanout_operator(i));
+  } else if (world_.retries_) {
+    if (index_ == 0) clients_.spawn("make topics", make_retry_topics());
   } else if (index_ < 2) {
     clients_.spawn("administrator", administrator());
   }
@@ -141,6 +146,11 @@ MessagePtr App::make_message(Rng& random, const Topic& topic, std::uint64_t& id)
   message->topic = topic.name;
   message->incarnation = topic.incarnation;
   message->key = cat("k", random.below(world_.knobs_.keys));
+  if (world_.retries_) {
+    message->key = RetryOracle::key_of(id);
+    world_.retries_->sent(id, topic.name);
+    world_.oracle_.linked(topic.incarnation, topic.dead_letter_incarnation);
+  }
   message->partition = partition_of_key(message->key, topic.partitions);
   world_.oracle_.belongs_to(id, message->partition);
   message->accepted_at = env_.clock.wall_millis();
@@ -202,6 +212,7 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
   const auto* row = broker.view()->topics.find(name);
   if (row == nullptr) co_return false;
   const Topic topic = row->topic;
+  if (topic.max_deliveries != 0) co_return co_await consume_and_fail(random, topic, drain);
   api::ConsumeRequest request;
   request.topic = topic.name;
   request.incarnation = topic.incarnation;
@@ -391,11 +402,13 @@ void App::expect_valid(std::string_view what, const Error* refusal) {
 const char* App::draw_topic(Rng& random) const {
   if (world_.knobs_.under_load) return kTopics[0];
   if (world_.knobs_.fanout) return kFanoutTopics[random.below(kFanoutClientTopics)];
+  if (world_.retries_) return kRetryTopics[random.below(kRetryClientTopics)];
   return kTopics[random.below(world_.knobs_.recovery ? kRecoveryTopics : std::size(kTopics))];
 }
 
 // Creates a topic of a run without an administrator.
-Task<void> App::make_topic(const char* name, std::uint32_t partitions) {
+Task<void> App::make_topic(const char* name, std::uint32_t partitions,
+                           metastore::RetryPatch retries) {
   auto& broker = node_.broker();
   while (broker.view()->topics.find(name) == nullptr) {
     metastore::TopicSpec spec;
@@ -404,6 +417,7 @@ Task<void> App::make_topic(const char* name, std::uint32_t partitions) {
     spec.visibility_timeout_ms = world_.knobs_.quick ? 1'500 : 5'000;
     spec.max_in_flight_per_partition = 200;
     spec.max_acked_ahead_per_partition = 200;
+    spec.retries = retries;
     (void)co_await broker.create_topic(std::move(spec));
     co_await sleep_for(env_, 100ms);
   }
@@ -578,6 +592,9 @@ Task<void> App::read_log(LogName name, Partition& log) {
     at = part.value().next;
   }
   oracle.log_read(name, oldest, hwm, records);
+  if (world_.retries_ && name.partition.topic == kDeadLetterTopic) {
+    world_.retries_->dead_letters_read(name, std::move(records));
+  }
 }
 
 std::vector<metastore::TopicRowPtr> App::topics() {
@@ -611,6 +628,7 @@ void App::stop_cleanly() {
       co_await app.clients_.stop();
       co_await app.node_.stop();
       app.stopped_ = true;
+      app.world_.stopped_cleanly_.insert(app.index_);
     }
   };
   tasks_.spawn("stop", Stop::run(*this));

@@ -58,6 +58,10 @@ enum class Defect : std::uint8_t {
   copies_diverted,        // every copy goes to the child's first partition
   delay_cut_short,        // a record is copied after three quarters of its delay
   drops_not_counted,      // a cursor passes expired records without reporting them
+  // Dead letters:
+  dead_letter_left_out,      // the last record of a batch is acked but not committed
+  dead_letter_acked_unsent,  // a failed commit counts as done
+  dead_letter_key_lost,      // a record is committed without its key
 };
 
 struct DefectInfo {
@@ -67,7 +71,7 @@ struct DefectInfo {
   bool of_walk = false;   // only the faults of a walk expose it
   // Set for a defect that tests one check: a part of its violation.
   std::string_view violation = {};
-  bool of_fanout = false;  // that check runs in the scenario "fanout" instead of "recovery"
+  std::string_view scenario = "recovery";  // in which that check runs
 };
 const std::vector<DefectInfo>& all_defects();
 // Returns whether fsck runs. It does not with a planted bug that the oracle itself must find.
@@ -83,5 +87,8 @@ fanout::Hooks fanout_hooks(Defect defect);
 // Returns a commit target that wraps `inner` and has the defect, or null if the defect is of
 // another kind. `inner` must outlive it.
 std::unique_ptr<dispatch::CommitTarget> plant(Defect defect, dispatch::CommitTarget& inner);
+// Likewise for the commits to dead-letter topics (retries.cpp).
+std::unique_ptr<dispatch::CommitTarget> plant_in_dead_letters(Defect defect,
+                                                              dispatch::CommitTarget& inner);
 
 }  // namespace narad::simtest

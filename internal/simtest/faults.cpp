@@ -3,6 +3,7 @@
 
 #include "internal/simtest/fanout_watch.h"
 #include "internal/simtest/parts.h"
+#include "internal/simtest/retry_oracle.h"
 #include "pkg/base/assert.h"
 
 namespace narad::simtest {
@@ -21,6 +22,7 @@ void World::went_down(int node) {
   went_down_at_[at] = sim_.now();
   sim::Machine& machine = *machines_[at];
   if (fanout_) fanout_->went_down(machine);
+  if (stopped_cleanly_.erase(node) == 0 && retries_) retries_->crashed();
   if (const auto& exit = machine.last_exit(); exit && exit->code == kExitSyncFailed) {
     reach_.hit("exit after a failed sync");
   }
@@ -41,6 +43,9 @@ void World::apply(const sim::Fault& fault) {
   sim::Machine& machine = *machines_[node];
   auto& faults = machine.disk().faults;
   reach_.hit("fault: " + fault.kind);
+  const bool fails_calls = fault.kind.starts_with("eio_") || fault.kind == "disk_full" ||
+                           fault.kind == "partition_refuses";
+  if (fails_calls && retries_) retries_->disks_fail();
   if (fault.kind == "power_cut") {
     machine.kill(sim::Machine::Kill::power_cut);
   } else if (fault.kind == "kill9") {

@@ -89,6 +89,7 @@ Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick, int 
   k.config.timing.dispatch_retry = std::chrono::milliseconds(pick({50, 300, 1000}));
   k.config.timing.ingress_retry = std::chrono::milliseconds(pick({100, 1000}));
   k.config.timing.retention_check = std::chrono::seconds(pick({3, 10, 60}));
+  k.config.storage.cold_retention_walk_ms = 1;  // every check includes the closed partitions
   k.config.timing.idle_check = std::chrono::seconds(pick({2, 10, 60}));
   k.config.storage.idle_log_eviction_ms = static_cast<std::int64_t>(pick({0, 1500, 60000}));
   k.config.storage.data_dir = "/data";
@@ -187,6 +188,20 @@ Knobs draw_fanout_knobs(const sim::Sim& sim) {
   return k;
 }
 
+Knobs draw_retry_knobs(const sim::Sim& sim, bool alone) {
+  Knobs k = draw_knobs(sim, !alone, !alone, true, alone ? 0 : 3);
+  k.max_deliveries = static_cast<std::uint32_t>(sim.stream("retry knobs").range(1, 4));
+  k.pauses_moves = false;
+  k.producers = 1;
+  k.consumers = 3;
+  k.message_bytes_max = 200;
+  k.dispatch.plan.batch_records_max = std::max<std::size_t>(7, k.dispatch.plan.batch_records_max);
+  k.text = cat("retries; nodes ", k.nodes, ", max deliveries ", k.max_deliveries,
+               ", idle logs close after ", k.config.storage.idle_log_eviction_ms, " ms",
+               k.reroutes ? ", reroutes" : "");
+  return k;
+}
+
 Knobs walk_knobs(const sim::Sim& sim) {
   Knobs k = draw_load_knobs(sim);
   set_nodes(k, 3);
@@ -212,6 +227,7 @@ Knobs script_knobs() {
   k.ingress.preallocate_bytes = 4096;
   k.config.timing.dispatch_grace = Nanos(1h);
   k.config.timing.retention_check = Nanos(1s);
+  k.config.storage.cold_retention_walk_ms = 1;
   k.config.storage.data_dir = "/data";
   k.text = "scripted";
   return k;

@@ -31,7 +31,8 @@ struct Knobs {
   bool recovery = false;  // the scenario "recovery": fixed topics, and one accident
   bool fanout = false;    // the scenario "fanout": parents and children instead of the usual topics
   bool resets = false;    // the operator resets lost partitions instead of deleting their topics
-  Nanos slow_disk_max{0};  // one disk call in ten takes up to this long
+  std::uint32_t max_deliveries = 0;  // of the topics of the scenario "retries"; otherwise 0
+  Nanos slow_disk_max{0};            // one disk call in ten takes up to this long
   std::string text;
 };
 
@@ -48,6 +49,8 @@ Knobs draw_load_knobs(const sim::Sim& sim);
 Knobs draw_recovery_knobs(const sim::Sim& sim);
 // For the scenario "fanout": a quick cluster with moves, small batches and frequent retention.
 Knobs draw_fanout_knobs(const sim::Sim& sim);
+// For the scenario "retries": a single node if `alone`, and otherwise a quick cluster with moves.
+Knobs draw_retry_knobs(const sim::Sim& sim, bool alone);
 // For the scenario "walk": three nodes, one partition, and no randomness that could change a step.
 Knobs walk_knobs(const sim::Sim& sim);
 // Fixed settings, small enough that the script rolls segments and WAL files.

@@ -113,11 +113,17 @@ class Oracle {
 
   // ---- fan-out; FanoutOracle checks the copies themselves
   // From now on, `child` may hold copies of the messages that were sent to `parent`.
-  void linked(Incarnation parent, const Topic& child) { links_.emplace(parent, child.incarnation); }
+  void linked(Incarnation parent, const Topic& child) { linked(parent, child.incarnation); }
+  void linked(Incarnation from, Incarnation to) { links_.emplace(from, to); }
   // Returns true if the message was sent to another topic than `topic`, and some link exists.
   bool is_copy(const std::string& topic, std::string_view payload) const;
   // Returns true if the deletion of any incarnation of the topic was requested.
   bool ever_deleted(const std::string& topic) const;
+
+  // ---- dead letters; RetryOracle checks them
+  // The message is in a dead-letter topic, so it need not be delivered from its own topic.
+  void dead_lettered(std::uint64_t id) { messages_.at(id).delivered = true; }
+  bool was_accepted(std::uint64_t id) const { return messages_.at(id).state == State::accepted; }
 
   // ---- final checks
   // Consumers receive no more messages. Every message that was accepted by now and is read back

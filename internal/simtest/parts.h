@@ -35,6 +35,10 @@ inline constexpr std::uint32_t kRecoveryTopics = 2;
 // Clients use the first kFanoutClientTopics of them.
 inline constexpr const char* kFanoutTopics[] = {"orders", "short", "feed", "mirror", "later"};
 inline constexpr std::uint32_t kFanoutClientTopics = 3;
+// The topics of the scenario "retries": two that clients use, and their dead-letter topic.
+inline constexpr const char* kDeadLetterTopic = "dead";
+inline constexpr const char* kRetryTopics[] = {"orders", "clicks", kDeadLetterTopic};
+inline constexpr std::uint32_t kRetryClientTopics = 2;
 
 // The range of clock rates in runs with moves. Any two clocks differ by less than a factor of two.
 inline constexpr sim::Ppm kSlowestClock = 700'000, kFastestClock = 1'350'000;
@@ -62,6 +66,7 @@ enum class Phase { faults, calm, read_back };
 
 class App;
 class FanoutWatch;
+class RetryOracle;
 
 // Owns the machines, the network and the oracle. Survives every crash.
 class World {
@@ -192,6 +197,9 @@ class World {
   // Waits until the children have caught up, and checks their copies.
   void check_copies();
 
+  // ---- retries and dead letters (retries.cpp)
+  void check_dead_letters();
+
   // ---- retention and clocks (expiry.cpp)
   // From now on, records of this incarnation may be removed once they are `after` old.
   void expires(const std::string& topic, Incarnation incarnation, Nanos after);
@@ -241,6 +249,7 @@ class World {
   sim::Machine& machine(int node) { return *machines_[static_cast<std::size_t>(node)]; }
   std::span<const char* const> topic_names() const {
     if (knobs_.fanout) return kFanoutTopics;
+    if (knobs_.max_deliveries != 0) return kRetryTopics;
     return kTopics;
   }
   bool each_node(const std::function<bool(App&)>& holds);
@@ -298,9 +307,11 @@ class World {
   Knobs knobs_;
   Oracle oracle_;
   sim::Reach reach_;
-  std::optional<FsckCheck> fsck_;        // see runs_fsck()
-  std::shared_ptr<FanoutWatch> fanout_;  // null outside the scenario "fanout"
-  bool check_crashes_ = true;            // fsck checks each node that goes down
+  std::optional<FsckCheck> fsck_;         // see runs_fsck()
+  std::shared_ptr<FanoutWatch> fanout_;   // null outside the scenario "fanout"
+  std::shared_ptr<RetryOracle> retries_;  // null outside the scenario "retries"
+  std::set<int> stopped_cleanly_;         // nodes whose process is idle after a clean stop
+  bool check_crashes_ = true;             // fsck checks each node that goes down
   Rng operator_random_;
   Phase phase_ = Phase::faults;
   bool clean_stop_ = false;
@@ -477,7 +488,11 @@ class App {
   Task<void> pause_workload();
   Task<void> pause_or_throttle(Rng& random);
   std::optional<metastore::Command> draw_pause(Rng& random);
-  Task<void> make_topic(const char* name, std::uint32_t partitions);
+  Task<void> make_topic(const char* name, std::uint32_t partitions,
+                        metastore::RetryPatch retries = {});
+  Task<void> make_retry_topics();
+  Task<bool> consume_and_fail(Rng& random, Topic topic, bool drain);
+  Task<void> react(Rng& random, LogName log, api::LeasedMessage message, bool drain);
   const char* draw_topic(Rng& random) const;
   // Checks that a request was not refused as invalid. That would be a bug in the workload, and
   // would leave the operation untested.

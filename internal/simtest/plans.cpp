@@ -276,6 +276,41 @@ sim::Plan fanout_plan_of(std::uint64_t seed) {
   return plan;
 }
 
+// No fault destroys a disk, so no message may be lost. A third of the runs have no crashes and no
+// disk errors, so their delivery counts must be exact across moves and clean restarts.
+sim::Plan retries_plan_of(std::uint64_t seed) {
+  constexpr std::int64_t kSeconds = 15;
+  const bool alone = seed % 4 == 0;
+  sim::PlanShape shape;
+  shape.scenario = kRetriesScenario;
+  shape.nodes = {0, 1, 2};
+  shape.duration_ms = (kSeconds - 1) * 1000;
+  shape.faults_max = 10;
+  shape.kinds = {{"clean_restart", 3, 0}, {"slow_disk", 1, 300}};
+  const auto add = [&](std::initializer_list<sim::FaultKind> kinds) {
+    shape.kinds.insert(shape.kinds.end(), kinds);
+  };
+  if (!alone) {
+    add({{"isolate", 1, 3'000}, {"one_way", 1, 3'000}, {"resets", 2, 3}, {"pause", 1, 2'000}});
+  }
+  if (seed % 3 != 0) add({{"power_cut", 3, 0}, {"kill9", 2, 0}, {"cut_at_call", 4, 120}});
+  if (seed % 3 != 0 && !alone) add({{"ambush", 3, 1'199}, {"source_away", 1, 43}});
+  if (seed % 3 == 2) {
+    add({{"eio_write", 1, 20},
+         {"eio_sync", 1, 20},
+         {"eio_read", 1, 20},
+         {"partition_refuses", 3, 3'000},
+         {"disk_full", 1, 20'000}});
+  }
+  sim::Plan plan = sim::draw_plan(shape, seed);
+  prepare_for_faults(plan);
+  if (alone) plan.options["alone"] = 1;
+  plan.options["seconds"] = kSeconds;
+  plan.options["founded"] = 1;
+  plan.options["last_stop"] = 0;
+  return plan;
+}
+
 const std::vector<ScenarioInfo>& scenarios() {
   static const std::vector<ScenarioInfo> all{
       {"single-node", plan_of},
@@ -285,6 +320,7 @@ const std::vector<ScenarioInfo>& scenarios() {
       {kRecoveryScenario, recovery_plan_of},
       {kDisksScenario, disks_plan_of},
       {kFanoutScenario, fanout_plan_of},
+      {kRetriesScenario, retries_plan_of},
       {kPlansScenario, plans_plan_of},
       {kWalkScenario, [](std::uint64_t seed) { return walk_plan(seed); }},
   };
@@ -319,6 +355,15 @@ std::vector<std::string> required_marks(std::string_view scenario) {
             "disks: full during a move"};
   }
   if (scenario == kFanoutScenario) return fanout_marks();
+  if (scenario == kRetriesScenario) {
+    return {"retries: dead letter",
+            "retries: duplicate dead letter",
+            "retries: nack with a delay",
+            "lease left to expire",
+            "partition moved",
+            "power cuts",
+            "fault: clean_restart"};
+  }
   if (scenario == kPlansScenario) {
     return {"plans: executed",
             "plans: retargeted",

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/simtest/parts.h"
+#include "internal/simtest/retry_oracle.h"
 #include "pkg/base/assert.h"
 #include "pkg/sqlite/database.h"
 
@@ -22,6 +23,7 @@ Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
   if (plan.scenario == kWalkScenario) return walk_knobs(sim);
   if (plan.scenario == kRecoveryScenario) return draw_recovery_knobs(sim);
   if (plan.scenario == kFanoutScenario) return draw_fanout_knobs(sim);
+  if (plan.scenario == kRetriesScenario) return draw_retry_knobs(sim, plan.option("alone", 0) != 0);
   const bool cluster = plan.scenario == kClusterScenario ||
                        (plan.scenario == kDisksScenario && plan.option("alone", 0) == 0);
   Knobs knobs = plan.scenario == kMembersScenario
@@ -90,6 +92,9 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
   clocks_begin_ = machines_[0]->clock().wall() - sim_.now();
   expires_after_["short"] = short_retention();
   if (knobs_.fanout) watch_fanout();
+  if (knobs_.max_deliveries != 0) {
+    retries_ = std::make_shared<RetryOracle>(oracle_, knobs_.max_deliveries);
+  }
 }
 
 Config World::config_of(int node) const {
@@ -198,6 +203,7 @@ void World::read_back(const char* when) {
       return;
     again = moment().changes != changes;
   }
+  check_dead_letters();
   std::set<Incarnation> incarnations;
   for (const auto& row : machines_[0]->component<App>().topics()) {
     if (const auto ms = row->topic.retention_ms; ms > 0) {

@@ -47,6 +47,10 @@ enum class Accident : std::uint8_t {
 // moves parent and child topics under faults.
 inline constexpr const char* kFanoutScenario = "fanout";
 
+// A single node, or three nodes with moves, whose consumers fail. The topics have a delivery limit
+// and a dead-letter topic.
+inline constexpr const char* kRetriesScenario = "retries";
+
 // A single node or a cluster, with two disks on each node. An operator moves partitions between the
 // disks of a node, drains disks and replaces them.
 inline constexpr const char* kDisksScenario = "disks";
@@ -73,6 +77,7 @@ sim::Plan moves_plan_of(std::uint64_t seed);
 sim::Plan recovery_plan_of(std::uint64_t seed);
 sim::Plan disks_plan_of(std::uint64_t seed);
 sim::Plan fanout_plan_of(std::uint64_t seed);
+sim::Plan retries_plan_of(std::uint64_t seed);
 
 struct ScenarioInfo {
   std::string_view name;

@@ -114,6 +114,17 @@ TEST(FanoutWorld, UnderRandomFaults_ChildrenGetEveryRecordInOrderAndOnTime) {
   }
 }
 
+TEST(RetriesWorld, WithoutFaults_FailingMessagesAreDeadLetteredOnce) {
+  for (const std::uint64_t seed : {3U, 4U}) {  // a cluster with moves, and a single node
+    sim::Plan plan = retries_plan_of(seed);
+    plan.faults.clear();
+    const RunResult r = run(plan);
+    EXPECT_EQ(r.outcome.violation, "") << "seed " << seed << " (" << r.options << ")";
+    EXPECT_GT(r.outcome.reach.count("retries: dead letter"), 20u);
+    EXPECT_EQ(r.outcome.reach.count("retries: duplicate dead letter"), 0u);
+  }
+}
+
 TEST(DisksWorld, UnderRandomFaults_PromisesHoldAndDrainedDisksAreEmpty) {
   sim::Reach reach;
   for (std::uint64_t seed = 1; seed <= 24; ++seed) {
@@ -224,13 +235,13 @@ std::vector<DefectInfo> planted_violations() {
   return planted;
 }
 
-// Each check on fsck, salvage, recovery and fan-out must report the violation that is planted for
-// it.
+// Each check on fsck, salvage, recovery, fan-out and dead letters must report the violation that is
+// planted for it.
 class PlantedViolation : public testing::TestWithParam<DefectInfo> {};
 
 TEST_P(PlantedViolation, IsReported_ByItsCheck) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    const sim::Plan plan = GetParam().of_fanout ? fanout_plan_of(seed) : recovery_plan_of(seed);
+    const sim::Plan plan = find_scenario(GetParam().scenario)->plan_of(seed);
     const std::string found = run(plan, {}, GetParam().defect).outcome.violation;
     if (found.find(GetParam().violation) != found.npos) return;
   }

@@ -436,8 +436,8 @@ TEST_F(Cli, SubWhileAPartitionIsUnavailable_SaysSo) {
 }
 
 TEST_F(Cli, Features_ShowsTheLevelAndRaisingItAgainSucceeds) {
-  EXPECT_EQ(json::parse(good({"cluster", "features"})).at("feature_level"), 4);
-  EXPECT_EQ(json::parse(good({"cluster", "features", "raise"})).at("feature_level"), 4);
+  EXPECT_EQ(json::parse(good({"cluster", "features"})).at("feature_level"), 5);
+  EXPECT_EQ(json::parse(good({"cluster", "features", "raise"})).at("feature_level"), 5);
   EXPECT_THAT(good({"cluster", "members", "-o", "text"}), HasSubstr("VERSION"));
 }
 
@@ -603,7 +603,8 @@ TEST(CliAlone, HelpVersionAndCompletion_NeedNoBroker) {
   EXPECT_EQ(narad({"help", "nonsense"}).exit.code, 1);
   Ran serve_help = narad({"serve", "-h"});
   EXPECT_EQ(serve_help.exit.code, 0);
-  EXPECT_THAT(serve_help.err, HasSubstr("--data-dir DIR"));
+  EXPECT_THAT(serve_help.out, HasSubstr("--data-dir DIR"));
+  EXPECT_EQ(serve_help.err, "");
   // The script is valid, and knows what follows "narad topic".
   Ran completed = run({"/usr/bin/env", "bash", "-c",
                        cat("source <(", narad_binary(),

@@ -1,0 +1,23 @@
+// Runs the commands of docs/retries.md.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "cmd/narad/e2e/manual_page.h"
+
+namespace narad::e2e {
+namespace {
+
+using ::testing::ContainsRegex;
+using ::testing::HasSubstr;
+
+TEST(RetriesPage, EveryCommand_Works) {
+  const Ran ran = run_page("docs/retries.md");
+  ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out, ContainsRegex(R"("topic":"jobs",.*"delivery_count":3)"));
+  EXPECT_THAT(ran.out, ContainsRegex(R"("topic":"jobs-dead",.*"key":"user-7","payload":."job":1)"));
+  EXPECT_THAT(ran.out, HasSubstr("moved 1 message from jobs-dead to jobs"));
+  EXPECT_THAT(ran.out, HasSubstr(R"("topic":"jobs","partition":0,"offset":1,"key":"user-7")"));
+}
+
+}  // namespace
+}  // namespace narad::e2e
