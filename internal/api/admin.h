@@ -27,6 +27,11 @@ namespace narad::api {
 struct ClusterInfo {
   std::string leader;                        // node id; empty if no leader is known
   std::map<std::string, std::string> roles;  // by node id: "leader", "voter" or "non-voter"
+
+  bool is_voter(const std::string& node) const {
+    const auto at = roles.find(node);
+    return at != roles.end() && at->second != "non-voter";
+  }
 };
 
 // For each node id, the node's report, or the error that prevented one. The error is `unreachable`
@@ -74,7 +79,7 @@ class Admin {
                                                         Nanos deadline) = 0;
 
   // Queries all of `nodes` in parallel and returns within `deadline`. A report contains the
-  // progress of the node's incoming moves, its disk usage and its release.
+  // progress of the node's incoming moves, its disk usage, its release and its ingress backlog.
   virtual Task<ReportsByNode> move_reports(std::vector<std::string> nodes, Nanos deadline) = 0;
 
   // Lists the quarantined copies on each of `nodes`, in parallel and within `deadline`.
@@ -105,6 +110,10 @@ class Admin {
   // Stops the member's drain and aborts the moves that the drain started. Errors: not_found,
   // conflict (the member is already leaving or has left).
   virtual Task<Result<>> cancel_decommission(std::string node) = 0;
+
+  // Removes a Raft server that has no member record. Errors: invalid_argument (it is the leader),
+  // not_found, conflict (it is a member, a partition names it, or the quorum needs it).
+  virtual Task<Result<ForgottenServer>> forget_server(std::string node) = 0;
 
   // Returns whether the member is safe to stop temporarily, with every reason against it. Changes
   // nothing. Errors: not_found.

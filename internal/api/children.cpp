@@ -81,6 +81,9 @@ Task<http::Response> list_children(Context& context, http::Request request) {
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRow* parent = view->topics.find(name);
   if (parent == nullptr) co_return http::error_response(404, "topic not found");
+  if (auto denied = check_read(context.options, call_of(request).caller, parent->topic)) {
+    co_return std::move(*denied);
+  }
   const std::vector<ChildLag> lags = co_await lag_of_children(context, view, name);
   co_return http::json_response(200, children_body(*view, *parent, lags));
 }

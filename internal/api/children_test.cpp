@@ -124,7 +124,8 @@ TEST(Children, InvalidCreate_CreatesNothing) {
 TEST(Children, ReplicaFromEarliest_ShowsEachCopysNodeAndLag) {
   Children f;
   const std::string created = f.create(R"("parent":"orders","replica":true,"from":"earliest")");
-  EXPECT_THAT(created, StartsWith(R"(201 {"name":"kid","partitions":2,)"));
+  EXPECT_THAT(created, StartsWith(R"(201 {"name":"kid","id":")"));
+  EXPECT_THAT(created, HasSubstr(R"(","partitions":2,)"));
   EXPECT_THAT(created, EndsWith("\"attach_offsets\":[5,5],\"replica\":true}\n"));
   f.lags = {{"kid", {4, std::nullopt}}};
   for (const char* target : {"/v1/topics/orders", "/v1/topics/kid"}) {

@@ -1,38 +1,70 @@
 // Handler that lists the members from the local replica, with the status of each drain.
+#include <algorithm>
 #include <map>
 
+#include "internal/api/node_status.h"
 #include "internal/api/operation_json.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
+#include "pkg/async/concurrent_tasks.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
 
 namespace {
 
+constexpr Nanos kStatusDeadline = std::chrono::milliseconds(1500);
+
 using Drains = std::map<std::string_view, const DrainVerdict*>;
 
 // A leaving member has no remaining reasons. A draining member without a verdict gets no drain
 // fields: its drain started after the verdicts were collected.
-void write_drain_of(json::Writer& w, const metastore::Member& member, const Drains& drains) {
+void write_drain_of(json::Writer& w, const metastore::Member& member, const Drains& drains,
+                    bool contract_3) {
   const auto at = drains.find(member.id);
   if (member.leaving) {
     DrainVerdict waits_for_nothing;
     waits_for_nothing.leaving = true;
-    write_drain(w, waits_for_nothing);
+    write_drain(w, waits_for_nothing, contract_3);
   } else if (member.draining && at != drains.end()) {
-    write_drain(w, *at->second);
+    write_drain(w, *at->second, contract_3);
   }
 }
 
-// The deadline is short so that, together with drains(), the list is returned within two seconds.
-Task<ReportsByNode> ask_members(Context& context) {
+// What the leader and the members report. Without `detail`, only the drains are queried.
+struct Reported {
+  std::vector<DrainVerdict> drains;
+  ReportsByNode reports;
+  QuarantineByNode quarantined;
+};
+
+// Runs the queries at the same time, so that the list is returned within two seconds.
+Task<Reported> ask_members(Context& context, bool detail) {
+  Reported out;
+  if (!detail) {
+    out.drains = co_await context.admin.drains();
+    co_return out;
+  }
   std::vector<std::string> alive;
   context.broker.view()->members.for_each([&](const auto& m) {
     if (m->status == metastore::MemberStatus::alive) alive.push_back(m->id);
   });
-  return context.admin.move_reports(std::move(alive), std::chrono::milliseconds(400));
+  ConcurrentTasks queries(context.env);
+  const auto drains = queries.add(context.admin.drains());
+  const auto reports = queries.add(context.admin.move_reports(alive, kStatusDeadline));
+  const auto quarantined = queries.add(context.admin.quarantine(alive, kStatusDeadline));
+  co_await queries.run();
+  co_return Reported{std::move(drains->value()), std::move(reports->value()),
+                     std::move(quarantined->value())};
+}
+
+// The leader records heartbeats in the metastore every few seconds. The only member of a cluster is
+// the node that serves the request, and it may send no heartbeats at all.
+std::int64_t heartbeat_age_seconds(const metastore::State& state, const metastore::Member& member,
+                                   UnixMillis now) {
+  if (state.members.size() == 1) return 0;
+  return std::max<std::int64_t>(now.value() - member.last_seen.value(), 0) / 1000;
 }
 
 // Writes the release from the member's live report, or else from its metastore row.
@@ -63,11 +95,11 @@ void write_disk_of(json::Writer& w, const std::string& node, const ReportsByNode
 Task<http::Response> list_members(Context& context, http::Request request) {
   const auto detail = parse_members_query(http::Query(request.query()));
   if (!detail) co_return fail(context.env.log, "list members", detail.error());
-  ReportsByNode reports;
-  if (detail.value()) reports = co_await ask_members(context);
-  const std::vector<DrainVerdict> verdicts = co_await context.admin.drains();
+  const Reported reported = co_await ask_members(context, detail.value());
   Drains drains;
-  for (const DrainVerdict& v : verdicts) drains.emplace(v.node, &v);
+  for (const DrainVerdict& v : reported.drains) drains.emplace(v.node, &v);
+  const bool contract_3 = uses_contract_3(context, request);
+  const UnixMillis now = context.env.clock.wall_millis();
   const metastore::ViewPtr view = context.broker.view();
   struct Load {
     std::uint64_t owned = 0, outbound = 0, inbound = 0;
@@ -101,12 +133,16 @@ Task<http::Response> list_members(Context& context, http::Request request) {
         .member("outbound_moves", load.outbound)
         .member("role", role_of(m->id))
         .member("cluster_addr", m->cluster_addr)
-        .member("last_seen_ms", m->last_seen);
+        .member("last_seen_ms", m->last_seen)
+        .member("voter", info.is_voter(m->id))
+        .member("leader", m->id == info.leader)
+        .member("heartbeat_age_seconds", heartbeat_age_seconds(*view, *m, now));
     if (m->held()) w.member("held_until", m->held_until().value() / 1000);
     if (detail.value()) w.member("inbound_moves", load.inbound);
-    write_disk_of(w, m->id, reports);
-    write_release_of(w, *m, reports);
-    write_drain_of(w, *m, drains);
+    write_disk_of(w, m->id, reported.reports);
+    write_release_of(w, *m, reported.reports);
+    write_drain_of(w, *m, drains, contract_3);
+    if (detail.value()) write_node_status(w, *view, *m, reported.reports, reported.quarantined);
     w.end_object();
   });
   w.end_array().member("leader", info.leader).end_object();

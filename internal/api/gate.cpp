@@ -1,16 +1,39 @@
 #include "internal/api/gate.h"
 
+#include <algorithm>
+#include <array>
+
+#include "internal/api/routes.h"
 #include "internal/api/status.h"
+#include "internal/security/credentials.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
 
-http::Response unauthenticated(std::string_view text) {
-  http::Response response = http::error_response(401, text);
-  response.headers.add("WWW-Authenticate", "Basic realm=\"narad\"");
+constexpr std::array<std::string_view, 4> kApiMediaTypes{
+    "application/json", "application/octet-stream", "application/x-ndjson",
+    "application/vnd.narad.batch"};
+
+// The hint is the same for an unknown user and a wrong password, so it reveals no user names.
+http::Response unauthenticated(const http::Request& request, std::string_view text) {
+  json::Writer w;
+  w.begin_object().member("error", text);
+  if (security::parse_basic(authorization_of(request))) {
+    w.member("hint", "the user name or password is wrong");
+  }
+  w.end_object();
+  http::Response response = http::json_response(401, w.take() + "\n");
+  response.headers.add("WWW-Authenticate", R"(Basic realm="narad", charset="UTF-8")");
   return response;
+}
+
+bool is_batch_consume(const http::Request& request) {
+  const http::Route* route = request.match.route;
+  if (route == nullptr || route->pattern != "GET /v1/topics/{topic}/consume") return false;
+  return !http::Query(request.query()).first("max").value_or("").empty();
 }
 
 http::Response slow_down(Nanos wait) {
@@ -51,6 +74,7 @@ const Call& call_of(const http::Request& request) {
 }
 
 bool needs_no_login(std::string_view path) {
+  if (path == "/ui" || path.starts_with("/ui/")) return true;
   return path == "/healthz" || path == "/readyz" || path == "/metrics";
 }
 
@@ -77,8 +101,12 @@ std::string_view topic_needed(Right right, const http::Request& request) {
   return {};
 }
 
-bool requires_login(const security::Security& security, const http::Request& request) {
-  return security.enabled() && !needs_no_login(request.path());
+bool requires_login(const security::Security& security, const Options& options,
+                    const http::Request& request) {
+  if (!security.enabled()) return false;
+  const std::string_view path = request.path();
+  if (path != "/metrics") return !needs_no_login(path);
+  return options.contract_3 && options.metrics_on_api_port && !options.metrics_unauthenticated;
 }
 
 Task<std::optional<http::Response>> check_login(security::Security& security,
@@ -88,7 +116,7 @@ Task<std::optional<http::Response>> check_login(security::Security& security,
       co_await security.authenticator().identify(std::move(authorization), request.peer->host);
   if (!user) {
     const Error& error = user.error();
-    if (error.code() == Errc::unauthenticated) co_return unauthenticated(error.text());
+    if (error.code() == Errc::unauthenticated) co_return unauthenticated(request, error.text());
     co_return http::error_response(status_of(error.code()), error.text());
   }
   call.caller = std::move(user.value());
@@ -143,6 +171,44 @@ std::optional<http::Response> check_right(Right right, const http::Request& requ
       break;
   }
   return forbidden("no right is set for this route");
+}
+
+Right right_under(const Options& options, std::string_view pattern, Right right) {
+  const bool cluster = pattern.find(" /v1/cluster/") != std::string_view::npos;
+  return options.contract_3 && cluster && right == Right::any_user ? Right::admin : right;
+}
+
+bool may_read(const Options& options, const security::Caller& caller, const Topic& topic) {
+  if (!options.contract_3 || security::may_manage(caller, &topic)) return true;
+  return std::ranges::any_of(
+      kGrantActions, [&](GrantAction action) { return security::may(caller, action, topic.name); });
+}
+
+std::optional<http::Response> check_read(const Options& options, const security::Caller& caller,
+                                         const Topic& topic) {
+  if (may_read(options, caller, topic)) return std::nullopt;
+  return http::error_response(403, "no grant on this topic");
+}
+
+std::optional<http::Response> check_needs_preflight(const Options& options,
+                                                    const http::Request& request) {
+  if (!options.contract_3 || has_client_header(request)) return std::nullopt;
+  if (is_batch_consume(request)) {
+    return http::error_response(400, "a consume with max needs an X-Narad-Client header");
+  }
+  const bool has_body = request.method == http::Method::post ||
+                        request.method == http::Method::put ||
+                        request.method == http::Method::patch;
+  if (!has_body) return std::nullopt;
+  const std::string_view given = request.headers.get("Content-Type").value_or("");
+  // The first comparison saves an allocation for the usual spelling.
+  const auto is_allowed = [](std::string_view type) {
+    return std::ranges::find(kApiMediaTypes, type) != kApiMediaTypes.end();
+  };
+  if (is_allowed(given) || is_allowed(media_type(given))) return std::nullopt;
+  return http::error_response(415,
+                              "Content-Type must be application/json or application/octet-stream, "
+                              "unless the request has an X-Narad-Client header");
 }
 
 }  // namespace narad::api

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "internal/api/options.h"
 #include "internal/security/security.h"
 #include "pkg/http/message.h"
 
@@ -39,8 +40,8 @@ struct Call {
 // REQUIRES: the request went through Api::handle().
 const Call& call_of(const http::Request& request);
 
-// Returns true for the only paths that are served without credentials: /healthz, /readyz and
-// /metrics.
+// Returns true for the only paths that are served without credentials: /healthz, /readyz,
+// /metrics and the files of the status page.
 bool needs_no_login(std::string_view path);
 // Returns the value of the Authorization header, or "" unless there is exactly one.
 std::string_view authorization_of(const http::Request& request);
@@ -50,8 +51,10 @@ std::string_view authorization_of(const http::Request& request);
 // node's replica, which may lag.
 std::string_view topic_needed(Right right, const http::Request& request);
 
-// Returns whether the request must be authenticated.
-bool requires_login(const security::Security& security, const http::Request& request);
+// Returns whether the request must be authenticated. Under contract 3 that includes /metrics,
+// unless the options open it or move it to another port.
+bool requires_login(const security::Security& security, const Options& options,
+                    const http::Request& request);
 // Authenticates the request and fills in `call.caller`, or returns a 401, 429, 500 or 503 response.
 // Does not need the body. REQUIRES: requires_login().
 Task<std::optional<http::Response>> check_login(security::Security& security,
@@ -68,6 +71,24 @@ std::optional<http::Response> check_right(Right right, const http::Request& requ
 std::optional<http::Response> check_create(const security::Caller& caller, std::string_view topic);
 std::optional<http::Response> check_manage(const security::Caller& caller,
                                            const metastore::State& state, std::string_view topic);
+
+// ---- The guards of contract 3. They depend on Options::contract_3 and never on a request's
+// header, which a caller could leave out. Under contract 2 they allow everything.
+
+// Returns the right that a route needs under the configured contract, given its right under
+// contract 2. Contract 3 reserves every /v1/cluster route for admins.
+Right right_under(const Options& options, std::string_view pattern, Right right);
+// Returns whether the caller may see the topic, its schema and its children: as an admin, as its
+// owner, or with any grant that matches its name.
+bool may_read(const Options& options, const security::Caller& caller, const Topic& topic);
+// Returns a 403 response unless may_read().
+std::optional<http::Response> check_read(const Options& options, const security::Caller& caller,
+                                         const Topic& topic);
+// Refuses the requests that a page of another site can make a browser send, with its remembered
+// login and without a CORS preflight: 415 for a write with a form's content type or none, and 400
+// for a batch consume. A request with the X-Narad-Client header needs a preflight, and passes.
+std::optional<http::Response> check_needs_preflight(const Options& options,
+                                                    const http::Request& request);
 
 // Returns a 403 response with the body {"error":"forbidden: <why>"}.
 http::Response forbidden(std::string_view why);

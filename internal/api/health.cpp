@@ -22,6 +22,11 @@ Task<http::Response> readyz(Context& context, http::Request) {
       for (const std::string& trouble : readiness.waiting_for) w.value(trouble);
       w.end_array();
     }
+    if (!readiness.degraded.empty()) {
+      w.key("degraded").begin_array();
+      for (const std::string& code : readiness.degraded) w.value(code);
+      w.end_array();
+    }
     w.end_object();
     co_return http::json_response(200, w.take() + "\n");
   }
@@ -32,6 +37,10 @@ Task<http::Response> readyz(Context& context, http::Request) {
 }
 
 Task<http::Response> metrics_text(Context& context, http::Request) {
+  if (!context.options.metrics_on_api_port) {
+    co_return http::error_response(
+        404, "this port does not serve /metrics: use the address in the setting http.metrics_addr");
+  }
   http::Response response;
   response.status = 200;
   response.content_type = metrics::kContentType;

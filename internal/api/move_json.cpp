@@ -1,10 +1,10 @@
 #include "internal/api/move_json.h"
 
-#include "internal/metastore/disk_rules.h"
-
 #include <algorithm>
 #include <vector>
 
+#include "internal/api/node_status.h"
+#include "internal/metastore/disk_rules.h"
 #include "internal/metastore/move_blocks.h"
 #include "internal/metastore/move_budget.h"
 #include "internal/metastore/move_rules.h"
@@ -87,12 +87,18 @@ Progress progress_of(const Running& running, const ReportsByNode& reports) {
   return {nullptr, cat("node ", node, " has not started the move yet")};
 }
 
-// Writes the reasons why the move is blocked, and an explanation of each.
-void write_blocks(json::Writer& w, const Assignment& move,
-                  const std::vector<std::string_view>& blocks) {
-  w.key("blocked").begin_array();
-  for (std::string_view block : blocks) w.value(block);
-  w.end_array();
+// Writes the reasons why the move is blocked, and an explanation of each. Under contract 3,
+// `blocked` is only the first reason that the metadata shows. `report` may be null.
+void write_blocks(json::Writer& w, const State& state, const Assignment& move,
+                  const wire::MoveReport* report, bool contract_3) {
+  std::vector<std::string_view> blocks = metastore::blocks_of(state, move);
+  if (contract_3 && !blocks.empty()) w.member("blocked", blocks.front());
+  if (report != nullptr && !report->blocked.empty()) blocks.push_back(report->blocked);
+  if (!contract_3) {
+    w.key("blocked").begin_array();
+    for (std::string_view block : blocks) w.value(block);
+    w.end_array();
+  }
   if (blocks.empty()) return;
   w.key("blocked_details").begin_array();
   for (std::string_view block : blocks) {
@@ -113,7 +119,7 @@ void write_pauses(json::Writer& w, const State& state, const Assignment& move) {
 
 // Writes the fields of a running move, without the enclosing braces.
 void write_running(json::Writer& w, const State& state, const metastore::Receivers& receivers,
-                   const Running& running, const ReportsByNode* reports) {
+                   const Running& running, const ReportsByNode* reports, bool contract_3) {
   const Assignment& a = *running.row;
   w.member("topic", running.partition.topic).member("partition", running.partition.partition);
   w.member("from", a.owner_node).member("to", a.target_node).member("id", a.move_id);
@@ -128,11 +134,7 @@ void write_running(json::Writer& w, const State& state, const metastore::Receive
   w.member("to_status", metastore::standing_of(state, a.target_node));
   Progress progress;
   if (reports != nullptr) progress = progress_of(running, *reports);
-  std::vector<std::string_view> blocks = metastore::blocks_of(state, a);
-  if (progress.report != nullptr && !progress.report->blocked.empty()) {
-    blocks.push_back(progress.report->blocked);
-  }
-  write_blocks(w, a, blocks);
+  write_blocks(w, state, a, progress.report, contract_3);
   write_pauses(w, state, a);
   if (a.move_rate != 0) w.member("max_bytes_per_second", a.move_rate);
   if (running.record != nullptr && running.record->started.value() > 0) {
@@ -141,8 +143,10 @@ void write_running(json::Writer& w, const State& state, const metastore::Receive
   if (progress.report != nullptr) {
     w.key("report");
     write_report(w, *progress.report, metastore::budget_of(state, receivers, a));
+    w.key("worker");
+    write_worker(w, state, a.target_node, *progress.report);
   } else if (reports != nullptr) {
-    w.member("report_error", progress.error);
+    w.member("report_error", progress.error).member("worker_error", progress.error);
   }
 }
 
@@ -224,7 +228,7 @@ std::string moves_body(const State& state, const MovesShown& shown) {
   w.begin_object().key("moves").begin_array();
   for_each_running(state, shown, [&](const Running& running) {
     w.begin_object();
-    write_running(w, state, receivers, running, shown.reports);
+    write_running(w, state, receivers, running, shown.reports, shown.contract_3);
     w.end_object();
   });
   w.end_array();
@@ -252,11 +256,11 @@ std::set<std::string> destinations(const State& state, const MovesShown& shown) 
 }
 
 std::optional<std::string> move_body(const State& state, RaftIndex move_id,
-                                     const ReportsByNode& reports) {
+                                     const ReportsByNode& reports, bool contract_3) {
   json::Writer w;
   w.begin_object();
   if (const auto running = running_with(state, move_id)) {
-    write_running(w, state, metastore::receivers_of(state), *running, &reports);
+    write_running(w, state, metastore::receivers_of(state), *running, &reports, contract_3);
     w.member("outcome", metastore::to_string(MoveOutcome::running));
   } else if (const MoveRecord* m = state.moves.find(metastore::move_key(move_id))) {
     write_ended(w, *m);
@@ -295,12 +299,21 @@ std::string start_body(const TopicPartition& partition, const metastore::StartAn
   return w.take() + "\n";
 }
 
-std::string abort_body(const TopicPartition& partition, const metastore::AbortAnswer& answer) {
+std::string abort_body(const State& state, const TopicPartition& partition,
+                       const metastore::AbortAnswer& answer) {
   json::Writer w;
   w.begin_object().member("topic", partition.topic).member("partition", partition.partition);
   w.member("id", answer.read.move_id).member("from", answer.read.owner_node);
   w.member("to", answer.read.target_node).member("outcome", "aborted");
-  w.member("owner", answer.now.owner_node).member("target", answer.now.target_node).end_object();
+  w.member("owner", answer.now.owner_node).member("target", answer.now.target_node);
+  const std::string &from = answer.read.owner_node, &to = answer.read.target_node;
+  w.key("move").begin_object().member("topic", partition.topic);
+  w.member("partition", partition.partition).member("from", from).member("to", to);
+  w.member("from_status", metastore::standing_of(state, from));
+  w.member("to_status", metastore::standing_of(state, to)).end_object();
+  w.member("note", cat("The move was aborted, and ", narad::to_string(partition), " stays on ",
+                       answer.now.owner_node, "."));
+  w.end_object();
   return w.take() + "\n";
 }
 

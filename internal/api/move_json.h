@@ -31,6 +31,7 @@ struct MovesShown {
   std::string topic, node;                 // filter by topic, source or destination; empty: all
   const ReportsByNode* reports = nullptr;  // the destinations' reports, if they were queried
   std::optional<std::size_t> history;      // number of ended moves to include, newest first
+  bool contract_3 = false;                 // `blocked` is one word instead of a list
 };
 // Returns `{"moves":[…]}`, plus the cluster-wide pause and throttle if set, and "history" if
 // requested.
@@ -41,7 +42,7 @@ std::set<std::string> destinations(const metastore::State& state, const MovesSho
 // Returns the body for one running or ended move, or nullopt if the id is unknown or has been
 // dropped from the history.
 std::optional<std::string> move_body(const metastore::State& state, RaftIndex move_id,
-                                     const ReportsByNode& reports);
+                                     const ReportsByNode& reports, bool contract_3);
 // Returns the destination of a running move, or "" if the move is not running.
 std::string destination_of(const metastore::State& state, RaftIndex move_id);
 
@@ -56,7 +57,8 @@ void write_too_slow(json::Writer& w, const std::optional<TooSlow>& slow);
 // These return the response bodies for a start request and an abort request.
 std::string start_body(const TopicPartition& partition, const metastore::StartAnswer& answer,
                        const std::optional<TooSlow>& slow);
-std::string abort_body(const TopicPartition& partition, const metastore::AbortAnswer& answer);
+std::string abort_body(const metastore::State& state, const TopicPartition& partition,
+                       const metastore::AbortAnswer& answer);
 
 // The cluster-wide throttle: a rate (0 for no limit), gentle, or neither if it is not set.
 struct ThrottleSetting {

@@ -70,6 +70,7 @@ Task<http::Response> list_moves(Context& context, http::Request request) {
   MovesShown shown;
   shown.topic = query.value().topic;
   shown.node = query.value().node;
+  shown.contract_3 = uses_contract_3(context, request);
   if (query.value().history) shown.history = query.value().limit;
   ReportsByNode reports;
   if (query.value().detail) {
@@ -91,7 +92,7 @@ Task<http::Response> get_move(Context& context, http::Request request) {
     std::vector<std::string> asked{std::move(node)};
     reports = co_await context.admin.move_reports(std::move(asked), kReportDeadline);
   }
-  const auto body = move_body(*view, move_id, reports);
+  const auto body = move_body(*view, move_id, reports, uses_contract_3(context, request));
   if (body) co_return http::json_response(200, *body);
   co_return http::error_response(
       404, cat("no move ", move_id, " is known: the history keeps the last ", metastore::kMovesKept,
@@ -136,7 +137,7 @@ Task<http::Response> abort_move(Context& context, http::Request request) {
     call.target = cat(to_string(partition), " to ", a.read.target_node);
   }
   if (!a.aborted) co_return refuse_move_request(a.refusal, a.now);
-  co_return http::json_response(202, abort_body(partition, a));
+  co_return http::json_response(202, abort_body(*context.broker.view(), partition, a));
 }
 
 Task<http::Response> pause_move(Context& context, http::Request request) {

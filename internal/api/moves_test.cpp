@@ -191,6 +191,53 @@ TEST(ListMoves, OBS_3_Detail_AddsWhatTheDestinationSays) {
             std::string::npos);
 }
 
+TEST(ListMoves, Detail_HasTheWorkerWithItsCoarserPhase) {
+  Moving f;
+  wire::MoveReport report = report_of(f.set_target("n2"));
+  report.source = "n1";
+  const auto listed = [&] {
+    f.broker.reports.insert_or_assign("n2", wire::MoveReports{{report}});
+    return f.get("/v1/cluster/moves?detail=true").body;
+  };
+  const std::map<std::string, std::string> phases{
+      {"queued", "copying"},        {"paused", "copying"},
+      {"freezing", "frozen"},       {"draining", "frozen"},
+      {"fencing", "frozen"},        {"installing", "flip_pending"},
+      {"flipping", "flip_pending"}, {"waiting_for_source", "waiting_for_source"},
+      {"blocked", "blocked"}};
+  for (const auto& [phase, coarse] : phases) {
+    report.phase = phase;
+    const std::string worker =
+        cat(R"("worker":{"topic":"orders","partition":1,"source":"n1","target":"n2",)"
+            R"("started_at":")",
+            format_rfc3339(UnixMillis(1'783'615'000'500)), R"(","phase":")", coarse,
+            R"(","attempts":1,"copied_bytes":400})");
+    EXPECT_NE(listed().find(worker), std::string::npos) << listed();
+  }
+  report.last_error = "busy";
+  report.blocked = "copy_unverifiable";
+  EXPECT_NE(listed().find(R"(400,"last_error":"busy","blocked":"copy_unverifiable"})"),
+            std::string::npos);
+  expect_fits("Moves", listed());
+  f.broker.reports.insert_or_assign("n2", Error(Errc::unreachable, "silent"));
+  EXPECT_NE(f.get("/v1/cluster/moves?detail=true").body.find(R"("worker_error":"silent")"),
+            std::string::npos);
+}
+
+TEST(ListMoves, UnderContract3_BlockedIsTheFirstReasonOrAbsent) {
+  Moving f;
+  f.headers["X-Narad-Client"] = "test";
+  const std::string one = cat("/v1/cluster/moves/", f.set_target("n2"));
+  EXPECT_EQ(text(f.get(one), "blocked"), "(none)");
+  f.die("n2");
+  EXPECT_EQ(text(f.get(one), "blocked"), "target_dead");
+  f.die("n1");
+  const std::string body = f.get("/v1/cluster/moves").body;
+  EXPECT_NE(body.find(R"("blocked":"source_dead")"), std::string::npos) << body;
+  EXPECT_NE(body.find(R"({"rule":"target_dead")"), std::string::npos) << body;
+  expect_fits("Moves", body);
+}
+
 TEST(ListMoves, OBS_3_ADestinationThatDoesNotAnswer_IsNamedAndTheOthersAreShown) {
   Moving f;
   f.mark_used(PartitionId(0));
@@ -472,7 +519,11 @@ TEST(AbortMove, ABT_1_ABT_7_AMoveUnderWay_IsAborted) {
   EXPECT_EQ(response.status, 202);
   EXPECT_EQ(response.body,
             cat(R"({"topic":"orders","partition":1,"id":)", move,
-                R"(,"from":"n1","to":"n2","outcome":"aborted","owner":"n1","target":""})", "\n"));
+                R"(,"from":"n1","to":"n2","outcome":"aborted","owner":"n1","target":"",)"
+                R"("move":{"topic":"orders","partition":1,"from":"n1","to":"n2",)"
+                R"("from_status":"alive","to_status":"alive"},)"
+                R"("note":"The move was aborted, and orders/1 stays on n1."})",
+                "\n"));
   EXPECT_EQ(f.row().target_node, "");
   EXPECT_EQ(f.broker.view()->moves.find(metastore::move_key(move))->why, "aborted by an operator");
 }

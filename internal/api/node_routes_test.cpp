@@ -45,7 +45,8 @@ TEST(Members, OneNode_CountsWhatItOwns) {
   EXPECT_EQ(response.body,
             R"({"members":[{"id":"n1","addr":"127.0.0.1:7942","status":"alive","draining":false,)"
             R"("owned_partitions":5,"outbound_moves":0,"role":"none",)"
-            R"("cluster_addr":"127.0.0.1:7943","last_seen_ms":1}],"leader":""})"
+            R"("cluster_addr":"127.0.0.1:7943","last_seen_ms":1,"voter":false,"leader":false,)"
+            R"("heartbeat_age_seconds":0}],"leader":""})"
             "\n");
 }
 
@@ -58,7 +59,19 @@ TEST(Members, SeveralNodes_AreSortedWithTheirState) {
   EXPECT_TRUE(f.get("/v1/cluster/members")
                   .body.starts_with(R"({"members":[{"id":"n0","addr":"h0:1","status":"dead",)"
                                     R"("draining":true,"owned_partitions":0,"outbound_moves":0,)"
-                                    R"("role":"none","cluster_addr":"c","last_seen_ms":1},)"));
+                                    R"("role":"none","cluster_addr":"c","last_seen_ms":1,)"));
+}
+
+TEST(Members, VoterLeaderAndHeartbeatAge_AreListed) {
+  Fixture f;
+  f.broker.info = {"n1", {{"n1", "leader"}, {"n0", "non-voter"}}};
+  const UnixMillis seen = f.solo.env().clock.wall_millis().plus(-12'500);
+  f.broker.apply(metastore::RegisterMember{"n0", "h0:1", "c", "b", {"d"}, seen});
+  const std::string body = f.get("/v1/cluster/members").body;
+  EXPECT_NE(body.find(R"("voter":false,"leader":false,"heartbeat_age_seconds":12},{"id":"n1")"),
+            std::string::npos)
+      << body;
+  EXPECT_NE(body.find(R"("voter":true,"leader":true,)"), std::string::npos) << body;
 }
 
 TEST(Members, Roles_AreThoseOfTheConfiguration) {

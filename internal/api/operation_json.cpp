@@ -15,11 +15,23 @@ void write_counts(json::Writer& w, const DrainVerdict& v) {
   w.member("partitions", v.partitions).member("unused", v.unused).member("inbound", v.inbound);
 }
 
-void write_reasons(json::Writer& w, const DrainVerdict& v) {
-  w.key("reasons").begin_array();
-  for (const DrainReason& r : v.reasons) {
+void write_reasons(json::Writer& w, std::string_view key, const std::vector<DrainReason>& reasons) {
+  w.key(key).begin_array();
+  for (const DrainReason& r : reasons) {
     w.begin_object().member("rule", to_string(r.rule)).member("detail", r.detail);
-    w.member("hopeless", r.hopeless).end_object();
+    w.member("hopeless", r.hopeless);
+    if (const std::string_view code = reason_code(r); !code.empty()) w.member("code", code);
+    w.member("message", r.detail).end_object();
+  }
+  w.end_array();
+}
+
+void write_blocking_codes(json::Writer& w, std::vector<DrainReason> reasons) {
+  std::erase_if(reasons, [](const DrainReason& r) { return reason_code(r).empty(); });
+  if (reasons.empty()) return;
+  w.key("decommission_blocked").begin_array();
+  for (const DrainReason& r : reasons) {
+    w.begin_object().member("code", reason_code(r)).member("message", r.detail).end_object();
   }
   w.end_array();
 }
@@ -81,24 +93,35 @@ void write_quarantined(json::Writer& w, const std::string& node,
 
 }  // namespace
 
-void write_drain(json::Writer& w, const DrainVerdict& verdict) {
+void write_drain(json::Writer& w, const DrainVerdict& verdict, bool contract_3) {
   w.key("drain").begin_object();
   write_counts(w, verdict);
-  write_reasons(w, verdict);
+  write_reasons(w, "reasons", verdict.reasons);
   w.end_object();
+  if (contract_3) return write_blocking_codes(w, verdict.reasons);
   w.key("decommission_blocked").begin_array();
   for (const DrainReason& r : verdict.reasons) w.value(to_string(r.rule));
   w.end_array();
 }
 
-std::string verdict_body(const DrainVerdict& verdict, const QuarantineByNode& quarantined) {
+std::string verdict_body(const DrainVerdict& verdict, const ClusterInfo& cluster,
+                         const QuarantineByNode& quarantined, bool contract_3) {
   // Repeating a decommission that is already in progress always succeeds.
   const bool possible = verdict.draining || verdict.leaving || !verdict.hopeless();
   json::Writer w;
   w.begin_object().member("node", verdict.node).member("possible", possible);
   w.member("draining", verdict.draining);
   write_counts(w, verdict);
-  write_reasons(w, verdict);
+  w.member("member", verdict.node).member("would_decommission", possible);
+  w.member("voter", cluster.is_voter(verdict.node));
+  w.member("owned_partitions", verdict.partitions).member("inbound_moves", verdict.inbound);
+  std::vector<DrainReason> reasons, waiting_for;
+  for (const DrainReason& r : verdict.reasons) {
+    const bool refuses = r.hopeless && !possible;
+    (refuses || !contract_3 ? reasons : waiting_for).push_back(r);
+  }
+  write_reasons(w, "reasons", reasons);
+  if (contract_3) write_reasons(w, "waiting_for", waiting_for);
   write_replicated(w, verdict.replicated);
   const auto kept = quarantined.find(verdict.node);
   if (kept != quarantined.end()) write_quarantined(w, verdict.node, kept->second);
@@ -114,7 +137,8 @@ Refusal hopeless_drain(const DrainVerdict& verdict) {
     if (!r.hopeless) continue;
     if (!refusal.reasons.empty()) refusal.text += "; ";
     refusal.text += r.detail;
-    refusal.reasons.push_back({std::string(to_string(r.rule)), r.detail});
+    refusal.reasons.push_back(
+        {std::string(to_string(r.rule)), r.detail, std::string(reason_code(r))});
   }
   refusal.code = refusal.reasons.front().rule;
   return refusal;

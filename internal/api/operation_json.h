@@ -16,13 +16,17 @@ class Writer;
 namespace narad::api {
 
 // Writes the `drain` and `decommission_blocked` fields of a draining member in the member list.
-void write_drain(json::Writer& w, const DrainVerdict& verdict);
+// `decommission_blocked` lists rules under contract 2. Under contract 3 it lists the reasons that
+// have a code, and is left out if there are none.
+void write_drain(json::Writer& w, const DrainVerdict& verdict, bool contract_3);
 
 // A drain verdict lists at most this many of the member's quarantined copies and counts the rest.
 inline constexpr std::size_t kQuarantinedShown = 5;
 // Returns the body for a decommission dry run. `possible` is true if the decommission would be
 // accepted. The member's quarantined copies are included if `quarantined` has an entry for it.
-std::string verdict_body(const DrainVerdict& verdict, const QuarantineByNode& quarantined);
+// Under contract 3, `reasons` has only what refuses the decommission, and `waiting_for` the rest.
+std::string verdict_body(const DrainVerdict& verdict, const ClusterInfo& cluster,
+                         const QuarantineByNode& quarantined, bool contract_3);
 // Returns the refusal of a decommission, with every reason that would not clear by itself.
 // REQUIRES: verdict.hopeless().
 Refusal hopeless_drain(const DrainVerdict& verdict);

@@ -1,4 +1,4 @@
-// Handlers for decommission, safe-to-stop, rebalance and explain.
+// Handlers for decommission, forget, safe-to-stop, rebalance and explain.
 #include "internal/api/convergence.h"
 #include "internal/api/gate.h"
 #include "internal/api/operation_json.h"
@@ -6,6 +6,7 @@
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
 #include "pkg/base/text.h"
+#include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
@@ -15,13 +16,13 @@ http::Response refuse_with(std::string_view rule, const Error& why) {
   Refusal refusal;
   refusal.text = std::string(why.text());
   refusal.code = std::string(rule);
-  refusal.reasons.push_back({refusal.code, refusal.text});
+  refusal.reasons.push_back({refusal.code, refusal.text, refusal.code});
   return refuse(refusal);
 }
 
 Task<http::Response> show_verdict(Context& context, const Call& call, std::string node,
-                                  bool wal_lost) {
-  auto verdict = co_await context.admin.drain_verdict(std::move(node), wal_lost);
+                                  DrainQuery query, bool contract_3) {
+  auto verdict = co_await context.admin.drain_verdict(std::move(node), query.wal_lost);
   if (!verdict && verdict.error().code() == Errc::conflict) {
     co_return refuse_with("alive", verdict.error());  // same as without dry_run
   }
@@ -29,7 +30,8 @@ Task<http::Response> show_verdict(Context& context, const Call& call, std::strin
   std::vector<std::string> asked{verdict.value().node};
   const QuarantineByNode kept =
       co_await context.admin.quarantine(std::move(asked), kQuarantineDeadline);
-  co_return http::json_response(200, verdict_body(verdict.value(), kept));
+  co_return http::json_response(
+      200, verdict_body(verdict.value(), context.admin.cluster_info(), kept, contract_3));
 }
 
 }  // namespace
@@ -42,7 +44,8 @@ Task<http::Response> decommission(Context& context, http::Request request) {
   const bool wal_lost = query.value().wal_lost;
   if (query.value().dry_run) {
     call.target = cat(node, " (dry run)");
-    co_return co_await show_verdict(context, call, std::move(node), wal_lost);
+    co_return co_await show_verdict(context, call, std::move(node), query.value(),
+                                    uses_contract_3(context, request));
   }
   if (wal_lost) call.target = cat(node, ", giving up its ingress WAL");
   auto outcome = co_await context.admin.decommission(std::move(node), wal_lost);
@@ -65,6 +68,16 @@ Task<http::Response> cancel_decommission(Context& context, http::Request request
   }
   if (!cancelled) co_return fail_operation(context, call, "cancel decommission", cancelled.error());
   co_return http::empty_response(204);
+}
+
+Task<http::Response> forget_server(Context& context, http::Request request) {
+  std::string node(request.match.param("id"));
+  const auto server = co_await context.admin.forget_server(std::move(node));
+  if (!server) co_return fail_operation(context, call_of(request), "forget server", server.error());
+  json::Writer w;
+  w.begin_object().member("id", server.value().id).member("voter", server.value().voter);
+  w.end_object();
+  co_return http::json_response(200, w.take() + "\n");
 }
 
 Task<http::Response> safe_to_stop(Context& context, http::Request request) {

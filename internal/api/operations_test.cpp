@@ -90,8 +90,10 @@ TEST(Decommission, DEC_17_Hopeless_Is409WithEveryReasonThatWouldNotPass) {
   EXPECT_EQ(response.body,
             R"({"error":"member n3 cannot be decommissioned: n3 is dead and owns 4 partitions; )"
             R"(needs 3: add a node first","code":"dead_owner","reasons":[)"
-            R"({"rule":"dead_owner","detail":"n3 is dead and owns 4 partitions"},)"
-            R"({"rule":"min_voters","detail":"needs 3: add a node first"}]})"
+            R"({"rule":"dead_owner","detail":"n3 is dead and owns 4 partitions",)"
+            R"("code":"owner_dead","message":"n3 is dead and owns 4 partitions"},)"
+            R"({"rule":"min_voters","detail":"needs 3: add a node first",)"
+            R"("code":"below_min_voters","message":"needs 3: add a node first"}]})"
             "\n");
 }
 
@@ -102,10 +104,14 @@ TEST(Decommission, DEC_18_DryRun_AnswersTheVerdictAndOrdersNothing) {
   EXPECT_EQ(response.status, 200);
   EXPECT_EQ(response.body,
             R"({"node":"n3","possible":false,"draining":false,"leaving":false,"partitions":4,)"
-            R"("unused":0,"inbound":0,"reasons":[)"
-            R"({"rule":"dead_owner","detail":"n3 is dead and owns 4 partitions","hopeless":true},)"
-            R"({"rule":"owns_partitions","detail":"owns 4 partitions","hopeless":false},)"
-            R"({"rule":"min_voters","detail":"needs 3: add a node first","hopeless":true}]})"
+            R"("unused":0,"inbound":0,"member":"n3","would_decommission":false,"voter":false,)"
+            R"("owned_partitions":4,"inbound_moves":0,"reasons":[)"
+            R"({"rule":"dead_owner","detail":"n3 is dead and owns 4 partitions","hopeless":true,)"
+            R"("code":"owner_dead","message":"n3 is dead and owns 4 partitions"},)"
+            R"({"rule":"owns_partitions","detail":"owns 4 partitions","hopeless":false,)"
+            R"("message":"owns 4 partitions"},)"
+            R"({"rule":"min_voters","detail":"needs 3: add a node first","hopeless":true,)"
+            R"("code":"below_min_voters","message":"needs 3: add a node first"}]})"
             "\n");
   f.broker.verdict = waiting_n3();
   EXPECT_TRUE(has(f.post(cat(kN3, "?dry_run=1")).body, R"("possible":true,"draining":true)"));
@@ -136,11 +142,11 @@ TEST(Decommission, QUA_7_DryRun_NamesWhatTheMemberKeepsInQuarantine) {
       << body;
   expect_fits("DrainVerdict", body);
   kept.copies.resize(kQuarantinedShown + 2, kept.copies.front());
-  const std::string many = verdict_body(waiting_n3(), {{"n3", kept}});
+  const std::string many = verdict_body(waiting_n3(), {}, {{"n3", kept}}, false);
   EXPECT_TRUE(has(many, cat(R"("quarantine":{"count":)", kQuarantinedShown + 3, ",")));
   expect_fits("DrainVerdict", many);
   const Error silent(Errc::unreachable, "node n3 did not answer in 1.5s");
-  const std::string unknown = verdict_body(waiting_n3(), {{"n3", silent}});
+  const std::string unknown = verdict_body(waiting_n3(), {}, {{"n3", silent}}, false);
   EXPECT_TRUE(has(unknown, R"("quarantine":{"error":"node n3 did not answer in 1.5s"}})"))
       << unknown;
   expect_fits("DrainVerdict", unknown);
@@ -189,6 +195,47 @@ TEST(Decommission, Cancelled_Is204_AndRefusedOnceItIsTooLate) {
   response = f.remove(kN3);
   EXPECT_EQ(response.status, 409);
   EXPECT_TRUE(has(response.body, R"("code":"leaving")")) << response.body;
+}
+
+TEST(Decommission, CancelWithDryRun_Is400AndCancelsNothing) {
+  Fixture f;
+  f.broker.cancellation = ok();
+  EXPECT_EQ(f.remove(cat(kN3, "?dry_run=true")).status, 400);
+  EXPECT_TRUE(f.broker.calls.empty());
+}
+
+TEST(Decommission, DryRunUnderContract3_HasOnlyRefusalsAsReasons) {
+  Fixture f;
+  f.headers["X-Narad-Client"] = "test";
+  f.broker.info.roles = {{"n3", "voter"}};
+  f.broker.verdict = hopeless_n3();
+  std::string body = f.post(cat(kN3, "?dry_run=true")).body;
+  EXPECT_TRUE(has(body, R"("voter":true,)")) << body;
+  EXPECT_TRUE(has(body, R"(4 partitions"},{"rule":"min_voters")")) << body;
+  EXPECT_TRUE(has(body, R"("waiting_for":[{"rule":"owns_partitions")")) << body;
+  expect_fits("DrainVerdict", body);
+  f.broker.verdict.value().draining = true;  // a repeated request is never refused
+  body = f.post(cat(kN3, "?dry_run=true")).body;
+  EXPECT_TRUE(has(body, R"("would_decommission":true,)")) << body;
+  EXPECT_TRUE(has(body, R"("reasons":[],"waiting_for":[{"rule":"dead_owner")")) << body;
+}
+
+TEST(Forget, Outcome_HasItsStatusAndIsAudited) {
+  Recorded f;
+  constexpr const char* kForget = "/v1/cluster/members/n7/forget";
+  f.broker.forgotten = ForgottenServer{"n7", true};
+  EXPECT_EQ(f.post(cat(kForget, "?dry_run=true")).status, 400);
+  EXPECT_TRUE(f.broker.calls.empty());
+  const auto response = f.post(kForget);
+  EXPECT_EQ(response.status, 200);
+  EXPECT_EQ(response.body, "{\"id\":\"n7\",\"voter\":true}\n");
+  expect_fits("ForgottenServer", response.body);
+  EXPECT_TRUE(has(f.last_line(), R"("action":"cluster.member.forget","target":"n7")"));
+  for (const auto& [code, status] : std::map<Errc, int>{
+           {Errc::invalid_argument, 400}, {Errc::not_found, 404}, {Errc::conflict, 409}}) {
+    f.broker.forgotten = Error(code, "refused");
+    EXPECT_EQ(f.post(kForget).status, status);
+  }
 }
 
 // ---- the record -------------------------------------------------------------------------------
@@ -252,10 +299,12 @@ TEST(Members, OBS_7_DEC_16_OneThatDrains_SaysWhatItWaitsFor) {
   f.broker.waiting = {waiting_n3()};
   std::string body = f.get("/v1/cluster/members").body;
   EXPECT_TRUE(has(
-      body, R"("last_seen_ms":1,"drain":{"leaving":false,"partitions":4,"unused":1,"inbound":2,)"
+      body, R"(,"drain":{"leaving":false,"partitions":4,"unused":1,"inbound":2,)"
             R"("reasons":[{"rule":"owns_partitions","detail":"owns 4 partitions, 3 on the way",)"
-            R"("hopeless":false},{"rule":"ingress_backlog","detail":"its ingress WAL holds 7 )"
-            R"(messages","hopeless":false}]},)"
+            R"("hopeless":false,"message":"owns 4 partitions, 3 on the way"},)"
+            R"({"rule":"ingress_backlog","detail":"its ingress WAL holds 7 messages",)"
+            R"("hopeless":false,"code":"dispatch_backlog",)"
+            R"("message":"its ingress WAL holds 7 messages"}]},)"
             R"("decommission_blocked":["owns_partitions","ingress_backlog"]}],"leader")"))
       << body;
   EXPECT_EQ(body.find("\"drain\":"), body.rfind("\"drain\":")) << "the others do not drain";
@@ -265,6 +314,58 @@ TEST(Members, OBS_7_DEC_16_OneThatDrains_SaysWhatItWaitsFor) {
   EXPECT_TRUE(has(body, R"("drain":{"leaving":true,"partitions":0,"unused":0,"inbound":0,)"
                         R"("reasons":[]},"decommission_blocked":[])"))
       << body;
+}
+
+TEST(Members, UnderContract3_DecommissionBlockedHasCodesOrIsAbsent) {
+  Fixture f;
+  f.headers["X-Narad-Client"] = "test";
+  f.broker.apply(metastore::RegisterMember{"n3", "h:1", "h:2", "b", {"d1"}, UnixMillis(1)});
+  f.broker.apply(metastore::SetDraining{"n3", true});
+  f.broker.waiting = {waiting_n3()};
+  const std::string body = f.get("/v1/cluster/members").body;
+  EXPECT_TRUE(has(body, R"("decommission_blocked":[{"code":"dispatch_backlog",)"
+                        R"("message":"its ingress WAL holds 7 messages"}])"))
+      << body;
+  expect_fits("Members", body);
+  f.broker.waiting[0].reasons.pop_back();
+  EXPECT_FALSE(has(f.get("/v1/cluster/members").body, "decommission_blocked"));
+  f.broker.waiting[0].reasons[0].waits_for_slot = true;
+  EXPECT_TRUE(has(f.get("/v1/cluster/members").body, R"([{"code":"move_budget_full",)"));
+}
+
+TEST(Members, Detail_HasEachNodesStatusOrTheReasonWhyNot) {
+  Fixture f;
+  for (const char* id : {"n2", "n3", "n4", "n5"}) {
+    f.broker.apply(metastore::RegisterMember{id, "h:1", "h:2", "b", {"d1"}, UnixMillis(1)});
+  }
+  f.broker.apply(metastore::MarkDead{"n4", f.broker.view()->members.find("n4")->stamp});
+  wire::MoveReports own, old, no_wal;
+  own.ingress = wire::IngressStatus{true, 2, 7};
+  old.release = {"0.4.0", 4};
+  no_wal.release = {"0.5.0", 5};
+  f.broker.reports = {{"n1", own},
+                      {"n2", old},
+                      {"n3", Error(Errc::unreachable, "node n3 did not answer in 1.5s")},
+                      {"n5", no_wal}};
+  wire::QuarantinedCopies kept = two_copies();
+  kept.copies[0].modified = UnixMillis(1'783'615'000'000);
+  f.broker.quarantined.emplace("n1", kept);
+  const std::string body = f.get("/v1/cluster/members?detail=true").body;
+  for (const std::string& part :
+       {cat(R"("node_status":{"node":"n1","draining":true,"produce_in_flight":2,)"
+            R"("dispatch_backlog":7,"quarantine":{"copies":3,"bytes":4096,"list":[)"
+            R"({"kind":"partition","topic":"orders","partition":3,)"
+            R"("dir":"/d/topics/orders/p00003.quarantine","bytes":4096,"mod_time":")",
+            format_rfc3339(kept.copies[0].modified),
+            R"("},{"kind":"topic_incarnation","topic":"gone","partition":-1,)"),
+        cat(R"("status_error":"node n2 runs version 0.4.0, which does not report its status)"),
+        cat(R"("status_error":"node n3 did not answer in 1.5s")"),
+        cat(R"("status_error":"node n4 is dead")"),
+        cat(R"("status_error":"the ingress WAL of node n5 is not open)")}) {
+    EXPECT_TRUE(has(body, part)) << part << "\n" << body;
+  }
+  expect_fits("Members", body);
+  EXPECT_FALSE(has(f.get("/v1/cluster/members?detail=false").body, "status_error"));
 }
 
 // ---- stopping for a while -----------------------------------------------------------------------
@@ -456,7 +557,7 @@ TEST(OperationAnswers, NameTheCopiesThePinAndTheQueuedMove) {
   stop.replicated = drain.replicated;
   const std::string replicated =
       cat(R"("replicated":{"count":2,"partitions":[{"topic":"orders","partition":3,)", copies_json);
-  for (const auto& [schema, body] : {std::pair("DrainVerdict", verdict_body(drain, {})),
+  for (const auto& [schema, body] : {std::pair("DrainVerdict", verdict_body(drain, {}, {}, false)),
                                      std::pair("StopVerdict", stop_body(stop))}) {
     EXPECT_NE(body.find(replicated), std::string::npos) << body;
     expect_fits(schema, body);
@@ -476,7 +577,7 @@ TEST(OperationAnswers, NameTheCopiesThePinAndTheQueuedMove) {
 }
 
 TEST(OperationAnswers, FitTheirSchemas) {
-  expect_fits("DrainVerdict", verdict_body(hopeless_n3(), {}));
+  expect_fits("DrainVerdict", verdict_body(hopeless_n3(), {}, {}, false));
   expect_fits("Refusal", refuse(hopeless_drain(hopeless_n3())).body);
   RebalanceOutcome made;
   made.cleared = {{{"orders", PartitionId(1)}, "n9", "target_dead"}};
@@ -503,7 +604,7 @@ TEST(OperationAnswers, EveryRule_IsInTheDocument) {
   for (const DrainRule rule : kDrainRules) {
     DrainVerdict verdict = waiting_n3();
     verdict.reasons = {{rule, "so it is"}};
-    expect_fits("DrainVerdict", verdict_body(verdict, {}));
+    expect_fits("DrainVerdict", verdict_body(verdict, {}, {}, false));
   }
   for (const StopRule rule : kStopRules) {
     expect_fits("StopVerdict", stop_body({"n3", {{rule, "so it is"}}, UnixMillis(5000)}));

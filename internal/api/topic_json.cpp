@@ -1,14 +1,19 @@
 #include "internal/api/topic_json.h"
 
+#include <algorithm>
+
 #include "internal/metastore/fanout_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
+#include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
 
 constexpr std::int64_t kKeepForEver = -1;
+// A schema is one level down in the body, and may itself have the full depth.
+constexpr auto kDepthWithSchemaMax = json::kBodyDepthMax + 1;
 
 Error invalid(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
 
@@ -22,12 +27,14 @@ Result<void> refuse_other_delay_field(json::Value body, std::string_view other,
 
 void write_fields(json::Writer& w, const Topic& t) {
   w.member("name", t.name)
+      .member("id", to_hex16(t.incarnation.value()))
       .member("partitions", t.partitions)
       .member("retention_ms", t.retention_ms)
       .member("visibility_timeout_ms", t.visibility_timeout_ms)
       .member("max_in_flight_per_partition", t.max_in_flight_per_partition)
       .member("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition)
       .member("created_at", t.created_at_s);
+  write_retry_fields(w, t);
   if (!t.owner.empty()) w.member("owner", t.owner);
   w.member("role", to_string(t.role));
   if (!t.children.empty()) {
@@ -81,6 +88,13 @@ void write_stat_fields(json::Writer& w, const PartitionStat& s) {
       .member("size_bytes", s.size_bytes);
   if (s.oldest_segment_at_s != 0) w.member("oldest_segment_at", s.oldest_segment_at_s);
   if (!s.owner_node.empty()) w.member("owner_node", s.owner_node);
+  w.member("status", std::string_view(s.owner_liveness.empty() ? "ok" : "owner_unavailable"));
+  if (!s.owner_liveness.empty()) w.member("owner_liveness", s.owner_liveness);
+  if (s.consumers) {
+    w.member("committed_offset", s.consumers->committed_offset)
+        .member("backlog", s.consumers->backlog)
+        .member("in_flight", s.consumers->in_flight);
+  }
 }
 
 std::string take_line(json::Writer& w) {
@@ -89,16 +103,18 @@ std::string take_line(json::Writer& w) {
   return out;
 }
 
-// 0 selects the server's default and -1 keeps messages forever. Other values must be at least an
-// hour.
-Result<std::int64_t> resolve_retention(std::int64_t given, const Options& options) {
-  if (given == 0) return options.default_retention_ms;
-  if (given == kKeepForEver) return std::int64_t{0};
-  if (given < kRetentionMillisMin) {
+// Returns the retention to store, in which 0 means for ever. -1 keeps messages for ever under both
+// contracts. 0 does so under contract 3, and selects the server's default under contract 2.
+Result<std::int64_t> resolve_retention(std::optional<std::int64_t> given, const Options& options,
+                                       bool contract_3) {
+  if (!given || (*given == 0 && !contract_3)) return options.default_retention_ms;
+  if (*given == 0 || *given == kKeepForEver) return std::int64_t{0};
+  if (*given < kRetentionMillisMin) {
     return invalid(cat("retention_ms must be at least ", kRetentionMillisMin,
-                       " (0 for the server's default, -1 to keep for ever)"));
+                       contract_3 ? " (0 or -1 to keep for ever)"
+                                  : " (0 for the server's default, -1 to keep for ever)"));
   }
-  return given;
+  return *given;
 }
 
 Result<std::int64_t> resolve(std::string_view field, std::int64_t given, std::int64_t fallback) {
@@ -166,6 +182,12 @@ std::string topic_body(const metastore::State& state, const metastore::TopicRow&
   json::Writer w;
   w.begin_object();
   write_fields(w, row.topic);
+  w.member("schema_version", row.schemas.size());
+  // Versions that earlier releases stored still have their white space.
+  if (const auto* s = row.schema()) w.key("schema").raw(json::compact(s->text).value_or("null"));
+  if (std::ranges::any_of(stats, [](const auto& s) { return !s.owner_liveness.empty(); })) {
+    w.member("partial", true);
+  }
   w.key("partition_stats").begin_array();
   for (const PartitionStat& s : stats) {
     w.begin_object();
@@ -207,10 +229,10 @@ std::string topic_list_body(const std::vector<metastore::TopicRowPtr>& rows,
   return take_line(w);
 }
 
-Result<NewTopic> read_create(std::string body) {
+Result<NewTopic> read_create(std::string body, bool contract_3) {
   NewTopic out;
   std::string owner_ignored;
-  NARAD_TRY(auto document, json::parse_body(std::move(body)));
+  NARAD_TRY(auto document, json::parse_body(std::move(body), kDepthWithSchemaMax));
   NARAD_TRY(refuse_other_delay_field(document.root(), "delay_ms", "fanout_delay_ms"));
   json::Decoder d(document.root());
   d.field("name", out.name)
@@ -225,12 +247,19 @@ Result<NewTopic> read_create(std::string body) {
       .field("from", out.from)
       .field("replica", out.replica)
       .field("owner", owner_ignored);
+  read_retry_fields(d, out.retries);
   NARAD_TRY(d.finish());
+  if (!contract_3 && out.retention_ms == 0) out.retention_ms.reset();
   return out;
 }
 
-Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options) {
+Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options,
+                                            bool contract_3) {
   metastore::TopicSpec spec;
+  if (contract_3 && body.name.size() > kNewNameBytesMax) {
+    return invalid(cat("invalid topic name: it has ", body.name.size(),
+                       " bytes, and may have at most ", kNewNameBytesMax));
+  }
   NARAD_TRY(validate_topic_name(body.name));
   NARAD_TRY(auto link, resolve_link(body));
   if (body.partitions < 0 || body.partitions > options.max_partitions) {
@@ -241,7 +270,7 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
   spec.partitions = static_cast<std::uint32_t>(body.partitions);
   // For a child, 0 stands for the parent's count.
   if (spec.partitions == 0 && link.parent.empty()) spec.partitions = options.default_partitions;
-  NARAD_TRY(spec.retention_ms, resolve_retention(body.retention_ms, options));
+  NARAD_TRY(spec.retention_ms, resolve_retention(body.retention_ms, options, contract_3));
   NARAD_TRY(spec.visibility_timeout_ms, resolve("visibility_timeout_ms", body.visibility_timeout_ms,
                                                 options.default_visibility_timeout_ms));
   NARAD_TRY(spec.max_in_flight_per_partition,
@@ -250,6 +279,7 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
   NARAD_TRY(spec.max_acked_ahead_per_partition,
             resolve("max_acked_ahead_per_partition", body.max_acked_ahead_per_partition,
                     options.default_max_acked_ahead));
+  NARAD_TRY(spec.retries, resolve_new_retries(std::move(body.retries)));
   return metastore::ChildSpec{std::move(spec), std::move(link), body.replica};
 }
 
@@ -271,27 +301,36 @@ Result<Attachment> parse_attach(std::string parent, std::string body) {
 
 bool TopicChange::has_settings() const {
   return settings.retention_ms || settings.visibility_timeout_ms ||
-         settings.max_in_flight_per_partition || settings.max_acked_ahead_per_partition;
+         settings.max_in_flight_per_partition || settings.max_acked_ahead_per_partition ||
+         !settings.retries.empty();
 }
 
-Result<TopicChange> parse_change(std::string body, const Options& options) {
+Result<TopicChange> parse_change(std::string body, const Options& options, bool contract_3) {
   std::int64_t partitions = 0;
   std::optional<std::int64_t> retention, visibility, in_flight, acked_ahead;
+  bool reset_retention = false;
+  RetryFields retries;
   TopicChange change;
-  NARAD_TRY(auto document, json::parse_body(std::move(body)));
+  NARAD_TRY(auto document, json::parse_body(std::move(body), kDepthWithSchemaMax));
   json::Decoder d(document.root());
   d.field("partitions", partitions)
       .field("retention_ms", retention)
+      .field("reset_retention", reset_retention)
       .field("visibility_timeout_ms", visibility)
       .field("max_in_flight_per_partition", in_flight)
       .field("max_acked_ahead_per_partition", acked_ahead)
-      .raw("schema", change.schema);
+      .raw("schema", change.schema)
+      .field("schema_base_version", change.schema_base_version);
+  read_retry_fields(d, retries);
   NARAD_TRY(d.finish());
+  if (change.schema_base_version && !change.schema)
+    return invalid("schema_base_version needs schema");
+  if (reset_retention && retention) return invalid("give either retention_ms or reset_retention");
 
   if (partitions < 0 || partitions > options.max_partitions) return bad_partitions(options);
   if (partitions > 0) change.growth.partitions = static_cast<std::uint32_t>(partitions);
-  if (retention) {
-    NARAD_TRY(change.settings.retention_ms, resolve_retention(*retention, options));
+  if (retention || reset_retention) {
+    NARAD_TRY(change.settings.retention_ms, resolve_retention(retention, options, contract_3));
   }
   if (visibility) {
     NARAD_TRY(change.settings.visibility_timeout_ms,
@@ -306,10 +345,12 @@ Result<TopicChange> parse_change(std::string body, const Options& options) {
         change.settings.max_acked_ahead_per_partition,
         resolve("max_acked_ahead_per_partition", *acked_ahead, options.default_max_acked_ahead));
   }
+  NARAD_TRY(change.settings.retries, resolve_retry_change(std::move(retries)));
   if (!change.has_settings() && !change.growth.partitions && !change.schema) {
     return invalid(
         "nothing to change: give partitions, retention_ms, visibility_timeout_ms, "
-        "max_in_flight_per_partition, max_acked_ahead_per_partition or schema");
+        "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
+        "max_deliveries, dead_letter_topic or schema");
   }
   return change;
 }

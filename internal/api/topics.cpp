@@ -1,41 +1,47 @@
 // Handlers that create, list, get, change and delete topics.
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
+#include "internal/api/schema_routes.h"
 #include "internal/api/status.h"
 #include "internal/api/topic_json.h"
 #include "internal/metastore/fanout_rules.h"
+#include "internal/metastore/topic_rules.h"
+#include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
-#include "pkg/jsonschema/schema.h"
 
 namespace narad::api {
 namespace {
 
-constexpr int kSchemaTries = 3;
-
 http::Response not_found() { return http::error_response(404, "topic not found"); }
 
-// Adds the next version of a topic's schema. If another request adds a version first, this one is
-// checked against that version and retried.
-Task<Result<void>> add_schema(Context& context, std::string name, std::string schema) {
-  for (int attempt = 1;; ++attempt) {
-    const metastore::ViewPtr view = context.broker.view();
-    const metastore::TopicRow* row = view->topics.find(name);
-    if (row == nullptr) co_return Error(Errc::not_found, "topic not found");
-    if (row->topic.role == TopicRole::child) {
-      co_return Error(Errc::conflict,
-                      "cannot change the schema of a child topic: it uses its parent's schema");
-    }
-    const metastore::SchemaVersion* latest = row->schema();
-    if (latest != nullptr) {
-      NARAD_CO_TRY(jsonschema::check_evolution(latest->text, schema));
-    }
-    const std::uint32_t next = latest != nullptr ? latest->version + 1 : 1;
-    const Incarnation incarnation = row->topic.incarnation;
-    Result<void> added = co_await context.broker.put_schema(name, incarnation, next, schema);
-    if (added || added.error().code() != Errc::conflict || attempt == kSchemaTries) {
-      co_return added;
-    }
+// Checks a new topic against the rest of the cluster. A name that is already taken passes, so that
+// the client is told that the topic exists.
+//
+// From feature level 5 on, the entry that creates the topic checks the letter case, which holds
+// under a race. Below that level it is checked here, after catching up with the leader.
+Task<std::optional<http::Response>> refuse_new_topic(Context& context, const Call& call,
+                                                     metastore::TopicSpec& spec, bool contract_3) {
+  spec.check_letter_case =
+      contract_3 && context.broker.view()->feature_level >= kClientsFeatureLevel;
+  const bool check_here = contract_3 && !spec.check_letter_case;
+  if (check_here) {
+    const Result<void> current = co_await context.broker.catch_up();
+    if (!current) co_return fail_write(context, call, "create topic", current.error());
   }
+  const metastore::ViewPtr view = context.broker.view();
+  if (view->topics.contains(spec.name)) co_return std::nullopt;
+  Result<void> allowed = check_here ? metastore::check_letter_case(*view, spec.name) : ok();
+  if (allowed) allowed = metastore::check_a_member_stays(*view);
+  if (!allowed) co_return fail(context.env.log, "create topic", allowed.error());
+  co_return std::nullopt;
+}
+
+// Returns a JSON body, where fail() would return plain text for an owner that is down.
+http::Response stats_failed(Context& context, const Error& error) {
+  if (error.code() != Errc::owner_down) return fail(context.env.log, "get topic", error);
+  const std::string text =
+      cat(error.text(), "; send an X-Narad-Client header to get the other partitions");
+  return fail(context.env.log, "get topic", Error(Errc::unavailable, text));
 }
 
 }  // namespace
@@ -58,7 +64,8 @@ http::Response fail_operation(Context& context, const Call& call, std::string_vi
 
 Task<http::Response> create_topic(Context& context, http::Request request) {
   const Call& call = call_of(request);
-  auto body = read_create(std::move(request.body));
+  const bool contract_3 = uses_contract_3(context, request);
+  auto body = read_create(std::move(request.body), contract_3);
   if (!body) co_return fail(context.env.log, "create topic", body.error());
   call.target = body.value().name;
   if (auto denied = check_create(call.caller, body.value().name)) co_return std::move(*denied);
@@ -66,15 +73,19 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
     auto denied = check_manage(call.caller, *context.broker.view(), body.value().parent);
     if (denied) co_return std::move(*denied);
   }
-  const bool inherits_retention = body.value().replica && body.value().retention_ms == 0;
-  auto spec = resolve_create(std::move(body.value()), context.options);
+  const bool inherits_retention = body.value().replica && !body.value().retention_ms;
+  auto spec = resolve_create(std::move(body.value()), context.options, contract_3);
   if (!spec) co_return fail(context.env.log, "create topic", spec.error());
   metastore::TopicSpec& settings = spec.value().topic;
   settings.owner = security::name_of(call.caller);
-  if (settings.schema) {
-    if (auto compiled = compile_schema(*settings.schema); !compiled) {
-      co_return fail(context.env.log, "create topic", compiled.error());
-    }
+  if (auto refusal = co_await prepare_first_schema(context, request, settings)) {
+    co_return std::move(*refusal);
+  }
+  if (auto refusal = co_await refuse_retries(context, call, settings.retries)) {
+    co_return std::move(*refusal);
+  }
+  if (auto refusal = co_await refuse_new_topic(context, call, settings, contract_3)) {
+    co_return std::move(*refusal);
   }
   if (inherits_retention) {
     if (auto current = co_await context.broker.catch_up(); !current) {
@@ -102,6 +113,10 @@ Task<http::Response> list_topics(Context& context, http::Request request) {
     rows.pop_back();
     next = rows.back()->topic.name;
   }
+  const security::Caller& caller = call_of(request).caller;
+  std::erase_if(rows, [&](const metastore::TopicRowPtr& row) {
+    return !may_read(context.options, caller, row->topic);
+  });
   co_return http::json_response(200, topic_list_body(rows, next));
 }
 
@@ -114,48 +129,71 @@ Task<http::Response> get_topic(Context& context, http::Request request) {
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRowPtr row = view->topics.get(name);
   if (row == nullptr) co_return not_found();
+  if (auto denied = check_read(context.options, call_of(request).caller, row->topic)) {
+    co_return std::move(*denied);
+  }
   std::optional<PartitionId> partition;
   if (wanted.value()) {
     auto in_topic = partition_in(row->topic, *wanted.value());
     if (!in_topic) co_return fail(context.env.log, "get topic", in_topic.error());
     partition = in_topic.value();
   }
-  auto stats = co_await context.broker.partition_stats(name, partition);
-  if (!stats) co_return fail(context.env.log, "get topic", stats.error());
-  std::vector<ChildLag> lags;
+  // Both queries may have to wait for the same node, so they run at the same time.
+  ConcurrentTasks queries(context.env);
+  const auto stats = queries.add(uses_contract_3(context, request)
+                                     ? context.broker.partial_partition_stats(name, partition)
+                                     : context.broker.partition_stats(name, partition));
+  auto lags = std::make_shared<std::optional<std::vector<ChildLag>>>(std::in_place);
   if (row->topic.replica || !metastore::replicas_of(*view, *row).empty()) {
-    const std::string parent = row->topic.replica ? row->topic.parent : name;
-    lags = co_await lag_of_children(context, view, parent);
+    lags =
+        queries.add(lag_of_children(context, view, row->topic.replica ? row->topic.parent : name));
   }
-  co_return http::json_response(200, topic_body(*view, *row, stats.value(), lags));
+  co_await queries.run();
+  if (!stats->value()) co_return stats_failed(context, stats->value().error());
+  co_return http::json_response(200,
+                                topic_body(*view, *row, stats->value().value(), lags->value()));
 }
 
 Task<http::Response> change_topic(Context& context, http::Request request) {
+  const Call& call = call_of(request);
   const std::string name(request.match.param("topic"));
-  auto parsed = parse_change(std::move(request.body), context.options);
+  const bool contract_3 = uses_contract_3(context, request);
+  auto parsed = parse_change(std::move(request.body), context.options, contract_3);
   if (!parsed) co_return fail(context.env.log, "alter topic", parsed.error());
-  TopicChange change = std::move(parsed.value());
+  const TopicChange change = std::move(parsed.value());
+  std::optional<NewSchema> schema;
   if (change.schema) {
-    if (auto compiled = compile_schema(*change.schema); !compiled) {
-      co_return fail(context.env.log, "alter topic", compiled.error());
-    }
+    auto read = read_schema(context, request, *change.schema, change.schema_base_version);
+    if (!read) co_return fail(context.env.log, "alter topic", read.error());
+    schema = std::move(read.value());
   }
-  if (auto denied = check_manage(call_of(request).caller, *context.broker.view(), name)) {
-    co_return std::move(*denied);
+  const metastore::ViewPtr before = context.broker.view();
+  if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
+  const metastore::TopicRow* old = before->topics.find(name);
+  if (old == nullptr) co_return not_found();
+  if (change.growth.partitions > old->topic.partitions) {
+    const Result<void> allowed = metastore::check_a_member_stays(*before);
+    if (!allowed) co_return fail(context.env.log, "alter topic", allowed.error());
   }
-  if (!context.broker.view()->topics.contains(name)) co_return not_found();
+  if (auto refusal = co_await refuse_retries(context, call, change.settings.retries)) {
+    co_return std::move(*refusal);
+  }
+  if (schema) {
+    auto refusal = co_await check_schema_preconditions(context, call, name, *schema);
+    if (refusal) co_return std::move(*refusal);
+  }
   // The steps are applied in order. If one is refused, the earlier ones stay applied.
   if (change.has_settings()) {
     auto altered = co_await context.broker.alter_topic(name, change.settings);
-    if (!altered) co_return fail_write(context, call_of(request), "alter topic", altered.error());
+    if (!altered) co_return fail_write(context, call, "alter topic", altered.error());
   }
   if (change.growth.partitions) {
     auto altered = co_await context.broker.alter_topic(name, change.growth);
-    if (!altered) co_return fail_write(context, call_of(request), "alter topic", altered.error());
+    if (!altered) co_return fail_write(context, call, "alter topic", altered.error());
   }
-  if (change.schema) {
-    auto added = co_await add_schema(context, name, std::move(*change.schema));
-    if (!added) co_return fail_write(context, call_of(request), "alter topic", added.error());
+  if (schema) {
+    auto added = co_await add_schema(context, name, std::move(*schema));
+    if (!added) co_return fail_write(context, call, "alter topic", added.error());
   }
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRow* row = view->topics.find(name);

@@ -6,7 +6,8 @@ namespace narad::api {
 namespace {
 
 constexpr const char* kOrders =
-    R"({"name":"orders","partitions":3,"retention_ms":604800000,"visibility_timeout_ms":30000,)"
+    R"({"name":"orders","id":"0000000000000065","partitions":3,"retention_ms":604800000,)"
+    R"("visibility_timeout_ms":30000,)"
     R"("max_in_flight_per_partition":1024,"max_acked_ahead_per_partition":1024,)"
     R"("created_at":1783615000,"role":"standalone"})";
 
@@ -117,10 +118,11 @@ TEST(GetTopic, Statistics_FollowTheTopicObject) {
   const auto response = f.get("/v1/topics/orders");
   EXPECT_EQ(response.status, 200);
   const std::string expected =
-      R"("role":"standalone","partition_stats":[{"index":0,"segments":1,"oldest_offset":0,)"
+      R"("role":"standalone","schema_version":0,)"
+      R"("partition_stats":[{"index":0,"segments":1,"oldest_offset":0,)"
       R"("next_offset":0,"high_watermark":0,"size_bytes":180,"oldest_segment_at":1783615000,)"
-      R"("owner_node":"n1"},{"index":1,"segments":1,"oldest_offset":0,"next_offset":2,)"
-      R"("high_watermark":2,"size_bytes":180}]})"
+      R"("owner_node":"n1","status":"ok"},{"index":1,"segments":1,"oldest_offset":0,"next_offset":2,)"
+      R"("high_watermark":2,"size_bytes":180,"status":"ok"}]})"
       "\n";
   EXPECT_TRUE(response.body.ends_with(expected)) << response.body;
 }
@@ -142,7 +144,7 @@ TEST(GetTopic, Partition_RestrictsTheStatistics) {
 TEST(GetTopic, UnreachableOwner_IsNoPartialAnswer) {
   Fixture f;
   f.topic("orders");
-  f.broker.refuse_stats.emplace(Errc::not_owner, "partition 1 is owned by n2, which is dead");
+  f.broker.refuse_stats.emplace(Errc::not_owner, "partition 1 is owned by n2");
   EXPECT_EQ(f.get("/v1/topics/orders").status, 421);
   f.broker.refuse_stats.emplace(Errc::data_loss, "bad block");
   const auto response = f.get("/v1/topics/orders");

@@ -1,6 +1,7 @@
 #include "internal/api/user_json.h"
 
 #include "internal/security/credentials.h"
+#include "internal/security/password.h"
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/writer.h"
@@ -61,10 +62,12 @@ Result<std::vector<Grant>> to_grants(std::vector<RawGrant> raw) {
   return out;
 }
 
-// The length is not checked here: the API reports a password that is too long for bcrypt as 500,
-// not as 400.
 Result<void> check_password(std::string_view field, std::string_view password) {
   if (password.empty()) return invalid(cat(field, " must not be empty"));
+  if (password.size() > security::kPasswordBytesMax) {
+    return invalid(cat(field, " has ", password.size(), " bytes, and may have at most ",
+                       security::kPasswordBytesMax));
+  }
   if (!security::has_control(password)) return ok();
   return invalid(cat(field, " must not contain control characters: HTTP Basic cannot carry them"));
 }

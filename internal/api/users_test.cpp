@@ -133,12 +133,12 @@ TEST(CreateUser, TakenName_Is409) {
   EXPECT_TRUE(f.logs_in("svc", "pw"));
 }
 
-TEST(CreateUser, PasswordOver72Bytes_Is500) {
+TEST(CreateUser, PasswordOver72Bytes_Is400) {
   Users f;
   const auto response =
       f.post("/v1/users", cat(R"({"username":"new","password":")", std::string(73, 'x'), "\"}"));
-  EXPECT_EQ(response.status, 500);
-  EXPECT_EQ(f.error(response), "create user failed");
+  EXPECT_EQ(response.status, 400);
+  EXPECT_EQ(f.error(response), "password has 73 bytes, and may have at most 72");
   EXPECT_EQ(
       f.post("/v1/users", cat(R"({"username":"new","password":")", std::string(72, 'x'), "\"}"))
           .status,
@@ -252,7 +252,7 @@ TEST(SetPassword, ByAnAdmin_NeedsNone) {
   EXPECT_EQ(
       f.put("/v1/users/svc/password", cat(R"({"new_password":")", std::string(73, 'x'), "\"}"))
           .status,
-      500);
+      400);
   f.as("admin");
   EXPECT_EQ(f.put("/v1/users/admin/password", R"({"new_password":"root-next"})").status, 204);
   EXPECT_TRUE(f.logs_in("admin", "root-next"));

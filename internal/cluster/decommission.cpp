@@ -118,6 +118,8 @@ class DrainCheck {
                    moving > 1 ? " and more" : "", "), ",
                    outbound_ == 0 ? std::string("none") : cat(outbound_), " moving",
                    pause_or_abort_hint()));
+    verdict_.reasons.back().waits_for_slot = member_.draining && !dead() && used > 0 &&
+                                             outbound_ == 0 && in_flight_ >= inputs_.in_flight_max;
   }
 
   std::string reset_hint() const {

@@ -291,11 +291,15 @@ TEST(Decommission, PausedMoves_AreSaidWithWhatLetsThemGoOn) {
   EXPECT_EQ(detail(), "n4 owns 2 partitions (a/0 and more), none moving");
   pause("c", true);
   EXPECT_THAT(detail(), ::testing::Not(HasSubstr("paused"))) << "there are places left";
+  const auto code = [&] { return reason_code(t.check("n4", during).reasons.at(0)); };
+  EXPECT_EQ(code(), "");
   for (const std::string& name : others) t.move(name, "n2");
+  EXPECT_EQ(code(), "move_budget_full");
   EXPECT_THAT(detail(), HasSubstr("(a/0 and more), none moving; its moves are waiting "
                                   "for a free move slot, and 1 "
                                   "paused move of another node occupies a slot"));
   t.move("a", "n2");
+  EXPECT_EQ(code(), "") << "the drain makes progress";
   EXPECT_THAT(detail(), ::testing::Not(HasSubstr("paused"))) << "others' pauses do not hold it";
   pause("a", true);
   EXPECT_THAT(detail(), HasSubstr("(a/0 and more), 1 moving; 1 of these moves is paused: "));

@@ -94,6 +94,10 @@ void Operations::add_routes(peer::Server& server) {
   server.route(
       kRebalanceRoute, peer::Lane::control,
       [this](peer::Sender, http::Request) { return serve_rebalance(this); }, pass);
+  server.route(
+      kForgetRoute, peer::Lane::control,
+      [this](peer::Sender, http::Request r) { return serve_forget(this, std::move(r.body)); },
+      pass);
 }
 
 // ---- facts that only the leader has ------------------------------------------------------------

@@ -1,7 +1,7 @@
 #pragma once
-// The operator commands on members and plans: decommission, safe-to-stop, rebalance and explain.
-// They work on any node and run on the node's loop. Requests to move a single partition are in
-// internal/metastore/move_requests.h.
+// The operator commands on members and plans: decommission, forget, safe-to-stop, rebalance and
+// explain. They work on any node and run on the node's loop. Requests to move a single partition
+// are in internal/metastore/move_requests.h.
 //
 // Checks read the metastore after a read barrier. Writes are metastore entries whose preconditions
 // apply() checks again. Heartbeat ages and drain statuses are known only to the leader, so other
@@ -26,12 +26,13 @@ namespace narad::cluster {
 
 inline constexpr std::string_view kLeaderFactsRoute = "GET /peer/v1/leader/facts";
 inline constexpr std::string_view kRebalanceRoute = "POST /peer/v1/rebalance";
+inline constexpr std::string_view kForgetRoute = "POST /peer/v1/forget";
 
 struct OperationsOptions {
   Nanos barrier_deadline = std::chrono::seconds(5);
   Nanos ask_deadline = std::chrono::milliseconds(1500);  // for fetching the leader's facts
   Nanos voter_deadline = std::chrono::seconds(1);  // for asking one voter whether it is running
-  Nanos pass_deadline = std::chrono::seconds(15);  // for a rebalance pass on the leader
+  Nanos pass_deadline = std::chrono::seconds(15);  // for a pass or a removal on the leader
   // How long to wait for a held member to report an empty ingress WAL, and how often to poll.
   Nanos empty_deadline = std::chrono::seconds(8);
   Nanos poll_interval = std::chrono::milliseconds(100);
@@ -73,6 +74,9 @@ class Operations {
   // Cancels the drain and, unless the member is dead, the moves that the drain started. Further
   // errors: conflict (the member is leaving or has left), unknown_outcome.
   Task<Result<>> cancel(std::string node);
+  // Has the leader remove a Raft server that has no member record. Errors: those of check_forget(),
+  // unavailable, unknown_outcome.
+  Task<Result<ForgottenServer>> forget(std::string node);
 
   // Returns whether the member can be stopped temporarily. Asks the other voters whether they are
   // running. Errors: not_found, unavailable.
@@ -102,6 +106,8 @@ class Operations {
   Task<std::set<std::string>> absent_voters(std::string node);
   Task<Result<StopVerdict>> wait_until_empty(metastore::Member held);
   Task<void> clear_moves_of(std::string node, RaftIndex drain_id);
+  Task<Result<ForgottenServer>> forget_as_leader(std::string node);
+  static Task<http::Response> serve_forget(Operations* self, std::string body);
   static Task<http::Response> serve_facts(Operations* self);
   static Task<http::Response> serve_rebalance(Operations* self);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "pkg/base/assert.h"
+#include "pkg/base/text.h"
 
 namespace narad::cluster {
 namespace {
@@ -25,6 +26,17 @@ bool majority_reachable(const VoterInputs& p, std::size_t more) {
     if (p.reachable.contains(m.replica)) ++reachable;
   }
   return reachable >= voters / 2 + 1;
+}
+
+// Returns false for the last voter, and for a voter without which no majority would be reachable.
+bool can_be_spared(const VoterInputs& p, const raft::Member& m) {
+  if (m.role != MemberRole::voter) return true;
+  auto without =
+      raft::apply(p.configuration, {raft::ConfigurationChange::Kind::remove, m.replica, ""});
+  if (!without) return false;
+  VoterInputs rest = p;
+  rest.configuration = std::move(without.value());
+  return majority_reachable(rest, 0);
 }
 
 // Returns true for a voter that will soon be removed: its member is leaving, or is draining and has
@@ -59,6 +71,34 @@ std::optional<raft::ConfigurationChange> next_promotion(const VoterInputs& p,
   return raft::ConfigurationChange{raft::ConfigurationChange::Kind::promote, next, ""};
 }
 
+Result<raft::Member> check_forget(const VoterInputs& p, const metastore::State& state,
+                                  const std::string& node) {
+  const raft::Member* server = p.configuration.find_node(node);
+  if (server == nullptr) {
+    return Error(Errc::not_found, cat("the Raft configuration has no server ", node));
+  }
+  if (server->replica == p.self) {
+    return Error(Errc::invalid_argument, cat(node, " is the leader and cannot be forgotten"));
+  }
+  if (state.members.contains(node)) {
+    return Error(Errc::conflict,
+                 cat(node,
+                     " has a member record and may hold messages: remove it with narad "
+                     "cluster decommission ",
+                     node));
+  }
+  if (const auto partition = state.partition_naming(node)) {
+    return Error(Errc::conflict,
+                 cat(node, " is the owner or the move target of ", to_string(*partition)));
+  }
+  if (!can_be_spared(p, *server)) {
+    return Error(Errc::conflict, cat("without ", node,
+                                     " the reachable voters would not be a majority: start the "
+                                     "voters that are down, and try again"));
+  }
+  return *server;
+}
+
 ReplicaId transferee(const VoterInputs& p, const metastore::State& state) {
   const raft::Member* best = nullptr;
   bool best_drains = false;
@@ -85,15 +125,7 @@ Departure next_departure(const VoterInputs& p, const metastore::State& state, Un
     const bool goes = state.tombstones.contains(m.node) || (member != nullptr && member->leaving);
     if (!goes) continue;
     if (m.replica == p.self) return HandOver{};
-    // Never remove the last voter, or a voter without which no majority would be reachable.
-    if (m.role == MemberRole::voter) {
-      VoterInputs rest = p;
-      auto without =
-          raft::apply(p.configuration, {raft::ConfigurationChange::Kind::remove, m.replica, ""});
-      if (!without) continue;
-      rest.configuration = std::move(without.value());
-      if (!majority_reachable(rest, 0)) continue;
-    }
+    if (!can_be_spared(p, m)) continue;
     return RemoveReplica{m.replica, m.node};
   }
   Departure next;

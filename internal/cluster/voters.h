@@ -46,6 +46,13 @@ struct HandOver {};
 using Departure = std::variant<std::monostate, RemoveReplica, HandOver, metastore::RemoveMember>;
 Departure next_departure(const VoterInputs& inputs, const metastore::State& state, UnixMillis wall);
 
+// Returns the Raft server with that node id, if an operator may remove it. This is for a server
+// that never registered as a member, and so cannot be decommissioned. Errors: invalid_argument (it
+// is the leader), not_found, conflict (it is a member, a partition names it, or no majority of the
+// remaining voters would be reachable).
+Result<raft::Member> check_forget(const VoterInputs& inputs, const metastore::State& state,
+                                  const std::string& node);
+
 // Returns the best voter for a leadership transfer, or 0 if there is none. It must be reachable,
 // alive and not leaving, and preferably is not draining. Ties go to the lowest node id.
 raft::ReplicaId transferee(const VoterInputs& inputs, const metastore::State& state);

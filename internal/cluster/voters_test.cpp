@@ -245,5 +245,29 @@ TEST(Reasons, EachPhase_SaysWhatIsMissing) {
       "and start with an empty one under a new node id");
 }
 
+TEST(Forget, OnlyAServerWithoutAMemberRecord_MayBeRemoved) {
+  World w(4, 1);
+  w.state.members.erase("n4");
+  w.state.members.erase("n5");
+  const auto refusal = [&](const char* node) {
+    const auto server = check_forget(w.inputs, w.state, node);
+    return server ? std::nullopt : std::optional(server.error().code());
+  };
+  EXPECT_EQ(refusal("n1"), Errc::invalid_argument);
+  EXPECT_EQ(refusal("n2"), Errc::conflict);
+  EXPECT_EQ(refusal("n9"), Errc::not_found);
+  EXPECT_EQ(refusal("n4"), std::nullopt);
+  w.away(2);
+  w.away(3);
+  EXPECT_EQ(refusal("n4"), Errc::conflict) << "one of three voters would be reachable";
+  EXPECT_EQ(refusal("n5"), std::nullopt) << "a non-voter is in no quorum";
+
+  metastore::TopicRow row;
+  row.topic.name = "orders";
+  row.assignments.emplace_back().owner_node = "n5";
+  w.state.topics.put(std::make_shared<const metastore::TopicRow>(std::move(row)));
+  EXPECT_EQ(refusal("n5"), Errc::conflict) << "a partition names it";
+}
+
 }  // namespace
 }  // namespace narad::cluster

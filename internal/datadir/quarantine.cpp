@@ -111,6 +111,7 @@ class Finder {
       copy.why = std::move(note.why);
       copy.since = note.since;
       copy.salvage = salvage_state(fs_, copy.path);
+      if (const auto stat = fs_.stat_link(copy.path)) copy.modified = stat.value().mtime;
       found_.push_back(std::move(copy));
     }
     return ok();

@@ -32,6 +32,32 @@ std::string_view to_string(DrainRule rule) {
   NARAD_ASSERT(false, "unknown rule");
 }
 
+std::string_view reason_code(const DrainReason& reason) {
+  switch (reason.rule) {
+    case DrainRule::owns_partitions:
+      return reason.waits_for_slot ? "move_budget_full" : "";
+    case DrainRule::move_target:
+      return "move_target";
+    case DrainRule::min_voters:
+      return "below_min_voters";
+    case DrainRule::no_live_majority:
+      return "no_healthy_majority";
+    case DrainRule::is_leader:
+      return "leader_transfer";
+    case DrainRule::no_receiver:
+      return "no_receivers";
+    case DrainRule::dead_owner:
+      return "owner_dead";
+    case DrainRule::ingress_backlog:
+      return "dispatch_backlog";
+    case DrainRule::unreachable:
+      return "node_status_unavailable";
+    case DrainRule::stale_copies:
+      return "";
+  }
+  NARAD_ASSERT(false, "unknown rule");
+}
+
 std::string_view to_string(StopRule rule) {
   switch (rule) {
     case StopRule::owns_partitions:

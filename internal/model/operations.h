@@ -63,8 +63,13 @@ struct DrainReason {
   DrainRule rule = DrainRule::owns_partitions;
   std::string detail;     // for operators: the condition and how to resolve it
   bool hopeless = false;  // will not resolve by itself, so a request to drain is refused
+  // For owns_partitions: none of them is moving, because other moves occupy every slot.
+  bool waits_for_slot = false;
   friend bool operator==(const DrainReason&, const DrainReason&) = default;
 };
+// Returns the reason's code in contract 3 of the HTTP API. Returns "" for the normal steps of a
+// drain, which that contract does not count as blocking it.
+std::string_view reason_code(const DrainReason& reason);
 
 struct DrainVerdict {
   std::string node;
@@ -86,6 +91,13 @@ struct DrainOutcome {
   bool already = false;   // it was draining before this request
   bool removed = false;   // it has already left the cluster
   DrainVerdict verdict;
+};
+
+// A Raft server without a member record that was removed from the Raft configuration.
+struct ForgottenServer {
+  std::string id;
+  bool voter = false;
+  friend bool operator==(const ForgottenServer&, const ForgottenServer&) = default;
 };
 
 // ---- stopping a node temporarily
@@ -153,6 +165,7 @@ struct QuarantinedCopy {
   std::string why;          // empty: not known
   UnixMillis since{0};      // 0: not known
   SalvageState salvage = SalvageState::none;
+  UnixMillis modified{0};  // of the directory; 0: not known
   friend bool operator==(const QuarantinedCopy&, const QuarantinedCopy&) = default;
 };
 

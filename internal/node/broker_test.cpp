@@ -120,5 +120,67 @@ TEST_F(ThreeBrokers, OwnerThatIsCutOff_ExpiresNothingUnlessItsDiskRunsFull) {
   EXPECT_GT(oldest(third, topic), Offset(0));
 }
 
+TEST_F(ThreeBrokers, OwnerIsDown_StatisticsArePartialOrNameIt) {
+  const Topic topic = create("orders", 3);
+  const PartitionId lost = partition_of(third, topic), kept = partition_of(follower, topic);
+  produce(topic, lost, 1);
+  produce(topic, kept, 2);
+  const std::string node = cat("n", third);
+  const auto expect_reported = [&](std::string_view liveness, std::string_view words) {
+    const auto before = c.sim.now();
+    const auto partial = c.on(leader, c.broker(leader).partial_partition_stats(topic.name, {}));
+    EXPECT_LT(c.sim.now() - before, 2100ms);
+    ASSERT_EQ(partial.value().size(), 3u);
+    EXPECT_EQ(partial.value()[kept.value()].high_watermark, Offset(2));
+    EXPECT_EQ(partial.value()[kept.value()].owner_liveness, "");
+    EXPECT_EQ(partial.value()[lost.value()].owner_liveness, liveness);
+    EXPECT_EQ(partial.value()[lost.value()].owner_node, node);
+    const auto whole = c.on(leader, c.broker(leader).partition_stats(topic.name, {}));
+    EXPECT_EQ(whole.error().code(), Errc::owner_down);
+    EXPECT_TRUE(whole.error().text().ends_with(cat("node ", node, words))) << whole.error().text();
+    EXPECT_TRUE(c.on(leader, c.broker(leader).partition_stats(topic.name, kept)));
+    const auto replayed =
+        c.on(leader, c.broker(leader).replay({topic.name, topic.incarnation, lost, Offset(0)}));
+    EXPECT_TRUE(replayed.error().text().starts_with(cat("node ", node))) << replayed.error().text();
+  };
+  c.machine(third).kill(sim::Machine::Kill::power_cut);
+  expect_reported("unreachable", " is not responding");
+  ASSERT_TRUE(c.sim.run_until(
+      [&] {
+        return c.broker(leader).view()->members.find(node)->status == metastore::MemberStatus::dead;
+      },
+      2min));
+  expect_reported("dead", " is down");
+}
+
+TEST_F(ThreeBrokers, MessagesForADeadOwner_AreInTheBacklogThatTheNodeReports) {
+  const Topic topic = create("orders", 3);
+  const PartitionId lost = partition_of(third, topic);
+  produce(topic, lost, 1);
+  c.machine(third).kill(sim::Machine::Kill::power_cut);
+  const auto message = message_for(topic, lost, "x");
+  ASSERT_TRUE(c.on(leader, c.broker(leader).produce_batch({4, message})));
+  const std::string asked = cat("n", leader);
+  const auto reports = c.on(follower, c.admin(follower).move_reports({asked}, 1s));
+  EXPECT_EQ(reports.at(asked).value().ingress, (wire::IngressStatus{false, 0, 4}));
+}
+
+// n4 is added to the Raft configuration, as the first step of a join does, and never registers.
+TEST_F(ThreeBrokers, ServerThatNeverRegistered_IsForgottenThroughAFollower) {
+  auto& store = dynamic_cast<metastore::Metastore&>(c.running(leader).node.metastore());
+  ASSERT_TRUE(c.on(leader, store.propose_change({raft::ConfigurationChange::Kind::add_learner,
+                                                 raft::ReplicaId(44), "n4"})));
+  ASSERT_EQ(c.admin(leader).cluster_info().roles.size(), 4u);
+  const auto forget = [&](const std::string& id) {
+    return c.on(follower, c.admin(follower).forget_server(id));
+  };
+  EXPECT_EQ(forget(cat("n", leader)).error().code(), Errc::invalid_argument);
+  EXPECT_EQ(forget(cat("n", third)).error().code(), Errc::conflict);
+  EXPECT_EQ(forget("n4").value(), (ForgottenServer{"n4", false}));
+  EXPECT_EQ(forget("n4").error().code(), Errc::not_found);
+  EXPECT_EQ(c.admin(leader).cluster_info().roles.size(), 3u);
+  EXPECT_EQ(create("orders", 3).partitions, 3u);
+}
+
 }  // namespace
 }  // namespace narad::node

@@ -43,6 +43,9 @@ TEST(Quarantine, QUA_7_EveryCopyThatIsQuarantined_IsCountedWithItsBytes) {
            "/d/topics/orders/p00003.quarantine", 30),
       copy(QuarantineKind::partition, "orders", PartitionId(3),
            "/d/topics/orders/p00003.quarantine.2", 5)};
+  for (QuarantinedCopy& one : found.value()) {
+    EXPECT_EQ(std::exchange(one.modified, UnixMillis(0)), fs.stat_link(one.path).value().mtime);
+  }
   EXPECT_EQ(found.value(), expected);
 }
 

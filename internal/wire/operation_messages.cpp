@@ -85,6 +85,7 @@ void read_copy(Fields& f, QuarantinedCopy& c) {
       .text("why", c.why, kWhyBytesMax)
       .number("since_ms", c.since);
   if (f.has("salvage")) read_salvage(f, c.salvage);
+  if (f.has("modified_ms")) f.number("modified_ms", c.modified);
   if (!f.has("partition")) return;
   std::uint64_t p = 0;
   f.number("partition", p, UINT32_MAX);
@@ -153,10 +154,24 @@ std::string encode(const QuarantinedCopies& m) {
     w.member("disk", c.disk).member("path", c.path).member("bytes", c.bytes);
     w.member("why", c.why).member("since_ms", c.since);
     if (c.salvage != SalvageState::none) w.member("salvage", to_string(c.salvage));
+    if (c.modified.value() != 0) w.member("modified_ms", c.modified);
     w.end_object();
   }
   w.end_array().member("left_out", m.left_out).end_object();
   return w.take();
+}
+
+std::string encode(const ForgottenServer& m) {
+  json::Writer w;
+  w.begin_object().member("id", m.id).member("voter", m.voter).end_object();
+  return w.take();
+}
+
+Result<ForgottenServer> decode_forgotten_server(std::string_view body) {
+  return decode_object<ForgottenServer>({"the Raft server to forget", kOperationMessageBytesMax},
+                                        body, [](Fields& f, ForgottenServer& m) {
+                                          f.text("id", m.id, kNameBytesMax).flag("voter", m.voter);
+                                        });
 }
 
 Result<LeaderFacts> decode_leader_facts(std::string_view body) {

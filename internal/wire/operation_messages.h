@@ -1,7 +1,8 @@
 #pragma once
 // JSON bodies of the calls behind operator commands: the facts that only the leader has (each
-// member's heartbeat age, drain status and capacity), the outcome of a rebalance pass, and a node's
-// quarantined copies. Pure. The routes are listed in docs/internals/peer-protocol.md.
+// member's heartbeat age, drain status and capacity), the outcome of a rebalance pass, a node's
+// quarantined copies, and the removal of a Raft server. Pure. The routes are listed in
+// docs/internals/peer-protocol.md.
 //
 // Decoders check sizes before storing values and ignore unknown fields, because a newer release may
 // send more. Any other problem returns invalid_argument naming the field. Golden file:
@@ -47,9 +48,12 @@ struct QuarantinedCopies {
 std::string encode(const LeaderFacts& m);
 std::string encode(const RebalanceOutcome& m);
 std::string encode(const QuarantinedCopies& m);
+std::string encode(const ForgottenServer& m);
 
 Result<LeaderFacts> decode_leader_facts(std::string_view body);
 Result<RebalanceOutcome> decode_rebalance_outcome(std::string_view body);
 Result<QuarantinedCopies> decode_quarantined_copies(std::string_view body);
+// This is both the request, in which `voter` means nothing, and the response.
+Result<ForgottenServer> decode_forgotten_server(std::string_view body);
 
 }  // namespace narad::wire

@@ -23,6 +23,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view body(reinterpret_cast<const char*>(data) + 1, size - 1);
   if (data[0] == 'q') {
     check(&narad::wire::decode_quarantined_copies, body);
+  } else if (data[0] == 'F') {
+    check(&narad::wire::decode_forgotten_server, body);
   } else if (data[0] % 2 == 0) {
     check(&narad::wire::decode_leader_facts, body);
   } else {

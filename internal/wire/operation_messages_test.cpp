@@ -73,5 +73,15 @@ TEST(OperationMessages, UnknownFields_AreOverlookedAndWrongOnesNamed) {
       "large");
 }
 
+TEST(OperationMessages, ForgottenServerAndModificationTime_SurviveARoundTrip) {
+  const ForgottenServer server{"n4", true};
+  EXPECT_EQ(encode(server), R"({"id":"n4","voter":true})");
+  EXPECT_EQ(decode_forgotten_server(encode(server)).value(), server);
+  EXPECT_FALSE(decode_forgotten_server(R"({"id":4,"voter":true})"));
+  QuarantinedCopies dated = copies();
+  dated.copies.front().modified = UnixMillis(7);
+  EXPECT_EQ(decode_quarantined_copies(encode(dated)).value(), dated);
+}
+
 }  // namespace
 }  // namespace narad::wire

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
@@ -664,6 +665,41 @@ TEST(TaskGroup, TenThousandTasks_StopTogether) {
   Solo solo;
   auto log = new_log();
   solo.run([log](Env& env) { return ten_thousand(env, log); });
+}
+
+// ---- ConcurrentTasks ---------------------------------------------------------------------------
+
+Task<int> returns_after(Env& env, int seconds) {
+  if (seconds > 0) co_await sleep_for(env, std::chrono::seconds(seconds));
+  co_return seconds;
+}
+
+Task<std::vector<int>> run_concurrently(Env& env, std::vector<int> seconds) {
+  ConcurrentTasks all(env);
+  std::vector<ConcurrentTasks::Slot<int>> slots;
+  for (const int s : seconds) slots.push_back(all.add(returns_after(env, s)));
+  co_await all.run();
+  std::vector<int> results;
+  for (const auto& slot : slots) results.push_back(slot->value());
+  co_return results;
+}
+
+TEST(ConcurrentTasks, InAnyOrderOfFinishing_TakeAsLongAsTheSlowest) {
+  const std::vector<std::vector<int>> cases{{}, {2}, {0, 0, 0}, {2, 0, 1}, {0, 2, 2}, {1, 2, 0}};
+  for (const std::vector<int>& seconds : cases) {
+    Solo solo;
+    const Nanos before = solo.env().clock.mono();
+    EXPECT_EQ(solo.run([&](Env& env) { return run_concurrently(env, seconds); }), seconds);
+    EXPECT_LT(solo.env().clock.mono() - before, 3s);
+  }
+}
+
+TEST(ConcurrentTasks, CallerIsCancelled_FinishedAndRunningTasksEnd) {
+  Solo solo;
+  const Nanos before = solo.env().clock.mono();
+  EXPECT_FALSE(solo.run(
+      [](Env& env) { return with_timeout(env, 2s, run_concurrently(env, {1, 30, 1, 30})); }));
+  EXPECT_LT(solo.env().clock.mono() - before, 3s);
 }
 
 // ---- signals -----------------------------------------------------------------------------------

@@ -114,7 +114,7 @@ TEST(ClusterReasons, OwnerIsDown_WhoNeedsItIsToldWhetherItIsSilentOrDead) {
   }
   ASSERT_GE(partition, 0);
   Http http(cluster.node(*leader).port());
-  const auto expect_answers = [&](int of_messages, int of_topic) {
+  const auto expect_answers = [&](int of_messages, std::string_view liveness) {
     const std::string consume = cat("/v1/topics/orders/consume?partition=", partition);
     const std::string ack = cat("/v1/topics/orders/ack?receipt_handle=", partition, ":0:1");
     for (auto answer : {http.get(consume), http.get(consume + "&offset=0"), http.post(ack)}) {
@@ -123,14 +123,22 @@ TEST(ClusterReasons, OwnerIsDown_WhoNeedsItIsToldWhetherItIsSilentOrDead) {
       EXPECT_THAT(answer->headers["content-type"], HasSubstr("text/plain"));
       EXPECT_THAT(answer->body, HasSubstr(cat("node ", Cluster::id(down))));
     }
-    EXPECT_EQ(http.get("/v1/topics/orders")->status, of_topic);
+    const auto whole = http.get("/v1/topics/orders");
+    EXPECT_EQ(whole->status, 503);
+    EXPECT_THAT(whole->body, HasSubstr(cat("node ", Cluster::id(down))));
+    const auto partial = http.request("GET", "/v1/topics/orders", "", {{"X-Narad-Client", "test"}});
+    EXPECT_EQ(partial->status, 200);
+    EXPECT_THAT(partial->body, HasSubstr(cat(R"("owner_liveness":")", liveness, "\"")));
+    const std::string members = http.get("/v1/cluster/members?detail=true")->body;
+    EXPECT_THAT(members, HasSubstr(R"("node_status":{"node":)"));
+    EXPECT_THAT(members, HasSubstr(R"("status_error":)"));
     EXPECT_EQ(http.get("/v1/topics/orders/consume")->status, 204) << "the others have nothing";
   };
   cluster.node(down).kill9();
-  expect_answers(502, 500);
+  expect_answers(502, "unreachable");
   ASSERT_TRUE(soon(
       [&] { return http.get("/v1/cluster/members")->body.find("\"dead\"") != std::string::npos; }));
-  expect_answers(503, 421);
+  expect_answers(503, "dead");
 }
 
 TEST(ClusterReasons, NodeKnowsNoUsersYet_ALargeBodyIsToldToWaitLikeASmallOne) {
