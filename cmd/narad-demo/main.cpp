@@ -450,6 +450,9 @@ int run(const std::string& binary, std::size_t files) {
   }
   say("cluster", cat("three nodes with a shared secret, ready after ",
                      duration_text(e2e::Clock::now() - begin), ", data in ", cluster.directory()));
+  // The password was made up for this run, and the nodes listen only on the loopback interface.
+  say("watch", cat("the status page is at http://127.0.0.1:", cluster.node(0).port(),
+                   "/ui/, and on every other node; user admin, password ", password));
   RuntimeOptions options;
   options.log.level = LogLevel::error;
   options.log.fd = 2;

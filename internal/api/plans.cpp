@@ -82,9 +82,11 @@ Task<http::Response> set_pins(Context& context, http::Request request, bool pinn
 }  // namespace
 
 Task<http::Response> get_layout(Context& context, http::Request request) {
-  const Result<bool> sizes = parse_layout_query(http::Query(request.query()));
-  if (!sizes) co_return fail(context.env.log, "read layout", sizes.error());
-  co_return respond(context, "read layout", co_await context.plans->layout(sizes.value()));
+  const auto query = parse_layout_query(http::Query(request.query()));
+  if (!query) co_return fail(context.env.log, "read layout", query.error());
+  const Freshness freshness = query.value().stale ? Freshness::local : Freshness::confirmed;
+  co_return respond(context, "read layout",
+                    co_await context.plans->layout(freshness, query.value().sizes));
 }
 
 Task<http::Response> list_plans(Context& context, http::Request) {

@@ -137,8 +137,10 @@ Task<Result<std::string>> Service::read(Freshness freshness, Reader reader) {
   co_return std::move(*text);
 }
 
-Task<Result<std::string>> Service::layout(bool with_sizes) {
-  NARAD_CO_TRY(co_await metastore::catch_up(parts_.metastore));
+Task<Result<std::string>> Service::layout(Freshness freshness, bool with_sizes) {
+  if (freshness == Freshness::confirmed) {
+    NARAD_CO_TRY(co_await metastore::catch_up(parts_.metastore));
+  }
   std::shared_ptr<const UsageByNode> usage;
   if (with_sizes) usage = std::make_shared<const UsageByNode>(co_await parts_.usage());
   Reader reader = [usage, slots = parts_.max_in_flight](const State& state) -> Result<std::string> {

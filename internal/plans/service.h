@@ -35,7 +35,7 @@ class Service {
   using Reader = std::function<Result<std::string>(const metastore::State&)>;
   Task<Result<std::string>> read(Freshness freshness, Reader reader);
   // Returns the encoded Layout.
-  Task<Result<std::string>> layout(bool with_sizes);
+  Task<Result<std::string>> layout(Freshness freshness, bool with_sizes);
 
   using RequestPtr = std::shared_ptr<const PlanRequest>;
   // Decodes a request body off the loop. Errors: invalid_argument, too_large.

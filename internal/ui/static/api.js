@@ -1,0 +1,76 @@
+// Calls the HTTP API of the node that served the page. The login is kept only in this module's
+// memory, so it ends when the tab is closed or reloaded.
+
+const READ_TIMEOUT_MS = 10000;
+const WRITE_TIMEOUT_MS = 30000;
+
+let authorization = '';
+
+export class ApiError extends Error {
+  /**
+   * @param {string} message
+   * @param {number} status 0 if there was no complete response
+   * @param {number} retryAfterMs 0 if the node named no time
+   */
+  constructor(message, status = 0, retryAfterMs = 0) {
+    super(message);
+    this.status = status;
+    this.retryAfterMs = retryAfterMs;
+  }
+}
+
+/** @param {string} username @param {string} password */
+export function setLogin(username, password) {
+  const utf8 = new TextEncoder().encode(`${username}:${password}`);
+  authorization = `Basic ${btoa(Array.from(utf8, byte => String.fromCharCode(byte)).join(''))}`;
+}
+
+export function forgetLogin() {
+  authorization = '';
+}
+
+/** @param {Response} response @param {string} text */
+function decode(response, text) {
+  let body = null;
+  try {
+    body = JSON.parse(text);
+  } catch {
+    // A proxy, for example, may respond with something else. The status then describes it.
+  }
+  if (response.ok && body) return body;
+  const fallback = response.ok ? 'the response is not JSON' : `HTTP status ${response.status}`;
+  const retryAfterMs = 1000 * Number(response.headers.get('Retry-After')) || 0;
+  throw new ApiError((body && body.error) || fallback, response.status, retryAfterMs);
+}
+
+/**
+ * Sends one request, and returns the decoded response and its length. Throws ApiError.
+ * @param {string} method
+ * @param {string} path such as "/v1/topics"
+ * @param {object} [body]
+ * @returns {Promise<{data: any, length: number}>}
+ */
+export async function request(method, path, body) {
+  // X-Narad-Client selects contract 3, so the responses do not depend on the node's http.contract.
+  const headers = new Headers({'X-Narad-Client': 'status-page'});
+  if (authorization) headers.set('Authorization', authorization);
+  if (method !== 'GET') headers.set('Content-Type', 'application/json');
+  const timeoutMs = method === 'GET' ? READ_TIMEOUT_MS : WRITE_TIMEOUT_MS;
+  const abort = new AbortController();
+  const timer = setTimeout(() => abort.abort(), timeoutMs);
+  let response, text;
+  try {
+    // The URL is relative, so that a proxy may add a path prefix. With credentials "omit", the
+    // browser neither opens its own login prompt on a 401 nor remembers the password.
+    response = await fetch(`..${path}`, {
+      method, headers, body: body && JSON.stringify(body),
+      credentials: 'omit', cache: 'no-store', signal: abort.signal,
+    });
+    text = await response.text();
+  } catch {
+    throw new ApiError(abort.signal.aborted ? `no response within ${timeoutMs / 1000} s` : 'the connection failed');
+  } finally {
+    clearTimeout(timer);
+  }
+  return {data: decode(response, text), length: text.length};
+}

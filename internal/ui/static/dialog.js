@@ -1,0 +1,66 @@
+// The modal dialog that confirms a change and then makes it.
+import {h, render} from './dom.js';
+import {button, note} from './widgets.js';
+
+const dialog = /** @type {HTMLDialogElement} */ (document.getElementById('dialog'));
+
+export function closeDialog() {
+  dialog.close();
+}
+
+/** @param {import('./api.js').ApiError} error */
+function failureText(error) {
+  const refused = error.status >= 400 && error.status < 500;
+  if (refused) return `Nothing was changed: ${error.message}.`;
+  return `The change may or may not have been made: ${error.message}. Check the moves before you try again.`;
+}
+
+/**
+ * Asks for confirmation, and calls `change` if the user gives it. The dialog stays open until the
+ * change has succeeded, and shows the error if it fails.
+ * @param {{title: string, verb: string, dangerous?: boolean, body: () => Content}} question
+ * @param {(form: FormData) => Promise<void>} change
+ */
+export function confirm({title, verb, dangerous, body}, change) {
+  const opener = document.activeElement;
+  const section = opener && opener.closest('section');
+  let busy = false;
+  let failure = '';
+  /** @type {(nowBusy: boolean, text: string) => void} */
+  const setState = (nowBusy, text) => {
+    busy = nowBusy;
+    failure = text;
+    draw();
+  };
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    if (busy) return;
+    setState(true, '');
+    change(new FormData(/** @type {HTMLFormElement} */ (event.target))).then(closeDialog, error => {
+      setState(false, failureText(error));
+      if (!dialog.open) dialog.showModal();  // a browser lets a repeated Escape close any dialog
+    });
+  };
+  function draw() {
+    render(dialog, h('form', {onsubmit},
+      h('h2', {id: 'dialog-title'}, title),
+      h('div', {key: 'body'}, body()),
+      h('div', {key: 'failure', role: 'alert'}, failure && note('bad', failure)),
+      h('div', {key: 'buttons', class: 'buttons'},
+        // Cancel comes first and so gets the focus, unless the body has a field.
+        button(failure ? 'Close' : 'Cancel', () => busy || closeDialog(), {'aria-disabled': String(busy)}),
+        h('button', {class: dangerous ? 'danger' : 'primary', 'aria-disabled': String(busy)}, busy ? 'Working…' : verb))));
+  }
+  // The body may depend on the cluster's state, which can change while the user decides.
+  const timer = setInterval(() => dialog.open && draw(), 500);
+  const stayWhileBusy = (/** @type {Event} */ event) => busy && event.preventDefault();
+  dialog.addEventListener('cancel', stayWhileBusy);
+  dialog.addEventListener('close', () => {
+    dialog.removeEventListener('cancel', stayWhileBusy);
+    clearInterval(timer);
+    if (section && opener && !opener.isConnected) section.focus({preventScroll: true});
+  }, {once: true});
+  render(dialog, null);
+  draw();
+  dialog.showModal();
+}

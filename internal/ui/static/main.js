@@ -1,0 +1,72 @@
+// Starts the page: asks for a login if the node needs one, then polls the node and draws the sections.
+import {forgetLogin} from './api.js';
+import {closeDialog} from './dialog.js';
+import {h, redraw, show} from './dom.js';
+import {drainsSection} from './drains.js';
+import {time} from './format.js';
+import {historySection} from './history.js';
+import {signIn} from './login.js';
+import {mapSection} from './map.js';
+import {membersSection} from './members.js';
+import {movesSection} from './moves.js';
+import {Poller} from './poller.js';
+import {quarantineSection} from './quarantine.js';
+import {addSources, maySeeCluster} from './sources.js';
+import {notices, summary} from './summary.js';
+import {topicsSection} from './topics.js';
+import {badge, button, muted} from './widgets.js';
+
+const LINKS = ['Members', 'Partitions', 'Moves', 'Drains', 'Topics', 'History', 'Quarantine'];
+
+/** @param {Page} page */
+function header({sources, user}) {
+  const pulse = maySeeCluster(user) ? sources.members : sources.backlog;
+  const links = maySeeCluster(user) ? LINKS : [];
+  return h('header', {class: 'top'},
+    h('h1', null, h('img', {src: 'icon.svg', alt: '', width: 16, height: 16}), 'Narad', muted(location.host)),
+    h('nav', {'aria-label': 'Sections'}, links.map(name => h('a', {href: `#${name.toLowerCase()}`}, name))),
+    h('div', {class: 'session'},
+      pulse.updatedAt > 0 && badge(pulse.error ? 'bad' : 'good', `Updated ${time(pulse.updatedAt)}`),
+      h('span', {id: 'user'}, user.security ? user.username : 'Security is off', !user.admin && muted(' (read-only)')),
+      // Reloading drops the login together with everything that was read with it.
+      user.security && button('Sign out', () => location.reload())));
+}
+
+/** @param {Page} page */
+function screen(page) {
+  const sections = maySeeCluster(page.user)
+    ? [summary, membersSection, mapSection, movesSection, drainsSection, topicsSection, historySection, quarantineSection]
+    : [topicsSection];
+  return [header(page), h('main', {key: 'status'}, notices(page), sections.map(draw => draw(page)))];
+}
+
+/**
+ * Shows the cluster until the node stops accepting the login.
+ * @param {WhoAmI} first
+ * @returns {Promise<void>}
+ */
+function watch(first) {
+  return new Promise(resolve => {
+    const poller = new Poller(redraw, resolve);
+    const sources = addSources(poller, first);
+    poller.tick();
+    show(() => {
+      const user = sources.user.data || first;
+      // The cluster's timestamps are compared with the node's clock, which may differ from the browser's.
+      const now = user.time_ms + Date.now() - sources.user.updatedAt;
+      return screen({poller, sources, user, now});
+    });
+  });
+}
+
+async function run() {
+  document.title = `Narad · ${location.host}`;
+  window.addEventListener('resize', redraw);
+  for (let message = ''; ; message = 'The node no longer accepts your login. Sign in again.') {
+    await watch(await signIn(message));
+    forgetLogin();
+    closeDialog();
+  }
+}
+
+run();

@@ -1,0 +1,89 @@
+// The table of members and their disks.
+import {h} from './dom.js';
+import {bytes, count, counted, seconds, time} from './format.js';
+import {badge, bar, muted, note, readFailure, section, table, unknown} from './widgets.js';
+
+// By default, a disk takes no more moves once it is this full.
+const DISK_NEARLY_FULL = 0.9;
+
+/**
+ * Returns why a member did not report its disks, if it did not.
+ * @param {Sources} sources
+ * @param {string} id
+ */
+function silenceOf({disks}, id) {
+  return disks.data && disks.data.unanswered.find(m => m.node === id);
+}
+
+/**
+ * Returns a member's status. Only a leader marks members dead, and only after a delay, so "alive" is
+ * qualified if the member does not respond or there is no leader.
+ * @param {Sources} sources
+ * @param {Member} member
+ */
+export function memberStatus(sources, member) {
+  if (member.status === 'dead') return badge('bad', 'dead');
+  if (silenceOf(sources, member.id)) return badge('warn', 'not responding');
+  if (sources.members.data && !sources.members.data.leader) return badge('plain', 'last known alive');
+  if (member.draining) return badge('warn', member.drain && member.drain.leaving ? 'leaving' : 'draining');
+  return member.held_until ? badge('warn', 'held') : badge('good', 'alive');
+}
+
+/** @param {Disk} disk */
+function diskLine(disk) {
+  const name = disk.path || disk.id;
+  const total = disk.total_bytes || 0;
+  const free = disk.available_bytes || 0;
+  const tone = total - free >= DISK_NEARLY_FULL * total ? 'warn' : 'plain';
+  return h('div', {class: 'disk', key: `${disk.id} ${disk.path}`},
+    total > 0 && bar(`Space used on ${name}`, total - free, total, tone),
+    total > 0 ? h('span', {class: 'space'}, `${bytes(free)} free`) : unknown(),
+    h('code', {class: 'muted'}, name),
+    disk.state !== 'active' && badge(disk.state === 'unavailable' ? 'bad' : 'warn', disk.state));
+}
+
+/** @param {Page} page @param {Member} member @param {Disk[]} disks */
+function problems({sources, now}, member, disks) {
+  const details = sources.memberDetails.data && sources.memberDetails.data.members.find(m => m.id === member.id);
+  const missing = (details && details.partitions_data_missing) || 0;
+  const silence = silenceOf(sources, member.id);
+  const lastSeen = member.last_seen_ms > 0 ? ` Last heartbeat ${seconds((now - member.last_seen_ms) / 1000)} ago.` : '';
+  const unavailable = member.owned_partitions > 0 ? `${counted(member.owned_partitions, 'partition')} unavailable.` : '';
+  return [
+    member.status === 'dead' ? note('bad', `${unavailable}${lastSeen}`) : silence && note('warn', silence.error),
+    missing > 0 && note('bad', `The files of ${counted(missing, 'partition')} are missing.`),
+    member.held_until !== undefined &&
+      note('warn', `Held for a stop until ${time(member.held_until * 1000)}, or until it restarts.`),
+    disks.map(disk => disk.problem && note('bad', `${disk.path || disk.id}: ${disk.problem}`)),
+  ];
+}
+
+/** @param {Page} page */
+export function membersSection(page) {
+  const {members, disks, moves} = page.sources;
+  const disksOf = (/** @type {Member} */ m) => (disks.data ? disks.data.disks.filter(d => d.node === m.id) : []);
+  const traffic = (/** @type {Member} */ m) => {
+    const inbound = moves.data ? moves.data.moves.filter(move => move.to === m.id).length : 0;
+    const parts = [inbound > 0 && `${count(inbound)} in`, m.outbound_moves > 0 && `${count(m.outbound_moves)} out`];
+    return parts.filter(Boolean).join(', ') || muted('–');
+  };
+  return section({id: 'members', title: 'Members', what: 'the members', source: members}, data => [
+    !members.error && readFailure('the disks', disks),
+    table({
+      name: 'members',
+      pageSize: 25,
+      key: m => m.id,
+      below: m => problems(page, m, disksOf(m)),
+      columns: [
+        {title: 'Member', cell: m => m.id},
+        {title: 'Status', cell: m => memberStatus(page.sources, m)},
+        {title: 'Role', cell: m => m.role},
+        {title: 'Version', cell: m => m.version || unknown()},
+        {title: 'Address', cell: m => h('code', null, m.addr)},
+        {title: 'Partitions', class: 'number', cell: m => count(m.owned_partitions)},
+        {title: 'Moves', cell: traffic},
+        {title: 'Disks', class: 'wide', cell: m => (disksOf(m).length > 0 ? disksOf(m).map(diskLine) : unknown())},
+      ],
+    }, data.members),
+  ]);
+}

@@ -1,0 +1,125 @@
+// The table of running moves, and the cluster's throttle.
+import {abortMove, changeThrottle, lastResult, pauseAllMoves, pauseMove} from './actions.js';
+import {h} from './dom.js';
+import {bytes, millis, partitionName, rate, seconds} from './format.js';
+import {badge, bar, button, empty, muted, note, section, table, unknown} from './widgets.js';
+
+// In these phases the partition neither commits nor delivers messages.
+const FROZEN_PHASES = ['freezing', 'draining', 'fencing', 'installing', 'flipping'];
+
+/** @param {Move} move */
+function isFrozen({report}) {
+  return report !== undefined && FROZEN_PHASES.includes(report.phase);
+}
+
+/** @param {Move} move @returns {[Tone, string]} */
+function phaseOf(move) {
+  if (move.blocked_details) return ['bad', 'blocked'];
+  if (move.paused_by && !isFrozen(move)) return ['warn', 'paused'];
+  if (!move.report) return ['plain', 'no report'];
+  const phase = move.report.phase.replace(/_/g, ' ');
+  return [isFrozen(move) || move.report.stalled_seconds ? 'warn' : 'active', phase];
+}
+
+/** @param {Move} move */
+function progress(move) {
+  if (!move.report || move.report.bytes_total === 0) return unknown();
+  const {bytes_done: done, bytes_total: total} = move.report;
+  return h('div', {class: 'progress'},
+    bar(`Progress of ${partitionName(move)}`, done, total, phaseOf(move)[0]),
+    h('span', {class: 'percent'}, `${Math.min(100, Math.floor(100 * done / total))}%`),
+    muted(`${bytes(done)} of ${bytes(total)}`));
+}
+
+/** @param {Move} move */
+function freeze(move) {
+  if (!move.report) return unknown();
+  const duration = millis(move.report.frozen_ms);
+  if (isFrozen(move)) return h('strong', {class: 'warn'}, `frozen ${duration}`);
+  return muted(move.report.frozen_ms > 0 ? `last ${duration}` : 'not yet');
+}
+
+/**
+ * Explains what blocks or slows a move.
+ * @param {Move} move
+ */
+function remarks(move) {
+  const found = (move.blocked_details || []).map(b => note('bad', [h('code', null, b.rule), ` ${b.detail}`]));
+  /** @type {Record<string, string>} */
+  const scopes = {source: `moves of ${move.from}`, target: `moves of ${move.to}`, cluster: 'all moves'};
+  const wider = (move.paused_by || []).filter(scope => scope !== 'move').map(scope => scopes[scope] || scope);
+  if (wider.length > 0) found.push(note('warn', `Paused with ${wider.join(' and ')}.`));
+  const {report} = move;
+  if (!report) return [found, note('plain', `No progress report: ${move.report_error}.`)];
+  const budget = report.budget_bytes_per_second;
+  return [
+    found,
+    report.stalled_seconds !== undefined && note('warn', `No data has arrived for ${seconds(report.stalled_seconds)}.`),
+    report.slowed_by && note('plain', `Slowed down to protect the commit latency on ${report.slowed_by}.`),
+    budget !== undefined && report.write_bytes_per_second >= budget && note('warn',
+      `Will not converge: the partition is written at ${rate(report.write_bytes_per_second)}, and the move may ` +
+      `copy ${rate(budget)}. Raise the limit to avoid a long freeze.`),
+    report.last_error && note('warn', `Last error: ${report.last_error}`),
+  ];
+}
+
+/**
+ * Names the nodes of a move, or its disks if it stays on one node.
+ * @param {Move | EndedMove} move
+ */
+export function route(move) {
+  if (move.from !== move.to) return `${move.from} → ${move.to}`;
+  return `${move.from}: ${move.from_disk_path || move.from_disk} → ${move.to_disk_path || move.to_disk}`;
+}
+
+/** @param {Moves} moves */
+function throttleText({gentle, max_bytes_per_second: limit}) {
+  if (gentle) return 'gentle';
+  if (limit === undefined) return 'default';
+  return limit === 0 ? 'off' : `${rate(limit)} per node`;
+}
+
+/** @param {Page} page @param {Move} move */
+function moveButtons(page, move) {
+  const paused = (move.paused_by || []).includes('move');
+  const verb = paused ? 'Resume' : 'Pause';
+  const name = partitionName(move);
+  return [
+    button(verb, () => pauseMove(page, move, !paused), {'aria-label': `${verb} ${name}`}),
+    button('Abort', () => abortMove(page, move), {'aria-label': `Abort ${name}`}),
+  ];
+}
+
+/** @param {Page} page */
+export function movesSection(page) {
+  const source = page.sources.moves;
+  const {data} = source;
+  const tools = data && [
+    h('span', {role: 'status', id: 'result', key: 'result'}, lastResult()),
+    data.paused && badge('warn', 'all moves paused'),
+    h('span', {id: 'throttle', key: 'throttle'}, muted('Throttle '), throttleText(data)),
+    page.user.admin && [
+      button('Set throttle', () => changeThrottle(page, data)),
+      button(data.paused ? 'Resume all' : 'Pause all', () => pauseAllMoves(page, !data.paused)),
+    ],
+  ];
+  /** @type {Column<Move>[]} */
+  const columns = [
+    {title: 'Partition', cell: partitionName},
+    {title: 'Route', cell: route},
+    {title: 'Reason', cell: move => move.reason || unknown()},
+    {title: 'Phase', cell: move => badge(...phaseOf(move))},
+    {title: 'Progress', class: 'wide', cell: progress},
+    {title: 'Rate', class: 'number', cell: ({report}) => (report ? rate(report.bytes_per_second) : unknown())},
+    {
+      title: 'Time left', class: 'number',
+      cell: ({report}) => (report && report.seconds_left !== undefined ? seconds(report.seconds_left) : unknown()),
+    },
+    {title: 'Freeze', class: 'number', cell: freeze},
+  ];
+  if (page.user.admin) columns.push({title: 'Actions', class: 'actions', cell: move => moveButtons(page, move)});
+  return section({id: 'moves', title: 'Moves', what: 'the moves', source, tools}, ({moves}) =>
+    (moves.length === 0
+      ? empty('No partition is moving.')
+      : table({name: 'moves', pageSize: 16, key: move => move.id, below: remarks, columns}, moves)));
+}

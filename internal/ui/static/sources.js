@@ -1,0 +1,99 @@
+// Says which routes the page reads, and how often. docs/operate/status-page.md has the same list.
+
+export const HISTORY_LIMIT = 200;
+
+/**
+ * Whether the user may read the routes under /v1/cluster.
+ * @param {WhoAmI} user
+ */
+export function maySeeCluster(user) {
+  return user.admin || user.contract < 3;
+}
+
+/** @param {Get} get @param {string} route @returns {Promise<any[]>} */
+async function allPages(get, route) {
+  const pages = [];
+  let token = '';
+  do {
+    const page = await get(`${route}?limit=1000&page_token=${encodeURIComponent(token)}`);
+    pages.push(page);
+    token = page.next_page_token;
+  } while (token);
+  return pages;
+}
+
+/**
+ * @param {import('./poller.js').Poller} poller
+ * @param {WhoAmI} user the response that the login got
+ * @returns {Sources}
+ */
+export function addSources(poller, user) {
+  /** @type {Sources['user']} */
+  const whoami = poller.add({everyMs: 30000, read: get => get('/v1/whoami')});
+  whoami.data = user;
+  whoami.updatedAt = Date.now();
+  whoami.dueAt = performance.now() + whoami.reading.everyMs;
+
+  /** @type {(path: string, everyMs: number, trigger?: () => string) => Source<any>} */
+  const cluster = (path, everyMs, trigger) => poller.add({
+    everyMs, trigger,
+    read: get => get(`/v1/cluster/${path}`),
+    enabled: () => maySeeCluster(whoami.data || user),
+  });
+
+  // Members and moves are cheap to read. A change in them triggers the reads that cost more.
+  /** @type {Sources['members']} */
+  const members = cluster('members', 2000);
+  /** @type {Sources['moves']} */
+  const moves = cluster('moves?detail=1', 1000);
+  const memberList = () => (members.data ? members.data.members : []);
+  const liveness = () => memberList().map(m => `${m.id} ${m.status} ${m.draining}`).join();
+  const placement = () => [
+    memberList().map(m => `${m.id} ${m.owned_partitions}`),
+    moves.data ? moves.data.moves.map(move => move.id) : [],
+  ].join();
+  const partitionCount = () => String(memberList().reduce((n, m) => n + m.owned_partitions, 0));
+
+  return {
+    user: whoami,
+    members,
+    moves,
+    memberDetails: cluster('members?detail=1', 30000, liveness),
+    disks: cluster('disks', 5000, liveness),
+    layout: cluster('layout?stale=1', 30000, placement),
+    plans: cluster('plans', 5000),
+    history: cluster(`moves?history=1&limit=${HISTORY_LIMIT}`, 30000, placement),
+    quarantine: cluster('quarantine', 30000, liveness),
+    topics: poller.add({
+      everyMs: 30000,
+      trigger: partitionCount,
+      read: async get => (await allPages(get, '/v1/topics')).flatMap(page => page.topics),
+    }),
+    backlog: poller.add({
+      everyMs: 5000,
+      read: async get => {
+        const pages = await allPages(get, '/v1/backlog');
+        const silent = new Map(pages.flatMap(page => page.unavailable_nodes).map(n => [n.node, n]));
+        return {topics: pages.flatMap(page => page.topics), unavailable_nodes: [...silent.values()]};
+      },
+    }),
+  };
+}
+
+/**
+ * Starts reading one topic's partitions and children. This opens the topic's logs on its owners, so
+ * the page does it only for the topic that the user has opened.
+ * @param {import('./poller.js').Poller} poller
+ * @param {string} name
+ * @returns {Source<TopicDetails>}
+ */
+export function addTopicSource(poller, name) {
+  const path = `/v1/topics/${encodeURIComponent(name)}`;
+  return poller.add({
+    everyMs: 5000,
+    read: async get => {
+      const topic = await get(path);
+      return {topic, children: topic.children ? (await get(`${path}/children`)).children : []};
+    },
+  });
+}

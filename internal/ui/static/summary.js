@@ -1,0 +1,107 @@
+// The top of the page: the notices that affect everything below them, and the headline figures.
+import {h} from './dom.js';
+import {bytes, count, counted, rate, sum} from './format.js';
+import {maySeeCluster} from './sources.js';
+
+/** @param {string} id @param {Tone} tone @param {string} title @param {Content} content */
+function notice(id, tone, title, content) {
+  return h('p', {key: id, id, class: `notice ${tone}`}, h('strong', null, title), ' ', content);
+}
+
+/**
+ * Links to the pages of the other live members.
+ * @param {Member[]} members
+ */
+function otherPages(members) {
+  const others = members.filter(m => m.status === 'alive' && m.addr !== location.host && /^[\w.:[\]-]+$/.test(m.addr));
+  return others.length > 0 && [' Try another member:', others.slice(0, 8).map(m =>
+    [' ', h('a', {href: `${location.protocol}//${m.addr}/ui/`}, m.id)])];
+}
+
+/** @param {Page} page */
+export function notices({sources, user}) {
+  const found = [];
+  const {error} = maySeeCluster(user) ? sources.members : sources.backlog;
+  const members = sources.members.data;
+  if (error && (error.status === 0 || error.status >= 502)) {
+    found.push(notice('unreachable', 'bad', `${location.host} does not respond.`,
+      ['Everything below is old. The page keeps trying.', members && otherPages(members.members)]));
+  } else if (members && !members.leader) {
+    found.push(notice('no-leader', 'bad', 'This node knows of no leader.',
+      'It shows its own copy of the metadata, which may be out of date. Until a majority of the voters elects ' +
+      'a leader, no member is marked dead, no move finishes, and changes fail.'));
+  }
+  if (Object.values(sources).some(source => source.error && source.error.status === 429)) {
+    found.push(notice('rate-limited', 'warn', 'Your user is over its rate limit.', 'The page refreshes less often.'));
+  }
+  if (!maySeeCluster(user)) {
+    found.push(notice('topics-only', 'plain', 'Only admins may see members and moves on this cluster.',
+      'These are the topics that you own or have a grant for.'));
+  }
+  return h('div', {key: 'notices', role: 'status'}, found);
+}
+
+/** @typedef {[Tone, string, string]} Figure the tone, the value and a remark */
+
+/** @param {Members} data @returns {Figure} */
+function memberFigure({members, leader}) {
+  const dead = members.filter(m => m.status === 'dead').length;
+  if (!leader) return ['bad', counted(members.length, 'member'), 'no leader'];
+  return [dead ? 'bad' : 'plain', `${members.length - dead} of ${members.length} alive`, `${leader} is the leader`];
+}
+
+/** @param {Members} data @returns {Figure} */
+function partitionFigure({members, leader}) {
+  const total = count(sum(members, m => m.owned_partitions));
+  const down = sum(members, m => (m.status === 'dead' ? m.owned_partitions : 0));
+  if (down) return ['bad', total, `${count(down)} on dead members`];
+  return ['plain', total, leader ? 'none on a dead member' : 'availability unknown'];
+}
+
+/** @param {Moves} data @returns {Figure} */
+function moveFigure({moves, paused}) {
+  const blocked = moves.filter(move => move.blocked_details).length;
+  const value = count(moves.length);
+  if (blocked) return ['warn', value, `${count(blocked)} blocked`];
+  if (paused) return ['warn', value, 'all moves are paused'];
+  if (moves.length === 0) return ['plain', value, 'nothing is moving'];
+  const reports = moves.flatMap(move => move.report || []);
+  if (reports.length === 0) return ['plain', value, 'no progress reported'];
+  const left = sum(reports, r => Math.max(0, r.bytes_total - r.bytes_done));
+  const atLeast = reports.length < moves.length ? 'at least ' : '';
+  return ['plain', value, `${atLeast}${bytes(left)} left at ${rate(sum(reports, r => r.bytes_per_second))}`];
+}
+
+/** @param {Backlog} data @returns {Figure} */
+function backlogFigure({topics}) {
+  const total = count(sum(topics, t => t.backlog));
+  const missing = sum(topics, t => t.partitions_unavailable);
+  if (missing) return ['warn', `≥ ${total}`, `${counted(missing, 'partition')} not counted`];
+  return ['plain', total, `messages in ${counted(topics.length, 'topic')}`];
+}
+
+/** @param {Quarantine} data @returns {Figure} */
+function quarantineFigure({copies, left_out, unanswered}) {
+  const total = copies.length + left_out;
+  const tone = total ? 'warn' : 'plain';
+  if (unanswered.length) return [tone, `≥ ${count(total)}`, `${counted(unanswered.length, 'member')} not counted`];
+  return [tone, count(total), total ? `${total === 1 ? 'copy needs' : 'copies need'} attention` : 'no copies'];
+}
+
+/** @template T @param {string} title @param {Source<T>} source @param {(data: T) => Figure} figure */
+function tile(title, source, figure) {
+  const [tone, value, remark] = source.data ? figure(source.data) : ['plain', '–', source.error ? 'unknown' : 'loading'];
+  const stale = source.data && source.error;
+  return h('div', {class: stale ? 'stale' : tone},
+    h('dt', null, title), h('dd', {class: 'value'}, value), h('dd', null, stale ? 'out of date' : remark));
+}
+
+/** @param {Page} page */
+export function summary({sources}) {
+  return h('dl', {key: 'summary', id: 'summary'},
+    tile('Members', sources.members, memberFigure),
+    tile('Partitions', sources.members, partitionFigure),
+    tile('Moves', sources.moves, moveFigure),
+    tile('Backlog', sources.backlog, backlogFigure),
+    tile('Quarantine', sources.quarantine, quarantineFigure));
+}

@@ -1,0 +1,165 @@
+// The table of topics with their backlog, and the partitions and children of an opened topic.
+import {h, memoized, redraw} from './dom.js';
+import {bytes, count, counted, millis, seconds} from './format.js';
+import {addTopicSource} from './sources.js';
+import {
+  badge, disclosure, empty, facts, muted, note, readFailure, searchBox, section, showFirstPage, table, unanswered, unknown,
+} from './widgets.js';
+
+const CHILDREN_NAMED_MAX = 3;
+
+/** @typedef {{topic: Topic, stats: TopicBacklog | undefined}} Row */
+
+let filter = '';
+let order = 'name';
+/** @type {{name: string, source: Source<TopicDetails>} | null} */
+let opened = null;
+
+/** @type {(topics: Topic[], backlog: Backlog | undefined, text: string, by: string) => Row[]} */
+const rowsOf = memoized((topics, backlog, text, by) => {
+  const stats = new Map(backlog ? backlog.topics.map(t => [t.name, t]) : []);
+  const rows = topics.filter(t => t.name.toLowerCase().includes(text)).map(topic => ({topic, stats: stats.get(topic.name)}));
+  if (by === 'name') return rows;  // the API's order
+  const value = (/** @type {Row} */ row) => (row.stats ? row.stats[by === 'size' ? 'size_bytes' : 'backlog'] : -1);
+  return rows.sort((a, b) => value(b) - value(a));
+});
+
+/**
+ * Shows a figure that covers only the partitions that reported. It is a lower bound if some did not.
+ * @param {(stats: TopicBacklog) => string} text
+ * @returns {(row: Row) => Content}
+ */
+function figure(text) {
+  return ({stats}) => {
+    if (!stats || stats.partitions_unavailable >= stats.partitions) return unknown();
+    return stats.partitions_unavailable > 0 ? `≥ ${text(stats)}` : text(stats);
+  };
+}
+
+/** @param {{replica?: boolean}} child @param {number | undefined} delayMs */
+function kindOfChild({replica}, delayMs) {
+  if (replica) return 'replica';
+  return delayMs ? `delay child (${millis(delayMs)})` : 'child';
+}
+
+/** @param {Topic} topic */
+function links(topic) {
+  const children = topic.children || [];
+  const more = children.length - CHILDREN_NAMED_MAX;
+  const parts = [
+    topic.parent && `${kindOfChild(topic, topic.fanout_delay_ms)} of ${topic.parent}`,
+    children.length > 0 &&
+      `children: ${children.slice(0, CHILDREN_NAMED_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`,
+    topic.dead_letter_topic && `dead letters go to ${topic.dead_letter_topic}`,
+  ];
+  return muted(parts.filter(Boolean).join('; ') || '–');
+}
+
+/** @param {TopicDetails} details */
+function topicDetails({topic, children}) {
+  /** @type {(title: string, of: (p: PartitionStats) => number | undefined, text?: (n: number) => string) => Column<PartitionStats>} */
+  const number = (title, of, text = count) => ({
+    title, class: 'number',
+    cell: p => {
+      const value = of(p);
+      return p.owner_liveness || value === undefined ? unknown() : text(value);
+    },
+  });
+  return [
+    facts([
+      ['Retention', topic.retention_ms > 0 ? millis(topic.retention_ms) : 'for ever'],
+      ['Visibility timeout', millis(topic.visibility_timeout_ms)],
+      ['Delivery limit', topic.max_deliveries || 'none'],
+      ['Owner', topic.owner || 'none'],
+    ]),
+    children.length > 0 && table({
+      name: `children of ${topic.name}`,
+      key: child => child.name,
+      columns: [
+        {title: 'Child', cell: child => child.name},
+        {title: 'Kind', class: 'wide', cell: child => kindOfChild(child, child.delay_ms)},
+        {title: 'Not yet copied', class: 'number', cell: child => `${child.lag_complete ? '' : '≥ '}${count(child.lag_messages)}`},
+      ],
+    }, children),
+    table({
+      name: `partitions of ${topic.name}`,
+      pageSize: 12,
+      key: p => p.index,
+      columns: [
+        {title: 'Partition', cell: p => p.index},
+        {title: 'Owner', class: 'wide', cell: p => [p.owner_node, ' ', p.owner_liveness && badge('bad', p.owner_liveness)]},
+        number('Backlog', p => p.backlog),
+        number('In flight', p => p.in_flight),
+        number('Oldest offset', p => p.oldest_offset),
+        number('High watermark', p => p.high_watermark),
+        number('Size', p => p.size_bytes, bytes),
+      ],
+    }, topic.partition_stats),
+  ];
+}
+
+/**
+ * Opens a topic, or closes it if it is open.
+ * @param {Page} page
+ * @param {string} name
+ */
+function toggle({poller}, name) {
+  if (opened) poller.remove(opened.source);
+  opened = opened && opened.name === name ? null : {name, source: addTopicSource(poller, name)};
+}
+
+/** @param {Row} row */
+function below({topic, stats}) {
+  const missing = stats ? stats.partitions_unavailable : 0;
+  const source = opened && opened.name === topic.name && opened.source;
+  return [
+    missing > 0 && note('warn', `${count(missing)} of ${counted(topic.partitions, 'partition')} did not report.`),
+    source && h('div', {class: 'details'},
+      readFailure(topic.name, source), source.data ? topicDetails(source.data) : !source.error && empty('Loading…')),
+  ];
+}
+
+function tools() {
+  const onchange = (/** @type {Event} */ event) => {
+    order = /** @type {HTMLSelectElement} */ (event.target).value;
+    showFirstPage('topics');
+    redraw();
+  };
+  return [
+    h('select', {'aria-label': 'Order of topics', onchange},
+      ['name', 'backlog', 'size'].map(value => h('option', {value}, `By ${value}`))),
+    searchBox('Filter topics', text => {
+      filter = text;
+      showFirstPage('topics');
+    }),
+  ];
+}
+
+/** @param {Page} page */
+export function topicsSection(page) {
+  const {topics, backlog} = page.sources;
+  if (opened && !page.poller.sources.has(opened.source)) opened = null;  // from an earlier login
+  /** @type {Column<Row>[]} */
+  const columns = [
+    {
+      title: 'Topic',
+      cell: ({topic: {name}}) => disclosure(name, opened !== null && opened.name === name, () => toggle(page, name)),
+    },
+    {title: 'Links', class: 'wide', cell: row => links(row.topic)},
+    {title: 'Partitions', class: 'number', cell: row => count(row.topic.partitions)},
+    {title: 'Backlog', class: 'number', cell: figure(s => count(s.backlog))},
+    {title: 'In flight', class: 'number', cell: figure(s => count(s.in_flight))},
+    {title: 'Oldest unacked', class: 'number', cell: figure(s => seconds(s.oldest_age_seconds || 0))},
+    {title: 'Size', class: 'number', cell: figure(s => bytes(s.size_bytes))},
+  ];
+  return section({id: 'topics', title: 'Topics', what: 'the topics', source: topics, tools: tools()}, list => {
+    const rows = rowsOf(list, backlog.data, filter, order);
+    return [
+      !topics.error && readFailure('the backlog', backlog),
+      backlog.data && unanswered('backlog', backlog.data.unavailable_nodes),
+      rows.length === 0
+        ? empty(list.length === 0 ? 'There are no topics to show.' : 'No topic matches the filter.')
+        : table({name: 'topics', pageSize: 15, key: row => row.topic.name, below, columns}, rows),
+    ];
+  });
+}

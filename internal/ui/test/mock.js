@@ -1,0 +1,110 @@
+// A mock of the API, for states that are slow or impossible to set up in a real cluster: 10,000
+// partitions, markup in every string, a frozen move and a rate limit. The page's own files and
+// their headers still come from a real node.
+'use strict';
+const http = require('http');
+
+const NODES = 10;
+const TOPICS = 2000;
+const PARTITIONS_EACH = 5;
+const MOVES = 256;
+
+const range = (length, item) => Array.from({length}, (_, i) => item(i));
+
+/** Returns the responses by path. Every name and message ends with `suffix`. */
+function responses(suffix, round) {
+  const node = i => `n${i % NODES}${suffix}`;
+  const topic = t => `topic-${String(t).padStart(4, '0')}${suffix}`;
+  const text = words => words + suffix;
+  const move = i => ({id: i, topic: topic(i), partition: 0, from: node(i), to: node(i + 1), reason: text('joined')});
+  const report = {
+    phase: 'copying', bytes_done: round * 1e6, bytes_total: 1e9, bytes_per_second: 1e6, write_bytes_per_second: 0, frozen_ms: 0,
+  };
+  const unusual = [
+    {report: {...report, phase: 'draining', frozen_ms: 1500}},
+    {blocked_details: [{rule: text('target_dead'), detail: text('the destination is dead')}], report_error: text('refused')},
+    {report: {...report, last_error: text('reset'), slowed_by: node(0), stalled_seconds: 45}},
+    {report: {...report, write_bytes_per_second: 4e6, budget_bytes_per_second: 1e6}},
+  ];
+  const members = range(NODES, i => ({
+    id: node(i), addr: text('host:1'), status: 'alive', role: text('voter'), version: text('1.0'), last_seen_ms: 1,
+    // The changing count makes the page read the layout as often as it ever does.
+    owned_partitions: TOPICS * PARTITIONS_EACH / NODES + (i % 2 ? round : -round), outbound_moves: 0,
+    draining: i === 1, drain: {reasons: [{rule: text('owns_partitions'), detail: text('it owns partitions')}]},
+  }));
+  const silent = [{node: node(2), error: text('timeout')}];
+  return {
+    '/v1/whoami': () => ({security: false, admin: true, contract: 2, time_ms: Date.now()}),
+    '/v1/cluster/members': () => ({leader: node(0), members}),
+    '/v1/cluster/moves': () => ({
+      moves: range(MOVES, i => ({...move(i), ...(unusual[i] || {report})})),
+      history: range(200, i => ({...move(i), outcome: text('cleared'), why: text('aborted')})),
+    }),
+    '/v1/cluster/layout': () => ({
+      members,
+      topics: range(TOPICS, t => ({
+        name: topic(t),
+        partitions: range(PARTITIONS_EACH, p => ({
+          owner: node(t + p), disk: '0123456789abcdef', target: t < MOVES && p === 0 ? node(t + 1) : '', used: true,
+        })),
+      })),
+    }),
+    '/v1/cluster/disks': () => ({
+      unanswered: silent,
+      disks: range(NODES, i => ({
+        node: node(i), id: 'd', path: text('/data'), state: i === 3 ? 'draining' : 'active', partitions: 7, moves_out: 0,
+        problem: i === 4 ? text('read error') : undefined, total_bytes: 1e12, available_bytes: (i + 1) * 9e10,
+      })),
+    }),
+    '/v1/cluster/plans': () => ({plans: [{
+      id: 1, state: 'running', user: text('ann'), started_ms: 1, entries: 9, done: 3, moving: 1, queued: 4, dropped: 1,
+      waiting_for: [text('a free slot')], why_dropped: [text('deleted')],
+    }]}),
+    '/v1/cluster/quarantine': () => ({
+      left_out: 0, unanswered: silent,
+      copies: range(2000, i => ({node: node(i), kind: text('topic'), topic: topic(i), path: text(`/q/${i}`), bytes: 1, why: text('old')})),
+    }),
+    '/v1/topics': () => ({
+      topics: range(TOPICS, t => ({name: topic(t), partitions: PARTITIONS_EACH, parent: t % 2 ? topic(t - 1) : undefined})),
+    }),
+    '/v1/backlog': () => ({
+      unavailable_nodes: silent,
+      topics: range(TOPICS, t => ({
+        name: topic(t), partitions: PARTITIONS_EACH, partitions_unavailable: t === 0 ? 1 : 0, backlog: t, in_flight: 0, size_bytes: t,
+      })),
+    }),
+  };
+}
+
+/** Cuts a list of topics into pages, as the API does. */
+function pageOf(body, query) {
+  if (!query.has('page_token')) return body;
+  const first = Number(query.get('page_token'));
+  const end = first + Number(query.get('limit'));
+  return {...body, topics: body.topics.slice(first, end), next_page_token: end < body.topics.length ? String(end) : ''};
+}
+
+/** Starts the mock. While its `failWith` is an HTTP status, every call of the API gets that. */
+async function startMock(realNode, suffix) {
+  const mock = {failWith: 0, requests: new Map()};
+  let round = 0;
+  const server = http.createServer((request, response) => {
+    const url = new URL(request.url, realNode.origin);
+    mock.requests.set(url.pathname, (mock.requests.get(url.pathname) || 0) + 1);
+    if (url.pathname === '/ui/settings.json') {
+      response.end('{"login_required":false}');
+    } else if (url.pathname.startsWith('/ui/')) {
+      http.get(realNode.origin + url.pathname, real => real.pipe(response.writeHead(real.statusCode, real.headers)));
+    } else if (mock.failWith) {
+      response.writeHead(mock.failWith, {'Retry-After': '1'}).end(JSON.stringify({error: `refused${suffix}`}));
+    } else {
+      if (url.pathname === '/v1/cluster/members') round++;
+      response.end(JSON.stringify(pageOf(responses(suffix, round)[url.pathname](), url.searchParams)));
+    }
+  });
+  await new Promise(resolve => server.listen(0, '127.0.0.1', resolve));
+  mock.page = `http://127.0.0.1:${server.address().port}/ui/`;
+  return mock;
+}
+
+module.exports = {startMock};

@@ -1,0 +1,402 @@
+// Drives the status page in a browser. The steps run in order, and each builds on the one before.
+//   node page_test.js NARAD_BINARY SCREENSHOT_DIRECTORY
+'use strict';
+const assert = require('assert').strict;
+const {execFileSync} = require('child_process');
+const fs = require('fs');
+const path = require('path');
+const {Browser, Key} = require('./browser.js');
+const {Cluster, PASSWORD, call, ready, startNode} = require('./cluster.js');
+const {startMock} = require('./mock.js');
+const {kill, scratch, until} = require('./processes.js');
+
+const [binary, screenshots] = process.argv.slice(2);
+const MARKUP = '<img src=x onerror="alert(1)"><b>\'$(x)';
+const WIDE = {width: 1280, height: 800};
+const VIEWER = {username: 'viewer', password: 'viewer-password', grants: [{action: 'consume', patterns: ['orders']}]};
+
+const cluster = new Cluster(binary, {
+  NARAD_TESTING: '1',
+  NARAD_TIMING_HEARTBEAT: '500ms',
+  NARAD_TIMING_DEAD_AFTER: '6s',
+  NARAD_TIMING_JOIN_RETRY: '500ms',
+}, id => (id === 'n2' ? `n2 ${MARKUP}` : id));
+let browser;
+let move;  // the move that the steps pause, resume and abort
+let alone;  // a node outside the cluster
+
+const steps = [];
+
+/** Adds a step. Chromium logs every failed request; `provoked` matches those that the step causes on purpose. */
+function step(name, run, provoked = null) {
+  steps.push({name, run, provoked});
+}
+
+const row = (section, key) => `#${section} [data-row="${key}"]`;
+const labelled = verb => `[aria-label="${verb} ${move.topic}/${move.partition}"]`;
+const save = name => browser.screenshot(path.join(screenshots, `${name}.png`));
+const moveInCluster = async () => (await cluster.moves()).find(m => m.id === move.id);
+const dialogClosed = () => until('the dialog to close', async () => await browser.count('dialog[open]') === 0);
+
+async function confirm(verb) {
+  await browser.click('dialog[open] button', verb);
+  await dialogClosed();
+}
+
+async function switchUser(username, password) {
+  await browser.click('button', 'Sign out');
+  await browser.signIn(username, password);
+  await browser.shows('#user', username);
+}
+
+async function assertNoMarkup() {
+  assert.equal(await browser.count('main img, main b, dialog img, dialog b'), 0);
+}
+
+async function assertNoSidewaysScrolling() {
+  const overflowing = await browser.run(() => Array.from(document.querySelectorAll('html, .table, .node'))
+    .filter(e => e.scrollWidth > e.clientWidth).map(e => e.outerText.slice(0, 60)));
+  assert.deepEqual(overflowing, []);
+}
+
+// ---- a real cluster
+
+step('the page asks for a login, and refuses a wrong password', async () => {
+  await cluster.start('n1', 'n2', 'n3');
+  await cluster.call('POST', '/v1/users', VIEWER);
+  await cluster.call('POST', '/v1/topics', {name: 'orders', partitions: 9});
+  await cluster.fill('orders', 4500, 8000);
+  await cluster.call('POST', '/v1/topics', {name: 'orders-later', parent: 'orders', partitions: 1, fanout_delay_ms: 60000});
+  await browser.open(`${cluster.first.origin}/ui`);
+  await browser.signIn('admin', 'wrong');
+  await browser.shows('[role=alert]', 'The user name or password is wrong.');
+  await save('login');
+}, /whoami .* 401/);
+
+step('it shows the members, and stores no password', async () => {
+  const copy = path.join(cluster.nodes.get('n2').dataDir, 'topics', 'orders', 'p00000.quarantine');
+  fs.mkdirSync(copy, {recursive: true});
+  fs.writeFileSync(path.join(copy, 'data'), 'stranded');
+  await browser.signIn('admin', PASSWORD);
+  await browser.shows('#summary', '3 of 3 alive');
+  await browser.shows(row('members', 'n1'), /n1 alive (leader|voter) \d+\.\d+\.\d+.* 127\.0\.0\.1:\d+ \d+ .* free/);
+  assert.deepEqual(await browser.run(() => [document.cookie, window.localStorage.length, window.sessionStorage.length]), ['', 0, 0]);
+});
+
+step('a path with markup is shown as text, and quoted in the salvage command', async () => {
+  const {dataDir} = cluster.nodes.get('n2');
+  await browser.shows(row('members', 'n2'), dataDir);
+  await browser.shows('#quarantine', 'narad cluster quarantine salvage n2');
+  const command = await browser.text('#quarantine .command code');
+  const words = execFileSync('bash', ['-c', `printf '%s\\n' ${command}`], {cwd: scratch, encoding: 'utf8'}).trim().split('\n');
+  assert.deepEqual(words.slice(3), ['salvage', 'n2', `${dataDir}/topics/orders/p00000.quarantine`]);
+  await assertNoMarkup();
+});
+
+step('the Content-Security-Policy refuses markup', async () => {
+  await assert.rejects(browser.run(() => document.createRange().createContextualFragment('<b>')), /TrustedHTML/);
+}, /TrustedHTML/);
+
+step('topics show their backlog and children', async () => {
+  await browser.shows(row('topics', 'orders'), 'children: orders-later 9 4,500 0');
+  await browser.shows(row('topics', 'orders-later'), 'delay child (1 min) of orders');
+  await browser.click('#topics button', 'orders');
+  await browser.shows('[aria-label="children of orders"]', 'orders-later delay child (1 min) 0');
+  await browser.shows('[aria-label="partitions of orders"] [data-row="8"]', /8 n\d [1-9]\d+ 0 0 [1-9]\d+ .* MiB/);
+  await save('topic');
+  await browser.click('#topics button', 'orders');
+});
+
+step('an admin sets the throttle', async () => {
+  await browser.click('#moves button', 'Set throttle');
+  await browser.click('dialog [name=rate]');
+  await browser.press('0.0625');
+  await save('throttle');
+  await confirm('Set throttle');
+  await browser.shows('#throttle', '64.0 KiB/s per node');
+  assert.equal((await cluster.call('GET', '/v1/cluster/throttle')).max_bytes_per_second, 65536);
+});
+
+step('a node joins, and the bar of a move to it advances', async () => {
+  await cluster.start('n4');
+  await browser.shows(row('members', 'n4'), 'alive');
+  move = await until('a move', async () => (await cluster.moves()).find(m => m.topic === 'orders'));
+  const copied = () => browser.run(s => document.querySelector(s).value, `${row('moves', move.id)} progress`);
+  const before = await until('the first bytes', copied);
+  await until('the bar to advance', async () => await copied() > before);
+  await browser.shows(row('moves', move.id), /→ n4 joined copying \d+% .* of .* MiB .*B\/s \d+ (s|min)/);
+  await until('the move on the map', () => browser.count('[data-node=n4] .arriving'));
+  await save('light');
+});
+
+step('the keyboard pauses and resumes a move, and refreshes keep focus and scroll position', async () => {
+  await browser.tabTo(labelled('Pause'));
+  await browser.press(Key.enter);
+  await browser.shows('dialog[open]', 'Pause the move of orders/');
+  await browser.press(Key.escape);
+  await dialogClosed();
+  assert.equal((await moveInCluster()).paused_by, undefined);
+
+  await browser.press(Key.enter + Key.tab + Key.enter);
+  await browser.shows(row('moves', move.id), 'paused');
+  assert.deepEqual((await moveInCluster()).paused_by, ['move']);
+  await dialogClosed();
+  const position = () => browser.run(() => Math.round(document.querySelector('#moves').getBoundingClientRect().top));
+  await browser.run(() => document.querySelector('#moves').scrollIntoView());
+  const [top, updated] = [await position(), await browser.text('.session')];
+  await until('a refresh', async () => await browser.text('.session') !== updated);
+  assert.ok(Math.abs(await position() - top) <= 1);
+  assert.ok(await browser.hasFocus(labelled('Resume')));
+
+  await browser.press(Key.enter + Key.tab + Key.enter);
+  await browser.shows(row('moves', move.id), 'copying');
+  await dialogClosed();
+  // The move must not finish during the next steps, however slow the machine is.
+  await cluster.call('PUT', '/v1/cluster/throttle', {max_bytes_per_second: 1024});
+});
+
+step('the keyboard reads the map', async () => {
+  await browser.tabTo('[data-node=n4] .cells');
+  await browser.shows('#selected-partition', /^orders\/\d on n\d, moving to n4/);
+  await browser.tabTo('[data-node=n1] .cells');
+  await browser.shows('#selected-partition', 'on n1');
+  const first = await browser.text('#selected-partition');
+  await browser.press(Key.right);
+  await until('the next partition', async () => await browser.text('#selected-partition') !== first);
+});
+
+step('it fits a narrow screen, and has a dark scheme', async () => {
+  const brightness = () => browser.run(() => Number(getComputedStyle(document.body).backgroundColor.match(/\d+/)[0]));
+  assert.ok(await brightness() > 200);
+  await browser.emulate({...WIDE, scheme: 'dark'});
+  assert.ok(await brightness() < 50);
+  await save('dark');
+  await browser.emulate({width: 360, height: 740});
+  await assertNoSidewaysScrolling();
+  await save('narrow');
+  await browser.emulate(WIDE);
+});
+
+step('a user without admin rights sees the move, and cannot act', async () => {
+  await switchUser(VIEWER.username, VIEWER.password);
+  await browser.shows('#user', 'read-only');
+  await browser.shows(row('moves', move.id), '→ n4');
+  assert.equal(await browser.count('#moves button'), 0);
+  const status = await browser.run(async (target, {username, password}) => {
+    const headers = {'Authorization': `Basic ${btoa(`${username}:${password}`)}`, 'Content-Type': 'application/json'};
+    return (await fetch(target, {method: 'POST', headers, credentials: 'omit'})).status;
+  }, `/v1/cluster/moves/orders/${move.partition}/abort`, VIEWER);
+  assert.equal(status, 403);
+  assert.ok(await moveInCluster());
+  await switchUser('admin', PASSWORD);
+}, /abort .* 403/);
+
+step('an admin aborts the move, after a confirmation', async () => {
+  await browser.click(labelled('Abort'));
+  await confirm('Cancel');
+  assert.ok(await moveInCluster());
+  await browser.click(labelled('Abort'));
+  await save('abort');
+  await confirm('Abort move');
+  await browser.shows(row('history', move.id), 'cleared');
+  await until('the row to go', async () => await browser.count(row('moves', move.id)) === 0);
+  assert.equal(await moveInCluster(), undefined);
+  assert.ok(await browser.hasFocus('#moves'));
+});
+
+step('a finished move changes the map, and has a receipt', async () => {
+  await browser.click('#moves button', 'Set throttle');
+  await browser.click('dialog [value=default]');
+  await confirm('Set throttle');
+  const ended = await until('a finished move', async () =>
+    (await cluster.call('GET', '/v1/cluster/moves?history=1')).history.find(m => m.outcome === 'moved'));
+  await browser.shows('[data-node=n4] .owned', /[1-9]/);
+  await browser.click(`${row('history', ended.id)} button`);
+  await browser.shows(row('history', ended.id), new RegExp(`Records ${ended.receipt.records} .* Digest ${ended.receipt.digest}`));
+});
+
+step('a plan and a drain show what they wait for', async () => {
+  await browser.click('#moves button', 'Pause all');
+  await confirm('Pause all');
+  const [{partitions}] = (await cluster.call('GET', '/v1/cluster/layout')).topics;
+  move = {topic: 'orders', partition: partitions.findIndex(p => p.owner === 'n3' && !p.target)};
+  await cluster.call('POST', '/v1/cluster/plans', {entries: [{...move, to: 'n1'}]});
+  await browser.shows('#drains', /Plan \d+ running 0 of 1 done .* Waiting: .*paused/);
+  await until('the decommission to be accepted', async () => await cluster.call('POST', '/v1/cluster/members/n4/decommission') === null);
+  await browser.shows('#drains', /Decommission of n4 draining \d partitions? left .*owns_partitions/);
+  await browser.shows('#moves', 'Paused with all moves.');
+});
+
+step('a killed node shows as dead, and its move as blocked', async () => {
+  await until('the move of the plan', () => browser.count(labelled('Abort')));
+  cluster.kill('n3');
+  await browser.shows(row('members', 'n3'), /dead .* partitions? unavailable/);
+  await browser.shows('#summary', /3 of 4 alive.* on dead members.* not counted/);
+  await browser.shows('#moves', 'source_dead');
+  await browser.shows(row('topics', 'orders'), /≥ [\d,]+ .* of 9 partitions did not report/);
+  await save('dead');
+  await browser.click(labelled('Abort'));
+  await browser.shows('dialog[open]', 'may hold the only copy');
+  await confirm('Cancel');
+});
+
+step('without a leader, a newly loaded page still shows the cluster', async () => {
+  cluster.kill('n2');
+  cluster.kill('n4');
+  await browser.shows('#no-leader', 'no leader');
+  await switchUser('admin', PASSWORD);
+  await browser.shows('#no-leader', 'may be out of date');
+  await browser.shows(row('members', 'n1'), 'last known alive');
+  await browser.shows(row('members', 'n2'), 'not responding');
+  await browser.shows('[data-node=n2] .owned', /[1-9]/);
+  await browser.shows('#quarantine', 'The quarantined copies on n2 could not be read');
+  await save('no-leader');
+});
+
+step('a change that fails says so', async () => {
+  await browser.click('#moves button', 'Resume all');
+  await browser.click('dialog[open] button', 'Resume all');
+  await browser.shows('dialog [role=alert]', 'may or may not have been made');
+  await confirm('Close');
+}, /resume .* 503/);
+
+step('when its own node dies, the page keeps the old data and says so', async () => {
+  cluster.kill('n1');
+  await browser.shows('#unreachable', /does not respond.* Try another member: .*n2/);
+  await browser.shows('#members', /Showing the data of \d\d:.* n4/);
+  await save('unreachable');
+  await browser.open('about:blank');
+}, /net::ERR_/);
+
+// ---- single nodes with other settings
+
+step('over TLS and with security off, it needs no login and can act', async () => {
+  const [cert, key] = ['cert.pem', 'key.pem'].map(name => path.join(scratch, name));
+  execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes',
+    '-subj', '/CN=localhost', '-out', cert, '-keyout', key], {stdio: 'pipe'});
+  const node = await startNode(binary, path.join(scratch, 'tls'),
+    {NARAD_SECURITY_ENABLED: 'false', NARAD_HTTP_TLS_CERT_FILE: cert, NARAD_HTTP_TLS_KEY_FILE: key});
+  assert.match(node.page, /^https:/);
+  await until('the node to be ready', () => node.child.output.includes('node ready'));
+  await browser.open(node.page);
+  await browser.shows('#user', 'Security is off');
+  await browser.shows('#summary', '1 of 1 alive');
+  await browser.click('#moves button', 'Pause all');
+  await confirm('Pause all');
+  await browser.shows('#moves', 'all moves paused');
+  await save('empty');
+  await browser.open('about:blank');
+  kill(node.child);
+});
+
+step('with http.contract 3, an admin can act and other users see only their topics', async () => {
+  alone = await startNode(binary, path.join(scratch, 'contract-3'), {NARAD_HTTP_CONTRACT: '3'});
+  await ready(alone);
+  await call(alone, 'POST', '/v1/users', VIEWER);
+  for (const name of ['orders', 'salaries']) await call(alone, 'POST', '/v1/topics', {name});
+  await browser.open(alone.page);
+  await browser.signIn('admin', PASSWORD);
+  await browser.click('#moves button', 'Pause all');
+  await confirm('Pause all');
+  await switchUser(VIEWER.username, VIEWER.password);
+  await browser.shows('#topics-only', 'Only admins');
+  await browser.shows(row('topics', 'orders'), '3 0 0');
+  assert.doesNotMatch(await browser.text('main'), /salaries|Quarantine/);
+});
+
+step('a user who is deleted returns to the login form', async () => {
+  await call(alone, 'DELETE', `/v1/users/${VIEWER.username}`);
+  await browser.shows('.login', 'no longer accepts your login');
+  assert.doesNotMatch(await browser.text('body'), /orders/);
+}, / 401 /);
+
+// ---- the mock
+
+step('markup and control characters in every name and message are shown as text', async () => {
+  const mock = await startMock(alone, `${MARKUP}\u202e\u001b`);
+  await browser.open(mock.page);
+  for (const section of ['members', 'partitions', 'moves', 'drains', 'topics', 'history', 'quarantine']) {
+    await browser.shows(`#${section}`, `${MARKUP}\\u202e\\u001b`);
+  }
+  await browser.click('#moves button', 'Abort');
+  await browser.shows('dialog[open]', MARKUP);
+  await assertNoMarkup();
+  await confirm('Cancel');
+  const words = execFileSync('bash', ['-c', `printf '%s\\n' ${await browser.text('#quarantine tbody:first-of-type code')}`],
+    {cwd: scratch, encoding: 'utf8'}).split('\n');
+  assert.equal(words[5], `/q/0${MARKUP}\u202e\u001b`);
+  await browser.emulate({width: 360, height: 740});
+  await assertNoSidewaysScrolling();
+  await browser.emulate(WIDE);
+});
+
+let large;
+
+step('10,000 partitions need few elements, and can be searched', async () => {
+  large = await startMock(alone, '');
+  await browser.open(large.page);
+  await browser.shows('#summary', /10,000 .* not counted/);
+  await browser.shows('#moves', /frozen 1\.5 s.* target_dead .* No data has arrived for 45 s.* Will not converge/);
+  await browser.shows('[data-node=n9] .owned', '1,000');
+  await browser.shows('#topics', '1–15 of 2,000');
+  await save('large');
+  assert.ok(await browser.count('*') < 4000, 'the number of elements must not grow with the partitions');
+
+  await browser.run(() => {
+    window.longestTaskMs = 0;
+    new PerformanceObserver(list => {
+      window.longestTaskMs = Math.max(window.longestTaskMs, ...list.getEntries().map(task => task.duration));
+    }).observe({type: 'longtask'});
+  });
+  const layouts = large.requests.get('/v1/cluster/layout');
+  await browser.tabTo('[data-node=n0] .cells');
+  await browser.press(Key.end);
+  await browser.shows('#selected-partition', 'topic-1999/1 on n0');
+  await browser.click('[aria-label="Highlight topics"]');
+  await browser.press('topic-01');
+  await browser.click('[aria-label="Filter topics"]');
+  await browser.press('1999');
+  await browser.shows('#topics tbody', /^topic-1999 child of topic-1998 5 1,999/);
+  await until('the layout to be read again', () => large.requests.get('/v1/cluster/layout') > layouts);
+  await browser.frames();
+  // The time depends on the machine, so it is reported and not checked.
+  const longest = await browser.run(() => window.longestTaskMs);
+  console.log(`     the longest task of the browser took ${longest ? Math.round(longest) : 'under 50'} ms`);
+});
+
+step('it says when it is rate-limited, and recovers', async () => {
+  large.failWith = 429;
+  await browser.shows('#rate-limited', 'refreshes less often');
+  large.failWith = 0;
+  await until('the notice to go', async () => await browser.count('#rate-limited') === 0);
+}, / 429 /);
+
+async function main() {
+  fs.mkdirSync(screenshots, {recursive: true});
+  browser = await Browser.start();
+  await browser.emulate(WIDE);
+  let earlier = null;
+  for (const {name, run, provoked} of steps) {
+    const started = Date.now();
+    try {
+      await run();
+      // Chromium may log a failed request only after the page has handled it, and so during the next step.
+      const expected = [provoked, earlier].filter(Boolean);
+      assert.deepEqual((await browser.consoleMessages()).filter(message => !expected.some(e => e.test(message))), []);
+    } catch (error) {
+      console.error(`FAIL ${name}\n${error.stack}\nconsole:`, await browser.consoleMessages());
+      for (const [id, node] of cluster.nodes) console.error(`---- the end of the log of ${id}\n${node.child.output.slice(-1500)}`);
+      await save('failure');
+      console.error(`the screenshots are in ${screenshots}`);
+      return 1;
+    }
+    earlier = provoked;
+    console.log(`ok   ${name} (${((Date.now() - started) / 1000).toFixed(1)} s)`);
+  }
+  return 0;
+}
+
+main().then(process.exit, error => {
+  console.error(error);
+  process.exit(1);
+});
