@@ -49,6 +49,7 @@ Task<void> Heartbeater::run() {
 void Heartbeater::fail(std::string why) {
   if (why != trouble_) NARAD_LOG_WARN(env_.log, "heartbeat not answered", {"why", why});
   trouble_ = std::move(why);
+  ++failures_;
   unknown_ = false;
   changed_.notify_all();
 }
@@ -101,6 +102,7 @@ Task<bool> Heartbeater::beat(std::string leader) {
   answered.wall = answer.wall;
   last_ = answered;
   trouble_.clear();
+  failures_ = 0;
   unknown_ = replaced_ = false;
   changed_.notify_all();
   co_return true;

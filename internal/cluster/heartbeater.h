@@ -55,6 +55,8 @@ class Heartbeater {
   const std::optional<Answered>& last() const { return last_; }
   // Returns why the last heartbeat failed; empty if it succeeded or none has been sent.
   const std::string& trouble() const { return trouble_; }
+  // Returns the number of heartbeats that have failed since the last one that succeeded.
+  std::uint64_t failures() const { return failures_; }
   // Returns true if the last heartbeat was refused because this replica is not in the Raft
   // configuration: its admission never committed, or another data directory was started under its
   // node id. The node must then request to join again.
@@ -89,6 +91,7 @@ class Heartbeater {
   std::optional<Answered> last_;
   wire::DrainStatus reported_;  // as sent in the last heartbeat
   std::string trouble_;
+  std::uint64_t failures_ = 0;
   bool unknown_ = false;
   bool replaced_ = false;
   std::string hint_;  // the leader according to another node

@@ -124,6 +124,17 @@ Result<DiskReserve::Level> DiskReserve::refill(const std::string& disk) {
   return sum;
 }
 
+Result<std::uint64_t> DiskReserve::held(const std::string& disk) {
+  NARAD_TRY(const auto places, work_directories(inner_, disk, WorkKind::reserve));
+  std::uint64_t sum = 0;
+  for (const std::string& place : places) {
+    const auto bytes = tree_bytes(inner_, place);
+    if (!bytes && bytes.error().code() != Errc::not_found) return bytes.error();
+    if (bytes) sum += bytes.value();
+  }
+  return sum;
+}
+
 Result<DiskReserve::Level> DiskReserve::refill_directory(const std::string& directory) {
   NARAD_TRY(DiskSpace space, inner_.space(parent_path(directory)));
   const std::uint64_t piece = std::min(bytes_, space.total / kShareOfVolume) / kPieces;

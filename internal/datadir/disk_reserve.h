@@ -28,6 +28,8 @@ class DiskReserve final : public FileSystem {
   // Refills the reserves of one disk, but always leaves as much space free as a full reserve takes.
   // REQUIRES: the node holds the lock of its data directory; one call at a time.
   Result<Level> refill(const std::string& disk);
+  // Returns the bytes that the reserves of one disk hold now. Changes nothing.
+  Result<std::uint64_t> held(const std::string& disk);
 
   Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override;
   Result<void> rename(const std::string& from, const std::string& to) override;

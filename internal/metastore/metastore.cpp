@@ -84,7 +84,7 @@ struct Metastore::Impl final : raftnode::StateMachine {
   ViewPtr written;  // what the store holds
   RaftIndex durable{0};
   RaftIndex durable_wanted{0};
-  std::uint64_t write_failures = 0;
+  ApplyStats stats;
   std::map<raft::ProposalId, ProposalPtr> waiting;
   bool closing = false;
   bool stop_writer = false, writer_ended = false;
@@ -140,6 +140,7 @@ void Metastore::Impl::apply(std::span<const raft::Entry> entries) {
     CommandResult result;
     if (e.kind == raft::EntryKind::command) {
       result = metastore::apply(*after, e.index, decode_command(as_chars(*e.payload)));
+      if (result.code == ResultCode::unsupported) ++stats.unsupported_entries;
     } else {
       after->applied = e.index;
     }
@@ -217,8 +218,9 @@ Task<void> Metastore::Impl::write_loop() {
     }
     const Result<void> done = co_await write_once();
     wrote.notify_all();
+    stats.write_failing = !done;
     if (done || dead) continue;
-    ++write_failures;
+    ++stats.write_failures;
     if (stop_writer) break;  // the log still has every entry
     NARAD_LOG_ERROR(env.log, "metastore state cannot be written; the log grows until it can",
                     {"error", done.error()});
@@ -259,12 +261,12 @@ void Metastore::Impl::end_process(const Error& why) {
 }
 
 Task<Result<void>> Metastore::Impl::make_durable(raft::Index index) {
-  const std::uint64_t failed_before = write_failures;
+  const std::uint64_t failed_before = stats.write_failures;
   durable_wanted = std::max(durable_wanted, index);
   work.notify_all();
   while (durable < index) {
     if (closing || dead) co_return closing_error();
-    if (write_failures != failed_before) {
+    if (stats.write_failures != failed_before) {
       co_return Error(Errc::unavailable, "the applied state cannot be written");
     }
     co_await wrote.wait();
@@ -527,6 +529,7 @@ LeaderView Metastore::leader() const {
   return {impl_->raft->leader_node(), impl_->raft->is_leader(), impl_->raft->term().value()};
 }
 
+ApplyStats Metastore::apply_stats() const { return impl_->stats; }
 raftnode::Status Metastore::raft_status() const { return impl_->raft->status(); }
 raft::ReplicaId Metastore::replica() const { return impl_->raft->replica(); }
 std::optional<raft::ReplicaId> Metastore::replica_of(const std::string& node) const {

@@ -72,6 +72,13 @@ struct MetastoreOptions {
   Nanos propose_deadline{0};       // 0: 100 ticks (5 s)
 };
 
+// Problems with applying the Raft log, since the process started.
+struct ApplyStats {
+  std::uint64_t unsupported_entries = 0;  // committed commands that this release cannot decode
+  std::uint64_t write_failures = 0;       // of the state database
+  bool write_failing = false;             // the last write of the state database failed
+};
+
 class Metastore final : public Proposer {
  public:
   // Opens or creates the store in `directory` (<data>/metastore), checks it, and publishes its
@@ -89,6 +96,8 @@ class Metastore final : public Proposer {
   Task<Result<RaftIndex>> barrier(Nanos deadline) override;
   LeaderView leader() const override;
   bool caught_up() const override;
+
+  ApplyStats apply_stats() const;
 
   // ---- for the cluster plane
   // The leader's side of Forwarder. Always returns a response body; errors are encoded in it.

@@ -35,7 +35,8 @@ void BalanceMetrics::publish_drains(const cluster::BalancerReport& report) {
   std::set<std::pair<std::string, std::string>> now;
   for (const DrainVerdict& drain : report.drains) {
     for (const DrainReason& reason : drain.reasons) {
-      now.emplace(drain.node, std::string(to_string(reason.rule)));
+      const std::string_view name = contract_3_ ? reason_code(reason) : to_string(reason.rule);
+      if (!name.empty()) now.emplace(drain.node, std::string(name));
     }
   }
   drains_.insert(now.begin(), now.end());

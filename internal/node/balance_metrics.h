@@ -13,7 +13,9 @@ namespace narad::node {
 
 class BalanceMetrics {
  public:
-  explicit BalanceMetrics(metrics::Registry& registry) : registry_(registry) {}
+  // With `contract_3`, the reasons of a blocked decommission are named by their codes.
+  explicit BalanceMetrics(metrics::Registry& registry, bool contract_3 = false)
+      : registry_(registry), contract_3_(contract_3) {}
   // Pass an empty report if this node is not the leader.
   void publish(const cluster::BalancerReport& report);
 
@@ -22,6 +24,7 @@ class BalanceMetrics {
   void publish_drains(const cluster::BalancerReport& report);
 
   metrics::Registry& registry_;
+  const bool contract_3_;
   std::set<std::pair<std::string, std::string>> drains_;  // node and reason of each series
 };
 

@@ -73,5 +73,22 @@ TEST(BalanceMetrics, WhatIsOverOrSeenByAnotherLeader_IsZero) {
   EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"no_receiver\"} 0\n"));
 }
 
+TEST(BalanceMetrics, Contract3_NamesReasonsByCodeAndSkipsNormalSteps) {
+  Published p;
+  BalancerReport report;
+  report.drains = {
+      {"n3",
+       true,
+       false,
+       2,
+       0,
+       0,
+       {{DrainRule::owns_partitions, "owns 2"}, {DrainRule::ingress_backlog, "holds 7"}}}};
+  BalanceMetrics(p.registry, true).publish(report);
+  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"dispatch_backlog\"} 1\n"));
+  EXPECT_FALSE(p.says("owns_partitions"));
+  EXPECT_FALSE(p.says("reason=\"\""));
+}
+
 }  // namespace
 }  // namespace narad::node

@@ -25,6 +25,7 @@ std::map<std::string, Endpoint> peer_addresses(const Config& config, const std::
 }
 
 std::string own_peer_address(const Config& config, const std::string& self) {
+  if (!config.cluster.advertise_addr.empty()) return config.cluster.advertise_addr;
   for (const ClusterPeer& peer : config.cluster.peers) {
     if (peer.id == self) return peer.addr;
   }
@@ -38,8 +39,9 @@ cluster::BootstrapRules rules(const Config& config, const std::string& self) {
                            config.cluster.bootstrap);
 }
 
-peer::PeersOptions peers_options(const Config& config) {
+peer::PeersOptions peers_options(const Config& config, CallMetrics& calls) {
   peer::PeersOptions options;
+  options.counter_of = [&calls](std::string_view target) { return calls.counter_of(target); };
   options.secret = config.cluster.secret;
   options.insecure = !config.security.enabled;
   return options;
@@ -114,14 +116,16 @@ cluster::MembershipOptions membership_options(const Config& config) {
 }  // namespace
 
 ClusterPlane::ClusterPlane(Env& env, const Config& config, datadir::DataDir& data,
-                           NodeRelease release, std::size_t body_bytes_max)
+                           NodeRelease release, std::size_t body_bytes_max,
+                           metrics::Registry& registry)
     : env_(env),
       config_(config),
       data_(data),
       boot_id_(to_hex16(env.random.next())),
       release_(std::move(release)),
       configured_(peer_addresses(config, data.identity().node_id)),
-      peers_(env, peers_options(config), *this, *this),
+      call_metrics_(registry),
+      peers_(env, peers_options(config, call_metrics_), *this, *this),
       server_(env, server_options(config, body_bytes_max), *this),
       raft_lane_(env, peers_),
       owners_(peers_),
@@ -244,6 +248,20 @@ cluster::BalancerReport ClusterPlane::balance() const {
   return membership_->balancer().report();
 }
 
+bool ClusterPlane::dead_mark_overdue() const {
+  const cluster::RaftView raft = consensus_->raft();
+  // Heartbeat ages are valid only once the controller has reset them for this term.
+  if (!raft.leads || membership_->leadership().term != raft.term) return false;
+  // The margin is the time that a mark may take to be proposed and committed.
+  const Nanos limit = options_.liveness.dead_after + options_.liveness.dead_after / 6;
+  bool overdue = false;
+  metastore_->view()->members.for_each([&](const auto& member) {
+    overdue = overdue || (member->status == metastore::MemberStatus::alive &&
+                          membership_->heartbeat_age(member->id) > limit);
+  });
+  return overdue;
+}
+
 api::ClusterInfo ClusterPlane::cluster_info() const {
   const raftnode::Status status = metastore_->raft_status();
   api::ClusterInfo info;
@@ -304,7 +322,9 @@ wire::MemberInfo ClusterPlane::member_info() const {
   info.boot_id = boot_id_;
   info.release = release_;
   info.http_addr = cluster::advertised(config_.http.addr, own, self);
-  info.cluster_addr = cluster::advertised(config_.cluster.addr, own, self);
+  info.cluster_addr = config_.cluster.advertise_addr.empty()
+                          ? cluster::advertised(config_.cluster.addr, own, self)
+                          : own;
   for (const datadir::Disk& disk : data_.disks()) {
     if (!disk.missing.empty()) continue;
     info.disks.push_back(disk.id);

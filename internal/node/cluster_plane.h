@@ -26,6 +26,7 @@
 #include "internal/datadir/data_dir.h"
 #include "internal/metastore/metastore.h"
 #include "internal/moves/host/move_routes.h"
+#include "internal/node/call_metrics.h"
 #include "internal/peer/peers.h"
 #include "internal/peer/raft_lane.h"
 #include "internal/peer/server.h"
@@ -48,10 +49,10 @@ class ClusterPlane final : public raftnode::Transport,
   // Fails with conflict if the metastore is from before the quorum recovery that node.json records.
   static Result<void> check_epoch(const datadir::DataDir& data, const metastore::State& state);
 
-  // `data` must outlive this object. REQUIRES: wanted() is true and check() has passed.
-  // `body_bytes_max` limits the memory for the requests of other nodes.
+  // `data` and `registry` must outlive this object. REQUIRES: wanted() is true and check() has
+  // passed. `body_bytes_max` limits the memory for the requests of other nodes.
   ClusterPlane(Env& env, const Config& config, datadir::DataDir& data, NodeRelease release,
-               std::size_t body_bytes_max);
+               std::size_t body_bytes_max, metrics::Registry& registry);
   ~ClusterPlane() override;  // REQUIRES: stop() has returned, or the node was killed
 
   // `metastore` must stay valid until stop(). `drain` returns the drain status for heartbeats.
@@ -77,6 +78,9 @@ class ClusterPlane final : public raftnode::Transport,
   cluster::Operations& operations() { return *operations_; }
   // Returns the leader's view of moves and decommissions; empty if this node is not the leader.
   cluster::BalancerReport balance() const;
+  // Returns true if this node is the leader and a member is still alive in the metadata although
+  // its heartbeats timed out a while ago.
+  bool dead_mark_overdue() const;
   // Returns the time since this leader last heard from `node`, for force-promotion. It first
   // confirms its leadership with a quorum, so a deposed leader fails with not_leader. Fails with
   // unavailable if the quorum does not respond in time.
@@ -120,6 +124,7 @@ class ClusterPlane final : public raftnode::Transport,
   metastore::Metastore* metastore_ = nullptr;
   std::unique_ptr<cluster::RaftConsensus> consensus_;  // from attach() on
   std::map<std::string, Endpoint> configured_;         // peer addresses from cluster.peers
+  CallMetrics call_metrics_;
   peer::Peers peers_;
   peer::Server server_;
   peer::RaftLane raft_lane_;

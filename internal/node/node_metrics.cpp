@@ -1,8 +1,8 @@
 #include "internal/node/node_metrics.h"
 
 #include <algorithm>
-#include <set>
 
+#include "internal/node/backlog_tracker.h"
 #include "pkg/base/text.h"
 
 namespace narad::node {
@@ -11,83 +11,58 @@ namespace {
 double d(std::uint64_t n) { return static_cast<double>(n); }
 double seconds(Nanos span) { return std::chrono::duration<double>(span).count(); }
 
-// Returns the commit time of the first readable record at or above `from`, or nullopt if unknown.
-Task<std::optional<UnixMillis>> committed_at(std::shared_ptr<Partition> log, Offset from) {
-  constexpr int kLostRangesMax = 8;
-  for (int i = 0; i < kLostRangesMax; ++i) {
-    const auto read = co_await log->read(from, 1, 1);
-    if (!read) break;
-    if (!read.value().records.empty()) co_return read.value().records.front().commit_time;
-    from = read.value().next;
-  }
-  co_return std::nullopt;
-}
+struct GaugeFamily {
+  std::string_view name;
+  double (*value)(const Backlog&);
+};
+constexpr GaugeFamily kGauges[] = {
+    {"narad_partition_size_bytes", [](const Backlog& b) { return d(b.figures.size_bytes); }},
+    {"narad_segments", [](const Backlog& b) { return d(b.figures.segments); }},
+    {"narad_consumer_lag_messages", [](const Backlog& b) { return d(b.figures.lag); }},
+    {"narad_consumer_dropped_messages", [](const Backlog& b) { return d(b.figures.dropped); }},
+    {"narad_inflight_size", [](const Backlog& b) { return d(b.figures.in_flight); }},
+    {"narad_acked_ahead_size", [](const Backlog& b) { return d(b.figures.acked_ahead); }},
+    {"narad_oldest_unconsumed_message_age_seconds",
+     [](const Backlog& b) { return d(b.oldest_age_ms) / 1000; }},
+};
 
-// Returns the size of the files at and below `path`, without temporary files and the reserve. Files
-// that vanish meanwhile or are not accessible (lost+found) count as 0.
-std::uint64_t bytes_below(FileSystem& fs, const std::string& path, int depth_max) {
-  const auto stat = fs.stat(path);
-  if (!stat || path.ends_with("/.reserve") || path.ends_with("/@reserve")) return 0;
-  if (!stat.value().is_directory) return path.ends_with(".tmp") ? 0 : stat.value().size;
-  const auto names = fs.list(path);
-  if (!names || depth_max == 0) return 0;
-  std::uint64_t bytes = 0;
-  for (const std::string& name : names.value()) {
-    bytes += bytes_below(fs, join_path(path, name), depth_max - 1);
-  }
-  return bytes;
-}
-
-// The statistics that are published for each open partition.
+// The statistics of an open partition.
 struct Counted {
   seglog::LogStats log;
   delivery::DeliveryStats consumers;
 };
-enum class Kind : std::uint8_t { gauge, total, total_of_topic, total_at_cap };
-struct Series {
-  std::string_view family;
-  Kind kind;
-  std::uint64_t (*figure)(const Counted&);
+enum class By : std::uint8_t { partition, topic };
+struct CounterFamily {
+  std::string_view name;
+  By labels;
+  std::uint64_t (*value)(const Counted&);
 };
-constexpr Series kOfPartitions[] = {
-    Series{"narad_partition_size_bytes", Kind::gauge, [](const Counted& c) { return c.log.bytes; }},
-    Series{"narad_segments", Kind::gauge, [](const Counted& c) { return c.log.segments; }},
-    Series{"narad_consumer_lag_messages", Kind::gauge,
-           [](const Counted& c) { return c.consumers.lag; }},
-    Series{"narad_consumer_dropped_messages", Kind::gauge,
-           [](const Counted& c) { return c.consumers.dropped; }},
-    Series{"narad_inflight_size", Kind::gauge,
-           [](const Counted& c) { return c.consumers.in_flight; }},
-    Series{"narad_acked_ahead_size", Kind::gauge,
-           [](const Counted& c) { return c.consumers.acked_ahead; }},
-    Series{"narad_storage_flush_bytes_total", Kind::total,
-           [](const Counted& c) { return c.log.frame_bytes; }},
-    Series{"narad_messages_produced_total", Kind::total,
-           [](const Counted& c) { return c.log.records; }},
-    Series{"narad_bytes_produced_total", Kind::total,
-           [](const Counted& c) { return c.log.record_bytes; }},
-    Series{"narad_messages_consumed_total", Kind::total,
-           [](const Counted& c) { return c.consumers.delivered_total; }},
-    Series{"narad_bytes_consumed_total", Kind::total,
-           [](const Counted& c) { return c.consumers.delivered_bytes_total; }},
-    Series{"narad_consumer_corrupt_skipped_total", Kind::total,
-           [](const Counted& c) { return c.consumers.corrupt_skipped_total; }},
-    Series{"narad_consume_state_unreadable_total", Kind::total,
-           [](const Counted& c) { return c.consumers.state_unreadable_total; }},
-    Series{"narad_origin_dropped_total", Kind::total,
-           [](const Counted& c) { return c.log.origins_dropped; }},
-    Series{"narad_ack_extended_total", Kind::total_of_topic,
-           [](const Counted& c) { return c.consumers.extended_total; }},
-    Series{"narad_nack_total", Kind::total_of_topic,
-           [](const Counted& c) { return c.consumers.nacked_total; }},
-    Series{"narad_ack_rejected_total", Kind::total_at_cap,
-           [](const Counted& c) { return c.consumers.ack_rejected_total; }},
+constexpr CounterFamily kCounters[] = {
+    {"narad_storage_flush_bytes_total", By::partition,
+     [](const Counted& c) { return c.log.frame_bytes; }},
+    {"narad_messages_produced_total", By::partition,
+     [](const Counted& c) { return c.log.records; }},
+    {"narad_bytes_produced_total", By::partition,
+     [](const Counted& c) { return c.log.record_bytes; }},
+    {"narad_messages_consumed_total", By::partition,
+     [](const Counted& c) { return c.consumers.delivered_total; }},
+    {"narad_bytes_consumed_total", By::partition,
+     [](const Counted& c) { return c.consumers.delivered_bytes_total; }},
+    {"narad_consumer_corrupt_skipped_total", By::partition,
+     [](const Counted& c) { return c.consumers.corrupt_skipped_total; }},
+    {"narad_consume_state_unreadable_total", By::partition,
+     [](const Counted& c) { return c.consumers.state_unreadable_total; }},
+    {"narad_origin_dropped_total", By::partition,
+     [](const Counted& c) { return c.log.origins_dropped; }},
+    {"narad_ack_extended_total", By::topic,
+     [](const Counted& c) { return c.consumers.extended_total; }},
+    {"narad_nack_total", By::topic, [](const Counted& c) { return c.consumers.nacked_total; }},
 };
 
 }  // namespace
 
 metrics::LabelValues NodeMetrics::labels_of(const TopicPartition& id) {
-  topics_.try_emplace(id.topic);
+  if (partitions_.try_emplace(id).second) topics_.try_emplace(id.topic);
   return {id.topic, to_string(id.partition)};
 }
 
@@ -132,119 +107,84 @@ void NodeMetrics::raft_stored(Nanos took) {
   registry_.histogram("narad_raft_append_duration_seconds").observe(seconds(took));
 }
 
-void NodeMetrics::publish_raft(const raftnode::Status& status) {
-  registry_.gauge("narad_raft_term").set(d(status.term.value()));
-  registry_.gauge("narad_raft_commit_index").set(d(status.commit.value()));
-  registry_.gauge("narad_raft_applied_index").set(d(status.applied.value()));
-  registry_.gauge("narad_raft_has_leader").set(status.leader_node.empty() ? 0 : 1);
-  registry_.counter("narad_raft_leader_changes_total").set_total(d(status.leader_changes));
-}
-
-Task<void> NodeMetrics::publish_ages(Env& env, const storage::Partitions& partitions) {
-  const auto open = partitions.open_now();
-  std::map<std::uint64_t, OldestUnacked> oldest;
-  for (const auto& p : open) {
-    if (partitions.find_open(p->id) != p) continue;
-    const Offset first = std::max(p->delivery->stats().frontier, p->log->oldest());
-    if (first >= p->log->hwm()) continue;
-    // Keep the last value if the read fails: a bad disk must not clear an alert.
-    if (const auto known = oldest_.find(p->opening); known != oldest_.end()) {
-      oldest.insert(*known);
-      if (known->second.offset == first) continue;
-    }
-    const auto committed = co_await committed_at(p->log, first);
-    if (committed) oldest[p->opening] = {first, *committed};
-  }
-  oldest_ = std::move(oldest);
-  const UnixMillis now = env.clock.wall_millis();
-  registry_.clear("narad_oldest_unconsumed_message_age_seconds");
-  for (const auto& p : open) {
-    const auto at = oldest_.find(p->opening);
-    const UnixMillis since = at == oldest_.end() ? now : std::min(now, at->second.committed);
-    registry_.gauge("narad_oldest_unconsumed_message_age_seconds", labels_of(p->id))
-        .set(static_cast<double>(now.minus(since)) / 1000);
-  }
-}
-
-Task<Result<std::uint64_t>> NodeMetrics::publish_size(Env& env, std::string data_dir) {
-  constexpr int kDepthMax = 8;
-  auto walk = [&fs = env.fs, data_dir]() -> Result<std::uint64_t> {
-    return bytes_below(fs, data_dir, kDepthMax);
-  };
-  const auto bytes = co_await blocking(env, "data directory size", std::move(walk));
-  if (bytes) registry_.gauge("narad_data_dir_size_bytes").set(d(bytes.value()));
-  co_return bytes;
-}
-
-NodeMetrics::Figures NodeMetrics::figures_of(const storage::OpenPartition& partition) {
-  static_assert(std::size(kOfPartitions) == Figures().size());
-  const Counted counted{partition.log->stats().log, partition.delivery->stats()};
-  Figures figures;
-  for (std::size_t i = 0; i < figures.size(); ++i) figures[i] = kOfPartitions[i].figure(counted);
-  return figures;
-}
-
-void NodeMetrics::publish_partition(const TopicPartition& id, const Figures& now,
-                                    const Figures& last, bool anew) {
-  if (!anew && now == last) return;
-  const metrics::LabelValues labels = labels_of(id);
-  for (std::size_t i = 0; i < now.size(); ++i) {
-    const Series& series = kOfPartitions[i];
-    if (series.kind == Kind::gauge) {
-      if (anew || now[i] != last[i]) registry_.gauge(series.family, labels).set(d(now[i]));
-    } else if (now[i] > last[i]) {
-      const metrics::LabelValues one{series.kind == Kind::total_of_topic ? id.topic : "cap"};
-      registry_.counter(series.family, series.kind == Kind::total ? labels : one)
-          .add(d(now[i] - last[i]));
-    }
-  }
-}
-
 void NodeMetrics::publish(const metastore::State& state, const storage::Partitions& partitions,
-                          const ingress::Ingress& ingress, const dispatch::Dispatcher& dispatcher,
-                          bool clock_trusted) {
-  for (auto it = topics_.begin(); it != topics_.end();) {
-    if (state.topics.contains(it->first)) {
-      ++it;
-      continue;
-    }
-    registry_.remove_series("topic", it->first);
-    it = topics_.erase(it);
-  }
-  const auto open = partitions.open_now();
-  std::set<std::uint64_t> alive;
-  for (const auto& partition : open) alive.insert(partition->opening);
-  // If a partition has closed, all partition gauges are cleared and set again, to drop its series.
-  const bool any_closed =
-      std::erase_if(published_, [&](const auto& item) { return !alive.contains(item.first); }) > 0;
-  for (const Series& series : kOfPartitions) {
-    if (any_closed && series.kind == Kind::gauge) registry_.clear(series.family);
-  }
-  std::uint64_t latched = 0;
-  std::map<std::string, std::uint64_t> topic_bytes;
-  for (const auto& partition : open) {
-    const auto [last, first_time] = published_.try_emplace(partition->opening);
-    const Figures now = figures_of(*partition);
-    publish_partition(partition->id, now, last->second, first_time || any_closed);
-    last->second = now;
-    topic_bytes[partition->id.topic] += partition->log->stats().log.bytes;
-    if (partition->log->latched()) ++latched;
-  }
+                          const BacklogTracker& backlog) {
+  const std::string& self = partitions.data().identity().node_id;
+  publish_totals(partitions);
+  remove_departed(state, self);
   registry_.clear("narad_topic_bytes");
-  for (const auto& [topic, bytes] : topic_bytes) {
-    registry_.gauge("narad_topic_bytes", {topic}).set(d(bytes));
-  }
+  state.topics.for_each([&](const metastore::TopicRowPtr& topic) {
+    const std::string& name = topic->topic.name;
+    topics_.try_emplace(name);  // other parts of the node add series for topics too
+    std::optional<std::uint64_t> bytes;
+    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
+      if (topic->assignments[p].owner_node != self) continue;
+      const TopicPartition id{name, PartitionId(p)};
+      const std::optional<Backlog> found = backlog.find(id, topic->assignments[p]);
+      publish_gauges(id, found);
+      if (found) bytes = bytes.value_or(0) + found->figures.size_bytes;
+    }
+    if (bytes) registry_.gauge("narad_topic_bytes", {name}).set(d(*bytes));
+  });
   registry_.gauge("narad_topics_total").set(d(state.topics.size()));
+}
+
+void NodeMetrics::publish_totals(const storage::Partitions& partitions) {
+  static_assert(std::size(kCounters) == Totals().size());
+  std::map<std::uint64_t, Totals> open;
+  std::uint64_t latched = 0;
+  for (const auto& partition : partitions.open_now()) {
+    if (partition->log->latched()) ++latched;
+    const Counted counted{partition->log->stats().log, partition->delivery->stats()};
+    const Totals& last = totals_[partition->opening];
+    Totals& now = open[partition->opening];
+    for (std::size_t i = 0; i < now.size(); ++i) {
+      now[i] = kCounters[i].value(counted);
+      if (now[i] <= last[i]) continue;
+      metrics::LabelValues labels = labels_of(partition->id);
+      if (kCounters[i].labels == By::topic) labels.pop_back();
+      registry_.counter(kCounters[i].name, labels).add(d(now[i] - last[i]));
+    }
+  }
   registry_.gauge("narad_partitions_total").set(d(open.size()));
+  registry_.gauge("narad_open_partition_logs").set(d(open.size()));
   registry_.gauge("narad_partitions_latched").set(d(latched));
-  registry_.gauge("narad_clock_trusted").set(clock_trusted ? 1 : 0);
-  const auto wal = ingress.stats();
-  registry_.gauge("narad_ingress_backlog_bytes").set(d(wal.backlog_bytes));
-  registry_.counter("narad_ingress_refused_total").set_total(d(wal.refused));
-  const auto plan = dispatcher.stats();
-  registry_.gauge("narad_dispatch_unsettled_records").set(d(plan.undispatched));
-  registry_.counter("narad_dispatch_rerouted_total").set_total(d(plan.rerouted));
-  registry_.counter("narad_dispatch_discarded_total").set_total(d(plan.discarded));
+  totals_ = std::move(open);
+}
+
+void NodeMetrics::publish_gauges(const TopicPartition& id, const std::optional<Backlog>& backlog) {
+  static_assert(std::size(kGauges) == Gauges().size());
+  std::optional<Gauges> now;
+  if (backlog) {
+    now.emplace();
+    for (std::size_t i = 0; i < now->size(); ++i) (*now)[i] = kGauges[i].value(*backlog);
+  }
+  std::optional<Gauges>& last = partitions_[id];
+  if (now == last) return;
+  const metrics::LabelValues labels = labels_of(id);
+  for (std::size_t i = 0; i < std::size(kGauges); ++i) {
+    if (!now) {
+      registry_.remove(kGauges[i].name, labels);
+    } else if (!last || (*last)[i] != (*now)[i]) {
+      registry_.gauge(kGauges[i].name, labels).set((*now)[i]);
+    }
+  }
+  last = now;
+}
+
+void NodeMetrics::remove_departed(const metastore::State& state, const std::string& self) {
+  std::erase_if(partitions_, [&](const auto& item) {
+    const TopicPartition& id = item.first;
+    const Assignment* row = state.assignment(id.topic, id.partition);
+    if (row != nullptr && row->owner_node == self) return false;
+    registry_.remove_leading({"topic", "partition"}, {id.topic, to_string(id.partition)});
+    return true;
+  });
+  std::erase_if(topics_, [&](const auto& item) {
+    if (state.topics.contains(item.first)) return false;
+    registry_.remove_leading({"topic"}, {item.first});
+    return true;
+  });
 }
 
 }  // namespace narad::node

@@ -1,33 +1,27 @@
 #pragma once
-// Publishes the statistics of a node's parts as metrics: gauges for each open partition, and totals
-// for the WAL, the dispatcher and Raft. A partition's totals continue when it is closed and
-// reopened. Owned by Node; runs on its event loop.
+// Publishes the metrics of a node's topics and partitions: gauges for each partition that the node
+// owns, totals that continue when a partition is closed and reopened, and the durations of events.
+// It removes the series of a partition that has moved away, and those of a deleted topic. Owned by
+// Node; runs on its event loop.
 #include <array>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "internal/broker/broker.h"
-#include "internal/dispatch/dispatcher.h"
-#include "internal/ingress/ingress.h"
 #include "internal/storage/partitions.h"
 #include "pkg/metrics/registry.h"
 
 namespace narad::node {
 
+class BacklogTracker;
+struct Backlog;
+
 class NodeMetrics {
  public:
   explicit NodeMetrics(metrics::Registry& registry) : registry_(registry) {}
   void publish(const metastore::State& state, const storage::Partitions& partitions,
-               const ingress::Ingress& ingress, const dispatch::Dispatcher& dispatcher,
-               bool clock_trusted);
-  void publish_raft(const raftnode::Status& status);
-
-  // ---- metrics that read the disk; one call at a time
-  // Publishes the age of the oldest unacked record of each open partition. The record is read only
-  // if its offset has changed since the last call.
-  Task<void> publish_ages(Env& env, const storage::Partitions& partitions);
-  // Publishes the size of the data directory in bytes, and returns it.
-  Task<Result<std::uint64_t>> publish_size(Env& env, std::string data_dir);
+               const BacklogTracker& backlog);
 
   // ---- recorded as events occur
   void consumed(const std::string& topic, broker::ConsumeEnd end, Nanos took);
@@ -41,23 +35,21 @@ class NodeMetrics {
     std::array<metrics::Histogram*, 4> waits{};  // by ConsumeEnd
     metrics::Counter* empty = nullptr;
   };
-  using Figures = std::array<std::uint64_t, 17>;  // a partition's values, one per series
-  struct OldestUnacked {
-    Offset offset{0};
-    UnixMillis committed{0};
-  };
+  using Gauges = std::array<double, 7>;          // a partition's values, one per family
+  using Totals = std::array<std::uint64_t, 10>;  // likewise, since it was opened
 
-  // Also notes that the topic has series.
+  // Also notes that the partition has series.
   metrics::LabelValues labels_of(const TopicPartition& id);
-  // Updates only the series whose values differ from `last`, and all gauges if `anew`.
-  void publish_partition(const TopicPartition& id, const Figures& now, const Figures& last,
-                         bool anew);
-  static Figures figures_of(const storage::OpenPartition& partition);
+  // Each updates only the series whose values have changed.
+  void publish_totals(const storage::Partitions& partitions);
+  void publish_gauges(const TopicPartition& id, const std::optional<Backlog>& backlog);
+  void remove_departed(const metastore::State& state, const std::string& self);
 
   metrics::Registry& registry_;
-  std::map<std::string, TopicCells> topics_;       // topics that have series
-  std::map<std::uint64_t, OldestUnacked> oldest_;  // by opening
-  std::map<std::uint64_t, Figures> published_;     // by opening
+  std::map<std::string, TopicCells> topics_;
+  // The partitions that have series, with the values of their gauges if they have those.
+  std::map<TopicPartition, std::optional<Gauges>> partitions_;
+  std::map<std::uint64_t, Totals> totals_;  // by opening
 };
 
 }  // namespace narad::node

@@ -1,8 +1,10 @@
 // Tests the metrics that whole nodes publish.
 #include <gtest/gtest.h>
 
+#include "internal/api/backlog.h"
 #include "internal/metastore/topics.h"
-#include "internal/node/cluster_for_test.h"
+#include "internal/node/call_metrics.h"
+#include "internal/node/traffic_for_test.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::node {
@@ -72,6 +74,18 @@ class Measured : public testing::Test {
     sim.run_for(time);
     return registry().gauge("narad_oldest_unconsumed_message_age_seconds", kPartition).value();
   }
+  double gauge(const char* name) { return registry().gauge(name, kPartition).value(); }
+  static Task<bool> stop(Node* node) {
+    co_await node->stop();
+    co_return true;
+  }
+  void restart(bool cleanly) {
+    if (cleanly) run(stop(&running().node));
+    machine.kill(sim::Machine::Kill::process_exit);
+    boot();
+    sim.run_for(5s);
+  }
+  bool is_open() { return running().node.partitions().open_count() > 0; }
   Running& running() { return machine.component<Running>(); }
   api::Broker& broker() { return running().node.broker(); }
   metrics::Registry& registry() { return running().node.metrics(); }
@@ -143,6 +157,179 @@ TEST_F(Measured, SizeOfTheDataDirectory_LeavesTemporaryFilesOut) {
   ASSERT_TRUE(replace_file(machine.disk(), "/data/a/d.tmp", as_bytes("12345")));
   sim.run_for(35s);
   EXPECT_EQ(registry().gauge("narad_data_dir_size_bytes").value(), before + 3);
+}
+
+TEST_F(Measured, ClosedPartition_HasItsGaugesAfterARestartAndStaysClosed) {
+  produce(8);
+  ack(4);
+  ASSERT_EQ(run(consume(1s)).value().size(), 1u);  // offset 4 stays unacked
+  ack(1);
+  const double age = age_after(60s);
+  const double bytes = gauge("narad_partition_size_bytes");
+  EXPECT_EQ(gauge("narad_inflight_size"), 0) << "the lease has expired";
+  restart(true);
+  EXPECT_EQ(gauge("narad_consumer_lag_messages"), 4);
+  EXPECT_EQ(gauge("narad_acked_ahead_size"), 1);
+  EXPECT_EQ(gauge("narad_segments"), 3);
+  EXPECT_EQ(gauge("narad_partition_size_bytes"), bytes);
+  EXPECT_EQ(registry().gauge("narad_topic_bytes", {"orders"}).value(), bytes);
+  EXPECT_NEAR(age_after(0s), age + 5, 3);
+  EXPECT_FALSE(is_open());
+}
+
+TEST_F(Measured, ClosedPartitionAfterACrash_CountsCommitsPastTheStoredWatermark) {
+  produce(1);
+  sim.run_for(10s);
+  const std::string path = segments_in(machine, "orders").at(0);
+  const std::string hwm_path = join_path(parent_path(path), seglog::kHwmName);
+  const Bytes behind = read_file(machine.disk(), hwm_path, 4096).value();
+  sim.run_for(50s);
+  produce(2);
+  sim.run_for(10s);
+  machine.kill(sim::Machine::Kill::process_exit);
+  ASSERT_TRUE(replace_file(machine.disk(), hwm_path, behind));
+  boot();
+  EXPECT_NEAR(age_after(5s), 76, 3) << "from the record, not from the file's time";
+  EXPECT_EQ(gauge("narad_consumer_lag_messages"), 3);
+  EXPECT_FALSE(is_open());
+}
+
+TEST_F(Measured, ClosedPartition_FollowsRetentionAndALaterUse) {
+  produce(7);
+  sim.run_for(10s);
+  restart(true);
+  sim.run_for(20min);
+  EXPECT_EQ(gauge("narad_consumer_dropped_messages"), 6);
+  EXPECT_EQ(gauge("narad_segments"), 1);
+  EXPECT_GE(registry().counter("narad_cold_retention_swept_total").value(), 1);
+  ack(1);
+  EXPECT_EQ(age_after(5s), 0);
+  EXPECT_EQ(gauge("narad_consumer_lag_messages"), 0);
+}
+
+TEST_F(Measured, PartitionWhoseFilesAreGone_HasNoGaugesInsteadOfZeros) {
+  produce(1);
+  sim.run_for(10s);
+  const std::string directory = parent_path(segments_in(machine, "orders").at(0));
+  run(stop(&running().node));
+  machine.kill(sim::Machine::Kill::process_exit);
+  ASSERT_TRUE(remove_tree(machine.disk(), directory));
+  boot();
+  sim.run_for(5s);
+  EXPECT_EQ(registry().expose().find("narad_consumer_lag_messages{"), std::string::npos);
+  const auto topic = broker().view()->topics.get("orders");
+  EXPECT_EQ(run(running().node.backlogs().summarize({topic})).topics.at(0).partitions_unavailable,
+            1u);
+}
+
+NodeOptions scraped() {
+  NodeOptions options;
+  options.raft_snapshot_entries = 10;
+  return options;
+}
+
+bool publishes(Cluster& c, int node, std::string_view text) {
+  return c.running(node).node.metrics().expose().find(text) != std::string::npos;
+}
+
+api::BacklogSummary summary_at(Cluster& c, int node) {
+  return c.on(
+      node, c.running(node).node.backlogs().summarize(c.broker(node).view()->topics.after("", 10)));
+}
+
+TEST(ClusterBacklog, MovedPartition_TakesItsSeriesAlong) {
+  Cluster c(11);
+  ASSERT_TRUE(start_three(c, scraped()));
+  const Topic topic = c.on(1, c.broker(1).create_topic(topic_spec("orders", 1))).value();
+  c.sim.run_for(3s);
+  produce_some(c, topic, 0, 5);
+  c.sim.run_for(3s);
+  const int from = owner_of(c, topic), to = from % 3 + 1;
+  constexpr std::string_view kLag =
+      "narad_consumer_lag_messages{topic=\"orders\",partition=\"0\"} 5";
+  EXPECT_TRUE(publishes(c, from, kLag));
+  ASSERT_TRUE(move_to(c, topic, to));
+  c.sim.run_for(5s);
+  EXPECT_TRUE(publishes(c, to, kLag));
+  EXPECT_FALSE(publishes(c, from, "topic=\"orders\""));
+  EXPECT_TRUE(
+      publishes(c, to, "narad_cluster_rpc_request_seconds_count{op=\"partitions_listing\"}"));
+}
+
+TEST(ClusterBacklog, NodeThatIsDown_IsNamedAndTheRestIsAddedUp) {
+  Cluster c(12);
+  ASSERT_TRUE(start_three(c, scraped()));
+  ASSERT_TRUE(c.on(1, c.broker(1).create_topic(topic_spec("empty", 3))));
+  const Topic topic = c.on(1, c.broker(1).create_topic(topic_spec("orders", 3))).value();
+  c.sim.run_for(15s);
+  for (std::uint32_t p = 0; p < 3; ++p) produce_some(c, topic, p, 4);
+  const std::size_t leased = consume_once(c, 1, topic).value().size();
+  c.sim.run_for(5s);
+  const api::BacklogSummary all = summary_at(c, 1);
+  ASSERT_EQ(all.topics.size(), 2u);
+  EXPECT_EQ(all.topics[0].messages, 0u);
+  EXPECT_EQ(all.topics[1].messages, 12u);
+  EXPECT_EQ(all.topics[1].in_flight, leased);
+  EXPECT_GT(all.topics[1].oldest_age_ms, 10'000u);
+  EXPECT_TRUE(all.unavailable_nodes.empty());
+  const auto stats = c.on(1, c.broker(1).partition_stats("orders", std::nullopt)).value();
+  for (const api::PartitionStat& stat : stats) EXPECT_EQ(stat.consumers.value().backlog, 4u);
+
+  c.machine(3).kill(sim::Machine::Kill::process_exit);
+  const api::BacklogSummary rest = summary_at(c, 1);
+  EXPECT_EQ(rest.topics.at(0).partitions_unavailable, 0u) << "never used, so known to be empty";
+  EXPECT_EQ(rest.topics.at(1).partitions_unavailable, 1u);
+  EXPECT_EQ(rest.topics.at(1).messages, 8u);
+  EXPECT_EQ(rest.unavailable_nodes.size(), 1u);
+  EXPECT_TRUE(rest.unavailable_nodes.contains("n3"));
+  EXPECT_TRUE(publishes(c, 1, "narad_cluster_rpc_request_seconds_count{op=\"backlog\"} 4\n"));
+  EXPECT_TRUE(
+      publishes(c, 1, "narad_cluster_rpc_requests_total{op=\"backlog\",outcome=\"ok\"} 3\n"));
+}
+
+TEST(CallMetrics, OperationName_HasNoTopicNodeOrNumber) {
+  EXPECT_EQ(operation_of("/peer/v1/commit"), "commit");
+  EXPECT_EQ(operation_of("/peer/v1/fanout/lag"), "fanout_lag");
+  EXPECT_EQ(operation_of("/peer/v1/members/n1/silence"), "members_silence");
+  EXPECT_EQ(operation_of("/peer/v1/partitions/orders/3/segments/40?from=a/b"),
+            "partitions_segments");
+  EXPECT_EQ(operation_of("/peer/v1/partitions/7/3/segments/40/digests"),
+            "partitions_segments_digests");
+}
+
+TEST(RaftMetrics, HealthyClusterThenLostMajority_ShowInStateContactAndHeartbeats) {
+  Cluster c(6);
+  NodeOptions options = scraped();
+  options.cluster_certificates = [] {
+    return CertificateExpiry{UnixMillis(5000), UnixMillis(9'000'000'000'000)};
+  };
+  ASSERT_TRUE(start_three(c, options));
+  c.sim.run_for(2min);
+  const int leader = c.admin(1).cluster_info().leader.at(1) - '0', follower = leader % 3 + 1;
+  metrics::Registry& r = c.running(follower).node.metrics();
+  const auto gauge = [&](const char* name) { return r.gauge(name).value(); };
+  EXPECT_TRUE(publishes(c, leader, "narad_raft_state{state=\"leader\"} 1"));
+  EXPECT_TRUE(publishes(c, leader, "\nnarad_raft_last_contact_seconds 0\n"));
+  EXPECT_TRUE(publishes(c, leader, "\nnarad_dead_marking_refused 0\n"));
+  EXPECT_EQ(r.gauge("narad_raft_state", {"follower"}).value(), 1);
+  EXPECT_EQ(gauge("narad_raft_voters"), 3);
+  EXPECT_LT(gauge("narad_raft_last_contact_seconds"), 1);
+  EXPECT_GT(gauge("narad_metastore_snapshot_bytes"), 0);
+  EXPECT_GT(gauge("narad_metastore_fsm_bytes"), 0);
+  EXPECT_EQ(gauge("narad_member_heartbeat_failures"), 0);
+  EXPECT_NEAR(gauge("narad_member_heartbeat_last_success_timestamp_seconds"),
+              r.gauge("narad_poller_last_success_timestamp_seconds", {"vitals"}).value(), 6);
+  EXPECT_EQ(r.gauge("narad_raft_tls_cert_not_after_seconds", {"leaf"}).value(), 5);
+  EXPECT_EQ(c.broker(follower).readiness().degraded,
+            std::vector<std::string>{"raft_tls_certificate_expired"});
+
+  c.machine(follower % 3 + 1).kill(sim::Machine::Kill::process_exit);
+  c.sim.run_for(45s);
+  EXPECT_EQ(r.gauge("narad_cluster_members", {"dead"}).value(), 1);
+  c.machine(leader).kill(sim::Machine::Kill::process_exit);
+  c.sim.run_for(30s);
+  EXPECT_NEAR(gauge("narad_raft_last_contact_seconds"), 29, 2);
+  EXPECT_GT(gauge("narad_member_heartbeat_failures"), 2);
 }
 
 TEST(RaftMetrics, LeaderThatIsLostAndAnotherElected_AreSeen) {

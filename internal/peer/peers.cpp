@@ -145,6 +145,26 @@ http::Response response_of(http::ClientResponse from) {
   return to;
 }
 
+// The deadline of a call, and the counter that is told how the call ended.
+struct Timing {
+  Deadline until;
+  Nanos allowed{0};                // from the start of the call to `until`
+  CallCounter* counter = nullptr;  // may be null
+
+  // `response` is null if none arrived.
+  void ended(Env& env, const http::Response* response) const {
+    if (counter == nullptr) return;
+    const Nanos left = until.left(env);
+    CallOutcome outcome = left <= Nanos(0) ? CallOutcome::timeout : CallOutcome::error;
+    if (response != nullptr) {
+      outcome = response->status >= 500   ? CallOutcome::failed
+                : response->status >= 400 ? CallOutcome::rejected
+                                          : CallOutcome::ok;
+    }
+    counter->ended(outcome, allowed - left);
+  }
+};
+
 }  // namespace
 
 struct Peers::State {
@@ -200,9 +220,9 @@ struct Peers::State {
   static Task<void> open_channel(std::shared_ptr<State> s, std::shared_ptr<Pool> pool,
                                  std::shared_ptr<Progress> progress);
   static Task<Result<http::Response>> call_quickly(std::shared_ptr<State> s, std::string node,
-                                                   Lane lane, Call call, Deadline until);
+                                                   Lane lane, Call call, Timing timing);
   static Task<Result<http::Response>> call_alone(std::shared_ptr<State> s, std::string node,
-                                                 Lane lane, Call call, Deadline until);
+                                                 Lane lane, Call call, Timing timing);
   static Task<void> run_call(std::shared_ptr<State> s, std::shared_ptr<Pool> pool, Call call,
                              Deadline deadline, std::shared_ptr<Progress> progress);
   static Task<void> run_call_address(std::shared_ptr<State> s, Endpoint at, Lane lane, Call call,
@@ -416,7 +436,8 @@ Task<void> Peers::State::open_channel(std::shared_ptr<State> s, std::shared_ptr<
 }
 
 Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s, std::string node,
-                                                        Lane lane, Call call, Deadline until) {
+                                                        Lane lane, Call call, Timing timing) {
+  const Deadline until = timing.until;
   const InFlight<State> counted(s);
   PeersStats& count = s->stats_of(lane);
   const auto pool = s->pool_of(node, lane);
@@ -437,10 +458,11 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
     }
     if (!channel && pool->refused && !s->stopping && !until.passed(s->env)) {
       const Lane other = call.otherwise;
-      co_return co_await call_alone(s, std::move(node), other, std::move(call), until);
+      co_return co_await call_alone(s, std::move(node), other, std::move(call), timing);
     }
     if (!channel || until.passed(s->env)) {
       ++count.unavailable;
+      timing.ended(s->env, nullptr);
       if (s->stopping) co_return stopping_error();
       if (progress && progress->error) co_return *progress->error;
       co_return Error(Errc::unavailable, cat("the deadline of a call to ", node, " passed ",
@@ -450,10 +472,12 @@ Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s
     while (!sent.answer && !sent.late && !sent.lost) co_await sent.ended.wait();
     if (sent.answer) {
       ++count.answered;
+      timing.ended(s->env, &*sent.answer);
       co_return std::move(*sent.answer);
     }
     if (sent.late || sent.was_sent()) {
       ++count.unknown;
+      timing.ended(s->env, nullptr);
       co_return Error(Errc::unknown_outcome,
                       sent.lost ? cat(node, " closed the connection without an answer")
                                 : cat("no answer from ", node, " before the deadline"));
@@ -516,7 +540,8 @@ Task<void> Peers::State::run_call(std::shared_ptr<State> s, std::shared_ptr<Pool
 
 // Makes an HTTP call, which has a connection to itself while it runs.
 Task<Result<http::Response>> Peers::State::call_alone(std::shared_ptr<State> s, std::string node,
-                                                      Lane lane, Call call, Deadline until) {
+                                                      Lane lane, Call call, Timing timing) {
+  const Deadline until = timing.until;
   const InFlight<State> counted(s);
   auto progress = std::make_shared<Progress>();
   if (s->stopping) {
@@ -525,7 +550,9 @@ Task<Result<http::Response>> Peers::State::call_alone(std::shared_ptr<State> s, 
     auto running = run_call(s, s->pool_of(node, lane), std::move(call), until, progress);
     (void)co_await finishes_within(s->env, until.left(s->env), std::move(running));
   }
-  co_return s->finish(lane, node, *progress);
+  Result<http::Response> result = s->finish(lane, node, *progress);
+  timing.ended(s->env, result ? &result.value() : nullptr);
+  co_return result;
 }
 
 Task<void> Peers::State::run_call_address(std::shared_ptr<State> s, Endpoint at, Lane lane,
@@ -596,12 +623,14 @@ Peers::~Peers() = default;
 Task<Result<http::Response>> Peers::call(std::string node, Lane lane, Call call, Nanos deadline) {
   if (auto sendable = check_target(call); !sendable) return not_sent(sendable.error());
   ++state_->stats_of(lane).calls;
-  const auto until = Deadline::after(state_->env, deadline);
+  const auto& counter_of = state_->options.counter_of;
+  const Timing timing{Deadline::after(state_->env, deadline), deadline,
+                      counter_of ? counter_of(call.target) : nullptr};
   if (!has_frames(lane)) {
-    return State::call_alone(state_, std::move(node), lane, std::move(call), until);
+    return State::call_alone(state_, std::move(node), lane, std::move(call), timing);
   }
   NARAD_ASSERT(call.method == http::Method::post && call.body.size() <= kQuickCallBytesMax);
-  return State::call_quickly(state_, std::move(node), lane, std::move(call), until);
+  return State::call_quickly(state_, std::move(node), lane, std::move(call), timing);
 }
 
 bool Peers::tell(const std::string& node, Lane lane, std::string_view target,

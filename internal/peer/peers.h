@@ -75,7 +75,25 @@ struct LaneOptions {
   std::uint64_t answer_bytes_max = 16u << 20;
 };
 
+enum class CallOutcome : std::uint8_t {
+  ok,        // a response with a status below 400
+  rejected,  // a 4xx response
+  failed,    // a 5xx response
+  timeout,   // no response before the deadline
+  error,     // no connection, or it ended before the response
+};
+
+// Counts the calls of one kind.
+class CallCounter {
+ public:
+  virtual ~CallCounter() = default;
+  virtual void ended(CallOutcome outcome, Nanos took) = 0;
+};
+
 struct PeersOptions {
+  // Returns the counter for calls to a request target. The counter must outlive the calls. Notes,
+  // cancelled calls and call_address() are not counted. May be empty.
+  std::function<CallCounter*(std::string_view target)> counter_of;
   std::string secret;
   bool insecure = false;  // security.enabled = false: an empty secret is accepted
   // raft, control, data, bulk, quick, pulse.

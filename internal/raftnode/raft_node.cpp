@@ -121,6 +121,9 @@ struct RaftNode::Impl {
   WaiterPtr<Result<void>> bootstrap_members;
   std::uint64_t bytes_since_snapshot = 0;
   bool compacting = false;
+  Nanos snapshot_duration{0};
+  std::uint64_t snapshot_failures = 0;
+  Nanos leader_heard = env.clock.mono();  // when a leader last sent a message, or this replica led
 
   Event wake, store_wake, tick_wake, compact_wake, retry_wake, status_event, applied_event, ended;
   bool store_ended = false;
@@ -367,6 +370,7 @@ Task<void> RaftNode::Impl::tick_loop() {
     }
     co_await sleep_for(env, options.tick);
     if (!core) continue;
+    if (core->role() == raft::Role::leader) leader_heard = env.clock.mono();
     core->tick();
     pump();
   }
@@ -631,6 +635,7 @@ Task<void> RaftNode::Impl::compact_once() {
   auto job = [store = store, meta, writer = machine.freeze()] {
     return store->write_snapshot(meta, writer);
   };
+  const Nanos began = env.clock.mono();
   auto written = co_await blocking(env, "write snapshot", std::move(job));
   Result<void> outcome = ok();
   if (!written) {
@@ -639,10 +644,12 @@ Task<void> RaftNode::Impl::compact_once() {
     outcome = co_await machine.make_durable(meta.index);
   }
   if (!outcome) {
+    ++snapshot_failures;
     NARAD_LOG_WARN(env.log, "metastore cannot write a snapshot; the log grows until it can",
                    {"error", outcome.error()});
     co_return;
   }
+  snapshot_duration = env.clock.mono() - began;
   if (stopping || dead || !core || core_generation != begun_in || core->fault()) co_return;
   auto base = core->compact(written.value(), options.keep_entries);
   if (!base) co_return;  // the leader's snapshot came first; the next compaction removes the file
@@ -681,10 +688,12 @@ void RaftNode::deliver(raft::Message message, const std::string& from_node) {
     impl.learn(message.from, from_node);
   }
   const auto kind = message.kind;
+  const ReplicaId sender = message.from;
   if (auto done = impl.core->step(std::move(message)); !done && !impl.core->fault()) {
     NARAD_LOG_DEBUG(impl.env.log, "raft message dropped", {"from", from_node},
                     {"kind", to_string(kind)}, {"error", done.error()});
   }
+  if (sender == impl.core->leader()) impl.leader_heard = impl.env.clock.mono();
   impl.wake.notify_all();
 }
 
@@ -844,8 +853,12 @@ Status RaftNode::status() const {
   }
   s.applied = impl.applied;
   s.leader_changes = impl.leader_changes;
+  if (!is_leader()) s.leader_silence = impl.env.clock.mono() - impl.leader_heard;
+  s.snapshot_duration = impl.snapshot_duration;
+  s.snapshot_failures = impl.snapshot_failures;
   if (!impl.core) return s;
   const Core& core = *impl.core;
+  s.snapshot_bytes = core.snapshot().size_bytes;
   s.role = core.role();
   s.standing = core.soft_state().standing;
   s.term = core.term();

@@ -76,6 +76,11 @@ struct Status {
   std::optional<Error> fault;
   std::string trouble;               // RaftNode::trouble(), or a report that a write is hanging
   std::uint64_t leader_changes = 0;  // terms in which this process has learned of a leader
+  // The time since the last message from a leader, or since the start. 0 on the leader.
+  Nanos leader_silence{0};
+  std::uint64_t snapshot_bytes = 0;     // of the current snapshot; 0 if there is none
+  Nanos snapshot_duration{0};           // of the last snapshot that this process wrote
+  std::uint64_t snapshot_failures = 0;  // snapshots that this process could not write
 };
 
 class RaftNode {

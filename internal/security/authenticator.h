@@ -59,7 +59,8 @@ class Authenticator {
 
   Task<void> stop();
   const Failures& failures() const { return failures_; }
-  std::uint64_t hashed() const { return hashed_; }  // number of checks since startup
+  std::uint64_t hashed() const { return hashed_; }       // number of checks since startup
+  std::size_t queued() const { return checks_.size(); }  // checks that are waiting or running
 
  private:
   struct Check;

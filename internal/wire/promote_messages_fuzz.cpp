@@ -1,5 +1,6 @@
-// Feeds arbitrary bytes to the decoders of promote_messages.h, progress_messages.h and
-// disk_messages.h. Whatever decodes must survive an encode and decode round trip.
+// Feeds arbitrary bytes to the decoders of the small JSON messages that are included below.
+// Whatever decodes must survive an encode and decode round trip.
+#include "internal/wire/backlog_messages.h"
 #include "internal/wire/disk_messages.h"
 #include "internal/wire/fanout_messages.h"
 #include "internal/wire/progress_messages.h"
@@ -29,5 +30,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check(&narad::wire::decode_disk_reports, body);
   check(&narad::wire::decode_fanout_query, body);
   check(&narad::wire::decode_fanout_report, body);
+  check(&narad::wire::decode_backlog_query, body);
+  check(&narad::wire::decode_backlog_report, body);
   return 0;
 }

@@ -1,6 +1,10 @@
 #include <gtest/gtest.h>
 
+#include <cctype>
+#include <fstream>
 #include <iostream>
+#include <set>
+#include <sstream>
 
 #include "pkg/metrics/narad_metrics.h"
 
@@ -259,6 +263,138 @@ TEST(NaradMetrics, WholeExposition_IsPrinted) {
     ++families;
   }
   EXPECT_GT(families, 20u);
+}
+
+std::string lines_of(const Registry& r, const std::string& family) {
+  std::istringstream text(r.expose());
+  std::string found;
+  for (std::string line; std::getline(text, line);) {
+    if (line.starts_with(family)) found += line + '\n';
+  }
+  return found;
+}
+
+TEST(DroppedLabel, Gauges_AreSummedAndAgesTakeTheMaximum) {
+  Registry r;
+  declare_narad_metrics(r);
+  r.drop_label("partition");
+  const std::string age = "narad_oldest_unconsumed_message_age_seconds";
+  for (const std::string& family : {std::string("narad_segments"), age}) {
+    r.gauge(family, {"a", "0"}).set(7);
+    r.gauge(family, {"a", "1"}).set(2);
+    r.gauge(family, {"b", "0"}).set(1);
+  }
+  EXPECT_EQ(lines_of(r, "narad_segments"),
+            "narad_segments{topic=\"a\"} 9\nnarad_segments{topic=\"b\"} 1\n");
+  EXPECT_EQ(lines_of(r, age), age + "{topic=\"a\"} 7\n" + age + "{topic=\"b\"} 1\n");
+  r.remove_leading({"topic", "partition"}, {"a", "0"});
+  EXPECT_EQ(lines_of(r, age), age + "{topic=\"a\"} 2\n" + age + "{topic=\"b\"} 1\n");
+}
+
+TEST(DroppedLabel, Totals_DoNotFallWhenAPartitionLeaves) {
+  Registry r;
+  declare_narad_metrics(r);
+  r.drop_label("partition");
+  for (const char* partition : {"0", "1"}) {
+    r.counter("narad_storage_retention_bytes_deleted_total", {"a", partition, "age"}).add(5);
+    r.histogram("narad_storage_fsync_duration_seconds", {"a", partition}).observe(2);
+  }
+  r.remove_leading({"topic", "partition"}, {"a", "0"});
+  EXPECT_EQ(lines_of(r, "narad_storage_retention_bytes"),
+            "narad_storage_retention_bytes_deleted_total{topic=\"a\",reason=\"age\"} 10\n");
+  EXPECT_NE(r.expose().find("_fsync_duration_seconds_bucket{topic=\"a\",le=\"+Inf\"} 2\n"),
+            std::string::npos);
+  EXPECT_EQ(r.expose().find("partition=\""), std::string::npos);
+  r.remove_leading({"topic"}, {"a"});
+  EXPECT_EQ(r.expose().find("topic=\""), std::string::npos);
+}
+
+TEST(Registry, RemovedPartition_LeavesSimilarNamesAndOtherLabelsAlone) {
+  Registry r;
+  declare_narad_metrics(r);
+  for (const LabelValues& labels : {LabelValues{"a", "1"}, {"a", "10"}, {"ab", "1"}}) {
+    r.gauge("narad_segments", labels).set(1);
+  }
+  r.gauge("narad_decommission_blocked", {"a", "1"}).set(1);
+  r.remove_leading({"topic", "partition"}, {"a", "1"});
+  EXPECT_EQ(lines_of(r, "narad_segments"),
+            "narad_segments{topic=\"a\",partition=\"10\"} 1\n"
+            "narad_segments{topic=\"ab\",partition=\"1\"} 1\n");
+  EXPECT_NE(lines_of(r, "narad_decommission_blocked"), "");
+}
+
+// ---- packaging/monitoring ----------------------------------------------------------------------
+
+std::string read_text(const std::string& path) {
+  std::ostringstream text;
+  text << std::ifstream(path).rdbuf();
+  EXPECT_NE(text.str(), "") << path;
+  return text.str();
+}
+
+// Returns each word that begins with `prefix`, without the prefix.
+std::vector<std::string> words_after(const std::string& text, std::string_view prefix) {
+  std::vector<std::string> words;
+  for (std::size_t at = text.find(prefix); at != text.npos; at = text.find(prefix, at)) {
+    at += prefix.size();
+    std::string& word = words.emplace_back();
+    for (; at < text.size() && (std::isalnum(text[at]) != 0 || text[at] == '_'); ++at)
+      word += text[at];
+  }
+  return words;
+}
+
+// Returns the metric names in `text` that no node publishes.
+std::set<std::string> unknown_metrics(const std::string& text) {
+  std::set<std::string> unknown;
+  for (const std::string prefix : {"narad_", "process_"}) {
+    for (const std::string& word : words_after(text, prefix)) unknown.insert(prefix + word);
+  }
+  for (const Family& family : narad_families()) {
+    const std::string name(family.name);
+    if (family.type != Type::histogram) unknown.erase(name);
+    for (const char* suffix : {"_bucket", "_sum", "_count"}) {
+      if (family.type == Type::histogram) unknown.erase(name + suffix);
+    }
+  }
+  return unknown;
+}
+
+TEST(Monitoring, MisspeltMetric_IsFound) {
+  EXPECT_EQ(unknown_metrics("narad_segment + narad_segments_sum + narad_segments + "
+                            "narad_consume_wait_seconds_count"),
+            (std::set<std::string>{"narad_segment", "narad_segments_sum"}));
+}
+
+TEST(Monitoring, DashboardAndRules_NameOnlyMetricsThatExistInBothModes) {
+  for (const char* file :
+       {"packaging/monitoring/dashboard.json", "packaging/monitoring/alerts.yml"}) {
+    const std::string text = read_text(file);
+    EXPECT_GT(words_after(text, "narad_").size(), 30u) << file;
+    EXPECT_EQ(unknown_metrics(text), std::set<std::string>()) << file;
+    for (const char* use :
+         {"partition=", "partition)", "partition,", "{{partition", ".partition"}) {
+      EXPECT_EQ(text.find(use), text.npos) << file << " depends on the partition label: " << use;
+    }
+  }
+}
+
+TEST(Monitoring, EveryAlert_HasARunbookSectionAndATest) {
+  const std::string rules = read_text("packaging/monitoring/alerts.yml");
+  const std::string tests = read_text("packaging/monitoring/alerts_test.yml");
+  const std::string runbook = read_text("docs/operate/troubleshooting.md");
+  const std::vector<std::string> alerts = words_after(rules, "- alert: ");
+  const std::vector<std::string> anchors = words_after(rules, "/docs/operate/troubleshooting.md#");
+  ASSERT_FALSE(alerts.empty());
+  ASSERT_EQ(anchors.size(), alerts.size());
+  for (std::size_t i = 0; i < alerts.size(); ++i) {
+    std::string anchor = alerts[i];
+    for (char& c : anchor) c = static_cast<char>(std::tolower(c));
+    EXPECT_EQ(anchors[i], anchor);
+    EXPECT_NE(runbook.find("\n### " + alerts[i] + "\n"), runbook.npos) << alerts[i];
+    EXPECT_NE(tests.find("alertname=\"" + alerts[i] + "\",alertstate=\"firing\""), tests.npos)
+        << alerts[i];
+  }
 }
 
 }  // namespace

@@ -7,6 +7,7 @@ namespace {
 const std::vector<double> kRequestSeconds{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10};
 const std::vector<double> kWaitSeconds{.001, .01, .1, .5, 1, 5, 10, 30, 60};
 const std::vector<double> kDiskSeconds{.0001, .0005, .001, .005, .01, .05, .1, .5, 1};
+const std::vector<double> kCallSeconds{.0005, .001, .005, .025, .1, .5, 2.5, 10};
 const std::vector<double> kBatchRecords{1, 8, 64, 256, 1024, 4096, 16384};
 
 // first, first*factor, … : `count` of them.
@@ -50,10 +51,13 @@ std::vector<Family> narad_families() {
       {"topic"});
   add("narad_topics_total", gauge, "Topics in the cluster.");
   add("narad_partitions_total", gauge, "Partitions that this node owns and has open.");
-  add("narad_open_partition_logs", gauge, "Open partition logs, as of the last idle check.");
+  add("narad_open_partition_logs", gauge, "Open partition logs.");
   add("narad_idle_logs_evicted_total", counter, "Partition logs closed because they were idle.");
   add("narad_data_dir_size_bytes", gauge, "Total size of the files in the data directory.");
   add("narad_data_dir_available_bytes", gauge, "Bytes available on the data directory's disk.");
+  add("narad_disk_available_bytes", gauge, "Bytes available on each disk of this node.", {"path"});
+  add("narad_disk_total_bytes", gauge, "Size of the file system of each disk of this node.",
+      {"path"});
   add("narad_partitions_data_missing", gauge,
       "Partitions that this node owns and whose files it cannot find.");
   add("narad_disk_reserve_bytes", gauge, "Space reserved for use when a disk is full.");
@@ -64,15 +68,18 @@ std::vector<Family> narad_families() {
   add("narad_partition_size_bytes", gauge, "Size of the partition's segments.", tp);
   add("narad_segments", gauge, "Segment files of the partition.", tp);
   add("narad_consumer_lag_messages", gauge,
-      "Records of the partition that consumers have yet to ack.", tp);
+      "Records from the partition's oldest unacked message to its end. This includes those that "
+      "are acked ahead.",
+      tp);
   add("narad_consumer_dropped_messages", gauge, "Unacked records that retention deleted.", tp);
   add("narad_oldest_unconsumed_message_age_seconds", gauge,
       "Time since the oldest unacked message was committed; 0 if there is none.", tp);
+  families.back().merge = Family::Merge::max;
   add("narad_inflight_size", gauge, "Messages that are leased to consumers and not yet acked.", tp);
   add("narad_acked_ahead_size", gauge, "Acks held for messages after the oldest unacked message.",
       tp);
   add("narad_ack_rejected_total", counter,
-      "Acks rejected because the partition's acked-ahead limit was reached.", {"reason"});
+      "Always 0: the acked-ahead limit stops new deliveries and never rejects an ack.", {"reason"});
   add("narad_ack_extended_total", counter, "Lease extensions granted.", {"topic"});
   add("narad_nack_total", counter, "Messages that consumers gave back with a nack.", {"topic"});
   add("narad_consumer_corrupt_skipped_total", counter, "Unreadable records skipped (lost).", tp);
@@ -108,6 +115,7 @@ std::vector<Family> narad_families() {
   add("narad_fanout_due_lag_seconds", gauge,
       "How long the next record for a delay child has been due; 0 if none is.",
       {"parent", "child", "partition"});
+  families.back().merge = Family::Merge::max;
   add("narad_moves_inflight", gauge, "Moves in progress whose destination is this node.");
   add("narad_moves_total", counter,
       "Moves that brought a partition to this node. The outcome is completed or force_promoted.",
@@ -161,6 +169,95 @@ std::vector<Family> narad_families() {
       "Raft terms in which this node has seen a leader.");
   add("narad_raft_append_duration_seconds", histogram,
       "Time to write and sync entries to the Raft log.", {}, kDiskSeconds);
+  add("narad_raft_state", gauge,
+      "1 for this node's Raft state and 0 for the others: follower, candidate, leader, or shutdown "
+      "after a fault.",
+      {"state"});
+  add("narad_raft_voters", gauge, "Voters in the Raft configuration.");
+  add("narad_raft_nonvoters", gauge, "Non-voters in the Raft configuration.");
+  add("narad_raft_last_log_index", gauge, "Index of the last entry in this node's Raft log.");
+  add("narad_raft_last_contact_seconds", gauge,
+      "Time since this node last heard from a leader, or since it started; 0 on the leader.");
+  add("narad_raft_fsm_pending", gauge,
+      "Committed Raft entries that this node has not applied yet.");
+  add("narad_raft_tls_cert_not_after_seconds", gauge,
+      "Unix time at which the loaded cluster certificates expire. The kind is leaf for this node's "
+      "certificate, or ca for the first CA or intermediate certificate to expire.",
+      {"kind"});
+  add("narad_metastore_applied_index", gauge,
+      "Index of the last Raft entry in the metadata that this node serves.");
+  add("narad_metastore_apply_stopped", gauge,
+      "1 if a fault has stopped this node's metadata replica until the node is restarted, else 0.");
+  add("narad_metastore_apply_stalled", gauge,
+      "1 while writes of the Raft log or the state database fail, or a write of the log hangs; "
+      "else 0.");
+  add("narad_metastore_apply_errors_total", counter,
+      "Errors in applying the Raft log. The kind is unsupported for an entry that this release "
+      "cannot decode, or storage for a failed write of the state database.",
+      {"kind"});
+  add("narad_metastore_fsm_bytes", gauge, "Size of the files of the metastore's state database.");
+  add("narad_metastore_snapshot_bytes", gauge,
+      "Size of the current Raft snapshot; 0 if there is none.");
+  add("narad_metastore_snapshot_duration_seconds", gauge,
+      "Time that this process took to write its last Raft snapshot.");
+  add("narad_metastore_snapshot_failures_total", counter,
+      "Raft snapshots that this node could not write.");
+  add("narad_cluster_members", gauge, "Members of the cluster by status, which is alive or dead.",
+      {"status"});
+  add("narad_member_heartbeat_failures", gauge,
+      "Heartbeats of this node that have failed since the last one that succeeded.");
+  add("narad_member_heartbeat_last_success_timestamp_seconds", gauge,
+      "Unix time of this node's last successful heartbeat; 0 before the first and on a node "
+      "without peers.");
+  add("narad_dead_marking_refused", gauge,
+      "1 while the leader has failed to mark a member dead whose heartbeats have timed out, else "
+      "0. Published by the leader.");
+  add("narad_cluster_rpc_requests_total", counter,
+      "Calls from this node to other nodes. The outcome is ok, rejected (4xx), failed (5xx), "
+      "timeout, or error (no connection).",
+      {"op", "outcome"});
+  add("narad_cluster_rpc_request_seconds", histogram,
+      "Duration of calls from this node to other nodes.", {"op"}, kCallSeconds);
+  add("narad_ingress_wal_failed", gauge,
+      "1 while the ingress WAL refuses messages because it cannot be opened or written, else 0.");
+  add("narad_ingress_dispatch_backlog_records", gauge,
+      "Accepted records that are not yet committed to their partitions, including those that the "
+      "dispatcher has not read yet.");
+  add("narad_poller_last_success_timestamp_seconds", gauge,
+      "Unix time at which a loop that updates gauges last finished a round. The loop is vitals "
+      "(memory), backlog (partition files) or inventory (directories).",
+      {"loop"});
+  add("narad_auth_verify_queued", gauge, "Password checks of logins that are running or waiting.");
+  add("narad_schema_rejections_total", counter,
+      "Produce requests that a topic's schema rejected. The reason is malformed (not JSON), depth, "
+      "number (out of range), invalid (violates the schema) or too_complex (too expensive to "
+      "validate).",
+      {"reason"});
+  add("narad_schema_validation_seconds", histogram,
+      "Time to validate the payloads of one produce request, including the wait for a worker "
+      "thread.",
+      {}, {.00001, .0001, .001, .01, .1, 1});
+  add("narad_schema_validations_in_flight", gauge,
+      "Produce requests whose payloads are being validated or are waiting for a worker thread.");
+  add("narad_cold_retention_swept_total", counter,
+      "Times that retention deleted segments of a closed partition.");
+  // The names of these two are public. Retention has no task of its own that could crash or
+  // restart.
+  add("narad_cold_retention_panics_total", counter,
+      "Times that retention failed on a closed partition. The next pass tries again.");
+  add("narad_reaper_restarts", gauge,
+      "Times since the node started that retention failed on an open partition. The next pass "
+      "tries again.");
+  add("narad_dead_letter_messages_total", counter,
+      "Messages of the topic that were committed to its dead-letter topic.", {"topic"});
+  add("narad_dead_letter_failures_total", counter,
+      "Failed attempts to commit messages of the topic to its dead-letter topic. The messages stay "
+      "and are retried.",
+      {"topic"});
+  add("narad_dead_letter_blocked_messages", gauge,
+      "Messages on this node that have used up their deliveries and whose last attempt to reach "
+      "the dead-letter topic failed.",
+      {"topic"});
   add("process_cpu_seconds_total", counter, "User and system CPU time spent in seconds.");
   add("process_resident_memory_bytes", gauge, "Resident memory size in bytes.");
   add("process_virtual_memory_bytes", gauge, "Virtual memory size in bytes.");

@@ -53,11 +53,13 @@ std::string number(double value) {
   return exponent < -4 || exponent >= 6 ? scientific : format(std::chars_format::fixed);
 }
 
+// Formats the labels, except the one at index `dropped`.
 std::string label_text(const std::vector<std::string>& names, const LabelValues& values,
-                       std::string_view extra_name = {}, std::string_view extra_value = {}) {
-  if (names.empty() && extra_name.empty()) return "";
+                       std::optional<std::size_t> dropped, std::string_view extra_name = {},
+                       std::string_view extra_value = {}) {
   std::string out = "{";
   for (std::size_t i = 0; i < names.size(); ++i) {
+    if (dropped == i) continue;
     if (out.size() > 1) out += ',';
     out += names[i];
     out += "=\"";
@@ -71,7 +73,12 @@ std::string label_text(const std::vector<std::string>& names, const LabelValues&
     out += extra_value;
     out += '"';
   }
-  return out + "}";
+  return out.size() == 1 ? "" : out + "}";
+}
+
+LabelValues blanked(LabelValues values, std::size_t index) {
+  values[index].clear();
+  return values;
 }
 
 void line(std::string& out, std::string_view name, std::string_view suffix, std::string_view labels,
@@ -111,8 +118,18 @@ void Registry::declare(const Family& family) {
   entry.help = family.help;
   entry.labels.assign(family.labels.begin(), family.labels.end());
   entry.buckets = family.buckets;
+  entry.merge = family.merge;
   families_.emplace(entry.name, std::move(entry));
   if (family.labels.empty()) series(family.name, family.type, {});
+}
+
+void Registry::drop_label(std::string_view label) {
+  for (auto& [name, family] : families_) {
+    const auto at = std::ranges::find(family.labels, label);
+    if (at == family.labels.end()) continue;
+    NARAD_ASSERT(family.series.empty() && !family.dropped, name);
+    family.dropped = static_cast<std::size_t>(at - family.labels.begin());
+  }
 }
 
 Registry::Entry& Registry::entry(std::string_view name, Type type) {
@@ -125,7 +142,8 @@ Registry::Entry& Registry::entry(std::string_view name, Type type) {
 Registry::Series& Registry::series(std::string_view name, Type type, const LabelValues& values) {
   Entry& family = entry(name, type);
   NARAD_ASSERT(values.size() == family.labels.size(), name);
-  auto& cell = family.series[values];
+  const bool shared = family.dropped && type != Type::gauge;
+  auto& cell = shared ? family.series[blanked(values, *family.dropped)] : family.series[values];
   if (!cell) {
     cell = std::make_unique<Series>();
     if (type == Type::histogram) cell->histogram = std::make_unique<Histogram>(family.buckets);
@@ -152,10 +170,69 @@ void Registry::remove_series(std::string_view label, std::string_view value) {
   }
 }
 
+void Registry::remove_leading(const std::vector<std::string_view>& labels,
+                              const LabelValues& values) {
+  for (auto& [name, family] : families_) {
+    if (family.labels.size() >= labels.size() &&
+        std::equal(labels.begin(), labels.end(), family.labels.begin())) {
+      remove(name, values);
+    }
+  }
+}
+
+void Registry::remove(std::string_view name, const LabelValues& leading_values) {
+  const auto family = families_.find(name);
+  NARAD_ASSERT(family != families_.end(), name);
+  NARAD_ASSERT(leading_values.size() <= family->second.labels.size(), name);
+  auto& series = family->second.series;
+  auto it = series.lower_bound(leading_values);
+  while (it != series.end() &&
+         std::equal(leading_values.begin(), leading_values.end(), it->first.begin())) {
+    it = series.erase(it);
+  }
+}
+
 void Registry::clear(std::string_view name) {
   auto it = families_.find(name);
   NARAD_ASSERT(it != families_.end(), name);
   it->second.series.clear();
+}
+
+void Registry::expose_series(const Entry& family, std::string& out) {
+  const std::string& name = family.name;
+  if (family.type == Type::gauge && family.dropped) {
+    std::map<LabelValues, double> merged;
+    for (const auto& [values, cell] : family.series) {
+      const double value = cell->gauge.value();
+      const auto [at, first] = merged.try_emplace(blanked(values, *family.dropped), value);
+      if (first) continue;
+      at->second =
+          family.merge == Family::Merge::max ? std::max(at->second, value) : at->second + value;
+    }
+    for (const auto& [values, value] : merged) {
+      line(out, name, "", label_text(family.labels, values, family.dropped), number(value));
+    }
+    return;
+  }
+  for (const auto& [values, cell] : family.series) {
+    const std::string labels = label_text(family.labels, values, family.dropped);
+    if (family.type == Type::counter) {
+      line(out, name, "", labels, number(cell->counter.value()));
+    } else if (family.type == Type::gauge) {
+      line(out, name, "", labels, number(cell->gauge.value()));
+    } else {
+      std::uint64_t below = 0;
+      const auto& counts = cell->histogram->counts();
+      for (std::size_t i = 0; i < counts.size(); ++i) {
+        below += counts[i];
+        const std::string bound = i < family.buckets.size() ? number(family.buckets[i]) : "+Inf";
+        line(out, name, "_bucket", label_text(family.labels, values, family.dropped, "le", bound),
+             std::to_string(below));
+      }
+      line(out, name, "_sum", labels, number(cell->histogram->sum()));
+      line(out, name, "_count", labels, std::to_string(below));
+    }
+  }
 }
 
 std::string Registry::expose() const {
@@ -167,25 +244,7 @@ std::string Registry::expose() const {
     out += "# TYPE " + name + " ";
     out += kTypes[static_cast<std::size_t>(family.type)];
     out += '\n';
-    for (const auto& [values, cell] : family.series) {
-      const std::string labels = label_text(family.labels, values);
-      if (family.type == Type::counter) {
-        line(out, name, "", labels, number(cell->counter.value()));
-      } else if (family.type == Type::gauge) {
-        line(out, name, "", labels, number(cell->gauge.value()));
-      } else {
-        std::uint64_t below = 0;
-        const auto& counts = cell->histogram->counts();
-        for (std::size_t i = 0; i < counts.size(); ++i) {
-          below += counts[i];
-          const std::string bound = i < family.buckets.size() ? number(family.buckets[i]) : "+Inf";
-          line(out, name, "_bucket", label_text(family.labels, values, "le", bound),
-               std::to_string(below));
-        }
-        line(out, name, "_sum", labels, number(cell->histogram->sum()));
-        line(out, name, "_count", labels, std::to_string(below));
-      }
-    }
+    expose_series(family, out);
   }
   return out;
 }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +25,8 @@ struct Family {
   std::string_view help;
   std::vector<std::string_view> labels;
   std::vector<double> buckets;
+  // How Registry::drop_label() combines the series of a gauge.
+  enum class Merge : std::uint8_t { sum, max } merge = Merge::sum;
 };
 
 class Counter {
@@ -73,6 +76,13 @@ class Registry {
   // that is not declared yet. `family` and its texts are copied.
   void declare(const Family& family);
 
+  // Publishes every family without the label `label`. Counters and histograms that differ only in
+  // it share one cell, so their totals do not fall when a value of the label goes out of use; do
+  // not call set_total() on them. Gauges keep their own cells, and expose() combines them.
+  // REQUIRES: all families are declared, those with the label have no series yet, and this is the
+  // first call.
+  void drop_label(std::string_view label);
+
   // The cell of one series, made on first use. REQUIRES: declared, of that type, as many values as
   // labels.
   Counter& counter(std::string_view name, const LabelValues& values = {});
@@ -81,6 +91,11 @@ class Registry {
 
   // Removes every series in which label `label` has that value, in all families.
   void remove_series(std::string_view label, std::string_view value);
+  // Removes the series whose first labels are `labels` and have `values`, in all families. The cost
+  // does not depend on the number of other series.
+  void remove_leading(const std::vector<std::string_view>& labels, const LabelValues& values);
+  // Like remove_leading(), for one family.
+  void remove(std::string_view name, const LabelValues& leading_values);
   // Removes all series of one family (gauges that are set anew as a whole).
   void clear(std::string_view name);
 
@@ -99,8 +114,11 @@ class Registry {
     std::string help;
     std::vector<std::string> labels;
     std::vector<double> buckets;
+    Family::Merge merge = Family::Merge::sum;
+    std::optional<std::size_t> dropped;  // index of the label that is not published
     std::map<LabelValues, std::unique_ptr<Series>> series;
   };
+  static void expose_series(const Entry& family, std::string& out);
   Entry& entry(std::string_view name, Type type);
   Series& series(std::string_view name, Type type, const LabelValues& values);
 

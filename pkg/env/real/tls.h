@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 
+#include "pkg/base/ids.h"
 #include "pkg/env/net.h"
 
 namespace narad {
@@ -52,6 +53,12 @@ class TlsContext {
   // like load().
   static Result<std::shared_ptr<const TlsContext>> trust(const TlsTrust& trust);
 
+  // Returns when this side's own certificate expires. REQUIRES: created by load().
+  UnixMillis certificate_expiry() const;
+  // Returns when the first of the CAs in ca_file and of the intermediate certificates expires, or 0
+  // if there are none.
+  UnixMillis ca_expiry() const;
+
   void* native() const { return context_; }  // SSL_CTX
   // Returns the name to send as the Server Name Indication (SNI), or an empty string for none.
   const std::string& server_name() const { return server_name_; }
@@ -77,6 +84,7 @@ class TlsNet final : public Net {
   Result<std::unique_ptr<Listener>> listen(const Endpoint& at) override;
   void connect(const Endpoint& to, StreamHandler handler) override;
 
+  const TlsContext& context() const { return **context_; }
   // Uses `context` for new connections. Open connections keep their current one.
   void replace(std::shared_ptr<const TlsContext> context) { *context_ = std::move(context); }
 

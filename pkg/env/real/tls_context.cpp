@@ -3,8 +3,11 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <ctime>
+#include <vector>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -65,6 +68,12 @@ Error unusable(std::string_view what, const std::string& file, std::string_view 
 Result<void> load_ca(SSL_CTX* ssl, const std::string& file) {
   if (SSL_CTX_load_verify_file(ssl, file.c_str()) == 1) return ok();
   return unusable("the CA", file, cause_of_failure(file, "CERTIFICATE"));
+}
+
+UnixMillis expiry_of(const X509* certificate) {
+  std::tm time{};
+  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &time) != 1) return UnixMillis(0);
+  return UnixMillis(std::int64_t{timegm(&time)} * 1000);
 }
 
 }  // namespace
@@ -129,6 +138,27 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files
   NARAD_TRY(load_ca(ssl, files.ca_file));
   SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return context;
+}
+
+UnixMillis TlsContext::certificate_expiry() const {
+  return expiry_of(SSL_CTX_get0_certificate(static_cast<SSL_CTX*>(context_)));
+}
+
+UnixMillis TlsContext::ca_expiry() const {
+  auto* ssl = static_cast<SSL_CTX*>(context_);
+  std::vector<UnixMillis> times;
+  const auto collect = [&](const STACK_OF(X509) * certificates) {
+    for (int i = 0; i < sk_X509_num(certificates); ++i) {
+      times.push_back(expiry_of(sk_X509_value(certificates, i)));
+    }
+  };
+  STACK_OF(X509)* intermediates = nullptr;
+  SSL_CTX_get0_chain_certs(ssl, &intermediates);
+  collect(intermediates);
+  STACK_OF(X509)* trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ssl));
+  collect(trusted);
+  sk_X509_pop_free(trusted, X509_free);
+  return times.empty() ? UnixMillis(0) : std::ranges::min(times);
 }
 
 Result<void> check_certificate(const TlsFiles& files) {

@@ -1,0 +1,36 @@
+// The commands of docs/operate/monitoring.md, and the expiry times that the metrics report.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <ctime>
+
+#include "cmd/narad/e2e/manual_page.h"
+#include "pkg/env/real/test_certificates.h"
+
+namespace narad::e2e {
+namespace {
+
+using ::testing::HasSubstr;
+
+TEST(MonitoringPage, BacklogAfterARestart_IsInTheMetricsAndTheApi) {
+  const Ran ran = run_page("docs/operate/monitoring.md");
+  ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out, HasSubstr(R"(narad_consumer_lag_messages{topic="orders"} 2)"));
+  EXPECT_THAT(ran.out, HasSubstr(R"("partitions":3,"partitions_unavailable":0,"backlog":2,)"));
+}
+
+TEST(CertificateExpiry, LeafAndCa_AreReadFromTheLoadedFiles) {
+  constexpr long kDay = 86'400;
+  const std::int64_t before = std::time(nullptr);
+  narad::testing::CertificateAuthority ca("expiry");  // valid for an hour
+  const auto context = TlsContext::load(ca.issue("node", kDay)).value();
+  const std::int64_t after = std::time(nullptr);
+  const auto between = [&](std::int64_t seconds) {
+    return ::testing::AllOf(::testing::Ge(before + seconds), ::testing::Le(after + seconds));
+  };
+  EXPECT_THAT(context->certificate_expiry().value() / 1000, between(kDay));
+  EXPECT_THAT(context->ca_expiry().value() / 1000, between(3600));
+}
+
+}  // namespace
+}  // namespace narad::e2e

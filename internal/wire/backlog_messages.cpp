@@ -1,0 +1,81 @@
+#include "internal/wire/backlog_messages.h"
+
+#include "internal/model/topic.h"
+#include "internal/wire/json_fields.h"
+#include "pkg/json/writer.h"
+
+namespace narad::wire {
+namespace {
+
+constexpr std::size_t kNameBytesMax = 255;
+constexpr std::size_t kQueryBytesMax = 4096;
+constexpr std::size_t kReportBytesMax = 16u << 20;
+
+void read_partitions(Fields& f, TopicBacklog& topic) {
+  f.each("partitions", kPartitionsMax, [&](json::Value v) {
+    Fields item(v);
+    PartitionBacklog& p = topic.partitions.emplace_back();
+    std::uint64_t index = 0;
+    item.number("partition", index, kPartitionsMax - 1)
+        .number("messages", p.messages)
+        .number("in_flight", p.in_flight)
+        .number("bytes", p.size_bytes)
+        .number("age_ms", p.oldest_age_ms);
+    p.partition = PartitionId(static_cast<std::uint32_t>(index));
+    if (!item.ok()) f.fail("partitions", item.problem());
+  });
+}
+
+}  // namespace
+
+std::string encode(const BacklogQuery& m) {
+  json::Writer w;
+  w.begin_object().member("first", m.first).member("last", m.last).end_object();
+  return w.take();
+}
+
+Result<BacklogQuery> decode_backlog_query(std::string_view body) {
+  const auto fields = [](Fields& f, BacklogQuery& m) {
+    f.text("first", m.first, kNameBytesMax).text("last", m.last, kNameBytesMax);
+    if (f.ok() && !validate_topic_name(m.first)) f.fail("first", "is not a topic name");
+    if (f.ok() && !validate_topic_name(m.last)) f.fail("last", "is not a topic name");
+  };
+  return decode_object<BacklogQuery>({"the backlog query", kQueryBytesMax}, body, fields);
+}
+
+std::string encode(const BacklogReport& m) {
+  json::Writer w;
+  w.begin_object().key("topics").begin_array();
+  for (const TopicBacklog& topic : m.topics) {
+    w.begin_object().member("topic", topic.topic);
+    w.member("incarnation", to_hex16(topic.incarnation.value())).key("partitions").begin_array();
+    for (const PartitionBacklog& p : topic.partitions) {
+      w.begin_object()
+          .member("partition", p.partition)
+          .member("messages", p.messages)
+          .member("in_flight", p.in_flight)
+          .member("bytes", p.size_bytes)
+          .member("age_ms", p.oldest_age_ms)
+          .end_object();
+    }
+    w.end_array().end_object();
+  }
+  w.end_array().end_object();
+  return w.take();
+}
+
+Result<BacklogReport> decode_backlog_report(std::string_view body) {
+  const auto fields = [](Fields& f, BacklogReport& m) {
+    f.each("topics", kBacklogTopicsMax, [&](json::Value v) {
+      Fields item(v);
+      TopicBacklog& topic = m.topics.emplace_back();
+      item.text("topic", topic.topic, kNameBytesMax).id("incarnation", topic.incarnation);
+      if (item.ok() && !validate_topic_name(topic.topic)) item.fail("topic", "is not a topic name");
+      read_partitions(item, topic);
+      if (!item.ok()) f.fail("topics", item.problem());
+    });
+  };
+  return decode_object<BacklogReport>({"the backlog report", kReportBytesMax}, body, fields);
+}
+
+}  // namespace narad::wire

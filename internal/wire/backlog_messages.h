@@ -1,0 +1,51 @@
+#pragma once
+// The bodies of POST /peer/v1/backlog, with which a node asks another for the backlog of its
+// partitions in a range of topics. They are JSON. Decoders return invalid_argument. Pure.
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pkg/base/ids.h"
+#include "pkg/base/result.h"
+
+namespace narad::wire {
+
+// The most topics in one report. A page of the topic list has at most half as many, which leaves
+// room for topics that only the responding node knows yet.
+inline constexpr std::size_t kBacklogTopicsMax = 2000;
+
+// Selects the topics whose names are in [first, last].
+struct BacklogQuery {
+  std::string first;
+  std::string last;
+  friend bool operator==(const BacklogQuery&, const BacklogQuery&) = default;
+};
+
+struct PartitionBacklog {
+  PartitionId partition{0};
+  std::uint64_t messages = 0;  // retained and not acked, including those in flight
+  std::uint64_t in_flight = 0;
+  std::uint64_t size_bytes = 0;
+  std::uint64_t oldest_age_ms = 0;  // by the owner's clock; 0 if there are no messages
+  friend bool operator==(const PartitionBacklog&, const PartitionBacklog&) = default;
+};
+
+struct TopicBacklog {
+  std::string topic;
+  Incarnation incarnation{0};
+  std::vector<PartitionBacklog> partitions;  // those that the node owns and has figures for
+  friend bool operator==(const TopicBacklog&, const TopicBacklog&) = default;
+};
+
+struct BacklogReport {
+  std::vector<TopicBacklog> topics;
+  friend bool operator==(const BacklogReport&, const BacklogReport&) = default;
+};
+
+std::string encode(const BacklogQuery& m);
+Result<BacklogQuery> decode_backlog_query(std::string_view body);
+std::string encode(const BacklogReport& m);
+Result<BacklogReport> decode_backlog_report(std::string_view body);
+
+}  // namespace narad::wire

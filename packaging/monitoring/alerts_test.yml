@@ -1,0 +1,402 @@
+# Fires each alert of alerts.yml, and checks that no other fires with it:
+#   promtool test rules packaging/monitoring/alerts_test.yml
+# A case marked "by topic" has the series of a node with metrics.per_partition=false.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: NaradNodeDown
+    interval: 1m
+    input_series:
+      - {series: 'up{job="narad",instance="n1"}', values: 0x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradNodeDown",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
+  - name: NaradMetricsStale
+    interval: 1m
+    input_series:
+      - {series: 'narad_poller_last_success_timestamp_seconds{job="narad",instance="n1",loop="backlog"}', values: 60x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 13m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMetricsStale",alertstate="firing",severity="warning",job="narad",instance="n1",loop="backlog"}', value: 1}
+  - name: NaradServerErrors
+    interval: 1m
+    input_series:
+      - {series: 'narad_http_requests_total{job="narad",instance="n1",route="POST /v1/topics",method="POST",status="503"}', values: 0+10x20}
+      - {series: 'narad_http_requests_total{job="narad",instance="n1",route="POST /v1/topics",method="POST",status="201"}', values: 0+90x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradServerErrors",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradConsumersBehind
+    interval: 1m
+    input_series:
+      - {series: 'narad_oldest_unconsumed_message_age_seconds{job="narad",instance="n1",topic="orders",partition="0"}', values: 901+60x10}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradConsumersBehind",alertstate="firing",severity="warning",job="narad",topic="orders"}', value: 1}
+  - name: NaradConsumersBehind by topic
+    interval: 1m
+    input_series:
+      - {series: 'narad_oldest_unconsumed_message_age_seconds{job="narad",instance="n1",topic="orders"}', values: 901+60x10}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradConsumersBehind",alertstate="firing",severity="warning",job="narad",topic="orders"}', value: 1}
+  - name: NaradMessagesExpiredUnacked
+    interval: 1m
+    input_series:
+      - {series: 'narad_consumer_dropped_messages{job="narad",instance="n1",topic="orders",partition="0"}', values: 0 40 40}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMessagesExpiredUnacked",alertstate="firing",severity="critical",job="narad",topic="orders"}', value: 1}
+  - name: NaradMessagesExpiredUnacked by topic
+    interval: 1m
+    input_series:
+      - {series: 'narad_consumer_dropped_messages{job="narad",instance="n1",topic="orders"}', values: 0 40 40}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMessagesExpiredUnacked",alertstate="firing",severity="critical",job="narad",topic="orders"}', value: 1}
+  - name: NaradRecordsUnreadable
+    interval: 1m
+    input_series:
+      - {series: 'narad_consumer_corrupt_skipped_total{job="narad",instance="n1",topic="orders",partition="0"}', values: _ _ 3 3}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradRecordsUnreadable",alertstate="firing",severity="critical",job="narad",instance="n1",topic="orders"}', value: 1}
+  - name: NaradRecordsUnreadable by topic
+    interval: 1m
+    input_series:
+      - {series: 'narad_consumer_corrupt_skipped_total{job="narad",instance="n1",topic="orders"}', values: _ _ 3 3}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradRecordsUnreadable",alertstate="firing",severity="critical",job="narad",instance="n1",topic="orders"}', value: 1}
+  - name: NaradDeadLettersBlocked
+    interval: 1m
+    input_series:
+      - {series: 'narad_dead_letter_blocked_messages{job="narad",instance="n1",topic="orders"}', values: 2x7}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDeadLettersBlocked",alertstate="firing",severity="warning",job="narad",instance="n1",topic="orders"}', value: 1}
+  - name: NaradIngressWalFailed
+    interval: 1m
+    input_series:
+      - {series: 'narad_ingress_wal_failed{job="narad",instance="n1"}', values: 1x3}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradIngressWalFailed",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
+  - name: NaradDispatchBehind
+    interval: 1m
+    input_series:
+      - {series: 'narad_ingress_dispatch_backlog_records{job="narad",instance="n1"}', values: 7x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDispatchBehind",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradMessagesRerouted
+    interval: 1m
+    input_series:
+      - {series: 'narad_dispatch_rerouted_total{job="narad",instance="n1"}', values: 0 0 5 5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMessagesRerouted",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradDiskAlmostFull
+    interval: 1m
+    input_series:
+      - {series: 'narad_disk_available_bytes{job="narad",instance="n1",path="/var/lib/narad"}', values: 5x10}
+      - {series: 'narad_disk_total_bytes{job="narad",instance="n1",path="/var/lib/narad"}', values: 100x10}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDiskAlmostFull",alertstate="firing",severity="warning",job="narad",instance="n1",path="/var/lib/narad"}', value: 1}
+  - name: NaradDiskSlow
+    interval: 1m
+    input_series:
+      - {series: 'narad_storage_fsync_duration_seconds_bucket{job="narad",instance="n1",topic="orders",partition="0",le="0.5"}', values: 0+50x20}
+      - {series: 'narad_storage_fsync_duration_seconds_bucket{job="narad",instance="n1",topic="orders",partition="0",le="1"}', values: 0+100x20}
+      - {series: 'narad_storage_fsync_duration_seconds_bucket{job="narad",instance="n1",topic="orders",partition="0",le="+Inf"}', values: 0+100x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDiskSlow",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradDiskSlow by topic
+    interval: 1m
+    input_series:
+      - {series: 'narad_storage_fsync_duration_seconds_bucket{job="narad",instance="n1",topic="orders",le="0.5"}', values: 0+50x20}
+      - {series: 'narad_storage_fsync_duration_seconds_bucket{job="narad",instance="n1",topic="orders",le="1"}', values: 0+100x20}
+      - {series: 'narad_storage_fsync_duration_seconds_bucket{job="narad",instance="n1",topic="orders",le="+Inf"}', values: 0+100x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDiskSlow",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradPartitionsRefuseCommits
+    interval: 1m
+    input_series:
+      - {series: 'narad_partitions_latched{job="narad",instance="n1"}', values: 1x3}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradPartitionsRefuseCommits",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
+  - name: NaradDataMissing
+    interval: 1m
+    input_series:
+      - {series: 'narad_disks_missing{job="narad",instance="n1"}', values: 0x5}
+      - {series: 'narad_partitions_data_missing{job="narad",instance="n1"}', values: 2x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDataMissing",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
+  - name: NaradCopiesQuarantined
+    interval: 1m
+    input_series:
+      - {series: 'narad_quarantined_copies{job="narad",instance="n1"}', values: 1x7}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradCopiesQuarantined",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradOrphanDirectories
+    interval: 1m
+    input_series:
+      - {series: 'narad_orphan_topic_dirs{job="narad",instance="n1"}', values: 1x62}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 61m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradOrphanDirectories",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradClockUntrusted
+    interval: 1m
+    input_series:
+      - {series: 'narad_clock_trusted{job="narad",instance="n1"}', values: 0x7}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradClockUntrusted",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradNoLeader
+    interval: 1m
+    input_series:
+      - {series: 'narad_raft_has_leader{job="narad",instance="n1"}', values: 0x3}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradNoLeader",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
+  - name: NaradLeaderUnstable
+    interval: 1m
+    input_series:
+      - {series: 'narad_raft_leader_changes_total{job="narad",instance="n1"}', values: 1+1x15}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 12m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradLeaderUnstable",alertstate="firing",severity="warning",job="narad"}', value: 1}
+  - name: NaradMemberDead
+    interval: 1m
+    input_series:
+      - {series: 'narad_cluster_members{job="narad",instance="n1",status="dead"}', values: 1x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMemberDead",alertstate="firing",severity="critical",job="narad"}', value: 1}
+  - name: NaradHeartbeatsFailing
+    interval: 1m
+    input_series:
+      - {series: 'narad_member_heartbeat_failures{job="narad",instance="n1"}', values: 9x4}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradHeartbeatsFailing",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradMetastoreStopped
+    interval: 1m
+    input_series:
+      - {series: 'narad_metastore_apply_stopped{job="narad",instance="n1"}', values: 1x2}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMetastoreStopped",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
+  - name: NaradMetastoreStalled
+    interval: 1m
+    input_series:
+      - {series: 'narad_metastore_apply_stalled{job="narad",instance="n1"}', values: 1x4}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMetastoreStalled",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
+  - name: NaradMetastoreLarge
+    interval: 1m
+    input_series:
+      - {series: 'narad_metastore_fsm_bytes{job="narad",instance="n1"}', values: 2000000000x17}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 16m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMetastoreLarge",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradCertificateExpiring
+    interval: 1m
+    input_series:
+      - {series: 'narad_raft_tls_cert_not_after_seconds{job="narad",instance="n1",kind="leaf"}', values: 864000x2}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradCertificateExpiring",alertstate="firing",severity="warning",job="narad",instance="n1",kind="leaf"}', value: 1}
+  - name: NaradMoveBlocked
+    interval: 1m
+    input_series:
+      - {series: 'narad_moves_blocked{job="narad",instance="n1",reason="source_dead"}', values: 1x12}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMoveBlocked",alertstate="firing",severity="warning",job="narad",instance="n1",reason="source_dead"}', value: 1}
+  - name: NaradMoveStalled
+    interval: 1m
+    input_series:
+      - {series: 'narad_moves_inflight{job="narad",instance="n1"}', values: 1x40}
+      - {series: 'narad_moves_bytes_total{job="narad",instance="n1"}', values: 500x40}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 35m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMoveStalled",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradPartitionForcePromoted
+    interval: 1m
+    input_series:
+      - {series: 'narad_moves_total{job="narad",instance="n1",outcome="force_promoted"}', values: _ _ 1 1}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradPartitionForcePromoted",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
+  - name: NaradDecommissionBlocked
+    interval: 1m
+    input_series:
+      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n3",reason="dead_owner"}', values: 1x65}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 61m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDecommissionBlocked",alertstate="firing",severity="warning",job="narad",node="n3"}', value: 1}
+  - name: NaradFanoutBehind
+    interval: 1m
+    input_series:
+      - {series: 'narad_fanout_lag_messages{job="narad",instance="n1",parent="orders",child="audit",partition="0"}', values: 20000x10}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradFanoutBehind",alertstate="firing",severity="warning",job="narad",parent="orders",child="audit"}', value: 1}
+  - name: NaradFanoutBehind by topic
+    interval: 1m
+    input_series:
+      - {series: 'narad_fanout_lag_messages{job="narad",instance="n1",parent="orders",child="audit"}', values: 20000x10}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradFanoutBehind",alertstate="firing",severity="warning",job="narad",parent="orders",child="audit"}', value: 1}
+  - name: NaradDelayedMessagesLate
+    interval: 1m
+    input_series:
+      - {series: 'narad_fanout_due_lag_seconds{job="narad",instance="n1",parent="orders",child="audit",partition="0"}', values: 60+60x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDelayedMessagesLate",alertstate="firing",severity="warning",job="narad",parent="orders",child="audit"}', value: 1}
+  - name: NaradDelayedMessagesLate by topic
+    interval: 1m
+    input_series:
+      - {series: 'narad_fanout_due_lag_seconds{job="narad",instance="n1",parent="orders",child="audit"}', values: 60+60x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDelayedMessagesLate",alertstate="firing",severity="warning",job="narad",parent="orders",child="audit"}', value: 1}
+  - name: NaradFanoutDroppedRecords
+    interval: 1m
+    input_series:
+      - {series: 'narad_fanout_child_dropped_messages{job="narad",instance="n1",parent="orders",child="audit"}', values: 4x15 9 9}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradFanoutDroppedRecords",alertstate="firing",severity="critical",job="narad",parent="orders",child="audit"}', value: 1}
+  - name: a healthy cluster
+    interval: 1m
+    input_series:
+      - {series: 'up{job="narad",instance="n1"}', values: 1x90}
+      - {series: 'narad_poller_last_success_timestamp_seconds{job="narad",instance="n1",loop="backlog"}', values: 0+60x90}
+      - {series: 'narad_http_requests_total{job="narad",instance="n1",route="POST /v1/topics",method="POST",status="503"}', values: 0+1x90}
+      - {series: 'narad_http_requests_total{job="narad",instance="n1",route="POST /v1/topics",method="POST",status="201"}', values: 0+99x90}
+      - {series: 'narad_oldest_unconsumed_message_age_seconds{job="narad",instance="n1",topic="orders",partition="0"}', values: 30x90}
+      - {series: 'narad_consumer_dropped_messages{job="narad",instance="n1",topic="orders",partition="0"}', values: 0x90}
+      - {series: 'narad_consumer_corrupt_skipped_total{job="narad",instance="n1",topic="orders",partition="0"}', values: 3x90}
+      - {series: 'narad_dead_letter_blocked_messages{job="narad",instance="n1",topic="orders"}', values: 0x90}
+      - {series: 'narad_ingress_wal_failed{job="narad",instance="n1"}', values: 0x90}
+      - {series: 'narad_ingress_dispatch_backlog_records{job="narad",instance="n1"}', values: 5+1x90}
+      - {series: 'narad_dispatch_rerouted_total{job="narad",instance="n1"}', values: 5x90}
+      - {series: 'narad_disk_available_bytes{job="narad",instance="n1",path="/var/lib/narad"}', values: 50x90}
+      - {series: 'narad_disk_total_bytes{job="narad",instance="n1",path="/var/lib/narad"}', values: 100x90}
+      - {series: 'narad_storage_fsync_duration_seconds_bucket{job="narad",instance="n1",topic="orders",partition="0",le="0.5"}', values: 0+100x90}
+      - {series: 'narad_storage_fsync_duration_seconds_bucket{job="narad",instance="n1",topic="orders",partition="0",le="1"}', values: 0+100x90}
+      - {series: 'narad_storage_fsync_duration_seconds_bucket{job="narad",instance="n1",topic="orders",partition="0",le="+Inf"}', values: 0+100x90}
+      - {series: 'narad_partitions_latched{job="narad",instance="n1"}', values: 0x90}
+      - {series: 'narad_disks_missing{job="narad",instance="n1"}', values: 0x90}
+      - {series: 'narad_partitions_data_missing{job="narad",instance="n1"}', values: 0x90}
+      - {series: 'narad_quarantined_copies{job="narad",instance="n1"}', values: 0x90}
+      - {series: 'narad_orphan_topic_dirs{job="narad",instance="n1"}', values: 0x90}
+      - {series: 'narad_clock_trusted{job="narad",instance="n1"}', values: 1x90}
+      - {series: 'narad_raft_has_leader{job="narad",instance="n1"}', values: 1x90}
+      - {series: 'narad_raft_leader_changes_total{job="narad",instance="n1"}', values: 1x40 2x50}
+      - {series: 'narad_cluster_members{job="narad",instance="n1",status="dead"}', values: 0x90}
+      - {series: 'narad_cluster_members{job="narad",instance="n1",status="alive"}', values: 3x90}
+      - {series: 'narad_member_heartbeat_failures{job="narad",instance="n1"}', values: 1x90}
+      - {series: 'narad_metastore_apply_stopped{job="narad",instance="n1"}', values: 0x90}
+      - {series: 'narad_metastore_apply_stalled{job="narad",instance="n1"}', values: 0x90}
+      - {series: 'narad_metastore_fsm_bytes{job="narad",instance="n1"}', values: 1000000x90}
+      - {series: 'narad_raft_tls_cert_not_after_seconds{job="narad",instance="n1",kind="leaf"}', values: 8640000x90}
+      - {series: 'narad_moves_blocked{job="narad",instance="n1",reason="source_dead"}', values: 0x90}
+      - {series: 'narad_moves_inflight{job="narad",instance="n1"}', values: 1x90}
+      - {series: 'narad_moves_bytes_total{job="narad",instance="n1"}', values: 0+500x90}
+      - {series: 'narad_moves_total{job="narad",instance="n1",outcome="completed"}', values: 0+1x90}
+      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n3",reason="dead_owner"}', values: 1x10 0x80}
+      - {series: 'narad_fanout_lag_messages{job="narad",instance="n1",parent="orders",child="audit",partition="0"}', values: 20000x90}
+      - {series: 'narad_fanout_due_lag_seconds{job="narad",instance="n1",parent="orders",child="audit",partition="0"}', values: 0x90}
+      - {series: 'narad_fanout_child_dropped_messages{job="narad",instance="n1",parent="orders",child="audit"}', values: 4x90}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 80m
+        exp_samples: []
