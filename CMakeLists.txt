@@ -76,7 +76,7 @@ endif()
 find_package(OpenSSL REQUIRED)
 # Always link RE2 statically. The shared library does not export the hooks that detect expensive matches.
 find_library(LIB_re2 libre2.a REQUIRED)
-foreach(lib sqlite3 zstd xxhash re2 cares crypt)
+foreach(lib sqlite3 z zstd xxhash re2 cares crypt)
   find_library(LIB_${lib} ${lib} REQUIRED)
   add_library(ext_${lib} INTERFACE)
   target_link_libraries(ext_${lib} INTERFACE ${LIB_${lib}})
@@ -267,8 +267,8 @@ foreach(dir
     pkg/raft pkg/raft/sim_test pkg/metrics pkg/config pkg/client
     internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
     internal/wire internal/metastore/sim_test internal/peer internal/plans internal/cluster internal/datadir internal/moves
-    internal/dispatch internal/security internal/api internal/storage internal/broker internal/moves/host
-    internal/fanout internal/salvage internal/quarantine internal/node internal/fsck internal/repair internal/recovery
+    internal/dispatch internal/security internal/ui internal/api internal/storage internal/broker internal/moves/host
+    internal/fanout internal/deadletter internal/salvage internal/quarantine internal/node internal/fsck internal/repair internal/recovery
     internal/simtest internal/tidy
     cmd/narad cmd/narad/e2e cmd/narad-demo cmd/narad-docs cmd/narad-sim)
   if(EXISTS ${CMAKE_SOURCE_DIR}/${dir}/CMakeLists.txt)

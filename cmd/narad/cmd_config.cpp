@@ -44,6 +44,8 @@ std::vector<std::string> start_up_problems(const Config& config) {
     if (at) check(setting, RealNet::check_listen_address(at.value()));
   };
   check_listener("http.addr", config.http.addr);
+  if (!config.http.metrics_addr.empty())
+    check_listener("http.metrics_addr", config.http.metrics_addr);
   if (!config.cluster.peers.empty()) check_listener("cluster.addr", config.cluster.addr);
   for (const ClusterPeer& peer : config.cluster.peers)
     check("cluster.peers", parse_endpoint(peer.addr));
@@ -72,6 +74,8 @@ std::vector<std::string> warnings_of(const Config& config) {
     warnings.push_back(cat("a duration in the http section is only ", format_duration(time),
                            ": a plain number means nanoseconds, so write a unit, as in \"20s\""));
   }
+  for (const std::string& setting : config.ignored)
+    warnings.push_back(cat(setting, " has no effect"));
   if (!config.cluster.secret.empty() && config.cluster.secret.size() < kSecretBytesMin) {
     warnings.emplace_back("the cluster secret is short; generate one with: openssl rand -hex 32");
   }

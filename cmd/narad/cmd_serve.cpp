@@ -86,6 +86,10 @@ class TlsEnv {
     env_.emplace(with_net(env, *net_));
     return ok();
   }
+  // REQUIRES: env() is not null.
+  node::CertificateExpiry expiry() const {
+    return {net_->context().certificate_expiry(), net_->context().ca_expiry()};
+  }
   // Null without certificates.
   Env* env() { return env_ ? &*env_ : nullptr; }
   // Loads renewed certificates for future connections. A reload cannot turn TLS on or off.
@@ -105,6 +109,12 @@ class TlsEnv {
 struct Certificates {
   TlsEnv http, cluster;
 };
+
+// A node that listens on all interfaces is reachable as localhost.
+std::string status_page_url(Endpoint at, bool tls) {
+  if (at.host.empty() || at.host == "0.0.0.0" || at.host == "::") at.host = "localhost";
+  return cat(tls ? "https://" : "http://", to_string(at), "/ui/");
+}
 
 // The banner that --dev prints once the node is listening. Without a terminal it prints nothing.
 struct Greeting {
@@ -216,6 +226,8 @@ Task<int> serve_until_stopped(Serving& s) {
   if (started && !s.node.http_endpoints().empty()) {
     const Endpoint at = s.node.http_endpoints().front();
     s.greeting.print(at);
+    NARAD_LOG_INFO(s.env.log, "status page",
+                   {"url", status_page_url(at, s.certificates.http.env() != nullptr)});
     // "Ready" means listening. A member becomes ready for clients only when its peers run too.
     s.listening = true;
     if (!s.stopping) notify(s, cat("READY=1\nSTATUS=Listening on ", to_string(at)));
@@ -277,6 +289,10 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   Runtime runtime(options);
   Env env = with_fs(runtime.env(), reserve);
   warn_of_unknown_variables(env.log, sources.input);
+  for (const std::string& setting : config.value().ignored) {
+    NARAD_LOG_WARN(env.log, "this setting is accepted for compatibility and has no effect",
+                   {"setting", setting});
+  }
   node::NodeOptions node_options = options_for_this_host(env);
   node_options.reserve = &reserve;
   node_options.password_keeper = &password_file;
@@ -289,6 +305,9 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   }
   node_options.http_env = certificates.http.env();
   node_options.cluster_env = certificates.cluster.env();
+  if (node_options.cluster_env != nullptr) {
+    node_options.cluster_certificates = [&certificates] { return certificates.cluster.expiry(); };
+  }
   Serving serving(runtime, env, certificates, std::move(sources), std::move(greeting),
                   config.value(), std::move(node_options));
   serving.bad_config_status = bad_config_status;

@@ -14,19 +14,14 @@ int main(int argc, char** argv) {
   // The binary is static, so it must not load the configuration of the system's OpenSSL.
   OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
   std::vector<std::string> words(argv + (argc > 0 ? 1 : 0), argv + argc);
-  bool serving = !words.empty() && words[0] == "serve";
-  if (serving) words = go_flag_words(words);
+  if (!words.empty() && words[0] == "serve") words = go_flag_words(words);
   Terminal terminal;
   Parsed parsed = parse(words);
   if (parsed.arguments) {
     int status = parsed.arguments->command().run(*parsed.arguments, terminal);
     return status == 0 && terminal.out_failed() ? 1 : status;
   }
-  if (serving) {
-    terminal.err(parsed.out);
-  } else {
-    terminal.out(parsed.out);
-  }
+  terminal.out(parsed.out);
   if (!parsed.err.empty()) terminal.err(narad::cat("narad: ", parsed.err, "\n"));
   return parsed.status;
 }

@@ -36,7 +36,8 @@ bool is_read(http::Method method) {
 }
 
 bool refuses_large(const RouteSpec& spec) {
-  return spec.handler == produce || spec.handler == produce_batch;
+  return spec.handler == produce || spec.handler == produce_batch ||
+         spec.handler == produce_json_batch;
 }
 
 // Returns whether the request needs a topic or a partition that is not in `view`.
@@ -128,6 +129,7 @@ std::vector<RouteSpec> route_table(const Options& options) {
   return {
       {"POST /v1/topics", create_topic, json, Right::create_named, "create_topic"},
       {"GET /v1/topics", list_topics, json, Right::any_user},
+      {"GET /v1/backlog", list_backlog, json, Right::any_user},
       {"GET /v1/topics/{topic}", get_topic, json, Right::any_user},
       {"PATCH /v1/topics/{topic}", change_topic, json, Right::manage_when_read, "change_topic"},
       {"DELETE /v1/topics/{topic}", delete_topic, json, Right::manage, "delete_topic"},
@@ -139,6 +141,8 @@ std::vector<RouteSpec> route_table(const Options& options) {
       {"POST /v1/topics/{topic}/produce", produce, body_of(kMessageBytesMax), Right::produce},
       {"POST /v1/topics/{topic}/produce:batch", produce_batch, body_of(options.max_batch_bytes),
        Right::produce},
+      {"POST /v1/topics/{topic}/produce/batch", produce_json_batch,
+       body_of(options.max_batch_bytes), Right::produce},
       {"GET /v1/topics/{topic}/consume", consume, long_poll(), Right::consume},
       {"POST /v1/topics/{topic}/ack", ack, json, Right::consume},
       {"POST /v1/topics/{topic}/ack:batch", ack_batch, json, Right::consume},
@@ -154,6 +158,8 @@ std::vector<RouteSpec> route_table(const Options& options) {
        "cluster.decommission", kHasDryRun},
       {"DELETE /v1/cluster/members/{id}/decommission", cancel_decommission, json, Right::admin,
        "cluster.decommission.cancel"},
+      {"POST /v1/cluster/members/{id}/forget", forget_server, json, Right::admin,
+       "cluster.member.forget"},
       {"GET /v1/cluster/members/{id}/safe-to-stop", safe_to_stop, json, Right::any_user},
       {"POST /v1/cluster/members/{id}/safe-to-stop", hold_for_stop, json, Right::admin,
        "cluster.member.hold"},
@@ -254,6 +260,10 @@ std::vector<RouteSpec> route_table(const Options& options) {
       {"GET /v1/cluster/features", get_features, json, Right::any_user},
       {"POST /v1/cluster/features/raise", raise_features, json, Right::admin,
        "cluster.features.raise"},
+      {"GET /v1/whoami", whoami, json, Right::any_user},
+      {"GET /ui", redirect_to_status_page, json, Right::anybody},
+      {"GET /ui/", status_page, json, Right::anybody},
+      {"GET /ui/{file}", status_page_file, json, Right::anybody},
       {"GET /healthz", healthz, json, Right::anybody},
       {"GET /readyz", readyz, json, Right::anybody},
       {"GET /metrics", metrics_text, json, Right::anybody},
@@ -284,6 +294,7 @@ Api::Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
           std::make_unique<Context>(env, broker, admin, security, registry, std::move(options))),
       routes_(std::move(routes)) {
   for (std::size_t i = 0; i < routes_.size(); ++i) {
+    routes_[i].right = right_under(context_->options, routes_[i].pattern, routes_[i].right);
     router_.add(routes_[i].pattern, static_cast<int>(i), routes_[i].options);
   }
 }
@@ -298,7 +309,7 @@ http::Admit Api::admit() const {
   return [place = http::admit_with(router_), &context = *context_](http::Request& r) {
     http::Admission admission = place(r);
     // Memory for request bodies is shared, so unauthenticated clients may send only small bodies.
-    if (requires_login(context.security, r)) {
+    if (requires_login(context.security, context.options, r)) {
       admission.before_large_body = [&context](const http::Request& request) {
         return refuse_unauthenticated(context, request);
       };
@@ -384,9 +395,10 @@ Task<http::Response> Api::handle(http::Request&& request) {
   request.context = call;
   http::Response response;
   std::optional<http::Response> refusal = refuse_browser(request);
-  if (!refusal && requires_login(security, request)) {
+  if (!refusal && requires_login(security, context_->options, request)) {
     refusal = co_await admit_request(security, context_->env, request, *call);
   }
+  if (!refusal) refusal = check_needs_preflight(context_->options, request);
   if (refusal) {
     route = nullptr;  // none was reached
     response = std::move(*refusal);

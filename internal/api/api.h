@@ -60,7 +60,7 @@ class Api {
 
   std::unique_ptr<Context> context_;
   http::Router router_;
-  const std::vector<RouteSpec> routes_;  // by route id
+  std::vector<RouteSpec> routes_;  // by route id
 };
 
 }  // namespace narad::api

@@ -40,9 +40,7 @@ class NullBroker final : public Broker, public Admin {
   Task<Result<Topic>> create_topic(metastore::TopicSpec) override { co_return no(); }
   Task<Result<Topic>> alter_topic(std::string, metastore::TopicPatch) override { co_return no(); }
   Task<Result<void>> delete_topic(std::string) override { co_return no(); }
-  Task<Result<void>> put_schema(std::string, Incarnation, std::uint32_t, std::string) override {
-    co_return no();
-  }
+  Task<Result<void>> put_schema(metastore::PutSchema) override { co_return no(); }
   Task<Result<std::vector<PartitionStat>>> partition_stats(std::string,
                                                            std::optional<PartitionId>) override {
     co_return no();
@@ -65,12 +63,12 @@ class NullBroker final : public Broker, public Admin {
     co_return out;
   }
   Task<Result<std::optional<StoredRecord>>> replay(ReplayRequest) override { co_return no(); }
-  Task<Result<void>> settle(std::string, Incarnation, ReceiptHandle, SettleMode) override {
+  Task<Result<void>> settle(std::string, Incarnation, ReceiptHandle, Settlement) override {
     co_return ok();
   }
   Task<std::vector<Result<void>>> settle_batch(std::string, Incarnation,
                                                std::vector<ReceiptHandle> handles,
-                                               SettleMode) override {
+                                               Settlement) override {
     co_return std::vector<Result<void>>(handles.size(), ok());
   }
   Task<Result<metastore::StartAnswer>> start_move(metastore::MoveRequest) override {
@@ -95,6 +93,7 @@ class NullBroker final : public Broker, public Admin {
   Task<std::vector<DrainVerdict>> drains() override { co_return std::vector<DrainVerdict>(); }
   Task<Result<DrainVerdict>> drain_verdict(std::string, bool) override { co_return no(); }
   Task<Result<DrainOutcome>> decommission(std::string, bool) override { co_return no(); }
+  Task<Result<ForgottenServer>> forget_server(std::string) override { co_return no(); }
   Task<Result<>> cancel_decommission(std::string) override { co_return no(); }
   Task<QuarantineByNode> quarantine(std::vector<std::string>, Nanos) override {
     co_return QuarantineByNode();

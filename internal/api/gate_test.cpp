@@ -34,15 +34,21 @@ struct Secured : SecuredFixture {
 
 using http::Method;
 
-TEST(Login, NoOrWrongCredentials_AnswerOneAndTheSame401) {
+TEST(Login, NoOrWrongCredentials_Are401AndRevealNoUserNames) {
   Secured f;
   for (const char* header : {"", "Basic", "Basic ???", "Bearer x",
                              "Basic YWRtaW46bm8=", "Basic bm9ib2R5OnB3", "Basic YWRtaW4="}) {
     f.headers["Authorization"] = header;
     const auto response = f.get("/v1/topics");
     EXPECT_EQ(response.status, 401) << header;
-    EXPECT_EQ(response.body, "{\"error\":\"authentication required\"}\n") << header;
-    EXPECT_EQ(response.headers.get("WWW-Authenticate"), "Basic realm=\"narad\"") << header;
+    const bool tried = header == security::basic_header("admin", "no") ||
+                       header == security::basic_header("nobody", "pw");
+    EXPECT_EQ(response.body,
+              cat(R"({"error":"authentication required")",
+                  tried ? R"(,"hint":"the user name or password is wrong")" : "", "}\n"))
+        << header;
+    EXPECT_EQ(response.headers.get("WWW-Authenticate"), R"(Basic realm="narad", charset="UTF-8")")
+        << header;
   }
   f.headers.clear();
   EXPECT_EQ(f.get("/v1/topics").status, 401);
@@ -61,7 +67,7 @@ TEST(Login, UnknownPathsAndMethods_Need401First) {
   EXPECT_EQ(f.status(Method::put, "/v1/topics"), 405);
 }
 
-TEST(Login, ExactlyThreePaths_NeedNoneAndIgnoreWhatIsSent) {
+TEST(Login, HealthAndMetrics_NeedNoneAndIgnoreWhatIsSent) {
   Secured f;
   for (const char* header : {"", "garbled", "Basic YWRtaW46bm8="}) {
     f.headers["Authorization"] = header;
@@ -164,6 +170,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
   const std::vector<Case> cases{
       {"POST /v1/topics", "/v1/topics", R"({"name":"orders-new"})", {"creator"}},
       {"GET /v1/topics", "/v1/topics", "", everybody},
+      {"GET /v1/backlog", "/v1/backlog", "", everybody},
       {"GET /v1/topics/{topic}", "/v1/topics/orders", "", everybody},
       {"PATCH /v1/topics/{topic}", "/v1/topics/orders", R"({"retention_ms":-1})", {"owner"}},
       {"DELETE /v1/topics/{topic}", "/v1/topics/orders", "", {"owner"}},
@@ -177,6 +184,10 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        "",
        {"owner"}},
       {"POST /v1/topics/{topic}/produce", "/v1/topics/orders/produce", "x", {"producer"}},
+      {"POST /v1/topics/{topic}/produce/batch",
+       "/v1/topics/orders/produce/batch",
+       R"({"messages":[{"payload":1}]})",
+       {"producer"}},
       {"POST /v1/topics/{topic}/produce:batch",
        "/v1/topics/orders/produce:batch",
        "{\"value\":1}",
@@ -205,6 +216,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        "/v1/cluster/members/n1/decommission",
        "",
        {}},
+      {"POST /v1/cluster/members/{id}/forget", "/v1/cluster/members/n9/forget", "", {}},
       {"GET /v1/cluster/members/{id}/safe-to-stop", "/v1/cluster/members/n1/safe-to-stop", "",
        everybody},
       {"POST /v1/cluster/members/{id}/safe-to-stop", "/v1/cluster/members/n1/safe-to-stop", "", {}},
@@ -282,6 +294,10 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        "/v1/cluster/moves/orders/0/abort",
        "",
        {}},
+      {"GET /v1/whoami", "/v1/whoami", "", everybody},
+      {"GET /ui", "/ui", "", everybody},
+      {"GET /ui/", "/ui/", "", everybody},
+      {"GET /ui/{file}", "/ui/main.js", "", everybody},
       {"GET /healthz", "/healthz", "", everybody},
       {"GET /readyz", "/readyz", "", everybody},
       {"GET /metrics", "/metrics", "", everybody},

@@ -16,6 +16,7 @@ inline constexpr std::uint32_t kConsumeMax = 1'000;   // messages per response
 inline constexpr std::size_t kSettleMax = 1'000;      // handles per ack:batch request
 inline constexpr std::size_t kMovesShownMax = 1'000;  // ended moves per response
 
+class Backlogs;
 class Disks;
 
 struct Options {
@@ -30,7 +31,15 @@ struct Options {
   std::uint64_t response_bytes_max = std::uint64_t{256} << 20;  // total for all unsent responses
   std::vector<std::string> trusted_origins;  // exempt from the checks in browser_guard.h
   bool local_hosts_only = false;             // apply check_host(), for a development broker
-  Disks* disks = nullptr;                    // outlives the Api; null: the disk routes respond 503
+  // http.contract is 3: every request gets the answers of contract 3, and its access rules apply.
+  bool contract_3 = false;
+  bool metrics_on_api_port = true;       // false if /metrics has a listener of its own
+  bool metrics_unauthenticated = false;  // with contract 3, /metrics needs no login
+  // Limits for each user, or for each client address if security is off. 0: no limit.
+  std::uint32_t max_consumes_in_flight = 0;
+  std::uint32_t max_produces_in_flight = 0;
+  Disks* disks = nullptr;        // outlives the Api; null: the disk routes respond 503
+  Backlogs* backlogs = nullptr;  // outlives the Api; null: /v1/backlog responds 503
 };
 
 inline constexpr Nanos kWaitCeiling = std::chrono::seconds(30);

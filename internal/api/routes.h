@@ -8,7 +8,9 @@
 #include "internal/api/fanout.h"
 #include "internal/api/gate.h"
 #include "internal/api/http_metrics.h"
+#include "internal/api/in_flight_limit.h"
 #include "internal/api/options.h"
+#include "internal/api/request_body.h"
 #include "internal/api/response_budget.h"
 #include "internal/api/schemas.h"
 #include "pkg/http/message.h"
@@ -40,9 +42,23 @@ struct Context {
   HttpMetrics http_metrics;
   Fanout* fanout = nullptr;  // null: the lag of children is unknown
   SchemaCache schemas;
+  PayloadValidator validator{env, registry};
   ResponseBudget responses{options.response_bytes_max};
+  Decompression decompression{env};
+  InFlightLimit consumes{"http.max_consume_in_flight_per_identity", options.max_consumes_in_flight};
+  InFlightLimit produces{"http.max_produce_in_flight_per_identity", options.max_produces_in_flight};
+  // For each topic, a counter that selects the partition of the next message without a key.
+  std::map<Incarnation, std::uint64_t> keyless_turns;
   std::uint64_t generated_keys = 0;  // since the start of the process
 };
+
+// Whether the request has a non-empty X-Narad-Client header.
+bool has_client_header(const http::Request& request);
+// Whether the request gets the answers of contract 3 where the two contracts differ. Access rules
+// must use Options::contract_3 instead, because a client can leave the header out.
+inline bool uses_contract_3(const Context& context, const http::Request& request) {
+  return context.options.contract_3 || has_client_header(request);
+}
 
 // The handler of one route. The context outlives the task. Any co_await may take a long time, so
 // state that was read from the view before it may be stale afterwards.
@@ -68,6 +84,10 @@ Task<http::Response> list_topics(Context& context, http::Request request);
 Task<http::Response> get_topic(Context& context, http::Request request);
 Task<http::Response> change_topic(Context& context, http::Request request);
 Task<http::Response> delete_topic(Context& context, http::Request request);
+// schema_routes.cpp
+Task<http::Response> get_schema(Context& context, http::Request request);
+// backlog.cpp
+Task<http::Response> list_backlog(Context& context, http::Request request);
 // children.cpp
 Task<http::Response> attach_child(Context& context, http::Request request);
 Task<http::Response> list_children(Context& context, http::Request request);
@@ -79,6 +99,7 @@ Task<std::vector<ChildLag>> lag_of_children(Context& context, metastore::ViewPtr
 // produce.cpp
 Task<http::Response> produce(Context& context, http::Request request);
 Task<http::Response> produce_batch(Context& context, http::Request request);
+Task<http::Response> produce_json_batch(Context& context, http::Request request);
 // consume.cpp
 Task<http::Response> consume(Context& context, http::Request request);
 // ack.cpp
@@ -131,6 +152,7 @@ Task<http::Response> remove_quarantined(Context& context, http::Request request)
 // operations.cpp
 Task<http::Response> decommission(Context& context, http::Request request);
 Task<http::Response> cancel_decommission(Context& context, http::Request request);
+Task<http::Response> forget_server(Context& context, http::Request request);
 Task<http::Response> safe_to_stop(Context& context, http::Request request);
 Task<http::Response> hold_for_stop(Context& context, http::Request request);
 Task<http::Response> release_member(Context& context, http::Request request);
@@ -146,6 +168,11 @@ Task<http::Response> get_user(Context& context, http::Request request);
 Task<http::Response> delete_user(Context& context, http::Request request);
 Task<http::Response> set_user_grants(Context& context, http::Request request);
 Task<http::Response> set_user_password(Context& context, http::Request request);
+// status_page.cpp
+Task<http::Response> redirect_to_status_page(Context& context, http::Request request);
+Task<http::Response> status_page(Context& context, http::Request request);
+Task<http::Response> status_page_file(Context& context, http::Request request);
+Task<http::Response> whoami(Context& context, http::Request request);
 // health.cpp
 Task<http::Response> healthz(Context& context, http::Request request);
 Task<http::Response> readyz(Context& context, http::Request request);

@@ -102,7 +102,10 @@ class FakeBroker final : public Broker, public Admin {
     c.max_acked_ahead_per_partition = spec.max_acked_ahead_per_partition;
     c.created_at_s = 1'783'615'000;
     c.owner = spec.owner;
+    c.retries = spec.retries;
+    c.check_letter_case = spec.check_letter_case;
     c.schema = spec.schema;
+    c.strict_schema = spec.strict_schema;
     co_return topic_of(apply(c));
   }
   Task<Result<Topic>> alter_topic(std::string name, metastore::TopicPatch patch) override {
@@ -116,6 +119,7 @@ class FakeBroker final : public Broker, public Admin {
     c.max_in_flight_per_partition = patch.max_in_flight_per_partition;
     c.max_acked_ahead_per_partition = patch.max_acked_ahead_per_partition;
     c.partitions = patch.partitions;
+    c.retries = patch.retries;
     co_return topic_of(apply(c));
   }
   Task<Result<void>> delete_topic(std::string name) override {
@@ -125,11 +129,10 @@ class FakeBroker final : public Broker, public Admin {
     if (!result.done()) co_return metastore::to_error(result);
     co_return ok();
   }
-  Task<Result<void>> put_schema(std::string name, Incarnation incarnation, std::uint32_t version,
-                                std::string schema) override {
-    calls.push_back(cat("put_schema ", name, " ", version));
+  Task<Result<void>> put_schema(metastore::PutSchema version) override {
+    calls.push_back(cat("put_schema ", version.name, " ", version.version));
     if (before_put_schema) std::exchange(before_put_schema, {})();
-    auto result = apply(metastore::PutSchema{name, incarnation, version, schema});
+    auto result = apply(version);
     if (!result.done()) co_return metastore::to_error(result);
     co_return ok();
   }
@@ -150,6 +153,12 @@ class FakeBroker final : public Broker, public Admin {
       out.push_back(s);
     }
     co_return out;
+  }
+  std::optional<std::vector<PartitionStat>> partial_stats;  // not set: as partition_stats()
+  Task<Result<std::vector<PartitionStat>>> partial_partition_stats(
+      std::string topic, std::optional<PartitionId> partition) override {
+    if (partial_stats) co_return *partial_stats;
+    co_return co_await partition_stats(std::move(topic), partition);
   }
   // Returns the range of each partition of a parent. By default they are all empty.
   metastore::RangeReader read_ranges = empty_ranges;
@@ -198,16 +207,19 @@ class FakeBroker final : public Broker, public Admin {
     co_return std::optional<StoredRecord>(at->second);
   }
   Task<Result<void>> settle(std::string, Incarnation, ReceiptHandle handle,
-                            SettleMode mode) override {
-    co_return settle_one(handle, mode);
+                            Settlement how) override {
+    last_delay = how.delay;
+    co_return settle_one(handle, how.mode);
   }
   Task<std::vector<Result<void>>> settle_batch(std::string, Incarnation,
                                                std::vector<ReceiptHandle> handles,
-                                               SettleMode mode) override {
+                                               Settlement how) override {
+    last_delay = how.delay;
     std::vector<Result<void>> out;
-    for (const ReceiptHandle& h : handles) out.push_back(settle_one(h, mode));
+    for (const ReceiptHandle& h : handles) out.push_back(settle_one(h, how.mode));
     co_return out;
   }
+  std::optional<std::chrono::milliseconds> last_delay;  // of the latest settle call
   Task<Result<metastore::StartAnswer>> start_move(metastore::MoveRequest request) override {
     return metastore::start_move(*env, *proposer, std::move(request));
   }
@@ -258,6 +270,12 @@ class FakeBroker final : public Broker, public Admin {
   Task<Result<DrainOutcome>> decommission(std::string node, bool wal_lost) override {
     calls.push_back(cat("decommission ", node, wal_lost ? " wal_lost" : ""));
     co_return departure;
+  }
+  Result<ForgottenServer> forgotten =
+      Error(Errc::not_found, "the Raft configuration has no server");
+  Task<Result<ForgottenServer>> forget_server(std::string node) override {
+    calls.push_back(cat("forget ", node));
+    co_return forgotten;
   }
   Task<Result<>> cancel_decommission(std::string node) override {
     calls.push_back(cat("cancel ", node));

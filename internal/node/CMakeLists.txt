@@ -3,6 +3,6 @@ narad_directory(
     internal/model internal/wire internal/peer internal/metastore internal/partition
     internal/delivery internal/ingress internal/dispatch internal/security internal/api
     internal/raftnode internal/cluster internal/moves internal/moves/host
-    internal/datadir internal/storage internal/broker internal/fanout internal/quarantine internal/plans
+    internal/datadir internal/storage internal/broker internal/fanout internal/deadletter internal/quarantine internal/plans
   EXT json
   TEST_DEPS pkg/sim)

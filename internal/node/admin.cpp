@@ -112,6 +112,10 @@ Task<Result<>> Admin::cancel_decommission(std::string node) {
   return operations_.cancel(std::move(node));
 }
 
+Task<Result<ForgottenServer>> Admin::forget_server(std::string node) {
+  return operations_.forget(std::move(node));
+}
+
 Task<Result<StopVerdict>> Admin::safe_to_stop(std::string node) {
   return operations_.safe_to_stop(std::move(node));
 }

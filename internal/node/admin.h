@@ -57,6 +57,7 @@ class Admin final : public api::Admin {
   Task<Result<DrainVerdict>> drain_verdict(std::string node, bool wal_lost) override;
   Task<Result<DrainOutcome>> decommission(std::string node, bool wal_lost) override;
   Task<Result<>> cancel_decommission(std::string node) override;
+  Task<Result<ForgottenServer>> forget_server(std::string node) override;
   Task<Result<StopVerdict>> safe_to_stop(std::string node) override;
   Task<Result<StopVerdict>> hold_for_stop(std::string node, std::uint64_t hold_ms) override;
   Task<Result<>> release(std::string node) override;

@@ -10,15 +10,17 @@
 #include "internal/cluster/placement.h"
 #include "internal/datadir/disk_reserve.h"
 #include "internal/datadir/quarantine.h"
+#include "internal/deadletter/service.h"
 #include "internal/dispatch/source.h"
 #include "internal/metastore/features.h"
-#include "internal/moves/host/move_metrics.h"
 #include "internal/node/admin.h"
-#include "internal/node/balance_metrics.h"
 #include "internal/node/cluster_plane.h"
 #include "internal/node/descriptor_budget.h"
 #include "internal/node/disks.h"
 #include "internal/node/fanout_parts.h"
+#include "internal/node/http_options.h"
+#include "internal/node/metrics_listener.h"
+#include "internal/node/monitor.h"
 #include "internal/node/move_parts.h"
 #include "internal/node/node_metrics.h"
 #include "internal/node/plan_parts.h"
@@ -46,6 +48,7 @@ struct Node::Impl {
   Impl(Env& e, Config c, NodeOptions o)
       : env(e), config(std::move(c)), options(std::move(o)), stop_ended(e), tasks(e) {
     metrics::declare_narad_metrics(registry);
+    if (!config.metrics.per_partition) registry.drop_label("partition");
   }
 
   Task<Result<void>> start();
@@ -69,18 +72,17 @@ struct Node::Impl {
   Task<void> close_parts();
 
   wire::MoveReports move_reports() const {
-    return {moves->reports(), disk_use, options.release, storage->missing().size()};
+    wire::MoveReports r{moves->reports(), monitor->disk_use(), options.release,
+                        storage->missing().size()};
+    if (const auto s = drain ? drain->status() : wire::DrainStatus{}; s.wal_open) {
+      r.ingress = wire::IngressStatus{s.drain_id != RaftIndex(0), s.unanswered, s.wal_records};
+    }
+    return r;
   }
   Task<void> storage_loop();
   Task<void> refill_reserve();
   std::string why_unfit() const;
   moves::host::MoveHandlers move_handlers();
-  void count_idle_closed(std::size_t closed);
-  Task<void> metrics_loop();
-  Task<void> disk_metrics_loop();
-  Task<void> quarantine_loop();
-  Task<void> count_quarantined();
-  Task<void> count_orphans();
 
   api::Readiness readiness() const;
   bool replaced() const { return broker && plane && plane->membership().heartbeats().replaced(); }
@@ -110,14 +112,15 @@ struct Node::Impl {
   std::unique_ptr<MoveParts> moves;   // outlives the partitions, which use its gates
   std::unique_ptr<storage::Partitions> partitions;
   std::unique_ptr<storage::StorageWatch> storage;
+  std::unique_ptr<Monitor> monitor;
   std::unique_ptr<Disks> disks;
   std::unique_ptr<ingress::Ingress> ingress;
   std::unique_ptr<quarantine::Service> copies;
   std::unique_ptr<RestoreWatch> restore;  // null on a node without peers
   std::unique_ptr<FanoutParts> fanout;
+  std::unique_ptr<deadletter::Service> dead_letters;
   std::unique_ptr<broker::LocalBroker> local;
   std::unique_ptr<broker::LongPollNotifier> notifier;
-  wire::DiskUse disk_use;  // as last measured for the metrics
   std::unique_ptr<broker::Drain> drain;
   std::unique_ptr<broker::Broker> broker;
   std::unique_ptr<Admin> admin;
@@ -126,6 +129,7 @@ struct Node::Impl {
   std::unique_ptr<Source> source;
   std::unique_ptr<dispatch::Dispatcher> dispatcher;
   std::shared_ptr<security::Security> security;
+  std::unique_ptr<MetricsListener> metrics_listener;  // null without http.metrics_addr
   std::unique_ptr<api::Api> api;
   std::unique_ptr<http::Server> server;
   TaskGroup tasks;
@@ -140,6 +144,7 @@ Task<void> Node::stop() { return impl_->stop(); }
 api::Broker& Node::broker() { return *impl_->broker; }
 api::Admin& Node::admin() { return *impl_->admin; }
 plans::Service& Node::plans() { return impl_->plans->service(); }
+api::Backlogs& Node::backlogs() { return impl_->monitor->backlogs(); }
 api::Disks& Node::disks() { return *impl_->disks; }
 api::Fanout& Node::fanout_lag() { return impl_->fanout->lag(); }
 bool Node::has_disk(const std::string& id) const {
@@ -164,9 +169,6 @@ constexpr std::uint64_t kChecksPerRefill = 5;
 constexpr Nanos kPeerGrace = std::chrono::seconds(2);  // for requests of other nodes
 constexpr Nanos kReadyAnyway = std::chrono::seconds(60);
 constexpr Nanos kMembershipPoll = std::chrono::seconds(1);
-constexpr Nanos kMetricsRefresh = std::chrono::seconds(5);
-constexpr std::uint64_t kRefreshesPerSize = 6;
-constexpr Nanos kQuarantineScanInterval = std::chrono::minutes(1);
 
 // If certificates are configured, the caller must supply an Env with TLS. Otherwise passwords would
 // cross the network in clear text while the operator believes them encrypted.
@@ -192,42 +194,10 @@ Result<Endpoint> http_endpoint(Env& env, const Config& config) {
   return at;
 }
 
-// Health and metrics routes are served even if the node is not ready or is at its connection limit.
-bool is_always_served(std::string_view path) {
-  return path == "/healthz" || path == "/readyz" || path == "/metrics";
-}
-
 std::string joined(const std::vector<std::string>& reasons) {
   std::string text;
   for (const std::string& reason : reasons) text += (text.empty() ? "" : "; ") + reason;
   return text;
-}
-
-api::Options api_options(const Config& config, const NodeOptions& node) {
-  api::Options options;
-  options.response_bytes_max = node.response_bytes;
-  options.default_partitions = config.topic.default_partitions;
-  options.max_partitions = config.topic.max_partitions;
-  options.default_retention_ms = config.topic.default_retention_age_ms;
-  options.default_visibility_timeout_ms = config.topic.default_visibility_timeout_ms;
-  options.default_max_in_flight = config.topic.default_max_in_flight_per_partition;
-  options.default_max_acked_ahead = config.topic.default_max_acked_ahead_per_partition;
-  options.max_consume_wait = config.http.max_consume_wait;
-  options.max_batch_bytes = config.http.max_batch_bytes;
-  options.trusted_origins = config.http.trusted_origins;
-  options.local_hosts_only = config.http.local_hosts_only;
-  return options;
-}
-
-security::Options security_options(const Config& config, const NodeOptions& node) {
-  security::Options options;
-  options.password_keeper = node.password_keeper;
-  options.enabled = config.security.enabled;
-  options.admin_password = config.security.admin_password;
-  options.requests_per_second = config.limits.requests_per_second;
-  options.bytes_per_second = config.limits.bytes_per_second;
-  options.audit_file = config.audit.file;
-  return options;
 }
 
 }  // namespace
@@ -340,7 +310,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
   if (ClusterPlane::wanted(config)) {
     Env& net_env = options.cluster_env != nullptr ? *options.cluster_env : env;
     plane = std::make_unique<ClusterPlane>(net_env, config, *data, options.release,
-                                           options.peer_body_bytes);
+                                           options.peer_body_bytes, registry);
   }
   metastore::MetastoreOptions how;
   how.node_id = data->identity().node_id;
@@ -462,6 +432,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   if (config.storage.codec == "zstd") {
     partition_options.log.compression = {seglog::Codec::zstd, compression_level_of(config.storage)};
   }
+  // A tenth of the limit leaves the rest for the write and the sync.
+  partition_options.ack_sync_interval =
+      Nanos(std::chrono::milliseconds(config.storage.consumer_offset_commit_interval_ms)) / 10;
   partition_options.idle_close = std::chrono::milliseconds(config.storage.idle_log_eviction_ms);
   partition_options.read_ahead_bytes = options.read_ahead_bytes;
   partition_options.cache_bytes = options.cache_bytes;
@@ -474,12 +447,14 @@ Task<Result<void>> Node::Impl::open_parts() {
   partition_options.opened = [this](const storage::OpenPartition& partition) {
     if (restore) restore->on_opened(partition);
     if (fanout) fanout->opened(partition);
+    monitor->opened(partition);
   };
   partition_options.timed = [this](const TopicPartition& id, DiskWork work, Nanos took) {
     publisher.timed(id, work, took);
     if (work == DiskWork::sync) moves->on_commit(took);
   };
-  partition_options.retained = std::bind_front(&NodeMetrics::retained, &publisher);
+  partition_options.retained = [this](const auto&... what) { monitor->retained(what...); };
+  partition_options.retention_failed = [this](const auto& id) { monitor->retention_failed(id); };
   moves = std::make_unique<MoveParts>(env, config, *data, *metastore, plane.get(), options.moves);
   partition_options.gate = [this](const TopicPartition& id, const Assignment& row) {
     return moves->gate(id, row);
@@ -487,6 +462,8 @@ Task<Result<void>> Node::Impl::open_parts() {
   partitions =
       std::make_unique<storage::Partitions>(env, std::move(partition_options), *data, *metastore);
   storage = std::make_unique<storage::StorageWatch>(env, *data, *partitions, *metastore);
+  monitor = std::make_unique<Monitor>(env, Monitor::Parts{config, options, registry, publisher,
+                                                          *metastore, *partitions, plane.get()});
   disks = std::make_unique<Disks>(env, *data, *metastore, *partitions,
                                   plane ? &plane->caller() : nullptr);
   if (plane) disks->add_route(plane->server());
@@ -546,6 +523,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   open_admin();
   start_dispatching();
   fanout->start(*broker);
+  dead_letters = std::make_unique<deadletter::Service>(
+      env, node_id, deadletter::Service::Uses{*metastore, *local, *broker, registry},
+      options.wrap_dead_letter_target);
   co_return ok();
 }
 
@@ -594,30 +574,28 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   NARAD_CO_TRY(co_await security->start());
   api::Options how = api_options(config, options);
   how.disks = disks.get();
+  how.backlogs = &monitor->backlogs();
+  if (!config.http.metrics_addr.empty()) {
+    metrics_listener = std::make_unique<MetricsListener>(
+        env, config,
+        std::make_unique<api::Api>(env, *broker, *admin, *security, registry,
+                                   MetricsListener::opened(how)));
+    NARAD_CO_TRY(metrics_listener->listen());
+  }
   api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry, std::move(how));
   api->set_fanout(fanout->lag());
   api->set_plans(plans->service());
-  http::ServerOptions server_options;
-  server_options.read_timeout = config.http.read_timeout;
-  server_options.write_timeout = config.http.write_timeout;
-  server_options.idle_timeout = config.http.idle_timeout;
-  server_options.connections_max = config.http.max_connections;
+  http::ServerOptions server_options = http_server_options(config, options);
   server_options.connections_allowed = [this] {
     return descriptors.connections_max(partitions->open_count());
   };
   server_options.turned_away_max = descriptors.turned_away_max();
-  server_options.served_when_full = is_always_served;
   if (const std::uint64_t most = descriptors.connections_max(0);
-      most < config.http.max_connections) {
+      most < server_options.connections_max) {
     NARAD_LOG_INFO(env.log,
                    "the limit on open files allows fewer connections than http.max_connections",
                    {"open_files", env.process.descriptor_limit()}, {"connections", most});
   }
-  // Three batches of the largest size always fit at once (see pkg/http/server.h).
-  server_options.buffered_bytes_max =
-      std::max<std::size_t>(options.request_body_bytes,
-                            std::size_t{4} * static_cast<std::size_t>(config.http.max_batch_bytes));
-  server_options.header_bytes_max = static_cast<std::size_t>(config.http.max_header_bytes);
   // Until this node has caught up with the metadata, "no such topic" could be wrong.
   auto handler = [this, inner = api->handler()](http::Request&& request) {
     if (ready || is_always_served(request.path())) return inner(std::move(request));
@@ -651,16 +629,19 @@ void Node::Impl::start_loops() {
   tasks.spawn("storage watch", storage_loop());
   tasks.spawn("disk drains", disks->run());
   if (restore) tasks.spawn("restore watch", restore->run());
+  storage::RetentionOptions retention;
+  retention.interval = config.timing.retention_check;
+  retention.metadata_is_stale = [this] { return plane && !metastore->caught_up(); };
+  retention.closed_interval = std::chrono::milliseconds(config.storage.cold_retention_walk_ms);
   tasks.spawn("retention", storage::retention_loop(env, *data, *partitions, *metastore, *clock,
-                                                   {config.timing.retention_check, [this] {
-                                                      return plane && !metastore->caught_up();
-                                                    }}));
+                                                   std::move(retention)));
+  const auto count_closed = [this](std::size_t closed) {
+    registry.counter("narad_idle_logs_evicted_total").add(static_cast<double>(closed));
+  };
   tasks.spawn("idle partitions",
-              storage::idle_close_loop(env, *partitions, config.timing.idle_check,
-                                       [this](std::size_t closed) { count_idle_closed(closed); }));
-  tasks.spawn("metrics", metrics_loop());
-  if (server) tasks.spawn("disk metrics", disk_metrics_loop());  // served only over HTTP
-  tasks.spawn("quarantine", quarantine_loop());
+              storage::idle_close_loop(env, *partitions, config.timing.idle_check, count_closed));
+  monitor->start({ingress.get(), dispatcher.get(), moves.get(), clock.get(), security.get(),
+                  [this] { return plane ? plane->balance() : alone->balance(); }, storage.get()});
 }
 
 // Makes the node ready once it is a member and has caught up with the metadata.
@@ -738,6 +719,7 @@ api::Readiness Node::Impl::readiness() const {
   const raftnode::Status replica = metastore ? metastore->raft_status() : raftnode::Status();
   r.ready = ready && !shutting_down && !replica.fault && why_unfit().empty();
   r.shutting_down = shutting_down;
+  r.degraded = expired_certificates(options, env.clock.wall_millis());
   if (storage) r.data_lost = storage->data_dir_lost();
   // A failing replica has no leader or lags behind it however healthy the others are: report it
   // first.
@@ -787,77 +769,6 @@ api::Readiness Node::Impl::readiness() const {
   return r;
 }
 
-void Node::Impl::count_idle_closed(std::size_t closed) {
-  registry.counter("narad_idle_logs_evicted_total").add(static_cast<double>(closed));
-  registry.gauge("narad_open_partition_logs")
-      .set(static_cast<double>(partitions->open_now().size()));
-}
-
-Task<void> Node::Impl::metrics_loop() {
-  moves::host::MoveMetrics move_publisher(registry);
-  BalanceMetrics balance_publisher(registry);
-  for (;;) {
-    move_publisher.publish(moves->stats().runner, moves->reports(), metastore->view(), node_id());
-    balance_publisher.publish(plane ? plane->balance() : alone->balance());
-    publisher.publish(*metastore->view(), *partitions, *ingress, *dispatcher, clock->trusted());
-    publisher.publish_raft(metastore->raft_status());
-    registry.gauge("narad_cluster_feature_level")
-        .set(static_cast<double>(metastore->view()->feature_level));
-    auto space = [&fs = env.fs, root = data->root()] { return fs.space(root); };
-    if (auto available = co_await blocking(env, "disk space", std::move(space)); available) {
-      registry.gauge("narad_data_dir_available_bytes")
-          .set(static_cast<double>(available.value().available));
-      disk_use.available = available.value().available;
-      disk_use.total = available.value().total;
-    }
-    co_await sleep_for(env, kMetricsRefresh);
-  }
-}
-
-// Separate from metrics_loop(), which a slow disk must not block.
-Task<void> Node::Impl::disk_metrics_loop() {
-  for (std::uint64_t round = 0;; ++round) {
-    co_await publisher.publish_ages(env, *partitions);
-    if (round % kRefreshesPerSize == 0) {
-      const auto bytes = co_await publisher.publish_size(env, data->root());
-      if (bytes) disk_use.data = bytes.value();
-    }
-    co_await sleep_for(env, kMetricsRefresh);
-  }
-}
-
-// Scans the disks for quarantined copies, because an earlier process may have left some and an
-// operator may remove them. Also counts the topic directories without an incarnation, which are
-// left for the next start-up sweep.
-Task<void> Node::Impl::quarantine_loop() {
-  for (;;) {
-    co_await count_quarantined();
-    co_await count_orphans();
-    co_await sleep_for(env, kQuarantineScanInterval);
-  }
-}
-
-Task<void> Node::Impl::count_quarantined() {
-  auto find = [&fs = env.fs, disks = data->disks()] {
-    return datadir::find_quarantined(fs, disks);
-  };
-  auto found = co_await blocking(env, "quarantine", std::move(find));
-  if (!found) co_return;
-  std::uint64_t bytes = 0;
-  for (const QuarantinedCopy& copy : found.value()) bytes += copy.bytes;
-  registry.gauge("narad_quarantined_copies").set(static_cast<double>(found.value().size()));
-  registry.gauge("narad_quarantined_bytes").set(static_cast<double>(bytes));
-}
-
-Task<void> Node::Impl::count_orphans() {
-  auto count = [&fs = env.fs, disks = data->disks()] {
-    return datadir::count_unmarked_topics(fs, disks);
-  };
-  auto unmarked = co_await blocking(env, "unmarked topic directories", std::move(count));
-  if (!unmarked) co_return;
-  registry.gauge("narad_orphan_topic_dirs").set(static_cast<double>(unmarked.value()));
-}
-
 Task<void> Node::Impl::stop() {
   if (shutting_down) {  // another call is stopping the node: wait for it
     while (!stopped) co_await stop_ended.wait();
@@ -877,11 +788,14 @@ Task<void> Node::Impl::stop() {
 
 // Closes the parts that were opened, in reverse start order.
 Task<void> Node::Impl::close_parts() {
+  if (metrics_listener) co_await metrics_listener->stop();
+  if (monitor) co_await monitor->stop();
   if (security) co_await security->stop();
   if (alone) co_await alone->stop();
   if (moves) co_await moves->stop_working();
   if (copies) co_await copies->stop();
   if (dispatcher) co_await dispatcher->stop();
+  if (dead_letters) co_await dead_letters->stop();
   if (fanout) co_await fanout->stop();
   if (broker) co_await broker->stop();
   if (admin) co_await admin->stop();
@@ -902,12 +816,14 @@ Task<void> Node::Impl::close_parts() {
   if (metastore) co_await metastore->close();
   server.reset();
   api.reset();
+  metrics_listener.reset();
   security.reset();
   dispatcher.reset();
   source.reset();
   wrapped_target.reset();
   admin.reset();
   plans.reset();
+  dead_letters.reset();
   broker.reset();
   drain.reset();
   notifier.reset();
@@ -917,6 +833,7 @@ Task<void> Node::Impl::close_parts() {
   restore.reset();
   ingress.reset();
   disks.reset();
+  monitor.reset();
   storage.reset();
   partitions.reset();
   moves.reset();

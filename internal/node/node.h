@@ -28,11 +28,21 @@ namespace narad::security {
 class PasswordKeeper;
 }
 
+namespace narad::api {
+class Backlogs;
+}
+
 namespace narad::plans {
 class Service;
 }
 
 namespace narad::node {
+
+// When the loaded certificates for connections between nodes expire.
+struct CertificateExpiry {
+  UnixMillis leaf{0};  // this node's own
+  UnixMillis ca{0};    // the first of the CAs and intermediate certificates
+};
 
 // Settings outside the configuration: sizes that tests and the simulator shrink, and host facts.
 struct NodeOptions {
@@ -54,9 +64,13 @@ struct NodeOptions {
   std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)> wrap_target;
   moves::host::MoveHooks moves;
   fanout::Hooks fanout;
+  // For simulation: like wrap_target, for the commits to dead-letter topics.
+  std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)>
+      wrap_dead_letter_target;
   // Like the node's Env, but with a TLS network. They must outlive the node. Null: the node's Env.
   Env* http_env = nullptr;
   Env* cluster_env = nullptr;
+  std::function<CertificateExpiry()> cluster_certificates;  // empty without cluster TLS
   // The Env's file system if it keeps a space reserve, which the node then refills; otherwise null.
   datadir::DiskReserve* reserve = nullptr;
   Nanos started_at{0};  // mono clock at process start, for narad_boot_duration_seconds
@@ -89,6 +103,7 @@ class Node {
   api::Admin& admin();
   plans::Service& plans();
   api::Fanout& fanout_lag();
+  api::Backlogs& backlogs();
   api::Disks& disks();
   // Returns the addresses on which HTTP listens; empty if serve_http is off.
   std::vector<Endpoint> http_endpoints() const;

@@ -113,8 +113,15 @@ Task<void> Security::seed_loop() {
 
 void Security::announce_root(const std::string& password) {
   if (options_.admin_password.empty()) {
-    NARAD_LOG_WARN(env_.log, "first user made; its password is shown this once",
-                   {"user", kRootUser}, {"password", password});
+    if (options_.log_password || options_.password_keeper == nullptr) {
+      NARAD_LOG_WARN(env_.log, "first user made; its password is shown this once",
+                     {"user", kRootUser}, {"password", password});
+    } else {
+      NARAD_LOG_INFO(
+          env_.log,
+          "first user made; its password is in the file admin-password in the data directory",
+          {"user", kRootUser});
+    }
     if (options_.password_keeper != nullptr) options_.password_keeper->announce();
   } else {
     NARAD_LOG_INFO(env_.log, "first user made, with the configured password", {"user", kRootUser});

@@ -24,6 +24,7 @@ struct Options {
   std::uint64_t bytes_per_second = 0;
   std::string audit_file;                     // empty: no audit log
   PasswordKeeper* password_keeper = nullptr;  // null: a generated password is only logged
+  bool log_password = true;  // false: a generated password goes only to the keeper, if there is one
 };
 
 // Validates a configured root password, on which the API's validation has not run. If an

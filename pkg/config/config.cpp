@@ -76,11 +76,28 @@ class Schema {
     text("http.tls_cert_file", "NARAD_HTTP_TLS_CERT_FILE", c.http.tls_cert_file);
     text("http.tls_key_file", "NARAD_HTTP_TLS_KEY_FILE", c.http.tls_key_file);
     list("http.trusted_origins", "NARAD_HTTP_TRUSTED_ORIGINS", c.http.trusted_origins);
+    number("http.contract", "NARAD_HTTP_CONTRACT", c.http.contract);
+    text("http.metrics_addr", "NARAD_HTTP_METRICS_ADDR", c.http.metrics_addr);
+    flag("http.metrics_unauthenticated", "NARAD_HTTP_METRICS_UNAUTHENTICATED",
+         c.http.metrics_unauthenticated);
+    number("http.max_consume_in_flight_per_identity",
+           "NARAD_HTTP_MAX_CONSUME_IN_FLIGHT_PER_IDENTITY",
+           c.http.max_consume_in_flight_per_identity, consume_limit(c));
+    number("http.max_produce_in_flight_per_identity",
+           "NARAD_HTTP_MAX_PRODUCE_IN_FLIGHT_PER_IDENTITY",
+           c.http.max_produce_in_flight_per_identity);
     text("cluster.addr", "NARAD_CLUSTER_ADDR", c.cluster.addr);
+    text("cluster.advertise_addr", "NARAD_CLUSTER_ADVERTISE_ADDR", c.cluster.advertise_addr);
     text("cluster.node_id", "NARAD_NODE_ID", c.cluster.node_id);
     peers("cluster.peers", "NARAD_CLUSTER_PEERS", c.cluster.peers);
     list("cluster.initial_members", "NARAD_CLUSTER_INITIAL_MEMBERS", c.cluster.initial_members);
     text("cluster.secret_file", "NARAD_CLUSTER_SECRET_FILE", c.cluster.secret_file);
+    number("cluster.raft_snapshot_threshold", "NARAD_CLUSTER_RAFT_SNAPSHOT_THRESHOLD",
+           c.cluster.raft_snapshot_threshold);
+    duration("cluster.raft_snapshot_interval", "NARAD_CLUSTER_RAFT_SNAPSHOT_INTERVAL",
+             c.cluster.raft_snapshot_interval);
+    number("cluster.raft_trailing_logs", "NARAD_CLUSTER_RAFT_TRAILING_LOGS",
+           c.cluster.raft_trailing_logs);
     text("storage.data_dir", "NARAD_DATA_DIR", c.storage.data_dir);
     list("storage.data_dirs", "NARAD_STORAGE_DATA_DIRS", c.storage.data_dirs);
     list("storage.lost_disks", "NARAD_STORAGE_LOST_DISKS", c.storage.lost_disks);
@@ -88,6 +105,10 @@ class Schema {
     text("storage.compression_level", "", c.storage.compression_level);
     number("storage.idle_log_eviction_ms", "", c.storage.idle_log_eviction_ms);
     number("storage.reserve_bytes", "NARAD_STORAGE_RESERVE_BYTES", c.storage.reserve_bytes);
+    number("storage.consumer_offset_commit_interval_ms", "",
+           c.storage.consumer_offset_commit_interval_ms);
+    number("storage.cold_retention_walk_ms", "", c.storage.cold_retention_walk_ms);
+    flag("storage.ingress_wal_prealloc", "", c.storage.ingress_wal_prealloc);
     number("ingress.max_backlog_bytes", "NARAD_INGRESS_MAX_BACKLOG_BYTES",
            c.ingress.max_backlog_bytes);
     number("topic.default_partitions", "NARAD_TOPIC_DEFAULT_PARTITIONS",
@@ -120,6 +141,7 @@ class Schema {
     number("limits.requests_per_second", "NARAD_LIMITS_REQUESTS_PER_SECOND",
            c.limits.requests_per_second);
     number("limits.bytes_per_second", "NARAD_LIMITS_BYTES_PER_SECOND", c.limits.bytes_per_second);
+    flag("metrics.per_partition", "NARAD_METRICS_PER_PARTITION", c.metrics.per_partition);
     text("log.level", "NARAD_LOG_LEVEL", c.log.level);
     text("log.format", "NARAD_LOG_FORMAT", c.log.format);
     flag("security.enabled", "NARAD_SECURITY_ENABLED", c.security.enabled);
@@ -131,6 +153,12 @@ class Schema {
          c.security.cluster_tls_key_file);
     text("security.cluster_tls_ca_file", "NARAD_CLUSTER_TLS_CA_FILE",
          c.security.cluster_tls_ca_file);
+    flag("security.allow_plaintext_raft", "NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT",
+         c.security.allow_plaintext_raft);
+    flag("security.allow_insecure_cluster", "NARAD_SECURITY_ALLOW_INSECURE_CLUSTER",
+         c.security.allow_insecure_cluster);
+    flag("security.allow_legacy_cluster_auth", "NARAD_SECURITY_ALLOW_LEGACY_CLUSTER_AUTH",
+         c.security.allow_legacy_cluster_auth);
     text("audit.file", "NARAD_AUDIT_FILE", c.audit.file);
     duration("timing.retention_check", "NARAD_TIMING_RETENTION_CHECK", c.timing.retention_check);
     duration("timing.idle_check", "NARAD_TIMING_IDLE_CHECK", c.timing.idle_check);
@@ -207,7 +235,12 @@ class Schema {
   }
   template <class T>
   void number(std::string_view path, std::string_view env, T& out) {
-    Setting& s = add(path, env, std::to_string(out));
+    number(path, env, out, out);
+  }
+  // `out` may be an optional whose default depends on other settings. `value` is the one in effect.
+  template <class Out, class T>
+  void number(std::string_view path, std::string_view env, Out& out, T value) {
+    Setting& s = add(path, env, std::to_string(value));
     s.from_text = [&out](std::string_view v) -> Result<void> {
       NARAD_TRY(out, narrow<T>(parse_number<std::int64_t>(v)));
       return ok();
@@ -307,6 +340,14 @@ class Schema {
   std::vector<Setting> settings_;
 };
 
+bool has_no_effect(std::string_view path, const Config& config) {
+  if (path == "security.allow_plaintext_raft" || path == "security.allow_insecure_cluster") {
+    return config.http.contract != 3;
+  }
+  return path == "http.pprof_addr" || path.starts_with("cluster.raft_") ||
+         path == "storage.ingress_wal_prealloc" || path == "security.allow_legacy_cluster_auth";
+}
+
 // Applies the sources of settings to a Config, and collects every problem.
 class Loader {
  public:
@@ -330,6 +371,9 @@ class Loader {
     config_.security.admin_password = secret(kAdminPassword, config_.security.admin_password_file);
     const bool testing = input_.dev || variable("NARAD_TESTING") == "1";
     for (const Setting& setting : schema_.all()) {
+      if (!setting.source.empty() && has_no_effect(setting.path, config_)) {
+        config_.ignored.push_back(setting.path);
+      }
       if (!setting.source.empty() && setting.path.starts_with("timing.") && !testing) {
         problems_.push_back(
             cat(setting.path, ": time constants are for tests; allowed with NARAD_TESTING=1"));
@@ -497,6 +541,11 @@ Nanos force_promote_wait(const Config& config) {
 
 Nanos dead_target_wait(const Config& config) {
   return config.moves.dead_target_after.value_or(config.timing.dead_after * 4);
+}
+
+std::uint32_t consume_limit(const Config& config) {
+  return config.http.max_consume_in_flight_per_identity.value_or(config.http.contract == 3 ? 1024
+                                                                                           : 0);
 }
 
 std::vector<SettingInfo> describe_settings() {

@@ -31,7 +31,7 @@ struct ClusterPeer {
 struct Config {
   struct Http {
     std::string addr = ":7942";
-    std::string pprof_addr;  // accepted, ignored, warned about once
+    std::string pprof_addr;  // ignored
     Nanos read_timeout = std::chrono::seconds(10);
     Nanos write_timeout = std::chrono::seconds(30);
     Nanos idle_timeout = std::chrono::seconds(60);
@@ -44,10 +44,20 @@ struct Config {
     std::string tls_key_file;
     std::vector<std::string> trusted_origins;  // web pages that may write and consume
     bool local_hosts_only = false;             // --dev only: the Host header is checked
+    std::uint32_t contract = 2;                // 2 or 3
+    std::string metrics_addr;                  // empty: /metrics is on `addr`
+    bool metrics_unauthenticated = false;
+    // 0: no limit. Read the first through consume_limit(), which supplies the default.
+    std::optional<std::uint32_t> max_consume_in_flight_per_identity;
+    std::uint32_t max_produce_in_flight_per_identity = 0;
   } http;
   struct Cluster {
     std::string addr = ":7943";
-    std::string node_id;  // empty: node.json, or the host name
+    std::string advertise_addr;  // what other nodes dial; empty: this node's entry in `peers`
+    std::string node_id;         // empty: node.json, or the host name
+    std::uint64_t raft_snapshot_threshold = 8192;
+    Nanos raft_snapshot_interval = std::chrono::seconds(120);
+    std::uint64_t raft_trailing_logs = 10'240;
     std::vector<ClusterPeer> peers;
     std::vector<std::string> initial_members;
     std::string secret_file;
@@ -63,6 +73,9 @@ struct Config {
     std::string compression_level = "fastest";
     std::int64_t idle_log_eviction_ms = 1'800'000;  // 0: off
     std::uint64_t reserve_bytes = 64u << 20;  // kept on each disk for when it is full; 0: none
+    std::int64_t consumer_offset_commit_interval_ms = 1000;
+    std::int64_t cold_retention_walk_ms = 300'000;  // 0: off
+    bool ingress_wal_prealloc = false;
   } storage;
   struct Ingress {
     std::uint64_t max_backlog_bytes = 10ull << 30;
@@ -93,6 +106,9 @@ struct Config {
     std::uint64_t requests_per_second = 0;  // per user; 0: no limit
     std::uint64_t bytes_per_second = 0;
   } limits;
+  struct Metrics {
+    bool per_partition = true;  // false: the series of partitions are summed by topic
+  } metrics;
   struct Log {
     std::string level = "info";   // debug, info, warn, error
     std::string format = "json";  // json, text
@@ -104,6 +120,9 @@ struct Config {
     std::string cluster_tls_ca_file;
     std::string admin_password_file;
     std::string admin_password;  // from NARAD_ADMIN_PASSWORD or admin_password_file
+    bool allow_plaintext_raft = false;
+    bool allow_insecure_cluster = false;
+    bool allow_legacy_cluster_auth = false;
   } security;
   struct Audit {
     std::string file;
@@ -125,6 +144,8 @@ struct Config {
     Nanos move_hold{0};           // a move to this node stays that long in that phase; 0: off
     std::string move_hold_phase;  // one of kMovePhases, or empty
   } timing;
+  // The settings that were given, but are only accepted for compatibility.
+  std::vector<std::string> ignored;
 };
 
 struct ConfigInput {
@@ -160,6 +181,9 @@ int compression_level_of(const Config::Storage& storage);
 // timing.dead_after, which is two minutes outside tests.
 Nanos force_promote_wait(const Config& config);
 Nanos dead_target_wait(const Config& config);
+
+// Returns http.max_consume_in_flight_per_identity. The default is 1,024 with contract 3, else 0.
+std::uint32_t consume_limit(const Config& config);
 
 // One setting as the help, the manual page and docs/configuration.md show it.
 struct SettingInfo {

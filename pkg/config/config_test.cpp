@@ -109,6 +109,53 @@ TEST(Config, HoldOfAMove_NamesAPhaseThatThereIs) {
   EXPECT_NE(problem_of(input).find("timing.move_hold: must not be negative"), std::string::npos);
 }
 
+ConfigInput member_of_three(const std::string& node_id) {
+  ConfigInput input;
+  input.env["NARAD_CLUSTER_PEERS"] = "a@h1:7943,b@h2:7943,c@h3:7943";
+  input.env["NARAD_CLUSTER_SECRET"] = "s";
+  input.env["NARAD_NODE_ID"] = node_id;
+  return input;
+}
+
+TEST(Config, AdvertisedAddress_ReplacesTheEntryInPeers) {
+  ConfigInput input = member_of_three("d");
+  EXPECT_NE(problem_of(input).find("or set cluster.advertise_addr"), std::string::npos);
+  input.env["NARAD_CLUSTER_ADVERTISE_ADDR"] = "h4:17943";
+  EXPECT_TRUE(load_config(input));
+  input.env["NARAD_CLUSTER_ADVERTISE_ADDR"] = "h3:7943";
+  EXPECT_NE(problem_of(input).find("to another node"), std::string::npos);
+}
+
+TEST(Config, Contract3_NeedsSecurityAndTlsUnlessAllowed) {
+  ConfigInput input = member_of_three("a");
+  input.env["NARAD_SECURITY_ENABLED"] = "false";
+  EXPECT_TRUE(load_config(input));
+  input.env["NARAD_HTTP_CONTRACT"] = "3";
+  EXPECT_NE(problem_of(input).find("security.allow_insecure_cluster"), std::string::npos);
+  input.env["NARAD_SECURITY_ALLOW_INSECURE_CLUSTER"] = "true";
+  EXPECT_NE(problem_of(input).find("security.allow_plaintext_raft"), std::string::npos);
+  input.env["NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT"] = "true";
+  ASSERT_TRUE(load_config(input));
+  EXPECT_TRUE(load_config(input).value().ignored.empty());
+}
+
+TEST(Config, ConsumeLimit_FollowsTheContractUnlessSet) {
+  ConfigInput input;
+  EXPECT_EQ(consume_limit(load_config(input).value()), 0u);
+  input.env["NARAD_HTTP_CONTRACT"] = "3";
+  EXPECT_EQ(consume_limit(load_config(input).value()), 1024u);
+  input.env["NARAD_HTTP_MAX_CONSUME_IN_FLIGHT_PER_IDENTITY"] = "0";
+  EXPECT_EQ(consume_limit(load_config(input).value()), 0u);
+}
+
+TEST(Config, SettingsWithoutEffect_AreListedIfGiven) {
+  ConfigInput input = file(R"({"cluster":{"raft_trailing_logs":10240},"log":{"level":"warn"}})");
+  input.env["NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT"] = "true";
+  const std::vector<std::string> expected = {"cluster.raft_trailing_logs",
+                                             "security.allow_plaintext_raft"};
+  EXPECT_EQ(load_config(input).value().ignored, expected);
+}
+
 TEST(Config, Peers_AreCheckedAgainstThisNode) {
   ConfigInput input;
   input.env["NARAD_CLUSTER_PEERS"] = "a@h1:7943,b@h2:7943,c@h3:7943";

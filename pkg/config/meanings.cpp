@@ -22,7 +22,8 @@ constexpr Meaning kMeanings[] = {
     {"http.max_consume_wait",
      "Upper limit of the wait parameter of a consume request. 0 means 30 seconds."},
     {"http.max_connections",
-     "Maximum number of client connections. The limit on open files can lower it."},
+     "Maximum number of client connections, or 0 for no maximum. The limit on open files can lower "
+     "it."},
     {"http.max_header_bytes", "Maximum size of a request's line and headers. At least 1024."},
     {"http.max_batch_bytes", "Maximum body size of a batch produce request, from 1 MiB to 1 GiB."},
     {"http.tls_cert_file",
@@ -31,9 +32,27 @@ constexpr Meaning kMeanings[] = {
     {"http.tls_key_file", "PEM private key for http.tls_cert_file."},
     {"http.trusted_origins",
      "Origins (scheme://host[:port]) of web pages that may write and consume from a browser."},
+    {"http.contract",
+     "The API contract: 2 or 3. With 2, only requests with an X-Narad-Client header get the "
+     "answers of contract 3. With 3, every request does, and stricter access rules apply."},
+    {"http.metrics_addr",
+     "Address of a plain HTTP listener that serves /metrics, /healthz and /readyz without a login. "
+     "If it is set, http.addr no longer serves /metrics."},
+    {"http.metrics_unauthenticated",
+     "With http.contract 3, whether http.addr serves /metrics without a login. With 2, it always "
+     "does."},
+    {"http.max_consume_in_flight_per_identity",
+     "Limit on the consume requests in progress on this node for each user, or for each client "
+     "address if security is off. A batch counts as its max. Above the limit, requests get 429. 0 "
+     "means no limit. With http.contract 3, the default is 1024."},
+    {"http.max_produce_in_flight_per_identity",
+     "The same limit for produce requests. A batch counts as its number of messages."},
     {"cluster.addr",
      "Address on which this node listens for other nodes, as host:port. Must match its entry in "
-     "cluster.peers."},
+     "cluster.peers, unless cluster.advertise_addr is set."},
+    {"cluster.advertise_addr",
+     "Address at which other nodes reach this one, as host:port. With it, the node need not be in "
+     "cluster.peers; such a node only joins an existing cluster."},
     {"cluster.node_id",
      "This node's id. Required with cluster.peers. Otherwise it defaults to the id in the data "
      "directory, or to the host name at the first start."},
@@ -45,6 +64,9 @@ constexpr Meaning kMeanings[] = {
      "Ids of the peers that may bootstrap a new cluster. Other nodes only join an existing one. "
      "Empty means all peers."},
     {"cluster.secret_file", "File that holds the cluster secret, instead of NARAD_CLUSTER_SECRET."},
+    {"cluster.raft_snapshot_threshold", "Accepted for compatibility and ignored, with a warning."},
+    {"cluster.raft_snapshot_interval", "Accepted for compatibility and ignored, with a warning."},
+    {"cluster.raft_trailing_logs", "Accepted for compatibility and ignored, with a warning."},
     {"storage.data_dir",
      "The data directory. It holds the node's identity, the metastore, the ingress WAL and "
      "partitions."},
@@ -59,6 +81,13 @@ constexpr Meaning kMeanings[] = {
     {"storage.reserve_bytes",
      "Space reserved on each volume so that acks and deletions still work when it is full. At most "
      "1/32 of the volume is used. 0 disables the reserve."},
+    {"storage.consumer_offset_commit_interval_ms",
+     "The longest time for which an ack may stay unsynced. After a power loss, such messages are "
+     "delivered again. From 10 to 60000."},
+    {"storage.cold_retention_walk_ms",
+     "How often retention is applied to closed partitions. From 60000 to a year, or 0 to apply it "
+     "only to open partitions."},
+    {"storage.ingress_wal_prealloc", "Accepted for compatibility and ignored, with a warning."},
     {"ingress.max_backlog_bytes",
      "Maximum size of the ingress WAL, which holds accepted messages until they reach their "
      "partitions. Above it, produce returns 503. At least 64 MiB."},
@@ -107,6 +136,9 @@ constexpr Meaning kMeanings[] = {
      "limit."},
     {"limits.bytes_per_second",
      "Limit on request and response body bytes for each user on this node. 0 means no limit."},
+    {"metrics.per_partition",
+     "Whether /metrics has series for each partition. If false, they are combined by topic, which "
+     "makes the response much smaller."},
     {"log.level", "Lowest level that is logged: debug, info, warn or error."},
     {"log.format", "Format of log lines: json or text."},
     {"security.enabled",
@@ -117,6 +149,14 @@ constexpr Meaning kMeanings[] = {
      "PEM certificate chain for TLS between nodes. Set all three cluster_tls files or none."},
     {"security.cluster_tls_key_file", "PEM private key for security.cluster_tls_cert_file."},
     {"security.cluster_tls_ca_file", "PEM file of the CA certificates that verify other nodes."},
+    {"security.allow_plaintext_raft",
+     "With http.contract 3, lets a cluster start without TLS between nodes. With 2, it always "
+     "may."},
+    {"security.allow_insecure_cluster",
+     "With http.contract 3, lets a cluster start with security.enabled=false. With 2, it always "
+     "may."},
+    {"security.allow_legacy_cluster_auth",
+     "Accepted for compatibility and ignored, with a warning."},
     {"audit.file",
      "File that receives one JSON line for each administrative change. SIGHUP reopens it. Empty "
      "disables the audit log."},

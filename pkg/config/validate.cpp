@@ -10,6 +10,8 @@ namespace {
 
 using Problems = std::vector<std::string>;
 
+constexpr std::int64_t kYearMillis = 31'536'000'000;
+
 // As a browser sends it in the Origin header.
 bool is_origin(std::string_view text) {
   const std::size_t scheme_end = text.find("://");
@@ -48,13 +50,60 @@ void validate_peers(const Config& c, Problems& problems) {
     self_by_id = true;
     const std::string& own = c.cluster.addr;
     const bool same = own.starts_with(":") ? peer.addr.ends_with(own) : peer.addr == own;
-    if (!same) {
+    if (!same && c.cluster.advertise_addr.empty()) {
       problems.push_back(cat("cluster.peers: this node is \"", peer.id, "\" at ", peer.addr,
                              ", but cluster.addr is ", own));
     }
   }
-  if (!self_by_id) {
-    problems.push_back(cat("cluster.peers: no entry for this node (\"", c.cluster.node_id, "\")"));
+  if (!self_by_id && c.cluster.advertise_addr.empty()) {
+    problems.push_back(cat("cluster.peers: no entry for this node (\"", c.cluster.node_id,
+                           "\"); add one, or set cluster.advertise_addr"));
+  }
+  if (!self_by_id && addrs.contains(c.cluster.advertise_addr)) {
+    problems.emplace_back(
+        "cluster.advertise_addr: cluster.peers gives this address to another node");
+  }
+}
+
+// Whether the text is host:port, with a host and a port that another machine can connect to.
+bool can_be_dialled(std::string_view address) {
+  const std::size_t colon = address.rfind(':');
+  if (colon == std::string_view::npos) return false;
+  const std::string_view host = address.substr(0, colon);
+  const std::int64_t port = parse_number<std::int64_t>(address.substr(colon + 1)).value_or(0);
+  const bool bracketed = host.starts_with('[') && host.ends_with(']');
+  return port >= 1 && port <= 65'535 && !one_of(host, {"", "0.0.0.0", "[::]"}) &&
+         host.find_first_of(bracketed ? "/@ \t" : ":/@ \t") == std::string_view::npos;
+}
+
+void validate_addresses(const Config& c, Problems& problems) {
+  if (!c.cluster.advertise_addr.empty() && !can_be_dialled(c.cluster.advertise_addr)) {
+    problems.emplace_back(
+        "cluster.advertise_addr: write the host and port at which other nodes reach this one, such "
+        "as node4.example.com:7943");
+  }
+  const std::string& metrics = c.http.metrics_addr;
+  if (!metrics.empty() && !metrics.ends_with(":0") &&
+      (metrics == c.http.addr || metrics == c.cluster.addr)) {
+    problems.emplace_back("http.metrics_addr: must differ from http.addr and cluster.addr");
+  }
+}
+
+void validate_contract(const Config& c, Problems& problems) {
+  if (c.http.contract != 2 && c.http.contract != 3)
+    problems.emplace_back("http.contract: use 2 or 3");
+  if (c.http.contract != 3 || c.cluster.peers.empty()) return;
+  if (!c.security.enabled && !c.security.allow_insecure_cluster) {
+    problems.emplace_back(
+        "security.enabled: a cluster with http.contract 3 requires security; turn it on, or set "
+        "security.allow_insecure_cluster if only trusted hosts can reach the nodes");
+  }
+  if (c.security.cluster_tls_cert_file.empty() && !c.security.allow_plaintext_raft) {
+    problems.emplace_back(
+        "security.cluster_tls_cert_file: a cluster with http.contract 3 requires TLS between "
+        "nodes; "
+        "set the three cluster_tls files, or security.allow_plaintext_raft if the network is "
+        "trusted");
   }
 }
 
@@ -110,7 +159,6 @@ std::vector<std::string> validate(Config& c) {
   require(c.http.shutdown_grace > zero && c.http.shutdown_grace >= c.http.max_consume_wait,
           "http.shutdown_grace: must be above 0 and at least http.max_consume_wait");
   require(c.http.max_consume_wait >= zero, "http.max_consume_wait: must not be negative");
-  require(c.http.max_connections > 0, "http.max_connections: must be above 0");
   require(c.http.max_header_bytes >= 1024, "http.max_header_bytes: must be at least 1024");
   require(c.http.max_batch_bytes >= 1u << 20 && c.http.max_batch_bytes <= 1u << 30,
           "http.max_batch_bytes: must be from 1 MiB to 1 GiB");
@@ -118,6 +166,8 @@ std::vector<std::string> validate(Config& c) {
           "http.tls_cert_file and http.tls_key_file: give both or none");
   require(!blank(c.cluster.addr), "cluster.addr: must not be blank");
   validate_peers(c, problems);
+  validate_addresses(c, problems);
+  validate_contract(c, problems);
   if (!c.cluster.peers.empty() && c.security.enabled) {
     require(!c.cluster.secret.empty() || !c.cluster.secret_file.empty(),
             "NARAD_CLUSTER_SECRET: required when cluster.peers is set and security is enabled; or "
@@ -130,6 +180,13 @@ std::vector<std::string> validate(Config& c) {
           "storage.compression_level: use fastest, default, better or best");
   require(c.storage.idle_log_eviction_ms == 0 || c.storage.idle_log_eviction_ms >= 60'000,
           "storage.idle_log_eviction_ms: use 0 (off) or at least 60000");
+  require(c.storage.consumer_offset_commit_interval_ms >= 10 &&
+              c.storage.consumer_offset_commit_interval_ms <= 60'000,
+          "storage.consumer_offset_commit_interval_ms: must be from 10 to 60000");
+  require(
+      c.storage.cold_retention_walk_ms == 0 || (c.storage.cold_retention_walk_ms >= 60'000 &&
+                                                c.storage.cold_retention_walk_ms <= kYearMillis),
+      "storage.cold_retention_walk_ms: use 0 (off), or from 60000 to 31536000000 (a year)");
   require(c.ingress.max_backlog_bytes >= 64u << 20, "ingress.max_backlog_bytes: at least 64 MiB");
   require(c.topic.max_partitions > 0, "topic.max_partitions: must be above 0");
   require(c.topic.default_partitions >= 1 && c.topic.default_partitions <= c.topic.max_partitions,

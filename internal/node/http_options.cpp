@@ -1,0 +1,63 @@
+#include "internal/node/http_options.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "internal/node/node.h"
+
+namespace narad::node {
+
+bool is_always_served(std::string_view path) {
+  return path == "/healthz" || path == "/readyz" || path == "/metrics";
+}
+
+api::Options api_options(const Config& config, const NodeOptions& node) {
+  api::Options options;
+  options.response_bytes_max = node.response_bytes;
+  options.default_partitions = config.topic.default_partitions;
+  options.max_partitions = config.topic.max_partitions;
+  options.default_retention_ms = config.topic.default_retention_age_ms;
+  options.default_visibility_timeout_ms = config.topic.default_visibility_timeout_ms;
+  options.default_max_in_flight = config.topic.default_max_in_flight_per_partition;
+  options.default_max_acked_ahead = config.topic.default_max_acked_ahead_per_partition;
+  options.max_consume_wait = config.http.max_consume_wait;
+  options.max_batch_bytes = config.http.max_batch_bytes;
+  options.trusted_origins = config.http.trusted_origins;
+  options.local_hosts_only = config.http.local_hosts_only;
+  options.contract_3 = config.http.contract == 3;
+  options.metrics_on_api_port = config.http.metrics_addr.empty();
+  options.metrics_unauthenticated = config.http.metrics_unauthenticated;
+  options.max_consumes_in_flight = consume_limit(config);
+  options.max_produces_in_flight = config.http.max_produce_in_flight_per_identity;
+  return options;
+}
+
+security::Options security_options(const Config& config, const NodeOptions& node) {
+  security::Options options;
+  options.password_keeper = node.password_keeper;
+  options.log_password = config.http.contract != 3;
+  options.enabled = config.security.enabled;
+  options.admin_password = config.security.admin_password;
+  options.requests_per_second = config.limits.requests_per_second;
+  options.bytes_per_second = config.limits.bytes_per_second;
+  options.audit_file = config.audit.file;
+  return options;
+}
+
+http::ServerOptions http_server_options(const Config& config, const NodeOptions& node) {
+  http::ServerOptions options;
+  options.read_timeout = config.http.read_timeout;
+  options.write_timeout = config.http.write_timeout;
+  options.idle_timeout = config.http.idle_timeout;
+  options.connections_max =
+      config.http.max_connections == 0 ? UINT32_MAX : config.http.max_connections;
+  options.served_when_full = is_always_served;
+  // Three batches of the largest size always fit at once (see pkg/http/server.h).
+  options.buffered_bytes_max =
+      std::max<std::size_t>(node.request_body_bytes,
+                            std::size_t{4} * static_cast<std::size_t>(config.http.max_batch_bytes));
+  options.header_bytes_max = static_cast<std::size_t>(config.http.max_header_bytes);
+  return options;
+}
+
+}  // namespace narad::node

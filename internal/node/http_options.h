@@ -1,0 +1,22 @@
+#pragma once
+// Derives the options of the HTTP server, the API and security from a node's configuration. Pure.
+#include <string_view>
+
+#include "internal/api/options.h"
+#include "internal/security/security.h"
+#include "pkg/config/config.h"
+#include "pkg/http/server.h"
+
+namespace narad::node {
+
+struct NodeOptions;
+
+// Health and metrics routes are served even if the node is not ready or is at its connection limit.
+bool is_always_served(std::string_view path);
+
+api::Options api_options(const Config& config, const NodeOptions& node);
+security::Options security_options(const Config& config, const NodeOptions& node);
+// The caller adds the limits that follow from the limit on open files.
+http::ServerOptions http_server_options(const Config& config, const NodeOptions& node);
+
+}  // namespace narad::node
