@@ -4,7 +4,7 @@ narad_directory()
 file(GLOB files CONFIGURE_DEPENDS static/*.html static/*.css static/*.js static/*.svg)
 add_custom_command(
   OUTPUT assets.cpp
-  COMMAND ${CMAKE_COMMAND} "-DFILES=${files}" -DOUTPUT=assets.cpp
+  COMMAND ${CMAKE_COMMAND} "-DFILES=${files}" -DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/assets.cpp
           -P ${CMAKE_CURRENT_SOURCE_DIR}/embed-assets.cmake
   DEPENDS ${files} embed-assets.cmake
   VERBATIM)

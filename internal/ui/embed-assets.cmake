@@ -1,4 +1,6 @@
 # Writes the definition of narad::ui::assets() to OUTPUT, with one entry for each of FILES.
+cmake_minimum_required(VERSION 3.25)
+
 set(type.html "text/html; charset=utf-8")
 set(type.css "text/css; charset=utf-8")
 set(type.js "text/javascript; charset=utf-8")

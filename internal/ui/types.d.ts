@@ -108,5 +108,5 @@ interface TopicDetails { topic: Topic & { partition_stats: PartitionStats[] }; c
 interface Backlog { topics: TopicBacklog[]; unavailable_nodes: Unanswered[] }
 interface TopicBacklog {
   name: string; partitions: number; partitions_unavailable: number;
-  backlog: number; in_flight: number; size_bytes: number; oldest_age_seconds?: number;
+  backlog: number; in_flight: number; size_bytes: number; oldest_age_seconds: number;
 }

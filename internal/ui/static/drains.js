@@ -1,7 +1,7 @@
 // The running drains of members and disks, and the plans, each with what it waits for.
 import {h} from './dom.js';
 import {count, counted, rate, time} from './format.js';
-import {badge, bar, empty, muted, note, readFailure, section, table} from './widgets.js';
+import {badge, bar, empty, muted, note, readFailure, ruleNote, section, table} from './widgets.js';
 
 /** @typedef {{name: string, state: View, progress: Content, remarks: Content}} Operation */
 
@@ -14,7 +14,7 @@ function memberDrain({id, drain, owned_partitions: left}, hasLeader) {
     state: stuck ? badge('bad', 'blocked') : badge('active', drain && drain.leaving ? 'leaving' : 'draining'),
     progress: `${counted(left, 'partition')} left`,
     remarks: [
-      reasons.map(r => note(r.hopeless ? 'bad' : 'plain', [h('code', null, r.rule), ` ${r.detail}`])),
+      reasons.map(r => ruleNote(r.hopeless ? 'bad' : 'plain', r)),
       !hasLeader && note('warn', 'The drain waits for a leader, and may have other obstacles that only a leader knows.'),
     ],
   };
@@ -84,7 +84,7 @@ export function drainsSection({sources}) {
         columns: [
           {title: 'Operation', cell: o => o.name},
           {title: 'State', cell: o => o.state},
-          {title: 'Progress', class: 'wide', cell: o => o.progress},
+          {title: 'Progress', class: 'widest', cell: o => o.progress},
         ],
       }, operations),
     ];

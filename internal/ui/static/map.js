@@ -5,7 +5,8 @@ import {count, counted, partitionName} from './format.js';
 import {memberStatus} from './members.js';
 import {badge, empty, muted, searchBox, section} from './widgets.js';
 
-const COLOURS = 6;  // style.css defines .c0 to .c5
+// style.css defines .c0 to .c5. With more topics, neighbours alternate between two shades instead.
+const COLOURS = 6;
 const NODE_WIDTH_MIN = 200;
 // These two match the gap of .nodes, and the padding and border of .node, in style.css.
 const NODE_GAP = 12;
@@ -15,7 +16,7 @@ const PITCHES = [26, 18, 12, 8, 6, 4];
 const HEIGHT_WANTED = 220;
 
 /**
- * @typedef {{topic: string, partition: number, colour: number, place: Place, incoming: boolean}} Cell
+ * @typedef {{topic: string, partition: number, colour: string, place: Place, incoming: boolean}} Cell
  * @typedef {{id: string, cells: Cell[], owned: number, moving: number[]}} MapNode
  *     `moving` has the indexes of the cells that are part of a move.
  * @typedef {{pitch: number, size: number, columns: number}} Grid
@@ -36,10 +37,11 @@ const nodesOf = memoized((/** @type {Layout} */ layout) => {
   };
   layout.members.forEach(member => nodeOf(member.id));
   layout.topics.forEach((topic, t) => topic.partitions.forEach((place, partition) => {
+    const colour = layout.topics.length <= COLOURS ? `c${t}` : ['c0', 'shade'][t % 2];
     const add = (/** @type {MapNode} */ node, /** @type {boolean} */ incoming) => {
       if (place.target) node.moving.push(node.cells.length);
       if (!incoming) node.owned++;
-      node.cells.push({topic: topic.name, partition, colour: t % COLOURS, place, incoming});
+      node.cells.push({topic: topic.name, partition, colour, place, incoming});
     };
     add(nodeOf(place.owner || ''), false);
     if (place.target) add(nodeOf(place.target), true);
@@ -64,7 +66,7 @@ function corner({pitch, columns}, index) {
 
 /** @param {Cell} cell @param {string} text */
 function classOf(cell, text) {
-  return cell.topic.toLowerCase().includes(text) ? `c${cell.colour}` : 'dimmed';
+  return cell.topic.toLowerCase().includes(text) ? cell.colour : 'dimmed';
 }
 
 /** Draws what changes only with the layout, for each node. */
@@ -83,8 +85,7 @@ const squaresOf = memoized((/** @type {MapNode[]} */ nodes, /** @type {Grid} */ 
       paths.set(name, `${paths.get(name) || ''}M${x} ${y}h${size}v${size}h-${size}z`);
     });
     return {
-      squares: h('g', {key: 'squares', class: numbers.length > 0 && 'numbered'},
-        [...paths].map(([name, d]) => h('path', {key: name, class: name, d}))),
+      squares: h('g', {key: 'squares'}, [...paths].map(([name, d]) => h('path', {key: name, class: name, d}))),
       numbers: h('g', {key: 'numbers'}, numbers),
     };
   }));
@@ -97,7 +98,7 @@ const squaresOf = memoized((/** @type {MapNode[]} */ nodes, /** @type {Grid} */ 
  */
 function moveMarks(node, grid, copied) {
   const {size} = grid;
-  return h('g', {key: 'moves', class: grid.pitch === PITCHES[0] && 'numbered'}, node.moving.map(i => {
+  return h('g', {key: 'moves'}, node.moving.map(i => {
     const cell = node.cells[i];
     const {x, y} = corner(grid, i);
     const height = Math.round(size * (copied.get(partitionName(cell)) || 0));
@@ -193,6 +194,7 @@ function drawMap({sources}, layout) {
     const member = members.find(m => m.id === node.id);
     const name = node.id || 'Not assigned';
     const at = selectedIn(node);
+    const rows = Math.ceil(node.cells.length / grid.columns);
     const isMember = layout.members.some(m => m.id === node.id);
     return h('div', {key: node.id, 'data-node': node.id, class: member && member.status === 'dead' ? 'node dead' : 'node'},
       h('div', {class: 'name'}, h('strong', null, name),
@@ -201,7 +203,7 @@ function drawMap({sources}, layout) {
       node.cells.length > 0 && h('div', {
         key: 'cells', class: 'cells', tabindex: 0, role: 'application', 'aria-roledescription': 'partition map',
         'aria-label': `${name}: ${counted(node.owned, 'partition')}`, ...selectionHandlers(node, grid),
-      }, h('svg', {'aria-hidden': 'true', width: grid.columns * grid.pitch, height: Math.ceil(node.cells.length / grid.columns) * grid.pitch},
+      }, h('svg', {'aria-hidden': 'true', width: grid.columns * grid.pitch, height: rows * grid.pitch},
         drawn[i].squares, moveMarks(node, grid, copied), drawn[i].numbers,
         at >= 0 && h('rect', {class: 'selected', ...corner(grid, at), width: grid.size, height: grid.size}))));
   });

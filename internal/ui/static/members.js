@@ -79,7 +79,7 @@ export function membersSection(page) {
         {title: 'Status', cell: m => memberStatus(page.sources, m)},
         {title: 'Role', cell: m => m.role},
         {title: 'Version', cell: m => m.version || unknown()},
-        {title: 'Address', cell: m => h('code', null, m.addr)},
+        {title: 'Address', class: 'address', cell: m => h('code', null, m.addr)},
         {title: 'Partitions', class: 'number', cell: m => count(m.owned_partitions)},
         {title: 'Moves', cell: traffic},
         {title: 'Disks', class: 'wide', cell: m => (disksOf(m).length > 0 ? disksOf(m).map(diskLine) : unknown())},

@@ -2,7 +2,7 @@
 import {abortMove, changeThrottle, lastResult, pauseAllMoves, pauseMove} from './actions.js';
 import {h} from './dom.js';
 import {bytes, millis, partitionName, rate, seconds} from './format.js';
-import {badge, bar, button, empty, muted, note, section, table, unknown} from './widgets.js';
+import {badge, bar, button, empty, muted, note, ruleNote, section, table, unknown} from './widgets.js';
 
 // In these phases the partition neither commits nor delivers messages.
 const FROZEN_PHASES = ['freezing', 'draining', 'fencing', 'installing', 'flipping'];
@@ -44,7 +44,7 @@ function freeze(move) {
  * @param {Move} move
  */
 function remarks(move) {
-  const found = (move.blocked_details || []).map(b => note('bad', [h('code', null, b.rule), ` ${b.detail}`]));
+  const found = (move.blocked_details || []).map(b => ruleNote('bad', b));
   /** @type {Record<string, string>} */
   const scopes = {source: `moves of ${move.from}`, target: `moves of ${move.to}`, cluster: 'all moves'};
   const wider = (move.paused_by || []).filter(scope => scope !== 'move').map(scope => scopes[scope] || scope);
@@ -118,8 +118,10 @@ export function movesSection(page) {
     {title: 'Freeze', class: 'number', cell: freeze},
   ];
   if (page.user.admin) columns.push({title: 'Actions', class: 'actions', cell: move => moveButtons(page, move)});
-  return section({id: 'moves', title: 'Moves', what: 'the moves', source, tools}, ({moves}) =>
-    (moves.length === 0
-      ? empty('No partition is moving.')
-      : table({name: 'moves', pageSize: 16, key: move => move.id, below: remarks, columns}, moves)));
+  return section({id: 'moves', title: 'Moves', what: 'the moves', source, tools}, ({moves}) => {
+    if (moves.length === 0) return empty('No partition is moving.');
+    // Blocked moves come first, so that they are on the first page. New moves go to the end.
+    const rows = [...moves].sort((a, b) => Number(!a.blocked_details) - Number(!b.blocked_details) || a.id - b.id);
+    return table({name: 'moves', pageSize: 16, key: move => move.id, below: remarks, columns}, rows);
+  });
 }

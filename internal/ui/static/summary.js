@@ -43,11 +43,14 @@ export function notices({sources, user}) {
 
 /** @typedef {[Tone, string, string]} Figure the tone, the value and a remark */
 
-/** @param {Members} data @returns {Figure} */
-function memberFigure({members, leader}) {
-  const dead = members.filter(m => m.status === 'dead').length;
-  if (!leader) return ['bad', counted(members.length, 'member'), 'no leader'];
-  return [dead ? 'bad' : 'plain', `${members.length - dead} of ${members.length} alive`, `${leader} is the leader`];
+/** @param {Members} data @param {Unanswered[]} silent @returns {Figure} */
+function memberFigure({members, leader}, silent) {
+  if (!leader) return ['bad', count(members.length), 'no leader'];
+  const alive = members.filter(m => m.status === 'alive');
+  const value = `${alive.length} of ${members.length} alive`;
+  if (alive.length < members.length) return ['bad', value, `${count(members.length - alive.length)} dead`];
+  const suspects = alive.filter(m => silent.some(s => s.node === m.id)).length;
+  return suspects ? ['warn', value, `${count(suspects)} not responding`] : ['plain', value, `${leader} is the leader`];
 }
 
 /** @param {Members} data @returns {Figure} */
@@ -99,7 +102,7 @@ function tile(title, source, figure) {
 /** @param {Page} page */
 export function summary({sources}) {
   return h('dl', {key: 'summary', id: 'summary'},
-    tile('Members', sources.members, memberFigure),
+    tile('Members', sources.members, data => memberFigure(data, sources.disks.data ? sources.disks.data.unanswered : [])),
     tile('Partitions', sources.members, partitionFigure),
     tile('Moves', sources.moves, moveFigure),
     tile('Backlog', sources.backlog, backlogFigure),

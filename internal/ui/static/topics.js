@@ -149,7 +149,7 @@ export function topicsSection(page) {
     {title: 'Partitions', class: 'number', cell: row => count(row.topic.partitions)},
     {title: 'Backlog', class: 'number', cell: figure(s => count(s.backlog))},
     {title: 'In flight', class: 'number', cell: figure(s => count(s.in_flight))},
-    {title: 'Oldest unacked', class: 'number', cell: figure(s => seconds(s.oldest_age_seconds || 0))},
+    {title: 'Oldest unacked', class: 'number', cell: figure(s => seconds(s.oldest_age_seconds))},
     {title: 'Size', class: 'number', cell: figure(s => bytes(s.size_bytes))},
   ];
   return section({id: 'topics', title: 'Topics', what: 'the topics', source: topics, tools: tools()}, list => {

@@ -27,6 +27,15 @@ export function note(tone, content) {
   return h('p', {class: `note ${tone}`}, content);
 }
 
+/**
+ * A note that names a rule of the cluster and explains it.
+ * @param {Tone} tone
+ * @param {Reason} reason
+ */
+export function ruleNote(tone, {rule, detail}) {
+  return note(tone, [h('code', {class: 'rule'}, rule), ` ${detail}`]);
+}
+
 /** @param {string} label @param {number} done @param {number} total @param {Tone} tone */
 export function bar(label, done, total, tone) {
   return h('progress', {class: tone, 'aria-label': label, value: total ? done : 0, max: total || 1});

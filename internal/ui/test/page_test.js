@@ -210,7 +210,10 @@ step('a finished move changes the map, and has a receipt', async () => {
   await confirm('Set throttle');
   const ended = await until('a finished move', async () =>
     (await cluster.call('GET', '/v1/cluster/moves?history=1')).history.find(m => m.outcome === 'moved'));
-  await browser.shows('[data-node=n4] .owned', /[1-9]/);
+  await until('the map to show the new owner', async () => {
+    const {members} = await cluster.call('GET', '/v1/cluster/members');
+    return await browser.text('.node .owned') === members.map(m => m.owned_partitions).join(' ');
+  });
   await browser.click(`${row('history', ended.id)} button`);
   await browser.shows(row('history', ended.id), new RegExp(`Records ${ended.receipt.records} .* Digest ${ended.receipt.digest}`));
 });
@@ -336,7 +339,7 @@ step('10,000 partitions need few elements, and can be searched', async () => {
   large = await startMock(alone, '');
   await browser.open(large.page);
   await browser.shows('#summary', /10,000 .* not counted/);
-  await browser.shows('#moves', /frozen 1\.5 s.* target_dead .* No data has arrived for 45 s.* Will not converge/);
+  await browser.shows('#moves', /target_dead .* frozen 1\.5 s.* No data has arrived for 45 s.* Will not converge/);
   await browser.shows('[data-node=n9] .owned', '1,000');
   await browser.shows('#topics', '1–15 of 2,000');
   await save('large');
