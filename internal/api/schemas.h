@@ -1,13 +1,18 @@
 #pragma once
-// Compilation of topic schemas, validation of messages against them, and a cache of each topic's
-// latest compiled schema. The cache runs on the node's event loop. Compiled schemas are immutable,
-// so blocking jobs may use them.
+// Validation of payloads against topic schemas, and a cache of each topic's latest compiled schema.
+// Both classes run on the node's event loop. Compiled schemas are immutable, so blocking jobs may
+// use them.
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "internal/metastore/state.h"
+#include "pkg/async/task.h"
 #include "pkg/base/result.h"
+#include "pkg/env/env.h"
+#include "pkg/metrics/registry.h"
 
 namespace narad::jsonschema {
 class Schema;
@@ -17,13 +22,8 @@ namespace narad::api {
 
 using SchemaPtr = std::shared_ptr<const jsonschema::Schema>;
 
-// Compiles a JSON Schema. Returns invalid_argument ("invalid schema: …") unless `text` is a valid
-// schema, which is an object or a boolean.
-Result<SchemaPtr> compile_schema(std::string_view text);
-
-// Validates a message. Returns invalid_argument with the location of the violation, or with the
-// syntax error if the message is not JSON. Pure; takes up to 50 ms for the largest message.
-Result<void> check_message(const jsonschema::Schema& schema, const std::string& message);
+// Compiles a stored schema version of `topic`. Returns `internal` if it does not compile.
+Result<SchemaPtr> compile_stored(const std::string& topic, const metastore::SchemaVersion& version);
 
 class SchemaCache {
  public:
@@ -43,6 +43,31 @@ class SchemaCache {
   // cache is cleared when it would exceed kTopicsMax entries.
   static constexpr std::size_t kTopicsMax = 4096;
   std::unordered_map<std::string, Entry> compiled_;
+};
+
+struct InvalidPayload {
+  std::size_t index = 0;  // counted from 0
+  Error error;            // invalid_argument: "schema violation …"
+};
+
+// Validates the payloads of produce requests, and records the narad_schema_* metrics.
+class PayloadValidator {
+ public:
+  // REQUIRES: declare_narad_metrics(registry) was called. Both arguments outlive this object.
+  PayloadValidator(Env& env, metrics::Registry& registry);
+
+  // Returns the first payload that the schema rejects, if any. Small requests are validated on the
+  // event loop, and others in a blocking job, which keeps `owner` alive. REQUIRES: `schema` is not
+  // null, and `owner` owns the bytes of `payloads`.
+  Task<std::optional<InvalidPayload>> validate(SchemaPtr schema,
+                                               std::vector<std::string_view> payloads,
+                                               std::shared_ptr<const void> owner);
+
+ private:
+  Env& env_;
+  metrics::Registry& registry_;
+  metrics::Histogram& seconds_;
+  metrics::Gauge& in_flight_;
 };
 
 }  // namespace narad::api

@@ -20,11 +20,13 @@ bool same_name(std::string_view a, std::string_view b) {
 
 }  // namespace
 
-Result<Document> parse_body(std::string text) {
+Result<Document> parse_body(std::string text) { return parse_body(std::move(text), kBodyDepthMax); }
+
+Result<Document> parse_body(std::string text, std::size_t depth_max) {
   if (text.find_first_not_of(" \t\r\n") == std::string::npos) {
     return Error(Errc::invalid_argument, cat(kPrefix, "the body is empty"));
   }
-  auto document = Document::parse(std::move(text), kBodyDepthMax);
+  auto document = Document::parse(std::move(text), depth_max);
   if (!document) {
     return Error(document.error().code(), cat(kPrefix, document.error().text()));
   }

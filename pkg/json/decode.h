@@ -29,6 +29,8 @@ namespace narad::json {
 
 // Parses one value nested at most kBodyDepthMax deep. Error texts begin with "invalid json: ".
 Result<Document> parse_body(std::string text);
+// The same with another limit, for a body that wraps a document with a depth limit of its own.
+Result<Document> parse_body(std::string text, std::size_t depth_max);
 
 class Decoder {
  public:

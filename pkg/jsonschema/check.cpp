@@ -2,7 +2,6 @@
 // (schema, value) pair in progress, so that neither nesting nor references can overflow the call
 // stack.
 #include <algorithm>
-#include <cmath>
 #include <memory>
 
 #include "pkg/base/assert.h"
@@ -23,16 +22,14 @@ std::size_t code_points(std::string_view utf8) {
   }));
 }
 
-std::uint8_t types_of(Value v) {
+std::uint8_t types_of(Value v, Precision precision) {
   switch (v.kind()) {
     case Kind::null:
       return kNull;
     case Kind::boolean:
       return kBoolean;
-    case Kind::number: {
-      const double d = *v.as_double();
-      return std::floor(d) == d ? kNumber | kInteger : kNumber;
-    }
+    case Kind::number:
+      return is_integer(v, precision) ? kNumber | kInteger : kNumber;
     case Kind::string:
       return kString;
     case Kind::array:
@@ -85,13 +82,14 @@ class Machine {
     while (!done && !exhausted_) done = advance();
     if (exhausted_) {
       return Violation{
-          "", cat("the document needs more than ", kStepsMax, " steps against this schema")};
+          "", cat("the document needs more than ", kStepsMax, " steps against this schema"), true};
     }
     if (*done) return std::nullopt;
     if (failure_.too_long) {
       const bool name = failure_.op->kind == OpKind::members;
       return Violation{json::pointer_to(root_, failure_.value->id()),
-                       cat(name ? "its name is" : "is", " too long for a pattern of the schema")};
+                       cat(name ? "its name is" : "is", " too long for a pattern of the schema"),
+                       true};
     }
     if (failure_.op == nullptr) return Violation{"", "the schema allows nothing"};
     return Violation{json::pointer_to(root_, failure_.value->id()),
@@ -183,7 +181,8 @@ class Machine {
   Step assertion(const Op& op, Value v) {
     switch (op.kind) {
       case OpKind::type:
-        return (types_of(v) & op.types) != 0 ? Step::pass : fail(op, v);
+        if (v.is(Kind::number)) charge(v.raw().size() / 32);
+        return (types_of(v, schema_.precision()) & op.types) != 0 ? Step::pass : fail(op, v);
       case OpKind::enumeration:
         return enumeration(op, v);
       case OpKind::minimum:
@@ -191,7 +190,7 @@ class Machine {
       case OpKind::exclusive_minimum:
       case OpKind::exclusive_maximum:
       case OpKind::multiple_of:
-        return !v.is(Kind::number) || number_fits(op, *v.as_double()) ? Step::pass : fail(op, v);
+        return !v.is(Kind::number) || number_fits(op, v) ? Step::pass : fail(op, v);
       case OpKind::min_length:
       case OpKind::max_length:
         return !v.is(Kind::string) || count_fits(op, op.kind == OpKind::min_length, length_of(v))
@@ -210,6 +209,8 @@ class Machine {
                    : fail(op, v);
       case OpKind::pattern:
         return pattern(op, v);
+      case OpKind::format:
+        return format(op, v);
       case OpKind::unique_items:
         return unique_items(op, v);
       case OpKind::required:
@@ -230,26 +231,31 @@ class Machine {
     return least ? n >= op.count : n <= op.count;
   }
 
-  static bool number_fits(const Op& op, double d) {
+  bool number_fits(const Op& op, Value v) {
+    charge(v.raw().size() / 32);
+    if (op.kind == OpKind::multiple_of) {
+      return is_multiple(decimal_of(v, schema_.precision()), op.decimal);
+    }
+    // Rounding keeps the order, so the digits matter only if the floats are equal.
+    std::partial_ordering order = nearest_float(v) <=> op.number;
+    if (order == 0) order = decimal_of(v, schema_.precision()) <=> op.decimal;
     switch (op.kind) {
       case OpKind::minimum:
-        return d >= op.number;
+        return order >= 0;
       case OpKind::maximum:
-        return d <= op.number;
+        return order <= 0;
       case OpKind::exclusive_minimum:
-        return d > op.number;
-      case OpKind::exclusive_maximum:
-        return d < op.number;
+        return order > 0;
       default:
-        return is_multiple(d, op.number);
+        return order < 0;
     }
   }
 
   Step enumeration(const Op& op, Value v) {
     if ((op.types & (1 << static_cast<int>(v.kind()))) == 0) return fail(op, v);
     std::string form;
-    append_canonical(form, v, op.bytes_max);
-    charge(form.size() / 64);
+    append_canonical(form, v, schema_.precision(), op.bytes_max);
+    charge(std::max(form.size(), v.is(Kind::number) ? v.raw().size() : 0) / 64);
     const bool found = std::binary_search(op.names.begin(), op.names.end(), form);
     return found ? Step::pass : fail(op, v);
   }
@@ -257,9 +263,23 @@ class Machine {
   Step pattern(const Op& op, Value v) {
     if (!v.is(Kind::string)) return Step::pass;
     charge(v.as_string().size() / 64);
-    const auto found = schema_.patterns[op.pattern].found_in(v.as_string());
+    const auto found = search(op.pattern, v.as_string());
     if (!found) return too_long(op, v);
     return *found ? Step::pass : fail(op, v);
+  }
+
+  std::optional<bool> search(std::size_t pattern, std::string_view text) {
+    if (exhausted_) return std::nullopt;
+    std::uint64_t work = 0;
+    const auto found = schema_.patterns[pattern].found_in(text, work);
+    charge(work / 16);
+    return found;
+  }
+
+  Step format(const Op& op, Value v) {
+    if (!v.is(Kind::string)) return Step::pass;
+    charge(v.as_string().size() / 64);
+    return op.format(v.as_string()) ? Step::pass : fail(op, v);
   }
 
   Step too_long(const Op& op, Value v) {
@@ -271,7 +291,7 @@ class Machine {
   Step unique_items(const Op& op, Value v) {
     if (!v.is(Kind::array)) return Step::pass;
     charge(v.raw().size() / 16);
-    const auto again = find_duplicate(v);
+    const auto again = find_duplicate(v, schema_.precision());
     return again ? fail(op, v.element(*again)) : Step::pass;
   }
 
@@ -470,7 +490,7 @@ class Machine {
     if (way <= op.patterns.size()) {
       charge(1 + name.size() / 64);
       const auto& [pattern, node] = op.patterns[way - 1];
-      const auto found = schema_.patterns[pattern].found_in(name);
+      const auto found = search(pattern, name);
       if (!found) return std::nullopt;
       return *found ? node : kNoNode;
     }
@@ -534,31 +554,6 @@ class Machine {
   bool exhausted_ = false;
 };
 
-// Returns a number in the document that overflows a double, if there is one.
-std::optional<Value> find_overflow(Value root) {
-  std::vector<Value> open{root};
-  const auto fits = [](Value v) {
-    // A number with fewer than 300 digits and no exponent always fits.
-    const std::string_view raw = v.raw();
-    return (raw.size() < 300 && raw.find_first_of("eE") == std::string_view::npos) ||
-           v.as_double().has_value();
-  };
-  while (!open.empty()) {
-    const Value v = open.back();
-    open.pop_back();
-    if (v.is(Kind::number) && !fits(v)) return v;
-    for (std::size_t i = 0; i < v.size(); ++i) {
-      const Value child = v.is(Kind::array) ? v.element(i) : v.member(i).value;
-      if (child.is(Kind::array) || child.is(Kind::object)) {
-        open.push_back(child);
-      } else if (child.is(Kind::number) && !fits(child)) {
-        return child;
-      }
-    }
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 std::string to_string(const Violation& violation) {
@@ -571,23 +566,18 @@ std::optional<Violation> Schema::check(const json::Document& document) const {
   return Machine(*compiled_, document.root()).run();
 }
 
-Result<void> Schema::validate(std::string document) const {
-  NARAD_TRY(const json::Document parsed, parse_document(std::move(document)));
-  if (const auto violation = check(parsed)) {
-    return Error(Errc::invalid_argument, cat("schema violation ", to_string(*violation)));
+std::vector<NodeId> schemas_for_member(const Compiled& schema, const Op& op,
+                                       std::string_view name) {
+  std::vector<NodeId> out;
+  const auto at = std::lower_bound(op.names.begin(), op.names.end(), name);
+  if (at != op.names.end() && *at == name) {
+    out.push_back(op.nodes[static_cast<std::size_t>(at - op.names.begin())]);
   }
-  return ok();
-}
-
-Result<json::Document> parse_document(std::string text) {
-  auto document = json::Document::parse(std::move(text), kDepthMax);
-  if (!document) return document.error().with_context("not valid JSON");
-  const json::Value root = document.value().root();
-  if (const auto number = find_overflow(root)) {
-    return Error(Errc::invalid_argument, cat("the number at ", json::pointer_to(root, number->id()),
-                                             " does not fit a 64-bit float"));
+  for (const auto& [pattern, node] : op.patterns) {
+    if (schema.patterns[pattern].found_in(name).value_or(false)) out.push_back(node);
   }
-  return document;
+  if (out.empty() && op.rest != kNoNode) out.push_back(op.rest);
+  return out;
 }
 
 }  // namespace narad::jsonschema

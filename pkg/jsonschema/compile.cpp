@@ -45,6 +45,15 @@ std::vector<std::string> strings_of(Value array) {
   return out;
 }
 
+Result<void> check_strict_limits(const json::Document& schema) {
+  if (schema.root().raw() == "false") return refused("the schema false allows no message");
+  if (schema.text().size() > kStrictSchemaBytesMax) {
+    return refused(cat("the schema has ", schema.text().size(), " bytes, and the limit is ",
+                       kStrictSchemaBytesMax));
+  }
+  return json::check(schema.text(), kStrictSchemaDepthMax);
+}
+
 class Compiler {
  public:
   Compiler(Compiled& out, Resources& resources) : out_(out), resources_(resources) {}
@@ -124,15 +133,7 @@ class Compiler {
       }
     }
     add_enumeration(schema);
-    constexpr std::pair<std::string_view, OpKind> kNumbers[] = {
-        {"minimum", OpKind::minimum},
-        {"maximum", OpKind::maximum},
-        {"exclusiveMinimum", OpKind::exclusive_minimum},
-        {"exclusiveMaximum", OpKind::exclusive_maximum},
-        {"multipleOf", OpKind::multiple_of}};
-    for (const auto& [name, kind] : kNumbers) {
-      if (const auto v = keyword(schema, name)) add_op(kind, *v).number = *v->as_double();
-    }
+    NARAD_TRY(add_numbers(schema));
     constexpr std::pair<std::string_view, OpKind> kCounts[] = {
         {"minLength", OpKind::min_length},         {"maxLength", OpKind::max_length},
         {"minItems", OpKind::min_items},           {"maxItems", OpKind::max_items},
@@ -151,6 +152,35 @@ class Compiler {
       NARAD_TRY(const std::size_t index, pattern_for(v->as_string(), schema));
       add_op(OpKind::pattern, *v).pattern = index;
     }
+    if (const auto v = keyword(schema, "format"); v && out_.mode == Mode::strict) {
+      if (const auto check = find_format(v->as_string())) add_op(OpKind::format, *v).format = check;
+    }
+    return ok();
+  }
+
+  Result<void> add_numbers(Value schema) {
+    // In draft 4, exclusiveMinimum and exclusiveMaximum are flags that modify the other bounds.
+    const auto flag = [&](std::string_view name) {
+      const auto v = keyword(schema, name);
+      return v && v->is(Kind::boolean) && v->as_bool();
+    };
+    const std::pair<std::string_view, OpKind> numbers[] = {
+        {"minimum", flag("exclusiveMinimum") ? OpKind::exclusive_minimum : OpKind::minimum},
+        {"maximum", flag("exclusiveMaximum") ? OpKind::exclusive_maximum : OpKind::maximum},
+        {"exclusiveMinimum", OpKind::exclusive_minimum},
+        {"exclusiveMaximum", OpKind::exclusive_maximum},
+        {"multipleOf", OpKind::multiple_of}};
+    for (const auto& [name, kind] : numbers) {
+      const auto v = keyword(schema, name);
+      if (!v || !v->is(Kind::number)) continue;
+      Op& op = add_op(kind, *v);
+      op.number = nearest_float(*v);
+      op.decimal = decimal_of(*v, out_.precision());
+      if (kind == OpKind::multiple_of && op.decimal.digits.size() > kUnitDigitsMax) {
+        return refused(cat(resources_.place(schema), ": multipleOf must have at most ",
+                           kUnitDigitsMax, " significant digits"));
+      }
+    }
     return ok();
   }
 
@@ -167,9 +197,9 @@ class Compiler {
     }
   }
 
-  static void add_constant(Op& op, Value v) {
+  void add_constant(Op& op, Value v) const {
     std::string form;
-    append_canonical(form, v, std::string::npos);
+    append_canonical(form, v, out_.precision(), std::string::npos);
     op.bytes_max = std::max(op.bytes_max, form.size());
     op.types = static_cast<std::uint8_t>(op.types | (1 << static_cast<int>(v.kind())));
     op.names.push_back(std::move(form));
@@ -200,6 +230,7 @@ class Compiler {
       return refused("the schema has too many patterns");
     }
     out_.patterns.push_back(std::move(pattern).value());
+    out_.pattern_texts.push_back(text);
     pattern_of_.emplace(text, out_.patterns.size() - 1);
     return out_.patterns.size() - 1;
   }
@@ -407,16 +438,29 @@ class Compiler {
 
 }  // namespace
 
-Result<Schema> Schema::compile(std::string text) {
+Result<Schema> Schema::compile(std::string text, Mode mode) {
   constexpr std::string_view kContext = "invalid schema";
-  auto document = parse_document(std::move(text));
+  auto document = parse_document(std::move(text), mode);
   if (!document) return document.error().with_context(kContext);
+  if (mode == Mode::strict) {
+    if (auto r = check_strict_limits(document.value()); !r) return r.error().with_context(kContext);
+  }
   auto compiled = std::make_shared<Compiled>(std::move(document).value());
   auto resources = Resources::discover(compiled->document.root());
   if (!resources) return resources.error().with_context(kContext);
+  compiled->draft = resources.value().draft();
+  compiled->mode = mode;
   Compiler compiler(*compiled, resources.value());
   if (auto r = compiler.run(); !r) return r.error().with_context(kContext);
+  if (mode == Mode::strict) {
+    if (auto r = check_paths(*compiled); !r) return r.error().with_context(kContext);
+  }
   return Schema(std::move(compiled));
+}
+
+bool Schema::uses_extended_syntax() const {
+  return compiled_->draft < Draft::draft7 ||
+         std::ranges::any_of(compiled_->patterns, &Pattern::is_extended);
 }
 
 }  // namespace narad::jsonschema

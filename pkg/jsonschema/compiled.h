@@ -7,8 +7,11 @@
 #include <vector>
 
 #include "pkg/json/document.h"
+#include "pkg/jsonschema/formats.h"
 #include "pkg/jsonschema/keywords.h"
+#include "pkg/jsonschema/number.h"
 #include "pkg/jsonschema/pattern.h"
+#include "pkg/jsonschema/schema.h"
 
 namespace narad::jsonschema {
 
@@ -27,6 +30,7 @@ enum class OpKind : std::uint8_t {
   min_length,
   max_length,
   pattern,
+  format,  // only in strict schemas
   min_items,
   max_items,
   unique_items,
@@ -72,7 +76,9 @@ struct Op {
   json::Value keyword;  // the keyword's value in the schema, for messages
 
   std::uint8_t types = 0;            // type; enumeration: kinds of its values
-  double number = 0;                 // minimum …, multiple_of
+  double number = 0;                 // minimum …: the nearest float
+  Decimal decimal{};                 // minimum …, multiple_of
+  FormatCheck format = nullptr;      // format
   std::uint64_t count = 0;           // min_length …; contains: at least
   std::uint64_t most = 0;            // contains: at most
   std::size_t bytes_max = 0;         // enumeration: the longest of `names`
@@ -101,7 +107,24 @@ struct Compiled {
   json::Document document;
   std::vector<Node> nodes;  // 0 is the root
   std::vector<Pattern> patterns;
+  std::vector<std::string_view> pattern_texts;  // beside `patterns`
+  Draft draft = Draft::draft2020;
+  Mode mode = Mode::lenient;
+
+  Precision precision() const {
+    return mode == Mode::strict ? Precision::exact : Precision::integers;
+  }
 };
+
+// Returns the subschemas that a `members` operation applies to the property `name`.
+std::vector<NodeId> schemas_for_member(const Compiled& schema, const Op& op, std::string_view name);
+// Returns the subschema that an `elements` operation applies at `index`, or kNoNode.
+inline NodeId schema_for_element(const Op& op, std::size_t index) {
+  return index < op.nodes.size() ? op.nodes[index] : op.rest;
+}
+
+// Returns invalid_argument if some value reaches one subschema by more than kPathsMax paths.
+Result<void> check_paths(const Compiled& schema);
 
 // Returns the message for a failure of `op` on `value`. For an operation with several parts, `at`
 // identifies the part that failed.

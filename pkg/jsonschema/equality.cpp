@@ -1,11 +1,10 @@
 #include "pkg/jsonschema/equality.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 #include <vector>
 
-#include "pkg/base/assert.h"
+#include "pkg/base/text.h"
 
 namespace narad::jsonschema {
 namespace {
@@ -31,7 +30,7 @@ double number_of(Value value) {
 }
 
 // A scalar, or the opening of a container.
-void append_head(std::string& out, Value value) {
+void append_head(std::string& out, Value value, Precision precision) {
   switch (value.kind()) {
     case Kind::null:
       out += 'n';
@@ -40,6 +39,11 @@ void append_head(std::string& out, Value value) {
       out += value.as_bool() ? 't' : 'f';
       return;
     case Kind::number: {
+      if (const auto decimal = beyond_float(value, precision)) {
+        out += decimal->negative ? '-' : '+';
+        append_text(out, cat(decimal->digits, "e", decimal->exponent));
+        return;
+      }
       const double d = number_of(value);
       char bytes[8];
       std::memcpy(bytes, &d, 8);
@@ -74,41 +78,9 @@ std::optional<std::size_t> equal_neighbours(std::vector<std::pair<T, std::size_t
   return std::next(at)->second;
 }
 
-struct Decimal {
-  std::uint64_t digits = 0;  // at most 17 of them
-  int exponent = 0;          // value = digits * 10^exponent
-};
-
-Decimal decimal_of(double value) {
-  char buffer[40];
-  const auto [end, ec] = std::to_chars(buffer, buffer + sizeof buffer, value < 0 ? -value : value,
-                                       std::chars_format::scientific);
-  NARAD_ASSERT(ec == std::errc{});
-  const std::string_view text(buffer, static_cast<std::size_t>(end - buffer));
-  const std::size_t e = text.find('e');
-  Decimal out;
-  bool fraction = false;
-  for (char c : text.substr(0, e)) {
-    if (c == '.') {
-      fraction = true;
-    } else {
-      out.digits = out.digits * 10 + static_cast<std::uint64_t>(c - '0');
-      out.exponent -= fraction ? 1 : 0;
-    }
-  }
-  std::string_view power = text.substr(e + 1);
-  if (power.front() == '+') power.remove_prefix(1);
-  int ten = 0;
-  std::from_chars(power.data(), power.data() + power.size(), ten);
-  out.exponent += ten;
-  return out;
-}
-
-using Wide = unsigned __int128;
-
 }  // namespace
 
-void append_canonical(std::string& out, Value value, std::size_t bytes_max) {
+void append_canonical(std::string& out, Value value, Precision precision, std::size_t bytes_max) {
   struct Open {
     Value container;
     std::size_t next;
@@ -116,7 +88,7 @@ void append_canonical(std::string& out, Value value, std::size_t bytes_max) {
   const std::size_t limit =
       bytes_max > out.max_size() - out.size() ? out.max_size() : out.size() + bytes_max;
   std::vector<Open> open;
-  append_head(out, value);
+  append_head(out, value, precision);
   if (is_container(value)) open.push_back({value, 0});
   while (!open.empty() && out.size() <= limit) {
     Open& top = open.back();
@@ -129,29 +101,33 @@ void append_canonical(std::string& out, Value value, std::size_t bytes_max) {
     const std::size_t i = top.next++;
     const Value child = array ? top.container.element(i) : top.container.unique_member(i).value;
     if (!array) append_text(out, top.container.unique_member(i).name);
-    append_head(out, child);
+    append_head(out, child, precision);
     if (is_container(child)) open.push_back({child, 0});
   }
 }
 
-std::optional<std::size_t> find_duplicate(Value array) {
+std::optional<std::size_t> find_duplicate(Value array, Precision precision) {
   // By kind: values of different kinds are never equal, and the common kinds sort fast.
   std::optional<std::size_t> seen_null, seen_true, seen_false;
   std::vector<std::pair<double, std::size_t>> numbers;
   std::vector<std::pair<std::string_view, std::size_t>> strings;
-  std::vector<std::pair<std::string, std::size_t>> containers;
+  std::vector<std::pair<std::string, std::size_t>> others;
   for (std::size_t i = 0; i < array.size(); ++i) {
     const Value v = array.element(i);
     switch (v.kind()) {
-      case Kind::number:
-        numbers.emplace_back(number_of(v), i);
-        break;
       case Kind::string:
         strings.emplace_back(v.as_string(), i);
         break;
+      case Kind::number:
+        if (!beyond_float(v, precision)) {
+          numbers.emplace_back(number_of(v), i);
+          break;
+        }
+        [[fallthrough]];
       case Kind::array:
       case Kind::object:
-        append_canonical(containers.emplace_back(std::string(), i).first, v, std::string::npos);
+        append_canonical(others.emplace_back(std::string(), i).first, v, precision,
+                         std::string::npos);
         break;
       case Kind::null:
       case Kind::boolean: {
@@ -163,25 +139,7 @@ std::optional<std::size_t> find_duplicate(Value array) {
   }
   if (auto at = equal_neighbours(numbers)) return at;
   if (auto at = equal_neighbours(strings)) return at;
-  return equal_neighbours(containers);
-}
-
-bool is_multiple(double value, double unit) {
-  const Decimal v = decimal_of(value);
-  const Decimal u = decimal_of(unit);
-  NARAD_ASSERT(u.digits != 0);
-  if (v.digits == 0) return true;
-  int shift = v.exponent - u.exponent;
-  if (shift >= 0) {
-    // v.digits * 10^shift divisible by u.digits; everything stays below 10^34.
-    Wide rest = v.digits % u.digits;
-    for (; shift > 0 && rest != 0; --shift) rest = rest * 10 % u.digits;
-    return rest == 0;
-  }
-  if (shift < -17) return false;  // v.digits has at most 17 digits, so 10^18 cannot divide it
-  Wide whole = u.digits;
-  for (; shift < 0; ++shift) whole *= 10;
-  return v.digits % whole == 0;
+  return equal_neighbours(others);
 }
 
 }  // namespace narad::jsonschema

@@ -1,3 +1,4 @@
+// The compatibility rules of lenient schemas, which look at the top level only.
 #include <algorithm>
 #include <vector>
 
@@ -46,13 +47,13 @@ Error incompatible(std::string text) {
                cat("schema is not compatible with the previous version: ", text));
 }
 
-Result<void> check_types(std::string_view name, Value old, Value now) {
+Result<void> check_types(std::string_view subject, Value old, Value now) {
   const Names before = member_names(old, "type");
   const Names after = member_names(now, "type");
   if (before.empty() || after.empty()) return ok();
   for (std::string_view type : before) {
-    if (!has(after, type)) {
-      return incompatible(cat("property ", json::quote(name), " no longer allows type ", type));
+    if (!has(after, type) && !(type == "integer" && has(after, "number"))) {
+      return incompatible(cat(subject, " no longer allows type ", type));
     }
   }
   return ok();
@@ -62,8 +63,8 @@ Result<void> check_types(std::string_view name, Value old, Value now) {
 
 Result<void> check_evolution(std::string_view previous, std::string_view next) {
   if (previous == next) return ok();
-  NARAD_TRY(const json::Document before, parse_document(std::string(previous)));
-  NARAD_TRY(const json::Document after, parse_document(std::string(next)));
+  NARAD_TRY(const json::Document before, json::Document::parse(std::string(previous), kDepthMax));
+  NARAD_TRY(const json::Document after, json::Document::parse(std::string(next), kDepthMax));
   const Value old = before.root();
   const Value now = after.root();
   if (const auto properties = object_at(old, "properties")) {
@@ -71,7 +72,7 @@ Result<void> check_evolution(std::string_view previous, std::string_view next) {
       const json::Member m = properties->unique_member(i);
       const auto kept = property(now, m.name);
       if (!kept) return incompatible(cat("property ", json::quote(m.name), " is gone"));
-      NARAD_TRY(check_types(m.name, m.value, *kept));
+      NARAD_TRY(check_types(cat("property ", json::quote(m.name)), m.value, *kept));
     }
   }
   const Names required = member_names(old, "required");
@@ -85,7 +86,7 @@ Result<void> check_evolution(std::string_view previous, std::string_view next) {
       return incompatible(cat("property ", json::quote(name), " becomes required"));
     }
   }
-  return ok();
+  return check_types("the schema", old, now);
 }
 
 }  // namespace narad::jsonschema

@@ -6,10 +6,12 @@
 namespace narad::jsonschema {
 namespace {
 
-constexpr std::uint8_t k7 = 1, k19 = 2, k20 = 4, kAll = 7;
+constexpr std::uint8_t k4 = 1, k6 = 2, k7 = 4, k19 = 8, k20 = 16, kAll = 31;
+constexpr std::uint8_t kSince7 = k7 | k19 | k20, kSince6 = k6 | kSince7;
 
 // Sorted by name. `definitions`, `$defs` and `dependencies` mean the same in every draft that has
-// them and are understood in the others too.
+// them and are understood in the others too, and annotations are allowed in every draft. Draft 4
+// spells `$id` as `id`, which Resources reads.
 constexpr Keyword kKeywords[] = {
     {"$anchor", k19 | k20, Shape::string, "use $id with a fragment"},
     {"$comment", kAll, Shape::string, ""},
@@ -22,12 +24,12 @@ constexpr Keyword kKeywords[] = {
     {"$ref", kAll, Shape::string, ""},
     {"$schema", kAll, Shape::string, ""},
     {"$vocabulary", kAll, Shape::anything, ""},
-    {"additionalItems", k7 | k19, Shape::schema, "use prefixItems and items"},
+    {"additionalItems", k4 | k6 | k7 | k19, Shape::schema, "use prefixItems and items"},
     {"additionalProperties", kAll, Shape::schema, ""},
     {"allOf", kAll, Shape::schemas, ""},
     {"anyOf", kAll, Shape::schemas, ""},
-    {"const", kAll, Shape::anything, ""},
-    {"contains", kAll, Shape::schema, ""},
+    {"const", kSince6, Shape::anything, "use enum"},
+    {"contains", kSince6, Shape::schema, "name draft 6 or later in $schema"},
     {"contentEncoding", kAll, Shape::string, ""},
     {"contentMediaType", kAll, Shape::string, ""},
     {"contentSchema", kAll, Shape::schema, ""},
@@ -38,13 +40,13 @@ constexpr Keyword kKeywords[] = {
     {"dependentSchemas", k19 | k20, Shape::schema_map, "use dependencies"},
     {"deprecated", kAll, Shape::boolean, ""},
     {"description", kAll, Shape::string, ""},
-    {"else", kAll, Shape::schema, ""},
+    {"else", kSince7, Shape::schema, "name draft 7 or later in $schema"},
     {"enum", kAll, Shape::array, ""},
     {"examples", kAll, Shape::array, ""},
-    {"exclusiveMaximum", kAll, Shape::number, ""},
-    {"exclusiveMinimum", kAll, Shape::number, ""},
+    {"exclusiveMaximum", kAll, Shape::exclusive_bound, ""},
+    {"exclusiveMinimum", kAll, Shape::exclusive_bound, ""},
     {"format", kAll, Shape::string, ""},
-    {"if", kAll, Shape::schema, ""},
+    {"if", kSince7, Shape::schema, "name draft 7 or later in $schema"},
     {"items", kAll, Shape::items, ""},
     {"maxContains", k19 | k20, Shape::count, "name draft 2020-12 in $schema"},
     {"maxItems", kAll, Shape::count, ""},
@@ -63,10 +65,10 @@ constexpr Keyword kKeywords[] = {
     {"patternProperties", kAll, Shape::schema_map, ""},
     {"prefixItems", k20, Shape::schemas, "use an array in items"},
     {"properties", kAll, Shape::schema_map, ""},
-    {"propertyNames", kAll, Shape::schema, ""},
+    {"propertyNames", kSince6, Shape::schema, "name draft 6 or later in $schema"},
     {"readOnly", kAll, Shape::boolean, ""},
     {"required", kAll, Shape::strings, ""},
-    {"then", kAll, Shape::schema, ""},
+    {"then", kSince7, Shape::schema, "name draft 7 or later in $schema"},
     {"title", kAll, Shape::string, ""},
     {"type", kAll, Shape::types, ""},
     {"unevaluatedItems", k19 | k20, Shape::schema, "name draft 2020-12 in $schema"},
@@ -82,6 +84,10 @@ static_assert(std::is_sorted(std::begin(kKeywords), std::end(kKeywords), by_name
 
 std::string_view to_string(Draft draft) {
   switch (draft) {
+    case Draft::draft4:
+      return "draft 4";
+    case Draft::draft6:
+      return "draft 6";
     case Draft::draft7:
       return "draft 7";
     case Draft::draft2019:

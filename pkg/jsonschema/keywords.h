@@ -1,11 +1,17 @@
 #pragma once
-// The table of keywords in the three supported drafts. Internal to this directory.
+// The table of keywords in the supported drafts. Internal to this directory.
 #include <cstdint>
 #include <string_view>
 
 namespace narad::jsonschema {
 
-enum class Draft : std::uint8_t { draft7 = 1, draft2019 = 2, draft2020 = 4 };
+enum class Draft : std::uint8_t {
+  draft4 = 1,
+  draft6 = 2,
+  draft7 = 4,
+  draft2019 = 8,
+  draft2020 = 16
+};
 std::string_view to_string(Draft draft);
 
 // The shape that the value of a keyword must have.
@@ -15,8 +21,9 @@ enum class Shape : std::uint8_t {
   boolean,
   number,
   positive_number,
-  count,    // a non-negative integer
-  strings,  // array of distinct strings
+  exclusive_bound,  // a number; in draft 4 a boolean
+  count,            // a non-negative integer
+  strings,          // array of distinct strings
   array,
   types,  // a type name, or a non-empty array of distinct ones
   schema,

@@ -62,6 +62,8 @@ std::string describe_failure(const Op& op, Value v, std::size_t at) {
       return cat("must have at most ", limit, " characters");
     case OpKind::pattern:
       return cat("does not match the pattern ", limit);
+    case OpKind::format:
+      return cat("is ", excerpt(v.raw()), ", which does not have the format ", limit);
     case OpKind::min_items:
       return cat("must have at least ", limit, " elements, has ", v.size());
     case OpKind::max_items:

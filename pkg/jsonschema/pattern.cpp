@@ -7,7 +7,9 @@
 #include <cctype>
 #include <vector>
 
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
+#include "pkg/jsonschema/automaton.h"
 
 namespace narad::jsonschema {
 namespace {
@@ -28,6 +30,11 @@ constexpr std::int64_t kMemoryToMeasure = 5 << 20;
 constexpr std::size_t kSampleBytes = 24 << 10;
 // A program this small has few enough states for the cache to hold them all.
 constexpr std::size_t kSizeWithoutSample = 12;
+// The limit on Automaton's work for one text: about 200 ms on current hardware.
+constexpr std::uint64_t kAutomatonWorkMax = 32'000'000;
+// Upper bounds on the memory of Automaton's states, and of RE2's program for one of its classes.
+constexpr std::size_t kAutomatonMemory = 1 << 20;
+constexpr std::size_t kClassMemory = 256 << 10;
 
 // What RE2 reports of the search under way on this thread.
 struct Search {
@@ -111,6 +118,89 @@ Result<std::string> translate(std::string_view s) {
     }
   }
   return out;
+}
+
+// The long names of Unicode's general categories, with the short names that RE2 knows.
+constexpr std::pair<std::string_view, std::string_view> kCategories[] = {
+    {"Letter", "L"},
+    {"Uppercase_Letter", "Lu"},
+    {"Lowercase_Letter", "Ll"},
+    {"Titlecase_Letter", "Lt"},
+    {"Modifier_Letter", "Lm"},
+    {"Other_Letter", "Lo"},
+    {"Mark", "M"},
+    {"Combining_Mark", "M"},
+    {"Nonspacing_Mark", "Mn"},
+    {"Spacing_Mark", "Mc"},
+    {"Enclosing_Mark", "Me"},
+    {"Number", "N"},
+    {"Decimal_Number", "Nd"},
+    {"digit", "Nd"},
+    {"Letter_Number", "Nl"},
+    {"Other_Number", "No"},
+    {"Punctuation", "P"},
+    {"punct", "P"},
+    {"Connector_Punctuation", "Pc"},
+    {"Dash_Punctuation", "Pd"},
+    {"Open_Punctuation", "Ps"},
+    {"Close_Punctuation", "Pe"},
+    {"Initial_Punctuation", "Pi"},
+    {"Final_Punctuation", "Pf"},
+    {"Other_Punctuation", "Po"},
+    {"Symbol", "S"},
+    {"Math_Symbol", "Sm"},
+    {"Currency_Symbol", "Sc"},
+    {"Modifier_Symbol", "Sk"},
+    {"Other_Symbol", "So"},
+    {"Separator", "Z"},
+    {"Space_Separator", "Zs"},
+    {"Line_Separator", "Zl"},
+    {"Paragraph_Separator", "Zp"},
+    {"Other", "C"},
+    {"Control", "Cc"},
+    {"cntrl", "Cc"},
+    {"Format", "Cf"},
+    {"Surrogate", "Cs"},
+    {"Private_Use", "Co"},
+};
+
+// Replaces ECMA-262's names in `\p{…}` and `\P{…}` by RE2's.
+std::string rename_unicode_classes(std::string_view s) {
+  std::string out;
+  while (!s.empty()) {
+    const bool named = s.starts_with("\\p{") || s.starts_with("\\P{");
+    const std::size_t close = named ? s.find('}') : std::string_view::npos;
+    if (close == std::string_view::npos) {
+      std::size_t size = s[0] == '\\' ? 2 : 1;
+      if (s.starts_with("\\Q")) size = s.find("\\E");  // literal text
+      size = std::min(size, s.size());
+      out += s.substr(0, size);
+      s.remove_prefix(size);
+      continue;
+    }
+    std::string_view name = s.substr(3, close - 3);
+    for (const std::string_view property : {"General_Category=", "gc=", "Script=", "sc="}) {
+      if (name.starts_with(property)) name.remove_prefix(property.size());
+    }
+    for (const auto& [long_name, short_name] : kCategories) {
+      if (name == long_name) name = short_name;
+    }
+    out += cat(s.substr(0, 3), name, "}");
+    s.remove_prefix(close + 1);
+  }
+  return out;
+}
+
+bool contains(std::string_view text, std::string_view part) {
+  return text.find(part) != std::string_view::npos;
+}
+
+RE2::Options options_with(std::int64_t memory) {
+  RE2::Options options;
+  options.set_log_errors(false);
+  options.set_never_capture(true);
+  options.set_max_mem(memory);
+  return options;
 }
 
 // A random number generator with a fixed seed, so that compilation is deterministic.
@@ -223,10 +313,11 @@ struct Pattern::Impl {
   std::atomic<bool> slow{false};  // seen on the slow path
 };
 
-Pattern::Pattern(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Pattern::Pattern() = default;
 Pattern::Pattern(Pattern&&) noexcept = default;
 Pattern::~Pattern() = default;
-std::size_t Pattern::memory() const { return static_cast<std::size_t>(memory_for(impl_->size)); }
+std::size_t Pattern::memory() const { return memory_; }
+bool Pattern::is_extended() const { return extended_; }
 
 Result<Pattern> Pattern::compile(std::string_view text) {
   watch_searches();
@@ -234,12 +325,40 @@ Result<Pattern> Pattern::compile(std::string_view text) {
     return Error(Errc::invalid_argument,
                  cat("a pattern of ", text.size(), " bytes; at most ", kPatternBytesMax));
   }
-  NARAD_TRY(const std::string spelled, translate(text));
-  RE2::Options options;
-  options.set_log_errors(false);
-  options.set_never_capture(true);
-  options.set_max_mem(kMemoryToMeasure);
-  auto impl = std::make_unique<Impl>(spelled, options);
+  NARAD_TRY(const std::string translated, translate(text));
+  const std::string spelled = rename_unicode_classes(translated);
+  Pattern out;
+  out.extended_ = spelled != translated;
+  const Result<void> compiled = out.compile_re2(text, spelled);
+  if (compiled) return out;
+  if (!contains(text, "(?=") && !contains(text, "(?!") && !contains(text, "\\p") &&
+      !contains(text, "\\P")) {
+    return compiled.error();
+  }
+  NARAD_TRY(out.compile_automaton(text, spelled));
+  return out;
+}
+
+Result<void> Pattern::compile_automaton(std::string_view text, const std::string& spelled) {
+  memory_ = kAutomatonMemory;
+  const auto compile_class = [&](std::string_view one) -> Result<Automaton::CharacterTest> {
+    const auto re = std::make_shared<const RE2>(std::string(one), options_with(kClassMemory));
+    if (!re->ok()) return Error(Errc::invalid_argument, re->error());
+    memory_ += kClassMemory;
+    return Automaton::CharacterTest([re](std::string_view c) { return RE2::FullMatch(c, *re); });
+  };
+  auto automaton = Automaton::compile(spelled, compile_class);
+  if (!automaton) {
+    return automaton.error().with_context(
+        cat("pattern ", shortened(text, 200), " is not supported"));
+  }
+  automaton_ = std::make_unique<Automaton>(std::move(automaton).value());
+  extended_ = true;
+  return ok();
+}
+
+Result<void> Pattern::compile_re2(std::string_view text, const std::string& spelled) {
+  auto impl = std::make_unique<Impl>(spelled, options_with(kMemoryToMeasure));
   if (!impl->re.ok() && impl->re.error_code() != RE2::ErrorPatternTooLarge) {
     return Error(Errc::invalid_argument, cat("pattern ", std::string(text.substr(0, 200)),
                                              " is not one RE2 accepts: ", impl->re.error()));
@@ -249,8 +368,7 @@ Result<Pattern> Pattern::compile(std::string_view text) {
     return Error(Errc::invalid_argument, cat("pattern ", std::string(text.substr(0, 200)),
                                              " is too large for matching in linear time"));
   }
-  options.set_max_mem(memory_for(size));
-  impl = std::make_unique<Impl>(spelled, options);
+  impl = std::make_unique<Impl>(spelled, options_with(memory_for(size)));
   impl->size = size;
   if (size > kSizeWithoutSample) {
     const std::size_t bytes = std::min(kSampleBytes, kSlowWorkMax / size);
@@ -262,10 +380,18 @@ Result<Pattern> Pattern::compile(std::string_view text) {
                                                " has too many states for matching in linear time"));
     }
   }
-  return Pattern(std::move(impl));
+  impl_ = std::move(impl);
+  memory_ = static_cast<std::size_t>(memory_for(size));
+  return ok();
 }
 
 std::optional<bool> Pattern::found_in(std::string_view text) const {
+  std::uint64_t work = 0;
+  return found_in(text, work);
+}
+
+std::optional<bool> Pattern::found_in(std::string_view text, std::uint64_t& work) const {
+  if (automaton_) return automaton_->found_in(text, work, work + kAutomatonWorkMax);
   Impl& me = *impl_;
   const std::size_t fits = kSlowWorkMax / me.size;
   if (text.size() > fits) {

@@ -111,6 +111,9 @@ std::string_view shape_problem(Shape shape, Value v, Draft draft) {
     case Shape::string_lists:
       return either(each_member(v, are_distinct_strings),
                     "an object of arrays of distinct strings");
+    case Shape::exclusive_bound:
+      if (draft == Draft::draft4) return either(v.is(Kind::boolean), "a boolean in draft 4");
+      return either(v.is(Kind::number), "a number");
   }
   return {};
 }
@@ -134,6 +137,8 @@ std::optional<Draft> draft_named(std::string_view uri) {
     if (rest == "json-schema.org/draft/2020-12/schema") return Draft::draft2020;
     if (rest == "json-schema.org/draft/2019-09/schema") return Draft::draft2019;
     if (rest == "json-schema.org/draft-07/schema") return Draft::draft7;
+    if (rest == "json-schema.org/draft-06/schema") return Draft::draft6;
+    if (rest == "json-schema.org/draft-04/schema") return Draft::draft4;
   }
   return std::nullopt;
 }
@@ -141,7 +146,7 @@ std::optional<Draft> draft_named(std::string_view uri) {
 }  // namespace
 
 bool hides_siblings(Draft draft, Value schema) {
-  return draft == Draft::draft7 && schema.find("$ref").has_value();
+  return draft <= Draft::draft7 && schema.find("$ref").has_value();
 }
 
 std::vector<Value> subschemas_of(Shape shape, Value value) {
@@ -197,7 +202,7 @@ Result<void> Resources::find_draft() {
       named->is(Kind::string) ? draft_named(named->as_string()) : std::optional<Draft>();
   if (!draft) {
     return refused(cat("$schema names ", named->raw().substr(0, 100),
-                       ", which is not supported; use draft 2020-12, 2019-09 or 7"));
+                       ", which is not supported; use draft 2020-12, 2019-09, 7, 6 or 4"));
   }
   draft_ = *draft;
   return ok();
@@ -261,12 +266,13 @@ Result<void> Resources::check_keyword(const Keyword& keyword, Value schema, Valu
 
 // The resource that `schema` lies in: a new one if it has an $id.
 Result<std::uint32_t> Resources::identify(Value schema, std::uint32_t resource) {
-  const auto id = schema.find("$id");
+  const std::string_view name = draft_ == Draft::draft4 ? "id" : "$id";
+  const auto id = schema.find(name);
   if (!id || hides_siblings(draft_, schema)) return resource;
   const auto text = id->is(Kind::string) ? Uri::parse(id->as_string()) : std::optional<Uri>();
-  if (!text) return refused(cat(place(schema), ": $id is not a URI reference"));
+  if (!text) return refused(cat(place(schema), ": ", name, " is not a URI reference"));
   const std::string fragment = text->fragment.value_or("");
-  if (!fragment.empty() && draft_ != Draft::draft7) {
+  if (!fragment.empty() && draft_ > Draft::draft7) {
     return refused(cat(place(schema), ": $id has a fragment; use $anchor"));
   }
   std::uint32_t own = resource;
@@ -287,7 +293,8 @@ Result<std::uint32_t> Resources::identify(Value schema, std::uint32_t resource) 
       return refused(cat(place(schema), ": $id ", uri, " is taken by another part of the schema"));
     }
   }
-  if (!fragment.empty()) {
+  // Generators for drafts 4 and 6 give each subschema its own JSON pointer as an id.
+  if (!fragment.empty() && !(draft_ < Draft::draft7 && fragment.starts_with('/'))) {
     NARAD_TRY(add_anchor(own, fragment, schema, false));
   }
   return own;
@@ -308,7 +315,7 @@ Result<void> Resources::add_anchor(std::uint32_t resource, std::string name, Val
 }
 
 Result<void> Resources::add_anchors(Value schema, std::uint32_t resource) {
-  if (draft_ == Draft::draft7) return ok();
+  if (draft_ <= Draft::draft7) return ok();
   const auto anchor = schema.find("$anchor");
   if (anchor && anchor->is(Kind::string)) {
     NARAD_TRY(add_anchor(resource, std::string(anchor->as_string()), schema, false));

@@ -67,7 +67,8 @@ class Resources {
   std::vector<std::pair<json::Value, std::uint32_t>> queue_;
 };
 
-// Returns whether `schema` has a draft 7 `$ref`, which makes its other keywords ineffective.
+// Returns whether `schema` has a `$ref` that makes its other keywords ineffective, as it does up to
+// draft 7.
 bool hides_siblings(Draft draft, json::Value schema);
 
 // Returns the subschemas in a keyword's value, in text order.

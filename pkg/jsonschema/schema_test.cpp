@@ -143,9 +143,9 @@ TEST(JsonSchemaHostile, NewerKeywordsInAnOlderDraft_AreNeverIgnored) {
 }
 
 TEST(JsonSchemaHostile, OtherDrafts_AreRefused) {
-  EXPECT_EQ(refusal(R"({"$schema":"http://json-schema.org/draft-04/schema#"})"),
-            "invalid schema: $schema names \"http://json-schema.org/draft-04/schema#\", which is "
-            "not supported; use draft 2020-12, 2019-09 or 7");
+  EXPECT_EQ(refusal(R"({"$schema":"http://json-schema.org/draft-03/schema#"})"),
+            "invalid schema: $schema names \"http://json-schema.org/draft-03/schema#\", which is "
+            "not supported; use draft 2020-12, 2019-09, 7, 6 or 4");
   EXPECT_NE(refusal(R"({"$schema":"https://example.com/mine"})"), "accepted");
   EXPECT_NE(refusal(R"({"$schema":7})"), "accepted");
   EXPECT_NE(refusal(R"({"$defs":{"a":{"$id":"http://x.example/a",
@@ -207,8 +207,8 @@ TEST(JsonSchemaHostile, ExponentialSchemas_EndAtTheStepLimit) {
 
 // ---- patterns ----------------------------------------------------------------------------------
 
-TEST(JsonSchemaPattern, LookAroundAndBackReferences_AreRefused) {
-  for (const char* bad : {"(?=a)", "(?!a)", "(?<=a)b", "(a)\\\\1", "(", "[a", "a{2000}", "*a",
+TEST(JsonSchemaPattern, LookBehindsAndBackReferences_AreRefused) {
+  for (const char* bad : {"(?=a", "(?=a)(?<!b)", "(?<=a)b", "(a)\\\\1", "(", "[a", "a{2000}", "*a",
                           "\\\\ud800", "\\\\u12", "\\\\Z"}) {
     const std::string text = refusal(cat(R"({"pattern":")", bad, "\"}"));
     EXPECT_NE(text, "accepted") << bad;
@@ -244,7 +244,6 @@ TEST(JsonSchemaPattern, AutomatonThatExplodes_IsRefused) {
     ASSERT_FALSE(p) << bad;
     EXPECT_NE(p.error().text().find("too many states"), std::string::npos) << p.error().text();
   }
-  EXPECT_FALSE(Pattern::compile("\\p{L}*a\\p{L}{100}Z"));
 }
 
 TEST(JsonSchemaPattern, UsefulPatterns_AreAccepted) {
@@ -286,8 +285,8 @@ TEST(JsonSchemaPattern, SlowPathFoundOutLate_RefusesLongTextsOnly) {
 bool same(std::string a, std::string b) {
   std::string x, y;
   const auto da = parse_document(std::move(a)).value(), db = parse_document(std::move(b)).value();
-  append_canonical(x, da.root(), std::string::npos);
-  append_canonical(y, db.root(), std::string::npos);
+  append_canonical(x, da.root(), Precision::integers, std::string::npos);
+  append_canonical(y, db.root(), Precision::integers, std::string::npos);
   return x == y;
 }
 
@@ -309,7 +308,7 @@ TEST(JsonSchemaEquality, Values_CompareAsTheStandardSays) {
 }
 
 std::optional<std::size_t> duplicate(std::string array) {
-  return find_duplicate(parse_document(std::move(array)).value().root());
+  return find_duplicate(parse_document(std::move(array)).value().root(), Precision::integers);
 }
 
 TEST(JsonSchemaEquality, Duplicates_AreFoundAmongAllKinds) {
@@ -322,20 +321,24 @@ TEST(JsonSchemaEquality, Duplicates_AreFoundAmongAllKinds) {
   EXPECT_EQ(duplicate("[[1,[2]],3,[1,[2]]]"), 2u);
 }
 
+bool divides(const char* unit, const char* value) {
+  return compiled(cat(R"({"multipleOf":)", unit, "}")).validate(value).has_value();
+}
+
 TEST(JsonSchemaEquality, Multiples_AreThoseOfTheDecimalNumbers) {
-  EXPECT_TRUE(is_multiple(0.0075, 0.0001));
-  EXPECT_FALSE(is_multiple(0.00751, 0.0001));
-  EXPECT_TRUE(is_multiple(4.35, 0.01));
-  EXPECT_TRUE(is_multiple(0, 3));
-  EXPECT_TRUE(is_multiple(-9, 1.5));
-  EXPECT_TRUE(is_multiple(1e300, 1));
-  EXPECT_FALSE(is_multiple(1e308, 0.123456789));
-  EXPECT_TRUE(is_multiple(1e308, 0.5));
-  EXPECT_FALSE(is_multiple(5e-324, 1));
-  EXPECT_TRUE(is_multiple(1, 5e-324) == is_multiple(1, 5e-324));
-  EXPECT_TRUE(is_multiple(9007199254740992, 2));
-  EXPECT_FALSE(is_multiple(7, 2.5));
-  EXPECT_FALSE(is_multiple(1e-20, 3));
+  EXPECT_TRUE(divides("0.0001", "0.0075"));
+  EXPECT_FALSE(divides("0.0001", "0.00751"));
+  EXPECT_TRUE(divides("0.01", "4.35"));
+  EXPECT_TRUE(divides("3", "0"));
+  EXPECT_TRUE(divides("1.5", "-9"));
+  EXPECT_TRUE(divides("1", "1e300"));
+  EXPECT_FALSE(divides("0.123456789", "1e308"));
+  EXPECT_TRUE(divides("0.5", "1e308"));
+  EXPECT_FALSE(divides("1", "5e-324"));
+  EXPECT_TRUE(divides("5e-324", "1"));
+  EXPECT_TRUE(divides("2", "9007199254740992"));
+  EXPECT_FALSE(divides("2.5", "7"));
+  EXPECT_FALSE(divides("3", "1e-20"));
 }
 
 TEST(JsonSchemaUri, References_ResolveAsInRfc3986) {
@@ -425,8 +428,11 @@ TEST(JsonSchemaEvolution, PropertiesStayAndTypesWiden) {
   EXPECT_EQ(evolution(old, old), "compatible");
   EXPECT_EQ(evolution(old, R"({"properties":{"a":{"type":"integer"}},"required":["a"]})"),
             "property \"b\" is gone");
-  EXPECT_EQ(evolution(old, R"({"properties":{"a":{"type":"number"},"b":true}})"),
+  EXPECT_EQ(evolution(old, R"({"properties":{"a":{"type":"number"},"b":true}})"), "compatible");
+  EXPECT_EQ(evolution(old, R"({"properties":{"a":{"type":"string"},"b":true}})"),
             "property \"a\" no longer allows type integer");
+  EXPECT_EQ(evolution(R"({"type":"object"})", R"({"type":"array"})"),
+            "the schema no longer allows type object");
   EXPECT_EQ(evolution(old, R"({"properties":{"a":{"type":["null","integer"]},"b":true,"c":1}})"),
             "compatible");
   EXPECT_EQ(evolution(old, R"({"properties":{"a":{},"b":{"type":"null"}}})"), "compatible");

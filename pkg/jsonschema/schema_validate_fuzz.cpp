@@ -1,7 +1,9 @@
 // The first line of the input is a schema, and the rest is a document. Validation must be
 // deterministic. A valid document must stay valid when the schema is wrapped in `allOf` (unless the
-// schema refers to itself), and must be within the schema's top-level bounds.
+// schema refers to itself), and must be within the schema's top-level bounds. The schema is
+// also compiled as a strict one, and compared with the document if that is a schema too.
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <cstdlib>
 #include <string>
@@ -28,6 +30,7 @@ void check_bounds(Value schema, Value document) {
   if (document.is(Kind::number)) {
     const double n = document.as_double().value_or(0);
     within("minimum", n, "maximum");
+    if (std::abs(n) >= 0x1p53) return;  // different integers may have the same float
     if (const auto b = bound("exclusiveMinimum")) NARAD_ASSERT(n > *b);
     if (const auto b = bound("exclusiveMaximum")) NARAD_ASSERT(n < *b);
   } else if (document.is(Kind::string)) {
@@ -43,6 +46,24 @@ void check_bounds(Value schema, Value document) {
   }
 }
 
+void check_strict(const std::string& schema_text, const std::string& document) {
+  using namespace narad::jsonschema;
+  const auto schema = Schema::compile(schema_text, Mode::strict);
+  if (!schema) return;
+  (void)schema.value().validate(document);
+  NARAD_ASSERT(same_but_for_annotations(schema.value(), schema.value()));
+  const auto next = Schema::compile(document, Mode::strict);
+  if (!next) return;
+  const auto declared = check_widening(schema.value(), next.value());
+  if (!declared || !declared.value().empty()) return;
+  for (const char* sample :
+       {"null", "1.5", "2", "\"abc\"", "[1,\"a\"]", R"({"a":{"b":1},"b":"x"})"}) {
+    if (schema.value().rejection(sample)) continue;
+    const auto rejected = next.value().rejection(sample);
+    NARAD_ASSERT(!rejected || rejected->reason == Reason::too_complex, sample);
+  }
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -52,6 +73,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (line == std::string::npos) return 0;
   const std::string schema_text = text.substr(0, line);
   const std::string document = text.substr(line + 1);
+  check_strict(schema_text, document);
   auto schema = Schema::compile(schema_text);
   if (!schema) return 0;
   const auto first = schema.value().validate(document);

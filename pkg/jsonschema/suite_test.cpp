@@ -1,4 +1,5 @@
-// The draft 7 files of the public test suite, as Debian's json-schema-test-suite installs them.
+// The draft 4, 6 and 7 files of the public test suite, as Debian's json-schema-test-suite installs
+// them.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -27,7 +28,7 @@ const std::set<std::string> kLeftOut = {
 };
 
 // The other optional files test "format", "contentEncoding" and "contentMediaType", which are
-// only annotations in Narad; ecmascript-regex.json is a test of the format "regex".
+// only annotations in a lenient schema; ecmascript-regex.json is a test of the format "regex".
 constexpr std::string_view kOptionalFiles[] = {"bignum.json", "zeroTerminatedFloats.json"};
 
 std::string slurp(const fs::path& path) {
@@ -38,11 +39,11 @@ std::string slurp(const fs::path& path) {
 }
 
 // The suite's schemas do not say which draft they are written in.
-std::string as_draft7(json::Value schema) {
+std::string with_draft(json::Value schema, char draft) {
   if (!schema.is(json::Kind::object)) return std::string(schema.raw());
   std::string text(schema.raw());
   const bool empty = schema.size() == 0;
-  return cat("{\"$schema\":\"http://json-schema.org/draft-07/schema#\"", empty ? "" : ",",
+  return cat("{\"$schema\":\"http://json-schema.org/draft-0", draft, "/schema#\"", empty ? "" : ",",
              text.substr(1));
 }
 
@@ -50,7 +51,8 @@ struct Counts {
   std::size_t schemas = 0, tests = 0, skipped = 0;
 };
 
-void run_file(const fs::path& path, const std::set<std::string>& left_out, Counts& counts) {
+void run_file(const fs::path& path, const std::set<std::string>& left_out, Counts& counts,
+              char draft = '7', Mode mode = Mode::lenient) {
   const std::string file = path.filename().string();
   if (left_out.contains(file)) {
     ++counts.skipped;
@@ -67,7 +69,7 @@ void run_file(const fs::path& path, const std::set<std::string>& left_out, Count
       continue;
     }
     ++counts.schemas;
-    auto schema = Schema::compile(as_draft7(*group.find("schema")));
+    auto schema = Schema::compile(with_draft(*group.find("schema"), draft), mode);
     const json::Value tests = *group.find("tests");
     for (std::size_t t = 0; t < tests.size(); ++t) {
       const json::Value test = tests.element(t);
@@ -115,6 +117,33 @@ TEST(JsonSchemaSuite, Draft7OptionalNumbers_Pass) {
     run_file(fs::path(kSuite) / "optional" / file, {}, counts);
   }
   EXPECT_EQ(counts.tests, 10u);
+}
+
+TEST(JsonSchemaSuite, Drafts4And6_PassButForRemoteReferences) {
+  for (const char draft : {'4', '6'}) {
+    Counts counts;
+    const fs::path directory = fs::path(kSuite).replace_filename(cat("draft", draft));
+    for (const auto& entry : fs::directory_iterator(directory)) {
+      if (entry.is_regular_file()) run_file(entry.path(), kLeftOut, counts, draft);
+    }
+    EXPECT_GE(counts.tests, 250u);
+    EXPECT_EQ(counts.skipped, kLeftOut.size());
+  }
+}
+
+TEST(JsonSchemaSuite, StrictSchemas_PassDraft7AndItsFormats) {
+  std::set<std::string> left_out = kLeftOut;
+  // A strict schema cannot be `false`, and these formats are not asserted.
+  left_out.insert({"boolean_schema.json: boolean schema 'false'", "idn-email.json",
+                   "idn-hostname.json", "regex.json"});
+  Counts counts;
+  for (const fs::path& directory : {fs::path(kSuite), fs::path(kSuite) / "optional" / "format"}) {
+    for (const auto& entry : fs::directory_iterator(directory)) {
+      if (entry.is_regular_file()) run_file(entry.path(), left_out, counts, '7', Mode::strict);
+    }
+  }
+  EXPECT_GE(counts.tests, 500u);
+  EXPECT_EQ(counts.skipped, left_out.size());
 }
 
 }  // namespace

@@ -34,5 +34,13 @@ TEST(MovingPartitions, ThrottleCommandsOfTheManual_Work) {
   EXPECT_THAT(ran.out, HasSubstr("gentle"));
 }
 
+TEST(Schemas, CommandsOfTheManual_Work) {
+  const Ran ran = run_page("docs/schemas.md");
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.err, HasSubstr(R"(at /email: is "ada", which does not have the format "email")"));
+  EXPECT_THAT(ran.err, HasSubstr(R"(/properties/id/type ("integer") allows fewer values)"));
+  EXPECT_THAT(ran.out, HasSubstr("\"strict\""));
+}
+
 }  // namespace
 }  // namespace narad::e2e

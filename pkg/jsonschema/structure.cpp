@@ -1,0 +1,184 @@
+#include "pkg/jsonschema/structure.h"
+
+#include <algorithm>
+#include <map>
+
+namespace narad::jsonschema {
+namespace {
+
+// Follows subschemas that consist of nothing but a reference. Compilation has ruled out cycles.
+NodeId resolved(const Compiled& schema, NodeId id) {
+  for (;;) {
+    const std::vector<Op>& ops = schema.nodes[id].ops;
+    if (ops.size() != 1 || ops[0].kind != OpKind::reference) return id;
+    id = ops[0].nodes[0];
+  }
+}
+
+std::vector<std::string> sorted(std::vector<std::string> names) {
+  std::ranges::sort(names);
+  return names;
+}
+
+}  // namespace
+
+bool is_static_reference(const Op& op) {
+  if (op.kind != OpKind::reference && op.kind != OpKind::dynamic_reference) return false;
+  return std::ranges::all_of(op.dynamic, [&](const auto& to) { return to.second == op.nodes[0]; });
+}
+
+bool is_conjunction(const Op& op) { return op.kind == OpKind::all_of || is_static_reference(op); }
+
+NodeSet Versions::closure(const Compiled& schema, NodeSet nodes, Follow follow) {
+  std::vector<NodeId> open(nodes.begin(), nodes.end());
+  while (!open.empty()) {
+    const Node& node = schema.nodes[open.back()];
+    open.pop_back();
+    charge(1);
+    for (const Op& op : node.ops) {
+      if (!is_in_place(op.kind) || !follow(op)) continue;
+      charge(op.nodes.size());
+      for (const NodeId child : op.nodes) {
+        if (child != kNoNode && nodes.insert(child).second) open.push_back(child);
+      }
+    }
+  }
+  return nodes;
+}
+
+std::vector<const Op*> Versions::ops_of(const Compiled& schema, const NodeSet& nodes, OpKind kind) {
+  std::vector<const Op*> out;
+  charge(nodes.size());
+  for (const NodeId id : nodes) {
+    for (const Op& op : schema.nodes[id].ops) {
+      if (op.kind == kind) out.push_back(&op);
+    }
+  }
+  return out;
+}
+
+bool Versions::same_apart_from_children(const Op& before, const Op& after, Pairs& children) {
+  charge(1 + after.names.size() + after.nodes.size());
+  if (before.kind != after.kind || before.types != after.types || before.decimal != after.decimal ||
+      before.count != after.count || before.most != after.most || before.lists != after.lists ||
+      before.nodes.size() != after.nodes.size() ||
+      before.patterns.size() != after.patterns.size()) {
+    return false;
+  }
+  if (before.kind == OpKind::required) return sorted(before.names) == sorted(after.names);
+  if (before.kind == OpKind::pattern || before.kind == OpKind::format) {
+    return before.keyword.as_string() == after.keyword.as_string();
+  }
+  if (before.kind == OpKind::dynamic_reference &&
+      !(is_static_reference(before) && is_static_reference(after))) {
+    return false;
+  }
+  for (std::size_t i = 0; i < before.nodes.size(); ++i) {
+    children.emplace_back(before.nodes[i], after.nodes[i]);
+  }
+  for (std::size_t i = 0; i < before.patterns.size(); ++i) {
+    const auto &a = before.patterns[i], &b = after.patterns[i];
+    if (old.pattern_texts[a.first] != now.pattern_texts[b.first]) return false;
+    children.emplace_back(a.second, b.second);
+  }
+  children.emplace_back(before.rest, after.rest);
+  return before.names == after.names;
+}
+
+// A pair that is reached again counts as the same, which makes recursive schemas comparable.
+bool Versions::all_same(Pairs open) {
+  std::set<std::pair<NodeId, NodeId>> visited;
+  while (!open.empty()) {
+    const auto [before, after] = open.back();
+    open.pop_back();
+    if (exhausted() || (before == kNoNode) != (after == kNoNode)) return false;
+    if (before == kNoNode) continue;
+    const std::pair pair(resolved(old, before), resolved(now, after));
+    if (known_same_.contains(pair) || !visited.insert(pair).second) continue;
+    const Node& a = old.nodes[pair.first];
+    const Node& b = now.nodes[pair.second];
+    charge(1);
+    if (a.never != b.never || a.ops.size() != b.ops.size()) return false;
+    for (std::size_t i = 0; i < a.ops.size(); ++i) {
+      if (!same_apart_from_children(a.ops[i], b.ops[i], open)) return false;
+    }
+  }
+  charge(kEntryWork * visited.size());
+  known_same_.merge(visited);
+  return true;
+}
+
+bool Versions::same(NodeId before, NodeId after) { return all_same({{before, after}}); }
+
+bool Versions::same(const Op& before, const Op& after) {
+  Pairs children;
+  return same_apart_from_children(before, after, children) && all_same(std::move(children));
+}
+
+// Returns `before` with the targets of its references, and with the branches of allOf and anyOf
+// unless the new version has dropped some. A branch may go as a whole, with what it declares.
+NodeSet Versions::branches_kept(NodeSet before, const NodeSet& after) {
+  for (std::size_t size = 0; size != before.size() && !exhausted();) {
+    before = closure(old, std::move(before), is_static_reference);
+    size = before.size();
+    for (const OpKind kind : {OpKind::all_of, OpKind::any_of}) {
+      std::size_t branches = 0;
+      for (const Op* op : ops_of(now, after, kind)) branches += op->nodes.size();
+      for (const Op* op : ops_of(old, before, kind)) {
+        if (op->nodes.size() <= branches) before.insert(op->nodes.begin(), op->nodes.end());
+      }
+    }
+  }
+  return before;
+}
+
+std::optional<json::Value> Versions::find_removal_at(const Sides& sides,
+                                                     std::vector<Sides>& children) {
+  const NodeSet after = closure(now, sides.second, [](const Op&) { return true; });
+  const NodeSet before = branches_kept(sides.first, after);
+  for (const OpKind kind :
+       {OpKind::unevaluated_items, OpKind::unevaluated_properties, OpKind::dynamic_reference}) {
+    const auto ops = ops_of(old, before, kind);
+    if (!ops.empty() && ops_of(now, after, kind).empty()) return ops[0]->keyword;
+  }
+  for (const OpKind kind : {OpKind::members, OpKind::elements}) {
+    // The subschemas by property name and by index. The last entry is for the remaining values.
+    std::map<std::pair<std::string_view, std::size_t>, Sides> below;
+    const auto collect = [&](const Compiled& schema, const NodeSet& nodes, NodeSet Sides::* side) {
+      for (const Op* op : ops_of(schema, nodes, kind)) {
+        charge(op->nodes.size());
+        for (std::size_t i = 0; i < op->nodes.size(); ++i) {
+          auto& entry = kind == OpKind::members ? below[{op->names[i], 0}] : below[{"", i}];
+          (entry.*side).insert(op->nodes[i]);
+        }
+        if (op->rest != kNoNode) (below[{"", kNoNode}].*side).insert(op->rest);
+      }
+    };
+    collect(old, before, &Sides::first);
+    collect(now, after, &Sides::second);
+    for (auto& [place, pair] : below) {
+      if (pair.first.empty()) continue;
+      if (!pair.second.empty()) {
+        children.push_back(std::move(pair));
+      } else if (kind == OpKind::members && place.second == 0) {
+        return old.nodes[*pair.first.begin()].schema;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<json::Value> Versions::find_removal() {
+  std::vector<Sides> open{Sides(NodeSet{0}, NodeSet{0})};
+  std::set<Sides> visited;
+  while (!open.empty() && !exhausted()) {
+    const auto [sides, fresh] = visited.insert(std::move(open.back()));
+    open.pop_back();
+    if (!fresh) continue;
+    charge(kEntryWork * (sides->first.size() + sides->second.size()));
+    if (const auto removed = find_removal_at(*sides, open)) return removed;
+  }
+  return std::nullopt;
+}
+
+}  // namespace narad::jsonschema
