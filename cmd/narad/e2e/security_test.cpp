@@ -92,7 +92,7 @@ TEST_F(Security, NothingSaid_IsOn) {
   ASSERT_TRUE(refused);
   EXPECT_EQ(refused->status, 401);
   EXPECT_EQ(refused->body, "{\"error\":\"authentication required\"}\n");
-  EXPECT_EQ(refused->headers.at("www-authenticate"), "Basic realm=\"narad\"");
+  EXPECT_EQ(refused->headers.at("www-authenticate"), R"(Basic realm="narad", charset="UTF-8")");
   EXPECT_EQ(stranger.get("/v1/no/such/path")->status, 401);
   for (const char* open : {"/healthz", "/readyz", "/metrics"}) {
     EXPECT_EQ(stranger.get(open)->status, 200) << open;
