@@ -49,6 +49,7 @@ export class Poller {
     this.spacingMs = 0;
     this.nextRequestAt = 0;
     this.slowedAt = 0;
+    this.lastInLine = Promise.resolve();
     this.timer = setInterval(() => this.tick(), TICK_MS);
   }
 
@@ -110,19 +111,25 @@ export class Poller {
     if (!this.stopped) this.onChange();
   }
 
+  /** Waits until the next request may be sent. */
+  async pace() {
+    const waitMs = this.nextRequestAt - performance.now();
+    if (waitMs > 0) await new Promise(resolve => setTimeout(resolve, waitMs));
+    this.nextRequestAt = Math.max(this.nextRequestAt, performance.now() + this.spacingMs);
+  }
+
   /** @param {string} path */
   async get(path) {
-    const now = performance.now();
-    const startAt = Math.max(now, this.nextRequestAt);
-    this.nextRequestAt = startAt + this.spacingMs;
-    if (startAt > now) await new Promise(resolve => setTimeout(resolve, startAt - now));
+    this.lastInLine = this.lastInLine.then(() => this.pace());
+    await this.lastInLine;
+    const startedAt = performance.now();
     if (this.stopped) throw new Error('signed out');
     try {
       const response = await request('GET', path);
-      this.spacingMs *= 0.99;
+      this.spacingMs *= 0.97;
       return response;
     } catch (error) {
-      this.noteFailure(/** @type {import('./api.js').ApiError} */ (error), startAt);
+      this.noteFailure(/** @type {import('./api.js').ApiError} */ (error), startedAt);
       throw error;
     }
   }

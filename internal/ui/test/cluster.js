@@ -13,6 +13,7 @@ async function startNode(binary, dataDir, env) {
   const child = launch(binary, ['serve', '--addr', addr, '--data-dir', dataDir], {
     PATH: process.env.PATH,
     NARAD_ADMIN_PASSWORD: PASSWORD,
+    NARAD_STORAGE_RESERVE_BYTES: '0',
     NARAD_MOVES_MAX_DISK_PERCENT: '100',  // the disk of the test machine may be nearly full
     ...env,
   });

@@ -141,11 +141,10 @@ step('the keyboard pauses and resumes a move, and refreshes keep focus and scrol
   await browser.shows(row('moves', move.id), 'paused');
   assert.deepEqual((await moveInCluster()).paused_by, ['move']);
   await dialogClosed();
-  const position = () => browser.run(() => Math.round(document.querySelector('#moves').getBoundingClientRect().top));
-  await browser.run(() => document.querySelector('#moves').scrollIntoView());
-  const [top, updated] = [await position(), await browser.text('.session')];
+  await browser.run(() => window.scrollTo(0, 40));
+  const updated = await browser.text('.session');
   await until('a refresh', async () => await browser.text('.session') !== updated);
-  assert.ok(Math.abs(await position() - top) <= 1);
+  assert.equal(await browser.run(() => window.scrollY), 40);
   assert.ok(await browser.hasFocus(labelled('Resume')));
 
   await browser.press(Key.enter + Key.tab + Key.enter);
