@@ -286,7 +286,8 @@ TEST(Consume, MaxWithContract3_SendsAtMost8MiBButAlwaysOneMessage) {
     f.broker.queue = {leased(0, 1, 1, "", std::string(bytes, '\1')),
                       leased(0, 2, 2, "", std::string(1 << 19, '\1')), leased(0, 3, 3, "", "1")};
     const auto response = f.get("/v1/topics/t/consume?max=10");
-    EXPECT_EQ(response.body.size() / 1000, 6 * bytes / 1000);
+    EXPECT_GT(response.body.size(), 6 * bytes);
+    EXPECT_LT(response.body.size(), 6 * bytes + 200) << "only the first message";
     EXPECT_TRUE(response.body.ends_with("}]}\n"));
     ASSERT_EQ(f.broker.settled.size(), 2u);
     EXPECT_EQ(f.broker.settled[0].first.offset, Offset(2));
