@@ -144,7 +144,7 @@ TEST(StrictSchema, Flag_IsStoredAndNeedsFeatureLevel5) {
   EXPECT_EQ(f.create("a", R"({"$schema":"http://json-schema.org/draft-06/schema#"})").status, 409);
   EXPECT_EQ(f.change(R"json({"pattern":"^(?!a)"})json").status, 409);
   f.use_contract_3();
-  EXPECT_THAT(f.error(f.create("a", "true")), HasSubstr("feature level 5"));
+  EXPECT_THAT(f.create("a", "true").body, HasSubstr("feature level 5"));
   EXPECT_EQ(f.change("true").status, 409);
 }
 

@@ -14,7 +14,7 @@ namespace narad::jsonschema {
 namespace {
 
 // Bounds the recursion, which follows references as well as nesting.
-constexpr std::size_t kLevelsMax = 600;
+constexpr std::size_t kLevelsMax = 1000;
 
 // A keyword or subschema of the new version, and what is wrong with it.
 struct Problem {
@@ -91,6 +91,7 @@ class Prover {
 
   // Proves that a value that satisfies all old subschemas in `given` satisfies the new `goal`.
   Verdict implies(NodeSet given, NodeId goal) {
+    goal = resolved(v_.now, goal);
     const Node& node = v_.now.nodes[goal];
     if (allows_everything(node)) return std::nullopt;
     if (levels_ >= kLevelsMax) too_deep_ = true;
@@ -126,6 +127,13 @@ class Prover {
 
   std::vector<const Op*> old_ops(const NodeSet& given, OpKind kind) {
     return v_.ops_of(v_.old, given, kind);
+  }
+
+  // Like implies(), for a member or element. All references to a definition ask the same question.
+  Verdict descend(const NodeSet& given, NodeId goal) {
+    NodeSet targets;
+    for (const NodeId id : given) targets.insert(resolved(v_.old, id));
+    return implies(std::move(targets), goal);
   }
 
   Verdict prove(const NodeSet& given, NodeId goal) {
@@ -299,7 +307,7 @@ class Prover {
         if (!allows_everything(v_.old.nodes[id])) applying.insert(id);
       }
     }
-    if (declared || !applying.empty()) return implies(std::move(applying), goal);
+    if (declared || !applying.empty()) return descend(applying, goal);
     if (allows_everything(v_.now.nodes[goal])) return std::nullopt;
     if (mentions(given, name)) {
       return Problem{v_.now.nodes[goal].schema,
@@ -349,11 +357,11 @@ class Prover {
     }
     for (std::size_t i = 0; i < before.names.size(); ++i) {
       v_.charge(1);
-      if (!declares(op, before.names[i]) && implies({before.nodes[i]}, op.rest)) {
+      if (!declares(op, before.names[i]) && descend({before.nodes[i]}, op.rest)) {
         return Problem{op.keyword, "now applies to a property that was declared before"};
       }
     }
-    return implies({before.rest}, op.rest);
+    return descend({before.rest}, op.rest);
   }
 
   Verdict elements(const NodeSet& given, const Op& op) {
@@ -368,7 +376,7 @@ class Prover {
       for (const Op* before : candidates) applying.insert(schema_for_element(*before, index));
       applying.erase(kNoNode);
       if (applying.empty()) return Problem{v_.now.nodes[goal].schema, kAdded};
-      if (const Verdict problem = implies(std::move(applying), goal)) return problem;
+      if (const Verdict problem = descend(applying, goal)) return problem;
     }
     return std::nullopt;
   }
@@ -380,7 +388,7 @@ class Prover {
     for (const NodeId id : given) {
       for (const Op* before : old_ops({id}, op.kind)) {
         if (!v_.same(*before, op)) {
-          text = "was changed";
+          if (text == kAdded) text = "was changed";
         } else if (evaluates_as_much(id, owner)) {
           return std::nullopt;
         } else {

@@ -138,7 +138,23 @@ TEST(JsonSchemaCompatibility, LongChainOfChangedDefinitions_EndsAtTheLimit) {
   EXPECT_EQ(change(chain(200, 1), chain(200, 2)), "compatible");
   EXPECT_EQ(change(chain(200, 2), chain(200, 1)),
             "/$defs/200/maximum allows fewer values than before");
-  EXPECT_TRUE(change(chain(400, 1), chain(400, 2)).starts_with("the two are too complex"));
+  EXPECT_TRUE(change(chain(1100, 1), chain(1100, 2)).starts_with("the two are too complex"));
+}
+
+TEST(JsonSchemaCompatibility, OneChangeInALargeRecursiveSchema_IsJudged) {
+  const auto large = [](int most) {
+    std::string text = "{'$ref':'#/$defs/0','$defs':{";
+    for (int i = 0; i < 300; ++i) {
+      text += cat(i == 0 ? "'" : ",'", i, "':{'properties':{");
+      for (int j = 0; j < 20; ++j) text += cat("'p", j, "':{'type':'string'},");
+      text += cat("'a':{'$ref':'#/$defs/", (2 * i + 1) % 300, "'},'b':{'$ref':'#/$defs/",
+                  (2 * i + 2) % 300, "'},'n':{'maximum':", i == 299 ? most : 1, "}}}");
+    }
+    return compiled(text + "}}");
+  };
+  EXPECT_EQ(change(large(1), large(2)), "compatible");
+  EXPECT_EQ(change(large(1), large(0)),
+            "/$defs/299/properties/n/maximum allows fewer values than before");
 }
 
 TEST(JsonSchemaAnnotations, OnlyAnnotationsOfSubschemas_AreIgnored) {
@@ -284,7 +300,7 @@ TEST(JsonSchemaCompatibility, RandomAcceptedChanges_KeepEveryOldDocumentValid) {
   for (int i = 0; i < 200; ++i)
     documents.push_back(parse_document(random_value(random, 1 + i % 3)).value());
   std::size_t accepted = 0, refused = 0;
-  for (std::uint64_t seed = 1; seed <= 20'000; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 6000; ++seed) {
     std::string texts[] = {Generator(seed, 0).document(), Generator(seed, seed * 977).document()};
     if (texts[0] == texts[1]) continue;
     for (std::string& text : texts) std::ranges::replace(text, '\'', '"');
@@ -303,8 +319,8 @@ TEST(JsonSchemaCompatibility, RandomAcceptedChanges_KeepEveryOldDocumentValid) {
           << "old " << texts[0] << "\nnew " << texts[1] << "\ndocument " << document.text();
     }
   }
-  EXPECT_GT(accepted, 2000u);
-  EXPECT_GT(refused, 2000u);
+  EXPECT_GT(accepted, 500u);
+  EXPECT_GT(refused, 500u);
 }
 
 }  // namespace

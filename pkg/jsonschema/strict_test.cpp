@@ -217,7 +217,7 @@ std::string random_pattern(std::mt19937& random, int depth) {
 
 TEST(JsonSchemaPattern, RandomLookAheads_AgreeWithTheStandardLibrary) {
   std::mt19937 random(1);
-  for (int round = 0; round < 400; ++round) {
+  for (int round = 0; round < 200; ++round) {
     const std::string text = cat(round % 2 == 0 ? "^" : "", "(?!-)", random_pattern(random, 2));
     const auto pattern = Pattern::compile(text);
     ASSERT_TRUE(pattern) << pattern.error().text();

@@ -6,21 +6,21 @@
 namespace narad::jsonschema {
 namespace {
 
-// Follows subschemas that consist of nothing but a reference. Compilation has ruled out cycles.
-NodeId resolved(const Compiled& schema, NodeId id) {
-  for (;;) {
-    const std::vector<Op>& ops = schema.nodes[id].ops;
-    if (ops.size() != 1 || ops[0].kind != OpKind::reference) return id;
-    id = ops[0].nodes[0];
-  }
-}
-
 std::vector<std::string> sorted(std::vector<std::string> names) {
   std::ranges::sort(names);
   return names;
 }
 
 }  // namespace
+
+NodeId resolved(const Compiled& schema, NodeId id) {
+  while (id != kNoNode) {
+    const std::vector<Op>& ops = schema.nodes[id].ops;
+    if (ops.size() != 1 || ops[0].kind != OpKind::reference) return id;
+    id = ops[0].nodes[0];
+  }
+  return id;
+}
 
 bool is_static_reference(const Op& op) {
   if (op.kind != OpKind::reference && op.kind != OpKind::dynamic_reference) return false;
@@ -85,34 +85,64 @@ bool Versions::same_apart_from_children(const Op& before, const Op& after, Pairs
   return before.names == after.names;
 }
 
-// A pair that is reached again counts as the same, which makes recursive schemas comparable.
-bool Versions::all_same(Pairs open) {
-  std::set<std::pair<NodeId, NodeId>> visited;
-  while (!open.empty()) {
-    const auto [before, after] = open.back();
+bool Versions::same_apart_from_children(Pair pair, Pairs& children) {
+  if (pair.first == kNoNode || pair.second == kNoNode) return pair.first == pair.second;
+  const Node& a = old.nodes[pair.first];
+  const Node& b = now.nodes[pair.second];
+  if (a.never != b.never || a.ops.size() != b.ops.size()) return false;
+  for (std::size_t i = 0; i < a.ops.size(); ++i) {
+    if (!same_apart_from_children(a.ops[i], b.ops[i], children)) return false;
+  }
+  return true;
+}
+
+// Visits every pair below `pairs` that is not known yet, and then marks those that lead to a
+// difference. The others are the same, even if they are recursive. No pair is visited twice.
+bool Versions::all_same(const Pairs& pairs) {
+  const auto resolve = [&](Pair pair) {
+    return Pair(resolved(old, pair.first), resolved(now, pair.second));
+  };
+  std::multimap<Pair, Pair> parents;
+  Pairs open, different;
+  for (const Pair& pair : pairs) open.push_back(resolve(pair));
+  while (!open.empty() && !exhausted()) {
+    const Pair pair = open.back();
     open.pop_back();
-    if (exhausted() || (before == kNoNode) != (after == kNoNode)) return false;
-    if (before == kNoNode) continue;
-    const std::pair pair(resolved(old, before), resolved(now, after));
-    if (known_same_.contains(pair) || !visited.insert(pair).second) continue;
-    const Node& a = old.nodes[pair.first];
-    const Node& b = now.nodes[pair.second];
     charge(1);
-    if (a.never != b.never || a.ops.size() != b.ops.size()) return false;
-    for (std::size_t i = 0; i < a.ops.size(); ++i) {
-      if (!same_apart_from_children(a.ops[i], b.ops[i], open)) return false;
+    const auto [entry, fresh] = same_.try_emplace(pair, true);
+    Pairs children;
+    if (fresh) {
+      charge(kEntryWork);
+      entry->second = same_apart_from_children(pair, children);
+    }
+    if (!entry->second) {
+      different.push_back(pair);
+      continue;
+    }
+    charge(kEntryWork * children.size());
+    for (const Pair& child : children) {
+      open.push_back(resolve(child));
+      parents.emplace(open.back(), pair);
     }
   }
-  charge(kEntryWork * visited.size());
-  known_same_.merge(visited);
-  return true;
+  if (exhausted()) return false;
+  while (!different.empty()) {
+    const auto [first, last] = parents.equal_range(different.back());
+    different.pop_back();
+    for (auto edge = first; edge != last; ++edge) {
+      same_[edge->second] = false;
+      different.push_back(edge->second);
+    }
+    parents.erase(first, last);
+  }
+  return std::ranges::all_of(pairs, [&](Pair pair) { return same_.at(resolve(pair)); });
 }
 
 bool Versions::same(NodeId before, NodeId after) { return all_same({{before, after}}); }
 
 bool Versions::same(const Op& before, const Op& after) {
   Pairs children;
-  return same_apart_from_children(before, after, children) && all_same(std::move(children));
+  return same_apart_from_children(before, after, children) && all_same(children);
 }
 
 // Returns `before` with the targets of its references, and with the branches of allOf and anyOf

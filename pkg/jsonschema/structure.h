@@ -1,6 +1,7 @@
 #pragma once
 // Structural questions about two versions of a compiled schema, for the compatibility check in
 // compatibility.cpp. Pure, and none of it recurses. Internal to this directory.
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -13,6 +14,8 @@ using NodeSet = std::set<NodeId>;
 // Selects the in-place operations whose subschemas a closure includes.
 using Follow = bool (*)(const Op&);
 
+// Follows subschemas that consist of nothing but a reference. Compilation has ruled out cycles.
+NodeId resolved(const Compiled& schema, NodeId id);
 // Whether the operation is `$ref`, or a dynamic reference that has only one possible target.
 bool is_static_reference(const Op& op);
 // Whether a valid value satisfies all of the operation's subschemas: a static reference or allOf.
@@ -47,15 +50,17 @@ class Versions {
 
  private:
   static constexpr std::size_t kWorkMax = 20'000'000;
-  using Pairs = std::vector<std::pair<NodeId, NodeId>>;
+  using Pair = std::pair<NodeId, NodeId>;  // old, new
+  using Pairs = std::vector<Pair>;
   using Sides = std::pair<NodeSet, NodeSet>;
 
   bool same_apart_from_children(const Op& before, const Op& after, Pairs& children);
-  bool all_same(Pairs open);
+  bool same_apart_from_children(Pair pair, Pairs& children);
+  bool all_same(const Pairs& pairs);
   NodeSet branches_kept(NodeSet before, const NodeSet& after);
   std::optional<json::Value> find_removal_at(const Sides& sides, std::vector<Sides>& children);
 
-  std::set<std::pair<NodeId, NodeId>> known_same_;
+  std::map<Pair, bool> same_;  // every pair that was compared
   std::size_t work_ = 0;
 };
 
