@@ -16,6 +16,7 @@ namespace {
 
 // The status of every error that the leader returns. The body has the error's code.
 constexpr int kRefused = 409;
+constexpr int kUnknownRoute = 400;
 
 Error leader_changed() { return {Errc::unavailable, "the leader has just changed: try again"}; }
 
@@ -36,7 +37,7 @@ Task<Result<ForgottenServer>> Operations::forget(std::string node) {
                                       options_.pass_deadline));
   if (response.status == 200) co_return wire::decode_forgotten_server(response.body);
   if (response.status == kRefused) co_return wire::decode_error(response.body);
-  if (response.status == 404) {
+  if (response.status == kUnknownRoute) {
     co_return Error(
         Errc::unavailable,
         cat("leader ", raft.leader, " runs a release that cannot forget a server: upgrade it"));
