@@ -40,6 +40,10 @@ Result<std::optional<Line>> LineSplitter::next() {
                                         " bytes, the limit for a message"));
     }
     if (end == buffer_.size() && !finished_) break;
+    if (lines_ == 0 && end == buffer_.size() && text.find('\r') != std::string_view::npos) {
+      return Error(Errc::invalid_argument,
+                   "the input's lines end with CR alone; convert them with tr '\\r' '\\n'");
+    }
     start_ = std::min(end + 1, buffer_.size());
     ++lines_;
     if (!text.empty()) return std::optional(Line{lines_, std::string(text)});

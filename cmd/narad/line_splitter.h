@@ -29,7 +29,8 @@ class LineSplitter {
   bool finished() const { return finished_; }
 
   // Returns the next line, or nullopt if the input so far holds no further complete line. Fails if
-  // a line is too long, without waiting for its end, or if the input is UTF-16 or UTF-32.
+  // a line is too long, without waiting for its end, or if the input is UTF-16 or UTF-32 or ends
+  // its lines with CR alone.
   Result<std::optional<Line>> next();
 
   std::uint64_t empty_lines() const { return empty_lines_; }

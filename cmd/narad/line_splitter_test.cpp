@@ -47,7 +47,8 @@ TEST(LineSplitter, ByteOrderMark_IsDroppedOnlyAtTheStart) {
   EXPECT_EQ(split("\xef\xbb\xbf\r\nz"), "2=z|");
 }
 
-TEST(LineSplitter, Utf16_IsRefusedBeforeAnyLine) {
+TEST(LineSplitter, Utf16AndCrLineEnds_AreRefusedBeforeAnyLine) {
+  EXPECT_TRUE(split("a\rb\r").starts_with("the input's lines end with CR alone"));
   EXPECT_TRUE(split(std::string("\xff\xfez\0\n\0", 6)).starts_with("the input is UTF-16"));
 }
 

@@ -405,7 +405,8 @@ std::string error_text(std::string_view body) {
       std::string text(error->as_string()), hint, code;
       Reader(document.value().root()).text("hint", hint).text("code", code);
       if (!hint.empty()) text += cat(": ", hint);
-      return code.empty() ? text : cat(text, " (", code, ')');
+      // gone_code() reads these two. Other codes would only repeat the message.
+      return code == kAlreadyAcked || code == kLeaseLost ? cat(text, " (", code, ')') : text;
     }
   }
   return std::string(body);

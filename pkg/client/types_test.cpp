@@ -92,6 +92,7 @@ TEST(ErrorText, ErrorMemberThenBodyThenPlaceholder_IsChosen) {
   EXPECT_EQ(error_text("{\"error\":\"topic not found\"}\n"), "topic not found");
   EXPECT_EQ(error_text("  404 page not found\n"), "404 page not found");
   EXPECT_EQ(error_text("{\"other\":1}"), "{\"other\":1}");
+  EXPECT_EQ(error_text(R"({"error":"a","hint":"b","code":"no_move"})"), "a: b");
   EXPECT_EQ(error_text(" \n"), "<empty body>");
 }
 

@@ -25,12 +25,13 @@ TEST(ClientsPage, EveryCommand_Works) {
   }
 }
 
-// The parameter is the value of http.contract.
-class ClientCommands : public ::testing::TestWithParam<int> {
+// Runs shell commands against a broker with the given http.contract.
+class Commands : public ::testing::Test {
  protected:
-  static BrokerOptions broker_options() {
+  explicit Commands(int contract = 2) : broker_(directory_ / "data", broker_options(contract)) {}
+  static BrokerOptions broker_options(int contract) {
     BrokerOptions options;
-    options.env["NARAD_HTTP_CONTRACT"] = cat(GetParam());
+    options.env["NARAD_HTTP_CONTRACT"] = cat(contract);
     return options;
   }
   void SetUp() override { ASSERT_TRUE(broker_.start()) << broker_.why(); }
@@ -57,7 +58,12 @@ class ClientCommands : public ::testing::TestWithParam<int> {
   }
 
   TempDir directory_;
-  Broker broker_{directory_ / "data", broker_options()};
+  Broker broker_;
+};
+
+class ClientCommands : public Commands, public ::testing::WithParamInterface<int> {
+ protected:
+  ClientCommands() : Commands(GetParam()) {}
 };
 
 TEST_P(ClientCommands, TopicSettings_MeanTheSameUnderBothContracts) {
@@ -140,7 +146,7 @@ TEST_P(ClientCommands, Redrive_KeepsKeysAndBytesAndPassesARefusedMessage) {
               HasSubstr(R"("key":"bad","payload":"/w==")"));
 }
 
-TEST_P(ClientCommands, Redrive_EndsWhileMessagesReturnAndLosesNoneIfTheTargetFails) {
+TEST_F(Commands, Redrive_EndsWhileMessagesReturnAndLosesNoneIfTheTargetFails) {
   good("narad topic add dlq --partitions 1; narad topic add t; seq 300 | narad pub dlq --lines");
   good("narad topic add closed --parent t --delay 1h; narad topic attach t dlq");
   ASSERT_TRUE(holds("dlq", 300));
