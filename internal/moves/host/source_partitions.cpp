@@ -26,11 +26,12 @@ void set_positions(wire::Listing& listing, const delivery::ConsumerPositions& po
 
 static_assert(delivery::kHistoryFileBytesMax <= wire::kDeliveriesBytesMax);
 
-// A quiesced listing is the last one before the flip, which ends the leases that are still live.
-void set_deliveries(wire::Listing& listing, const delivery::Delivery& consumers, bool quiesced,
+// The flip that follows a freeze ends the leases that are still live, so a frozen listing counts
+// them.
+void set_deliveries(wire::Listing& listing, const delivery::Delivery& consumers, bool frozen,
                     UnixMillis now) {
-  const delivery::DeliveryHistory history = consumers.history(
-      quiesced ? delivery::LiveLeases::counted : delivery::LiveLeases::not_counted);
+  const delivery::DeliveryHistory history =
+      consumers.history(frozen ? delivery::LiveLeases::counted : delivery::LiveLeases::not_counted);
   if (history == delivery::DeliveryHistory{}) return;
   listing.deliveries = to_text(delivery::encode_history(listing.incarnation.value(), now, history));
 }
@@ -128,7 +129,9 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quie
                                    partition_links(*now, move.partition), move.incarnation,
                                    log->oldest(), log->hwm);
     if (now->feature_level >= kClientsFeatureLevel) {
-      set_deliveries(listing, *pin->delivery, quiesced, env_.clock.wall_millis());
+      const Assignment* moving = now->assignment(move.partition.topic, move.partition.partition);
+      const bool frozen = moving != nullptr && moving->freeze_armed;
+      set_deliveries(listing, *pin->delivery, frozen, env_.clock.wall_millis());
     }
   }
 
