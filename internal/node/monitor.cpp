@@ -1,6 +1,8 @@
 #include "internal/node/monitor.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <utility>
 
 #include "internal/datadir/disk_reserve.h"
@@ -16,6 +18,7 @@
 #include "internal/storage/clock_watch.h"
 #include "internal/storage/storage_watch.h"
 #include "pkg/async/timeout.h"
+#include "pkg/metrics/narad_metrics.h"
 
 namespace narad::node {
 namespace {
@@ -95,6 +98,56 @@ Inventory count_copies(FileSystem& fs, const std::vector<datadir::Disk>& disks) 
   return found;
 }
 
+// Returns the start of a file in /proc, whose size stat() does not give. Empty if it is unreadable.
+std::string read_proc_file(FileSystem& fs, const std::string& path) {
+  const auto file = fs.open(path, OpenMode::read);
+  if (!file) return {};
+  std::array<std::byte, 4096> buffer{};
+  const auto size = read_up_to(*file.value(), buffer, 0);
+  return size ? std::string(as_chars(ByteView(buffer).first(size.value()))) : std::string();
+}
+
+// Returns the number that follows the last `label` in `text` after `skip` other words, or 0.
+double number_after(std::string_view text, std::string_view label, int skip = 0) {
+  constexpr std::string_view kBlanks = " \t";
+  std::size_t at = text.rfind(label);
+  for (int i = 0; i <= skip; ++i)
+    at = text.find_first_not_of(kBlanks, text.find_first_of(kBlanks, at));
+  std::uint64_t number = 0;
+  if (at != text.npos) std::from_chars(text.data() + at, text.data() + text.size(), number);
+  return d(number);
+}
+
+// See proc(5) for the formats.
+metrics::ProcessNumbers read_process_numbers(FileSystem& fs) {
+  constexpr double kTicksPerSecond = 100;
+  constexpr int kUserTime = 11, kSystemTime = 12;  // positions after the command's name
+  const std::string stat = read_proc_file(fs, "/proc/self/stat");
+  const std::string status = read_proc_file(fs, "/proc/self/status");
+  metrics::ProcessNumbers numbers;
+  numbers.cpu_seconds =
+      (number_after(stat, ")", kUserTime) + number_after(stat, ")", kSystemTime)) / kTicksPerSecond;
+  numbers.resident_bytes = number_after(status, "VmRSS:") * 1024;
+  numbers.virtual_bytes = number_after(status, "VmSize:") * 1024;
+  if (const auto open = fs.list("/proc/self/fd")) numbers.open_fds = d(open.value().size());
+  return numbers;
+}
+
+Task<void> process_loop(Env& env, metrics::Registry& registry, Nanos started_at) {
+  const double start_time =
+      seconds(env.clock.wall_millis()) - seconds(env.clock.mono() - started_at);
+  for (;;) {
+    auto job = [&fs = env.fs] { return read_process_numbers(fs); };
+    metrics::ProcessNumbers numbers = co_await blocking(env, "process metrics", std::move(job));
+    numbers.max_fds = d(env.process.descriptor_limit());
+    numbers.start_time_seconds = start_time;
+    // The read fails while no descriptor is free. The last values then stay.
+    if (numbers.resident_bytes > 0 && numbers.open_fds > 0)
+      metrics::set_process_metrics(registry, numbers);
+    co_await sleep_for(env, kInterval);
+  }
+}
+
 std::string_view state_of(const raftnode::Status& status) {
   if (status.fault) return "shutdown";
   if (status.is_leader) return "leader";
@@ -131,8 +184,10 @@ void Monitor::start(Sources sources) {
   sources_ = std::move(sources);
   tasks_.spawn("metrics", vitals_loop());
   tasks_.spawn("disk space", space_loop());
-  if (parts_.options.serve_http) tasks_.spawn("backlog", backlog_loop());
   tasks_.spawn("inventory", inventory_loop());
+  if (!parts_.options.serve_http) return;
+  tasks_.spawn("backlog", backlog_loop());
+  tasks_.spawn("process metrics", process_loop(env_, parts_.registry, parts_.options.started_at));
 }
 
 Task<void> Monitor::stop() {
@@ -311,15 +366,15 @@ Task<void> Monitor::inventory_loop() {
     const Nanos began = env_.clock.mono();
     const Inventory found = co_await blocking(env_, "inventory", std::move(walk));
     const Nanos took = env_.clock.mono() - began;
-    for (const auto& [gauge, value] :
-         {std::pair{"narad_data_dir_size_bytes", found.data_bytes},
-          std::pair{"narad_metastore_fsm_bytes", found.state_bytes},
-          std::pair{"narad_disk_reserve_bytes", found.reserve_bytes},
-          std::pair{"narad_quarantined_copies", found.quarantined_copies},
-          std::pair{"narad_quarantined_bytes", found.quarantined_bytes},
-          std::pair{"narad_orphan_topic_dirs", found.orphans}}) {
+    const auto maybe_set = [this](std::string_view gauge, std::optional<std::uint64_t> value) {
       if (value) set(gauge, d(*value));
-    }
+    };
+    maybe_set("narad_data_dir_size_bytes", found.data_bytes);
+    maybe_set("narad_metastore_fsm_bytes", found.state_bytes);
+    maybe_set("narad_disk_reserve_bytes", found.reserve_bytes);
+    maybe_set("narad_quarantined_copies", found.quarantined_copies);
+    maybe_set("narad_quarantined_bytes", found.quarantined_bytes);
+    maybe_set("narad_orphan_topic_dirs", found.orphans);
     disk_use_.data = found.data_bytes.value_or(0);
     if (found.quarantined_copies && found.orphans) polled("inventory");
     const Nanos rest =

@@ -11,19 +11,22 @@ namespace {
 double d(std::uint64_t n) { return static_cast<double>(n); }
 double seconds(Nanos span) { return std::chrono::duration<double>(span).count(); }
 
-struct GaugeFamily {
+struct GaugeSeries {
   std::string_view name;
   double (*value)(const Backlog&);
 };
-constexpr GaugeFamily kGauges[] = {
-    {"narad_partition_size_bytes", [](const Backlog& b) { return d(b.figures.size_bytes); }},
-    {"narad_segments", [](const Backlog& b) { return d(b.figures.segments); }},
-    {"narad_consumer_lag_messages", [](const Backlog& b) { return d(b.figures.lag); }},
-    {"narad_consumer_dropped_messages", [](const Backlog& b) { return d(b.figures.dropped); }},
-    {"narad_inflight_size", [](const Backlog& b) { return d(b.figures.in_flight); }},
-    {"narad_acked_ahead_size", [](const Backlog& b) { return d(b.figures.acked_ahead); }},
-    {"narad_oldest_unconsumed_message_age_seconds",
-     [](const Backlog& b) { return d(b.oldest_age_ms) / 1000; }},
+constexpr GaugeSeries kGauges[] = {
+    GaugeSeries{"narad_partition_size_bytes",
+                [](const Backlog& b) { return d(b.figures.size_bytes); }},
+    GaugeSeries{"narad_segments", [](const Backlog& b) { return d(b.figures.segments); }},
+    GaugeSeries{"narad_consumer_lag_messages", [](const Backlog& b) { return d(b.figures.lag); }},
+    GaugeSeries{"narad_consumer_dropped_messages",
+                [](const Backlog& b) { return d(b.figures.dropped); }},
+    GaugeSeries{"narad_inflight_size", [](const Backlog& b) { return d(b.figures.in_flight); }},
+    GaugeSeries{"narad_acked_ahead_size",
+                [](const Backlog& b) { return d(b.figures.acked_ahead); }},
+    GaugeSeries{"narad_oldest_unconsumed_message_age_seconds",
+                [](const Backlog& b) { return d(b.oldest_age_ms) / 1000; }},
 };
 
 // The statistics of an open partition.
@@ -32,31 +35,32 @@ struct Counted {
   delivery::DeliveryStats consumers;
 };
 enum class By : std::uint8_t { partition, topic };
-struct CounterFamily {
+struct CounterSeries {
   std::string_view name;
   By labels;
   std::uint64_t (*value)(const Counted&);
 };
-constexpr CounterFamily kCounters[] = {
-    {"narad_storage_flush_bytes_total", By::partition,
-     [](const Counted& c) { return c.log.frame_bytes; }},
-    {"narad_messages_produced_total", By::partition,
-     [](const Counted& c) { return c.log.records; }},
-    {"narad_bytes_produced_total", By::partition,
-     [](const Counted& c) { return c.log.record_bytes; }},
-    {"narad_messages_consumed_total", By::partition,
-     [](const Counted& c) { return c.consumers.delivered_total; }},
-    {"narad_bytes_consumed_total", By::partition,
-     [](const Counted& c) { return c.consumers.delivered_bytes_total; }},
-    {"narad_consumer_corrupt_skipped_total", By::partition,
-     [](const Counted& c) { return c.consumers.corrupt_skipped_total; }},
-    {"narad_consume_state_unreadable_total", By::partition,
-     [](const Counted& c) { return c.consumers.state_unreadable_total; }},
-    {"narad_origin_dropped_total", By::partition,
-     [](const Counted& c) { return c.log.origins_dropped; }},
-    {"narad_ack_extended_total", By::topic,
-     [](const Counted& c) { return c.consumers.extended_total; }},
-    {"narad_nack_total", By::topic, [](const Counted& c) { return c.consumers.nacked_total; }},
+constexpr CounterSeries kCounters[] = {
+    CounterSeries{"narad_storage_flush_bytes_total", By::partition,
+                  [](const Counted& c) { return c.log.frame_bytes; }},
+    CounterSeries{"narad_messages_produced_total", By::partition,
+                  [](const Counted& c) { return c.log.records; }},
+    CounterSeries{"narad_bytes_produced_total", By::partition,
+                  [](const Counted& c) { return c.log.record_bytes; }},
+    CounterSeries{"narad_messages_consumed_total", By::partition,
+                  [](const Counted& c) { return c.consumers.delivered_total; }},
+    CounterSeries{"narad_bytes_consumed_total", By::partition,
+                  [](const Counted& c) { return c.consumers.delivered_bytes_total; }},
+    CounterSeries{"narad_consumer_corrupt_skipped_total", By::partition,
+                  [](const Counted& c) { return c.consumers.corrupt_skipped_total; }},
+    CounterSeries{"narad_consume_state_unreadable_total", By::partition,
+                  [](const Counted& c) { return c.consumers.state_unreadable_total; }},
+    CounterSeries{"narad_origin_dropped_total", By::partition,
+                  [](const Counted& c) { return c.log.origins_dropped; }},
+    CounterSeries{"narad_ack_extended_total", By::topic,
+                  [](const Counted& c) { return c.consumers.extended_total; }},
+    CounterSeries{"narad_nack_total", By::topic,
+                  [](const Counted& c) { return c.consumers.nacked_total; }},
 };
 
 }  // namespace

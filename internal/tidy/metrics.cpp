@@ -28,7 +28,7 @@ Findings check_metrics(const Tree& tree) {
     if (!is_cpp(file.path) || is_test(file.path) || file.path.ends_with("_bench.cpp")) continue;
     const std::string code = code_only(file.text);
     if (file.path == kDeclarations) declared.merge(first_arguments(file.text, code, "add("));
-    for (const char* call : {"counter(", "gauge(", "histogram(", "Series{"}) {
+    for (const char* call : {"counter(", "gauge(", "histogram(", "set(", "Series{"}) {
       fed.merge(first_arguments(file.text, code, call));
     }
   }

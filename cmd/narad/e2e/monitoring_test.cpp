@@ -4,6 +4,7 @@
 
 #include <ctime>
 
+#include "cmd/narad/e2e/broker.h"
 #include "cmd/narad/e2e/manual_page.h"
 #include "pkg/env/real/test_certificates.h"
 
@@ -17,6 +18,25 @@ TEST(MonitoringPage, BacklogAfterARestart_IsInTheMetricsAndTheApi) {
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr(R"(narad_consumer_lag_messages{topic="orders"} 2)"));
   EXPECT_THAT(ran.out, HasSubstr(R"("partitions":3,"partitions_unavailable":0,"backlog":2,)"));
+}
+
+TEST(ProcessMetrics, RunningNode_ReportsItsMemoryDescriptorsAndStart) {
+  TempDir directory;
+  Broker broker(directory / "data");
+  const auto before = static_cast<double>(std::time(nullptr));
+  ASSERT_TRUE(broker.start()) << broker.why();
+  std::string text;
+  const auto value = [&](const std::string& name) {
+    return std::stod(text.substr(text.find("\n" + name + " ") + name.size() + 2));
+  };
+  do {
+    text = broker.client().get("/metrics").value().body;
+  } while (value("process_open_fds") == 0 && static_cast<double>(std::time(nullptr)) < before + 60);
+  EXPECT_GT(value("process_open_fds"), 3);
+  EXPECT_GT(value("process_max_fds"), value("process_open_fds"));
+  EXPECT_GT(value("process_resident_memory_bytes"), 1e6);
+  EXPECT_GT(value("process_virtual_memory_bytes"), value("process_resident_memory_bytes"));
+  EXPECT_GE(value("process_start_time_seconds"), before - 1);
 }
 
 TEST(CertificateExpiry, LeafAndCa_AreReadFromTheLoadedFiles) {
