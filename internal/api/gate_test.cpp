@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "internal/api/backlog.h"
 #include "internal/api/routes.h"
 #include "internal/api/test_api.h"
 #include "internal/security/credentials.h"
@@ -11,8 +12,20 @@
 namespace narad::api {
 namespace {
 
+struct EmptyBacklogs final : Backlogs {
+  Task<BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) override {
+    co_return BacklogSummary{std::vector<TopicBacklog>(topics.size()), {}};
+  }
+};
+
 struct Secured : SecuredFixture {
   using SecuredFixture::SecuredFixture;
+  void serve_backlogs(Backlogs& backlogs) {
+    Options options;
+    options.backlogs = &backlogs;
+    api = std::make_unique<Api>(solo.env(), broker, broker, security, registry, options);
+    api->set_plans(plan_service);
+  }
   // Topic "orders" owned by `owner`.
   void owned(const std::string& owner) {
     as("admin");
@@ -178,6 +191,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        "/v1/topics/orders/children",
        R"({"child":"c"})",
        {"owner"}},
+      {"GET /v1/topics/{topic}/schema", "/v1/topics/orders/schema", "", everybody},
       {"GET /v1/topics/{topic}/children", "/v1/topics/orders/children", "", everybody},
       {"DELETE /v1/topics/{topic}/children/{child}",
        "/v1/topics/orders/children/orders",
@@ -310,7 +324,9 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
     std::set<std::string> users = everybody;
     users.insert({"admin", "deputy"});
     for (const std::string& user : users) {
+      EmptyBacklogs backlogs;
       Secured f;
+      f.serve_backlogs(backlogs);
       f.add("owner", {});
       f.owned("owner");
       f.add("deputy", {{GrantAction::admin, {}}});
@@ -392,7 +408,8 @@ TEST(TopicMadeElsewhere, WhatChangesOrUsesIt_FindsIt) {
     f.as("admin");
     if (target.ends_with("produce:batch")) f.headers["Content-Type"] = "application/x-ndjson";
     EXPECT_EQ(f.status(method, target, body), expected) << target;
-    EXPECT_EQ(f.broker.catch_ups, 1u) << target;
+    // A schema change also confirms that it compares with the current version.
+    EXPECT_EQ(f.broker.catch_ups, method == Method::patch ? 2u : 1u) << target;
   }
 }
 

@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base pkg/json EXT re2)
+narad_directory(DEPS pkg/base pkg/json EXT re2 TEST_DEPS pkg/sim)

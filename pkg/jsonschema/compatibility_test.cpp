@@ -1,10 +1,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <random>
 
 #include "pkg/base/text.h"
 #include "pkg/jsonschema/schema.h"
+#include "pkg/sim/rng.h"
 
 namespace narad::jsonschema {
 namespace {
@@ -281,21 +281,21 @@ class Generator {
   std::uint64_t seed_, mutation_;
 };
 
-std::string random_value(std::mt19937& random, int depth) {
+std::string random_value(sim::Rng& random, int depth) {
   constexpr const char* kScalars[] = {"0",  "1", "1",    "2",     "1.5",
                                       "-1", "3", "null", "\"a\"", "\"ccc\""};
-  const auto kind = depth == 0 ? 0 : random() % 4;
-  if (kind == 0) return kScalars[random() % std::size(kScalars)];
+  const auto kind = depth == 0 ? 0 : random.next() % 4;
+  if (kind == 0) return kScalars[random.next() % std::size(kScalars)];
   std::string parts;
   for (const char* name : {"\"a\":", "\"b\":", "\"c\":"}) {
-    if (random() % 2 == 0) continue;
+    if (random.next() % 2 == 0) continue;
     parts += cat(parts.empty() ? "" : ",", kind == 1 ? "" : name, random_value(random, depth - 1));
   }
   return kind == 1 ? cat("[", parts, "]") : cat("{", parts, "}");
 }
 
 TEST(JsonSchemaCompatibility, RandomAcceptedChanges_KeepEveryOldDocumentValid) {
-  std::mt19937 random(1);
+  sim::Rng random(1);
   std::vector<json::Document> documents;
   for (int i = 0; i < 200; ++i)
     documents.push_back(parse_document(random_value(random, 1 + i % 3)).value());

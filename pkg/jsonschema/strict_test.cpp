@@ -2,12 +2,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <random>
 #include <regex>
 
 #include "pkg/base/text.h"
 #include "pkg/jsonschema/pattern.h"
 #include "pkg/jsonschema/schema.h"
+#include "pkg/sim/rng.h"
 
 namespace narad::jsonschema {
 namespace {
@@ -194,17 +194,17 @@ TEST(JsonSchemaPattern, LookAheads_TakeLinearAndBoundedWork) {
             "too_complex");
 }
 
-std::string random_pattern(std::mt19937& random, int depth) {
+std::string random_pattern(sim::Rng& random, int depth) {
   constexpr const char* kAtoms[] = {"a", "b", ".", "[a-]", "\\w", "[^a]"};
   constexpr const char* kCounts[] = {"", "", "*", "+", "?", "{2}", "{0,2}", "{1,}", "*?"};
   std::string out;
-  for (auto parts = 1 + random() % 3; parts > 0; --parts) {
-    const auto kind = random() % (depth == 0 ? 6 : 10);
+  for (auto parts = 1 + random.next() % 3; parts > 0; --parts) {
+    const auto kind = random.next() % (depth == 0 ? 6 : 10);
     if (kind == 0) {
       out += "$";
     } else if (kind < 6) {
-      out += kAtoms[random() % std::size(kAtoms)];
-      out += kCounts[random() % std::size(kCounts)];
+      out += kAtoms[random.next() % std::size(kAtoms)];
+      out += kCounts[random.next() % std::size(kCounts)];
     } else if (kind < 8) {
       out += cat(kind == 6 ? "(?=" : "(?!", random_pattern(random, depth - 1), ")");
     } else {
@@ -216,7 +216,7 @@ std::string random_pattern(std::mt19937& random, int depth) {
 }
 
 TEST(JsonSchemaPattern, RandomLookAheads_AgreeWithTheStandardLibrary) {
-  std::mt19937 random(1);
+  sim::Rng random(1);
   for (int round = 0; round < 200; ++round) {
     const std::string text = cat(round % 2 == 0 ? "^" : "", "(?!-)", random_pattern(random, 2));
     const auto pattern = Pattern::compile(text);
@@ -224,7 +224,7 @@ TEST(JsonSchemaPattern, RandomLookAheads_AgreeWithTheStandardLibrary) {
     const std::regex reference(text);
     for (int sample = 0; sample < 20; ++sample) {
       std::string subject;
-      for (auto n = random() % 5; n > 0; --n) subject += "aab-"[random() % 4];
+      for (auto n = random.next() % 5; n > 0; --n) subject += "aab-"[random.next() % 4];
       ASSERT_EQ(pattern.value().found_in(subject), std::regex_search(subject, reference))
           << text << " on " << subject;
     }

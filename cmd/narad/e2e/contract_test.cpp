@@ -388,12 +388,6 @@ std::vector<Row> cluster_rows() {
          const Reply got = rig.post("/v1/cluster/moves/lost/0/abort");
          return cat(got.status, " ", got.has("", {"note", "move/from", "move/to_status"}));
        }},
-      {"refusals", for_all("409 all"),
-       [](Rig& rig) {
-         const Reply got =
-             rig.post("/v1/cluster/moves", R"({"topic":"lost","partition":0,"to":"nobody"})");
-         return cat(got.status, " ", got.has("/reasons/0", {"rule", "detail", "code", "message"}));
-       }},
       {"dry run", for_all("all"),
        [](Rig& rig) {
          return rig.post("/v1/cluster/members/n3/decommission?dry_run=true")
@@ -410,6 +404,11 @@ std::vector<Row> cluster_rows() {
          });
          return cat(got.status, " ", got.header("retry-after"));
        }},
+      {"refusals", for_all("409 all"),
+       [](Rig& rig) {
+         const Reply got = rig.post("/v1/cluster/members/n1/decommission");
+         return cat(got.status, " ", got.has("/reasons/0", {"rule", "detail", "code", "message"}));
+       }},
       {"cancelling a decommission with dry_run", for_all("400 true"),
        [](Rig& rig) {
          const int status =
@@ -418,8 +417,9 @@ std::vector<Row> cluster_rows() {
        }},
       {"a topic with an owner down", by_header("503 absent absent", "200 true owner_unavailable"),
        [](Rig& rig) {
-         EXPECT_TRUE(soon(
-             [&] { return rig.get("/v1/cluster/moves?topic=lost").at("/moves/0") != "absent"; }));
+         EXPECT_EQ(
+             rig.post("/v1/cluster/moves", R"({"topic":"lost","partition":0,"to":"n0"})").status,
+             202);
          rig.fourth().kill9();
          const Reply got = rig.get("/v1/topics/lost");
          EXPECT_NE(got.body.find("n3"), std::string::npos) << got.body;

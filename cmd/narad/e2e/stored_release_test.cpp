@@ -144,6 +144,27 @@ class StoredRelease : public testing::TestWithParam<std::string> {
               "new");
   }
 
+  // Both stored messages have one delivery left, and become dead letters when it fails.
+  void expect_retries() {
+    const json::value* retries = expected_.as_object().if_contains("retries");
+    if (retries == nullptr) return;
+    const json::value topic = get("/v1/topics/jobs");
+    for (const auto& [field, value] : retries->at("settings").as_object())
+      EXPECT_EQ(topic.at(field), value);
+    EXPECT_EQ(admin("POST", "/v1/topics/jobs/produce", R"("no address")").status, 400);
+    std::size_t offset = 0;
+    for (const json::value& key : retries->at("keys").as_array()) {
+      const json::value message = get("/v1/topics/jobs/consume");
+      EXPECT_EQ(message.at("delivery_count"), retries->at("deliveries").as_int64() + 1);
+      const std::string handle = url_encode(text_of(message.at("receipt_handle")));
+      ASSERT_EQ(admin("POST", "/v1/topics/jobs/ack?extend=0&receipt_handle=" + handle).status, 204);
+      json::object dead =
+          get(cat("/v1/topics/jobs-dead/consume?partition=0&offset=", offset++)).as_object();
+      EXPECT_EQ(dead["key"], key);
+      EXPECT_EQ(dead["payload"], message.at("payload"));
+    }
+  }
+
   void finish_paused_move() {
     const json::value& move = expected_.at("paused_move");
     const std::string topic = text_of(move.at("topic"));
@@ -171,13 +192,14 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 
   // Also after the feature level has risen, and through the files that this release has written.
-  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 3; },
+  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 4; },
                    60s, 100ms));
   for (const auto& node : nodes_) node->kill9();
   ASSERT_NO_FATAL_FAILURE(start());
   ASSERT_NO_FATAL_FAILURE(expect_every_record());
 
   expect_children();
+  expect_retries();
 
   const json::value& user = expected_.at("user");
   const std::string login = cat(text_of(user.at(0)), ":", text_of(user.at(1)));
@@ -187,7 +209,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
 }
 
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
-                         testing::Values("bccbb52", "level2", "level3", "level4"),
+                         testing::Values("bccbb52", "level2", "level3", "level4", "level5"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace
