@@ -3,6 +3,7 @@
 #include <array>
 #include <optional>
 
+#include "internal/model/receipt.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -209,6 +210,87 @@ std::optional<std::uint64_t> find_journal_entry(ByteView file, std::uint64_t fro
     if (verified_entry(file.subspan(at), identity)) return at;
   }
   return std::nullopt;
+}
+
+Bytes encode_history(std::uint64_t identity, UnixMillis written_at, const DeliveryHistory& history) {
+  Bytes out;
+  put_header(out, kHistoryMagic, {identity, static_cast<std::uint64_t>(written_at.value())});
+  ByteWriter to(out);
+  to.varint(history.counts.size());
+  Offset base{0};
+  for (const DeliveryCount& count : history.counts) {
+    NARAD_ASSERT(base <= count.offset);
+    to.varint(count.offset.minus(base));
+    to.varint(count.deliveries);
+    to.varint(count.wait_ms);
+    base = count.offset.next();
+  }
+  put_runs(out, history.acked, Offset(0));
+  to.u64(xxh3(out, identity));
+  return out;
+}
+
+namespace {
+
+std::optional<DeliveryHistory> take_history(ByteReader& in) {
+  constexpr auto kWaitMsMax = static_cast<std::uint64_t>(kRedeliveryDelayMax.count());
+  DeliveryHistory out;
+  const std::uint64_t counts = in.varint();
+  if (counts > kHistoryCountsMax) return std::nullopt;
+  Offset next{0};
+  for (std::uint64_t n = 0; n < counts; ++n) {
+    const std::uint64_t distance = in.varint();
+    const std::uint64_t deliveries = in.varint();
+    const std::uint64_t wait_ms = in.varint();
+    if (!in.ok() || distance >= kOffsetEndMax - next.value()) return std::nullopt;
+    if (deliveries == 0 || deliveries > UINT32_MAX || wait_ms > kWaitMsMax) return std::nullopt;
+    out.counts.push_back({next.plus(distance), static_cast<std::uint32_t>(deliveries),
+                          static_cast<std::uint32_t>(wait_ms)});
+    next = out.counts.back().offset.next();
+  }
+  auto acked = take_runs(in, Offset(0), true);
+  if (!acked || acked->size() > kHistoryRunsMax) return std::nullopt;
+  out.acked = std::move(*acked);
+  return out;
+}
+
+}  // namespace
+
+DecodedHistory decode_history(ByteView file) {
+  DecodedHistory out;
+  Header header = take_header(file, kHistoryMagic);
+  out.identity = header.id.identity;
+  if (header.readability != Readability::intact) {
+    out.readability = header.readability;
+    out.problem = std::move(header.problem);
+    return out;
+  }
+  std::optional<DeliveryHistory> history;
+  if (file.size() >= kConsumerHeaderBytes + sizeof(std::uint64_t)) {
+    const ByteView body = file.first(file.size() - sizeof(std::uint64_t));
+    ByteReader in(body.subspan(kConsumerHeaderBytes));
+    if (load_le<std::uint64_t>(body.data() + body.size()) == xxh3(body, out.identity)) {
+      history = take_history(in);
+    }
+  }
+  if (!history) {
+    out.problem = "has content that does not verify";
+    return out;
+  }
+  out.readability = Readability::intact;
+  out.written_at = UnixMillis(static_cast<std::int64_t>(header.id.sequence));
+  out.history = std::move(*history);
+  return out;
+}
+
+bool clamp_history(DeliveryHistory& history, Offset hwm) {
+  bool clamped = std::erase_if(history.counts, [hwm](const auto& c) { return c.offset >= hwm; }) > 0;
+  if (!history.acked.empty() && history.acked.back().end > hwm) {
+    clamped = true;
+    std::erase_if(history.acked, [hwm](const OffsetRun& run) { return run.begin >= hwm; });
+    if (!history.acked.empty()) history.acked.back().end = std::min(history.acked.back().end, hwm);
+  }
+  return clamped;
 }
 
 }  // namespace narad::delivery

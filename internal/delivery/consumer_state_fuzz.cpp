@@ -1,4 +1,4 @@
-// Snapshot and journal of any bytes: never a crash, and what is accepted makes sense (runs ascend,
+// Consumer files of any bytes: never a crash, and what is accepted makes sense (runs ascend,
 // apart, above the frontier) and is encoded to the same bytes again, or to shorter ones where a
 // number was spelt longer than it need be. Inputs are also sealed with the checksums they lack, so
 // that the inside is reached.
@@ -59,12 +59,31 @@ void try_journal(ByteView file) {
   check(decode_journal(again).entries.size() == out.entries.size());
 }
 
+void try_history(ByteView file) {
+  DecodedHistory out = decode_history(file);
+  check(out.problem.empty() == (out.readability == Readability::intact));
+  check_runs(out.history.acked, Offset(0), true);
+  const Bytes again = encode_history(out.identity, out.written_at, out.history);
+  check(decode_history(again).history == out.history);
+  (void)clamp_history(out.history, Offset(3));
+  check(!clamp_history(out.history, Offset(3)));
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const ByteView input{reinterpret_cast<const std::byte*>(data), size};
   try_snapshot(input);
   try_journal(input);
+
+  // A history, and one with this content.
+  try_history(input);
+  Bytes history = encode_history(7, UnixMillis(1), {});
+  history.resize(kConsumerHeaderBytes);
+  history.insert(history.end(), input.begin(), input.end());
+  const std::uint64_t seal = xxh3(history, 7);
+  ByteWriter(history).u64(seal);
+  try_history(history);
 
   // A snapshot with this content.
   const SnapshotId id{7, 3};

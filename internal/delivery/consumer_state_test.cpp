@@ -142,5 +142,33 @@ TEST(ConsumerState, GoldenFilesOfVersion1_AreReadAndWritten) {
   EXPECT_EQ(to_hex(journal), to_hex(journal_bytes()));
 }
 
+const DeliveryHistory kHistory{{{Offset(5), 1, 0}, {Offset(300), 7, 30'000}},
+                               {{Offset(0), Offset(4)}, {Offset(6), Offset(9)}}};
+
+TEST(ConsumerState, GoldenHistory_IsReadAndWritten) {
+  const Bytes file = file_bytes("testdata/golden/consumer_state/v1.consumer.deliveries");
+  const DecodedHistory out = decode_history(file);
+  EXPECT_EQ(out.readability, Readability::intact) << out.problem;
+  EXPECT_EQ(out.identity, 77u);
+  EXPECT_EQ(out.history, kHistory);
+  EXPECT_EQ(to_hex(file), to_hex(encode_history(77, UnixMillis(1'783'615'000'123), kHistory)));
+}
+
+TEST(ConsumerState, HistoryCutOrChanged_IsDamaged) {
+  const Bytes file = encode_history(77, UnixMillis(1), kHistory);
+  for (std::size_t at = 0; at < file.size(); ++at) {
+    Bytes changed = file;
+    changed[at] ^= std::byte{4};
+    EXPECT_EQ(decode_history(changed).readability, Readability::damaged) << at;
+    EXPECT_EQ(decode_history(ByteView(file).first(at)).readability, Readability::damaged) << at;
+  }
+  for (const DeliveryCount impossible :
+       {DeliveryCount{Offset(1), 0, 0}, DeliveryCount{Offset(1), 1, 43'200'001},
+        DeliveryCount{Offset(std::uint64_t{1} << 63), 1, 0}}) {
+    EXPECT_EQ(decode_history(encode_history(77, UnixMillis(1), {{impossible}, {}})).readability,
+              Readability::damaged);
+  }
+}
+
 }  // namespace
 }  // namespace narad::delivery

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "internal/delivery/history_file.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -53,6 +54,8 @@ struct Delivery::Impl {
         changed(env),
         hurry(env),
         saved(env),
+        history_lock(env),
+        history_changed(env),
         call_ended(env),
         tasks(env) {}
 
@@ -90,6 +93,17 @@ struct Delivery::Impl {
   Event saved;    // flush_done moved on, or the writer ended
   bool writer_ended = false;
 
+  // Saving the history.
+  Mutex history_lock;  // held during a write
+  Event history_changed;
+  std::uint64_t history_version = 0;  // table.history_version() as last seen
+  std::uint64_t exhausted_total = 0;  // table.exhausted_total() as last seen
+  std::optional<DeliveryHistory> history_stored;  // nullopt: the file's content is in doubt
+  bool history_unsaved = false;
+  bool history_file_exists = false;
+  bool history_failing = false;
+  bool history_closed = false;
+
   std::uint64_t offered = 0;  // ready records for which a waiter has already been woken
 
   bool closing = false;
@@ -103,7 +117,8 @@ struct Delivery::Impl {
   // ready since the last call. Waking one per ready record each time would let a few records make
   // all waiters poll repeatedly.
   void offer() {
-    if (table.in_flight() == 0) leases_ended.notify_all();
+    if (!table.has_leases()) leases_ended.notify_all();
+    if (table.history_version() != history_version) note_history();
     const bool topic_waits = config.topic_waiters && config.topic_waiters->wanted();
     if (!topic_waits && waiters->size() == 0) {
       offered = 0;  // a new waiter polls before it waits
@@ -115,12 +130,14 @@ struct Delivery::Impl {
     waiters->wake(more);
     if (topic_waits) config.topic_waiters->wake(more);
   }
-  // Like offer(), but also wakes the expiry task if a lease expires before its timer.
+  // Like offer(), but also wakes the expiry task if a lease or a delay ends before its timer.
   void offer_and_arm() {
     offer();
     if (auto next = table.next_expiry(); next && *next < armed) lease_added.notify_all();
   }
   void log_dropped();
+  void note_history();
+  void adopt(const LoadedHistory& loaded);
 
   // ---- saving
   void note_ack(Offset offset) {
@@ -143,12 +160,14 @@ struct Delivery::Impl {
            (!last_snapshot || now() - *last_snapshot >= kSnapshotInterval);
   }
 
-  SettleStatus settle(SettleMode mode, Lease lease, LeaseCaps caps, Nanos visibility, Nanos at);
+  SettleStatus settle(const Settlement& how, Lease lease, Nanos visibility, Nanos at);
   Task<Result<void>> flush_now();
   Task<Result<void>> go_back_to_hwm();
 
   // Tasks. The delivery outlives them (close() waits).
   static Task<void> write_states(Impl& me);
+  static Task<void> write_histories(Impl& me);
+  static Task<void> save_history(Impl& me, bool last);
   static Task<void> expire_leases(Impl& me);
   static Task<void> watch_commits(Impl& me);
   static Task<Result<void>> save(Impl& me, bool last);
@@ -166,12 +185,16 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
                                                        std::shared_ptr<RecordSource> source) {
   FileSystem* fs = &env.fs;
   const Offset hwm = source->bounds().hwm;
-  auto job = [fs, directory = config.directory, identity = config.identity, hwm] {
-    return ConsumerFiles::open(*fs, directory, identity, hwm);
+  auto job = [fs, directory = config.directory, identity = config.identity, hwm,
+              now = env.clock.wall_millis()]()
+      -> Result<std::pair<ConsumerFiles::Opened, LoadedHistory>> {
+    NARAD_TRY(auto files, ConsumerFiles::open(*fs, directory, identity, hwm));
+    NARAD_TRY(auto history, load_history(*fs, directory, identity, hwm, now));
+    return std::pair(std::move(files), std::move(history));
   };
   auto result = co_await blocking(env, "open consumer state", std::move(job));
   if (!result) co_return result.error().with_context(to_string(config.partition));
-  ConsumerFiles::Opened opened = std::move(result).value();
+  ConsumerFiles::Opened opened = std::move(result.value().first);
 
   const ConsumerStateReport report = std::move(opened.report);
   for (const std::string& problem : report.unreadable) {
@@ -192,8 +215,10 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
   auto impl = std::make_unique<Impl>(env, std::move(config), std::move(source), std::move(opened));
   impl->counters.state_unreadable_total = report.unreadable.size();
   Impl& me = *impl;
+  me.adopt(result.value().second);
   std::shared_ptr<Delivery> out(new Delivery(std::move(impl)));
   me.tasks.spawn("delivery: save", Impl::write_states(me));
+  me.tasks.spawn("delivery: save counts", Impl::write_histories(me));
   me.tasks.spawn("delivery: expire", Impl::expire_leases(me));
   me.tasks.spawn("delivery: watch commits", Impl::watch_commits(me));
   co_return out;
@@ -213,6 +238,7 @@ Task<Result<void>> Delivery::close() {
   while (me.calls > 0) co_await me.call_ended.wait();
   me.changed.notify_all();
   me.hurry.notify_all();
+  co_await Impl::save_history(me, true);
   while (!me.writer_ended) co_await me.saved.wait();
   co_await me.tasks.stop();
   co_return me.last_save;
@@ -224,19 +250,31 @@ struct Delivery::Impl::Taken {
   explicit Taken(Impl& i) : impl(i) { ++impl.calls; }
   Taken(const Taken&) = delete;
   ~Taken() {
+    if (!returned) {
+      for (std::size_t n = 0; n < next; ++n) (void)impl.table.release(impl.now(), leases[n]);
+    }
     release_rest();
     if (--impl.calls == 0) impl.call_ended.notify_all();
   }
   bool done() const { return next == leases.size(); }
   void release_rest() {
-    for (; next < leases.size(); ++next) (void)impl.table.nack(impl.now(), leases[next]);
+    while (!done()) release_next();
     impl.offer();
+  }
+  // No consumer has seen the lease, so it is not a delivery even if it has expired.
+  void release_next() {
+    const Lease lease = leases[next++];
+    if (impl.table.release(impl.now(), lease) == SettleStatus::stale && !exhausted) {
+      impl.table.discount(lease);
+    }
   }
 
   Impl& impl;
   std::vector<Lease> leases;  // ascending
   std::size_t next = 0;       // earlier leases are in the result, or lost
   std::uint64_t bytes = 0;    // of the records in the result
+  bool exhausted = false;     // ConsumeOptions::exhausted
+  bool returned = false;      // the caller gets the result
 };
 
 Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
@@ -247,6 +285,7 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
   if (me.closing) co_return closing_error(me.config.partition);
   me.caps = options.caps;
   Impl::Taken taken(me);
+  taken.exhausted = options.exhausted;
   // Retry if every leased record proved unreadable or its lease expired during the read.
   for (int round = 0; out.records.empty() && round < kRoundsMax; ++round) {
     if (options.may_lease && !options.may_lease()) break;
@@ -258,7 +297,7 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
     taken.leases.clear();
     taken.next = 0;
     me.offer();  // count new records first, because reserve() would hide them
-    out.outcome = me.table.reserve(me.now(), bounds, options.caps, options.visibility,
+    out.outcome = options.exhausted ? me.table.reserve_exhausted(me.now(), bounds, options.visibility, options.records_max, taken.leases) : me.table.reserve(me.now(), bounds, options.caps, options.visibility,
                                    options.records_max, taken.leases);
     me.log_dropped();
     me.offer_and_arm();
@@ -274,6 +313,8 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
     // Records may remain when the attempts run out, so make offer() wake waiters again.
     if (round + 1 == kRoundsMax) me.offered = 0;
   }
+  taken.returned = true;
+  if (options.exhausted) co_return out;
   for (const LeasedRecord& leased : out.records) {
     me.counters.delivered_bytes_total += leased.record.payload.size();
   }
@@ -294,7 +335,7 @@ Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions optio
       auto record = ahead.take(lease.offset);
       if (!record) return;
       from.bytes += record->key.size() + record->payload.size();
-      to.push_back(LeasedRecord{std::move(*record), lease.nonce});
+      to.push_back(LeasedRecord{std::move(*record), lease.nonce, lease.deliveries});
       ++from.next;
     }
   };
@@ -305,7 +346,7 @@ Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions optio
   auto lock = co_await read_lock.lock();
   while (!taken.done()) {
     // Skip leases that expired while waiting: another consumer may hold those records.
-    while (!taken.done() && !table.is_live(now(), taken.leases[taken.next])) ++taken.next;
+    while (!taken.done() && !table.is_live(now(), taken.leases[taken.next])) taken.release_next();
     take_from_memory(taken, ahead, options.bytes_max, out.records);
     if (taken.done() || (!out.records.empty() && taken.bytes >= options.bytes_max)) break;
 
@@ -326,7 +367,7 @@ Task<Result<void>> Delivery::Impl::read_taken(Taken& taken, ConsumeOptions optio
       if (batch.error().code() == Errc::gone && source->bounds().oldest > from) {
         // Retention deleted the records. The next reserve() advances the frontier.
         while (!taken.done() && taken.leases[taken.next].offset < source->bounds().oldest) {
-          (void)table.nack(now(), taken.leases[taken.next++]);
+          taken.release_next();
         }
         continue;
       }
@@ -352,7 +393,7 @@ Result<void> Delivery::Impl::accept(Taken& taken, ReadBatch batch, ConsumeOption
     if (!out.records.empty() && taken.bytes >= options.bytes_max) break;
     const Lease lease = taken.leases[taken.next];
     if (!table.is_live(at, lease)) {  // lost, or expired during the read
-      ++taken.next;
+      taken.release_next();
       continue;
     }
     while (n < batch.records.size() && batch.records[n].offset < lease.offset) ++n;
@@ -362,7 +403,7 @@ Result<void> Delivery::Impl::accept(Taken& taken, ReadBatch batch, ConsumeOption
     }
     StoredRecord& record = batch.records[n++];
     taken.bytes += record.key.size() + record.payload.size();
-    out.records.push_back(LeasedRecord{std::move(record), lease.nonce});
+    out.records.push_back(LeasedRecord{std::move(record), lease.nonce, lease.deliveries});
     ++taken.next;
   }
   ahead.put(std::move(batch.records), n);
@@ -434,7 +475,7 @@ Task<bool> Delivery::wait_for_leases(Deadline deadline) {
   Impl& me = *impl_;
   for (;;) {
     me.table.expire(me.now());
-    if (me.table.in_flight() == 0) co_return true;
+    if (!me.table.has_leases()) co_return true;
     if (me.closing || deadline.passed(me.env)) co_return false;
     co_await me.leases_ended.wait_for(deadline.left(me.env));
   }
@@ -447,18 +488,15 @@ void Delivery::wake_all() {
 
 // ---- settling -----------------------------------------------------------------------------
 
-SettleStatus Delivery::Impl::settle(SettleMode mode, Lease lease, LeaseCaps caps, Nanos visibility,
-                                    Nanos at) {
+SettleStatus Delivery::Impl::settle(const Settlement& how, Lease lease, Nanos visibility, Nanos at) {
   SettleStatus status = SettleStatus::stale;
   if (closing) return status;
-  switch (mode) {
+  switch (how.mode) {
     case SettleMode::ack:
-      status = table.ack(at, lease, caps);
+      status = table.ack(at, lease);
       if (status == SettleStatus::done) {
         ++counters.acked_total;
         note_ack(lease.offset);
-      } else if (status == SettleStatus::ahead_full) {
-        ++counters.ack_rejected_total;
       }
       break;
     case SettleMode::extend:
@@ -466,45 +504,60 @@ SettleStatus Delivery::Impl::settle(SettleMode mode, Lease lease, LeaseCaps caps
       if (status == SettleStatus::done) ++counters.extended_total;
       break;
     case SettleMode::nack:
-      status = table.nack(at, lease);
+      status = table.nack(at, lease, how.delay);
       if (status == SettleStatus::done) ++counters.nacked_total;
+      break;
+    case SettleMode::release:
+      status = table.release(at, lease);
       break;
   }
   return status;
 }
 
-std::vector<SettleStatus> Delivery::settle_many(SettleMode mode, const std::vector<Lease>& leases,
-                                                LeaseCaps caps, Nanos visibility) {
+std::vector<SettleStatus> Delivery::settle_many(Settlement how, const std::vector<Lease>& leases,
+                                                Nanos visibility) {
   Impl& me = *impl_;
   std::vector<SettleStatus> out;
   out.reserve(leases.size());
   const Nanos at = me.now();
-  for (const Lease& lease : leases) out.push_back(me.settle(mode, lease, caps, visibility, at));
+  for (const Lease& lease : leases) out.push_back(me.settle(how, lease, visibility, at));
   me.offer_and_arm();
   return out;
 }
 
-SettleStatus Delivery::ack(Lease lease, LeaseCaps caps) {
-  const SettleStatus status = impl_->settle(SettleMode::ack, lease, caps, Nanos(0), impl_->now());
+SettleStatus Delivery::ack(Lease lease) {
+  const SettleStatus status = impl_->settle(SettleMode::ack, lease, Nanos(0), impl_->now());
   impl_->offer();
   return status;
 }
 
 SettleStatus Delivery::extend(Lease lease, Nanos visibility) {
-  const SettleStatus status =
-      impl_->settle(SettleMode::extend, lease, LeaseCaps{}, visibility, impl_->now());
+  const SettleStatus status = impl_->settle(SettleMode::extend, lease, visibility, impl_->now());
   impl_->offer_and_arm();
   return status;
 }
 
 SettleStatus Delivery::nack(Lease lease) {
-  const SettleStatus status =
-      impl_->settle(SettleMode::nack, lease, LeaseCaps{}, Nanos(0), impl_->now());
-  impl_->offer();
+  const SettleStatus status = impl_->settle(SettleMode::nack, lease, Nanos(0), impl_->now());
+  impl_->offer_and_arm();
   return status;
 }
 
+bool Delivery::was_acked(Offset offset) const { return impl_->table.was_acked(offset); }
+
+void Delivery::set_retry_rules(RetryRules rules) {
+  Impl& me = *impl_;
+  if (rules == me.table.rules()) return;
+  me.table.set_rules(rules);
+  me.offer();
+}
+
 ConsumerPositions Delivery::positions() const { return impl_->table.positions(); }
+
+DeliveryHistory Delivery::history(LiveLeases live) const {
+  impl_->table.expire(impl_->now());
+  return impl_->table.history(impl_->now(), live);
+}
 
 DeliveryStats Delivery::stats() {
   Impl& me = *impl_;
@@ -513,6 +566,10 @@ DeliveryStats Delivery::stats() {
   DeliveryStats out = me.counters;
   out.in_flight = me.table.in_flight();
   out.acked_ahead = me.table.acked_ahead();
+  out.delayed = me.table.delayed();
+  out.exhausted = me.table.exhausted();
+  out.dead_lettered_total = me.table.dead_lettered_total();
+  out.acked_total -= out.dead_lettered_total;
   out.frontier = me.table.frontier();
   out.lag = bounds.hwm > out.frontier ? bounds.hwm.minus(out.frontier) : 0;
   out.dropped = me.table.dropped_below(std::min(bounds.oldest, bounds.hwm));
@@ -566,7 +623,7 @@ Task<void> Delivery::Impl::write_states(Impl& me) {
       co_await me.changed.wait();
     }
     const auto pressed = [&me] { return me.flush_wanted != me.flush_done || me.closing; };
-    if (!pressed()) co_await me.hurry.wait_for(me.failing ? kJournalRetry : kJournalTick);
+    if (!pressed()) co_await me.hurry.wait_for(me.failing ? kJournalRetry : me.config.journal_tick);
     // The final write waits until no running call could still settle a record.
     while (me.closing && me.calls > 0 && me.flush_wanted == me.flush_done) {
       co_await me.changed.wait();
@@ -621,6 +678,67 @@ Task<Result<void>> Delivery::Impl::save(Impl& me, bool last) {
     }
   }
   co_return std::move(saved.result);
+}
+
+// ---- delivery counts ----------------------------------------------------------------------
+
+void Delivery::Impl::adopt(const LoadedHistory& loaded) {
+  table.restore(now(), loaded.history);
+  history_file_exists = loaded.file_exists;
+  if (loaded.problem.empty()) {
+    history_stored = table.history(now(), LiveLeases::counted);
+    return;
+  }
+  history_unsaved = true;
+  ++counters.state_unreadable_total;
+  NARAD_LOG_WARN(env.log, "stored delivery counts cannot be used; counting starts again",
+                 {"topic", config.partition.topic}, {"partition", config.partition.partition},
+                 {"problem", loaded.problem});
+}
+
+void Delivery::Impl::note_history() {
+  history_version = table.history_version();
+  if (!std::exchange(history_unsaved, true)) history_changed.notify_all();
+  if (table.exhausted_total() == exhausted_total) return;
+  exhausted_total = table.exhausted_total();
+  if (config.on_exhausted) config.on_exhausted();
+}
+
+Task<void> Delivery::Impl::write_histories(Impl& me) {
+  while (!me.closing) {
+    while (!me.history_unsaved) co_await me.history_changed.wait();
+    co_await sleep_for(me.env, kHistoryInterval);
+    co_await save_history(me, false);
+  }
+}
+
+// close() takes the lock for the last write before it stops the tasks, so no job outlives it.
+Task<void> Delivery::Impl::save_history(Impl& me, bool last) {
+  auto lock = co_await me.history_lock.lock();
+  if (std::exchange(me.history_closed, me.history_closed || last)) co_return;
+  me.history_unsaved = false;
+  const auto& may_store = me.config.may_store_history;
+  if (!me.history_file_exists && !(may_store && may_store())) co_return;
+  me.table.expire(me.now());
+  DeliveryHistory history =
+      me.table.history(me.now(), last ? LiveLeases::counted : LiveLeases::not_counted);
+  if (history == me.history_stored) co_return;
+  me.history_stored.reset();
+  auto job = [fs = &me.env.fs, directory = me.config.directory, identity = me.config.identity,
+              history, now = me.env.clock.wall_millis()] {
+    return store_history(*fs, directory, identity, history, now);
+  };
+  const Result<void> stored = co_await blocking(me.env, "save delivery counts", std::move(job));
+  const bool was_failing = std::exchange(me.history_failing, !stored);
+  if (stored) {
+    me.history_stored = std::move(history);
+    co_return;
+  }
+  me.history_unsaved = true;
+  if (was_failing) co_return;
+  NARAD_LOG_WARN(me.env.log, "delivery counts cannot be stored; they may be lower after a restart",
+                 {"topic", me.config.partition.topic}, {"partition", me.config.partition.partition},
+                 {"error", stored.error()});
 }
 
 }  // namespace narad::delivery

@@ -4,7 +4,7 @@
 // it on the first consume or settle (ack, nack or extend) of a partition, and closes it before the
 // partition's log.
 //
-// An ack returns as soon as it is applied in memory. It is written within kJournalTick, with one
+// An ack returns as soon as it is applied in memory. It is written within the journal tick, with one
 // write and one sync for all acks of that tick, and is durable at the latest when close() or
 // flush() succeeds. A crash forgets all leases. It redelivers only the records that were leased or
 // were acked within the last tick: an ack whose journal sync completed is never redelivered.
@@ -12,6 +12,9 @@
 // While journal writes fail, consume and ack continue in memory, and a crash would redeliver the
 // records acked in that time. The failure is counted and logged, and the state is rewritten as soon
 // as the disk accepts writes.
+//
+// Delivery counts and delays are written by a separate task, kHistoryInterval after they change,
+// and by close(). A crash lowers them to the last write (history_file.h).
 #include <functional>
 #include <memory>
 #include <string>
@@ -33,6 +36,8 @@ inline constexpr Nanos kJournalTick = std::chrono::milliseconds(100);
 inline constexpr Nanos kJournalRetry = std::chrono::seconds(1);
 // Minimum time between snapshots, unless the journal has grown to kJournalBytesMax.
 inline constexpr Nanos kSnapshotInterval = std::chrono::seconds(30);
+// Time from a nack or an expiry to the write of the delivery counts.
+inline constexpr Nanos kHistoryInterval = std::chrono::seconds(1);
 
 struct DeliveryConfig {
   TopicPartition partition;
@@ -42,6 +47,11 @@ struct DeliveryConfig {
   // waiters. May be null.
   std::shared_ptr<Waiters> topic_waiters;
   std::shared_ptr<ReadAheadBudget> read_ahead;  // null disables read-ahead
+  Nanos journal_tick = kJournalTick;            // from an ack to the start of its write
+  // Returns whether `consumer.deliveries` may be created. Empty: it may not.
+  std::function<bool()> may_store_history;
+  // Called when records have become exhausted. Must not call the Delivery. May be empty.
+  std::function<void()> on_exhausted;
 };
 
 struct ConsumeOptions {
@@ -52,11 +62,14 @@ struct ConsumeOptions {
   // If set, called before each attempt to take leases. When it returns false, consume() takes none
   // and returns no records.
   std::function<bool()> may_lease;
+  // Lease exhausted records for `visibility` instead (LeaseTable::reserve_exhausted).
+  bool exhausted = false;
 };
 
 struct LeasedRecord {
   StoredRecord record;
   LeaseNonce nonce{0};
+  std::uint32_t deliveries = 1;  // so far, including this one
 };
 
 struct ConsumeResult {
@@ -67,9 +80,13 @@ struct ConsumeResult {
 struct DeliveryStats {
   std::uint64_t in_flight = 0;    // live leases
   std::uint64_t acked_ahead = 0;  // acked records above the frontier
+  std::uint64_t delayed = 0;      // waiting for the end of a delay or the backoff
+  std::uint64_t exhausted = 0;    // waiting to be dead-lettered
   Offset frontier{0};             // everything below it is settled
   std::uint64_t lag = 0;          // HWM - frontier
   std::uint64_t dropped = 0;      // deleted by retention before an ack; not skipped yet
+  // Returns the number of retained records that are not acked.
+  std::uint64_t backlog() const { return lag > acked_ahead + dropped ? lag - acked_ahead - dropped : 0; }
   // Since opening:
   std::uint64_t dropped_total = 0;  // deleted by retention before an ack, and skipped
   std::uint64_t delivered_total = 0;
@@ -77,7 +94,7 @@ struct DeliveryStats {
   std::uint64_t acked_total = 0;
   std::uint64_t extended_total = 0;
   std::uint64_t nacked_total = 0;
-  std::uint64_t ack_rejected_total = 0;      // because the acked-ahead set was full
+  std::uint64_t dead_lettered_total = 0;     // not included in acked_total
   std::uint64_t corrupt_skipped_total = 0;   // unreadable records skipped (data loss)
   std::uint64_t state_unreadable_total = 0;  // stored files that did not verify
   std::uint64_t write_failures_total = 0;    // journal or snapshot
@@ -113,17 +130,21 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
 
   // These calls settle a lease in memory and return immediately; the top of this file covers
   // durability. After close() every handle is stale.
-  SettleStatus ack(Lease lease, LeaseCaps caps);
+  SettleStatus ack(Lease lease);
   SettleStatus extend(Lease lease, Nanos visibility);
   SettleStatus nack(Lease lease);
   // Returns one status per lease, in the same order.
-  std::vector<SettleStatus> settle_many(SettleMode mode, const std::vector<Lease>& leases,
-                                        LeaseCaps caps, Nanos visibility);
+  std::vector<SettleStatus> settle_many(Settlement how, const std::vector<Lease>& leases, Nanos visibility);
+  // Returns true if a consumer is known to have acked the record.
+  bool was_acked(Offset offset) const;
+  // Call with the topic's current settings before consuming or settling. Cheap if they are the same.
+  void set_retry_rules(RetryRules rules);
 
   // On success, every ack so far is on disk.
   Task<Result<void>> flush();
   // Returns the current frontier and acked-ahead set, for moves and statistics.
   ConsumerPositions positions() const;
+  DeliveryHistory history(LiveLeases live) const;
   DeliveryStats stats();
 
   // Refuses new calls, waits for running ones, and writes a final snapshot. Idempotent. Returns the

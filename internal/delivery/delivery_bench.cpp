@@ -67,7 +67,7 @@ Task<void> consume_and_ack(Shared& shared, std::size_t batch) {
     }
     co_await yield(shared.env);  // the request and the answer between the two calls
     const auto statuses =
-        shared.delivery->settle_many(SettleMode::ack, leases, options.caps, options.visibility);
+        shared.delivery->settle_many(SettleMode::ack, leases, options.visibility);
     for (SettleStatus status : statuses)
       ++(status == SettleStatus::done ? shared.records : shared.errors);
   }
@@ -111,7 +111,7 @@ double table_rate(Env& env) {
     for (int n = 0; n < 1000; ++n, ++records) {
       leases.clear();
       (void)table.reserve(now, bounds, caps, std::chrono::seconds(30), 1, leases);
-      (void)table.ack(now, leases.front(), caps);
+      (void)table.ack(now, leases.front());
     }
     now = env.clock.mono();
   }
@@ -126,8 +126,8 @@ double far_end_rate(Env& env) {
   std::vector<Lease> leases;
   const Nanos begin = env.clock.mono();
   (void)table.reserve(begin, bounds, caps, std::chrono::hours(1), 1'000'000, leases);
-  for (std::size_t n = leases.size(); n > 1; n -= 2) (void)table.ack(begin, leases[n - 1], caps);
-  for (std::size_t n = 0; n < leases.size(); n += 2) (void)table.ack(begin, leases[n], caps);
+  for (std::size_t n = leases.size(); n > 1; n -= 2) (void)table.ack(begin, leases[n - 1]);
+  for (std::size_t n = 0; n < leases.size(); n += 2) (void)table.ack(begin, leases[n]);
   return static_cast<double>(leases.size()) * 1e9 /
          static_cast<double>((env.clock.mono() - begin).count());
 }

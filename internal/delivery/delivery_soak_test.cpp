@@ -152,9 +152,7 @@ class Soak {
         it->second.until = solo_.machine.clock().mono() + options_.visibility;
         break;
       default: {
-        const SettleStatus status = delivery().ack(lease, options_.caps);
-        EXPECT_NE(status, SettleStatus::stale);
-        if (status != SettleStatus::done) break;
+        EXPECT_EQ(delivery().ack(lease), SettleStatus::done);
         acked_.insert(it->first);
         current_.insert(it->first);
         held_.erase(it);

@@ -5,7 +5,7 @@
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/post.hpp>
 
-#include "internal/delivery/delivery_testing.h"
+#include "internal/delivery/fixture_testing.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
@@ -16,134 +16,8 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-using testing::FakeLog;
+using testing::DeliveryTest;
 using testing::kDirectory;
-using testing::LogData;
-
-// One machine on which time passes only when nothing else is left to do.
-struct World {
-  World() : env(solo.env()) {
-    solo.machine.timers().stretch_max = Nanos(0);
-    solo.machine.blocking().latency_min = Nanos(0);
-    solo.machine.blocking().latency_spread = Nanos(0);
-  }
-  template <class T>
-  T run(Task<T> task) {
-    return solo.run([task = std::move(task)](Env&) mutable { return std::move(task); });
-  }
-  void settle() { solo.sim.run_for(Nanos(0)); }
-  void advance(Nanos by) { solo.sim.run_for(by); }
-  template <class Done>
-  void run_until(Done done) {
-    EXPECT_TRUE(solo.sim.run_until(done, std::chrono::hours(1)));
-  }
-  std::uint64_t warnings() {
-    return solo.machine.log().count(LogLevel::warn) + solo.machine.log().count(LogLevel::error);
-  }
-
-  sim::Solo solo;
-  Env& env;
-  sim::SimFs& disk = solo.machine.disk();
-};
-
-class DeliveryTest : public ::testing::Test {
- protected:
-  DeliveryTest() {
-    EXPECT_TRUE(make_directories(world.disk, kDirectory));
-    log = std::make_shared<FakeLog>(world.env, data);
-    config.partition = {"orders", PartitionId(3)};
-    config.directory = kDirectory;
-    config.identity = 77;
-    config.read_ahead = std::make_shared<ReadAheadBudget>(64u << 20);
-    config.topic_waiters = std::make_shared<Waiters>();
-  }
-  ~DeliveryTest() override {
-    if (delivery) (void)close();
-    if (config.read_ahead) {
-      EXPECT_EQ(config.read_ahead->bytes_left, 64u << 20) << "what was read ahead is given back";
-    }
-  }
-
-  void open() {
-    auto opened = world.run(Delivery::open(world.env, config, log));
-    ASSERT_TRUE(opened) << opened.error().text();
-    delivery = std::move(opened).value();
-  }
-  Result<void> close() {
-    auto result = world.run(delivery->close());
-    delivery.reset();
-    world.settle();
-    return result;
-  }
-  // A power cut between two moments of the loop.
-  void crash() {
-    world.disk.freeze();
-    (void)close();
-    world.disk.power_cycle();
-    open();
-  }
-  Result<ConsumeResult> try_consume(std::size_t count = 1) {
-    options.records_max = count;
-    return world.run(delivery->consume(options));
-  }
-  std::vector<Lease> take(std::size_t count = 1) {
-    std::vector<Lease> out;
-    auto result = try_consume(count);
-    EXPECT_TRUE(result) << result.error().text();
-    if (!result) return out;
-    for (const LeasedRecord& leased : result.value().records) {
-      out.push_back({leased.record.offset, leased.nonce});
-    }
-    return out;
-  }
-  Lease one() {
-    const auto leases = take();
-    EXPECT_EQ(leases.size(), 1u);
-    return leases.empty() ? Lease{} : leases.front();
-  }
-  std::vector<std::uint64_t> offsets(std::size_t count) {
-    std::vector<std::uint64_t> out;
-    for (const Lease& lease : take(count)) out.push_back(lease.offset.value());
-    return out;
-  }
-  SettleStatus ack(Lease lease) { return delivery->ack(lease, options.caps); }
-
-  // A long-poll: waits and takes one. Answers how it went and when.
-  struct Poll {
-    bool done = false;
-    bool found = false;
-    Nanos at{0};
-    Lease lease;
-  };
-  static Task<void> poll_once(Env& env, std::shared_ptr<Delivery> delivery, ConsumeOptions options,
-                              Nanos wait, Poll& out) {
-    const Deadline deadline = Deadline::after(env, wait);
-    while (co_await delivery->wait_for_messages(options.caps, deadline)) {
-      auto result = co_await delivery->consume(options);
-      if (!result) break;
-      if (result.value().records.empty()) continue;
-      out.found = true;
-      out.lease = {result.value().records[0].record.offset, result.value().records[0].nonce};
-      break;
-    }
-    out.done = true;
-    out.at = env.clock.mono();
-  }
-  void start(Poll& poll, Nanos wait = seconds(10)) {
-    ConsumeOptions one_record = options;
-    one_record.records_max = 1;
-    asio::co_spawn(world.env.executor, poll_once(world.env, delivery, one_record, wait, poll),
-                   [](std::exception_ptr) {});
-    world.settle();
-  }
-
-  World world;
-  LogData data;
-  DeliveryConfig config;
-  std::shared_ptr<FakeLog> log;
-  std::shared_ptr<Delivery> delivery;
-  ConsumeOptions options;
-};
 
 using Offsets = std::vector<std::uint64_t>;
 
@@ -659,11 +533,10 @@ TEST_F(DeliveryTest, SettleMany_AnswersEachInItsPlace) {
   const auto leases = take(4);
   const auto out = delivery->settle_many(
       SettleMode::ack, {leases[2], leases[3], leases[0], {Offset(9), LeaseNonce(1)}, leases[3]},
-      options.caps, options.visibility);
-  EXPECT_EQ(out, (std::vector{SettleStatus::done, SettleStatus::ahead_full, SettleStatus::done,
-                              SettleStatus::stale, SettleStatus::ahead_full}));
-  EXPECT_EQ(delivery->stats().ack_rejected_total, 2u);
-  EXPECT_EQ(delivery->stats().acked_total, 2u);
+      options.visibility);
+  EXPECT_EQ(out, (std::vector{SettleStatus::done, SettleStatus::done, SettleStatus::done,
+                              SettleStatus::stale, SettleStatus::stale}));
+  EXPECT_EQ(delivery->stats().acked_total, 3u);
 }
 
 TEST_F(DeliveryTest, Ack_IsStoredWithinATick) {
@@ -734,7 +607,7 @@ TEST_F(DeliveryTest, Journal_GrowsIntoASnapshotNowAndThen) {
   for (std::size_t n = leases.size(); n >= 2000; n -= 2000) {
     std::vector<Lease> batch;
     for (std::size_t k = 0; k < 2000; k += 2) batch.push_back(leases[n - 1 - k]);
-    (void)delivery->settle_many(SettleMode::ack, batch, options.caps, options.visibility);
+    (void)delivery->settle_many(SettleMode::ack, batch, options.visibility);
     world.run(sleep_for(world.env, seconds(1)));
     const std::size_t now = journal_size();
     largest = std::max(largest, now);
@@ -774,7 +647,7 @@ TEST_F(DeliveryTest, Close_RefusesWhatComesAfter) {
   auto result = world.run(kept->consume(options));
   ASSERT_FALSE(result);
   EXPECT_EQ(result.error().code(), Errc::unavailable);
-  EXPECT_EQ(kept->ack(lease, options.caps), SettleStatus::stale);
+  EXPECT_EQ(kept->ack(lease), SettleStatus::stale);
   EXPECT_TRUE(world.run(kept->close())) << "twice is fine";
 }
 

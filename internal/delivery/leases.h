@@ -1,15 +1,18 @@
 #pragma once
 // LeaseTable tracks which records of one partition are acked, which are leased to a consumer, and
 // which to deliver next. It does no I/O: the caller passes in the monotonic time and the log's
-// bounds. Delivery (delivery.h) owns it and makes acks durable. Leases are never stored, so after a
-// restart every unacked record is delivered again.
+// bounds. Delivery (delivery.h) owns it and makes acks and delivery counts durable. Leases are never
+// stored, so after a restart every unacked record is delivered again.
 //
 // A record is "settled" once it is acked, unreadable or deleted by retention. The "frontier" is the
 // lowest offset that is not settled. Every offset at or above it is in exactly one state: acked
-// ahead, lost (unreadable), leased, returned (expired or nacked), or fresh (never delivered). The
-// lowest returned or fresh offset is delivered first.
+// ahead, lost (unreadable), leased, returned (expired or nacked), delayed (returned, but not due
+// yet), exhausted (it has used up its deliveries), or fresh (not delivered since the table was
+// created). The lowest returned or fresh offset is delivered first.
 #include <algorithm>
+#include <map>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -36,6 +39,36 @@ struct LeaseCaps {
   std::uint64_t acked_ahead_max = 1024;
 };
 
+// The topic's settings for records whose lease was nacked or has expired.
+struct RetryRules {
+  std::uint32_t deliveries_max = 0;  // 0: no limit
+  Nanos backoff{0};
+  friend bool operator==(const RetryRules&, const RetryRules&) = default;
+};
+
+// An unsettled record that has been delivered.
+struct DeliveryCount {
+  Offset offset{0};
+  std::uint32_t deliveries = 1;  // at least 1
+  std::uint32_t wait_ms = 0;     // the rest of its delay
+  friend bool operator==(const DeliveryCount&, const DeliveryCount&) = default;
+};
+
+// What is stored and moved about past deliveries, in addition to the positions.
+struct DeliveryHistory {
+  std::vector<DeliveryCount> counts;  // ascending
+  // Offsets that a consumer is known to have acked, ascending and not adjacent. The positions also
+  // cover records that were dead-lettered, unreadable or deleted by retention.
+  std::vector<OffsetRun> acked;
+  friend bool operator==(const DeliveryHistory&, const DeliveryHistory&) = default;
+};
+inline constexpr std::size_t kHistoryCountsMax = 65'536;  // the lowest offsets are kept
+inline constexpr std::size_t kHistoryRunsMax = 4096;      // the highest runs are kept
+
+// Whether LeaseTable::history() counts a live lease as a delivery. It may yet be released unseen,
+// so count it only when it is about to be forgotten.
+enum class LiveLeases : std::uint8_t { not_counted, counted };
+
 // The records of a partition that exist: [oldest, hwm).
 struct LogBounds {
   Offset oldest{0};
@@ -45,22 +78,24 @@ struct LogBounds {
 struct Lease {
   Offset offset{0};
   LeaseNonce nonce{0};
-  friend bool operator==(const Lease&, const Lease&) = default;
+  std::uint32_t deliveries = 0;  // of the record, set when it is leased; not part of the identity
+  friend bool operator==(const Lease& a, const Lease& b) {
+    return a.offset == b.offset && a.nonce == b.nonce;
+  }
 };
 
 enum class ReserveOutcome : std::uint8_t {
   leased,        // at least one
   empty,         // everything below the HWM is settled
   cap,           // as many leases are live as the topic allows
-  ahead_full,    // the acked-ahead set is full and the record at the frontier is leased
-  all_reserved,  // every remaining record is leased
+  ahead_full,    // the acked-ahead limit is reached and the record at the frontier is not free
+  all_reserved,  // every remaining record is leased, delayed or exhausted
 };
 std::string_view to_string(ReserveOutcome outcome);
 
 enum class SettleStatus : std::uint8_t {
   done,
   stale,       // no live lease of that nonce (410)
-  ahead_full,  // an ack out of order while the acked-ahead set is full; nothing changed (503)
 };
 
 class LeaseTable {
@@ -68,6 +103,15 @@ class LeaseTable {
   // Nonces count up from `first_nonce` (see first_nonce()). `start` is normalised: runs below or
   // adjacent to the frontier are merged into it.
   LeaseTable(const ConsumerPositions& start, LeaseNonce first_nonce);
+  // Adopts a stored history, and ignores its counts of settled records. REQUIRES: nothing was
+  // leased yet; its offsets are below the HWM.
+  void restore(Nanos now, const DeliveryHistory& history);
+  DeliveryHistory history(Nanos now, LiveLeases live) const;
+
+  // Applies to leases that end from now on. A new `deliveries_max` also decides anew which records
+  // are exhausted. Running delays keep their end.
+  void set_rules(RetryRules rules);
+  const RetryRules& rules() const { return rules_; }
 
   // Leases up to `count` records, lowest first, until `now + visibility`, and appends them to
   // `out`. First expires overdue leases and skips records that retention deleted (dropped_total).
@@ -78,12 +122,27 @@ class LeaseTable {
   // include settled ones), or 0 if there are none.
   std::uint64_t ready(Nanos now, LogBounds bounds, LeaseCaps caps);
 
+  // Like reserve(), but leases exhausted records so that they can be dead-lettered. Such a lease is
+  // not a delivery and counts against no cap. Its record stays exhausted until it is acked.
+  ReserveOutcome reserve_exhausted(Nanos now, LogBounds bounds, Nanos hold, std::size_t count,
+                                   std::vector<Lease>& out);
+
   // Settles the record, and advances the frontier over consecutive settled records.
-  SettleStatus ack(Nanos now, Lease lease, LeaseCaps caps);
+  SettleStatus ack(Nanos now, Lease lease);
   // Moves the lease's expiry to `now + visibility`. The nonce stays the same.
   SettleStatus extend(Nanos now, Lease lease, Nanos visibility);
-  // Ends the lease, so that the record can be delivered again immediately.
-  SettleStatus nack(Nanos now, Lease lease);
+  // Ends the lease. Unless the record is exhausted, it can be delivered again after `delay`, or
+  // after the backoff if there is none.
+  SettleStatus nack(Nanos now, Lease lease, std::optional<Nanos> delay = {});
+  // Ends a lease that no consumer has seen. It does not count as a delivery and causes no delay.
+  SettleStatus release(Nanos now, Lease lease);
+  // Takes back the delivery and the backoff of a lease that expired before any consumer saw it.
+  // REQUIRES: `lease` came from reserve(), is no longer live, and is passed only once.
+  void discount(Lease lease);
+  // Returns true if a consumer is known to have acked the record.
+  bool was_acked(Offset offset) const {
+    return (offset < frontier_ || acked_.contains(offset)) && !not_acked_.contains(offset);
+  }
 
   // Ends a live lease whose record proved unreadable, and marks the record lost. Returns false if
   // the lease no longer exists.
@@ -93,9 +152,9 @@ class LeaseTable {
   // delivered. Returns the number of newly lost records.
   std::uint64_t mark_lost(OffsetRun range, Offset hwm);
 
-  // Ends the expired leases and returns their number.
+  // Ends the expired leases and delays, and returns the number of those leases.
   std::uint64_t expire(Nanos now);
-  // Returns the earliest expiry of a live lease, or nullopt if there is none.
+  // Returns the earliest end of a live lease or a delay, or nullopt if there is none.
   std::optional<Nanos> next_expiry();
 
   // Call when retention has deleted everything below `oldest`. Advances the frontier there and ends
@@ -109,10 +168,20 @@ class LeaseTable {
   Offset frontier() const { return frontier_; }
   // Returns the exclusive end of all tracked offsets. If the HWM is below it, call clamp().
   Offset position_end() const {
-    return acked_.empty() ? fresh_ : std::max(fresh_, acked_.last().next());
+    const Offset end = acked_.empty() ? fresh_ : std::max(fresh_, acked_.last().next());
+    return failed_.empty() ? end : std::max(end, failed_.rbegin()->first.next());
   }
   ConsumerPositions positions() const { return {frontier_, acked_.runs()}; }
-  std::uint64_t in_flight() const { return leases_.size(); }
+  // Returns the number of consumers' leases. has_leases() includes those of reserve_exhausted().
+  std::uint64_t in_flight() const { return leases_.size() - exhausted_leases_; }
+  bool has_leases() const { return !leases_.empty(); }
+  std::uint64_t delayed() const { return delayed_.size(); }
+  std::uint64_t exhausted() const { return exhausted_.size(); }
+  // These grow whenever a count or a delay changes, a record becomes exhausted, and an exhausted
+  // record is acked.
+  std::uint64_t history_version() const { return history_version_; }
+  std::uint64_t exhausted_total() const { return exhausted_total_; }
+  std::uint64_t dead_lettered_total() const { return dead_lettered_total_; }
   std::uint64_t acked_ahead() const { return acked_.size(); }
   std::uint64_t lost_ahead() const { return lost_.size(); }
   // Returns the number of unsettled records in [frontier, oldest), which retention deleted before
@@ -130,6 +199,12 @@ class LeaseTable {
   struct Held {
     LeaseNonce nonce;
     Nanos expiry;
+    std::uint32_t deliveries;  // including this one; 0 for a lease of reserve_exhausted()
+  };
+  // An unsettled record that has been delivered, and that no consumer holds.
+  struct Failed {
+    std::uint32_t deliveries;
+    Nanos due;  // meaningful while the record is delayed
   };
   // An entry of the expiry heap. Extending or settling a lease leaves its old slot in the heap, so
   // a slot is valid only if its nonce and expiry match the lease.
@@ -151,9 +226,24 @@ class LeaseTable {
   void follow(Nanos now, LogBounds bounds);
   // Returns the lowest deliverable offset below `hwm`. Advances fresh_ over settled records.
   std::optional<Offset> lowest_free(Offset hwm);
+  // Returns true if leasing this free record could let the waiting records grow without bound.
+  bool too_many_wait(Offset offset, LeaseCaps caps) const;
   void lease(Offset offset, Nanos expiry, std::vector<Lease>& out);
+  void hold(Offset offset, Nanos expiry, std::uint32_t deliveries, std::vector<Lease>& out);
   Leases::iterator find_live(Nanos now, Lease lease);
-  void give_back(Leases::iterator it);
+  // Removes the lease, and leaves its record in no state.
+  void erase_lease(Leases::iterator it);
+  // Ends a lease without an ack, at time `at`.
+  void give_back(Leases::iterator it, Nanos at, Nanos delay);
+  // Makes a record that is in no state exhausted, delayed until `due`, or free.
+  void put_back(Offset offset, std::uint32_t deliveries, std::optional<Nanos> due);
+  bool is_exhausted(std::uint32_t deliveries) const {
+    return rules_.deliveries_max != 0 && deliveries >= rules_.deliveries_max;
+  }
+  // Removes the records of `range` from the returned, delayed and exhausted ones, with their counts.
+  void forget(OffsetRun range);
+  // Records that `range` is settled without a consumer's ack.
+  void note_not_acked(OffsetRun range);
   // Advances the frontier over settled runs that begin at it.
   void absorb();
   bool ahead_full(LeaseCaps caps) const;
@@ -163,14 +253,25 @@ class LeaseTable {
   std::vector<Offset> leased_in(OffsetRun range) const;
 
   Offset frontier_{0};
-  Offset fresh_{0};  // no offset at or above it was ever delivered
+  Offset fresh_{0};  // no offset at or above it is returned or held by a consumer
   OffsetSet acked_;
   OffsetSet lost_;
   OffsetSet returned_;
+  OffsetSet delayed_;
+  OffsetSet exhausted_;
+  std::map<Offset, Failed> failed_;
+  std::set<std::pair<Nanos, Offset>> delays_;  // the delayed records by their due time
+  // Covers every settled offset that no consumer is known to have acked. It may cover more.
+  OffsetSet not_acked_;
+  RetryRules rules_;
   Leases leases_;
+  std::uint64_t exhausted_leases_ = 0;
   std::vector<Slot> slots_;  // heap, earliest expiry first
   LeaseNonce next_nonce_;
   std::uint64_t dropped_total_ = 0;
+  std::uint64_t history_version_ = 0;
+  std::uint64_t exhausted_total_ = 0;
+  std::uint64_t dead_lettered_total_ = 0;
 };
 
 // Derives a table's first nonce from 64 random bits. A random start keeps receipt handles from

@@ -42,7 +42,7 @@ struct Bench {
     return out;
   }
   SettleStatus ack(Lease lease) {
-    const SettleStatus status = table.ack(now, lease, caps);
+    const SettleStatus status = table.ack(now, lease);
     table.check_invariants();
     return status;
   }
@@ -171,18 +171,15 @@ TEST(LeaseTable, Ack_NeverLeasedOrWrongNonce_IsStaleAndChangesNothing) {
   EXPECT_EQ(b.ack(lease), SettleStatus::done);
 }
 
-TEST(LeaseTable, Ack_AheadFull_IsRefusedAndKeepsTheLease) {
+TEST(LeaseTable, Ack_AheadFull_StillSucceeds) {
   Bench b(10);
   b.caps.acked_ahead_max = 2;
   const auto leases = b.take(5);
-  EXPECT_EQ(b.ack(leases[1]), SettleStatus::done);
-  EXPECT_EQ(b.ack(leases[2]), SettleStatus::done);
-  EXPECT_EQ(b.ack(leases[4]), SettleStatus::ahead_full);
-  EXPECT_EQ(b.table.acked_ahead(), 2u);
-  EXPECT_EQ(b.table.in_flight(), 3u);
-  EXPECT_EQ(b.ack(leases[0]), SettleStatus::done) << "the frontier itself is always taken";
-  EXPECT_EQ(b.table.frontier(), Offset(3));
-  EXPECT_EQ(b.ack(leases[4]), SettleStatus::done) << "the same lease, later";
+  for (std::size_t n : {1, 2, 4}) EXPECT_EQ(b.ack(leases[n]), SettleStatus::done);
+  EXPECT_EQ(b.table.acked_ahead(), 3u);
+  EXPECT_TRUE(b.take(1).empty());
+  EXPECT_EQ(b.ack(leases[0]), SettleStatus::done);
+  EXPECT_EQ(b.offsets(1), (Offsets{5}));
 }
 
 TEST(LeaseTable, Reserve_AheadFull_HandsOutTheFrontierOnly) {
@@ -286,8 +283,9 @@ TEST(LeaseTable, MarkLost_CountsTowardsTheAheadCapOnceARun) {
   b.caps.acked_ahead_max = 2;
   const auto leases = b.take(3);
   EXPECT_EQ(b.table.mark_lost({Offset(10), Offset(90)}, b.bounds.hwm), 80u);
-  EXPECT_EQ(b.ack(leases[1]), SettleStatus::done) << "a long hole is one entry, not eighty";
-  EXPECT_EQ(b.ack(leases[2]), SettleStatus::ahead_full);
+  EXPECT_EQ(b.offsets(1), (Offsets{3})) << "a long hole is one entry, not eighty";
+  EXPECT_EQ(b.ack(leases[1]), SettleStatus::done);
+  EXPECT_TRUE(b.take(1).empty());
 }
 
 TEST(LeaseTable, MarkLost_NothingAtOrAboveTheHighWatermark) {
@@ -369,7 +367,7 @@ TEST(LeaseTable, LargeCaps_SettleOutOfOrderAndExpireAtOnce) {
   ASSERT_EQ(leases.size(), 200'000u);
   // Every other one out of order, then all expire at once, then the rest.
   for (std::size_t n = 1; n < leases.size(); n += 2) {
-    ASSERT_EQ(b.table.ack(b.now, leases[n], b.caps), SettleStatus::done);
+    ASSERT_EQ(b.table.ack(b.now, leases[n]), SettleStatus::done);
   }
   EXPECT_EQ(b.table.acked_ahead(), 100'000u);
   b.now = kVisibility;
@@ -378,10 +376,139 @@ TEST(LeaseTable, LargeCaps_SettleOutOfOrderAndExpireAtOnce) {
   ASSERT_EQ(b.table.reserve(b.now, b.bounds, b.caps, kVisibility, 100'000, leases),
             ReserveOutcome::leased);
   for (const Lease& lease : leases) {
-    ASSERT_EQ(b.table.ack(b.now, lease, b.caps), SettleStatus::done);
+    ASSERT_EQ(b.table.ack(b.now, lease), SettleStatus::done);
   }
   EXPECT_EQ(b.table.frontier(), Offset(200'000));
   b.table.check_invariants();
+}
+
+// ---- retries ------------------------------------------------------------------------------
+
+TEST(LeaseTable, Backoff_FollowsNackAndExpiryUnlessADelayReplacesIt) {
+  Bench b(5);
+  b.table.set_rules({0, seconds(10)});
+  const auto leases = b.take(4, seconds(1));
+  ASSERT_EQ(b.table.nack(b.now, leases[0]), SettleStatus::done);
+  ASSERT_EQ(b.table.nack(b.now, leases[1], Nanos(0)), SettleStatus::done);
+  ASSERT_EQ(b.table.release(b.now, leases[2]), SettleStatus::done);
+  const auto at_once = b.take(5);
+  ASSERT_EQ(at_once.size(), 3u);
+  EXPECT_EQ(at_once[0].deliveries, 2u);
+  EXPECT_EQ(at_once[1].deliveries, 1u);
+  EXPECT_EQ(at_once[2].offset, Offset(4));
+  b.now = seconds(10) - Nanos(1);
+  EXPECT_TRUE(b.take(5).empty());
+  EXPECT_EQ(b.table.next_expiry(), seconds(10));
+  b.now = seconds(10);
+  EXPECT_EQ(b.offsets(5), (Offsets{0}));
+  b.now = seconds(11);
+  EXPECT_EQ(b.offsets(5), (Offsets{3}));
+}
+
+TEST(LeaseTable, MoreDelayedThanTheCap_OnlyRedeliveriesGoOut) {
+  Bench b(100);
+  b.caps.acked_ahead_max = 2;
+  for (int n = 0; n < 3; ++n) (void)b.table.nack(b.now, b.one(), seconds(60));
+  EXPECT_TRUE(b.take(1).empty());
+  EXPECT_EQ(b.last, ReserveOutcome::ahead_full);
+  EXPECT_EQ(b.table.ready(b.now, b.bounds, b.caps), 0u);
+  b.now = seconds(60);
+  EXPECT_EQ(b.offsets(4), (Offsets{0, 1, 2, 3}));
+}
+
+TEST(LeaseTable, ChangedLimit_DecidesAnewWhatIsExhausted) {
+  Bench b(1);
+  (void)b.table.nack(b.now, b.one(), seconds(60));
+  b.table.set_rules({1, Nanos(0)});
+  EXPECT_EQ(b.table.exhausted(), 1u);
+  EXPECT_EQ(b.table.delayed(), 0u);
+  b.table.set_rules({2, Nanos(0)});
+  (void)b.table.nack(b.now, b.one());
+  EXPECT_TRUE(b.take(1).empty());
+  b.table.set_rules({});
+  EXPECT_EQ(b.one().deliveries, 3u);
+}
+
+TEST(LeaseTable, WasAcked_IsFalseForLostAndDeletedRecords) {
+  Bench b(10);
+  const auto leases = b.take(5);
+  ASSERT_EQ(b.ack(leases[1]), SettleStatus::done);
+  ASSERT_TRUE(b.table.lose(b.now, leases[3]));
+  ASSERT_EQ(b.ack(leases[4]), SettleStatus::done);
+  (void)b.table.advance_to(Offset(3));
+  for (std::uint64_t at = 0; at < 6; ++at) {
+    EXPECT_EQ(b.table.was_acked(Offset(at)), at == 1 || at == 4) << at;
+  }
+}
+
+TEST(LeaseTable, ManyDeadLetters_KeepTheHistoryBounded) {
+  Bench b(20'000);
+  b.table.set_rules({1, Nanos(0)});
+  std::vector<Lease> out;
+  for (int n = 0; n < 10'000; ++n) {
+    (void)b.table.reserve(b.now, b.bounds, b.caps, kVisibility, 2, out);
+    (void)b.table.ack(b.now, out.at(0));
+    (void)b.table.nack(b.now, out.at(1));
+    (void)b.table.reserve_exhausted(b.now, b.bounds, kVisibility, 1, out);
+    (void)b.table.ack(b.now, out.at(2));
+    out.clear();
+  }
+  EXPECT_LE(b.table.history(b.now, LiveLeases::counted).acked.size(), 1025u);
+  EXPECT_TRUE(b.table.was_acked(Offset(19'998)));
+  for (std::uint64_t at = 1; at < 20'000; at += 2) ASSERT_FALSE(b.table.was_acked(Offset(at)));
+}
+
+// Random consumers, settings and clean restarts, against a count that is kept beside the table.
+TEST(LeaseTable, RandomRetries_CountExactlyAndSettleEveryRecord) {
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    sim::Rng random(seed);
+    Bench b(40);
+    b.caps = {1 + random.below(6), 1 + random.below(6)};
+    RetryRules rules{3, seconds(2)};
+    std::array<std::uint32_t, 40> seen{};
+    std::array<bool, 40> acked{};
+    std::vector<Lease> held;
+    for (int step = 0; b.table.frontier() < b.bounds.hwm; ++step) {
+      ASSERT_LT(step, 20'000) << "seed " << seed << " makes no progress";
+      b.now += std::chrono::milliseconds(random.below(500));
+      b.table.set_rules(rules);
+      const std::uint64_t what = random.below(100);
+      if (what < 35) {
+        for (const Lease& lease : b.take(1 + random.below(3), seconds(3))) {
+          ASSERT_EQ(lease.deliveries, ++seen.at(lease.offset.value())) << "seed " << seed;
+          ASSERT_TRUE(rules.deliveries_max == 0 || lease.deliveries <= rules.deliveries_max);
+          held.push_back(lease);
+        }
+      } else if (what < 80 && !held.empty()) {
+        const Lease lease = held.back();
+        held.pop_back();
+        if (what < 50) {
+          acked.at(lease.offset.value()) |= b.ack(lease) == SettleStatus::done;
+        } else if (what < 72) {
+          (void)b.table.nack(b.now, lease, what < 60 ? std::optional(seconds(9)) : std::nullopt);
+        } else if (b.table.release(b.now, lease) == SettleStatus::done) {
+          --seen.at(lease.offset.value());
+        }
+      } else if (what < 92) {
+        std::vector<Lease> dead;
+        (void)b.table.reserve_exhausted(b.now, b.bounds, seconds(2), 2, dead);
+        for (const Lease& lease : dead) {
+          ASSERT_GE(seen.at(lease.offset.value()), rules.deliveries_max);
+          if (what % 3 == 0) ASSERT_EQ(b.ack(lease), SettleStatus::done);
+          if (what % 3 == 1) ASSERT_EQ(b.table.release(b.now, lease), SettleStatus::done);
+        }
+      } else if (what < 96) {
+        rules.deliveries_max = static_cast<std::uint32_t>(random.below(4));
+      } else {
+        const DeliveryHistory history = b.table.history(b.now, LiveLeases::counted);
+        b.table = LeaseTable(b.table.positions(), LeaseNonce(1));
+        b.table.restore(b.now, history);
+        held.clear();
+      }
+      b.table.check_invariants();
+    }
+    for (std::uint64_t at = 0; at < 40; ++at) EXPECT_EQ(b.table.was_acked(Offset(at)), acked[at]);
+  }
 }
 
 // ---- against a naive reference ------------------------------------------------------------
@@ -450,19 +577,16 @@ struct Naive {
     }
     return full ? ReserveOutcome::ahead_full : ReserveOutcome::all_reserved;
   }
-  SettleStatus ack(Nanos now, Lease lease, LeaseCaps caps) {
+  SettleStatus ack(Nanos now, Lease lease) {
     expire(now);
     if (!live(lease)) return SettleStatus::stale;
-    if (lease.offset.value() != frontier && ahead() >= caps.acked_ahead_max) {
-      return SettleStatus::ahead_full;
-    }
     cells[lease.offset.value()].state = State::acked;
     absorb();
     return SettleStatus::done;
   }
 };
 
-using Reached = std::array<std::uint64_t, 12>;
+using Reached = std::array<std::uint64_t, 11>;
 
 void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
   sim::Rng random(seed);
@@ -500,8 +624,8 @@ void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
       given.insert(given.end(), mine.begin(), mine.end());
       if (given.size() > 24) given.erase(given.begin(), given.begin() + 6);
     } else if (what < 70 && !given.empty()) {
-      const SettleStatus status = table.ack(now, lease, caps);
-      ASSERT_EQ(status, naive.ack(now, lease, caps)) << "step " << step;
+      const SettleStatus status = table.ack(now, lease);
+      ASSERT_EQ(status, naive.ack(now, lease)) << "step " << step;
       ++reached[5 + static_cast<std::size_t>(status)];
     } else if (what < 78 && !given.empty()) {
       naive.expire(now);
@@ -531,10 +655,10 @@ void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
       naive.absorb();
       // Leases that ran out but were not taken back yet count as leased on either side.
       ASSERT_EQ(table.mark_lost({Offset(begin), Offset(end)}, Offset(hwm)), expected);
-      reached[8] += expected > 0;
+      reached[7] += expected > 0;
     } else if (what < 94) {
       oldest = std::min(hwm, std::max(oldest, naive.frontier + random.next() % 8));
-      reached[9] += oldest > naive.frontier;
+      reached[8] += oldest > naive.frontier;
     } else if (what < 96) {
       caps = {random.next() % 12, random.next() % 12};
     } else if (what < 97) {
@@ -550,7 +674,7 @@ void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
       oldest = std::min(oldest, to);
       hwm = to;
       ASSERT_EQ(table.clamp(Offset(to)), forgot);
-      reached[10] += forgot;
+      reached[9] += forgot;
     } else if (hwm == limit || random.next() % 64 == 0) {  // start over where we are: a restart
       const ConsumerPositions positions = table.positions();
       naive.expire(now + std::chrono::hours(1));
@@ -573,7 +697,7 @@ void run_against_naive(std::uint64_t seed, int steps, Reached& reached) {
         naive.dropped = 0;
       }
       given.clear();
-      ++reached[11];
+      ++reached[10];
     }
     table.check_invariants();
     ASSERT_EQ(table.frontier(), Offset(naive.frontier)) << "step " << step;

@@ -297,7 +297,7 @@ class Crowd {
       if (random_.next() % 3 == 0) {
         (void)delivery.nack(held.lease);
       } else {
-        (void)delivery.ack(held.lease, options_.caps);
+        (void)delivery.ack(held.lease);
       }
     }
     std::erase_if(pollers_, [](const auto& poller) { return poller->done; });

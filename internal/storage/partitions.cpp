@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/datadir/names.h"
+#include "internal/model/feature_level.h"
 #include "internal/storage/old_logs.h"
 #include "internal/storage/record_source.h"
 #include "internal/wire/data_missing.h"
@@ -115,6 +116,7 @@ Partitions::Partitions(Env& env, PartitionsOptions options, const datadir::DataD
       read_ahead_(std::make_shared<delivery::ReadAheadBudget>(options_.read_ahead_bytes)),
       cache_(std::make_shared<CacheBudget>(options_.cache_bytes)),
       marked_(env),
+      exhausted_added_(env),
       shield_(env) {}
 
 Partitions::~Partitions() = default;
@@ -395,6 +397,11 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   config.identity = row.incarnation.value();
   config.topic_waiters = slot->waiters;
   config.read_ahead = read_ahead_;
+  config.journal_tick = options_.ack_sync_interval;
+  config.may_store_history = [this] {
+    return metastore_.view()->feature_level >= kClientsFeatureLevel;
+  };
+  config.on_exhausted = [this] { exhausted_added_.notify_all(); };
   auto source = std::make_shared<PartitionSource>(opened->log);
   auto delivery = co_await delivery::Delivery::open(env_, std::move(config), std::move(source));
   if (!delivery) {
@@ -536,7 +543,7 @@ Task<Result<std::string>> Partitions::sweep_directory(const datadir::Disk& disk,
 }
 
 Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
-    UnixMillis now, bool trusted, const TrustedClock::Misdated& misdated) {
+    UnixMillis now, bool trusted, const TrustedClock::Misdated& misdated, bool closed_too) {
   const auto since_right = std::chrono::milliseconds(now.value()) - misdated.until;
   const auto off = std::chrono::duration_cast<std::chrono::milliseconds>(misdated.by);
   std::vector<Retained> removed;
@@ -550,6 +557,8 @@ Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
       const Assignment& assignment = row->assignments[p];
       if (!assignment.used || assignment.owner_node != options_.node_id) continue;
       const TopicPartition id{row->topic.name, PartitionId(p)};
+      const bool closed = !open_.contains(id);
+      if (closed && !closed_too) continue;
       const std::int64_t retention_ms = row->topic.retention_ms;
       // Once a full retention period has passed since the clock was corrected, every misdated file
       // has expired.
@@ -561,9 +570,10 @@ Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
         options_.retained(id, outcome.value(), env_.clock.mono() - began);
       }
       if (!outcome) {
+        if (options_.retention_failed) options_.retention_failed(id);
         if (!trouble) trouble = outcome.error().with_context(to_string(id));
       } else if (outcome.value().segments > 0) {
-        removed.push_back({id, outcome.value()});
+        removed.push_back({id, outcome.value(), closed});
       }
     }
   }
@@ -602,7 +612,10 @@ bool Partitions::is_idle(const OpenPartition& partition, Nanos unused_for) const
   if (env_.clock.mono() - partition.last_used < unused_for) return false;
   // Closing forgets leases, and acks that the disk has not taken yet.
   const auto stats = partition.delivery->stats();
-  return stats.in_flight == 0 && stats.unsaved_acks == 0;
+  if (stats.in_flight > 0 || stats.unsaved_acks > 0) return false;
+  // A closed partition neither announces the end of a delay nor offers dead letters, so one that has
+  // either is closed only to make room for another.
+  return unused_for == Nanos(0) || stats.delayed + stats.exhausted == 0;
 }
 
 Task<bool> Partitions::close_if_idle(std::shared_ptr<OpenPartition> partition, Nanos unused_for) {

@@ -74,11 +74,14 @@ struct PartitionsOptions {
   std::function<bool(OriginId, Sequence)> dispatched;  // PartitionOptions::dispatched
   // Returns the commit gate for the ownership in the assignment. Empty: partitions have no gate.
   std::function<std::shared_ptr<CommitGate>(const TopicPartition&, const Assignment&)> gate;
+  Nanos ack_sync_interval = delivery::kJournalTick;  // DeliveryConfig::journal_tick
   DiskTimer timed;  // PartitionOptions::timed
   // Called when the files of a partition have been opened, before any commit. May be empty.
   std::function<void(const OpenPartition&)> opened;
   // Called after retention has run on a partition, with the outcome and duration. May be empty.
   std::function<void(const TopicPartition&, const seglog::RetentionOutcome&, Nanos)> retained;
+  // Called after retention has failed on a partition. May be empty.
+  std::function<void(const TopicPartition&)> retention_failed;
 };
 
 enum class OpenFor : std::uint8_t {
@@ -129,6 +132,9 @@ class Partitions {
   using WakeListener = std::function<void(const std::string& topic, std::uint64_t records)>;
   void on_wake(WakeListener listener) { *wake_listener_ = std::move(listener); }
 
+  // Notified when an open partition gains records that have used up their deliveries.
+  Event& exhausted_added() { return exhausted_added_; }
+
   // Checks a topic directory against the metastore. The directory is kept if it belongs to the
   // current incarnation, deleted if the metastore records the deletion of its incarnation, and
   // quarantined otherwise. Returns the quarantine path, or an empty string. Fails with data_loss,
@@ -158,15 +164,17 @@ class Partitions {
   Task<Result<std::string>> with_closed(TopicPartition id, Check may, Work work,
                                         std::string on = {});
 
-  // Applies each topic's retention to its open and closed partitions. `trusted` is true if the wall
-  // clock may be used to expire data. `misdated` bounds the error in file times. Tries every
-  // partition, then returns the first error or the partitions from which segments were deleted.
+  // Applies each topic's retention to its open partitions, and to its closed ones if `closed_too`.
+  // `trusted` is true if the wall clock may be used to expire data. `misdated` bounds the error in
+  // file times. Tries every partition, then returns the first error or the partitions from which
+  // segments were deleted.
   struct Retained {
     TopicPartition id;
     seglog::RetentionOutcome outcome;
+    bool closed = false;
   };
   Task<Result<std::vector<Retained>>> apply_retention(UnixMillis now, bool trusted,
-                                                      const TrustedClock::Misdated& misdated = {});
+                                                      const TrustedClock::Misdated& misdated = {}, bool closed_too = true);
 
   // Closes the partitions that have moved according to the applied state, and wakes their waiting
   // consumers so that they poll again. Returns the number closed.
@@ -246,6 +254,7 @@ class Partitions {
   std::map<TopicPartition, Assignment> missing_;
   bool closing_ = false;
   Event marked_;  // after each attempt to mark a first use
+  Event exhausted_added_;
   Shield shield_;
 };
 

@@ -37,6 +37,7 @@ Task<bool> disks_have_space(Env& env, const datadir::DataDir& data) {
 Task<void> retention_loop(Env& env, const datadir::DataDir& data, Partitions& partitions,
                           metastore::Proposer& metastore, ClockWatch& clock,
                           RetentionOptions options) {
+  Nanos closed_due{0};
   for (;;) {
     co_await sleep_for(env, options.interval);
     (void)clock.trusted();
@@ -48,7 +49,10 @@ Task<void> retention_loop(Env& env, const datadir::DataDir& data, Partitions& pa
     const bool trusted = clock.trusted();
     if (clock.misdated().by != Nanos(0)) clock.forget(longest_retention(*metastore.view()));
     const UnixMillis now = env.clock.wall_millis();
-    auto removed = co_await partitions.apply_retention(now, trusted, clock.misdated());
+    const bool closed_too = options.closed_interval > Nanos(0) && env.clock.mono() >= closed_due;
+    // A pass with an untrusted clock deletes nothing, so it does not count.
+    if (closed_too && trusted) closed_due = env.clock.mono() + options.closed_interval;
+    auto removed = co_await partitions.apply_retention(now, trusted, clock.misdated(), closed_too);
     if (!removed) {
       NARAD_LOG_WARN(env.log, "retention failed for at least one partition",
                      {"error", removed.error()});
@@ -57,7 +61,7 @@ Task<void> retention_loop(Env& env, const datadir::DataDir& data, Partitions& pa
     for (const auto& item : removed.value()) {
       NARAD_LOG_INFO(env.log, "retention deleted segments", {"partition", to_string(item.id)},
                      {"segments", item.outcome.segments}, {"bytes", item.outcome.bytes},
-                     {"oldest", item.outcome.oldest});
+                     {"oldest", item.outcome.oldest}, {"closed", item.closed});
     }
   }
 }

@@ -17,6 +17,8 @@ struct RetentionOptions {
   // operator may have extended it to save a backlog. It does not wait if a disk has 10 % or less
   // free, since a full disk may be the reason why the node is behind.
   std::function<bool()> metadata_is_stale;
+  // The least time between two passes that include closed partitions. 0: no pass includes them.
+  Nanos closed_interval{0};
 };
 
 Task<void> retention_loop(Env& env, const datadir::DataDir& data, Partitions& partitions,

@@ -1,6 +1,8 @@
 #include "pkg/http/message.h"
 
 #include <algorithm>
+#include <chrono>
+#include <cstdio>
 #include <functional>
 #include <iterator>
 
@@ -101,6 +103,23 @@ Response text_response(int status, std::string_view message) {
   response.content_type = "text/plain; charset=utf-8";
   response.headers.add("X-Content-Type-Options", "nosniff");
   return response;
+}
+
+std::string format_date(std::int64_t unix_seconds) {
+  using namespace std::chrono;
+  constexpr const char* kDays[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
+  constexpr const char* kMonths[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                     "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+  const sys_seconds time{seconds(unix_seconds)};
+  const sys_days day = floor<days>(time);
+  const year_month_day date(day);
+  const auto second = static_cast<int>((time - day).count());
+  char text[64];
+  std::snprintf(text, sizeof text, "%s, %02u %s %04d %02d:%02d:%02d GMT",
+                kDays[weekday(day).c_encoding()], static_cast<unsigned>(date.day()),
+                kMonths[static_cast<unsigned>(date.month()) - 1], static_cast<int>(date.year()),
+                second / 3600, second / 60 % 60, second % 60);
+  return text;
 }
 
 std::string_view reason_phrase(int status) {

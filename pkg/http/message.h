@@ -54,6 +54,8 @@ struct Request {
   // The value passed to Server::serve() with the connection: the peer's authenticated identity.
   std::shared_ptr<const void> context;
   RouteMatch match;  // filled by the admission callback (server.h) with Router
+  // A reservation in a memory budget, for a body that the handler has decompressed.
+  std::shared_ptr<const void> charge = {};
 
   std::string_view path() const;   // of target, still encoded
   std::string_view query() const;  // of target, after '?', still encoded; see query.h
@@ -65,8 +67,9 @@ struct Response {
   // Sent if there is a body, including a body that a HEAD response omits. It must point to a
   // literal; for a computed type, leave it empty and add the header.
   std::string_view content_type = "application/json";
-  Headers headers;     // besides Content-Type, Content-Length and Connection
-  bool close = false;  // end the connection after this response
+  Headers headers;        // besides Content-Type, Content-Length, Date and Connection
+  bool close = false;     // end the connection after this response
+  bool no_store = false;  // send "Cache-Control: no-store", without the allocations of `headers`
   // A reservation in a memory budget, released once the response has been written.
   std::shared_ptr<const void> charge = {};
 };
@@ -82,5 +85,8 @@ Response text_response(int status, std::string_view message);
 
 // Returns the reason phrase, such as "Not Found", or "Unknown" for a status without one.
 std::string_view reason_phrase(int status);
+
+// Formats a time as the value of a Date header: "Sun, 06 Nov 1994 08:49:37 GMT".
+std::string format_date(std::int64_t unix_seconds);
 
 }  // namespace narad::http

@@ -161,7 +161,9 @@ Response Router::refuse(Method method, std::string_view target) const {
   const std::size_t mark = target.find('?');
   const std::string_view path = target.substr(0, mark);
   if (!is_clean(path)) {
-    Response response = empty_response(301);
+    // After a 301, a client may repeat the request as a GET. A 308 keeps the method and the body.
+    const bool reads = method == Method::get || method == Method::head;
+    Response response = empty_response(reads ? 301 : 308);
     std::string location;
     // Some clients take a backslash for a slash, and two slashes for the start of a host.
     for (const char c : clean_path(path)) location += c == '\\' ? "%5C" : std::string(1, c);

@@ -63,8 +63,8 @@ class Router {
   const Route& add(std::string_view pattern, int id, RouteOptions options = {});
   // `path` is still encoded and has no query. A path that clean_path() would change never matches.
   RouteMatch match(Method method, std::string_view path) const;
-  // Returns the text/plain response for a request that did not match: 301 to the cleaned path, 405
-  // with Allow, or 404.
+  // Returns the text/plain response for a request that did not match: a redirect to the cleaned
+  // path (301 for GET and HEAD, otherwise 308), 405 with Allow, or 404.
   Response refuse(Method method, std::string_view target) const;
   const std::vector<std::unique_ptr<Route>>& routes() const { return routes_; }
 

@@ -110,6 +110,11 @@ TEST(Router, UncleanPath_IsRedirectedToTheCleanOne) {
     const Response response = r.refuse(Method::get, from);
     EXPECT_EQ(response.status, 301) << from;
     EXPECT_EQ(response.headers.get("Location"), to) << from;
+    for (const Method method : {Method::post, Method::put, Method::patch, Method::delete_}) {
+      const Response keeps_method = r.refuse(method, from);
+      EXPECT_EQ(keeps_method.status, 308) << from;
+      EXPECT_EQ(keeps_method.headers.get("Location"), to) << from;
+    }
   }
 }
 

@@ -1,6 +1,7 @@
 #include "pkg/http/server.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "pkg/base/assert.h"
 #include "pkg/http/session.h"
@@ -20,13 +21,20 @@ Nanos tick_of(const ServerOptions& options) {
   return std::clamp(shortest / 8, kTickMin, kTickMax);
 }
 
+void read_clocks(ServerState& state) {
+  state.now = state.env.clock.mono();
+  if (!state.options.sends_date) return;
+  const std::int64_t seconds = state.env.clock.wall_millis().value() / 1000;
+  if (std::exchange(state.date_seconds, seconds) != seconds) state.date = format_date(seconds);
+}
+
 // Closes overdue sessions, or wakes them to respond if they are reading a body. Uses no timer while
 // there are no connections.
 Task<void> sweep(std::shared_ptr<ServerState> state) {
   for (;;) {
     while (state->sessions.empty()) co_await state->sessions_changed.wait();
     co_await sleep_for(state->env, state->tick);
-    state->now = state->env.clock.mono();
+    read_clocks(*state);
     bool late_body = false;
     for (Session* session : state->sessions) {
       if (!session->overdue()) continue;
@@ -51,7 +59,7 @@ bool evict_idle(ServerState& state) {
 
 void start(const std::shared_ptr<ServerState>& state, std::unique_ptr<Stream> stream,
            std::shared_ptr<const void> context = nullptr) {
-  if (state->sessions.empty()) state->now = state->env.clock.mono();
+  if (state->sessions.empty()) read_clocks(*state);
   ++state->stats.accepted;
   const std::size_t open = state->sessions.size() - state->turned_away;
   const ServerOptions& options = state->options;
@@ -116,7 +124,7 @@ Admit admit_with(const Router& router) {
 Server::Server(Env& env, ServerOptions options, Admit admit, Handler handler)
     : state_(std::make_shared<ServerState>(env, options, std::move(admit), std::move(handler))) {
   state_->tick = tick_of(options);
-  state_->now = env.clock.mono();
+  read_clocks(*state_);
   state_->tasks.spawn("http sweeper", sweep(state_));
 }
 

@@ -64,6 +64,8 @@ struct ServerOptions {
   // Selects paths that are served even over the limit, for one request per connection. If it is
   // unset, a connection over the limit gets 503 before it has sent anything.
   std::function<bool(std::string_view path)> served_when_full = {};
+  // Whether responses have a Date header. Its value is updated once per tick.
+  bool sends_date = true;
 };
 
 // The admission callback's decision, made once the headers have been parsed.

@@ -1,4 +1,5 @@
-// Tests which connection is closed when the server is at its connection limit.
+// Tests which connection is closed when the server is at its connection limit, and the headers
+// that the server adds to a response.
 #include <gtest/gtest.h>
 
 #include "pkg/http/server.h"
@@ -8,6 +9,30 @@ namespace narad::http {
 namespace {
 
 Task<Response> accepted(Request) { co_return empty_response(202); }
+
+Task<Response> uncacheable(Request) {
+  Response response = empty_response(204);
+  response.no_store = true;
+  co_return response;
+}
+
+TEST(ResponseHeaders, Date_FollowsTheClock) {
+  EXPECT_EQ(format_date(784'111'777), "Sun, 06 Nov 1994 08:49:37 GMT");
+  TestWorld world;
+  Server server(world.env, {}, [](Request&) { return Admission{}; }, uncacheable);
+  ASSERT_TRUE(server.listen(Endpoint{"", 80}));
+  world.run_for(std::chrono::hours(1));
+  auto peer = world.dial(80);
+  for (int i = 0; i < 2; ++i) {
+    peer.send("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+    world.poll();
+    const std::string now = format_date(world.env.clock.wall_millis().value() / 1000);
+    EXPECT_EQ(peer.take(),
+              "HTTP/1.1 204 No Content\r\nCache-Control: no-store\r\nDate: " + now + "\r\n\r\n");
+    world.run_for(std::chrono::seconds(5));
+  }
+  EXPECT_TRUE(world.run(server.stop(Nanos(0))));
+}
 
 TEST(ServerAtTheCap, NewConnection_TakesThePlaceOfTheLongestIdle) {
   TestWorld world;

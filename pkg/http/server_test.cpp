@@ -19,6 +19,7 @@ class ServerTest : public testing::Test {
   ServerTest() : release(world.env) {}
 
   void start(ServerOptions options = {}) {
+    options.sends_date = false;  // the tests compare whole responses
     router.add("POST /echo", kEcho);
     router.add("PUT /echo", kEcho);
     router.add("GET /info", kInfo);

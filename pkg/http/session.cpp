@@ -450,6 +450,8 @@ ConstBuffers Session::compose(const Response& response, bool head_only, bool clo
     const auto [name, value] = response.headers.at(i);
     append_field(head_, name, value);
   }
+  if (response.no_store) head_ += "Cache-Control: no-store\r\n";
+  if (!server_->date.empty()) append_field(head_, "Date", server_->date);
   if (close) head_ += "Connection: close\r\n";
   head_ += "\r\n";
   return buffers_of(head_, has_body && !head_only ? response.body : std::string_view());

@@ -44,6 +44,8 @@ struct ServerState {
   // a request needs neither a timer nor a clock read.
   Nanos now{0};
   Nanos tick{0};
+  std::string date;  // the value of the Date header, updated with `now`; empty if none is sent
+  std::int64_t date_seconds = -1;  // the Unix time that `date` shows
   std::list<Session*> sessions;
   boost::intrusive::list<Idle, boost::intrusive::constant_time_size<false>> idle;  // longest first
   // Sessions over the limit that have sent nothing yet or have had their response. Oldest first.
