@@ -17,7 +17,7 @@ Result<Target> target_of(const metastore::State& state, const std::string& sourc
   const metastore::TopicRow* target = state.topics.find(name);
   if (target == nullptr || target->topic.incarnation != row->topic.dead_letter_incarnation) {
     return Error(Errc::gone, cat("the dead-letter topic ", name, " was deleted: set a new one ",
-                                 "with narad topic edit ", source, " --dead-letter-topic"));
+                                 "with narad topic edit ", source, " --dead-letter-topic NAME"));
   }
   return Target{name, target->topic.incarnation, target->topic.partitions};
 }

@@ -120,6 +120,37 @@ std::vector<std::string> fanout_marks() {
   return marks;
 }
 
+std::vector<std::string> disk_marks() {
+  return {"disks: flipped",
+          "disks: drain cancelled",
+          "disks: drained disk swapped",
+          "disks: drained in the calm",
+          "disks: failing during a move",
+          "disks: full during a move"};
+}
+
+std::vector<std::string> retry_marks() {
+  return {"retries: dead letter",
+          "retries: duplicate dead letter",
+          "retries: nack with a delay",
+          "lease left to expire",
+          "partition moved",
+          "power cuts",
+          "fault: clean_restart"};
+}
+
+std::vector<std::string> plan_marks() {
+  return {"plans: executed",
+          "plans: retargeted",
+          "plans: reverted",
+          "plans: cancel stopped a move",
+          "plans: cancel emptied the queue",
+          "plans: done",
+          "plans: incomplete",
+          "plans: cancelled",
+          "plans: there and back without faults"};
+}
+
 }  // namespace
 
 sim::Plan plan_of(std::uint64_t seed) {
@@ -346,35 +377,10 @@ sim::Plan scripted_plan(std::uint64_t seed, std::uint64_t call, bool torn) {
 
 std::vector<std::string> required_marks(std::string_view scenario) {
   if (scenario == kRecoveryScenario) return recovery_marks();
-  if (scenario == kDisksScenario) {
-    return {"disks: flipped",
-            "disks: drain cancelled",
-            "disks: drained disk swapped",
-            "disks: drained in the calm",
-            "disks: failing during a move",
-            "disks: full during a move"};
-  }
+  if (scenario == kDisksScenario) return disk_marks();
   if (scenario == kFanoutScenario) return fanout_marks();
-  if (scenario == kRetriesScenario) {
-    return {"retries: dead letter",
-            "retries: duplicate dead letter",
-            "retries: nack with a delay",
-            "lease left to expire",
-            "partition moved",
-            "power cuts",
-            "fault: clean_restart"};
-  }
-  if (scenario == kPlansScenario) {
-    return {"plans: executed",
-            "plans: retargeted",
-            "plans: reverted",
-            "plans: cancel stopped a move",
-            "plans: cancel emptied the queue",
-            "plans: done",
-            "plans: incomplete",
-            "plans: cancelled",
-            "plans: there and back without faults"};
-  }
+  if (scenario == kRetriesScenario) return retry_marks();
+  if (scenario == kPlansScenario) return plan_marks();
   std::vector<std::string> marks{"power cuts",
                                  "torn writes",
                                  "dropped writes",

@@ -55,7 +55,8 @@ TEST_F(Cli, TopicLifeCycle_PrintsWhatReleaseTwoPrints) {
   EXPECT_EQ(good({"topic", "ls"}), "no topics\n");
   EXPECT_EQ(good({"topic", "ls", "--json"}), "null\n");
   std::string added = good({"topic", "add", "orders", "--partitions", "4", "--retention", "168h"});
-  EXPECT_THAT(added, StartsWith("{\n  \"name\": \"orders\",\n  \"partitions\": 4,\n"));
+  EXPECT_THAT(added, ContainsRegex("^[{]\n  \"name\": \"orders\",\n  \"id\": \"[0-9a-f]{16}\",\n"
+                                   "  \"partitions\": 4,\n"));
   EXPECT_THAT(added, EndsWith("\n}\n"));
   EXPECT_EQ(good({"topics", "ls"}),
             "NAME                             PARTITIONS    RETENTION  ROLE\n"
