@@ -49,9 +49,8 @@ std::string slurp(std::string_view path) {
 // Returns a random secret, which all nodes share.
 std::string made_up_secret() {
   std::random_device random;
-  std::string text;
-  for (int i = 0; i < 4; ++i) text += to_hex16(random());
-  return text;
+  std::uniform_int_distribution<std::uint64_t> bits;
+  return cat(to_hex16(bits(random)), to_hex16(bits(random)));
 }
 
 using Members = std::vector<cli::MemberView>;

@@ -42,16 +42,14 @@ export function addSources(poller, user) {
   });
 
   // Members and moves are cheap to read. A change in them triggers the reads that cost more.
-  /** @type {Sources['members']} */
-  const members = cluster('members', 2000);
   /** @type {Sources['moves']} */
   const moves = cluster('moves?detail=1', 1000);
+  const running = () => (moves.data ? moves.data.moves.map(move => move.id).join() : '');
+  /** @type {Sources['members']} */
+  const members = cluster('members', 2000, running);
   const memberList = () => (members.data ? members.data.members : []);
   const liveness = () => memberList().map(m => `${m.id} ${m.status} ${m.draining}`).join();
-  const placement = () => [
-    memberList().map(m => `${m.id} ${m.owned_partitions}`),
-    moves.data ? moves.data.moves.map(move => move.id) : [],
-  ].join();
+  const placement = () => [memberList().map(m => `${m.id} ${m.owned_partitions}`), running()].join();
   const partitionCount = () => String(memberList().reduce((n, m) => n + m.owned_partitions, 0));
 
   return {

@@ -31,7 +31,7 @@ async function main(binary, file) {
   await browser.shows('[data-node=n4] .owned', /[4-9]/);
   await until('four moves that are well under way', () => browser.run(() => {
     const bars = Array.from(document.querySelectorAll('#moves progress'));
-    return bars.length === 4 && bars.every(bar => bar.position > 0.15 && bar.position < 0.85);
+    return bars.length === 4 && bars.every(bar => bar.position > 0.3 && bar.position < 0.85);
   }));
   await browser.screenshot(file, '#moves');
 }
