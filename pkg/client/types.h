@@ -194,7 +194,7 @@ Result<std::vector<Received>> decode_received_list(std::string text);
 Result<std::vector<AckResult>> decode_ack_results(std::string text);
 Result<std::vector<MemberInfo>> decode_members(std::string text);
 // Returns the message of an error response: its `error` member, or the trimmed body, or "<empty
-// body>". The members `hint` and `code`, if present, are appended as ": HINT (CODE)".
+// body>". A `hint`, and the `code` of a 410, are appended as ": HINT (CODE)".
 std::string error_text(std::string_view body);
 
 // Returns kAlreadyAcked or kLeaseLost for the error of an ack, extend or nack that got a 410.

@@ -27,6 +27,25 @@ std::string binary_batch(int records, std::size_t bytes) {
   return to_text(out);
 }
 
+std::vector<std::string> handles_in(const std::string& body) {
+  std::vector<std::string> handles;
+  for (std::size_t at = 0; (at = body.find("\"receipt_handle\":\"", at)) != std::string::npos;) {
+    at += 18;
+    handles.push_back(body.substr(at, body.find('"', at) - at));
+  }
+  return handles;
+}
+
+std::int64_t consume_and_ack_batch(Http& http, const std::string& topic, int max) {
+  auto got = http.get(cat("/v1/topics/", topic, "/consume?wait=1s&max=", max));
+  if (!got || got->status != 200) return 0;
+  const auto handles = handles_in(got->body);
+  std::string body = "{\"mode\":\"ack\",\"handles\":[";
+  for (const auto& h : handles) body += cat(body.back() == '[' ? "\"" : ",\"", h, "\"");
+  auto acked = http.post(cat("/v1/topics/", topic, "/ack:batch"), body + "]}");
+  return acked && acked->status == 200 ? std::ssize(handles) : 0;
+}
+
 double rate(std::uint16_t port, int threads, Duration time,
             const std::function<std::int64_t(Http&)>& work) {
   std::atomic<std::int64_t> moved{0};

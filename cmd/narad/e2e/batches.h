@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "cmd/narad/e2e/broker.h"
 
@@ -12,6 +13,12 @@ inline constexpr const char* kBinaryBatch = "application/vnd.narad.batch";
 
 // Returns a body of type kBinaryBatch. Each record has its own key and a payload of `bytes` bytes.
 std::string binary_batch(int records, std::size_t bytes);
+
+// Returns the receipt handles in a consume response.
+std::vector<std::string> handles_in(const std::string& body);
+
+// Consumes up to `max` messages and acks them in one request. Returns their number.
+std::int64_t consume_and_ack_batch(Http& http, const std::string& topic, int max);
 
 // Calls `work` repeatedly on `threads` connections for `time`, and returns the messages per second.
 // `work` returns the number of messages that it moved.

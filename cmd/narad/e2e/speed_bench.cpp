@@ -62,15 +62,6 @@ std::string ndjson_batch(int records, std::size_t bytes) {
   return out;
 }
 
-std::vector<std::string> handles_in(const std::string& body) {
-  std::vector<std::string> handles;
-  for (std::size_t at = 0; (at = body.find("\"receipt_handle\":\"", at)) != std::string::npos;) {
-    at += 18;
-    handles.push_back(body.substr(at, body.find('"', at) - at));
-  }
-  return handles;
-}
-
 struct Trouble {
   std::string what;
 };
@@ -140,15 +131,6 @@ std::int64_t produce_batch(Http& http, const std::string& topic, const std::stri
                              {{"Content-Type", type}});
   return answer && answer->status == 202 ? kBatch : 0;
 }
-std::int64_t consume_and_ack_batch(Http& http, const std::string& topic) {
-  auto got = http.get(cat("/v1/topics/", topic, "/consume?wait=1s&max=", kBatch));
-  if (!got || got->status != 200) return 0;
-  const auto handles = handles_in(got->body);
-  std::string body = "{\"mode\":\"ack\",\"handles\":[";
-  for (const auto& h : handles) body += cat(body.back() == '[' ? "\"" : ",\"", h, "\"");
-  auto acked = http.post(cat("/v1/topics/", topic, "/ack:batch"), body + "]}");
-  return acked && acked->status == 200 ? std::ssize(handles) : 0;
-}
 
 void batch_produce(Broker& broker, const std::string& kind, const std::string& body,
                    const char* type, double target) {
@@ -175,13 +157,14 @@ void all_the_way(Broker& broker) {
   std::atomic<std::int64_t> waiting{0};
   const double batched = rate(broker.port(), 3, seconds(5), [&](Http& http) {
     if (waiting < 20'000) waiting += produce_batch(http, "batched", body, kBinaryBatch);
-    const std::int64_t acked = consume_and_ack_batch(http, "batched");
+    const std::int64_t acked = consume_and_ack_batch(http, "batched", kBatch);
     waiting -= acked;
     return acked;
   });
   report("produce, consume, ack, batches of 1,000", batched, "msg/s", 200'000);
   Http http(broker.port());
-  while (const std::int64_t acked = consume_and_ack_batch(http, "batched")) waiting -= acked;
+  while (const std::int64_t acked = consume_and_ack_batch(http, "batched", kBatch))
+    waiting -= acked;
   report("  accepted and acked differ by", static_cast<double>(std::abs(waiting)), "msg", 0, true);
 }
 
