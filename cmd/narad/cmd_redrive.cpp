@@ -13,6 +13,7 @@
 #include "cmd/narad/operator.h"
 #include "internal/plans/resolve.h"
 #include "pkg/base/text.h"
+#include "pkg/http/query.h"
 
 namespace narad::cli {
 namespace {
@@ -41,6 +42,7 @@ class Redrive {
         !target && target.error().code() == Errc::not_found) {
       co_return target.error().with_context(to_);
     }
+    NARAD_CO_TRY(co_await check_produce_grant());
     auto start = co_await s_.client.topic(from_);
     if (!start) co_return start.error().with_context(from_);
     Result<void> ended = ok();
@@ -62,6 +64,16 @@ class Redrive {
  private:
   static Offset first_unacked(const client::PartitionStats& p) {
     return std::max(p.oldest_offset, p.committed_offset.value_or(Offset(0)));
+  }
+
+  // Sends an empty batch, which the server refuses only after it has checked the grant. Finding out
+  // later would cost each leased message a delivery.
+  Task<Result<void>> check_produce_grant() {
+    std::string target = cat("/v1/topics/", http::encode_component(to_), "/produce:batch");
+    const auto answer = co_await s_.client.call(client::kAccepted, http::Method::post,
+                                                std::move(target), "", "application/x-ndjson");
+    if (answer || !answer.error().text().starts_with("http 403")) co_return ok();
+    co_return answer.error().with_context(cat("produce to ", to_));
   }
 
   void problem(std::string_view text) {
@@ -162,8 +174,12 @@ class Redrive {
 
   void note_refusal(const Received& m, const Error& error) {
     if (++refused_ > kRefusalsShownMax) return;
+    // The message was sent alone, so its number in the batch says nothing.
+    const std::string_view why = error.text();
+    const std::size_t prefix =
+        client::refused_record(error) ? why.find(": ", why.find("record ")) + 2 : 0;
     complain(s_.terminal, cat(to_, " refused the message at partition ", m.partition, ", offset ",
-                              m.offset, ": ", error.text()));
+                              m.offset, ": ", why.substr(prefix)));
   }
 
   // Acks messages that have been copied. The proof is the broker's acceptance of each copy.

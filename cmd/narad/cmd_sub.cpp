@@ -42,7 +42,7 @@ class Printer {
     } else {
       terminal_.out(raw_ ? raw_line(m, escape) : message_line(m, utc_offset_s_, escape));
     }
-    ++count_;
+    if (!closed()) ++count_;
   }
   std::uint64_t count() const { return count_; }
   // Returns true once standard output has failed, for example because its pipe was closed.

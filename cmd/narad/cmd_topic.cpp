@@ -74,7 +74,42 @@ void write_schema_and_retries(json::Writer& w, const Arguments& args, std::strin
     w.member("dead_letter_topic", args.text("dead-letter-topic"));
 }
 
+constexpr std::string_view kStrictSchemaQuery = "?strict_schema=true";
+
+// Returns whether the topic's current schema version is strict. An older server has no such
+// versions.
+Task<Result<bool>> has_strict_schema(Session& s) {
+  const auto versions = co_await s.client.schema_history(s.args.operand(0));
+  if (!versions && versions.error().code() != Errc::not_found) co_return versions.error();
+  co_return versions && !versions.value().empty() && versions.value().back().strict;
+}
+
+// Fails if --strict-schema was given and had no effect.
+Task<Result<int>> confirm_strict_schema(Session& s) {
+  if (!s.args.flag("strict-schema")) co_return 0;
+  NARAD_CO_TRY(const bool strict, co_await has_strict_schema(s));
+  if (strict) co_return 0;
+  co_return refuse(
+      "the schema is in effect, but it is not strict: the server is older than 0.5.0, or the topic "
+      "already had this schema as a lenient version");
+}
+
+Result<void> check_schema_flags(const Arguments& args) {
+  if (args.flag("strict-schema") && !args.given("schema"))
+    return refuse("--strict-schema needs --schema");
+  return ok();
+}
+
+// Writes the limits on each partition that were given.
+void write_partition_limits(json::Writer& w, const Arguments& args) {
+  if (args.integer("max-in-flight") > 0)
+    w.member("max_in_flight_per_partition", args.integer("max-in-flight"));
+  if (args.integer("max-acked-ahead") > 0)
+    w.member("max_acked_ahead_per_partition", args.integer("max-acked-ahead"));
+}
+
 Task<Result<int>> add(Session& s) {
+  NARAD_CO_TRY(check_schema_flags(s.args));
   NARAD_CO_TRY(const std::string schema, read_schema(s));
   json::Writer w;
   w.begin_object().member("name", s.args.operand(0));
@@ -84,12 +119,7 @@ Task<Result<int>> add(Session& s) {
     w.member("visibility_timeout_ms", ms);
   }
   write_schema_and_retries(w, s.args, schema);
-  if (s.args.integer("max-in-flight") > 0) {
-    w.member("max_in_flight_per_partition", s.args.integer("max-in-flight"));
-  }
-  if (s.args.integer("max-acked-ahead") > 0) {
-    w.member("max_acked_ahead_per_partition", s.args.integer("max-acked-ahead"));
-  }
+  write_partition_limits(w, s.args);
   std::string parent = s.args.text("parent");
   if (!parent.empty()) w.member("parent", parent);
   const std::int64_t delay_ms = delay_millis(s.args);
@@ -103,13 +133,15 @@ Task<Result<int>> add(Session& s) {
     if (s.args.flag("replica")) co_return refuse("--replica needs --parent");
   }
   std::string body = w.take();
-  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kCreated, Method::post, "/v1/topics",
-                                                   std::move(body), "application/json"));
+  std::string target = cat("/v1/topics", s.args.flag("strict-schema") ? kStrictSchemaQuery : "");
+  NARAD_CO_TRY(auto answer,
+               co_await s.client.call(client::kCreated, Method::post, std::move(target),
+                                      std::move(body), "application/json"));
   print_json(s.terminal, answer.body);
   if (s.args.flag("replica") && s.args.text("from") != "earliest") {
     s.terminal.err(late_replica_note(std::move(answer.body)));
   }
-  co_return 0;
+  co_return co_await confirm_strict_schema(s);
 }
 
 std::string role_text(const client::TopicInfo& t) {
@@ -207,6 +239,7 @@ std::string edit_body(const Arguments& args, std::string_view schema, DefaultRet
   if (args.given("visibility")) {
     w.member("visibility_timeout_ms", millis(args.duration("visibility")));
   }
+  write_partition_limits(w, args);
   write_schema_and_retries(w, args, schema);
   if (args.given("schema-base-version")) {
     w.member("schema_base_version", args.integer("schema-base-version"));
@@ -219,11 +252,17 @@ Task<Result<int>> edit(Session& s) {
   if (s.args.given("schema-base-version") && !s.args.given("schema")) {
     co_return refuse("--schema-base-version needs --schema");
   }
+  NARAD_CO_TRY(check_schema_flags(s.args));
   NARAD_CO_TRY(const std::string schema, read_schema(s));
   std::string body = edit_body(s.args, schema, DefaultRetention::by_reset);
   if (body == "{}")
     co_return refuse("nothing to change: give a setting; see narad help topic edit");
-  const std::string target = topic_path(s.args.operand(0));
+  bool strict = s.args.flag("strict-schema");
+  if (!strict && !schema.empty()) {
+    // A lenient version after a strict one would let through messages that are refused now.
+    NARAD_CO_TRY(strict, co_await has_strict_schema(s));
+  }
+  const std::string target = topic_path(s.args.operand(0), strict ? kStrictSchemaQuery : "");
   auto answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
   if (!answer && answer.error().text().ends_with("unknown field \"reset_retention\"")) {
     body = edit_body(s.args, schema, DefaultRetention::by_zero);
@@ -234,7 +273,7 @@ Task<Result<int>> edit(Session& s) {
   if (s.args.given("retention")) {
     s.terminal.err(co_await shorter_replicas_note(s.client, std::move(answer.value().body)));
   }
-  co_return 0;
+  co_return co_await confirm_strict_schema(s);
 }
 
 Task<Result<int>> rm(Session& s) {

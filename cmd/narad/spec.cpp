@@ -27,6 +27,13 @@ constexpr FlagSpec kRetention = {
     "retention",        0,
     duration,           "0",
     "DURATION|forever", "how long to keep messages, such as 168h (0 = the server's default)"};
+constexpr FlagSpec kStrictSchema = {"strict-schema",
+                                    0,
+                                    boolean,
+                                    "false",
+                                    "",
+                                    "with --schema, assert formats and check later changes at "
+                                    "every depth; a strict schema stays strict without this flag"};
 constexpr FlagSpec kSchema = {
     "schema",
     0,
@@ -99,6 +106,7 @@ CommandSpec topic_add_command() {
            kRetention,
            kVisibility,
            kSchema,
+           kStrictSchema,
            kMaxDeliveries,
            kDeadLetterTopic,
            kRedeliveryBackoff,
@@ -118,26 +126,33 @@ CommandSpec topic_add_command() {
 }
 
 CommandSpec topic_edit_command() {
-  return {.name = "edit",
-          .operands = "NAME",
-          .operands_min = 1,
-          .operands_max = 1,
-          .summary = "Change the settings of a topic",
-          .details =
-              "Changes only the settings that you give, and prints the topic as JSON. Give at "
-              "least one.",
-          .flags = {kRetention,
-                    kVisibility,
-                    {"partitions", 0, integer, "0", "N",
-                     "new number of partitions; it can only increase", 1, kPartitionMax},
-                    kSchema,
-                    {"schema-base-version", 0, integer, "0", "N",
-                     "with --schema, fail unless the topic's current schema is version N"},
-                    kMaxDeliveries,
-                    kDeadLetterTopic,
-                    kRedeliveryBackoff},
-          .connects = true,
-          .run = topic_edit};
+  return {
+      .name = "edit",
+      .operands = "NAME",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "Change the settings of a topic",
+      .details =
+          "Changes only the settings that you give, and prints the topic as JSON. Give at "
+          "least one.",
+      .flags =
+          {kRetention,
+           kVisibility,
+           {"partitions", 0, integer, "0", "N", "new number of partitions; it can only increase", 1,
+            kPartitionMax},
+           {"max-in-flight", 0, integer, "0", "N",
+            "maximum number of delivered but unacked messages per partition", 1},
+           {"max-acked-ahead", 0, integer, "0", "N",
+            "maximum number of acks per partition that are ahead of the oldest unacked message", 1},
+           kSchema,
+           kStrictSchema,
+           {"schema-base-version", 0, integer, "0", "N",
+            "with --schema, fail unless the topic's current schema is version N"},
+           kMaxDeliveries,
+           kDeadLetterTopic,
+           kRedeliveryBackoff},
+      .connects = true,
+      .run = topic_edit};
 }
 
 CommandSpec topic_schema_command() {
@@ -250,7 +265,8 @@ constexpr FlagSpec kMessageOutput = {
     choice,
     "text",
     "text|jsonl",
-    "output format; jsonl prints each message as a line of JSON, as the HTTP API returns it"};
+    "output format; jsonl prints each message as a line of JSON with the fields of the HTTP API, "
+    "and compacts a JSON payload of several lines"};
 
 CommandSpec pub_command() {
   return {
@@ -273,7 +289,7 @@ CommandSpec pub_command() {
           "  tail -f app.log | narad pub logs --lines",
       .flags = {{"key", 'k', text, "", "KEY",
                  "message key; messages with the same key go to the same partition and keep "
-                 "their order"},
+                 "their order, unless that partition is unavailable"},
                 {"partition", 0, integer, "-1", "N", "produce to this partition", kNone,
                  kPartitionMax},
                 {"file", 'f', text, "", "PATH", "read the message from this file"},

@@ -73,6 +73,29 @@ Result<SettleBatch> parse_handle_list(const http::Query& query, std::string body
   return batch;
 }
 
+// A single ack ignores its body and unknown parameters. Returns an error if they ask for a nack or
+// an extension, because the message would be acked instead and never delivered again.
+Result<void> check_ack_is_meant(const http::Request& request) {
+  bool misplaced = request.query().find("nack") != std::string_view::npos &&
+                   http::Query(request.query()).count("nack") > 0;
+  if (request.body.size() > 2 && request.body.size() <= kListBytesMax) {
+    const auto document = json::parse_body(request.body);
+    if (document && document.value().root().is(json::Kind::object)) {
+      const json::Value root = document.value().root();
+      const auto differs = [&root](std::string_view field, std::string_view for_an_ack) {
+        const auto value = root.find(field);
+        return value && value->raw() != for_an_ack && !value->is(json::Kind::null);
+      };
+      misplaced = misplaced || differs("extend", "false") || differs("nack", "false") ||
+                  differs("mode", R"("ack")");
+    }
+  }
+  if (!misplaced) return ok();
+  return Error(Errc::invalid_argument,
+               "this request would ack the message: put extend=0 in the query to nack it, or "
+               "extend=true to extend its lease");
+}
+
 // Returns the `code` of a 410.
 std::string_view gone_code(const Error& error) {
   return is_already_acked(error) ? "already_acked" : "lease_lost";
@@ -180,6 +203,9 @@ Task<http::Response> ack(Context& context, http::Request request) {
   auto query = parse_settle_query(http::Query(request.query()));
   if (!query) co_return fail(log, "ack", query.error());
   const Settlement how(query.value().mode, query.value().delay);
+  if (how.mode == SettleMode::ack) {
+    if (auto meant = check_ack_is_meant(request); !meant) co_return fail(log, "ack", meant.error());
+  }
   if (needs_higher_level(context, how)) {
     auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
     if (refusal) co_return std::move(*refusal);

@@ -25,6 +25,22 @@ TEST(Ack, Modes_FollowExtend) {
                                             SettleMode::nack, SettleMode::nack, SettleMode::ack}));
 }
 
+TEST(Ack, NackInTheWrongPlace_IsRefusedInsteadOfAcking) {
+  Fixture f;
+  f.topic("orders");
+  const std::string base = "/v1/topics/orders/ack?receipt_handle=0:0:1";
+  for (const char* body : {R"({"extend":0,"delay":"1s"})", R"({"extend":true})",
+                           R"({"mode":"nack"})", R"({"nack":true})"}) {
+    EXPECT_EQ(f.post(base, body).status, 400) << body;
+  }
+  EXPECT_EQ(f.post(base + "&nack=true").status, 400);
+  EXPECT_TRUE(f.broker.settled.empty());
+  for (const char* body : {"{}", R"({"extend":false})", R"({"mode":"ack","note":1})"}) {
+    EXPECT_EQ(f.post(base, body).status, 204) << body;
+  }
+  EXPECT_EQ(f.post(base + "&extend=0", R"({"extend":0})").status, 204);
+}
+
 TEST(Ack, Checks_RunInOrder) {
   Fixture f;
   const auto answer = [&](const char* query) {

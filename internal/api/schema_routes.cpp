@@ -68,7 +68,10 @@ Result<NewSchema> read_schema(const Context& context, const http::Request& reque
     return Error(Errc::invalid_argument, "schema_base_version must not be negative");
   }
   using jsonschema::Mode;
-  const bool strict = uses_contract_3(context, request);
+  const std::string asked = http::Query(request.query()).first("strict_schema").value_or("false");
+  if (asked != "true" && asked != "false")
+    return Error(Errc::invalid_argument, "strict_schema must be true or false");
+  const bool strict = asked == "true" || uses_contract_3(context, request);
   std::string compacted = json::compact(text).value_or(text);
   NARAD_TRY(auto compiled,
             jsonschema::Schema::compile(compacted, strict ? Mode::strict : Mode::lenient));

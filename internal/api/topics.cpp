@@ -14,6 +14,16 @@ namespace {
 
 http::Response not_found() { return http::error_response(404, "topic not found"); }
 
+// Adds to the error of a topic change which of its earlier steps have been applied.
+http::Response with_applied_steps(http::Response failure, bool settings, bool growth) {
+  if ((!settings && !growth) || !failure.body.ends_with("\"}\n")) return failure;
+  failure.body.insert(failure.body.size() - 2,
+                      cat(R"(,"hint":"the new )", settings ? "settings" : "",
+                          settings && growth ? " and " : "", growth ? "partitions" : "",
+                          R"( in this request were applied before that, and stay in effect")"));
+  return failure;
+}
+
 // Checks a new topic against the rest of the cluster. A name that is already taken passes, so that
 // the client is told that the topic exists.
 //
@@ -189,11 +199,17 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   }
   if (change.growth.partitions) {
     auto altered = co_await context.broker.alter_topic(name, change.growth);
-    if (!altered) co_return fail_write(context, call, "alter topic", altered.error());
+    if (!altered) {
+      co_return with_applied_steps(fail_write(context, call, "alter topic", altered.error()),
+                                   change.has_settings(), false);
+    }
   }
   if (schema) {
     auto added = co_await add_schema(context, name, std::move(*schema));
-    if (!added) co_return fail_write(context, call, "alter topic", added.error());
+    if (!added) {
+      co_return with_applied_steps(fail_write(context, call, "alter topic", added.error()),
+                                   change.has_settings(), change.growth.partitions.has_value());
+    }
   }
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRow* row = view->topics.find(name);

@@ -192,6 +192,10 @@ TEST(ChangeTopic, LaterStepRefused_KeepsTheEarlierOnes) {
   const auto response =
       f.patch("/v1/topics/orders", R"({"retention_ms":3600000,"partitions":2,"schema":true})");
   EXPECT_EQ(response.status, 400);
+  EXPECT_EQ(
+      response.body,
+      R"({"error":"partitions can only grow: the topic has 3","hint":"the new settings in this request were applied before that, and stay in effect"})"
+      "\n");
   EXPECT_EQ(f.broker.view()->topics.find("orders")->topic.retention_ms, 3'600'000);
   EXPECT_EQ(f.broker.view()->topics.find("orders")->schema(), nullptr);
   EXPECT_EQ(f.broker.calls,

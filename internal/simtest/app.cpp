@@ -355,6 +355,8 @@ Task<void> App::script() {
       } else if (accepted.error().code() != Errc::unknown_outcome) {
         oracle.refused(id);
       }
+      // By now a segment is full. The rest must come in a later commit, which then rolls it.
+      while (n == 24 && node_.dispatch_stats().undispatched > 0) co_await sleep_for(env_, 10ms);
     }
     while (node_.dispatch_stats().undispatched > 0) co_await sleep_for(env_, 10ms);
     api::ConsumeRequest request;

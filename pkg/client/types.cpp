@@ -315,7 +315,9 @@ Result<std::vector<SchemaVersion>> decode_schema_history(std::string text) {
   for (std::size_t i = 0; i < list->size(); ++i) {
     SchemaVersion version;
     Reader item(list->element(i));
-    item.number("version", version.version).json_text("schema", version.schema);
+    item.number("version", version.version)
+        .json_text("schema", version.schema)
+        .flag("strict", version.strict);
     NARAD_TRY(item.finish());
     versions.push_back(std::move(version));
   }

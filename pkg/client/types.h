@@ -68,6 +68,7 @@ struct TopicInfo {
 struct SchemaVersion {
   std::uint32_t version = 0;
   std::string schema;  // a JSON text
+  bool strict = false;
 };
 
 struct ChildInfo {

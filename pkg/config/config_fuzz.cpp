@@ -24,7 +24,7 @@ void check_limits(const narad::Config& c) {
   NARAD_ASSERT(http.read_timeout > zero && http.idle_timeout > zero && http.shutdown_grace > zero);
   NARAD_ASSERT(http.max_consume_wait >= zero && http.max_consume_wait < http.write_timeout);
   NARAD_ASSERT(http.max_consume_wait <= http.shutdown_grace);
-  NARAD_ASSERT(http.max_connections > 0 && http.max_header_bytes >= 1024);
+  NARAD_ASSERT((http.contract == 2 || http.contract == 3) && http.max_header_bytes >= 1024);
   NARAD_ASSERT(http.max_batch_bytes >= 1u << 20 && http.max_batch_bytes <= 1u << 30);
   NARAD_ASSERT(c.cluster.peers.empty() || c.cluster.peers.size() >= 3);
   NARAD_ASSERT(c.storage.idle_log_eviction_ms == 0 || c.storage.idle_log_eviction_ms >= 60'000);

@@ -157,6 +157,55 @@ TEST_F(Commands, Redrive_EndsWhileMessagesReturnAndLosesNoneIfTheTargetFails) {
   EXPECT_EQ(good("narad topic redrive dlq --to t"), "moved 300 messages from dlq to t\n");
 }
 
+TEST_F(Commands, StrictSchema_StaysStrictThroughAnEdit) {
+  good(R"(narad topic add t --strict-schema --schema '{"type":"string","format":"date"}')");
+  good(R"(narad topic edit t --schema '{"format":"date"}')");
+  EXPECT_THAT(sh(R"(narad pub t '"soon"')").err, HasSubstr("does not have the format"));
+  good("narad pub t 7; narad topic add lenient --schema '{}'");
+  const Ran unchanged = sh("narad topic edit lenient --strict-schema --schema '{}'");
+  EXPECT_EQ(unchanged.exit.code, 1);
+  EXPECT_THAT(unchanged.err, HasSubstr("it is not strict"));
+}
+
+TEST_F(Commands, TopicEdit_ChangesTheLimitsAndSaysWhatARefusedEditApplied) {
+  good("narad topic add t --partitions 2");
+  const Ran refused =
+      sh("narad topic edit t --max-acked-ahead 5000 --max-in-flight 7 --partitions 1");
+  EXPECT_EQ(refused.exit.code, 1);
+  EXPECT_THAT(refused.err, HasSubstr("the new settings in this request were applied"));
+  const std::string info = good("narad topic info t");
+  EXPECT_THAT(info, HasSubstr(R"("max_acked_ahead_per_partition": 5000)"));
+  EXPECT_THAT(info, HasSubstr(R"("max_in_flight_per_partition": 7)"));
+}
+
+TEST(RedriveWithoutAGrant, Messages_KeepTheirDeliveries) {
+  const TempDir directory;
+  BrokerOptions secured;
+  secured.env = {{"NARAD_SECURITY_ENABLED", "true"}, {"NARAD_ADMIN_PASSWORD", "secret"}};
+  Broker broker(directory / "data", secured);
+  ASSERT_TRUE(broker.start()) << broker.why();
+  const auto as = [&](const std::string& user, std::vector<std::string> words) {
+    words.insert(words.begin(), {narad_binary(), "-s", cat("127.0.0.1:", broker.port()), "-u", user,
+                                 "-p", "secret"});
+    return run(std::move(words));
+  };
+  ASSERT_TRUE(soon([&] { return as("admin", {"topic", "add", "t"}).exit.code == 0; }));
+  ASSERT_EQ(as("admin", {"topic", "add", "dlq"}).exit.code, 0);
+  ASSERT_EQ(
+      as("admin", {"user", "add", "reader", "--user-password", "secret", "--grant", "consume:dlq"})
+          .exit.code,
+      0);
+  ASSERT_EQ(as("admin", {"pub", "dlq", "1"}).exit.code, 0);
+  ASSERT_TRUE(soon([&] {
+    return as("admin", {"topic", "info", "dlq"}).out.find(R"("high_watermark": 1)") !=
+           std::string::npos;
+  }));
+  EXPECT_THAT(as("reader", {"topic", "redrive", "dlq", "--to", "t"}).err,
+              HasSubstr("no produce grant"));
+  EXPECT_THAT(as("reader", {"sub", "dlq", "--count", "1", "-o", "jsonl"}).out,
+              HasSubstr(R"("delivery_count":1)"));
+}
+
 INSTANTIATE_TEST_SUITE_P(Contract, ClientCommands, ::testing::Values(2, 3),
                          ::testing::PrintToStringParamName());
 
