@@ -95,6 +95,18 @@ Task<std::optional<http::Response>> refuse_unauthenticated(Context& context,
   co_return refusal;
 }
 
+// Sends a browser that opens the node's address to the status page. Other clients get nullopt.
+std::optional<http::Response> redirect_browser(const http::Request& request) {
+  if (request.method != http::Method::get || request.path() != "/") return std::nullopt;
+  const std::string_view accept = request.headers.get("Accept").value_or("");
+  if (accept.find("text/html") == std::string_view::npos) return std::nullopt;
+  http::Response response = http::empty_response(302);
+  // The location is relative, so that it also works behind a proxy that adds a path prefix.
+  response.headers.add("Location", "ui/");
+  response.headers.add("Vary", "Accept");
+  return response;
+}
+
 // Returns the error text of a response, or "" if it is not an error.
 std::string error_text(const http::Response& response) {
   if (response.status < 300) return {};
@@ -234,6 +246,7 @@ Task<http::Response> Api::handle(http::Request&& request) {
   request.context = call;
   http::Response response;
   std::optional<http::Response> refusal = refuse_browser(request);
+  if (!refusal && route == nullptr) refusal = redirect_browser(request);
   if (!refusal && requires_login(security, context_->options, request)) {
     refusal = co_await admit_request(security, context_->env, request, *call);
   }

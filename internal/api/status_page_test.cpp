@@ -45,6 +45,23 @@ TEST(StatusPage, PathWithoutTheSlash_Redirects) {
   EXPECT_EQ(header(response, "Location"), "ui/");
 }
 
+TEST(StatusPage, RootPath_RedirectsOnlyABrowser) {
+  SecuredFixture secured;
+  Fixture open;
+  for (const char* accept : {"*/*", "application/json", "text/*"}) {
+    secured.headers["Accept"] = open.headers["Accept"] = accept;
+    EXPECT_EQ(secured.get("/").status, 401) << accept;
+    EXPECT_EQ(open.get("/").status, 404) << accept;
+  }
+  secured.headers["Accept"] = open.headers["Accept"] = "text/html,application/xml;q=0.9,*/*;q=0.8";
+  for (const http::Response& response : {secured.get("/"), open.get("/")}) {
+    EXPECT_EQ(response.status, 302);
+    EXPECT_EQ(header(response, "Location"), "ui/");
+  }
+  EXPECT_EQ(secured.post("/").status, 401);
+  EXPECT_EQ(secured.get("/v1").status, 401);
+}
+
 TEST(StatusPage, OtherPathsUnderIt_GiveNoData) {
   SecuredFixture f;
   for (const char* path : {"/ui/nothing.js", "/ui/a/b", "/ui/%2e%2e", "/ui/..%2Fv1%2Ftopics"}) {

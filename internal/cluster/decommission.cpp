@@ -253,6 +253,7 @@ class DrainCheck {
     std::size_t voters = 0, alive = 0;
     std::vector<std::string> candidates;  // non-voters that could be promoted
     std::vector<std::string> dead;
+    std::vector<std::string> dead_non_voters;  // could be promoted if they were started again
   };
   Rest rest() const {
     Rest r;
@@ -267,6 +268,9 @@ class DrainCheck {
       const bool alive = row != nullptr && row->status == MemberStatus::alive && !row->held();
       if (m.role != MemberRole::voter) {
         if (alive && row->receives()) r.candidates.push_back(m.node);
+        if (row != nullptr && row->status == MemberStatus::dead && !row->draining) {
+          r.dead_non_voters.push_back(m.node);
+        }
         continue;
       }
       ++r.voters;
@@ -274,6 +278,15 @@ class DrainCheck {
       if (!alive) r.dead.push_back(m.node);
     }
     return r;
+  }
+
+  static std::string how_to_gain_voters(const Rest& r) {
+    std::string advice = ": add a node first";
+    if (r.voters + r.dead_non_voters.size() < kMinVoters) return advice;
+    for (std::size_t i = 0; r.voters + i < kMinVoters; ++i) {
+      advice += cat(i == 0 ? ", or start " : " and ", r.dead_non_voters[i]);
+    }
+    return advice + " again (a dead member cannot be promoted to voter)";
   }
 
   void check_voters() {
@@ -293,11 +306,11 @@ class DrainCheck {
       ++r.alive;
     }
     if (r.voters < kMinVoters) {
-      add_reason(DrainRule::min_voters,
-                 cat("without ", id(), " the cluster would have ",
-                     counted(r.voters, "voter", "voters"), ", but it needs at least ", kMinVoters,
-                     next.empty() ? cat(": add a node first") : next),
-                 next.empty());
+      add_reason(
+          DrainRule::min_voters,
+          cat("without ", id(), " the cluster would have ", counted(r.voters, "voter", "voters"),
+              ", but it needs at least ", kMinVoters, next.empty() ? how_to_gain_voters(r) : next),
+          next.empty());
     }
     if (r.alive * 2 <= r.voters) {
       std::string names;

@@ -116,6 +116,10 @@ TEST(Decommission, DEC_5_NonVoterThatCanTakeTheVote_MakesItPossible) {
               HasSubstr("waiting for n4 to be promoted to voter"));
   t.die("n4");
   EXPECT_THAT(t.rules("n3", during), ElementsAre("min_voters!"));
+  EXPECT_THAT(t.check("n3", during).reasons[0].detail,
+              HasSubstr("add a node first, or start n4 again"));
+  t.drain("n4");
+  EXPECT_THAT(t.check("n3", during).reasons[0].detail, ::testing::EndsWith("add a node first"));
 }
 
 TEST(Decommission, DEC_5_TwoDrainsOfFourVoters_TheSecondIsRefusedUpFront) {

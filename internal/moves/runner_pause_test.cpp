@@ -225,6 +225,20 @@ TEST_F(PausedMove, ThatWaitsForItsTurnInTheThrottle_RestsWithinASecond) {
   EXPECT_TRUE(becomes("paused", 1s));
 }
 
+TEST_F(PausedMove, OnceResumed_DoesNotReportThePauseAsAStall) {
+  world.log.append(300);
+  world.source.faults.latency = 50ms;
+  ASSERT_TRUE(world.boot());
+  world.set_target();
+  ASSERT_TRUE(world.until([&] { return report().bytes_done > 9000; }, 60s));
+  say(true);
+  expect_rest();
+  world.source.faults.unreachable = true;
+  say(false);
+  world.pass(5s);
+  EXPECT_NEAR(static_cast<double>(report().moved_ms_ago), 5000, 1000);
+}
+
 // Over before the pass has looked: those who fetch have left by then.
 TEST_F(PausedMove, ForAMomentOnly_GoesOn) {
   world.log.append(300, 1000);

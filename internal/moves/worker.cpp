@@ -68,6 +68,8 @@ void Worker::refresh_assignment() {
   const AssignmentView seen = assignment_view(*context_.metastore.view(), key_);
   const bool ours = seen.row && seen.row->move_id == key_.move_id;
   own_.set_rate(ours ? seen.row->move_rate : 0);
+  // Time spent paused does not count as a stall.
+  if (machine_.suspended()) last_landed_ = now();
   machine_.on_view(now(), seen);
   // Nothing arrives from a dead source, so other moves may use the space. If the source returns,
   // the next pass reserves it again.
@@ -674,7 +676,7 @@ std::uint64_t Worker::bytes_per_second() const {
   if (landed_.size() < 2 || age >= millis(kRateWindow)) return recent / kRateSeconds;
   // The window is not full yet. A throttle admits a chunk and waits afterwards, so the last chunk
   // counts only once the next is overdue.
-  const std::uint64_t to_last = millis(last_landed_ - landing_since_);
+  const std::uint64_t to_last = millis(landed_.back().first - landing_since_);
   const auto rate = [](std::uint64_t bytes, std::uint64_t ms) {
     return bytes * 1000 / std::max<std::uint64_t>(ms, 1);
   };
