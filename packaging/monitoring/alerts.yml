@@ -47,7 +47,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Retention deleted {{ $value }} unacked messages of {{ $labels.topic }}."
+          summary: "Retention deleted {{ $value }} unacked message{{ if ne $value 1.0 }}s{{ end }} of {{ $labels.topic }}."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradmessagesexpiredunacked
       - alert: NaradRecordsUnreadable
         expr: |
@@ -176,7 +176,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} members of the cluster are dead."
+          summary: "{{ $value }} {{ if eq $value 1.0 }}member of the cluster is{{ else }}members of the cluster are{{ end }} dead."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradmemberdead
       - alert: NaradHeartbeatsFailing
         expr: narad_member_heartbeat_failures > 2
@@ -184,7 +184,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The leader does not acknowledge the heartbeats of {{ $labels.instance }}."
+          summary: "No leader acknowledges the heartbeats of {{ $labels.instance }}."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradheartbeatsfailing
       - alert: NaradMetastoreStopped
         expr: narad_metastore_apply_stopped == 1
@@ -245,7 +245,11 @@ groups:
           summary: "{{ $labels.instance }} took over a partition from a dead node."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradpartitionforcepromoted
       - alert: NaradDecommissionBlocked
-        expr: max by (job, node) (narad_decommission_blocked) > 0
+        # The first selector has the reasons that need an operator, by their names in both HTTP contracts.
+        # The other reasons are normal steps of a drain, and count only while no move copies data.
+        expr: |
+          max by (job, node) (narad_decommission_blocked{reason=~"dead_owner|owner_dead|min_voters|below_min_voters|no_live_majority|no_healthy_majority|no_receivers?"}) > 0
+          or (max by (job, node) (narad_decommission_blocked) > 0 unless on (job) rate(narad_moves_bytes_total[10m]) > 0)
         for: 1h
         labels:
           severity: warning

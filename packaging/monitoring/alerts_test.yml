@@ -221,7 +221,22 @@ tests:
   - name: NaradMemberDead
     interval: 1m
     input_series:
-      - {series: 'narad_cluster_members{job="narad",instance="n1",status="dead"}', values: 1x5}
+      - {series: 'narad_cluster_members{job="narad",instance="n1",status="dead"}', values: 1x5 2x2}
+    alert_rule_test:
+      - alertname: NaradMemberDead
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: narad}
+            exp_annotations:
+              summary: 1 member of the cluster is dead.
+              runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradmemberdead
+      - alertname: NaradMemberDead
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: narad}
+            exp_annotations:
+              summary: 2 members of the cluster are dead.
+              runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradmemberdead
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 3m
@@ -309,6 +324,23 @@ tests:
         eval_time: 61m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradDecommissionBlocked",alertstate="firing",severity="warning",job="narad",node="n3"}', value: 1}
+  - name: NaradDecommissionBlocked while data moves only for a reason that needs an operator
+    interval: 1m
+    input_series:
+      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n1",reason="owns_partitions"}', values: 1x200}
+      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n1",reason="is_leader"}', values: 1x200}
+      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n3",reason="below_min_voters"}', values: 1x120 0x80}
+      - {series: 'narad_moves_bytes_total{job="narad",instance="n2"}', values: 0+1000x120 120000x80}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 120m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDecommissionBlocked",alertstate="firing",severity="warning",job="narad",node="n3"}', value: 1}
+      # The moves stopped copying after two hours.
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 195m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDecommissionBlocked",alertstate="firing",severity="warning",job="narad",node="n1"}', value: 1}
   - name: NaradFanoutBehind
     interval: 1m
     input_series:

@@ -3,11 +3,12 @@
 import {request} from './api.js';
 import {confirm} from './dialog.js';
 import {h, redraw} from './dom.js';
-import {partitionName, rate} from './format.js';
+import {count, partitionName, rate} from './format.js';
 import {note} from './widgets.js';
 
 const RESULT_SHOWN_MS = 8000;
-const MIB = 1024 * 1024;
+const KIB = 1024;
+const MIB = 1024 * KIB;
 
 let result = {text: '', at: 0};
 
@@ -59,17 +60,30 @@ function sourceIsLost(move) {
   return (move.blocked_details || []).some(b => b.rule === 'source_dead' || b.rule === 'source_data_missing');
 }
 
+/**
+ * Names the pauses that apply to a move other than its own, or returns "".
+ * @param {Move} move
+ */
+export function widerPauses(move) {
+  /** @type {Record<string, string>} */
+  const scopes = {source: `moves of ${move.from}`, target: `moves of ${move.to}`, cluster: 'all moves'};
+  return (move.paused_by || []).filter(scope => scope !== 'move').map(scope => scopes[scope] || scope).join(' and ');
+}
+
 /** @param {Page} page @param {Move} move @param {boolean} pause false to resume */
 export function pauseMove(page, move, pause) {
   const name = partitionName(move);
   const verb = pause ? 'Pause' : 'Resume';
-  const effect = pause
-    ? `The move keeps what it has copied, and ${move.from} goes on serving the partition.`
-    : `The copy to ${move.to} continues, unless another pause applies to it.`;
+  const wider = () => widerPauses(latest(page, move) || move);
+  const effect = () => {
+    if (pause) return `The move keeps what it has copied, and ${move.from} goes on serving the partition.`;
+    return wider() ? `This ends only the move's own pause. It stays paused with ${wider()}.` : `The copy to ${move.to} continues.`;
+  };
+  const done = () => (!pause && wider() ? `The move of ${name} stays paused with ${wider()}.` : `${verb}d the move of ${name}.`);
   const risk = (/** @type {Move} */ m) => pause && sourceIsLost(m) &&
     `${m.from} is dead or has lost the partition's files. A paused move does not take the partition over.`;
-  confirm({title: `${verb} the move of ${name}?`, verb: `${verb} move`, body: () => aboutMove(page, move, effect, risk)},
-    () => send(page, `${verb}d the move of ${name}.`, 'POST', `${pathOf(move)}/${verb.toLowerCase()}`));
+  confirm({title: `${verb} the move of ${name}?`, verb: `${verb} move`, body: () => aboutMove(page, move, effect(), risk)},
+    () => send(page, done(), 'POST', `${pathOf(move)}/${verb.toLowerCase()}`));
 }
 
 /** @param {Page} page @param {Move} move */
@@ -91,8 +105,13 @@ export function pauseAllMoves(page, pause) {
   const effect = pause
     ? 'All current and future moves wait until you resume them. Drains and plans wait too, and no move takes over from a dead source.'
     : 'Moves continue, except those that were paused singly or with their node.';
+  const done = () => {
+    const moves = page.sources.moves.data ? page.sources.moves.data.moves : [];
+    const still = pause ? 0 : moves.filter(m => (m.paused_by || []).some(scope => scope !== 'cluster')).length;
+    return still ? `Resumed all moves but ${count(still)}, which another pause holds.` : `${verb}d all moves.`;
+  };
   confirm({title: `${verb} all moves?`, verb: `${verb} all`, body: () => h('p', null, effect)},
-    () => send(page, `${verb}d all moves.`, 'POST', `moves/${verb.toLowerCase()}`));
+    () => send(page, done(), 'POST', `moves/${verb.toLowerCase()}`));
 }
 
 /** @param {Moves} current */
@@ -100,6 +119,8 @@ function throttleFields({gentle, max_bytes_per_second: limit}) {
   let mode = limit ? 'fixed' : 'off';
   if (limit === undefined) mode = 'default';
   if (gentle) mode = 'gentle';
+  // The rate is shown exactly, so that confirming it unchanged keeps it.
+  const unit = limit && limit % MIB !== 0 ? KIB : MIB;
   /** @type {(value: string, name: string, effect: string) => View} */
   const choice = (value, name, effect) => h('label', {class: 'choice'},
     h('input', {type: 'radio', name: 'mode', value, checked: value === mode, autofocus: value === mode}),
@@ -111,7 +132,7 @@ function throttleFields({gentle, max_bytes_per_second: limit}) {
   const oninput = event => {
     const field = /** @type {HTMLInputElement} */ (event.target);
     const fields = /** @type {any} */ (field.form).elements;
-    if (field.name === 'rate') fields.mode.value = 'fixed';
+    if (field.name !== 'mode') fields.mode.value = 'fixed';
     fields.rate.required = fields.mode.value === 'fixed';
   };
   return h('fieldset', {oninput},
@@ -120,11 +141,13 @@ function throttleFields({gentle, max_bytes_per_second: limit}) {
     choice('gentle', 'Gentle', 'The lowest latency for clients. Large moves take hours.'),
     choice('off', 'Off', 'Full speed, whatever the latency.'),
     choice('fixed', 'Fixed rate', 'For what each node sends, and separately for what it receives.'),
-    h('label', {class: 'rate'},
+    h('div', {class: 'rate'},
       h('input', {
-        type: 'number', name: 'rate', 'aria-label': 'Fixed rate in MiB/s', min: 0.001, max: 1000000, step: 'any',
-        value: limit ? Number((limit / MIB).toFixed(3)) : null, required: mode === 'fixed',
-      }), 'MiB/s'));
+        type: 'number', name: 'rate', 'aria-label': 'Fixed rate', min: 0.001, max: 1000000, step: 'any',
+        value: limit ? limit / unit : null, required: mode === 'fixed',
+      }),
+      h('select', {name: 'unit', 'aria-label': 'Unit of the fixed rate'},
+        h('option', {value: KIB, selected: unit === KIB}, 'KiB/s'), h('option', {value: MIB, selected: unit === MIB}, 'MiB/s'))));
 }
 
 /** @param {Page} page @param {Moves} current */
@@ -134,7 +157,7 @@ export function changeThrottle(page, current) {
     const mode = form.get('mode');
     if (mode === 'default') return send(page, 'Cleared the throttle.', 'DELETE', 'throttle');
     if (mode === 'gentle') return send(page, 'Set the throttle to gentle.', 'PUT', 'throttle', {gentle: true});
-    const limit = mode === 'off' ? 0 : Math.round(Number(form.get('rate')) * MIB);
+    const limit = mode === 'off' ? 0 : Math.round(Number(form.get('rate')) * Number(form.get('unit')));
     return send(page, `Set the throttle to ${limit ? rate(limit) : 'off'}.`, 'PUT', 'throttle', {max_bytes_per_second: limit});
   });
 }

@@ -10,6 +10,8 @@ export function closeDialog() {
 
 /** @param {import('./api.js').ApiError} error */
 function failureText(error) {
+  // A node that knows that it made no change says so, also with a 503.
+  if (error.message.includes('nothing was changed')) return `The change failed: ${error.message}.`;
   const refused = error.status >= 400 && error.status < 500;
   if (refused) return `Nothing was changed: ${error.message}.`;
   return `The change may or may not have been made: ${error.message}. Check the moves before you try again.`;

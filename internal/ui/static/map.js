@@ -2,7 +2,7 @@
 // are a single SVG path, so 10,000 partitions need only a few dozen elements.
 import {h, memoized, redraw} from './dom.js';
 import {count, counted, partitionName} from './format.js';
-import {memberStatus} from './members.js';
+import {livenessOf, memberStatus} from './members.js';
 import {badge, empty, muted, searchBox, section} from './widgets.js';
 
 // style.css defines .c0 to .c5. With more topics, neighbours alternate between two shades instead.
@@ -196,7 +196,8 @@ function drawMap({sources}, layout) {
     const at = selectedIn(node);
     const rows = Math.ceil(node.cells.length / grid.columns);
     const isMember = layout.members.some(m => m.id === node.id);
-    return h('div', {key: node.id, 'data-node': node.id, class: member && member.status === 'dead' ? 'node dead' : 'node'},
+    const dead = member && livenessOf(sources, member) === 'dead';
+    return h('div', {key: node.id, 'data-node': node.id, class: dead ? 'node dead' : 'node'},
       h('div', {class: 'name'}, h('strong', null, name),
         member ? memberStatus(sources, member) : node.id !== '' && !isMember && badge('bad', 'not a member'),
         h('span', {class: 'owned'}, count(node.owned))),
@@ -216,7 +217,12 @@ function drawMap({sources}, layout) {
 
 /** @param {Page} page */
 export function mapSection(page) {
-  const tools = searchBox('Highlight topics', text => { filter = text; });
+  const {data} = page.sources.layout;
+  const noMatch = filter !== '' && data !== undefined && !data.topics.some(t => t.name.toLowerCase().includes(filter));
+  const tools = [
+    h('span', {key: 'matches', role: 'status', class: 'muted'}, noMatch && 'No topic matches.'),
+    searchBox('Highlight topics', text => { filter = text; }),
+  ];
   return section({id: 'partitions', title: 'Partitions', what: 'the layout', source: page.sources.layout, tools},
     layout => drawMap(page, layout));
 }

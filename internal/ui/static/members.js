@@ -16,15 +16,30 @@ function silenceOf({disks}, id) {
 }
 
 /**
- * Returns a member's status. Only a leader marks members dead, and only after a delay, so "alive" is
- * qualified if the member does not respond or there is no leader.
+ * Returns what is known about whether a member runs. Only a leader marks members dead or alive, and
+ * only after a delay, so this also goes by whether the member has just reported its disks.
  * @param {Sources} sources
  * @param {Member} member
+ * @returns {'alive' | 'last known alive' | 'not responding' | 'dead'}
  */
+export function livenessOf(sources, member) {
+  const {members, disks} = sources;
+  if (silenceOf(sources, member.id)) return member.status === 'dead' ? 'dead' : 'not responding';
+  if (!members.data || members.data.leader) return member.status;
+  if (disks.data && !disks.error && disks.data.disks.some(d => d.node === member.id && d.total_bytes)) return 'alive';
+  return member.status === 'dead' ? 'dead' : 'last known alive';
+}
+
+/** @param {Sources} sources @param {Member} member */
+export function isDown(sources, member) {
+  return ['dead', 'not responding'].includes(livenessOf(sources, member));
+}
+
+/** @param {Sources} sources @param {Member} member */
 export function memberStatus(sources, member) {
-  if (member.status === 'dead') return badge('bad', 'dead');
-  if (silenceOf(sources, member.id)) return badge('warn', 'not responding');
-  if (sources.members.data && !sources.members.data.leader) return badge('plain', 'last known alive');
+  const liveness = livenessOf(sources, member);
+  if (liveness === 'dead') return badge('bad', liveness);
+  if (liveness !== 'alive') return badge(liveness === 'not responding' ? 'warn' : 'plain', liveness);
   if (member.draining) return badge('warn', member.drain && member.drain.leaving ? 'leaving' : 'draining');
   return member.held_until ? badge('warn', 'held') : badge('good', 'alive');
 }
@@ -50,7 +65,7 @@ function problems({sources, now}, member, disks) {
   const lastSeen = member.last_seen_ms > 0 ? ` Last heartbeat ${seconds((now - member.last_seen_ms) / 1000)} ago.` : '';
   const unavailable = member.owned_partitions > 0 ? `${counted(member.owned_partitions, 'partition')} unavailable.` : '';
   return [
-    member.status === 'dead' ? note('bad', `${unavailable}${lastSeen}`) : silence && note('warn', silence.error),
+    livenessOf(sources, member) === 'dead' ? note('bad', `${unavailable}${lastSeen}`) : silence && note('warn', silence.error),
     missing > 0 && note('bad', `The files of ${counted(missing, 'partition')} are missing.`),
     member.held_until !== undefined &&
       note('warn', `Held for a stop until ${time(member.held_until * 1000)}, or until it restarts.`),

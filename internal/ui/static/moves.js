@@ -1,5 +1,5 @@
 // The table of running moves, and the cluster's throttle.
-import {abortMove, changeThrottle, lastResult, pauseAllMoves, pauseMove} from './actions.js';
+import {abortMove, changeThrottle, lastResult, pauseAllMoves, pauseMove, widerPauses} from './actions.js';
 import {h} from './dom.js';
 import {bytes, millis, partitionName, rate, seconds} from './format.js';
 import {badge, bar, button, empty, muted, note, ruleNote, section, table, unknown} from './widgets.js';
@@ -40,21 +40,33 @@ function freeze(move) {
 }
 
 /**
+ * Names the rate limit that may be why a move receives no data at the moment.
+ * @param {Move} move
+ * @param {Moves} settings
+ */
+function limitNote({report, paused_by, blocked_details}, {gentle, max_bytes_per_second: limit}) {
+  if (!report || report.phase !== 'copying' || report.bytes_per_second > 0 || paused_by || blocked_details) return null;
+  if (limit) return note('plain', `The throttle is ${rate(limit)} for all moves of a node, so this one may be waiting for its turn.`);
+  if (report.budget_bytes_per_second) return note('plain', `This move or its plan is limited to ${rate(report.budget_bytes_per_second)}.`);
+  return gentle && note('plain', 'The throttle is gentle, so this move may be resting.');
+}
+
+/**
  * Explains what blocks or slows a move.
  * @param {Move} move
+ * @param {Moves} settings
  */
-function remarks(move) {
+function remarks(move, settings) {
   const found = (move.blocked_details || []).map(b => ruleNote('bad', b));
-  /** @type {Record<string, string>} */
-  const scopes = {source: `moves of ${move.from}`, target: `moves of ${move.to}`, cluster: 'all moves'};
-  const wider = (move.paused_by || []).filter(scope => scope !== 'move').map(scope => scopes[scope] || scope);
-  if (wider.length > 0) found.push(note('warn', `Paused with ${wider.join(' and ')}.`));
+  const wider = widerPauses(move);
+  if (wider) found.push(note('warn', `Paused ${(move.paused_by || []).includes('move') ? 'on its own, and ' : ''}with ${wider}.`));
   const {report} = move;
   if (!report) return [found, note('plain', `No progress report: ${move.report_error}.`)];
   const budget = report.budget_bytes_per_second;
   return [
     found,
     report.stalled_seconds !== undefined && note('warn', `No data has arrived for ${seconds(report.stalled_seconds)}.`),
+    limitNote(move, settings),
     report.slowed_by && note('plain', `Slowed down to protect the commit latency on ${report.slowed_by}.`),
     budget !== undefined && report.write_bytes_per_second >= budget && note('warn',
       `Will not converge: the partition is written at ${rate(report.write_bytes_per_second)}, and the move may ` +
@@ -118,10 +130,11 @@ export function movesSection(page) {
     {title: 'Freeze', class: 'number', cell: freeze},
   ];
   if (page.user.admin) columns.push({title: 'Actions', class: 'actions', cell: move => moveButtons(page, move)});
-  return section({id: 'moves', title: 'Moves', what: 'the moves', source, tools}, ({moves}) => {
+  return section({id: 'moves', title: 'Moves', what: 'the moves', source, tools}, settings => {
+    const {moves} = settings;
     if (moves.length === 0) return empty('No partition is moving.');
     // Blocked moves come first, so that they are on the first page. New moves go to the end.
     const rows = [...moves].sort((a, b) => Number(!a.blocked_details) - Number(!b.blocked_details) || a.id - b.id);
-    return table({name: 'moves', pageSize: 16, key: move => move.id, below: remarks, columns}, rows);
+    return table({name: 'moves', pageSize: 16, key: move => move.id, below: move => remarks(move, settings), columns}, rows);
   });
 }

@@ -41,7 +41,7 @@ export function quarantineSection({sources}) {
   return section({id: 'quarantine', title: 'Quarantine', what: 'the quarantine', source: sources.quarantine}, data => [
     unanswered('quarantined copies', data.unanswered),
     data.copies.length === 0
-      ? empty(data.unanswered.length > 0 ? 'The other members have no quarantined copies.' : 'No member has a quarantined copy.')
+      ? empty(data.unanswered.length > 0 ? 'The members that responded have no quarantined copies.' : 'No member has a quarantined copy.')
       : table({name: 'quarantined copies', key: c => `${c.node} ${c.path}`, below: commandLine, columns: COLUMNS}, data.copies),
     data.left_out > 0 && note('warn', `${counted(data.left_out, 'more copy is', 'more copies are')} not listed.`),
   ]);

@@ -48,7 +48,12 @@ export function addSources(poller, user) {
   /** @type {Sources['members']} */
   const members = cluster('members', 2000, running);
   const memberList = () => (members.data ? members.data.members : []);
-  const liveness = () => memberList().map(m => `${m.id} ${m.status} ${m.draining}`).join();
+  const hasLeader = () => Boolean(members.data && members.data.leader);
+  const statuses = () => [hasLeader(), memberList().map(m => `${m.id} ${m.status} ${m.draining}`)].join();
+  /** @type {Sources['disks']} */
+  const disks = cluster('disks', 5000, statuses);
+  // A member that stops responding is marked dead only later, and without a leader not at all.
+  const liveness = () => [statuses(), disks.data ? disks.data.unanswered.map(m => m.node) : []].join();
   const placement = () => [memberList().map(m => `${m.id} ${m.owned_partitions}`), running()].join();
   const partitionCount = () => String(memberList().reduce((n, m) => n + m.owned_partitions, 0));
 
@@ -57,8 +62,8 @@ export function addSources(poller, user) {
     members,
     moves,
     memberDetails: cluster('members?detail=1', 30000, liveness),
-    disks: cluster('disks', 5000, liveness),
-    layout: cluster('layout?stale=1', 30000, placement),
+    disks,
+    layout: cluster('layout?stale=1', 30000, () => `${placement()} ${liveness()}`),
     plans: cluster('plans', 5000),
     history: cluster(`moves?history=1&limit=${HISTORY_LIMIT}`, 30000, placement),
     quarantine: cluster('quarantine', 30000, liveness),

@@ -1,6 +1,7 @@
 // The top of the page: the notices that affect everything below them, and the headline figures.
 import {h} from './dom.js';
 import {bytes, count, counted, rate, sum} from './format.js';
+import {isDown, livenessOf} from './members.js';
 import {maySeeCluster} from './sources.js';
 
 /** @param {string} id @param {Tone} tone @param {string} title @param {Content} content */
@@ -9,13 +10,19 @@ function notice(id, tone, title, content) {
 }
 
 /**
- * Links to the pages of the other live members.
+ * Links to the pages of the other members. Those that were down at the last read come last.
+ * @param {Sources} sources
  * @param {Member[]} members
  */
-function otherPages(members) {
-  const others = members.filter(m => m.status === 'alive' && m.addr !== location.host && /^[\w.:[\]-]+$/.test(m.addr));
-  return others.length > 0 && [' Try another member:', others.slice(0, 8).map(m =>
-    [' ', h('a', {href: `${location.protocol}//${m.addr}/ui/`}, m.id)])];
+function otherPages(sources, members) {
+  const others = members.filter(m => m.addr !== location.host && /^[\w.:[\]-]+$/.test(m.addr));
+  /** @type {(title: string, some: Member[]) => Content} */
+  const links = (title, some) => some.length > 0 &&
+    [title, some.slice(0, 8).map(m => [' ', h('a', {href: `${location.protocol}//${m.addr}/ui/`}, m.id)]), '.'];
+  return [
+    links(' Try another member:', others.filter(m => !isDown(sources, m))),
+    links(' Already dead or not responding:', others.filter(m => isDown(sources, m))),
+  ];
 }
 
 /** @param {Page} page */
@@ -25,7 +32,7 @@ export function notices({sources, user}) {
   const members = sources.members.data;
   if (error && (error.status === 0 || error.status >= 502)) {
     found.push(notice('unreachable', 'bad', `${location.host} does not respond.`,
-      ['Everything below is old. The page keeps trying.', members && otherPages(members.members)]));
+      ['Everything below is old. The page keeps trying.', members && otherPages(sources, members.members)]));
   } else if (members && !members.leader) {
     found.push(notice('no-leader', 'bad', 'This node knows of no leader.',
       'It shows its own copy of the metadata, which may be out of date. Until a majority of the voters elects ' +
@@ -43,26 +50,35 @@ export function notices({sources, user}) {
 
 /** @typedef {[Tone, string, string]} Figure the tone, the value and a remark */
 
-/** @param {Members} data @param {Unanswered[]} silent @returns {Figure} */
-function memberFigure({members, leader}, silent) {
-  if (!leader) return ['bad', count(members.length), 'no leader'];
-  const alive = members.filter(m => m.status === 'alive');
-  const value = `${alive.length} of ${members.length} alive`;
-  if (alive.length < members.length) return ['bad', value, `${count(members.length - alive.length)} dead`];
-  const suspects = alive.filter(m => silent.some(s => s.node === m.id)).length;
-  return suspects ? ['warn', value, `${count(suspects)} not responding`] : ['plain', value, `${leader} is the leader`];
+/** @param {Members} data @param {Sources} sources @returns {Figure} */
+function memberFigure({members, leader}, sources) {
+  const [alive, unsure, dead, silent] = ['alive', 'last known alive', 'dead', 'not responding']
+    .map(liveness => members.filter(m => livenessOf(sources, m) === liveness).length);
+  const value = unsure ? count(members.length) : `${alive} of ${members.length} alive`;
+  const problems = [!leader && 'no leader', dead && `${count(dead)} dead`, silent && `${count(silent)} not responding`].filter(Boolean);
+  if (problems.length === 0) return ['plain', value, `${leader} is the leader`];
+  return [dead || !leader ? 'bad' : 'warn', value, problems.join(', ')];
 }
 
-/** @param {Members} data @returns {Figure} */
-function partitionFigure({members, leader}) {
+/** @param {Members} data @param {Sources} sources @returns {Figure} */
+function partitionFigure({members, leader}, sources) {
   const total = count(sum(members, m => m.owned_partitions));
-  const down = sum(members, m => (m.status === 'dead' ? m.owned_partitions : 0));
-  if (down) return ['bad', total, `${count(down)} on dead members`];
-  return ['plain', total, leader ? 'none on a dead member' : 'availability unknown'];
+  const down = members.filter(m => m.owned_partitions > 0 && isDown(sources, m));
+  if (down.length === 0) {
+    const unsure = members.some(m => livenessOf(sources, m) === 'last known alive');
+    return ['plain', total, unsure ? 'availability unknown' : 'none on a dead member'];
+  }
+  const states = [...new Set(down.map(m => livenessOf(sources, m)))].sort();
+  const where = `${count(sum(down, m => m.owned_partitions))} on members that are ${states.join(' or ')}`;
+  // Partitions that were never used are known to be empty, so the backlog does not miss them.
+  const ids = new Set(down.map(m => m.id));
+  const topics = sources.layout.data ? sources.layout.data.topics : [];
+  const unused = sum(topics, t => t.partitions.filter(p => !p.used && ids.has(p.owner || '')).length);
+  return [states.includes('dead') || !leader ? 'bad' : 'warn', total, unused ? `${where}, ${count(unused)} of them never used` : where];
 }
 
 /** @param {Moves} data @returns {Figure} */
-function moveFigure({moves, paused}) {
+function moveFigure({moves, paused, gentle, max_bytes_per_second: limit}) {
   const blocked = moves.filter(move => move.blocked_details).length;
   const value = count(moves.length);
   if (blocked) return ['warn', value, `${count(blocked)} blocked`];
@@ -72,7 +88,8 @@ function moveFigure({moves, paused}) {
   if (reports.length === 0) return ['plain', value, 'no progress reported'];
   const left = sum(reports, r => Math.max(0, r.bytes_total - r.bytes_done));
   const atLeast = reports.length < moves.length ? 'at least ' : '';
-  return ['plain', value, `${atLeast}${bytes(left)} left at ${rate(sum(reports, r => r.bytes_per_second))}`];
+  const throttled = gentle || limit ? ', throttled' : '';
+  return ['plain', value, `${atLeast}${bytes(left)} left at ${rate(sum(reports, r => r.bytes_per_second))}${throttled}`];
 }
 
 /** @param {Backlog} data @returns {Figure} */
@@ -102,8 +119,8 @@ function tile(title, source, figure) {
 /** @param {Page} page */
 export function summary({sources}) {
   return h('dl', {key: 'summary', id: 'summary'},
-    tile('Members', sources.members, data => memberFigure(data, sources.disks.data ? sources.disks.data.unanswered : [])),
-    tile('Partitions', sources.members, partitionFigure),
+    tile('Members', sources.members, data => memberFigure(data, sources)),
+    tile('Partitions', sources.members, data => partitionFigure(data, sources)),
     tile('Moves', sources.moves, moveFigure),
     tile('Backlog', sources.backlog, backlogFigure),
     tile('Quarantine', sources.quarantine, quarantineFigure));

@@ -7,6 +7,8 @@ import {
 } from './widgets.js';
 
 const CHILDREN_NAMED_MAX = 3;
+/** @type {Record<string, string>} The page's words for the API's `owner_liveness`, where they differ. */
+const LIVENESS_WORDS = {unreachable: 'not responding', unknown: 'not a member', unassigned: 'not assigned'};
 
 /** @typedef {{topic: Topic, stats: TopicBacklog | undefined}} Row */
 
@@ -36,6 +38,13 @@ function figure(text) {
   };
 }
 
+/** @param {Row} row */
+function oldestUnacked(row) {
+  const {stats} = row;
+  if (stats && stats.backlog + stats.in_flight === 0) return stats.partitions_unavailable > 0 ? unknown() : muted('–');
+  return figure(s => seconds(s.oldest_age_seconds))(row);
+}
+
 /** @param {{replica?: boolean}} child @param {number | undefined} delayMs */
 function kindOfChild({replica}, delayMs) {
   if (replica) return 'replica';
@@ -55,14 +64,30 @@ function links(topic) {
   return muted(parts.filter(Boolean).join('; ') || '–');
 }
 
-/** @param {TopicDetails} details */
-function topicDetails({topic, children}) {
+/**
+ * Returns a test for partitions that were never used, and so are empty even if their owner is down.
+ * @param {Sources} sources
+ * @param {Row} row
+ * @returns {(p: PartitionStats) => boolean}
+ */
+function neverUsed({layout}, {topic, stats}) {
+  const placed = layout.data && layout.data.topics.find(t => t.name === topic.name);
+  if (placed) return p => p.index < placed.partitions.length && !placed.partitions[p.index].used;
+  // Not every user may read the layout. A complete backlog means that no used partition has a dead owner.
+  return p => p.owner_liveness === 'dead' && stats !== undefined && stats.partitions_unavailable === 0;
+}
+
+/** @param {TopicDetails} details @param {(p: PartitionStats) => boolean} isUnused */
+function topicDetails({topic, children}, isUnused) {
+  const owner = (/** @type {PartitionStats} */ p) => [p.owner_node, p.owner_liveness &&
+    [' ', badge('bad', LIVENESS_WORDS[p.owner_liveness] || p.owner_liveness), isUnused(p) && muted(' never used')]];
   /** @type {(title: string, of: (p: PartitionStats) => number | undefined, text?: (n: number) => string) => Column<PartitionStats>} */
   const number = (title, of, text = count) => ({
     title, class: 'number',
     cell: p => {
+      if (p.owner_liveness) return isUnused(p) ? text(0) : unknown();
       const value = of(p);
-      return p.owner_liveness || value === undefined ? unknown() : text(value);
+      return value === undefined ? unknown() : text(value);
     },
   });
   return [
@@ -87,7 +112,7 @@ function topicDetails({topic, children}) {
       key: p => p.index,
       columns: [
         {title: 'Partition', cell: p => p.index},
-        {title: 'Owner', class: 'wide', cell: p => [p.owner_node, ' ', p.owner_liveness && badge('bad', p.owner_liveness)]},
+        {title: 'Owner', class: 'wide', cell: owner},
         number('Backlog', p => p.backlog),
         number('In flight', p => p.in_flight),
         number('Oldest offset', p => p.oldest_offset),
@@ -108,14 +133,16 @@ function toggle({poller}, name) {
   opened = opened && opened.name === name ? null : {name, source: addTopicSource(poller, name)};
 }
 
-/** @param {Row} row */
-function below({topic, stats}) {
+/** @param {Sources} sources @param {Row} row */
+function below(sources, row) {
+  const {topic, stats} = row;
   const missing = stats ? stats.partitions_unavailable : 0;
   const source = opened && opened.name === topic.name && opened.source;
   return [
     missing > 0 && note('warn', `${count(missing)} of ${counted(topic.partitions, 'partition')} did not report.`),
     source && h('div', {class: 'details'},
-      readFailure(topic.name, source), source.data ? topicDetails(source.data) : !source.error && empty('Loading…')),
+      readFailure(topic.name, source),
+      source.data ? topicDetails(source.data, neverUsed(sources, row)) : !source.error && empty('Loading…')),
   ];
 }
 
@@ -149,7 +176,7 @@ export function topicsSection(page) {
     {title: 'Partitions', class: 'number', cell: row => count(row.topic.partitions)},
     {title: 'Backlog', class: 'number', cell: figure(s => count(s.backlog))},
     {title: 'In flight', class: 'number', cell: figure(s => count(s.in_flight))},
-    {title: 'Oldest unacked', class: 'number', cell: figure(s => seconds(s.oldest_age_seconds))},
+    {title: 'Oldest unacked', class: 'number', cell: oldestUnacked},
     {title: 'Size', class: 'number', cell: figure(s => bytes(s.size_bytes))},
   ];
   return section({id: 'topics', title: 'Topics', what: 'the topics', source: topics, tools: tools()}, list => {
@@ -159,7 +186,7 @@ export function topicsSection(page) {
       backlog.data && unanswered('backlog', backlog.data.unavailable_nodes),
       rows.length === 0
         ? empty(list.length === 0 ? 'There are no topics to show.' : 'No topic matches the filter.')
-        : table({name: 'topics', pageSize: 15, key: row => row.topic.name, below, columns}, rows),
+        : table({name: 'topics', pageSize: 15, key: row => row.topic.name, below: row => below(page.sources, row), columns}, rows),
     ];
   });
 }

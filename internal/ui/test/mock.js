@@ -84,9 +84,12 @@ function pageOf(body, query) {
   return {...body, topics: body.topics.slice(first, end), next_page_token: end < body.topics.length ? String(end) : ''};
 }
 
-/** Starts the mock. While its `failWith` is an HTTP status, every call of the API gets that. */
+/**
+ * Starts the mock. While its `failWith` is an HTTP status, every call of the API gets that. Its
+ * `bodies` replace the responses of some paths. A body with an `error` is sent with a 503.
+ */
 async function startMock(realNode, suffix) {
-  const mock = {failWith: 0, requests: new Map()};
+  const mock = {failWith: 0, bodies: {}, requests: new Map()};
   let round = 0;
   const server = http.createServer((request, response) => {
     const url = new URL(request.url, realNode.origin);
@@ -97,6 +100,9 @@ async function startMock(realNode, suffix) {
       http.get(realNode.origin + url.pathname, real => real.pipe(response.writeHead(real.statusCode, real.headers)));
     } else if (mock.failWith) {
       response.writeHead(mock.failWith, {'Retry-After': '1'}).end(JSON.stringify({error: `refused${suffix}`}));
+    } else if (url.pathname in mock.bodies) {
+      const body = mock.bodies[url.pathname];
+      response.writeHead(body.error ? 503 : 200).end(JSON.stringify(body));
     } else {
       if (url.pathname === '/v1/cluster/members') round++;
       response.end(JSON.stringify(pageOf(responses(suffix, round)[url.pathname](), url.searchParams)));
@@ -107,4 +113,48 @@ async function startMock(realNode, suffix) {
   return mock;
 }
 
-module.exports = {startMock};
+/** Returns `bodies` for a cluster of four, in which n4 is dead. It owns a partition of each of the two topics. */
+function smallCluster() {
+  const ids = ['n1', 'n2', 'n3', 'n4'];
+  const members = ids.map(id => ({
+    id, addr: `${id}:1`, status: id === 'n4' ? 'dead' : 'alive', role: 'voter', owned_partitions: id === 'n4' ? 2 : 1, outbound_moves: 0,
+  }));
+  const move = partition => ({id: partition, topic: 'orders', partition, from: ids[partition], to: 'n3', reason: 'joined'});
+  const report = {phase: 'copying', bytes_done: 1, bytes_total: 9, bytes_per_second: 0, write_bytes_per_second: 0, frozen_ms: 0};
+  const dead = [{node: 'n4', error: 'the node is dead'}];
+  const topics = [{name: 'orders', partitions: 4}, {name: 'unused', partitions: 1}];
+  const details = (topic, stat) => ({...topic, retention_ms: 0, visibility_timeout_ms: 1000, partition_stats: [{index: 0, ...stat}]});
+  return {
+    '/v1/cluster/members': {leader: 'n1', members},
+    '/v1/cluster/disks': {
+      unanswered: dead,
+      disks: ids.slice(0, 3).map(node => ({node, id: 'd', path: '/data', state: 'active', total_bytes: 9, available_bytes: 5})),
+    },
+    '/v1/cluster/layout': {
+      members,
+      topics: [{name: 'orders', partitions: ids.map(owner => ({owner, used: true}))}, {name: 'unused', partitions: [{owner: 'n4'}]}],
+    },
+    '/v1/cluster/moves': {
+      paused: true,
+      max_bytes_per_second: 10000,
+      moves: [
+        {...move(0), report: {...report, stalled_seconds: 32, budget_bytes_per_second: 10000}},
+        {...move(1), report: {...report, phase: 'paused'}, paused_by: ['move', 'cluster']},
+      ],
+      history: [{...move(0), outcome: 'cleared', why: 'aborted by ann'}, {...move(1), outcome: 'given'}],
+    },
+    '/v1/cluster/plans': {plans: []},
+    '/v1/cluster/quarantine': {copies: [], left_out: 0, unanswered: dead},
+    '/v1/topics': {topics},
+    '/v1/topics/orders': details(topics[0], {owner_node: 'n1', owner_liveness: 'unreachable'}),
+    '/v1/topics/unused': details(topics[1], {owner_node: 'n4', owner_liveness: 'dead'}),
+    '/v1/backlog': {
+      unavailable_nodes: dead,
+      topics: topics.map((topic, i) => ({
+        ...topic, partitions_unavailable: 1 - i, backlog: i ? 0 : 7, in_flight: 0, size_bytes: 0, oldest_age_seconds: 0,
+      })),
+    },
+  };
+}
+
+module.exports = {smallCluster, startMock};

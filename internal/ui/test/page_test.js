@@ -7,7 +7,7 @@ const fs = require('fs');
 const path = require('path');
 const {Browser, Key} = require('./browser.js');
 const {Cluster, PASSWORD, call, ready, startNode} = require('./cluster.js');
-const {startMock} = require('./mock.js');
+const {smallCluster, startMock} = require('./mock.js');
 const {kill, scratch, until} = require('./processes.js');
 
 const [binary, screenshots] = process.argv.slice(2);
@@ -67,7 +67,7 @@ step('the page asks for a login, and refuses a wrong password', async () => {
   await cluster.call('POST', '/v1/topics', {name: 'orders', partitions: 9});
   await cluster.fill('orders', 4500, 8000);
   await cluster.call('POST', '/v1/topics', {name: 'orders-later', parent: 'orders', partitions: 1, fanout_delay_ms: 60000});
-  await browser.open(`${cluster.first.origin}/ui`);
+  await browser.open(cluster.first.origin);
   await browser.signIn('admin', 'wrong');
   await browser.shows('[role=alert]', 'The user name or password is wrong.');
   await save('login');
@@ -197,7 +197,7 @@ step('an admin aborts the move, after a confirmation', async () => {
   await browser.click(labelled('Abort'));
   await save('abort');
   await confirm('Abort move');
-  await browser.shows(row('history', move.id), 'cleared');
+  await browser.shows(row('history', move.id), 'aborted joined: aborted by admin');
   await until('the row to go', async () => await browser.count(row('moves', move.id)) === 0);
   assert.equal(await moveInCluster(), undefined);
   assert.ok(await browser.hasFocus('#moves'));
@@ -233,7 +233,7 @@ step('a killed node shows as dead, and its move as blocked', async () => {
   await until('the move of the plan', () => browser.count(labelled('Abort')));
   cluster.kill('n3');
   await browser.shows(row('members', 'n3'), /dead .* partitions? unavailable/);
-  await browser.shows('#summary', /3 of 4 alive.* on dead members.* not counted/);
+  await browser.shows('#summary', /3 of 4 alive.* on members that are dead.* not counted/);
   await browser.shows('#moves', 'source_dead');
   await browser.shows(row('topics', 'orders'), /≥ [\d,]+ .* of 9 partitions did not report/);
   await save('dead');
@@ -248,7 +248,8 @@ step('without a leader, a newly loaded page still shows the cluster', async () =
   await browser.shows('#no-leader', 'no leader');
   await switchUser('admin', PASSWORD);
   await browser.shows('#no-leader', 'may be out of date');
-  await browser.shows(row('members', 'n1'), 'last known alive');
+  await browser.shows(row('members', 'n1'), 'n1 alive');
+  await browser.shows('#summary', '1 of 4 alive no leader, 1 dead, 2 not responding');
   await browser.shows(row('members', 'n2'), 'not responding');
   await browser.shows('[data-node=n2] .owned', /[1-9]/);
   await browser.shows('#quarantine', 'The quarantined copies on n2 could not be read');
@@ -258,13 +259,13 @@ step('without a leader, a newly loaded page still shows the cluster', async () =
 step('a change that fails says so', async () => {
   await browser.click('#moves button', 'Resume all');
   await browser.click('dialog[open] button', 'Resume all');
-  await browser.shows('dialog [role=alert]', 'may or may not have been made');
+  await browser.shows('dialog [role=alert]', /^The change failed: .*nothing was changed/);
   await confirm('Close');
 }, /resume .* 503/);
 
 step('when its own node dies, the page keeps the old data and says so', async () => {
   cluster.kill('n1');
-  await browser.shows('#unreachable', /does not respond.* Try another member: .*n2/);
+  await browser.shows('#unreachable', /does not respond.* keeps trying\. Already dead or not responding: n2 n3 n4/);
   await browser.shows('#members', /Showing the data of \d\d:.* n4/);
   await save('unreachable');
   await browser.open('about:blank');
@@ -331,6 +332,72 @@ step('markup and control characters in every name and message are shown as text'
   await assertNoSidewaysScrolling();
   await browser.emulate(WIDE);
 });
+
+let small;
+
+step('a partition that was never used is empty everywhere, even if its owner is dead', async () => {
+  small = await startMock(alone, '');
+  small.bodies = smallCluster();
+  await browser.open(small.page);
+  await browser.shows('#summary', /2 on members that are dead, 1 of them never used .* 1 partition not counted/);
+  await browser.shows(row('topics', 'unused'), '1 0 0 – 0 B');
+  await browser.click('#topics button', 'unused');
+  await browser.shows('[aria-label="partitions of unused"]', 'n4 dead never used 0 0 0 0 0 B');
+  await browser.click('#topics button', 'orders');
+  await browser.shows('[aria-label="partitions of orders"]', 'n1 not responding unknown unknown');
+});
+
+step('a move that receives no data names the throttle, and the dialog shows the exact rate', async () => {
+  await browser.shows(row('moves', 0), 'No data has arrived for 32 s. The throttle is 9.8 KiB/s');
+  await browser.click('#moves button', 'Set throttle');
+  const prefilled = await browser.run(() => ['rate', 'unit'].map(name => document.querySelector(`dialog [name=${name}]`).value));
+  assert.deepEqual(prefilled, ['9.765625', '1024']);
+  await confirm('Cancel');
+  await browser.emulate({width: 390, height: 740});
+  assert.equal(await browser.run(() => {
+    const left = selector => document.querySelector(selector).getBoundingClientRect().left;
+    return left('#moves .tools .badge') - left('#moves h2');
+  }), 0);
+  await browser.emulate(WIDE);
+});
+
+step('a move with two pauses names both, and stays paused after Resume', async () => {
+  await browser.shows(row('moves', 1), 'Paused on its own, and with all moves.');
+  small.bodies['/v1/cluster/moves/orders/1/resume'] = {error: 'the leader changed'};
+  await browser.click('[aria-label="Resume orders/1"]');
+  await browser.shows('dialog[open]', 'It stays paused with all moves.');
+  await browser.click('dialog[open] button', 'Resume move');
+  await browser.shows('dialog [role=alert]', 'may or may not have been made: the leader changed');
+  small.bodies['/v1/cluster/moves/orders/1/resume'] = {};
+  await confirm('Resume move');
+  await browser.shows('#result', 'The move of orders/1 stays paused with all moves.');
+  await save('small');
+}, /resume .* 503/);
+
+step('the filters find what is shown, and say when nothing matches', async () => {
+  await browser.shows(row('history', 1), 'moved empty');
+  await browser.click('[aria-label="Filter history"]');
+  await browser.press('aborted by ann');
+  await browser.shows('#history tbody', /^orders\/0 n1 → n3 aborted joined: aborted by ann[ –]*$/);
+  await browser.click('[aria-label="Highlight topics"]');
+  await browser.press('zzz');
+  await browser.shows('#partitions', 'No topic matches.');
+});
+
+step('a member that stops responding counts as down in the tiles, the quarantine and the links', async () => {
+  const quarantine = small.bodies['/v1/cluster/quarantine'];
+  const {unanswered} = quarantine;
+  small.bodies['/v1/cluster/members'].leader = '';
+  await browser.shows('#summary', '3 of 4 alive no leader, 1 dead');
+  small.bodies['/v1/cluster/disks'].unanswered = quarantine.unanswered = [...unanswered, {node: 'n2', error: 'timeout'}];
+  await browser.shows('#summary', /2 of 4 alive no leader, 1 dead, 1 not responding .* 3 on members that are dead or not responding/);
+  const noticed = Date.now();
+  await browser.shows('#quarantine', 'The quarantined copies on n2 could not be read');
+  assert.ok(Date.now() - noticed < 15000, 'the page must not wait for its next regular read, after 30 s');
+  small.failWith = 502;
+  await browser.shows('#unreachable', 'Try another member: n1 n3. Already dead or not responding: n2 n4.');
+  await browser.open('about:blank');
+}, / 502 /);
 
 let large;
 
