@@ -203,7 +203,10 @@ void World::salvage_copy(int node, const QuarantinedCopy& copy) {
     if (report && machine.boots() != boots) reach_.hit("salvage: continued after a power cut");
     if (report) reach_.hit("salvage: records returned", report.value().sent);
     // A copy with bytes that cannot be read is removed only if the operator accepts their loss.
-    const bool has_rot = !damaged_.empty() || reach_.count("staged segment damaged") > 0;
+    // A power cut can also tear the unsynced part of a staged copy.
+    const bool may_be_torn = copy.path.find("/.moves/") != std::string::npos && machine.boots() > 1;
+    const bool has_rot =
+        !damaged_.empty() || reach_.count("staged segment damaged") > 0 || may_be_torn;
     const auto is_damaged = [](const wire::PartReport& part) { return !part.unreadable.empty(); };
     request.accept_loss =
         !report || (has_rot && std::ranges::any_of(report.value().parts, is_damaged));
@@ -215,7 +218,14 @@ void World::salvage_copy(int node, const QuarantinedCopy& copy) {
   request.action = wire::CopyAction::remove;
   const auto removal = work_on_copy(node, request, true);
   if (!removal) return failed("remove", removal.error().text());
-  if (!removal.value().removed) return failed("remove", "it was refused after a salvage");
+  if (!removal.value().removed) {
+    std::string why = "it was refused after a salvage";
+    for (const wire::PartReport& part : removal.value().parts) {
+      why += cat("; ", part.stranded, " stranded, ", part.acked, " acked");
+      for (const std::string& gap : part.unreadable) why += cat(", unreadable: ", gap);
+    }
+    return failed("remove", why);
+  }
   reach_.hit(outcome);
 }
 

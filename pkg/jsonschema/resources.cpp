@@ -93,9 +93,7 @@ std::string_view shape_problem(Shape shape, Value v, Draft draft) {
     case Shape::array:
       return either(v.is(Kind::array), "an array");
     case Shape::types:
-      return either(are_types(v),
-                    "a type name or a non-empty array of distinct type names: object, array, "
-                    "string, integer, number, boolean or null");
+      return either(are_types(v), "a type name or a non-empty array of distinct type names");
     case Shape::schema:
       return either(is_schema(v), "a schema (an object or a boolean)");
     case Shape::schemas:

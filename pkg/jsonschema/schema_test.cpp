@@ -54,7 +54,7 @@ TEST(JsonSchemaHostile, MalformedSchemas_AreRefusedWithTheirPlace) {
   EXPECT_EQ(refusal("[]"), "invalid schema: a schema is an object or a boolean, not an array");
   EXPECT_EQ(refusal(R"({"type":"strnig"})"),
             "invalid schema: the schema: type must be a type name or a non-empty array of distinct "
-            "type names: object, array, string, integer, number, boolean or null");
+            "type names");
   EXPECT_EQ(
       refusal(R"({"properties":{"a":{"minLength":-1}}})"),
       "invalid schema: the schema at /properties/a: minLength must be a non-negative integer");
