@@ -212,7 +212,8 @@ std::optional<std::uint64_t> find_journal_entry(ByteView file, std::uint64_t fro
   return std::nullopt;
 }
 
-Bytes encode_history(std::uint64_t identity, UnixMillis written_at, const DeliveryHistory& history) {
+Bytes encode_history(std::uint64_t identity, UnixMillis written_at,
+                     const DeliveryHistory& history) {
   Bytes out;
   put_header(out, kHistoryMagic, {identity, static_cast<std::uint64_t>(written_at.value())});
   ByteWriter to(out);
@@ -284,7 +285,8 @@ DecodedHistory decode_history(ByteView file) {
 }
 
 bool clamp_history(DeliveryHistory& history, Offset hwm) {
-  bool clamped = std::erase_if(history.counts, [hwm](const auto& c) { return c.offset >= hwm; }) > 0;
+  bool clamped =
+      std::erase_if(history.counts, [hwm](const auto& c) { return c.offset >= hwm; }) > 0;
   if (!history.acked.empty() && history.acked.back().end > hwm) {
     clamped = true;
     std::erase_if(history.acked, [hwm](const OffsetRun& run) { return run.begin >= hwm; });

@@ -96,8 +96,8 @@ struct Delivery::Impl {
   // Saving the history.
   Mutex history_lock;  // held during a write
   Event history_changed;
-  std::uint64_t history_version = 0;  // table.history_version() as last seen
-  std::uint64_t exhausted_total = 0;  // table.exhausted_total() as last seen
+  std::uint64_t history_version = 0;              // table.history_version() as last seen
+  std::uint64_t exhausted_total = 0;              // table.exhausted_total() as last seen
   std::optional<DeliveryHistory> history_stored;  // nullopt: the file's content is in doubt
   bool history_unsaved = false;
   bool history_file_exists = false;
@@ -185,9 +185,9 @@ Task<Result<std::shared_ptr<Delivery>>> Delivery::open(Env& env, DeliveryConfig 
                                                        std::shared_ptr<RecordSource> source) {
   FileSystem* fs = &env.fs;
   const Offset hwm = source->bounds().hwm;
-  auto job = [fs, directory = config.directory, identity = config.identity, hwm,
-              now = env.clock.wall_millis()]()
-      -> Result<std::pair<ConsumerFiles::Opened, LoadedHistory>> {
+  auto job =
+      [fs, directory = config.directory, identity = config.identity, hwm,
+       now = env.clock.wall_millis()]() -> Result<std::pair<ConsumerFiles::Opened, LoadedHistory>> {
     NARAD_TRY(auto files, ConsumerFiles::open(*fs, directory, identity, hwm));
     NARAD_TRY(auto history, load_history(*fs, directory, identity, hwm, now));
     return std::pair(std::move(files), std::move(history));
@@ -297,8 +297,11 @@ Task<Result<ConsumeResult>> Delivery::consume(ConsumeOptions options) {
     taken.leases.clear();
     taken.next = 0;
     me.offer();  // count new records first, because reserve() would hide them
-    out.outcome = options.exhausted ? me.table.reserve_exhausted(me.now(), bounds, options.visibility, options.records_max, taken.leases) : me.table.reserve(me.now(), bounds, options.caps, options.visibility,
-                                   options.records_max, taken.leases);
+    out.outcome = options.exhausted
+                      ? me.table.reserve_exhausted(me.now(), bounds, options.visibility,
+                                                   options.records_max, taken.leases)
+                      : me.table.reserve(me.now(), bounds, options.caps, options.visibility,
+                                         options.records_max, taken.leases);
     me.log_dropped();
     me.offer_and_arm();
     if (out.outcome != ReserveOutcome::leased) break;
@@ -488,7 +491,8 @@ void Delivery::wake_all() {
 
 // ---- settling -----------------------------------------------------------------------------
 
-SettleStatus Delivery::Impl::settle(const Settlement& how, Lease lease, Nanos visibility, Nanos at) {
+SettleStatus Delivery::Impl::settle(const Settlement& how, Lease lease, Nanos visibility,
+                                    Nanos at) {
   SettleStatus status = SettleStatus::stale;
   if (closing) return status;
   switch (how.mode) {

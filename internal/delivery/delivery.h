@@ -4,8 +4,8 @@
 // it on the first consume or settle (ack, nack or extend) of a partition, and closes it before the
 // partition's log.
 //
-// An ack returns as soon as it is applied in memory. It is written within the journal tick, with one
-// write and one sync for all acks of that tick, and is durable at the latest when close() or
+// An ack returns as soon as it is applied in memory. It is written within the journal tick, with
+// one write and one sync for all acks of that tick, and is durable at the latest when close() or
 // flush() succeeds. A crash forgets all leases. It redelivers only the records that were leased or
 // were acked within the last tick: an ack whose journal sync completed is never redelivered.
 //
@@ -86,7 +86,9 @@ struct DeliveryStats {
   std::uint64_t lag = 0;          // HWM - frontier
   std::uint64_t dropped = 0;      // deleted by retention before an ack; not skipped yet
   // Returns the number of retained records that are not acked.
-  std::uint64_t backlog() const { return lag > acked_ahead + dropped ? lag - acked_ahead - dropped : 0; }
+  std::uint64_t backlog() const {
+    return lag > acked_ahead + dropped ? lag - acked_ahead - dropped : 0;
+  }
   // Since opening:
   std::uint64_t dropped_total = 0;  // deleted by retention before an ack, and skipped
   std::uint64_t delivered_total = 0;
@@ -134,10 +136,12 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   SettleStatus extend(Lease lease, Nanos visibility);
   SettleStatus nack(Lease lease);
   // Returns one status per lease, in the same order.
-  std::vector<SettleStatus> settle_many(Settlement how, const std::vector<Lease>& leases, Nanos visibility);
+  std::vector<SettleStatus> settle_many(Settlement how, const std::vector<Lease>& leases,
+                                        Nanos visibility);
   // Returns true if a consumer is known to have acked the record.
   bool was_acked(Offset offset) const;
-  // Call with the topic's current settings before consuming or settling. Cheap if they are the same.
+  // Call with the topic's current settings before consuming or settling. Cheap if they are the
+  // same.
   void set_retry_rules(RetryRules rules);
 
   // On success, every ack so far is on disk.

@@ -66,8 +66,7 @@ Task<void> consume_and_ack(Shared& shared, std::size_t batch) {
       leases.push_back({leased.record.offset, leased.nonce});
     }
     co_await yield(shared.env);  // the request and the answer between the two calls
-    const auto statuses =
-        shared.delivery->settle_many(SettleMode::ack, leases, options.visibility);
+    const auto statuses = shared.delivery->settle_many(SettleMode::ack, leases, options.visibility);
     for (SettleStatus status : statuses)
       ++(status == SettleStatus::done ? shared.records : shared.errors);
   }

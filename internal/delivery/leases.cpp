@@ -85,7 +85,8 @@ void LeaseTable::set_rules(RetryRules rules) {
   std::vector<std::pair<Offset, std::uint32_t>> changed;
   for (const auto& [offset, failed] : failed_) {
     // A record that is being dead-lettered is judged when that lease ends.
-    if (is_exhausted(failed.deliveries) == exhausted_.contains(offset) || leases_.contains(offset)) {
+    if (is_exhausted(failed.deliveries) == exhausted_.contains(offset) ||
+        leases_.contains(offset)) {
       continue;
     }
     changed.emplace_back(offset, failed.deliveries);
@@ -131,7 +132,8 @@ ReserveOutcome LeaseTable::reserve_exhausted(Nanos now, LogBounds bounds, Nanos 
   follow(now, bounds);
   std::size_t taken = 0;
   for (const OffsetRun& run : exhausted_.runs()) {
-    for (Offset at = run.begin; at < std::min(run.end, bounds.hwm) && taken < count; at = at.next()) {
+    for (Offset at = run.begin; at < std::min(run.end, bounds.hwm) && taken < count;
+         at = at.next()) {
       if (leases_.contains(at)) continue;
       hold(at, now + hold_time, 0, out);
       out.back().deliveries = failed_.at(at).deliveries;

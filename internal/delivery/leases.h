@@ -1,8 +1,8 @@
 #pragma once
 // LeaseTable tracks which records of one partition are acked, which are leased to a consumer, and
 // which to deliver next. It does no I/O: the caller passes in the monotonic time and the log's
-// bounds. Delivery (delivery.h) owns it and makes acks and delivery counts durable. Leases are never
-// stored, so after a restart every unacked record is delivered again.
+// bounds. Delivery (delivery.h) owns it and makes acks and delivery counts durable. Leases are
+// never stored, so after a restart every unacked record is delivered again.
 //
 // A record is "settled" once it is acked, unreadable or deleted by retention. The "frontier" is the
 // lowest offset that is not settled. Every offset at or above it is in exactly one state: acked
@@ -95,7 +95,7 @@ std::string_view to_string(ReserveOutcome outcome);
 
 enum class SettleStatus : std::uint8_t {
   done,
-  stale,       // no live lease of that nonce (410)
+  stale,  // no live lease of that nonce (410)
 };
 
 class LeaseTable {
@@ -240,7 +240,8 @@ class LeaseTable {
   bool is_exhausted(std::uint32_t deliveries) const {
     return rules_.deliveries_max != 0 && deliveries >= rules_.deliveries_max;
   }
-  // Removes the records of `range` from the returned, delayed and exhausted ones, with their counts.
+  // Removes the records of `range` from the returned, delayed and exhausted ones, with their
+  // counts.
   void forget(OffsetRun range);
   // Records that `range` is settled without a consumer's ack.
   void note_not_acked(OffsetRun range);

@@ -613,8 +613,8 @@ bool Partitions::is_idle(const OpenPartition& partition, Nanos unused_for) const
   // Closing forgets leases, and acks that the disk has not taken yet.
   const auto stats = partition.delivery->stats();
   if (stats.in_flight > 0 || stats.unsaved_acks > 0) return false;
-  // A closed partition neither announces the end of a delay nor offers dead letters, so one that has
-  // either is closed only to make room for another.
+  // A closed partition neither announces the end of a delay nor offers dead letters, so one that
+  // has either is closed only to make room for another.
   return unused_for == Nanos(0) || stats.delayed + stats.exhausted == 0;
 }
 

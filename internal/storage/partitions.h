@@ -75,7 +75,7 @@ struct PartitionsOptions {
   // Returns the commit gate for the ownership in the assignment. Empty: partitions have no gate.
   std::function<std::shared_ptr<CommitGate>(const TopicPartition&, const Assignment&)> gate;
   Nanos ack_sync_interval = delivery::kJournalTick;  // DeliveryConfig::journal_tick
-  DiskTimer timed;  // PartitionOptions::timed
+  DiskTimer timed;                                   // PartitionOptions::timed
   // Called when the files of a partition have been opened, before any commit. May be empty.
   std::function<void(const OpenPartition&)> opened;
   // Called after retention has run on a partition, with the outcome and duration. May be empty.
@@ -174,7 +174,8 @@ class Partitions {
     bool closed = false;
   };
   Task<Result<std::vector<Retained>>> apply_retention(UnixMillis now, bool trusted,
-                                                      const TrustedClock::Misdated& misdated = {}, bool closed_too = true);
+                                                      const TrustedClock::Misdated& misdated = {},
+                                                      bool closed_too = true);
 
   // Closes the partitions that have moved according to the applied state, and wakes their waiting
   // consumers so that they poll again. Returns the number closed.
