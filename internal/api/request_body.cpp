@@ -19,7 +19,7 @@ constexpr std::uint64_t kHeldBytesMax = std::uint64_t{256} << 20;
 // Counts the request's body as held until the request is destroyed. As with bodies that arrive
 // uncompressed, it must leave its own size free, so that large bodies cannot starve small ones.
 bool hold_body(Context& context, http::Request& request) {
-  const std::shared_ptr<std::uint64_t>& held = context.decompression.bytes_held;
+  const auto& held = context.decompression.bytes_held;
   const std::uint64_t bytes = request.body.size();
   if (*held + 2 * bytes > std::max(kHeldBytesMax, 4 * context.options.max_batch_bytes)) {
     return false;

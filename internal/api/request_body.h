@@ -1,6 +1,7 @@
 #pragma once
 // Decompression of request bodies, for the routes that accept a Content-Encoding. It runs on the
 // node's event loop, and passes all but small bodies to a blocking job.
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -17,8 +18,10 @@ struct Decompression {
   explicit Decompression(Env& env) : turn(env) {}
   // One job runs at a time, so that the other blocking threads stay free for disk writes.
   Mutex turn;
-  // The size of all decompressed bodies. Shared with their requests, which may outlive this.
-  const std::shared_ptr<std::uint64_t> bytes_held = std::make_shared<std::uint64_t>(0);
+  // The size of all decompressed bodies. Shared with their requests, which may outlive this and may
+  // be destroyed on an I/O thread.
+  const std::shared_ptr<std::atomic<std::uint64_t>> bytes_held =
+      std::make_shared<std::atomic<std::uint64_t>>(0);
 };
 
 // Returns whether the request has a Content-Encoding other than identity.

@@ -181,6 +181,8 @@ constexpr Allowed kAllowed[] = {
     {"pkg/async/timeout.cpp", "co_spawn"},
     // Races two tasks and awaits both: nothing runs on its own.
     {"pkg/http/session.cpp", "co_spawn"},
+    // Stops the task group of another loop, and waits for the report.
+    {"pkg/http/io_servers.cpp", "co_spawn"},
     // The simulator starts the root task of a node itself.
     {"pkg/sim/", "co_spawn"},
     // The rules read the source tree itself.

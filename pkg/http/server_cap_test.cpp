@@ -2,6 +2,7 @@
 // that the server adds to a response.
 #include <gtest/gtest.h>
 
+#include "pkg/env/io_loops.h"
 #include "pkg/http/server.h"
 #include "pkg/http/test_world.h"
 
@@ -34,9 +35,19 @@ TEST(ResponseHeaders, Date_FollowsTheClock) {
   EXPECT_TRUE(world.run(server.stop(Nanos(0))));
 }
 
-TEST(ServerAtTheCap, NewConnection_TakesThePlaceOfTheLongestIdle) {
+// The parameter is the number of I/O loops.
+class ServerAtTheCap : public testing::TestWithParam<std::size_t> {
+ protected:
   TestWorld world;
-  Server server(world.env, {.connections_max = 3}, [](Request&) { return Admission{}; }, accepted);
+  SharedIoLoops loops{world.env, GetParam()};
+  ServerOptions options{.io_loops = GetParam() > 0 ? &loops : nullptr};
+};
+INSTANTIATE_TEST_SUITE_P(Loops, ServerAtTheCap, testing::Values(0, 2, 3),
+                         testing::PrintToStringParamName());
+
+TEST_P(ServerAtTheCap, NewConnection_TakesThePlaceOfTheLongestIdle) {
+  options.connections_max = 3;
+  Server server(world.env, options, [](Request&) { return Admission{}; }, accepted);
   ASSERT_TRUE(server.listen(Endpoint{"", 80}));
   const auto ask = [&](TestWorld::Peer peer) {
     peer.send("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -45,7 +56,7 @@ TEST(ServerAtTheCap, NewConnection_TakesThePlaceOfTheLongestIdle) {
   };
   auto busy = world.dial(80), idle = world.dial(80), silent = world.dial(80);
   busy.send("GET /");
-  world.poll();
+  world.run_for(std::chrono::seconds(1));
   ask(idle);
   world.run_for(std::chrono::seconds(4));
   for (const auto* next : {&silent, &idle}) {
@@ -58,10 +69,8 @@ TEST(ServerAtTheCap, NewConnection_TakesThePlaceOfTheLongestIdle) {
   EXPECT_TRUE(world.run(server.stop(Nanos(0))));
 }
 
-TEST(ServerAtTheCap, LimitThatChanges_IsObeyedAndProbesAreStillServed) {
-  TestWorld world;
+TEST_P(ServerAtTheCap, LimitThatChanges_IsObeyedAndProbesAreStillServed) {
   std::size_t allowed = 1;
-  ServerOptions options;
   options.connections_allowed = [&] { return allowed; };
   options.served_when_full = [](std::string_view path) { return path == "/healthz"; };
   Server server(world.env, options, [](Request&) { return Admission{}; }, accepted);

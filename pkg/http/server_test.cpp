@@ -1,9 +1,8 @@
 #include "pkg/http/server.h"
 
 #include <gtest/gtest.h>
-#include "pkg/async/event.h"
 #include "pkg/base/text.h"
-#include "pkg/http/test_world.h"
+#include "pkg/http/server_for_test.h"
 
 namespace narad::http {
 namespace {
@@ -11,112 +10,15 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-enum Ids { kEcho = 1, kInfo, kWait, kWatched, kThrow, kLarge, kClose, kEmpty, kUnicode, kTiny };
-
-// A server with one of each kind of route; counts and remembers what its handlers saw.
-class ServerTest : public testing::Test {
+// The parameter is the number of I/O loops.
+class ServerTest : public testing::TestWithParam<std::size_t>, public TestServer {
  protected:
-  ServerTest() : release(world.env) {}
-
-  void start(ServerOptions options = {}) {
-    options.sends_date = false;  // the tests compare whole responses
-    router.add("POST /echo", kEcho);
-    router.add("PUT /echo", kEcho);
-    router.add("GET /info", kInfo);
-    router.add("GET /info/{name}", kInfo);
-    router.add("GET /wait", kWait);
-    router.add("GET /throw", kThrow);
-    router.add("GET /close", kClose);
-    router.add("POST /empty", kEmpty);
-    RouteOptions watched;
-    watched.cancel_when_gone = true;
-    router.add("GET /watched", kWatched, watched);
-    RouteOptions large;
-    large.body_bytes_max = 10;
-    large.handler_refuses_large = true;
-    router.add("POST /large", kLarge, large);
-    RouteOptions tiny;
-    tiny.body_bytes_max = 10;
-    router.add("POST /tiny", kTiny, tiny);
-    auto handler = [this](Request r) { return handle(*this, std::move(r)); };
-    server = std::make_unique<Server>(world.env, options, admit_with(router), std::move(handler));
-    ASSERT_TRUE(server->listen(Endpoint{"", 80}));
-    world.poll();
-  }
-
-  ~ServerTest() override {
-    if (server) EXPECT_TRUE(world.run(server->stop(Nanos(0))));
-    EXPECT_EQ(world.exit_reason, "");
-  }
-
-  static Task<Response> handle(ServerTest& t, Request r) {
-    ++t.handled;
-    t.last = r;
-    if (!r.match) co_return t.router.refuse(r.method, r.target);
-    switch (r.match.route->id) {
-      case kEcho:
-      case kTiny:
-        co_return json_response(200, cat(r.body.size(), ':', std::string(r.body)));
-      case kInfo:
-        co_return json_response(200, "info\n");
-      case kThrow:
-        throw std::runtime_error("a bug");
-      case kClose: {
-        Response response = json_response(200, "bye\n");
-        response.close = true;
-        co_return response;
-      }
-      case kEmpty:
-        co_return empty_response(202);
-      case kLarge:
-        if (r.body_too_large) co_return error_response(413, "handler says too large");
-        co_return json_response(200, "fits\n");
-      case kWait:
-      case kWatched: {
-        ++t.waiting;
-        struct Leave {
-          int& waiting;
-          ~Leave() { --waiting; }
-        } leave{t.waiting};
-        co_await t.release.wait();
-        co_return json_response(200, "released\n");
-      }
-    }
-    co_return error_response(500, "no such route");
-  }
-
-  // Sends, lets the server act, takes what it answered.
-  std::string exchange(TestWorld::Peer& peer, std::string_view bytes) {
-    peer.send(bytes);
-    world.poll();
-    return peer.take();
-  }
-  std::string ask(std::string_view bytes) {
-    auto peer = world.dial(80);
-    return exchange(peer, bytes);
-  }
-
-  TestWorld world;
-  Router router;
-  Event release;
-  std::unique_ptr<Server> server;
-  int handled = 0;
-  int waiting = 0;
-  Request last;
+  ServerTest() : TestServer(GetParam()) {}
 };
+INSTANTIATE_TEST_SUITE_P(Loops, ServerTest, testing::Values(0, 3),
+                         testing::PrintToStringParamName());
 
-constexpr std::string_view kInfoRequest = "GET /info HTTP/1.1\r\nHost: x\r\n\r\n";
-constexpr std::string_view kInfoAnswer =
-    "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 5\r\n\r\ninfo\n";
-constexpr std::string_view kEchoAnswer =
-    "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 7\r\n\r\n5:hello";
-
-int status_of(std::string_view answer) {
-  if (!answer.starts_with("HTTP/1.1 ")) return 0;
-  return std::atoi(std::string(answer.substr(9, 3)).c_str());
-}
-
-TEST_F(ServerTest, ServedConnection_ItsContext_ReachesEveryHandler) {
+TEST_P(ServerTest, ServedConnection_ItsContext_ReachesEveryHandler) {
   start();
   auto c = world.connection();
   auto context = std::make_shared<const std::string>("n2");
@@ -129,7 +31,7 @@ TEST_F(ServerTest, ServedConnection_ItsContext_ReachesEveryHandler) {
   EXPECT_EQ(last.context, nullptr);
 }
 
-TEST_F(ServerTest, Get_IsAnsweredAndTheConnectionKept) {
+TEST_P(ServerTest, Get_IsAnsweredAndTheConnectionKept) {
   start();
   auto peer = world.dial(80);
   EXPECT_EQ(exchange(peer, "GET /info/a%20b?x=1 HTTP/1.1\r\nHost: x\r\nX-One: 1\r\n\r\n"),
@@ -144,7 +46,7 @@ TEST_F(ServerTest, Get_IsAnsweredAndTheConnectionKept) {
   EXPECT_EQ(server->stats().served, 2u);
 }
 
-TEST_F(ServerTest, BodyWithLength_ReachesTheHandlerWhole) {
+TEST_P(ServerTest, BodyWithLength_ReachesTheHandlerWhole) {
   start();
   auto peer = world.dial(80);
   EXPECT_EQ(exchange(peer, "POST /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello"),
@@ -153,7 +55,7 @@ TEST_F(ServerTest, BodyWithLength_ReachesTheHandlerWhole) {
             "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n0:");
 }
 
-TEST_F(ServerTest, LargeBody_ArrivesInPieces) {
+TEST_P(ServerTest, LargeBody_ArrivesInPieces) {
   start();
   auto peer = world.dial(80);
   std::string body(1 << 20, 'x');
@@ -170,7 +72,7 @@ TEST_F(ServerTest, LargeBody_ArrivesInPieces) {
   EXPECT_EQ(server->stats().buffered_bytes, 0u);
 }
 
-TEST_F(ServerTest, ChunkedBody_IsJoinedAndTrailersIgnored) {
+TEST_P(ServerTest, ChunkedBody_IsJoinedAndTrailersIgnored) {
   start();
   auto peer = world.dial(80);
   constexpr std::string_view kRequest =
@@ -181,7 +83,7 @@ TEST_F(ServerTest, ChunkedBody_IsJoinedAndTrailersIgnored) {
   EXPECT_EQ(exchange(peer, kInfoRequest), kInfoAnswer);
 }
 
-TEST_F(ServerTest, EveryMessage_MayBeSplitAtEveryByte) {
+TEST_P(ServerTest, EveryMessage_MayBeSplitAtEveryByte) {
   start();
   const std::string requests[] = {
       std::string(kInfoRequest), "POST /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello",
@@ -202,7 +104,7 @@ TEST_F(ServerTest, EveryMessage_MayBeSplitAtEveryByte) {
   }
 }
 
-TEST_F(ServerTest, PipelinedRequests_AreAnsweredInOrder) {
+TEST_P(ServerTest, PipelinedRequests_AreAnsweredInOrder) {
   start();
   auto peer = world.dial(80);
   std::string requests, expected;
@@ -224,7 +126,7 @@ TEST_F(ServerTest, PipelinedRequests_AreAnsweredInOrder) {
   EXPECT_EQ(handled, 300);
 }
 
-TEST_F(ServerTest, EmptyLinesBeforeARequest_AreSkipped) {
+TEST_P(ServerTest, EmptyLinesBeforeARequest_AreSkipped) {
   start();
   auto peer = world.dial(80);
   EXPECT_EQ(exchange(peer, cat("\r\n\r\n", kInfoRequest)), kInfoAnswer);
@@ -240,7 +142,7 @@ struct Refused {
   int status;
 };
 void PrintTo(const Refused& r, std::ostream* out) { *out << r.name; }
-class ServerRefusal : public ServerTest, public testing::WithParamInterface<Refused> {};
+class ServerRefusal : public testing::TestWithParam<Refused>, public TestServer {};
 
 TEST_P(ServerRefusal, MalformedRequest_IsRefusedAndTheConnectionClosed) {
   start();
@@ -380,7 +282,7 @@ INSTANTIATE_TEST_SUITE_P(
                 417}),
     [](const auto& info) { return info.param.name; });
 
-TEST_F(ServerTest, AbsoluteTarget_IsServedLikeItsPath) {
+TEST_P(ServerTest, AbsoluteTarget_IsServedLikeItsPath) {
   start();
   EXPECT_EQ(status_of(ask("GET http://x:80/info?a=1 HTTP/1.1\r\nHost: x\r\n\r\n")), 200);
   EXPECT_EQ(last.target, "/info?a=1");
@@ -390,26 +292,26 @@ TEST_F(ServerTest, AbsoluteTarget_IsServedLikeItsPath) {
   EXPECT_EQ(last.target, "/?q");
 }
 
-TEST_F(ServerTest, ObsoleteFolding_BecomesASpace) {
+TEST_P(ServerTest, ObsoleteFolding_BecomesASpace) {
   start();
   EXPECT_EQ(status_of(ask("GET /info HTTP/1.1\r\nHost: x\r\nX-A: one\r\n two\r\n\r\n")), 200);
   EXPECT_EQ(last.headers.get("X-A"), "one two");
 }
 
-TEST_F(ServerTest, HeadOfGet_HasLengthAndNoBody) {
+TEST_P(ServerTest, HeadOfGet_HasLengthAndNoBody) {
   start();
   EXPECT_EQ(ask("HEAD /info HTTP/1.1\r\nHost: x\r\n\r\n"),
             "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 5\r\n\r\n");
   EXPECT_EQ(last.method, Method::head);
 }
 
-TEST_F(ServerTest, EmptyAnswer_HasLengthZeroAndNoType) {
+TEST_P(ServerTest, EmptyAnswer_HasLengthZeroAndNoType) {
   start();
   EXPECT_EQ(ask("POST /empty HTTP/1.1\r\nHost: x\r\n\r\n"),
             "HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n");
 }
 
-TEST_F(ServerTest, WrongMethodAndPath_AreTheHandlersAnswer) {
+TEST_P(ServerTest, WrongMethodAndPath_AreTheHandlersAnswer) {
   start();
   EXPECT_EQ(ask("BREW /info HTTP/1.1\r\nHost: x\r\n\r\n"),
             "HTTP/1.1 405 Method Not Allowed\r\nContent-Type: text/plain; charset=utf-8\r\n"
@@ -418,7 +320,7 @@ TEST_F(ServerTest, WrongMethodAndPath_AreTheHandlersAnswer) {
   EXPECT_EQ(status_of(ask("GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n")), 404);
 }
 
-TEST_F(ServerTest, ConnectionHeader_DecidesWhetherItIsKept) {
+TEST_P(ServerTest, ConnectionHeader_DecidesWhetherItIsKept) {
   start();
   const std::pair<const char*, bool> cases[] = {
       {"GET /info HTTP/1.1\r\nHost: x\r\n\r\n", true},
@@ -437,7 +339,7 @@ TEST_F(ServerTest, ConnectionHeader_DecidesWhetherItIsKept) {
   }
 }
 
-TEST_F(ServerTest, ExpectContinue_IsAnsweredBeforeTheBody) {
+TEST_P(ServerTest, ExpectContinue_IsAnsweredBeforeTheBody) {
   start();
   auto peer = world.dial(80);
   constexpr std::string_view kHead =
@@ -450,14 +352,14 @@ TEST_F(ServerTest, ExpectContinue_IsAnsweredBeforeTheBody) {
             "HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n");
 }
 
-TEST_F(ServerTest, ExpectContinueForTooMuch_IsRefusedAtOnce) {
+TEST_P(ServerTest, ExpectContinueForTooMuch_IsRefusedAtOnce) {
   start();
   const std::string answer =
       ask("POST /tiny HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 11\r\n\r\n");
   EXPECT_EQ(status_of(answer), 413);
 }
 
-TEST_F(ServerTest, BodyOverTheLimit_Is413JsonAndClosed) {
+TEST_P(ServerTest, BodyOverTheLimit_Is413JsonAndClosed) {
   start();
   const std::string head = "POST /tiny HTTP/1.1\r\nHost: x\r\n";
   const std::string ok[] = {head + "Content-Length: 10\r\n\r\n0123456789",
@@ -487,7 +389,7 @@ TEST_F(ServerTest, BodyOverTheLimit_Is413JsonAndClosed) {
 
 // The client may still be sending: a close would be a reset, and the reset would overtake the
 // answer.
-TEST_F(ServerTest, RefusedBody_IsReadAwayForAWhileSoThatTheAnswerArrives) {
+TEST_P(ServerTest, RefusedBody_IsReadAwayForAWhileSoThatTheAnswerArrives) {
   start();
   auto peer = world.dial(80);
   EXPECT_EQ(status_of(exchange(peer,
@@ -507,7 +409,7 @@ TEST_F(ServerTest, RefusedBody_IsReadAwayForAWhileSoThatTheAnswerArrives) {
 }
 
 // A client that sends all of its body before it looks for an answer must get to read that answer.
-TEST_F(ServerTest, LargeRefusedBody_IsReadAwayWholeBeforeTheClose) {
+TEST_P(ServerTest, LargeRefusedBody_IsReadAwayWholeBeforeTheClose) {
   start();
   const std::string piece(1 << 20, 'x');
   for (const std::string_view route : {"/tiny", "/large"}) {
@@ -527,12 +429,14 @@ TEST_F(ServerTest, LargeRefusedBody_IsReadAwayWholeBeforeTheClose) {
   }
 }
 
-TEST_F(ServerTest, RefusedBodyWithoutEnd_IsCutOff) {
+TEST_P(ServerTest, RefusedBodyWithoutEnd_IsCutOff) {
   start();
   const std::string piece(1 << 20, 'x');
   for (const bool fast : {true, false}) {
     auto peer = world.dial(80);
     peer.send("POST /tiny HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999999\r\n\r\n");
+    world.poll();
+    ASSERT_EQ(server->stats().connections, 1u);
     for (int i = 0; i < 80 && server->stats().connections > 0; ++i) {
       peer.send(fast ? std::string_view(piece) : std::string_view("x"));
       world.run_for(fast ? milliseconds(1) : milliseconds(1000));
@@ -541,7 +445,7 @@ TEST_F(ServerTest, RefusedBodyWithoutEnd_IsCutOff) {
   }
 }
 
-TEST_F(ServerTest, HandlerThatRefusesLargeItself_IsCalledWithTheFlag) {
+TEST_P(ServerTest, HandlerThatRefusesLargeItself_IsCalledWithTheFlag) {
   start();
   auto peer = world.dial(80);
   for (const char* body : {"Content-Length: 11\r\n\r\n01234567890",
@@ -561,7 +465,7 @@ TEST_F(ServerTest, HandlerThatRefusesLargeItself_IsCalledWithTheFlag) {
   EXPECT_FALSE(last.body_too_large);
 }
 
-TEST_F(ServerTest, HeadersOverTheLimit_Are431) {
+TEST_P(ServerTest, HeadersOverTheLimit_Are431) {
   ServerOptions options;
   options.header_bytes_max = 8192;
   start(options);
@@ -585,7 +489,7 @@ TEST_F(ServerTest, HeadersOverTheLimit_Are431) {
   EXPECT_EQ(status_of(answer), 431);
 }
 
-TEST_F(ServerTest, LargeHead_FitsAndTheNextConnectionStartsSmall) {
+TEST_P(ServerTest, LargeHead_FitsAndTheNextConnectionStartsSmall) {
   start();
   auto peer = world.dial(80);
   const std::string value(60'000, 'v');
@@ -595,7 +499,7 @@ TEST_F(ServerTest, LargeHead_FitsAndTheNextConnectionStartsSmall) {
   EXPECT_EQ(exchange(peer, kInfoRequest), kInfoAnswer);
 }
 
-TEST_F(ServerTest, EndlessChunkHeader_IsRefused) {
+TEST_P(ServerTest, EndlessChunkHeader_IsRefused) {
   start();
   auto peer = world.dial(80);
   exchange(peer, "POST /echo HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n5;");
@@ -604,7 +508,7 @@ TEST_F(ServerTest, EndlessChunkHeader_IsRefused) {
   EXPECT_EQ(status_of(answer), 400);
 }
 
-TEST_F(ServerTest, BodiesTogetherOverTheLimit_Are503) {
+TEST_P(ServerTest, BodiesTogetherOverTheLimit_Are503) {
   ServerOptions options;
   options.buffered_bytes_max = 250'000;
   start(options);
@@ -628,7 +532,7 @@ TEST_F(ServerTest, BodiesTogetherOverTheLimit_Are503) {
 }
 
 // Twenty bulk loads that never end hold less than all, so that ordinary messages go on.
-TEST_F(ServerTest, ManyLargeBodies_LeaveRoomForSmallOnes) {
+TEST_P(ServerTest, ManyLargeBodies_LeaveRoomForSmallOnes) {
   ServerOptions options;
   options.buffered_bytes_max = 10 << 20;
   start(options);
@@ -645,7 +549,7 @@ TEST_F(ServerTest, ManyLargeBodies_LeaveRoomForSmallOnes) {
   EXPECT_EQ(status_of(answer), 200) << answer;
 }
 
-TEST_F(ServerTest, HandlerThatThrows_Is500AndLogged) {
+TEST_P(ServerTest, HandlerThatThrows_Is500AndLogged) {
   start();
   auto peer = world.dial(80);
   EXPECT_EQ(exchange(peer, "GET /throw HTTP/1.1\r\nHost: x\r\n\r\n"),
@@ -657,7 +561,7 @@ TEST_F(ServerTest, HandlerThatThrows_Is500AndLogged) {
 
 // ---- time-outs --------------------------------------------------------------------------------
 
-TEST_F(ServerTest, SilentConnection_IsClosedAfterTheReadTimeout) {
+TEST_P(ServerTest, SilentConnection_IsClosedAfterTheReadTimeout) {
   start();
   auto peer = world.dial(80);
   world.run_for(seconds(9));
@@ -667,7 +571,7 @@ TEST_F(ServerTest, SilentConnection_IsClosedAfterTheReadTimeout) {
   EXPECT_EQ(server->stats().timed_out, 1u);
 }
 
-TEST_F(ServerTest, IdleConnection_IsClosedAfterTheIdleTimeout) {
+TEST_P(ServerTest, IdleConnection_IsClosedAfterTheIdleTimeout) {
   start();
   auto peer = world.dial(80);
   exchange(peer, kInfoRequest);
@@ -681,7 +585,7 @@ TEST_F(ServerTest, IdleConnection_IsClosedAfterTheIdleTimeout) {
 }
 
 // One byte a second keeps the connection busy but ends no request.
-TEST_F(ServerTest, SlowHead_IsCutOffByTheReadTimeout) {
+TEST_P(ServerTest, SlowHead_IsCutOffByTheReadTimeout) {
   start();
   auto peer = world.dial(80);
   exchange(peer, kInfoRequest);
@@ -713,7 +617,7 @@ std::string without_continue(std::string answer) {
   return answer;
 }
 
-TEST_F(ServerTest, BodyThatIsLate_Is400AndClosed) {
+TEST_P(ServerTest, BodyThatIsLate_Is400AndClosed) {
   start();
   for (const std::string_view request : kUnfinished) {
     auto peer = world.dial(80);
@@ -735,7 +639,7 @@ TEST_F(ServerTest, BodyThatIsLate_Is400AndClosed) {
 }
 
 // As when a proxy gives up on its own client.
-TEST_F(ServerTest, BodyThatIsCutShort_Is400AndClosed) {
+TEST_P(ServerTest, BodyThatIsCutShort_Is400AndClosed) {
   start();
   for (const std::string_view request : kUnfinished) {
     auto peer = world.dial(80);
@@ -755,7 +659,7 @@ TEST_F(ServerTest, BodyThatIsCutShort_Is400AndClosed) {
   EXPECT_EQ(handled, 0);
 }
 
-TEST_F(ServerTest, PeerThatResetsWithinABody_LeavesNothingBehind) {
+TEST_P(ServerTest, PeerThatResetsWithinABody_LeavesNothingBehind) {
   start();
   for (const std::string_view request : kUnfinished) {
     auto peer = world.dial(80);
@@ -767,7 +671,7 @@ TEST_F(ServerTest, PeerThatResetsWithinABody_LeavesNothingBehind) {
   }
 }
 
-TEST_F(ServerTest, StopWithinABody_Ends) {
+TEST_P(ServerTest, StopWithinABody_Ends) {
   start();
   auto peer = world.dial(80);
   exchange(peer, kUnfinished[1]);
@@ -776,7 +680,7 @@ TEST_F(ServerTest, StopWithinABody_Ends) {
   EXPECT_EQ(server->stats().buffered_bytes, 0u);
 }
 
-TEST_F(ServerTest, PeerThatReadsNothing_IsCutOffByTheWriteTimeout) {
+TEST_P(ServerTest, PeerThatReadsNothing_IsCutOffByTheWriteTimeout) {
   start();
   auto peer = world.dial(80);
   peer.from->window = 10;
@@ -788,7 +692,7 @@ TEST_F(ServerTest, PeerThatReadsNothing_IsCutOffByTheWriteTimeout) {
   EXPECT_EQ(server->stats().timed_out, 1u);
 }
 
-TEST_F(ServerTest, SlowReader_GetsTheWholeAnswer) {
+TEST_P(ServerTest, SlowReader_GetsTheWholeAnswer) {
   start();
   auto peer = world.dial(80);
   peer.from->window = 7;
@@ -801,7 +705,7 @@ TEST_F(ServerTest, SlowReader_GetsTheWholeAnswer) {
   EXPECT_EQ(answer, kInfoAnswer);
 }
 
-TEST_F(ServerTest, SlowHandler_IsNotTimedOut) {
+TEST_P(ServerTest, SlowHandler_IsNotTimedOut) {
   start();
   auto peer = world.dial(80);
   exchange(peer, "GET /wait HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -813,7 +717,7 @@ TEST_F(ServerTest, SlowHandler_IsNotTimedOut) {
   EXPECT_EQ(server->stats().requests, 0u);
 }
 
-TEST_F(ServerTest, NoConnections_NoTimer) {
+TEST_P(ServerTest, NoConnections_NoTimer) {
   start();
   {
     auto peer = world.dial(80);
@@ -826,7 +730,7 @@ TEST_F(ServerTest, NoConnections_NoTimer) {
 
 // ---- client gone ------------------------------------------------------------------------------
 
-TEST_F(ServerTest, ClientGoneDuringAWatchedHandler_CancelsIt) {
+TEST_P(ServerTest, ClientGoneDuringAWatchedHandler_CancelsIt) {
   start();
   for (const bool reset : {false, true}) {
     auto peer = world.dial(80);
@@ -843,7 +747,7 @@ TEST_F(ServerTest, ClientGoneDuringAWatchedHandler_CancelsIt) {
   EXPECT_EQ(server->stats().served, 0u);
 }
 
-TEST_F(ServerTest, ClientGoneDuringAnUnwatchedHandler_LetsItFinish) {
+TEST_P(ServerTest, ClientGoneDuringAnUnwatchedHandler_LetsItFinish) {
   start();
   for (const bool behind_a_watched_one : {false, true}) {
     auto peer = world.dial(80);
@@ -861,7 +765,18 @@ TEST_F(ServerTest, ClientGoneDuringAnUnwatchedHandler_LetsItFinish) {
   }
 }
 
-TEST_F(ServerTest, WatchedHandlerThatAnswers_LeavesTheConnectionInOrder) {
+// Otherwise, such a client would lease messages and never receive them.
+TEST_P(ServerTest, HalfCloseAfterAWatchedRequestThatNeedsNoWait_GetsTheResponse) {
+  start();
+  auto peer = world.dial(80);
+  peer.send("GET /watched/info HTTP/1.1\r\nHost: x\r\n\r\n");
+  peer.shutdown();
+  world.poll();
+  EXPECT_EQ(peer.take(), kInfoAnswer);
+  EXPECT_EQ(server->stats().connections, 0u);
+}
+
+TEST_P(ServerTest, WatchedHandlerThatAnswers_LeavesTheConnectionInOrder) {
   start();
   auto peer = world.dial(80);
   for (int i = 0; i < 3; ++i) {
@@ -877,7 +792,7 @@ TEST_F(ServerTest, WatchedHandlerThatAnswers_LeavesTheConnectionInOrder) {
   }
 }
 
-TEST_F(ServerTest, RequestPipelinedBehindAWatchedOne_IsAnsweredAfterIt) {
+TEST_P(ServerTest, RequestPipelinedBehindAWatchedOne_IsAnsweredAfterIt) {
   start();
   auto peer = world.dial(80);
   exchange(peer, "GET /watched HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -893,7 +808,7 @@ TEST_F(ServerTest, RequestPipelinedBehindAWatchedOne_IsAnsweredAfterIt) {
 
 // ---- many connections, and the end ------------------------------------------------------------
 
-TEST_F(ServerTest, ConnectionsOverTheCap_Are503AndClosed) {
+TEST_P(ServerTest, ConnectionsOverTheCap_Are503AndClosed) {
   ServerOptions options;
   options.connections_max = 2;
   start(options);
@@ -915,7 +830,7 @@ TEST_F(ServerTest, ConnectionsOverTheCap_Are503AndClosed) {
   EXPECT_EQ(exchange(b, kInfoRequest), kInfoAnswer);
 }
 
-TEST_F(ServerTest, FloodOverTheCap_IsClosedWithoutAWord) {
+TEST_P(ServerTest, FloodOverTheCap_IsClosedWithoutAWord) {
   ServerOptions options;
   options.connections_max = 2;
   start(options);
@@ -928,7 +843,7 @@ TEST_F(ServerTest, FloodOverTheCap_IsClosedWithoutAWord) {
   EXPECT_EQ(server->stats().connections, 0u);
 }
 
-TEST_F(ServerTest, AcceptThatFails_IsTriedAgain) {
+TEST_P(ServerTest, AcceptThatFails_IsTriedAgain) {
   start();
   world.next_accept_error = asio::error::no_descriptors;
   EXPECT_EQ(ask(kInfoRequest), kInfoAnswer);  // the accept that was out
@@ -939,7 +854,7 @@ TEST_F(ServerTest, AcceptThatFails_IsTriedAgain) {
   EXPECT_EQ(server->stats().accept_errors, 1u);
 }
 
-TEST_F(ServerTest, Stop_ClosesIdleAndFinishesBusyConnections) {
+TEST_P(ServerTest, Stop_ClosesIdleAndFinishesBusyConnections) {
   start();
   auto idle = world.dial(80), busy = world.dial(80), silent = world.dial(80);
   exchange(idle, kInfoRequest);
@@ -967,7 +882,7 @@ TEST_F(ServerTest, Stop_ClosesIdleAndFinishesBusyConnections) {
   EXPECT_TRUE(world.run(group.stop()));
 }
 
-TEST_F(ServerTest, StopWithAHandlerThatDoesNotEnd_CancelsItAfterTheGrace) {
+TEST_P(ServerTest, StopWithAHandlerThatDoesNotEnd_CancelsItAfterTheGrace) {
   start();
   auto peer = world.dial(80), watched = world.dial(80);
   exchange(peer, "GET /wait HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -981,7 +896,7 @@ TEST_F(ServerTest, StopWithAHandlerThatDoesNotEnd_CancelsItAfterTheGrace) {
   EXPECT_TRUE(world.run(server->stop(seconds(10))));  // idempotent
 }
 
-TEST_F(ServerTest, ServerThatDiesInTheMiddle_LeavesNothingBehind) {
+TEST_P(ServerTest, ServerThatDiesInTheMiddle_LeavesNothingBehind) {
   start();
   auto a = world.dial(80), b = world.dial(80), c = world.dial(80), d = world.dial(80);
   exchange(a, "GET /watched HTTP/1.1\r\nHost: x\r\n\r\n");

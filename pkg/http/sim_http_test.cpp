@@ -1,13 +1,14 @@
 // Tests the server and client over the simulated network, with split reads, partial writes, resets,
 // blocked links and server restarts. Each response must match its request byte for byte, a
 // non-repeatable request must reach a handler at most once, and every request must succeed once the
-// faults have stopped.
+// faults have stopped. With odd seeds, the server has I/O loops.
 #include <map>
 #include <set>
 
 #include <gtest/gtest.h>
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"
+#include "pkg/env/io_loops.h"
 #include "pkg/http/client.h"
 #include "pkg/http/server.h"
 #include "pkg/sim/machine.h"
@@ -24,11 +25,12 @@ struct World {
   std::uint64_t next_id = 0;
   std::vector<std::string> wrong;
   bool calm = false;
+  bool io_loops = false;
 };
 
 class ServerNode {
  public:
-  ServerNode(Env& env, World& world) : env_(env), world_(world), event_(env) {
+  ServerNode(Env& env, World& world) : env_(env), world_(world), loops_(env, 3), event_(env) {
     router_.add("POST /echo/{id}", 1);
     router_.add("GET /echo/{id}", 1);
     RouteOptions poll;
@@ -38,6 +40,7 @@ class ServerNode {
     options.read_timeout = seconds(2);
     options.write_timeout = seconds(2);
     options.idle_timeout = seconds(3);
+    if (world.io_loops) options.io_loops = &loops_;
     server_ = std::make_unique<Server>(env, options, admit_with(router_),
                                        [this](Request r) { return handle(*this, std::move(r)); });
     auto listening = server_->listen(Endpoint{"", 80});
@@ -61,6 +64,7 @@ class ServerNode {
 
   Env& env_;
   World& world_;
+  SharedIoLoops loops_;
   Router router_;
   Event event_;
   std::unique_ptr<Server> server_;
@@ -130,6 +134,7 @@ struct Counts {
 
 std::uint64_t run_seed(std::uint64_t seed, Counts& counts) {
   World world;
+  world.io_loops = seed % 2 == 1;
   sim::Sim sim(seed);
   sim::SimNet net(sim);
   sim::Machine server(sim, net, 0, "server"), client(sim, net, 1, "client");
@@ -201,7 +206,8 @@ TEST(SimHttp, FaultsOfEveryKind_NeverMixUpAnswersOrRepeatPosts) {
 
 TEST(SimHttp, SameSeed_SameRun) {
   Counts counts;
-  EXPECT_EQ(run_seed(7, counts), run_seed(7, counts));
+  for (const std::uint64_t seed : {6u, 7u})
+    EXPECT_EQ(run_seed(seed, counts), run_seed(seed, counts));
 }
 
 }  // namespace

@@ -75,6 +75,11 @@ void Cluster::make_node(std::size_t i, std::uint16_t http_port, const std::strin
   broker.env.try_emplace("NARAD_CLUSTER_SECRET", kSecret);
   // Forming takes some rounds of it; nothing else is faster than it is for everybody.
   if (options_.testing) broker.env.try_emplace("NARAD_TIMING_JOIN_RETRY", "500ms");
+  // Tests cover both ways of serving clients. Benchmarks and other releases keep their default.
+  const bool in_test = ::testing::UnitTest::GetInstance()->current_test_info() != nullptr;
+  if (in_test && options_.binary.empty()) {
+    broker.env.try_emplace("NARAD_HTTP_IO_THREADS", i == 0 ? "2" : "0");
+  }
   broker.addr = cat("127.0.0.1:", http_port);
   if (options_.network != nullptr) {
     broker.wrapper = options_.network->inside(i);

@@ -30,7 +30,8 @@ struct ClusterOptions {
   bool through_relay = false;  // they reach each other at Network::relay_address() only
 };
 
-// Nodes are named "n0", "n1", … and keep their ports across restarts.
+// Nodes are named "n0", "n1", … and keep their ports across restarts. In a test, n0 has two I/O
+// threads and the others have none.
 class Cluster {
  public:
   explicit Cluster(ClusterOptions options);

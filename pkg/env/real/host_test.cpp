@@ -1,5 +1,6 @@
-// Tests of what the process learns from its host: the cgroup's limit and systemd's variables.
+// Tests of what the process learns from its host: the cgroup's limits and systemd's variables.
 #include <gtest/gtest.h>
+#include <sched.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -7,14 +8,15 @@
 #include <map>
 
 #include "pkg/env/net.h"
-#include "pkg/env/real/memory_limit.h"
+#include "pkg/env/real/cgroup.h"
 #include "pkg/env/real/service_manager.h"
 
 namespace narad {
 namespace {
 
 std::optional<std::uint64_t> limit_with(const std::string& cgroup,
-                                        const std::map<std::string, std::string>& files) {
+                                        const std::map<std::string, std::string>& files,
+                                        decltype(&cgroup_memory_limit) find = cgroup_memory_limit) {
   const auto root = std::filesystem::temp_directory_path() / cat("narad-cgroup-", ::getpid());
   std::filesystem::create_directories(root / "proc/self");
   std::ofstream(root / "proc/self/cgroup") << cgroup;
@@ -23,7 +25,7 @@ std::optional<std::uint64_t> limit_with(const std::string& cgroup,
     std::filesystem::create_directories(path.parent_path());
     std::ofstream(path) << content << "\n";
   }
-  const auto limit = cgroup_memory_limit(root);
+  const auto limit = find(root);
   std::filesystem::remove_all(root);
   return limit;
 }
@@ -41,6 +43,47 @@ TEST(MemoryLimit, Version1_IsFoundInAContainerToo) {
   EXPECT_EQ(limit_with(groups, {{"memory/docker/1/memory.limit_in_bytes", "9223372036854771712"}}),
             std::nullopt);
   EXPECT_EQ(limit_with("nonsense\n", {}), std::nullopt);
+}
+
+std::optional<std::uint64_t> cores_with(const std::string& cgroup,
+                                        const std::map<std::string, std::string>& files) {
+  return limit_with(cgroup, files, cgroup_cpu_limit);
+}
+
+TEST(CpuLimit, Version2_IsTheLowestQuotaRoundedUp) {
+  EXPECT_EQ(cores_with("0::/\n", {{"cpu.max", "400000 100000"}}), 4U);
+  EXPECT_EQ(cores_with("0::/\n", {{"cpu.max", "250000 100000"}}), 3U);
+  EXPECT_EQ(cores_with("0::/\n", {{"cpu.max", "1000 100000"}}), 1U);
+  EXPECT_EQ(cores_with("0::/a/b\n", {{"a/b/cpu.max", "max 100000"},
+                                     {"a/cpu.max", "100000 50000"},
+                                     {"cpu.max", "800000 100000"}}),
+            2U);
+}
+
+TEST(CpuLimit, Version1_IsFoundAmongSeveralControllers) {
+  const std::map<std::string, std::string> files{{"cpu/cpu.cfs_quota_us", "150000"},
+                                                 {"cpu/cpu.cfs_period_us", "100000"}};
+  EXPECT_EQ(cores_with("5:cpuacct,cpu:/docker/1\n0::/\n", files), 2U);
+  EXPECT_EQ(cores_with("5:cpuset:/docker/1\n4:cpuacct:/docker/1\n", files), std::nullopt);
+}
+
+TEST(CpuLimit, UnlimitedOrMalformedQuota_IsNoLimit) {
+  for (const char* quota : {"max 100000", "100000", "100000 0", "many 100000", ""}) {
+    EXPECT_EQ(cores_with("0::/\n", {{"cpu.max", quota}}), std::nullopt) << quota;
+  }
+  EXPECT_EQ(cores_with("5:cpu:/\n",
+                       {{"cpu/cpu.cfs_quota_us", "-1"}, {"cpu/cpu.cfs_period_us", "100000"}}),
+            std::nullopt);
+}
+
+TEST(UsableCores, AffinityToOneCore_IsOne) {
+  cpu_set_t before, one;
+  ASSERT_EQ(::sched_getaffinity(0, sizeof before, &before), 0);
+  CPU_ZERO(&one);
+  CPU_SET(::sched_getcpu(), &one);
+  ASSERT_EQ(::sched_setaffinity(0, sizeof one, &one), 0);
+  EXPECT_EQ(usable_cores(), 1U);
+  ASSERT_EQ(::sched_setaffinity(0, sizeof before, &before), 0);
 }
 
 TEST(ServiceManager, Watchdog_AppliesOnlyToTheNamedProcess) {
