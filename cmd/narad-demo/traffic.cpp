@@ -119,19 +119,24 @@ Task<void> Traffic::produce() {
 
 Task<void> Traffic::consume(std::string topic) {
   client::ConsumeOptions options;
-  options.wait = kPoll;
   Book* book = topic == kReplica ? &replica_book_ : &book_;
+  std::vector<std::string> unacked;
   for (;;) {
-    auto messages = co_await anyone().consume(topic, options);
-    if (!messages) {
-      co_await sleep_for(env_, kRetryPause);
-      continue;
-    }
-    for (const client::Received& m : messages.value()) {
+    // A request with acks does not wait, so that they are counted at once.
+    options.wait = unacked.empty() ? kPoll : Nanos(0);
+    const client::Consumed got =
+        co_await anyone().ack_and_consume(topic, std::exchange(unacked, {}), options);
+    if (topic != kReplica) acked_ += got.acks.size() - got.failed_acks().size();
+    if (!got.acks.empty()) progress_.notify_all();
+    for (std::size_t i = 0; got.messages && i < got.messages.value().size(); ++i) {
+      const client::Received& m = got.messages.value()[i];
       last_delivery_ = env_.clock.mono();
       book->delivered(m.topic, m.key, m.payload, m.partition.value(), m.offset.value());
-      co_await ack(topic, m.receipt_handle);
+      unacked.push_back(m.receipt_handle);
     }
+    const std::vector<std::string> again = got.acks_to_retry();
+    for (const std::string& handle : again) co_await ack(topic, handle);
+    if (!got.messages) co_await sleep_for(env_, kRetryPause);
   }
 }
 

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "cmd/narad/commands.h"
 #include "cmd/narad/format.h"
@@ -205,15 +206,15 @@ class Bench {
     return env_.clock.mono() - last_delivery_ > kVerifyTimeout;
   }
 
-  Task<void> settle(std::vector<client::Received> messages) {
+  // Acks with a request of its own.
+  Task<void> settle(std::vector<std::string> handles) {
+    const std::size_t count = handles.size();
     std::uint64_t acked = 0;
-    if (messages.size() == 1) {
-      auto done = co_await session_.client.ack(settings_.topic, messages[0].receipt_handle);
+    if (count == 1) {
+      auto done = co_await session_.client.ack(settings_.topic, handles[0]);
       if (done) ++acked;
       if (!done) consumed_.note(done.error());
     } else {
-      std::vector<std::string> handles;
-      for (client::Received& m : messages) handles.push_back(std::move(m.receipt_handle));
       auto results = co_await session_.client.settle(settings_.topic, client::AckMode::ack,
                                                      std::move(handles));
       if (!results) consumed_.note(results.error());
@@ -222,16 +223,27 @@ class Bench {
       }
     }
     consumed_.ok += acked;
-    consumed_.failed += messages.size() - acked;
+    consumed_.failed += count - acked;
+    last_delivery_ = env_.clock.mono();
   }
 
   Task<void> consume_worker() {
     client::ConsumeOptions options;
     options.max = static_cast<std::uint32_t>(settings_.batch);
-    options.wait = kPoll;
+    std::vector<std::string> unacked;
     for (int empty = 0; !enough(empty);) {
       Nanos begin = env_.clock.mono();
-      auto messages = co_await session_.client.consume(settings_.topic, options);
+      // A request with acks does not wait, so that the measured time ends with the last ack.
+      const bool polls = unacked.empty();
+      options.wait = polls ? kPoll : Nanos(0);
+      client::Consumed got = co_await session_.client.ack_and_consume(
+          settings_.topic, std::exchange(unacked, {}), options);
+      const Nanos came = env_.clock.mono();
+      std::vector<std::string> failed = got.failed_acks();
+      consumed_.ok += got.acks.size() - failed.size();
+      if (!polls) last_delivery_ = came;
+      if (!failed.empty()) co_await settle(std::move(failed));
+      auto& messages = got.messages;
       // The server may limit the consumes that one user has in flight. This worker then waits for
       // the others.
       if (!messages && messages.error().code() == Errc::busy &&
@@ -245,21 +257,20 @@ class Bench {
         co_await sleep_for(env_, seconds(1));
         continue;
       }
-      const Nanos came = env_.clock.mono();
       std::vector<client::Received> ours = std::move(messages).value();
       if (settings_.verify) keep_ours(ours);
       // A poll with only other producers' messages counts as empty, so the run ends however many
       // arrive.
       if (ours.empty()) {
-        ++empty;
+        if (polls) ++empty;
         continue;
       }
       empty = 0;
-      last_delivery_ = came;
+      last_delivery_ = std::max(last_delivery_, came);
       consumed_.latency.record(came - begin);
-      co_await settle(std::move(ours));
-      last_delivery_ = env_.clock.mono();
+      for (client::Received& m : ours) unacked.push_back(std::move(m.receipt_handle));
     }
+    if (!unacked.empty()) co_await settle(std::move(unacked));
   }
 
   Session& session_;

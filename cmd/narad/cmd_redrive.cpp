@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "cmd/narad/commands.h"
 #include "cmd/narad/format.h"
@@ -50,6 +51,7 @@ class Redrive {
       if (!p.available()) problem(unavailable_text(from_, p));
       if (!p.available() || !ended || first_unacked(p) >= p.high_watermark) continue;
       ended = co_await move_partition(p);
+      if (Result<void> acked = co_await ack(); !acked) ended = std::move(acked);
       co_await release();
     }
     if (!ended) {
@@ -95,6 +97,10 @@ class Redrive {
       if (interrupt_requested()) co_return Error(Errc::unavailable, "interrupted");
       // Lease as few newer messages as possible, because each lease counts as a delivery.
       const std::uint64_t left = next < end ? end.value() - next.value() : 1;
+      // The next lease carries the acks, unless its size depends on how many of them fail.
+      if (left < kBatchMessagesMax || to_ack_.size() > kBatchMessagesMax) {
+        NARAD_CO_TRY(co_await ack());
+      }
       const std::uint64_t wanted = left + held_.size() + copied_.size();
       NARAD_CO_TRY(auto leased, co_await lease(p.index, std::min(wanted, kBatchMessagesMax)));
       std::vector<Received> batch, copied;
@@ -112,7 +118,7 @@ class Redrive {
       }
       more = !newer && !batch.empty();
       const Result<void> sent = co_await copy(std::move(batch), copied);
-      NARAD_CO_TRY(co_await ack(std::move(copied)));
+      queue_acks(std::move(copied));
       if (!sent) co_return sent;
       show_progress();
     }
@@ -124,8 +130,10 @@ class Redrive {
     options.max = static_cast<std::uint32_t>(max);
     options.partition = partition;
     for (int failures = 1;; ++failures) {
-      auto leased = co_await s_.client.consume(from_, options);
-      if (leased) co_return leased;
+      client::Consumed got = co_await s_.client.ack_and_consume(from_, handles_to_ack(), options);
+      note_acks(got.acks);
+      Result<std::vector<Received>>& leased = got.messages;
+      if (leased) co_return std::move(leased);
       if (co_await try_again(leased.error(), failures)) continue;
       co_return leased.error().with_context(cat("consume from ", from_));
     }
@@ -182,25 +190,42 @@ class Redrive {
                               m.offset, ": ", why.substr(prefix)));
   }
 
-  // Acks messages that have been copied. The proof is the broker's acceptance of each copy.
-  Task<Result<void>> ack(std::vector<Received> messages) {
-    if (messages.empty()) co_return ok();
-    std::vector<std::string> handles;
-    for (const Received& m : messages) {
-      handles.push_back(m.receipt_handle);
+  // Queues the acks of messages that have been copied. The proof is the broker's acceptance of each
+  // copy.
+  void queue_acks(std::vector<Received> messages) {
+    for (Received& m : messages) {
       held_.erase(m.offset);
       copied_.insert(m.offset);
+      to_ack_.emplace_back(m.offset, std::move(m.receipt_handle));
     }
+  }
+
+  std::vector<std::string> handles_to_ack() const {
+    std::vector<std::string> handles;
+    for (const auto& [offset, handle] : to_ack_) handles.push_back(handle);
+    return handles;
+  }
+
+  // Takes the results of the queued acks. An ack without a result stays queued.
+  void note_acks(const std::vector<client::AckResult>& results) {
+    auto sent = std::exchange(to_ack_, {});
+    for (std::size_t i = 0; i < std::min(sent.size(), results.size()); ++i) {
+      const client::AckResult& result = results[i];
+      if (result.status == 204 || result.code == client::kAlreadyAcked)
+        copied_.erase(sent[i].first);
+      if (result.status == 0) to_ack_.push_back(std::move(sent[i]));
+    }
+  }
+
+  // Sends the queued acks in a request of their own, and empties the queue.
+  Task<Result<void>> ack() {
+    if (to_ack_.empty()) co_return ok();
     for (int failures = 1;; ++failures) {
-      const auto results = co_await s_.client.settle(from_, client::AckMode::ack, handles);
+      const auto results = co_await s_.client.settle(from_, client::AckMode::ack, handles_to_ack());
       if (!results && co_await try_again(results.error(), failures)) continue;
+      if (results) note_acks(results.value());
+      to_ack_.clear();
       if (!results) co_return results.error().with_context(cat("ack in ", from_));
-      for (std::size_t i = 0; i < std::min(messages.size(), results.value().size()); ++i) {
-        const client::AckResult& result = results.value()[i];
-        if (result.status == 204 || result.code == client::kAlreadyAcked) {
-          copied_.erase(messages[i].offset);
-        }
-      }
       co_return ok();
     }
   }
@@ -262,6 +287,7 @@ class Redrive {
   const std::string from_, to_;
   std::map<Offset, std::string> held_;  // handles of the partition's leased, uncopied messages
   std::set<Offset> copied_;             // the partition's messages that are copied but not acked
+  std::vector<std::pair<Offset, std::string>> to_ack_;  // those of them with an ack to send
   std::uint64_t moved_ = 0;
   std::uint64_t refused_ = 0;
   bool incomplete_ = false;

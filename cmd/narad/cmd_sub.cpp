@@ -21,6 +21,7 @@ constexpr Nanos kErrorPauseMax = seconds(10);
 constexpr Nanos kPeekPause = milliseconds(400);
 constexpr int kPeekPerSweep = 100;
 constexpr int kAckTries = 5;
+constexpr Nanos kAckAfterInterruptMax = seconds(3);
 
 Error refuse(std::string_view text) { return {Errc::invalid_argument, std::string(text)}; }
 
@@ -90,26 +91,34 @@ class RetryBackoff {
 };
 
 // Retries a few times: the message was already printed, so a lost ack would cause a duplicate.
-Task<void> ack(Session& s, const client::Received& m) {
+Task<void> ack(Session& s, std::string handle) {
   for (int attempt = 1;; ++attempt) {
-    auto done = co_await s.client.ack(s.args.operand(0), m.receipt_handle);
+    auto done = co_await s.client.ack(s.args.operand(0), handle);
     if (done) co_return;
     // A lost lease is reported, because the message will be delivered again.
     const bool lease_lost = client::gone_code(done.error()) == client::kLeaseLost;
     if (done.error().code() == Errc::gone && !lease_lost) co_return;
     if (attempt == kAckTries || !is_retryable(done.error())) {
-      complain(s.terminal, cat("ack ", m.receipt_handle, ": ", done.error().text()));
+      complain(s.terminal, cat("ack ", handle, ": ", done.error().text()));
       co_return;
     }
     co_await sleep_for(s.env, milliseconds(200) * attempt);
   }
 }
 
+// The receipt handles of printed messages whose acks are not confirmed yet.
+using Unacked = std::vector<std::string>;
+
+// Acks with separate requests, whose errors have the text to report. If the task is cancelled,
+// `unacked` keeps the handles that are not finished.
+Task<void> flush(Session& s, Unacked& unacked) {
+  for (; !unacked.empty(); unacked.pop_back()) co_await ack(s, unacked.back());
+}
+
 // Runs until the printer is done (ok), or until an error that retrying cannot fix. It leases one
 // message at a time, so it never takes a message that --count would not let it print.
-Task<Result<void>> consume_forever(Session& s, Printer& printer) {
+Task<Result<void>> consume_forever(Session& s, Printer& printer, Unacked& unacked) {
   client::ConsumeOptions options;
-  options.wait = kPoll;
   if (std::int64_t p = s.args.integer("partition"); p >= 0) {
     options.partition = PartitionId(static_cast<std::uint32_t>(p));
   }
@@ -118,7 +127,13 @@ Task<Result<void>> consume_forever(Session& s, Printer& printer) {
   RetryBackoff backoff(s);
   while (!printer.done()) {
     const std::uint32_t reported = unavailable;
-    auto messages = co_await s.client.consume(s.args.operand(0), options);
+    // A request with an ack does not wait, so that the ack's outcome is known at once.
+    options.wait = unacked.empty() ? kPoll : Nanos(0);
+    const client::Consumed got =
+        co_await s.client.ack_and_consume(s.args.operand(0), unacked, options);
+    unacked = got.failed_acks();
+    if (!unacked.empty()) co_await flush(s, unacked);
+    const auto& messages = got.messages;
     if (unavailable > 0 && unavailable != reported) {
       complain(s.terminal,
                cat(unavailable,
@@ -133,9 +148,10 @@ Task<Result<void>> consume_forever(Session& s, Printer& printer) {
     backoff.reset();
     for (const client::Received& m : messages.value()) {
       printer.print(m);
-      if (!s.args.flag("no-ack") && !printer.closed()) co_await ack(s, m);
+      if (!s.args.flag("no-ack") && !printer.closed()) unacked.push_back(m.receipt_handle);
     }
   }
+  co_await flush(s, unacked);
   co_return ok();
 }
 
@@ -219,9 +235,17 @@ Task<Result<void>> peek_forever(Session& s, Printer& printer, Positions position
 
 Task<void> interrupted(Session& s) { co_await next_signal(s.env); }
 
-Task<Result<int>> until_interrupted(Session& s, Printer& printer, Task<Result<void>> reading) {
+Task<Result<int>> until_interrupted(Session& s, Printer& printer, Unacked& unacked,
+                                    Task<Result<void>> reading) {
   auto interruption = interrupted(s);
   auto ended = co_await result_before(std::move(reading), std::move(interruption));
+  if (!unacked.empty()) {
+    auto flushing = flush(s, unacked);
+    (void)co_await finishes_within(s.env, kAckAfterInterruptMax, std::move(flushing));
+  }
+  for (const std::string& handle : unacked) {
+    complain(s.terminal, cat("ack ", handle, ": no response; the message may be delivered again"));
+  }
   s.terminal.err(cat(printer.count(), " message(s)\n"));
   if (ended && !*ended) co_return ended->error();
   co_return 0;
@@ -234,13 +258,14 @@ Task<Result<int>> run_sub(Session& s) {
   if (from && s.args.integer("partition") < 0) co_return refuse("--from needs --partition");
   NARAD_CO_TRY(check_format(s.args));
   Printer printer(s, static_cast<std::uint64_t>(s.args.integer("count")));
+  Unacked unacked;
   if (peek) {
     NARAD_CO_TRY(auto positions, co_await peek_start(s));
     auto reading = peek_forever(s, printer, std::move(positions));
-    co_return co_await until_interrupted(s, printer, std::move(reading));
+    co_return co_await until_interrupted(s, printer, unacked, std::move(reading));
   }
-  auto reading = consume_forever(s, printer);
-  co_return co_await until_interrupted(s, printer, std::move(reading));
+  auto reading = consume_forever(s, printer, unacked);
+  co_return co_await until_interrupted(s, printer, unacked, std::move(reading));
 }
 
 struct Range {

@@ -1,4 +1,7 @@
-// Handlers for ack, extend and nack, singly and in batches.
+// Handlers for ack, extend and nack, singly and in batches, and the acks that a consume carries.
+#include "internal/api/ack.h"
+
+#include <exception>
 #include <utility>
 
 #include "internal/api/query_fields.h"
@@ -132,6 +135,57 @@ void write_failure(json::Writer& w, Form form, const Error& error, std::string_v
   if (error.code() == Errc::gone) w.member("code", gone_code(error));
 }
 
+void log_first_internal_error(LogSink& log, std::string_view op,
+                              std::span<const Result<void>> outcomes) {
+  for (const Result<void>& outcome : outcomes) {
+    if (outcome || status_of(outcome.error().code()) != 500) continue;
+    (void)fail(log, op, outcome.error());
+    return;
+  }
+}
+
+AckOutcome outcome_of(const Result<void>& result) {
+  if (result) return AckOutcome::acked;
+  const Error error = for_contract(result.error(), true);
+  if (error.code() == Errc::unknown_outcome) return AckOutcome::unknown;
+  switch (status_of(error.code())) {
+    case 400:
+      return AckOutcome::malformed;
+    case 404:
+      return AckOutcome::topic_deleted;
+    case 410:
+      return is_already_acked(error) ? AckOutcome::already_acked : AckOutcome::lease_lost;
+    case 421:
+    case 429:
+    case 503:
+      return AckOutcome::not_applied;
+    case 502:
+      return AckOutcome::unknown;
+    default:
+      return AckOutcome::internal_error;
+  }
+}
+
+AckReport report_of(LogSink& log, std::span<const Result<void>> outcomes) {
+  AckReport report;
+  for (const Result<void>& outcome : outcomes) report.acked += outcome ? 1 : 0;
+  if (report.acked == outcomes.size()) return report;
+  for (const Result<void>& outcome : outcomes) {
+    report.outcomes += static_cast<char>(outcome_of(outcome));
+  }
+  log_first_internal_error(log, "ack", outcomes);
+  return report;
+}
+
+// A cancellation filter that records a cancellation instead of passing it on.
+struct DeferCancellation {
+  std::shared_ptr<bool> requested = std::make_shared<bool>(false);
+  asio::cancellation_type operator()(asio::cancellation_type) const {
+    *requested = true;
+    return asio::cancellation_type::none;
+  }
+};
+
 // Serves both batch forms. REQUIRES: `request` outlives the task.
 Task<http::Response> settle_each(Context& context, http::Request& request, Form form) {
   LogSink& log = context.env.log;
@@ -152,39 +206,28 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return http::error_response(404, "topic not found");
-  // A malformed handle fails on its own; the other handles are still settled.
-  std::vector<Result<void>> parsed_handles(batch.handles.size(), ok());
-  std::vector<ReceiptHandle> handles;
-  for (std::size_t i = 0; i < batch.handles.size(); ++i) {
-    auto handle = parse_receipt_handle(batch.handles[i]);
-    if (handle) {
-      handles.push_back(handle.value());
-    } else {
-      parsed_handles[i] = handle.error();
-    }
-  }
+  HandleList list;
+  list.handles.reserve(batch.handles.size());
+  for (const std::string& handle : batch.handles) list.add(handle);
   std::vector<Result<void>> outcomes;
-  if (!handles.empty()) {
+  if (!list.handles.empty()) {
     outcomes = co_await context.broker.settle_batch(name, row->topic.incarnation,
-                                                    std::move(handles), batch.how);
+                                                    std::exchange(list.handles, {}), batch.how);
   }
+  outcomes = list.with_malformed(std::move(outcomes));
   const bool contract_3 = uses_contract_3(context, request);
   const std::string_view op = op_of(batch.how.mode);
+  log_first_internal_error(log, op, outcomes);
   json::Writer w;
   w.begin_object().key("results").begin_array();
-  std::size_t next = 0;
-  bool logged = false;
   for (std::size_t i = 0; i < batch.handles.size(); ++i) {
-    const Result<void>& outcome = parsed_handles[i] ? outcomes.at(next++) : parsed_handles[i];
+    const Result<void>& outcome = outcomes.at(i);
     w.begin_object();
     if (form == Form::batch) w.member("handle", batch.handles[i]);
     if (outcome) {
       w.member("status", 204);
     } else {
       write_failure(w, form, for_contract(outcome.error(), contract_3), op);
-      if (status_of(outcome.error().code()) == 500 && !std::exchange(logged, true)) {
-        (void)fail(log, op, outcome.error());
-      }
     }
     w.end_object();
   }
@@ -193,6 +236,42 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
 }
 
 }  // namespace
+
+std::optional<http::Response> check_json_type(const http::Request& request) {
+  constexpr std::string_view kJson = "application/json";
+  const std::string_view type = request.headers.get("Content-Type").value_or(kJson);
+  // The first comparison saves an allocation for the usual spelling.
+  if (type == kJson || media_type(type) == kJson) return std::nullopt;
+  return http::error_response(415, "Content-Type must be application/json");
+}
+
+Task<AckReport> apply_acks(Context& context, const Topic& topic, HandleList list) {
+  // A Shield would cost a spawned task for each request.
+  const DeferCancellation deferred;
+  co_await asio::this_coro::reset_cancellation_state(deferred, asio::disable_cancellation());
+  AckReport report;
+  std::exception_ptr failure;
+  try {
+    if (list.size() == 1 && list.malformed.empty()) {
+      const Result<void> outcome = co_await context.broker.settle(
+          topic.name, topic.incarnation, list.handles.front(), SettleMode::ack);
+      report = report_of(context.env.log, {&outcome, 1});
+    } else {
+      std::vector<Result<void>> outcomes;
+      if (!list.handles.empty()) {
+        outcomes = co_await context.broker.settle_batch(
+            topic.name, topic.incarnation, std::exchange(list.handles, {}), SettleMode::ack);
+      }
+      report = report_of(context.env.log, list.with_malformed(std::move(outcomes)));
+    }
+  } catch (...) {
+    failure = std::current_exception();
+  }
+  co_await clear_cancellation();
+  if (failure) std::rethrow_exception(failure);
+  if (*deferred.requested) throw boost::system::system_error(asio::error::operation_aborted);
+  co_return report;
+}
 
 Task<http::Response> ack(Context& context, http::Request request) {
   LogSink& log = context.env.log;
@@ -221,10 +300,7 @@ Task<http::Response> ack(Context& context, http::Request request) {
 }
 
 Task<http::Response> ack_batch(Context& context, http::Request request) {
-  if (auto type = request.headers.get("Content-Type");
-      type && media_type(*type) != "application/json") {
-    co_return http::error_response(415, "Content-Type must be application/json");
-  }
+  if (auto refusal = check_json_type(request)) co_return std::move(*refusal);
   if (http::Query(request.query()).count("delay") > 0) {
     co_return http::error_response(400, "on this route, delay belongs in the request body");
   }

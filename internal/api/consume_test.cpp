@@ -355,5 +355,220 @@ TEST(Consume, BeyondTheInFlightLimit_Is429) {
   EXPECT_EQ(f.get("/v1/topics/t/consume?max=1000").status, 204);
 }
 
+constexpr const char* kConsume = "/v1/topics/t/consume";
+constexpr const char* kOneAck = R"({"ack":["0:1:2"]})";
+
+std::string ack_list(std::size_t count) {
+  std::string body = R"({"ack":["0:0:1")";
+  for (std::size_t i = 1; i < count; ++i) body += cat(",\"0:", i, ":1\"");
+  return body + "]}";
+}
+
+Task<void> count_settled(const FakeBroker* broker, std::size_t* count) {
+  *count = broker->settled.size();
+  co_return;
+}
+
+TEST(ConsumeWithAcks, Acks_ComeFirstAndTheResponseIsThatOfTheGet) {
+  Fixture f;
+  f.topic("t");
+  f.broker.queue.assign(2, leased(0, 3, 4, "k", "1"));
+  const std::string expected = f.get(kConsume).body;
+  std::size_t settled_before = 0;
+  f.broker.before_consume = [&] { return count_settled(&f.broker, &settled_before); };
+  const auto response = f.post(cat(kConsume, "?wait=2s"), kOneAck);
+  EXPECT_EQ(response.body, expected);
+  EXPECT_TRUE(response.no_store);
+  EXPECT_EQ(response.headers.get("X-Narad-Acked"), "1");
+  EXPECT_FALSE(response.headers.get("X-Narad-Ack-Results"));
+  ASSERT_EQ(settled_before, 1u);
+  EXPECT_EQ(to_string(f.broker.settled[0].first), "0:1:2");
+  EXPECT_EQ(f.broker.settled[0].second, SettleMode::ack);
+  EXPECT_EQ(f.broker.consumes.back().wait, std::chrono::seconds(2));
+}
+
+TEST(ConsumeWithAcks, AnyListUpToTheLimit_IsCounted) {
+  Fixture f;
+  f.topic("t");
+  const std::pair<std::string, const char*> cases[] = {
+      {"", "0"},
+      {"{}", "0"},
+      {R"({"ack":[]})", "0"},
+      {R"({ "ack": ["0:1:2", "\u0030:2:3"] })", "2"},
+      {ack_list(1000), "1000"}};
+  for (const auto& [body, acked] : cases) {
+    const auto response = f.post(kConsume, body);
+    EXPECT_EQ(response.status, 204) << body;
+    EXPECT_EQ(response.headers.get("X-Narad-Acked"), acked) << body;
+  }
+  EXPECT_EQ(f.broker.settled.size(), 1002u);
+}
+
+TEST(ConsumeWithAcks, FailedAcks_AreReportedAndOnlyThoseToRetryEndTheWait) {
+  Fixture f;
+  f.topic("t");
+  const std::pair<Error, char> cases[] = {{already_acked(), 'A'},
+                                          {lease_lost(), 'L'},
+                                          {Error(Errc::not_found, "x"), 'D'},
+                                          {Error(Errc::data_loss, "x"), 'E'},
+                                          {Error(Errc::owner_down, "x"), 'R'},
+                                          {Error(Errc::not_owner, "x"), 'R'},
+                                          {Error(Errc::unreachable, "x", kNotSentErrno), 'R'},
+                                          {Error(Errc::unreachable, "x"), 'U'}};
+  for (const auto& [error, letter] : cases) {
+    f.broker.refuse_settle.insert_or_assign("0:1:2", error);
+    const auto response = f.post(cat(kConsume, "?wait=2s"), R"({"ack":["x","0:0:1","","0:1:2"]})");
+    EXPECT_EQ(response.status, 204);
+    EXPECT_EQ(response.headers.get("X-Narad-Acked"), "1");
+    EXPECT_EQ(response.headers.get("X-Narad-Ack-Results"), cat("M.M", letter));
+    EXPECT_EQ(f.broker.consumes.back().wait == Nanos(0), letter == 'R' || letter == 'U') << letter;
+    EXPECT_EQ(f.post(kConsume, kOneAck).headers.get("X-Narad-Ack-Results"), cat(letter));
+  }
+}
+
+TEST(ConsumeWithAcks, RefusedRequest_AcksAndLeasesNothing) {
+  Fixture f;
+  f.topic("t");
+  const auto refused = [&](const std::string& target, const std::string& body) {
+    const auto response = f.post(target, body);
+    EXPECT_FALSE(response.headers.get("X-Narad-Acked")) << target << body;
+    return response.status;
+  };
+  for (const char* query : {"?max=0", "?partition=99", "?offset=1", "?partition=0&offset=1&max=2",
+                            "?extend=0", "?nack", "?ack=0:1:2", "?receipt_handle=0:1:2"}) {
+    EXPECT_EQ(refused(cat(kConsume, query), kOneAck), 400) << query;
+  }
+  for (const char* body : {R"({"nack":["0:1:2"]})", R"({"ack":["0:1:2"],"mode":"nack"})",
+                           R"({"ack":["0:1:2"]}x)", R"({"ack":["0:1:2)", R"({"ack":"0:1:2"})"}) {
+    EXPECT_EQ(refused(kConsume, body), 400) << body;
+  }
+  EXPECT_EQ(refused(kConsume, ack_list(1001)), 400);
+  EXPECT_EQ(refused("/v1/topics/none/consume", kOneAck), 404);
+  f.headers = {{"Content-Type", "text/plain"}};
+  EXPECT_EQ(refused(kConsume, kOneAck), 415);
+  f.headers = {{"Content-Encoding", "gzip"}};
+  EXPECT_EQ(refused(kConsume, kOneAck), 400);
+  f.headers = {{"Sec-Fetch-Site", "cross-site"}};
+  EXPECT_EQ(refused(kConsume, kOneAck), 403);
+  EXPECT_TRUE(f.broker.settled.empty());
+  EXPECT_TRUE(f.broker.consumes.empty());
+}
+
+TEST(ConsumeWithAcks, Get_NeverAcks) {
+  Fixture f;
+  f.topic("t");
+  const auto response = f.call(http::Method::get, cat(kConsume, "?ack=0:1:2"), kOneAck);
+  EXPECT_EQ(response.status, 204);
+  EXPECT_FALSE(response.headers.get("X-Narad-Acked"));
+  EXPECT_TRUE(f.broker.settled.empty());
+}
+
+TEST(ConsumeWithAcks, UnderContract3_NeedsATypeThatAFormCannotSend) {
+  Options options;
+  options.contract_3 = true;
+  Fixture f(options);
+  f.headers["Content-Type"] = "application/json";
+  f.topic("t");
+  EXPECT_EQ(f.post(cat(kConsume, "?max=2"), kOneAck).status, 204);
+  f.headers.clear();
+  EXPECT_EQ(f.post(cat(kConsume, "?max=2"), kOneAck).status, 415);
+  EXPECT_EQ(f.broker.settled.size(), 1u);
+}
+
+Task<void> ack_meanwhile(Fixture* f, http::Response* response) {
+  f->broker.before_consume = {};
+  http::Request request;
+  request.method = http::Method::post;
+  request.target = kConsume;
+  request.body = kOneAck;
+  request.peer = std::make_shared<const Endpoint>(Endpoint{"127.0.0.1", 4243});
+  request.match = f->api->router().match(request.method, request.path());
+  *response = co_await f->api->handle(std::move(request));
+}
+
+TEST(ConsumeWithAcks, BeyondTheInFlightLimit_AcksNothing) {
+  Options options;
+  options.max_consumes_in_flight = 1;
+  Fixture f(options);
+  f.topic("t");
+  http::Response second;
+  f.broker.before_consume = [&] { return ack_meanwhile(&f, &second); };
+  EXPECT_EQ(f.post(kConsume).status, 204);
+  EXPECT_EQ(second.status, 429);
+  EXPECT_TRUE(f.broker.settled.empty());
+}
+
+TEST(ConsumeWithAcks, ConsumeThatFails_StillReportsTheAcks) {
+  Options options;
+  options.response_bytes_max = 20'000;
+  Fixture f(options);
+  f.topic("t");
+  const auto status_after_ack = [&](const char* query) {
+    const auto response = f.post(cat(kConsume, query), kOneAck);
+    EXPECT_EQ(response.headers.get("X-Narad-Acked"), "1") << query;
+    return response.status;
+  };
+  f.broker.queue.push_back(leased(0, 5, 6, "", std::string(15'000, 'x')));
+  f.broker.stored[Offset(5)] = f.broker.queue.back().record;
+  EXPECT_EQ(status_after_ack(""), 503) << "over the response budget";
+  EXPECT_EQ(status_after_ack("?partition=0&offset=5"), 503) << "over the response budget";
+  f.broker.refuse_consume = Error(Errc::unreachable, "no response");
+  EXPECT_EQ(status_after_ack(""), 502);
+}
+
+TEST(BinaryConsume, Body_HasTheDocumentedBytes) {
+  Fixture f;
+  f.topic("t");
+  f.broker.queue = {leased(2, 7, 17, "k", std::string("\xff\0", 2)), leased(0, 8, 18, "", "x")};
+  f.broker.queue.back().record.commit_time = UnixMillis(-1);
+  f.broker.queue.back().delivery_count = 0;
+  f.headers["Accept"] = "application/vnd.narad.batch";
+  const auto response = f.get(cat(kConsume, "?max=5&encoding=base64"));
+  EXPECT_EQ(response.content_type, "application/vnd.narad.batch");
+  EXPECT_EQ(to_hex(as_bytes(response.body)),
+            "4e52433102000000"
+            "0200000007000000000000001100000000000000279dc5479f0100000100000001000000020000006bff00"
+            "0000000008000000000000001200000000000000ffffffffffffffff00000000000000000100000078");
+}
+
+TEST(BinaryConsume, Type_IsChosenByQualityAndOnlyWithMax) {
+  Fixture f;
+  f.topic("t");
+  f.broker.stored[Offset(0)] = leased(0, 0, 1, "", "1").record;
+  const std::string binary = "application/vnd.narad.batch";
+  const auto type = [&](const char* query, const std::string& accept) {
+    f.broker.queue = {leased(0, 0, 1, "", "1")};
+    f.headers["Accept"] = accept;
+    return std::string(f.get(cat(kConsume, query)).content_type);
+  };
+  EXPECT_EQ(type("?max=1", "application/json, application/x-ndjson, " + binary), binary);
+  EXPECT_EQ(type("?max=1", binary + ";q=0.5, application/json"), "application/json");
+  EXPECT_EQ(type("?max=1", binary + ";q=0.5, application/x-ndjson"), "application/x-ndjson");
+  EXPECT_EQ(type("?max=1", binary + ";q=0"), "application/json");
+  EXPECT_EQ(type("?max=1", "*/*"), "application/json");
+  EXPECT_EQ(type("", binary), "application/json");
+  EXPECT_EQ(type("?partition=0&offset=0", binary), "application/json");
+}
+
+TEST(BinaryConsume, MessagesOverTheBudget_AreGivenBack) {
+  Options options;
+  options.response_bytes_max = 50'000;
+  Fixture f(options);
+  f.topic("t");
+  f.headers["Accept"] = "application/vnd.narad.batch";
+  for (std::uint64_t i = 0; i < 3; ++i) {
+    f.broker.queue.push_back(leased(0, i, 1, "", std::string(10'000, 'x')));
+  }
+  const auto response = f.post(cat(kConsume, "?max=3"));
+  EXPECT_EQ(response.body.size(), 8 + 2 * 10'040u);
+  EXPECT_EQ(response.body.at(4), 2);
+  ASSERT_EQ(f.broker.settled.size(), 1u);
+  EXPECT_EQ(to_string(f.broker.settled[0].first), "0:2:1");
+  EXPECT_EQ(f.broker.settled[0].second, SettleMode::release);
+  f.broker.queue = {leased(0, 3, 1, "", std::string(20'000, 'x'))};
+  EXPECT_EQ(f.post(cat(kConsume, "?max=3")).status, 503);
+  EXPECT_EQ(f.broker.settled.size(), 2u);
+}
+
 }  // namespace
 }  // namespace narad::api

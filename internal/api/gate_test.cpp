@@ -156,6 +156,7 @@ TEST(Rights, EveryRoute_HasOne) {
         spec.pattern.ends_with("/plans/check") || spec.pattern.ends_with("/plans/verify");
     const bool changes = !spec.pattern.starts_with("GET ") && !reads;
     const bool messages = spec.pattern.find("/produce") != std::string_view::npos ||
+                          spec.pattern.ends_with("/consume") ||
                           spec.pattern.find("/ack") != std::string_view::npos;
     EXPECT_EQ(!spec.audit.empty(), changes && !messages) << spec.pattern;
     if (spec.right == Right::anybody) {
@@ -207,6 +208,10 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        "{\"value\":1}",
        {"producer"}},
       {"GET /v1/topics/{topic}/consume", "/v1/topics/orders/consume", "", {"consumer"}},
+      {"POST /v1/topics/{topic}/consume",
+       "/v1/topics/orders/consume",
+       R"({"ack":["0:0:1"]})",
+       {"consumer"}},
       {"POST /v1/topics/{topic}/ack",
        "/v1/topics/orders/ack?receipt_handle=0:0:1",
        "",

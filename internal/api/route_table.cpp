@@ -1,4 +1,5 @@
 // The routes of the API, each with its handler, body limit, right and audit action.
+#include "internal/api/ack_list.h"
 #include "internal/api/routes.h"
 #include "internal/plans/messages.h"
 
@@ -18,6 +19,11 @@ http::RouteOptions long_poll() {
   http::RouteOptions options;
   options.serves_head = false;  // a HEAD never takes a lease
   options.cancel_when_gone = true;
+  return options;
+}
+http::RouteOptions long_poll_with_acks() {
+  http::RouteOptions options = body_of(kConsumeBodyBytesMax);
+  options.cancel_when_gone = true;  // apply_acks() defers it until the acks are complete
   return options;
 }
 
@@ -50,6 +56,7 @@ std::vector<RouteSpec> route_table(const Options& options) {
       {"POST /v1/topics/{topic}/produce/batch", produce_json_batch,
        body_of(options.max_batch_bytes), Right::produce},
       {"GET /v1/topics/{topic}/consume", consume, long_poll(), Right::consume},
+      {"POST /v1/topics/{topic}/consume", consume, long_poll_with_acks(), Right::consume},
       {"POST /v1/topics/{topic}/ack", ack, json, Right::consume},
       {"POST /v1/topics/{topic}/ack:batch", ack_batch, json, Right::consume},
       {"POST /v1/users", create_user, json, Right::admin, "create_user"},

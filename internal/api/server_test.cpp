@@ -168,5 +168,49 @@ TEST(Served, ClientThatHangsUp_EndsItsLongPoll) {
   EXPECT_EQ(s.registry.gauge("narad_http_requests_in_flight").value(), 0);
 }
 
+Task<std::unique_ptr<Stream>> send_two_acks(Env& env) {
+  Endpoint to = kAddress;
+  auto stream = co_await connect(env, to);
+  const std::string text =
+      "POST /v1/topics/orders/consume?wait=10s HTTP/1.1\r\nHost: n0\r\nContent-Length: 25\r\n\r\n"
+      R"({"ack":["0:1:2","0:2:3"]})";
+  const error_code failed = co_await write_all(*stream, buffers_of(text));
+  NARAD_ASSERT(!failed, failed.message());
+  co_return stream;
+}
+
+TEST(Served, ClientThatHangsUpDuringItsAcks_HasThemCompletedAndLeasesNothing) {
+  Served s;
+  s.broker.before_settle = [&] { return sleep_for(s.solo.env(), std::chrono::seconds(3)); };
+  std::unique_ptr<Stream> stream = s.solo.run(send_two_acks);
+  s.solo.sim.run_for(std::chrono::seconds(1));
+  ASSERT_TRUE(s.broker.settled.empty());
+  stream.reset();
+  s.solo.sim.run_for(std::chrono::seconds(3));
+  EXPECT_EQ(s.broker.settled.size(), 2u);
+  EXPECT_TRUE(s.broker.consumes.empty());
+  EXPECT_EQ(s.registry.gauge("narad_http_requests_in_flight").value(), 0);
+}
+
+TEST(Served, ClientThatHangsUpAfterItsAcks_EndsItsLongPoll) {
+  Served s;
+  s.broker.before_consume = [&] { return sleep_for(s.solo.env(), std::chrono::seconds(10)); };
+  std::unique_ptr<Stream> stream = s.solo.run(send_two_acks);
+  s.solo.sim.run_for(std::chrono::seconds(1));
+  ASSERT_EQ(s.broker.consumes.size(), 1u);
+  stream.reset();
+  s.solo.sim.run_for(std::chrono::seconds(1));
+  EXPECT_EQ(s.registry.gauge("narad_http_requests_in_flight").value(), 0);
+}
+
+TEST(Served, ConsumeBodyOver128KiB_Is413) {
+  Served s;
+  std::string body = R"({"ack":["0:1:2"]})";
+  body.resize(128 << 10, ' ');
+  EXPECT_EQ(s.request(http::Method::post, "/v1/topics/orders/consume", body).status, 204);
+  EXPECT_EQ(s.request(http::Method::post, "/v1/topics/orders/consume", body + ' ').status, 413);
+  EXPECT_EQ(s.broker.settled.size(), 1u);
+}
+
 }  // namespace
 }  // namespace narad::api

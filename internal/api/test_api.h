@@ -37,6 +37,7 @@ class FakeBroker final : public Broker, public Admin {
   std::optional<Error> refuse_replay;
   std::vector<std::pair<ReceiptHandle, SettleMode>> settled;
   std::map<std::string, Error> refuse_settle;  // by handle
+  std::function<Task<void>()> before_settle;   // a call to another node
   Readiness ready{true, false, {}};
   std::vector<std::string> calls;           // names of the writes, in order
   std::function<void()> before_put_schema;  // a rival that is faster
@@ -215,6 +216,7 @@ class FakeBroker final : public Broker, public Admin {
                                                std::vector<ReceiptHandle> handles,
                                                Settlement how) override {
     last_delay = how.delay;
+    if (before_settle) co_await before_settle();
     std::vector<Result<void>> out;
     for (const ReceiptHandle& h : handles) out.push_back(settle_one(h, how.mode));
     co_return out;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
@@ -28,6 +29,7 @@ constexpr client::Success kMessageOrNone{200, 204};
 // Selects the responses of contract 3 for one request.
 constexpr const char* kClientHeader = "X-Narad-Client";
 constexpr const char* kClientName = "narad-cpp";
+constexpr std::string_view kBinaryBatch = "application/vnd.narad.batch";
 
 Errc code_of(int status) {
   switch (status) {
@@ -64,9 +66,14 @@ bool is_unrouted(int status, std::string_view body) {
   return text == "404 page not found" || text == "Method Not Allowed";
 }
 
+bool is_binary_batch(const http::Headers& headers) {
+  const std::string_view type = headers.get("Content-Type").value_or("");
+  return type.substr(0, type.find(';')) == kBinaryBatch;
+}
+
 // Returns an error if a response with a status below 400 is not the broker's success response.
 std::optional<Error> not_a_success(const http::ClientResponse& r, std::string_view what,
-                                   std::optional<client::Success> success) {
+                                   std::optional<client::Success> success, bool binary_allowed) {
   if (r.status >= 300) {
     const auto location = r.headers.get("Location");
     return Error(Errc::invalid_argument,
@@ -79,6 +86,7 @@ std::optional<Error> not_a_success(const http::ClientResponse& r, std::string_vi
   const std::size_t first = r.body.find_first_not_of(" \t\r\n");
   const bool json = first != r.body.npos && (r.body[first] == '{' || r.body[first] == '[');
   if (expected && (json || r.status > 201)) return std::nullopt;
+  if (expected && binary_allowed && is_binary_batch(r.headers)) return std::nullopt;
   return Error(Errc::data_loss,
                cat("http ", r.status, ": this is not a broker's response to ", what, " (",
                    expected ? "it is not JSON" : cat("expected ", success->status),
@@ -120,6 +128,57 @@ Result<std::uint64_t> accepted_count(std::string body) {
                "the server's response to a batch has no count of accepted records");
 }
 
+http::ClientRequest consume_request(Method method, std::string_view topic,
+                                    const client::ConsumeOptions& options) {
+  // The encoding applies if the response is JSON.
+  std::string target = topic_target(topic, "/consume?encoding=base64");
+  if (options.max > 1) target += cat("&max=", options.max);
+  if (options.wait > Nanos(0)) target += cat("&wait=", options.wait.count(), "ns");
+  if (options.partition) target += cat("&partition=", *options.partition);
+  http::ClientRequest request(method, std::move(target));
+  if (options.max > 1) {
+    request.headers.add(kClientHeader, kClientName);
+    request.headers.add("Accept", "application/vnd.narad.batch, application/json;q=0.5");
+  }
+  return request;
+}
+
+Result<std::vector<client::Received>> messages_of(Result<Answer> response,
+                                                  const http::Headers& headers,
+                                                  std::string_view topic,
+                                                  const client::ConsumeOptions& options) {
+  NARAD_TRY(Answer answer, std::move(response));
+  std::vector<client::Received> messages;
+  if (answer.status == 204) {
+    if (options.unavailable_partitions != nullptr) {
+      *options.unavailable_partitions = answer.unavailable_partitions;
+    }
+    return messages;
+  }
+  if (is_binary_batch(headers)) return client::decode_received_batch(answer.body, topic);
+  if (options.max > 1) return client::decode_received_list(std::move(answer.body));
+  NARAD_TRY(auto message, client::decode_received(std::move(answer.body)));
+  messages.push_back(std::move(message));
+  return messages;
+}
+
+std::string ack_list_body(const std::vector<client::AckResult>& acks) {
+  json::Writer w;
+  w.begin_object().key("ack").begin_array();
+  for (const client::AckResult& ack : acks) w.value(ack.handle);
+  w.end_array().end_object();
+  return w.take();
+}
+
+std::string ack_target(std::string_view topic, std::string_view handle) {
+  return topic_target(topic, cat("/ack?receipt_handle=", encode_component(handle)));
+}
+
+Error too_many_handles() {
+  return {Errc::invalid_argument,
+          cat("a call may have at most ", client::kAckHandlesMax, " receipt handles")};
+}
+
 }  // namespace
 
 Client::Client(Env& env, std::string server, std::string user, std::string password,
@@ -142,28 +201,35 @@ Client::Client(Env& env, std::string server, std::string user, std::string passw
 }
 
 Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout,
-                                      std::optional<client::Success> success) {
+                                      std::optional<client::Success> success,
+                                      http::ClientResponse* head) {
   if (bad_server_) co_return *bad_server_;
   std::string what =
       cat(http::to_string(request.method), ' ', request.target.substr(0, request.target.find('?')));
   if (what.find("//") != what.npos || what.ends_with('/')) {
     co_return Error(Errc::invalid_argument, cat("a name is empty in ", what));
   }
+  const bool binary_allowed = request.headers.get("Accept").value_or("").starts_with(kBinaryBatch);
   request.target = base_ + request.target;
   if (!authorization_.empty()) request.headers.add("Authorization", authorization_);
   Deadline deadline = Deadline::after(env_, timeout);
   auto response = co_await http_.request(endpoint_, std::move(request), deadline);
   if (!response) co_return response.error().with_context("transport");
   http::ClientResponse& r = response.value();
+  std::optional<Error> error;
   if (r.status >= 400) {
     std::string text = cat("http ", r.status, ": ", client::error_text(r.body));
     if (is_unrouted(r.status, r.body)) text += cat("; this server does not offer ", what);
-    co_return Error(code_of(r.status), std::move(text));
+    error = Error(code_of(r.status), std::move(text));
+  } else {
+    error = not_a_success(r, what, success, binary_allowed);
   }
-  if (auto error = not_a_success(r, what, success)) co_return std::move(*error);
   const auto unavailable = r.headers.get("X-Narad-Unavailable-Partitions").value_or("0");
-  co_return Answer{r.status, std::move(r.body),
-                   parse_number<std::uint32_t>(unavailable).value_or(0)};
+  Answer answer{r.status, std::exchange(r.body, {}),
+                parse_number<std::uint32_t>(unavailable).value_or(0)};
+  if (head != nullptr) *head = std::move(r);
+  if (error) co_return std::move(*error);
+  co_return answer;
 }
 
 Task<Result<Answer>> Client::call(Method method, std::string target, std::string body,
@@ -293,31 +359,78 @@ Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
   }
   std::string body = client::encode_batch(records);
   NARAD_CO_TRY(auto answer, co_await call(kAccepted, Method::post, std::move(target),
-                                          std::move(body), "application/vnd.narad.batch"));
+                                          std::move(body), std::string(kBinaryBatch)));
   co_return accepted_count(std::move(answer.body));
 }
 
 Task<Result<std::vector<client::Received>>> Client::consume(std::string topic,
                                                             client::ConsumeOptions options) {
-  std::string target = topic_target(topic, "/consume?encoding=base64");
-  if (options.max > 1) target += cat("&max=", options.max);
-  if (options.wait > Nanos(0)) target += cat("&wait=", options.wait.count(), "ns");
-  if (options.partition) target += cat("&partition=", *options.partition);
-  http::ClientRequest request(Method::get, std::move(target));
-  if (options.max > 1) request.headers.add(kClientHeader, kClientName);
-  Nanos timeout = options_.timeout + options.wait;
-  NARAD_CO_TRY(auto answer, co_await exchange(std::move(request), timeout, kMessageOrNone));
-  std::vector<client::Received> messages;
-  if (answer.status == 204) {
-    if (options.unavailable_partitions != nullptr) {
-      *options.unavailable_partitions = answer.unavailable_partitions;
-    }
-    co_return messages;
+  http::ClientRequest request = consume_request(Method::get, topic, options);
+  http::ClientResponse head;
+  auto answer =
+      co_await exchange(std::move(request), options_.timeout + options.wait, kMessageOrNone, &head);
+  co_return messages_of(std::move(answer), head.headers, topic, options);
+}
+
+Task<client::Consumed> Client::ack_and_consume(std::string topic, std::vector<std::string> handles,
+                                               client::ConsumeOptions options) {
+  client::Consumed out;
+  out.acks.reserve(handles.size());
+  for (std::string& handle : handles) out.acks.push_back({std::move(handle)});
+  if (out.acks.size() > client::kAckHandlesMax) {
+    out.messages = too_many_handles();
+    co_return out;
   }
-  if (options.max > 1) co_return client::decode_received_list(std::move(answer.body));
-  NARAD_CO_TRY(auto message, client::decode_received(std::move(answer.body)));
-  messages.push_back(std::move(message));
-  co_return messages;
+  if (!out.acks.empty() && consume_takes_acks_) {
+    http::ClientRequest request = consume_request(Method::post, topic, options);
+    request.headers.add("Content-Type", "application/json");
+    request.body = ack_list_body(out.acks);
+    http::ClientResponse head;
+    auto answer = co_await exchange(std::move(request), options_.timeout + options.wait,
+                                    kMessageOrNone, &head);
+    if (head.status != 405) {
+      client::decode_ack_headers(head.headers.get("X-Narad-Acked").value_or(""),
+                                 head.headers.get("X-Narad-Ack-Results").value_or(""), out.acks);
+      out.messages = messages_of(std::move(answer), head.headers, topic, options);
+      co_return out;
+    }
+    consume_takes_acks_ = false;
+  }
+  if (!out.acks.empty()) {
+    if (const Result<void> sent = co_await ack_separately(topic, out.acks); !sent) {
+      out.messages = sent.error();
+      co_return out;
+    }
+    if (!out.acks_to_retry().empty()) options.wait = Nanos(0);
+  }
+  out.messages = co_await consume(std::move(topic), options);
+  co_return out;
+}
+
+Task<Result<void>> Client::ack_separately(std::string topic, std::vector<client::AckResult>& acks) {
+  if (acks.size() == 1) {
+    http::ClientRequest request =
+        request_of(Method::post, ack_target(topic, acks[0].handle), {}, {});
+    http::ClientResponse head;
+    const auto answer = co_await exchange(std::move(request), options_.timeout, kNoContent, &head);
+    const int status = head.status;
+    const bool about_the_handle = status == 400 || status == 410 || status == 421 ||
+                                  status == 500 || status == 502 || status == 503;
+    if (!answer && !about_the_handle) co_return answer.error();
+    acks[0].status = status;
+    if (!answer) acks[0].code = client::gone_code(answer.error());
+    co_return ok();
+  }
+  std::vector<std::string> handles;
+  handles.reserve(acks.size());
+  for (const client::AckResult& ack : acks) handles.push_back(ack.handle);
+  NARAD_CO_TRY(auto results,
+               co_await settle(std::move(topic), client::AckMode::ack, std::move(handles)));
+  if (results.size() != acks.size()) {
+    co_return Error(Errc::data_loss, "the server's response does not have a result for each ack");
+  }
+  acks = std::move(results);
+  co_return ok();
 }
 
 Task<Result<std::optional<client::Received>>> Client::replay(std::string topic,
@@ -332,8 +445,7 @@ Task<Result<std::optional<client::Received>>> Client::replay(std::string topic,
 
 Task<Result<void>> Client::settle_one(std::string topic, std::string handle,
                                       std::string mode_query) {
-  std::string target =
-      topic_target(topic, cat("/ack?receipt_handle=", encode_component(handle), mode_query));
+  std::string target = ack_target(topic, handle) + mode_query;
   NARAD_CO_TRY(co_await call(kNoContent, Method::post, std::move(target)));
   co_return ok();
 }
@@ -354,10 +466,7 @@ Task<Result<void>> Client::nack(std::string topic, std::string handle, Nanos del
 
 Task<Result<std::vector<client::AckResult>>> Client::settle(std::string topic, client::AckMode mode,
                                                             std::vector<std::string> handles) {
-  if (handles.size() > client::kAckHandlesMax) {
-    co_return Error(Errc::invalid_argument,
-                    cat("a call may have at most ", client::kAckHandlesMax, " receipt handles"));
-  }
+  if (handles.size() > client::kAckHandlesMax) co_return too_many_handles();
   json::Writer w;
   w.begin_object().member("mode", client::to_string(mode)).key("handles").begin_array();
   for (const std::string& handle : handles) w.value(handle);

@@ -7,7 +7,7 @@
 //   for (auto& m : messages) { work(m); co_await client.ack("orders", m.receipt_handle); }
 //
 // A Client is used on a single loop. Calls may run concurrently, each on its own pooled connection.
-// Payloads are fetched as base64, so they arrive byte for byte as they were produced.
+// Payloads are fetched in binary or as base64, so they arrive byte for byte as they were produced.
 //
 // The client works with both values of the server's http.contract, and with older servers. It sends
 // X-Narad-Client only to consume a batch and to read one topic.
@@ -27,6 +27,7 @@
 #include <string>
 
 #include "pkg/async/task.h"
+#include "pkg/client/consumed.h"
 #include "pkg/client/types.h"
 #include "pkg/http/client.h"
 
@@ -110,6 +111,11 @@ class Client {
   // Leases up to `max` messages. Returns an empty list if none arrives within `wait`.
   Task<Result<std::vector<client::Received>>> consume(std::string topic,
                                                       client::ConsumeOptions options = {});
+  // Acks up to kAckHandlesMax handles and then consumes, in one request. The server applies the
+  // acks before it waits, and does not wait if one of them should be retried. An older server gets
+  // two requests with the same effect, and the client remembers that for its lifetime.
+  Task<client::Consumed> ack_and_consume(std::string topic, std::vector<std::string> handles,
+                                         client::ConsumeOptions options = {});
   // Reads one record without leasing it. Returns nullopt at or past the high watermark, and
   // Errc::gone if the offset is below the oldest record or the record cannot be read.
   Task<Result<std::optional<client::Received>>> replay(std::string topic, PartitionId partition,
@@ -145,8 +151,13 @@ class Client {
                                     std::string content_type = {});
 
  private:
+  // If `head` is not null, it receives the status and headers of any response, including an error.
   Task<Result<client::Answer>> exchange(http::ClientRequest request, Nanos timeout,
-                                        std::optional<client::Success> success);
+                                        std::optional<client::Success> success,
+                                        http::ClientResponse* head = nullptr);
+  // Sets the results of `acks` with a request of their own. Returns an error if that request fails
+  // as a whole. REQUIRES: `acks` outlives the task.
+  Task<Result<void>> ack_separately(std::string topic, std::vector<client::AckResult>& acks);
   Task<Result<void>> settle_one(std::string topic, std::string handle, std::string mode_query);
 
   Env& env_;
@@ -156,6 +167,7 @@ class Client {
   std::string base_;
   std::optional<Error> bad_server_;
   http::Client http_;
+  bool consume_takes_acks_ = true;  // false once the server has refused the POST with 405
 };
 
 }  // namespace narad

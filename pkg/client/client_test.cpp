@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <deque>
+
 #include "pkg/base/text.h"
 #include "pkg/http/server.h"
 #include "pkg/sim/solo.h"
@@ -18,6 +20,7 @@ using ::testing::StartsWith;
 // What the server saw, and what it answers next.
 struct Script {
   std::vector<http::Request> seen;
+  std::deque<http::Response> first;  // each is used once, before `answer`
   http::Response answer = http::empty_response(204);
   bool silent = false;  // never answers
 };
@@ -25,7 +28,10 @@ struct Script {
 Task<http::Response> handle(Env& env, std::shared_ptr<Script> script, http::Request request) {
   script->seen.push_back(std::move(request));
   if (script->silent) co_await sleep_for(env, std::chrono::hours(10));
-  co_return script->answer;
+  if (script->first.empty()) co_return script->answer;
+  http::Response next = std::move(script->first.front());
+  script->first.pop_front();
+  co_return next;
 }
 
 http::Response json_answer(int status, std::string body) {
@@ -298,6 +304,126 @@ TEST(Client, Refusals_NameTheReasonOrTheRecord) {
     EXPECT_EQ(client::refused_record(sent.error()), 1u);
     EXPECT_EQ(script.seen.at(1).body, "{\"key_base64\":\"\",\"value_base64\":\"eA==\"}\n");
     EXPECT_EQ(script.seen.at(2).body, client::encode_batch(records));
+  });
+}
+
+// Two messages, byte for byte as a node sends them.
+std::string golden_batch() {
+  return to_text(
+      *parse_base64("TlJDMQIAAAACAAAABwAAAAAAAAARAAAAAAAAACedxUefAQAAAQAAAAEAAAACAAAAa/"
+                    "8AAAAAAAgAAAAAAAAAEgAAAAAAAAD//////////wAAAAAAAAAAAQAAAHg="));
+}
+
+std::string describe(const Result<std::vector<client::Received>>& messages) {
+  if (!messages) return messages.error().text();
+  std::string out;
+  for (const client::Received& m : messages.value()) {
+    out += cat(m.topic, ' ', m.partition, ' ', m.offset, ' ', m.receipt_handle, ' ', m.timestamp_s,
+               ' ', m.delivery_count, " [", m.key, "] ", to_hex(as_bytes(m.payload)), ';');
+  }
+  return out;
+}
+
+std::string describe(const std::vector<client::AckResult>& acks) {
+  std::string out;
+  for (const client::AckResult& a : acks) out += cat(a.handle, '=', a.status, a.code, ' ');
+  return out;
+}
+
+TEST(Client, BatchInBinaryOrJson_GivesTheSameMessages) {
+  run([](Client& client, Script& script) -> Task<void> {
+    const char* expected = "t 2 7 2:7:17 1783615560 1 [k] ff00;t 0 8 0:8:18 -1 0 [] 78;";
+    script.answer = http::json_response(200, golden_batch());
+    script.answer.content_type = "application/vnd.narad.batch";
+    EXPECT_EQ(describe(co_await client.consume("t", {.max = 2})), expected);
+    EXPECT_THAT(std::string(script.seen[0].headers.get("Accept").value_or("")),
+                StartsWith("application/vnd.narad.batch"));
+    EXPECT_FALSE(co_await client.call(client::kOk, http::Method::get, "/v1/topics"));
+    script.answer = json_answer(
+        200,
+        R"([{"topic":"t","partition":2,"offset":7,"key":"k","payload":"/wA=","timestamp":1783615560,)"
+        R"("payload_encoding":"base64","receipt_handle":"2:7:17","delivery_count":1},)"
+        R"({"topic":"t","partition":0,"offset":8,"payload":"eA==","payload_encoding":"base64",)"
+        R"("timestamp":-1,"receipt_handle":"0:8:18"}])");
+    EXPECT_EQ(describe(co_await client.consume("t", {.max = 2})), expected);
+  });
+}
+
+TEST(BinaryBatch, WrongLengthOrMagic_IsDataLoss) {
+  const std::string good = golden_batch();
+  std::vector<std::string> bad = {good + 'x', "NRB1" + good.substr(4), "NRC1\xff\xff\xff\xff"};
+  for (std::size_t size = 0; size < good.size(); ++size) bad.push_back(good.substr(0, size));
+  for (const std::string& body : bad) {
+    const auto messages = client::decode_received_batch(body, "t");
+    ASSERT_FALSE(messages) << body.size();
+    EXPECT_EQ(messages.error().code(), Errc::data_loss);
+  }
+}
+
+TEST(AckHeaders, Outcomes_AreUsedOnlyIfTheyAreConsistent) {
+  const auto decode = [](std::size_t count, const char* acked, const char* outcomes) {
+    std::vector<client::AckResult> acks(count);
+    client::decode_ack_headers(acked, outcomes, acks);
+    return describe(acks);
+  };
+  EXPECT_EQ(decode(2, "2", ""), "=204 =204 ");
+  EXPECT_EQ(decode(9, "1", ".ALMDRUEZ"),
+            "=204 =410already_acked =410lease_lost =400 =404 =503 =502 =500 =0 ");
+  EXPECT_EQ(decode(2, "", ""), "=0 =0 ");
+  EXPECT_EQ(decode(2, "1", ""), "=0 =0 ");
+  EXPECT_EQ(decode(2, "1", "."), "=0 =0 ");
+  EXPECT_EQ(decode(2, "0", ".L"), "=0 =0 ");
+}
+
+TEST(Client, AckAndConsume_IsOneRequestAndReportsAcksEvenIfTheConsumeFails) {
+  run([](Client& client, Script& script) -> Task<void> {
+    const std::vector<std::string> handles = {"a", "b", "c"};
+    script.answer = http::error_response(503, "later");
+    script.answer.headers.add("X-Narad-Acked", "1");
+    script.answer.headers.add("X-Narad-Ack-Results", ".LU");
+    auto got = co_await client.ack_and_consume("t", handles);
+    EXPECT_EQ(script.seen.size(), 1u);
+    EXPECT_EQ(script.seen[0].method, http::Method::post);
+    EXPECT_EQ(script.seen[0].body, R"({"ack":["a","b","c"]})");
+    EXPECT_EQ(describe(got.messages), "http 503: later");
+    EXPECT_EQ(describe(got.acks), "a=204 b=410lease_lost c=502 ");
+    EXPECT_THAT(got.acks_to_retry(), ::testing::ElementsAre("c"));
+    EXPECT_THAT(got.failed_acks(), ::testing::ElementsAre("b", "c"));
+
+    script.answer = http::error_response(429, "busy");
+    got = co_await client.ack_and_consume("t", handles);
+    EXPECT_EQ(got.acks_to_retry(), handles);
+    const std::vector<std::string> too_many(1001, "a");
+    got = co_await client.ack_and_consume("t", too_many);
+    EXPECT_THAT(describe(got.messages), HasSubstr("at most 1000"));
+    EXPECT_EQ(script.seen.size(), 2u);
+  });
+}
+
+TEST(Client, AckAndConsumeOnAnOlderServer_UsesSeparateCallsFromThenOn) {
+  run([](Client& client, Script& script) -> Task<void> {
+    const std::vector<std::string> one = {"a"}, two = {"a", "b"};
+    script.first = {http::text_response(405, "Method Not Allowed"),
+                    json_answer(410, R"({"error":"gone","code":"lease_lost"})")};
+    auto got = co_await client.ack_and_consume("t", one, {.wait = Nanos(5)});
+    EXPECT_EQ(describe(got.acks), "a=410lease_lost ");
+    EXPECT_TRUE(got.messages);
+    script.first = {json_answer(
+        200, R"({"results":[{"handle":"a","status":204},{"handle":"b","status":503}]})")};
+    got = co_await client.ack_and_consume("t", two, {.wait = Nanos(5)});
+    EXPECT_EQ(describe(got.acks), "a=204 b=503 ");
+    script.first = {http::error_response(403, "no")};
+    got = co_await client.ack_and_consume("t", one);
+    EXPECT_EQ(describe(got.acks), "a=0 ");
+    EXPECT_EQ(describe(got.messages), "http 403: no");
+    std::vector<std::string> seen;
+    for (const http::Request& r : script.seen) {
+      seen.push_back(cat(http::to_string(r.method), ' ', r.target.substr(13)));
+    }
+    EXPECT_THAT(seen, ::testing::ElementsAre(
+                          "POST consume?encoding=base64&wait=5ns", "POST ack?receipt_handle=a",
+                          "GET consume?encoding=base64&wait=5ns", "POST ack:batch",
+                          "GET consume?encoding=base64", "POST ack?receipt_handle=a"));
   });
 }
 

@@ -20,7 +20,8 @@ TEST(ClientsPage, EveryCommand_Works) {
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   for (const char* expected :
        {R"("payload":{"order":1})", "charged 25 for order 2", "charged 40 for order 3",
-        "delivery 3 failed", R"("payload":{"order": 4})", R"("payload":{"order":7})"}) {
+        "delivery 3 failed", R"("payload":{"order": 4})", R"("payload":{"order":7})",
+        "shipped {\"order\":8}\nacked 1\n"}) {
     EXPECT_THAT(ran.out, HasSubstr(expected));
   }
 }
@@ -157,6 +158,18 @@ TEST_F(Commands, Redrive_EndsWhileMessagesReturnAndLosesNoneIfTheTargetFails) {
   EXPECT_EQ(good("narad topic redrive dlq --to t"), "moved 300 messages from dlq to t\n");
 }
 
+TEST_F(Commands, Sub_CarriesItsAcksAndSendsTheLastOneBeforeItExits) {
+  good("narad topic add t --partitions 1; seq 5 | narad pub t --lines");
+  ASSERT_TRUE(holds("t", 5));
+  EXPECT_EQ(good("narad sub t --count 4 --raw"), "1\n2\n3\n4\n");
+  EXPECT_THAT(good("narad topic info t"), HasSubstr(R"("committed_offset": 4)"));
+  EXPECT_THAT(broker_.client().get("/metrics")->body,
+              ContainsRegex("requests_total[^\n]*POST /v1/topics/.topic./consume[^\n]* 3\n"));
+  // The message cannot be written, so it is not acked.
+  sh("narad sub t >/dev/full");
+  EXPECT_THAT(good("narad topic info t"), HasSubstr(R"("committed_offset": 4)"));
+}
+
 TEST_F(Commands, StrictSchema_StaysStrictThroughAnEdit) {
   good(R"(narad topic add t --strict-schema --schema '{"type":"string","format":"date"}')");
   good(R"(narad topic edit t --schema '{"format":"date"}')");
@@ -208,6 +221,37 @@ TEST(RedriveWithoutAGrant, Messages_KeepTheirDeliveries) {
 
 INSTANTIATE_TEST_SUITE_P(Contract, ClientCommands, ::testing::Values(2, 3),
                          ::testing::PrintToStringParamName());
+
+TEST(ConsumeWithAcks, AcksForOtherNodes_AreForwardedAndAnOwnerThatIsDownIsReported) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.start());
+  cluster.create_topic("t", 3);
+  // Below feature level 5, another node reports an acked message as a lost lease.
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    ASSERT_TRUE(soon(
+        [&] {
+          const auto answer = cluster.node(i).client().get("/v1/cluster/features");
+          return answer && answer->body.starts_with(R"({"feature_level":5)");
+        },
+        seconds(60)));
+  }
+  Http http(cluster.node(0).port());
+  std::string lists[2];  // each gets one handle of every partition, and so of every node
+  for (int i = 0; i < 6; ++i) {
+    ASSERT_EQ(http.post(cat("/v1/topics/t/produce?partition=", i % 3), "m")->status, 202);
+    const auto got = http.post(cat("/v1/topics/t/consume?wait=10s&partition=", i % 3));
+    ASSERT_TRUE(got && got->status == 200);
+    lists[i / 3] += cat(i % 3 == 0 ? "\"" : ",\"", text_field(got->body, "receipt_handle"), '"');
+  }
+  const auto ack = [&](const std::string& list) {
+    Answer answer = http.post("/v1/topics/t/consume", cat("{\"ack\":[", list, "]}")).value();
+    return cat(answer.headers["x-narad-acked"], ' ', answer.headers["x-narad-ack-results"]);
+  };
+  EXPECT_EQ(ack(lists[0]), "3 ");
+  EXPECT_EQ(ack(lists[0]), "0 AAA");
+  cluster.node(2).kill9();
+  EXPECT_THAT(ack(lists[1]), ContainsRegex("^2 [.]*[RU][.]*$"));
+}
 
 TEST(ClientCommandsWithANodeDown, UnavailablePartition_IsNamedWithItsOwner) {
   Cluster cluster(3);
