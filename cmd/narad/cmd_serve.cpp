@@ -14,7 +14,7 @@
 #include "pkg/base/text.h"
 #include "pkg/config/config.h"
 #include "pkg/config/names.h"
-#include "pkg/env/real/memory_limit.h"
+#include "pkg/env/real/cgroup.h"
 #include "pkg/env/real/real_fs.h"
 #include "pkg/env/real/runtime.h"
 #include "pkg/env/real/service_manager.h"
@@ -59,6 +59,14 @@ void raise_file_limit() {
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
   limit.rlim_cur = limit.rlim_max;
   ::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+// I/O threads need descriptors. If there are few, "auto" starts none, so that the node still runs.
+unsigned io_threads_on_this_host(const Config& config) {
+  constexpr rlim_t kFewFiles = 256;
+  rlimit limit{};
+  const bool few = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < kFewFiles;
+  return io_threads_for(config, few ? 1 : usable_cores());
 }
 
 // The parent process may have blocked these signals, and exec preserves the signal mask.
@@ -276,6 +284,7 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   unblock_signals();
   RuntimeOptions options;
   options.handle_signals = true;
+  options.io_threads = io_threads_on_this_host(config.value());
   options.log.level = level_of(config.value().log.level);
   options.log.format =
       config.value().log.format == "text" ? LogOptions::Format::text : LogOptions::Format::json;
@@ -294,6 +303,7 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
                    {"setting", setting});
   }
   node::NodeOptions node_options = options_for_this_host(env);
+  node_options.io_loops = runtime.io_loops();
   node_options.reserve = &reserve;
   node_options.password_keeper = &password_file;
   Certificates certificates;

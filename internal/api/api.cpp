@@ -86,8 +86,7 @@ bool goes_straight_through(const RouteSpec& spec, const Context& context,
 Task<std::optional<http::Response>> refuse_unauthenticated(Context& context,
                                                            const http::Request& request) {
   const Nanos began = context.env.clock.mono();
-  Call call;
-  auto refusal = co_await check_login(context.security, request, call);
+  auto refusal = co_await check_login(context.security, request);
   if (refusal) {
     context.http_metrics.served(nullptr, request.method, 0, refusal->status, refusal->body.size(),
                                 context.env.clock.mono() - began);
@@ -159,8 +158,10 @@ void Api::set_fanout(Fanout& fanout) { context_->fanout = &fanout; }
 http::Admit Api::admit() const {
   return [place = http::admit_with(router_), &context = *context_](http::Request& r) {
     http::Admission admission = place(r);
+    const bool needs_login = requires_login(context.security, context.options, r);
+    begin_call(context.security, needs_login, r);
     // Memory for request bodies is shared, so unauthenticated clients may send only small bodies.
-    if (requires_login(context.security, context.options, r)) {
+    if (needs_login) {
       admission.before_large_body = [&context](const http::Request& request) {
         return refuse_unauthenticated(context, request);
       };
@@ -242,13 +243,19 @@ Task<http::Response> Api::handle(http::Request&& request) {
   const http::Route* route = request.match.route;
   const http::Method method = request.method;
   const std::uint64_t bytes_in = request.body.size();
-  const auto call = std::make_shared<Call>();
-  request.context = call;
+  const bool needs_login = requires_login(security, context_->options, request);
+  if (request.context == nullptr) begin_call(security, needs_login, request);
+  const auto call = std::static_pointer_cast<const Call>(request.context);
   http::Response response;
   std::optional<http::Response> refusal = refuse_browser(request);
   if (!refusal && route == nullptr) refusal = redirect_browser(request);
-  if (!refusal && requires_login(security, context_->options, request)) {
-    refusal = co_await admit_request(security, context_->env, request, *call);
+  if (!refusal && needs_login) {
+    if (recall_login(security, request)) {
+      refusal = check_rate(security, *call, began);
+    } else {
+      refusal = co_await check_login(security, request);
+      if (!refusal) refusal = check_rate(security, *call, context_->env.clock.mono());
+    }
   }
   if (!refusal) refusal = check_needs_preflight(context_->options, request);
   if (refusal) {

@@ -44,11 +44,13 @@ class Api {
   void set_plans(plans::Service& plans);
 
   const http::Router& router() const { return router_; }
-  // Returns the server's admission hook, which matches the route and sets the body size limit.
+  // Returns the server's admission hook, which matches the route, decodes the credentials and sets
+  // the body size limit. It may be called on an I/O thread.
   http::Admit admit() const;
   http::Handler handler();
 
-  // Handles one request whose `match` was filled in by router(). Every failure is returned as an
+  // Handles one request that went through admit(), or that has no `context` and whose `match` was
+  // filled in by router(). Every failure is returned as an
   // HTTP response. A cancelled long poll throws operation_aborted, like any cancelled task.
   // REQUIRES: the request lives until the task has ended.
   Task<http::Response> handle(http::Request&& request);

@@ -68,6 +68,12 @@ http::Response forbidden(std::string_view why) {
   return http::error_response(403, cat("forbidden: ", why));
 }
 
+void begin_call(security::Security& security, bool needs_login, http::Request& request) {
+  auto call = std::make_shared<Call>();
+  if (needs_login) call->claim = security.authenticator().claim_of(authorization_of(request));
+  request.context = std::move(call);
+}
+
 const Call& call_of(const http::Request& request) {
   NARAD_ASSERT(request.context != nullptr, request.target);
   return *static_cast<const Call*>(request.context.get());
@@ -109,8 +115,15 @@ bool requires_login(const security::Security& security, const Options& options,
   return options.contract_3 && options.metrics_on_api_port && !options.metrics_unauthenticated;
 }
 
+bool recall_login(security::Security& security, const http::Request& request) {
+  const Call& call = call_of(request);
+  call.caller =
+      call.claim ? security.authenticator().recall(*call.claim, request.peer->host) : nullptr;
+  return call.caller != nullptr;
+}
+
 Task<std::optional<http::Response>> check_login(security::Security& security,
-                                                const http::Request& request, Call& call) {
+                                                const http::Request& request) {
   std::string authorization(authorization_of(request));
   auto user =
       co_await security.authenticator().identify(std::move(authorization), request.peer->host);
@@ -119,20 +132,14 @@ Task<std::optional<http::Response>> check_login(security::Security& security,
     if (error.code() == Errc::unauthenticated) co_return unauthenticated(request, error.text());
     co_return http::error_response(status_of(error.code()), error.text());
   }
-  call.caller = std::move(user.value());
+  call_of(request).caller = std::move(user.value());
   co_return std::nullopt;
 }
 
-Task<std::optional<http::Response>> admit_request(security::Security& security, Env& env,
-                                                  const http::Request& request, Call& call) {
-  call.caller = security.authenticator().recall(authorization_of(request), request.peer->host);
-  if (call.caller == nullptr) {
-    auto refusal = co_await check_login(security, request, call);
-    if (refusal) co_return refusal;
-  }
-  const Nanos now = env.clock.mono();
-  if (auto wait = security.rates().admit(call.caller->username, now)) co_return slow_down(*wait);
-  co_return std::nullopt;
+std::optional<http::Response> check_rate(security::Security& security, const Call& call,
+                                         Nanos now) {
+  if (auto wait = security.rates().admit(call.caller->username, now)) return slow_down(*wait);
+  return std::nullopt;
 }
 
 std::optional<http::Response> check_create(const security::Caller& caller, std::string_view topic) {

@@ -1,7 +1,7 @@
 #pragma once
 // Authentication, rate limiting and authorization: the checks that run before every route's
 // handler. They turn the decisions of internal/security into HTTP responses. They run on the node's
-// event loop. Private to this directory.
+// event loop, unless noted. Private to this directory.
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,13 +31,17 @@ enum class Right : std::uint8_t {
 // Per-request state: the authenticated caller, and details that the handler fills in for the audit
 // log. Every request has one.
 struct Call {
-  security::Caller caller;     // null if security is disabled
+  std::optional<security::Authenticator::Claim> claim;  // not verified; unset if there is none
+  mutable security::Caller caller;                      // null if security is disabled
   mutable std::string target;  // audit target, if the path does not name it
   // True if the client was told that the write may or may not have been applied.
   mutable bool outcome_unknown = false;
 };
+// Attaches a new Call to the request. If `needs_login`, it decodes the request's credentials. May
+// be called on an I/O thread.
+void begin_call(security::Security& security, bool needs_login, http::Request& request);
 // Returns the request's Call, which lives as long as the request.
-// REQUIRES: the request went through Api::handle().
+// REQUIRES: begin_call() was called.
 const Call& call_of(const http::Request& request);
 
 // Returns true for the only paths that are served without credentials: /healthz, /readyz,
@@ -52,17 +56,19 @@ std::string_view authorization_of(const http::Request& request);
 std::string_view topic_needed(Right right, const http::Request& request);
 
 // Returns whether the request must be authenticated. Under contract 3 that includes /metrics,
-// unless the options open it or move it to another port.
+// unless the options open it or move it to another port. May be called on an I/O thread.
 bool requires_login(const security::Security& security, const Options& options,
                     const http::Request& request);
-// Authenticates the request and fills in `call.caller`, or returns a 401, 429, 500 or 503 response.
-// Does not need the body. REQUIRES: requires_login().
+// Fills in the Call's `caller` if the client has logged in with the same credentials before.
+// Otherwise returns false, and check_login() decides. REQUIRES: requires_login().
+bool recall_login(security::Security& security, const http::Request& request);
+// Authenticates the request and fills in the Call's `caller`, or returns a 401, 429, 500 or 503
+// response. Does not need the body. REQUIRES: requires_login().
 Task<std::optional<http::Response>> check_login(security::Security& security,
-                                                const http::Request& request, Call& call);
-// Like check_login(), and also counts the request against the user's rate limits. Must be called
-// before any other work is done for the request.
-Task<std::optional<http::Response>> admit_request(security::Security& security, Env& env,
-                                                  const http::Request& request, Call& call);
+                                                const http::Request& request);
+// Counts an authenticated request against its user's rate limits, or returns a 429 response. Must
+// be called before any other work is done for the request.
+std::optional<http::Response> check_rate(security::Security& security, const Call& call, Nanos now);
 
 // These return a 403 response unless the caller has the right. `unset` is refused for all callers.
 std::optional<http::Response> check_right(Right right, const http::Request& request,

@@ -8,7 +8,7 @@ namespace {
 
 class Charge {
  public:
-  Charge(std::shared_ptr<std::uint64_t> used, std::uint64_t bytes)
+  Charge(std::shared_ptr<std::atomic<std::uint64_t>> used, std::uint64_t bytes)
       : used_(std::move(used)), bytes_(bytes) {
     *used_ += bytes_;
   }
@@ -16,14 +16,14 @@ class Charge {
   ~Charge() { *used_ -= bytes_; }
 
  private:
-  const std::shared_ptr<std::uint64_t> used_;
+  const std::shared_ptr<std::atomic<std::uint64_t>> used_;
   const std::uint64_t bytes_;
 };
 
 }  // namespace
 
 std::uint64_t ResponseBudget::available() const {
-  return std::max(kSmallBytes, (bytes_max_ - std::min(*used_, bytes_max_)) / 2);
+  return std::max(kSmallBytes, (bytes_max_ - std::min(used_->load(), bytes_max_)) / 2);
 }
 
 bool ResponseBudget::charge(http::Response& response) {

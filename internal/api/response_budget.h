@@ -2,6 +2,7 @@
 // ResponseBudget limits the memory held by responses that clients have not read yet. Like a request
 // body, a response may use at most half of the remaining budget, so large responses cannot starve
 // small ones. The Api's Context owns it, and it runs on the node's event loop.
+#include <atomic>
 #include <cstdint>
 #include <memory>
 
@@ -26,8 +27,9 @@ class ResponseBudget {
 
  private:
   const std::uint64_t bytes_max_;
-  // Shared with the responses, which may outlive this.
-  const std::shared_ptr<std::uint64_t> used_ = std::make_shared<std::uint64_t>(0);
+  // Shared with the responses, which may outlive this and may be destroyed on an I/O thread.
+  const std::shared_ptr<std::atomic<std::uint64_t>> used_ =
+      std::make_shared<std::atomic<std::uint64_t>>(0);
 };
 
 }  // namespace narad::api

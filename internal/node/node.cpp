@@ -36,6 +36,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/env/io_loops.h"
 #include "pkg/http/server.h"
 #include "pkg/metrics/narad_metrics.h"
 
@@ -99,8 +100,11 @@ struct Node::Impl {
   bool shutting_down = false;
   bool stopped = false;
   Event stop_ended;
+  const std::uint64_t io_threads = options.io_loops != nullptr ? options.io_loops->size() : 0;
+  const std::uint64_t io_descriptors = io_threads * IoLoops::kDescriptorsPerLoop;
   const DescriptorBudget descriptors{
-      std::max(env.process.descriptor_limit(), DescriptorBudget::kLimitMin)};
+      std::max(env.process.descriptor_limit(), DescriptorBudget::kLimitMin + io_descriptors) -
+      io_descriptors};
   bool reserve_in_use = false;
 
   std::unique_ptr<datadir::DataDir> data;
@@ -235,10 +239,12 @@ Task<Result<void>> Node::Impl::check_wal_present(std::string directory) {
 
 Task<Result<void>> Node::Impl::start() {
   if (const std::uint64_t limit = env.process.descriptor_limit();
-      limit < DescriptorBudget::kLimitMin) {
-    co_return Error(Errc::invalid_argument,
-                    cat("this process may open only ", limit, " files, and a node needs at least ",
-                        DescriptorBudget::kLimitMin, ": raise the limit (ulimit -n)"));
+      limit < DescriptorBudget::kLimitMin + io_descriptors) {
+    co_return Error(
+        Errc::invalid_argument,
+        cat("this process may open only ", limit, " files, and a node needs at least ",
+            DescriptorBudget::kLimitMin + io_descriptors, ": raise the limit (ulimit -n)",
+            io_threads > 0 ? " or lower http.io_threads" : ""));
   }
   Endpoint at;
   if (options.serve_http) {
@@ -278,7 +284,7 @@ void Node::Impl::become_ready() {
   NARAD_LOG_INFO(env.log, "node ready", {"node", data->identity().node_id},
                  {"cluster", to_hex16(data->identity().cluster_id)}, {"data_dir", data->root()},
                  {"listen", server ? to_string(server->local().front()) : std::string("none")},
-                 {"security", config.security.enabled ? "on" : "off"},
+                 {"io_threads", io_threads}, {"security", config.security.enabled ? "on" : "off"},
                  {"version", options.release.version});
 }
 
@@ -602,10 +608,14 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
     return not_ready();
   };
   // So could "no such user", which a request with a large body gets before any handler runs.
+  // `admit` may run on an I/O thread, so only the check that it returns may read `ready`.
   auto admit = [this, inner = api->admit()](http::Request& request) {
     http::Admission admission = inner(request);
-    if (!ready && admission.before_large_body) {
-      admission.before_large_body = [this](const http::Request&) { return refuse_large_body(); };
+    if (admission.before_large_body) {
+      admission.before_large_body =
+          [this, check = std::move(admission.before_large_body)](const http::Request& head) {
+            return ready ? check(head) : refuse_large_body();
+          };
     }
     return admission;
   };

@@ -20,6 +20,10 @@
 #include "pkg/config/config.h"
 #include "pkg/metrics/registry.h"
 
+namespace narad {
+class IoLoops;
+}
+
 namespace narad::api {
 class Disks;
 }
@@ -70,6 +74,8 @@ struct NodeOptions {
   // Like the node's Env, but with a TLS network. They must outlive the node. Null: the node's Env.
   Env* http_env = nullptr;
   Env* cluster_env = nullptr;
+  // The loops for client connections. They must outlive the node. Null: the node's own loop.
+  IoLoops* io_loops = nullptr;
   std::function<CertificateExpiry()> cluster_certificates;  // empty without cluster TLS
   // The Env's file system if it keeps a space reserve, which the node then refills; otherwise null.
   datadir::DiskReserve* reserve = nullptr;

@@ -77,11 +77,21 @@ metastore::UserPtr Authenticator::log_in(Verified& known, const std::string& hos
   return known.row;
 }
 
-metastore::UserPtr Authenticator::recall(std::string_view authorization, const std::string& host) {
-  const auto given = parse_basic(authorization);
-  if (!given) return nullptr;
-  Verified* known = verified(given->username, fingerprint_of(given->username, given->password));
+std::optional<Authenticator::Claim> Authenticator::claim_of(std::string_view authorization) const {
+  auto given = parse_basic(authorization);
+  if (!given) return std::nullopt;
+  const Fingerprint credentials = fingerprint_of(given->username, given->password);
+  return Claim{std::move(given->username), credentials};
+}
+
+metastore::UserPtr Authenticator::recall(const Claim& claim, const std::string& host) {
+  Verified* known = verified(claim.username, claim.credentials);
   return known != nullptr && known->hosts.contains(host) ? log_in(*known, host) : nullptr;
+}
+
+metastore::UserPtr Authenticator::recall(std::string_view authorization, const std::string& host) {
+  const auto claim = claim_of(authorization);
+  return claim ? recall(*claim, host) : nullptr;
 }
 
 Result<std::shared_ptr<Authenticator::Check>> Authenticator::begin_check(

@@ -20,6 +20,7 @@
 // names cannot keep real users out.
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
 
@@ -42,8 +43,17 @@ class Authenticator {
   // REQUIRES: the proposer outlives this.
   Authenticator(Env& env, metastore::Proposer& proposer);
 
+  // The credentials of a request, without the password itself.
+  struct Claim {
+    std::string username;
+    Fingerprint credentials;
+  };
+  // Decodes an Authorization header. Returns nullopt if it is malformed. Unlike the other methods,
+  // it may be called on any thread.
+  std::optional<Claim> claim_of(std::string_view authorization) const;
   // Fast path: returns the user if this host has already logged in with these credentials, and null
   // otherwise. Never hashes.
+  metastore::UserPtr recall(const Claim& claim, const std::string& host);
   metastore::UserPtr recall(std::string_view authorization, const std::string& host);
   // Returns the authenticated user. If the caller is cancelled, the check continues and its result
   // is still recorded. Errors: unauthenticated (missing, malformed or wrong credentials, all with

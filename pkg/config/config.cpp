@@ -71,6 +71,7 @@ class Schema {
     duration("http.shutdown_grace", "NARAD_HTTP_SHUTDOWN_GRACE", c.http.shutdown_grace);
     duration("http.max_consume_wait", "NARAD_HTTP_MAX_CONSUME_WAIT", c.http.max_consume_wait);
     number("http.max_connections", "NARAD_HTTP_MAX_CONNECTIONS", c.http.max_connections);
+    number_or_auto("http.io_threads", "NARAD_HTTP_IO_THREADS", c.http.io_threads, kIoThreadsMax);
     number("http.max_header_bytes", "NARAD_HTTP_MAX_HEADER_BYTES", c.http.max_header_bytes);
     number("http.max_batch_bytes", "NARAD_HTTP_MAX_BATCH_BYTES", c.http.max_batch_bytes);
     text("http.tls_cert_file", "NARAD_HTTP_TLS_CERT_FILE", c.http.tls_cert_file);
@@ -249,6 +250,25 @@ class Schema {
       if (!v.is(json::Kind::number)) return wrong("a whole number");
       NARAD_TRY(out, narrow<T>(v.as_int64()));
       return ok();
+    };
+  }
+  // "auto" leaves `out` unset.
+  void number_or_auto(std::string_view path, std::string_view env,
+                      std::optional<std::uint32_t>& out, std::uint32_t most) {
+    Setting& s = add(path, env, out ? std::to_string(*out) : "auto");
+    const auto set = [&out, most](bool is_auto, std::optional<std::int64_t> n) -> Result<void> {
+      if (!is_auto && (!n || *n < 0 || *n > most)) {
+        return wrong(cat("\"auto\" or a whole number from 0 to ", most));
+      }
+      out = is_auto ? std::nullopt : std::optional(static_cast<std::uint32_t>(n.value_or(0)));
+      return ok();
+    };
+    s.from_text = [set](std::string_view v) {
+      return set(v == "auto", parse_number<std::int64_t>(v));
+    };
+    s.from_json = [set](json::Value v) {
+      return set(v.is(json::Kind::string) && v.as_string() == "auto",
+                 v.is(json::Kind::number) ? v.as_int64() : std::nullopt);
     };
   }
   void duration(std::string_view path, std::string_view env, Nanos& out) {
@@ -541,6 +561,12 @@ Nanos force_promote_wait(const Config& config) {
 
 Nanos dead_target_wait(const Config& config) {
   return config.moves.dead_target_after.value_or(config.timing.dead_after * 4);
+}
+
+// With two cores, the node's loop and the disk jobs need both. With more than four I/O threads, the
+// node's loop is the limit.
+std::uint32_t io_threads_for(const Config& config, unsigned cores) {
+  return config.http.io_threads.value_or(cores <= 2 ? 0 : std::min(cores / 2, 4U));
 }
 
 std::uint32_t consume_limit(const Config& config) {

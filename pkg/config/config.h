@@ -38,6 +38,7 @@ struct Config {
     Nanos shutdown_grace = std::chrono::seconds(10);
     Nanos max_consume_wait = std::chrono::seconds(10);  // 0: a ceiling of 30 s
     std::uint32_t max_connections = 10'000;
+    std::optional<std::uint32_t> io_threads;  // unset: "auto"; read it through io_threads_for()
     std::uint64_t max_header_bytes = 65'536;
     std::uint64_t max_batch_bytes = 16u << 20;
     std::string tls_cert_file;
@@ -181,6 +182,10 @@ int compression_level_of(const Config::Storage& storage);
 // timing.dead_after, which is two minutes outside tests.
 Nanos force_promote_wait(const Config& config);
 Nanos dead_target_wait(const Config& config);
+
+inline constexpr std::uint32_t kIoThreadsMax = 16;
+// Returns http.io_threads, or the number that "auto" means for a process that can use `cores`.
+std::uint32_t io_threads_for(const Config& config, unsigned cores);
 
 // Returns http.max_consume_in_flight_per_identity. The default is 1,024 with contract 3, else 0.
 std::uint32_t consume_limit(const Config& config);

@@ -26,6 +26,7 @@ void check_limits(const narad::Config& c) {
   NARAD_ASSERT(http.max_consume_wait <= http.shutdown_grace);
   NARAD_ASSERT((http.contract == 2 || http.contract == 3) && http.max_header_bytes >= 1024);
   NARAD_ASSERT(http.max_batch_bytes >= 1u << 20 && http.max_batch_bytes <= 1u << 30);
+  NARAD_ASSERT(http.io_threads.value_or(0) <= 16);
   NARAD_ASSERT(c.cluster.peers.empty() || c.cluster.peers.size() >= 3);
   NARAD_ASSERT(c.storage.idle_log_eviction_ms == 0 || c.storage.idle_log_eviction_ms >= 60'000);
   NARAD_ASSERT(c.ingress.max_backlog_bytes >= 64u << 20);

@@ -64,6 +64,20 @@ TEST(Config, SeveralProblems_AreReportedTogether) {
   EXPECT_NE(text.find("NARAD_SECURITY_ENABLED=\"maybe\""), std::string::npos) << text;
 }
 
+TEST(Config, IoThreads_FollowTheCoresUnlessSet) {
+  const Config automatic = load_config(file(R"({"http":{"io_threads":"auto"}})")).value();
+  for (const auto& [cores, threads] :
+       {std::pair(1U, 0U), {2, 0}, {3, 1}, {4, 2}, {7, 3}, {8, 4}, {192, 4}}) {
+    EXPECT_EQ(io_threads_for(automatic, cores), threads) << cores;
+  }
+  EXPECT_EQ(io_threads_for(load_config(file(R"({"http":{"io_threads":0}})")).value(), 64), 0U);
+  EXPECT_EQ(io_threads_for(load_config(file(R"({"http":{"io_threads":9}})")).value(), 1), 9U);
+  const std::string text = problem_of(file(R"({"http":{"io_threads":"many"}})"));
+  EXPECT_NE(text.find(R"(http.io_threads: expected "auto" or a whole number from 0 to 16)"),
+            std::string::npos)
+      << text;
+}
+
 TEST(Config, DurationAsNanoseconds_IsTaken) {
   EXPECT_EQ(load_config(file(R"({"http":{"idle_timeout":5000000000}})")).value().http.idle_timeout,
             5s);

@@ -24,6 +24,10 @@ constexpr Meaning kMeanings[] = {
     {"http.max_connections",
      "Maximum number of client connections, or 0 for no maximum. The limit on open files can lower "
      "it."},
+    {"http.io_threads",
+     "Threads for client sockets, TLS and HTTP parsing, from 0 to 16. With 0, the broker's own "
+     "thread does that work. auto is 0 on one or two cores, and otherwise half of the cores, at "
+     "most 4."},
     {"http.max_header_bytes", "Maximum size of a request's line and headers. At least 1024."},
     {"http.max_batch_bytes", "Maximum body size of a batch produce request, from 1 MiB to 1 GiB."},
     {"http.tls_cert_file",

@@ -1,7 +1,7 @@
 #pragma once
 // Server is an HTTP/1.1 server over Stream. It supports keep-alive, pipelining, chunked bodies and
 // 100-continue, and it limits everything that a client can make large or slow. It is used on a
-// single loop.
+// single loop, which also runs the handlers.
 //
 // A connection serves one request at a time, in order. The server parses the headers, calls `admit`
 // to route the request and get its body limit, reads the whole body, and calls `handler`. If the
@@ -36,6 +36,13 @@
 // that has already sent its next request is not monitored. Without that option, the handler runs to
 // completion and its response is dropped.
 //
+// I/O loops: with ServerOptions::io_loops, the server only accepts on its own loop, and gives the
+// connections to those loops in turn. They read, parse and write, and pass each complete request
+// to the server's loop. All limits still apply to the server as a whole. `handler` and
+// Admission::before_large_body run on the server's loop. `admit` and `served_when_full` run on the
+// I/O loops, so they may read only constant data. Requests and responses, including their
+// `context` and `charge`, may be destroyed there.
+//
 // Lifetime: before a Server is destroyed, stop() must have finished or its tasks must have been
 // destroyed (a killed node). Keep it in a component, not in the frame of a task that may be
 // destroyed while suspended.
@@ -46,6 +53,10 @@
 
 #include "pkg/async/task.h"
 #include "pkg/http/message.h"
+
+namespace narad {
+class IoLoops;
+}
 
 namespace narad::http {
 
@@ -66,6 +77,8 @@ struct ServerOptions {
   std::function<bool(std::string_view path)> served_when_full = {};
   // Whether responses have a Date header. Its value is updated once per tick.
   bool sends_date = true;
+  // The loops that serve accepted connections. They must outlive the server. Null: its own loop.
+  IoLoops* io_loops = nullptr;
 };
 
 // The admission callback's decision, made once the headers have been parsed.
@@ -80,7 +93,7 @@ struct Admission {
   // the connection is closed.
   std::function<Task<std::optional<Response>>(const Request&)> before_large_body;
 };
-// Called on the loop before the body is read. May set request.match. Must not block.
+// Called on the connection's loop before the body is read. May set request.match. Must not block.
 using Admit = std::function<Admission(Request& request)>;
 // The request stays valid until the returned task has ended.
 using Handler = std::function<Task<Response>(Request&&)>;
@@ -102,6 +115,7 @@ struct ServerStats {
 };
 
 struct ServerState;
+class IoServers;
 
 class Server {
  public:
@@ -114,7 +128,7 @@ class Server {
   // Returns the bound addresses, in the order of the listen() calls.
   std::vector<Endpoint> local() const;
   // Serves a connection that was accepted elsewhere, by a test or another kind of listener. Its
-  // requests carry `context`.
+  // requests carry `context`. It stays on the server's own loop.
   void serve(std::unique_ptr<Stream> stream, std::shared_ptr<const void> context = nullptr);
 
   // Stops accepting, closes idle connections, and lets requests in progress finish with
@@ -125,6 +139,7 @@ class Server {
 
  private:
   std::shared_ptr<ServerState> state_;
+  std::shared_ptr<IoServers> io_;  // null without I/O loops
 };
 
 }  // namespace narad::http

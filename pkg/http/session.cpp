@@ -62,26 +62,26 @@ std::string_view status_line(int status, std::string& storage) {
 // Counts the requests in a handler, also when the node is killed in one.
 class InHandler {
  public:
-  explicit InHandler(ServerStats& stats) : stats_(stats) { ++stats_.requests; }
-  ~InHandler() { --stats_.requests; }
+  explicit InHandler(ServerCounters& counters) : counters_(counters) { ++counters_.requests; }
+  ~InHandler() { --counters_.requests; }
   InHandler(const InHandler&) = delete;
 
  private:
-  ServerStats& stats_;
+  ServerCounters& counters_;
 };
 
 }  // namespace
 
 Session::Session(std::shared_ptr<ServerState> server, std::unique_ptr<Stream> stream,
-                 std::shared_ptr<const void> context)
+                 ConnectionSlot slot, std::shared_ptr<const void> context)
     : server_(std::move(server)),
+      slot_(std::move(slot)),
       wire_(std::make_shared<BufferedStream>(server_->env, std::move(stream))),
       buffer_(wire_->buffer()),
       peer_(std::make_shared<const Endpoint>(wire_->stream().peer())),
       context_(std::move(context)) {
   server_->sessions.push_back(this);
   place_ = std::prev(server_->sessions.end());
-  ++server_->stats.connections;
   if (server_->sessions.size() == 1) server_->sessions_changed.notify_all();
   idle_.session = this;
   enter(Phase::first);
@@ -90,14 +90,13 @@ Session::Session(std::shared_ptr<ServerState> server, std::unique_ptr<Stream> st
 Session::~Session() {
   charge(0);
   server_->sessions.erase(place_);
-  --server_->stats.connections;
-  if (over_limit_) --server_->turned_away;
+  if (over_limit_) --server_->counters->turned_away;
   if (server_->sessions.empty()) server_->sessions_changed.notify_all();
 }
 
 void Session::set_over_limit() {
   over_limit_ = true;
-  ++server_->turned_away;
+  ++server_->counters->turned_away;
   idle_.unlink();  // closing it would not free a slot within the limit
   server_->idle_over_limit.push_back(idle_);
   deadline_ = std::min(deadline_, server_->now + server_->tick + kLingerTimeout);
@@ -139,14 +138,15 @@ void Session::enter(Phase phase) {
 // the body would leave less than its own size free. This way, n large bodies always leave space for
 // one of 1/(n+1) of the total, in any order of arrival.
 bool Session::charge(std::size_t body_bytes) {
-  auto& total = server_->stats.buffered_bytes;
-  if (body_bytes > charged_) {
-    const std::size_t others = total - charged_;
-    const std::size_t left =
-        server_->options.buffered_bytes_max - std::min(others, server_->options.buffered_bytes_max);
-    if (body_bytes > left / 2) return false;
+  if (body_bytes == charged_) return true;
+  const std::size_t limit = server_->options.buffered_bytes_max;
+  std::atomic<std::size_t>& total = server_->counters->buffered_bytes;
+  std::size_t seen = total;
+  for (;;) {  // repeats if another loop changes the total meanwhile
+    const std::size_t others = seen - charged_;
+    if (body_bytes > charged_ && body_bytes > (limit - std::min(others, limit)) / 2) return false;
+    if (total.compare_exchange_weak(seen, others + body_bytes)) break;
   }
-  total = total - charged_ + body_bytes;
   charged_ = body_bytes;
   return true;
 }
@@ -156,7 +156,7 @@ bool Session::charge(std::size_t body_bytes) {
 // connections.
 std::size_t Session::bytes_to_wait_with() const {
   const bool helps = request_bytes_ > kSmallRequest && request_bytes_ <= ReadBuffer::kUsual;
-  return helps && server_->sessions.size() <= kFewConnections ? ReadBuffer::kUsual : kSmallRequest;
+  return helps && server_->counters->slots <= kFewConnections ? ReadBuffer::kUsual : kSmallRequest;
 }
 
 // An idle connection holds only this coroutine frame. Per-request state is in the frame of
@@ -228,14 +228,20 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   Response response;
   std::exception_ptr error;
   try {
-    const InHandler counted(s.server_->stats);
+    const InHandler counted(*s.server_->counters);
     response = co_await s.server_->handler(std::move(request));
   } catch (const std::bad_alloc&) {
     throw;
   } catch (...) {
     error = std::current_exception();
   }
-  if (error) response = co_await after_failure(s.server_, error);
+  if (error) {
+    response = co_await after_failure(s.server_, error);
+  } else if (s.wire_->error() && !s.server_->tasks.stopping()) {
+    // The handler finished although watch() cancelled it. A client that has only half-closed the
+    // connection still reads the response.
+    co_await clear_cancellation();
+  }
   if (!must_close && !parser.is_http11()) response.headers.add("Connection", "keep-alive");
   const bool close = must_close || response.close || s.server_->draining;
   ConstBuffers answer = s.compose(response, head_only, close);
@@ -248,7 +254,7 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
 
 void Session::answered() {
   charge(0);
-  ++server_->stats.served;
+  ++server_->counters->served;
   if (head_.capacity() > kHeadKept) std::string().swap(head_);
 }
 
@@ -465,7 +471,7 @@ Task<bool> Session::write(ConstBuffers answer) {
 
 // Sends one of the server's own error responses, then ends the connection.
 Task<void> Session::refuse(Response response) {
-  ++server_->stats.malformed;
+  ++server_->counters->malformed;
   const ConstBuffers answer = compose(response, false, true);
   if (co_await write(answer)) co_await linger(server_->options.read_timeout);
 }

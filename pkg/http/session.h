@@ -1,65 +1,21 @@
 #pragma once
-// Session serves one connection of a Server, and ServerState is the state that all sessions share.
-// Internal to this directory.
-#include <boost/intrusive/list.hpp>
+// Session serves one connection of a Server, on the loop of its ServerState. Internal to this
+// directory.
 #include <list>
 #include <optional>
 #include <string>
 
-#include "pkg/async/event.h"
-#include "pkg/async/task_group.h"
 #include "pkg/http/buffered_stream.h"
-#include "pkg/http/server.h"
+#include "pkg/http/server_state.h"
 
 namespace narad::http {
 
 class RequestParser;
-class Session;
-
-// A session's entry in a list of idle connections.
-struct Idle
-    : boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
-  Session* session = nullptr;
-  Nanos since{0};
-};
-
-struct ServerState {
-  ServerState(Env& e, ServerOptions o, Admit a, Handler h)
-      : env(e),
-        options(o),
-        admit(std::move(a)),
-        handler(std::move(h)),
-        sessions_changed(e),
-        body_overdue(e),
-        tasks(e) {}
-
-  Env& env;
-  const ServerOptions options;
-  const Admit admit;
-  const Handler handler;
-  ServerStats stats;
-  bool draining = false;
-  std::size_t turned_away = 0;  // sessions over the limit on connections
-  // A coarse clock for timeouts. The sweeper task updates it and checks deadlines once per tick, so
-  // a request needs neither a timer nor a clock read.
-  Nanos now{0};
-  Nanos tick{0};
-  std::string date;  // the value of the Date header, updated with `now`; empty if none is sent
-  std::int64_t date_seconds = -1;  // the Unix time that `date` shows
-  std::list<Session*> sessions;
-  boost::intrusive::list<Idle, boost::intrusive::constant_time_size<false>> idle;  // longest first
-  // Sessions over the limit that have sent nothing yet or have had their response. Oldest first.
-  decltype(idle) idle_over_limit;
-  Event sessions_changed;  // the first session started, or the last one ended
-  Event body_overdue;      // some body timed out; each waiting session checks its own deadline
-  std::vector<std::unique_ptr<Listener>> listeners;
-  TaskGroup tasks;
-};
 
 class Session {
  public:
-  Session(std::shared_ptr<ServerState> server, std::unique_ptr<Stream> stream,
-          std::shared_ptr<const void> context = nullptr);
+  Session(std::shared_ptr<ServerState> server, std::unique_ptr<Stream> stream, ConnectionSlot slot,
+          std::shared_ptr<const void> context);
   ~Session();
 
   // Serves until the connection ends. `self` keeps the session alive.
@@ -110,6 +66,7 @@ class Session {
   bool charge(std::size_t body_bytes);
 
   const std::shared_ptr<ServerState> server_;
+  const ConnectionSlot slot_;
   const std::shared_ptr<BufferedStream> wire_;
   ReadBuffer& buffer_;  // of wire_
   const std::shared_ptr<const Endpoint> peer_;

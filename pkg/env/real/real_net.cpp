@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/bind_executor.hpp>
@@ -13,7 +14,9 @@
 #include <deque>
 #include <optional>
 
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/env/real/movable_stream.h"
 
 namespace narad {
 namespace {
@@ -29,7 +32,7 @@ Endpoint to_endpoint(const tcp::endpoint& from) {
   return Endpoint{address.to_string(), from.port()};
 }
 
-class RealStream final : public Stream {
+class RealStream final : public MovableStream {
  public:
   explicit RealStream(Socket socket) : socket_(std::move(socket)) {
     error_code ignored;
@@ -37,6 +40,7 @@ class RealStream final : public Stream {
     const auto peer = socket_.remote_endpoint(ignored);
     if (!ignored) peer_ = to_endpoint(peer);
   }
+  RealStream(Socket socket, Endpoint peer) : socket_(std::move(socket)), peer_(std::move(peer)) {}
 
   // The handlers always belong to the socket's loop. Binding that executor saves Asio from querying
   // the handler, which would double the cost of the call.
@@ -68,11 +72,40 @@ class RealStream final : public Stream {
     socket_.close(ignored);
   }
   Endpoint peer() const override { return peer_; }
+  std::unique_ptr<DetachedStream> detach() override;
 
  private:
   Socket socket_;
   Endpoint peer_;
 };
+
+class DetachedSocket final : public DetachedStream {
+ public:
+  DetachedSocket(int fd, Endpoint peer) : fd_(fd), peer_(std::move(peer)) {}
+  DetachedSocket(const DetachedSocket&) = delete;
+  ~DetachedSocket() override {
+    if (fd_ >= 0) ::close(fd_);
+  }
+
+  std::unique_ptr<Stream> attach(LoopExecutor loop) override {
+    Socket socket(loop);
+    error_code ec;
+    // Asio only records the protocol, and needs no address family for a connected socket.
+    socket.assign(tcp::v4(), fd_, ec);
+    if (ec) return nullptr;
+    fd_ = -1;
+    return std::make_unique<RealStream>(std::move(socket), std::move(peer_));
+  }
+
+ private:
+  int fd_;
+  Endpoint peer_;
+};
+
+std::unique_ptr<DetachedStream> RealStream::detach() {
+  error_code ignored;  // a failure gives -1, which attach() rejects
+  return std::make_unique<DetachedSocket>(socket_.release(ignored), std::move(peer_));
+}
 
 class RealListener final : public Listener {
  public:
@@ -213,6 +246,12 @@ Result<std::vector<asio::ip::address>> listen_addresses(const Endpoint& at) {
 }
 
 }  // namespace
+
+std::unique_ptr<DetachedStream> detach(Stream& stream) {
+  auto* movable = dynamic_cast<MovableStream*>(&stream);
+  NARAD_ASSERT(movable != nullptr, "this kind of stream cannot move to another loop");
+  return movable->detach();
+}
 
 RealNet::RealNet(asio::io_context& context, ResolverOptions resolver)
     : context_(context), resolver_(std::move(resolver)) {}

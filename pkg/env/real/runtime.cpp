@@ -10,7 +10,10 @@
 #include <optional>
 #include <utility>
 
+#include "pkg/base/text.h"
+#include "pkg/env/real/io_threads.h"
 #include "pkg/env/real/log_writer.h"
+#include "pkg/env/real/loop_context.h"
 #include "pkg/env/real/real_blocking.h"
 #include "pkg/env/real/real_fs.h"
 #include "pkg/env/real/real_net.h"
@@ -20,14 +23,6 @@
 
 namespace narad {
 namespace {
-
-// An io_context whose queued handlers can be destroyed while their owners still live.
-class LoopContext : public asio::io_context {
- public:
-  // Other threads only post to it; sockets are the loop's alone, and need no locks.
-  LoopContext() : asio::io_context(BOOST_ASIO_CONCURRENCY_HINT_UNSAFE_IO) {}
-  using asio::io_context::shutdown;
-};
 
 // Process-wide setup. Safe to repeat.
 void prepare_process() {
@@ -62,7 +57,16 @@ struct Runtime::Impl {
             log,
             process,
             signals,
-            parking} {}
+            parking} {
+    try {
+      if (options.io_threads > 0) io_threads.emplace(env, options.io_threads);
+    } catch (const std::exception& e) {
+      process.exit(kExitFailure,
+                   cat("cannot start ", options.io_threads, " I/O threads (", e.what(),
+                       "): lower http.io_threads, or raise the limit on open files (ulimit -n) or "
+                       "on threads (ulimit -u)"));
+    }
+  }
 
   ~Impl() { shutdown(); }
 
@@ -70,8 +74,10 @@ struct Runtime::Impl {
   // Env implementations still exist. Those are destroyed later.
   void shutdown() {
     if (std::exchange(is_shut_down, true)) return;
+    if (io_threads) io_threads->join();
     blocking.stop();
     net.stop();
+    if (io_threads) io_threads->shutdown();
     parking.drop_all();
     context.shutdown();
   }
@@ -89,6 +95,7 @@ struct Runtime::Impl {
   RealSignals signals;
   RealBlocking blocking;
   Env env;
+  std::optional<IoThreads> io_threads;
 };
 
 Runtime::Runtime(RuntimeOptions options) {
@@ -99,6 +106,8 @@ Runtime::Runtime(RuntimeOptions options) {
 Runtime::~Runtime() = default;
 
 Env& Runtime::env() { return impl_->env; }
+
+IoLoops* Runtime::io_loops() { return impl_->io_threads ? &*impl_->io_threads : nullptr; }
 
 int Runtime::run(Task<int> main) {
   std::optional<int> code;

@@ -12,6 +12,8 @@
 
 namespace narad {
 
+class IoLoops;
+
 struct LogOptions {
   enum class Format : std::uint8_t { json, text };
   LogLevel level = LogLevel::info;
@@ -24,6 +26,9 @@ struct RuntimeOptions {
   // The number of concurrent blocking jobs. The default fits the five syncs that end a move plus
   // one WAL sync.
   unsigned blocking_threads = 6;
+  // The number of extra event loops for client connections, each on its own thread. The process
+  // exits if they cannot be started.
+  unsigned io_threads = 0;
   // Whether to handle SIGTERM, SIGINT and SIGHUP through Signals. Off in tests and short-lived
   // tools.
   bool handle_signals = false;
@@ -38,6 +43,9 @@ class Runtime {
   ~Runtime();
 
   Env& env();
+  // Returns the loops of the I/O threads, or null if there are none. They run from construction
+  // until shutdown().
+  IoLoops* io_loops();
   // Runs the loop until `main` ends, and returns its result. If `main` throws, logs the exception
   // and returns kExitFailure. Other tasks stay suspended when run() returns. May be called again.
   int run(Task<int> main);

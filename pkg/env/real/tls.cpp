@@ -16,6 +16,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/env/env.h"
+#include "pkg/env/real/movable_stream.h"
 
 namespace narad {
 namespace {
@@ -132,10 +133,33 @@ class Operation {
     handler_.reset();
     complete(std::move(handler), ec, bytes);
   }
+  // Returns the handler without completing it.
+  std::optional<IoHandler> take() {
+    std::optional<IoHandler> taken(std::move(handler_));
+    handler_.reset();
+    return taken;
+  }
 
  private:
   std::optional<IoHandler> handler_;
   asio::cancellation_slot slot_;
+};
+
+// An accepted connection whose handshake has not begun, on its way to another loop.
+class DetachedTls final : public DetachedStream {
+ public:
+  DetachedTls(std::unique_ptr<DetachedStream> under, std::shared_ptr<const TlsContext> context)
+      : under_(std::move(under)), context_(std::move(context)) {}
+
+  std::unique_ptr<Stream> attach(LoopExecutor loop) override {
+    auto under = under_->attach(loop);
+    if (!under) return nullptr;
+    return make_tls_stream(std::move(under), loop, context_, TlsSide::accepts);
+  }
+
+ private:
+  const std::unique_ptr<DetachedStream> under_;
+  const std::shared_ptr<const TlsContext> context_;
 };
 
 // The state of one connection, shared by its TlsStream and the operations on the underlying stream.
@@ -201,7 +225,32 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   Endpoint peer() const { return under_->peer(); }
 
+  std::unique_ptr<DetachedStream> detach() {
+    NARAD_ASSERT(ssl_ == nullptr && !fetching_, "only an unused connection can move");
+    return std::make_unique<DetachedTls>(narad::detach(*under_), context_);
+  }
+
  private:
+  // Keeps the engine alive during an operation on the underlying stream. A loop that shuts down
+  // destroys that operation without completing it. The pending read and write must then be
+  // destroyed too, because each owns the task that owns this engine.
+  class Hold {
+   public:
+    explicit Hold(Engine& engine) : engine_(engine.shared_from_this()) {}
+    Hold(Hold&&) = default;
+    ~Hold() {
+      if (engine_ == nullptr) return;
+      engine_->failed_ = asio::error::operation_aborted;
+      const auto reader = engine_->reader_.take();
+      const auto writer = engine_->writer_.take();
+    }
+    // Called when the operation completes.
+    std::shared_ptr<Engine> release() { return std::move(engine_); }
+
+   private:
+    std::shared_ptr<Engine> engine_;
+  };
+
   void begin(TlsSide side) {
     ssl_ = SSL_new(static_cast<SSL_CTX*>(context_->native()));
     NARAD_ASSERT(ssl_ != nullptr, "out of memory for TLS");
@@ -299,7 +348,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
     writing_ = true;
     ConstBuffers buffers;
     buffers.items[buffers.count++] = asio::buffer(out_.data() + out_at_, out_.size() - out_at_);
-    auto done = [self = shared_from_this()](error_code ec, std::size_t n) {
+    auto done = [hold = Hold(*this)](error_code ec, std::size_t n) mutable {
+      const auto self = hold.release();
       self->writing_ = false;
       if (ec) return self->fail(ec);
       self->out_at_ += n;
@@ -321,7 +371,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
     const std::size_t room = reader_ && !more_is_there
                                  ? std::min(read_into_.size() + kSealBytes, kReadBytes)
                                  : kReadBytes;
-    auto done = [self = shared_from_this()](error_code ec, std::size_t n) {
+    auto done = [hold = Hold(*this)](error_code ec, std::size_t n) mutable {
+      const auto self = hold.release();
       self->fetching_ = false;
       if (ec == asio::error::eof) ec = asio::error::connection_reset;  // no close_notify
       if (ec) return self->fail(ec);
@@ -349,7 +400,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   error_code failed_;
 };
 
-class TlsStream final : public Stream {
+class TlsStream final : public MovableStream {
  public:
   explicit TlsStream(std::shared_ptr<Engine> engine) : engine_(std::move(engine)) {}
   ~TlsStream() override { engine_->close(); }
@@ -364,6 +415,7 @@ class TlsStream final : public Stream {
   void shutdown_write() noexcept override { engine_->shutdown_write(); }
   void close() noexcept override { engine_->close(); }
   Endpoint peer() const override { return engine_->peer(); }
+  std::unique_ptr<DetachedStream> detach() override { return engine_->detach(); }
 
  private:
   std::shared_ptr<Engine> engine_;
