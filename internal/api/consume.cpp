@@ -19,8 +19,8 @@ constexpr std::string_view kBinary = "application/vnd.narad.batch";
 // Returns whether the Accept header names NDJSON with a quality at least that of JSON.
 bool accepts_lines(const http::Request& request) {
   const auto lines = http::accept_quality(request.headers, "Accept", kLines);
-  const auto json = http::accept_quality(request.headers, "Accept", "application/json");
-  return lines.value_or(0) > 0 && *lines >= json.value_or(0);
+  if (lines.value_or(0) == 0) return false;
+  return lines >= http::accept_quality(request.headers, "Accept", "application/json").value_or(0);
 }
 
 // Returns whether the Accept header names the binary batch with a quality at least that of the
@@ -29,6 +29,7 @@ bool accepts_binary(const http::Request& request) {
   const auto quality = [&request](std::string_view type) {
     return http::accept_quality(request.headers, "Accept", type).value_or(0);
   };
+  if (request.headers.get("Accept") == kBinary) return true;  // the usual case
   const int binary = quality(kBinary);
   return binary > 0 && binary >= quality("application/json") && binary >= quality(kLines);
 }

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "internal/api/batch.h"
+#include "internal/api/new_messages.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
@@ -20,10 +21,10 @@ constexpr std::size_t kParseInlineBytesMax = 1 << 20;
 // Generates a key for a message without one: "key-1", "key-2", … "key-a", from a per-process
 // counter in base 36.
 std::string next_key(Context& context) {
-  std::array<char, 16> digits;
+  std::array<char, 20> key{'k', 'e', 'y', '-'};
   auto [end, ec] =
-      std::to_chars(digits.data(), digits.data() + digits.size(), ++context.generated_keys, 36);
-  return cat("key-", std::string_view(digits.data(), end));
+      std::to_chars(key.data() + 4, key.data() + key.size(), ++context.generated_keys, 36);
+  return {key.data(), end};
 }
 
 // Returns the topic's partitions in turn. The first is chosen at random, so that nodes do not all
@@ -70,25 +71,15 @@ Result<Destination> find_destination(Context& context, const std::string& name) 
 
 bool has_binary_key(const BatchRecord& record) { return !is_utf8(record.key); }
 
-// REQUIRES: the record's partition, if it has one, exists.
-MessagePtr make_message(Context& context, const Destination& to, BatchRecord&& record,
-                        UnixMillis now) {
+// Gives the record its final key and partition. REQUIRES: its partition, if it has one, exists.
+void place(Context& context, const Destination& to, BatchRecord& record) {
   const Topic& topic = to.row->topic;
-  auto message = std::make_shared<Message>();
-  message->incarnation = topic.incarnation;
-  message->topic = topic.name;
   const bool may_lack_key = record.key_rule == KeyRule::exact && to.exact_keys;
-  message->key = record.key.empty() && !may_lack_key ? next_key(context) : std::move(record.key);
-  if (record.partition) {
-    message->partition = PartitionId(static_cast<std::uint32_t>(*record.partition));
-  } else if (message->key.empty()) {
-    message->partition = next_partition(context, topic);
-  } else {
-    message->partition = partition_of_key(message->key, topic.partitions);
-  }
-  message->accepted_at = now;
-  message->payload = std::move(record.value);
-  return message;
+  if (record.key.empty() && !may_lack_key) record.key = next_key(context);
+  if (record.partition) return;
+  const PartitionId partition = record.key.empty() ? next_partition(context, topic)
+                                                   : partition_of_key(record.key, topic.partitions);
+  record.partition = partition.value();
 }
 
 Result<void> check_partition(const Destination& to, std::optional<std::uint64_t> partition) {
@@ -173,13 +164,11 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
     if (refusal) co_return std::move(*refusal);
     to.value().exact_keys = true;
   }
-  std::vector<MessagePtr> messages;
-  messages.reserve(records->size());
-  const UnixMillis now = context.env.clock.wall_millis();
   for (BatchRecord& record : *records) {
     if (head.partition) record.partition = head.partition;
-    messages.push_back(make_message(context, to.value(), std::move(record), now));
+    place(context, to.value(), record);
   }
+  auto messages = make_messages(to.value().row->topic, *records, context.env.clock.wall_millis());
   auto accepted = co_await context.broker.produce_batch(std::move(messages));
   if (!accepted) co_return fail(log, "produce", accepted.error());
   co_return http::json_response(202, cat("{\"accepted\":", records->size(), "}\n"));
@@ -229,8 +218,8 @@ Task<http::Response> produce(Context& context, http::Request request) {
     auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
     if (refusal) co_return std::move(*refusal);
   }
-  MessagePtr message =
-      make_message(context, to.value(), std::move(record), context.env.clock.wall_millis());
+  place(context, to.value(), record);
+  MessagePtr message = make_message(to.value().row->topic, record, context.env.clock.wall_millis());
   const PartitionId partition = message->partition;
   auto accepted = co_await context.broker.produce(std::move(message));
   if (!accepted) co_return fail(log, "produce", accepted.error());

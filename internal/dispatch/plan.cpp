@@ -379,6 +379,7 @@ bool Plan::wait_for_message(Slot& slot) {
 // Removes and returns the records at the front of the queue that fit in one batch.
 std::vector<Plan::Entry> Plan::take_batch(Slot& home, std::size_t records_max) {
   std::vector<Entry> entries;
+  entries.reserve(std::min(home.queue.size(), records_max));
   std::uint64_t bytes = 0;
   while (!home.queue.empty() && entries.size() < records_max) {
     Entry& entry = home.queue.front();

@@ -20,6 +20,8 @@ constexpr std::uint64_t kIdleBytesMax = (1u << 20) - (4u << 10);
 // A buffer larger than this is not kept for the next group.
 constexpr std::size_t kSpareBytesMax = 16u << 20;
 constexpr Nanos kGatherMax = std::chrono::milliseconds(10);  // caps gather() after a slow sync
+// Writing this much takes about as long as the sync, so a larger group would save little.
+constexpr std::size_t kGatherBytesMax = 64u << 10;
 constexpr Nanos kCompactionRetry = std::chrono::seconds(10);
 // One job compacts about this many full segments. The dispatcher's disk reads wait for the job.
 constexpr std::uint64_t kRunSegments = 4;
@@ -392,11 +394,13 @@ Task<void> Ingress::Impl::write_loop() {
 
 // Delays the write while each turn of the event loop adds records, because a sync costs as much as
 // handling several requests. The delay is at most the duration of the last write. A lone request
-// waits for one turn.
+// waits for one turn. A large group is written at once, so that the disk and the loop work at the
+// same time.
 Task<void> Ingress::Impl::gather() {
   const Nanos until = env.clock.mono() + std::min(last_write, kGatherMax);
   std::size_t staged = 0;
-  while (staged != open_group->messages.size() && env.clock.mono() <= until) {
+  while (staged != open_group->messages.size() && open_group->frames.size() < kGatherBytesMax &&
+         env.clock.mono() <= until) {
     staged = open_group->messages.size();
     co_await yield(env);
   }
@@ -824,6 +828,7 @@ Task<Result<WalRange>> Ingress::read(Sequence from, std::size_t records_max,
   }
   auto it = recent.begin() + static_cast<std::ptrdiff_t>(from.minus(recent.front().sequence));
   NARAD_ASSERT(it->sequence == from);
+  out.records.reserve(std::min(static_cast<std::size_t>(recent.end() - it), records_max));
   std::uint64_t bytes = 0;
   for (; it != recent.end() && out.records.size() < records_max && bytes < bytes_max; ++it) {
     bytes += it->message->payload.size() + it->message->key.size();

@@ -153,6 +153,22 @@ Task<void> check_gathering(Env& env, Ingress& ingress) {
 
 TEST_F(IngressTest, AcceptsOfFollowingTurnsOfTheLoop_ShareAWrite) { with_ingress(check_gathering); }
 
+Task<void> check_large_group(Env& env, Ingress& ingress) {
+  EXPECT_TRUE(co_await ingress.accept(message("first")));
+  std::vector<Result<Sequence>> results;
+  TaskGroup tasks(env);
+  for (int i = 0; i < 10; ++i) {
+    tasks.spawn("accept", accept_into(ingress, message(std::string(64 << 10, 'x')), results));
+    co_await yield(env);
+  }
+  while (tasks.size() > 0) co_await sleep_for(env, 1ms);
+  co_await tasks.stop();
+  EXPECT_EQ(results.size(), 10u);
+  EXPECT_GT(ingress.stats().groups, 2u);
+}
+
+TEST_F(IngressTest, LargeGroup_DoesNotWaitForMore) { with_ingress(check_large_group); }
+
 Task<void> check_idle_start(Env& env, Ingress& ingress, sim::SimFs& disk) {
   EXPECT_TRUE(co_await ingress.accept(message("a")));
   co_await sleep_for(env, 5s);

@@ -51,6 +51,7 @@ http::ServerOptions http_server_options(const Config& config, const NodeOptions&
   options.idle_timeout = config.http.idle_timeout;
   options.connections_max =
       config.http.max_connections == 0 ? UINT32_MAX : config.http.max_connections;
+  options.groups_writes = true;
   options.io_loops = node.io_loops;
   options.served_when_full = is_always_served;
   // Three batches of the largest size always fit at once (see pkg/http/server.h).

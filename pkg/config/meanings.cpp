@@ -26,7 +26,8 @@ constexpr Meaning kMeanings[] = {
      "it."},
     {"http.io_threads",
      "Threads for client sockets, TLS and HTTP parsing, from 0 to 16. With 0, the broker's own "
-     "thread does that work. auto is 0 on one or two cores, and otherwise half of the cores, at "
+     "thread does that work. auto is 0 on one or two cores or with a limit below 256 open files, "
+     "and otherwise half of the cores, at "
      "most 4."},
     {"http.max_header_bytes", "Maximum size of a request's line and headers. At least 1024."},
     {"http.max_batch_bytes", "Maximum body size of a batch produce request, from 1 MiB to 1 GiB."},

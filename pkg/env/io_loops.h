@@ -18,7 +18,7 @@ namespace narad {
 class IoLoops {
  public:
   // The file descriptors that each loop uses for itself.
-  static constexpr std::size_t kDescriptorsPerLoop = 3;
+  static constexpr std::size_t kDescriptorsPerLoop = 4;
   // Receives a stream on its new loop, or null if the loop could not take it.
   using Receiver = std::function<void(std::unique_ptr<Stream>)>;
 

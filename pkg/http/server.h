@@ -77,6 +77,10 @@ struct ServerOptions {
   std::function<bool(std::string_view path)> served_when_full = {};
   // Whether responses have a Date header. Its value is updated once per tick.
   bool sends_date = true;
+  // Whether a response waits for the other handlers that are ready before it is written. Handlers
+  // run faster back to back than between system calls, but each response takes one more turn of the
+  // loop.
+  bool groups_writes = false;
   // The loops that serve accepted connections. They must outlive the server. Null: its own loop.
   IoLoops* io_loops = nullptr;
 };

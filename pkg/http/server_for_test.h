@@ -19,6 +19,7 @@ struct TestServer {
   void start(ServerOptions options = {}) {
     options.sends_date = false;  // the tests compare whole responses
     if (loops.size() > 0) options.io_loops = &loops;
+    options.groups_writes = true;  // as for clients; the other tests of the server leave it off
     router.add("POST /echo", kEcho);
     router.add("PUT /echo", kEcho);
     router.add("GET /info", kInfo);

@@ -254,5 +254,51 @@ TEST(ServerLoops, TwoStopsAtOnce_BothWaitForTheLastRequest) {
   expect_nothing_in_use(t);
 }
 
+TEST(ServerWrites, HandlersThatAreReadyTogether_AllEndBeforeTheFirstResponseIsWritten) {
+  TestServer t;
+  t.start();
+  std::vector<Peer> peers{t.world.dial(80), t.world.dial(80), t.world.dial(80)};
+  for (Peer& peer : peers) {
+    peer.from->takes_at_once = true;
+    t.exchange(peer, kWaitRequest);
+  }
+  t.release.notify_all();
+  while (t.waiting > 0) ASSERT_TRUE(run_only(t.world, 1));
+  for (Peer& peer : peers) EXPECT_EQ(peer.take(), "");
+  t.world.poll();
+  for (Peer& peer : peers) EXPECT_EQ(status_of(peer.take()), 200);
+}
+
+// Like a produce whose record is already being written.
+Task<Response> accept_despite_cancellation(Event& never) {
+  try {
+    co_await never.wait();
+  } catch (const boost::system::system_error&) {
+    co_return empty_response(202);
+  }
+  co_return empty_response(500);
+}
+
+TEST(ServerWrites, HandlerThatEndsAfterTheGracePeriod_IsStillAnswered) {
+  for (const bool with_loops : {false, true}) {
+    TestWorld world;
+    SharedIoLoops loops(world.env, 1);
+    Event never(world.env);
+    Server server(
+        world.env, {.groups_writes = true, .io_loops = with_loops ? &loops : nullptr},
+        [](Request&) { return Admission{}; },
+        [&never](Request&&) { return accept_despite_cancellation(never); });
+    ASSERT_TRUE(server.listen(Endpoint{"", 80}));
+    std::vector<Peer> peers{world.dial(80), world.dial(80)};
+    for (Peer& peer : peers) {
+      peer.from->takes_at_once = true;
+      peer.send(kWaitRequest);
+    }
+    world.poll();
+    EXPECT_TRUE(world.run(server.stop(Nanos(0))));
+    for (Peer& peer : peers) EXPECT_EQ(status_of(peer.take()), 202) << with_loops;
+  }
+}
+
 }  // namespace
 }  // namespace narad::http

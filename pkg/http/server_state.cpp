@@ -26,17 +26,15 @@ Task<void> sweep(std::shared_ptr<ServerState> state) {
     while (state->sessions.empty()) co_await state->sessions_changed.wait();
     co_await sleep_for(state->env, state->tick);
     state->read_clocks();
-    bool late_body = false;
     for (Session* session : state->sessions) {
       if (!session->overdue()) continue;
       ++state->counters->timed_out;
       if (session->awaits_body()) {
-        late_body = true;
+        session->end_late_body();
       } else {
         session->cut_off();
       }
     }
-    if (late_body) state->body_overdue.notify_all();
   }
 }
 
@@ -63,7 +61,6 @@ ServerState::ServerState(Env& e, ServerOptions o, std::shared_ptr<ServerCounters
       handler(std::move(h)),
       tick(tick_of(options)),
       sessions_changed(e),
-      body_overdue(e),
       tasks(e) {}
 
 void ServerState::start() {
@@ -105,8 +102,9 @@ void ServerState::serve(std::unique_ptr<Stream> stream, ConnectionSlot slot,
   }
   auto session = std::make_shared<Session>(shared_from_this(), std::move(stream), nullptr, nullptr);
   session->set_over_limit();
-  tasks.spawn("http refusal", options.served_when_full ? Session::run(std::move(session))
-                                                       : Session::turn_away(std::move(session)));
+  session->set_task(tasks.spawn_one("http refusal", options.served_when_full
+                                                        ? Session::run(session)
+                                                        : Session::turn_away(session)));
 }
 
 std::optional<Nanos> ServerState::evictable_since() const {

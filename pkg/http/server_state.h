@@ -78,7 +78,6 @@ struct ServerState : std::enable_shared_from_this<ServerState> {
   // Sessions over the limit that have sent nothing yet or have had their response. Oldest first.
   decltype(idle) idle_over_limit;
   Event sessions_changed;  // the first session started, or the last one ended
-  Event body_overdue;      // some body timed out; each waiting session checks its own deadline
   std::vector<std::unique_ptr<Listener>> listeners;
   TaskGroup tasks;
 };

@@ -7,7 +7,6 @@
 #include <charconv>
 #include <new>
 
-#include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/http/request_parser.h"
@@ -116,6 +115,7 @@ void Session::enter(Phase phase) {
     case Phase::first:
     case Phase::reading:
     case Phase::body:  // of the whole request: see read_body_in_time()
+    case Phase::late:
       deadline_ = in(server_->options.read_timeout);
       break;
     case Phase::idle:
@@ -245,6 +245,10 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   if (!must_close && !parser.is_http11()) response.headers.add("Connection", "keep-alive");
   const bool close = must_close || response.close || s.server_->draining;
   ConstBuffers answer = s.compose(response, head_only, close);
+  if (s.server_->options.groups_writes && s.server_->sessions.size() > 1 &&
+      !s.server_->tasks.stopping()) {
+    co_await yield(s.server_->env);
+  }
   if (!write_at_once(s.wire_->stream(), answer) && !co_await s.write(answer)) co_return false;
   s.answered();
   if (close && (body == Body::too_large || !s.buffer_.empty()))
@@ -297,38 +301,37 @@ std::optional<Session::Body> Session::body_at_hand(RequestParser& parser, std::u
   return Body::complete;
 }
 
-// Reads the body until the sweeper signals the read timeout, so that a late body gets a response.
+// Reads the body until the sweeper calls end_late_body(), so that a late body gets a response.
 Task<Session::Body> Session::read_body_in_time(RequestParser& parser) {
   phase_ = Phase::body;  // the deadline stays: it is that of the whole request
-  Body body = Body::late;
-  auto reading = store_body(this, &parser, &body);
-  auto watching = until_late(this);
-  (void)co_await finishes_before(std::move(reading), std::move(watching));
-  co_return body;
+  Body body = Body::lost;
+  try {
+    body = co_await read_body(parser);
+  } catch (const boost::system::system_error&) {
+    if (phase_ != Phase::late) throw;
+  }
+  if (phase_ != Phase::late || server_->tasks.stopping()) co_return body;
+  co_await clear_cancellation();
+  co_return body == Body::lost ? Body::late : body;
 }
 
-Task<void> Session::until_late(Session* session) {
-  while (!session->overdue()) co_await session->server_->body_overdue.wait();
+void Session::end_late_body() {
+  phase_ = Phase::late;
+  cancel_task();
 }
 
-Task<void> Session::store_body(Session* session, RequestParser* parser, Body* body) {
-  Session& s = *session;
-  if (parser->expects_continue() && s.buffer_.empty()) {
+void Session::cancel_task() {
+  if (const auto task = task_.lock()) task->emit(asio::cancellation_type::terminal);
+}
+
+Task<Session::Body> Session::read_body(RequestParser& parser) {
+  if (parser.expects_continue() && buffer_.empty()) {
     constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
-    if (co_await write_all(s.wire_->stream(), buffers_of(kContinue))) {
-      *body = Body::lost;
-      co_return;
-    }
+    if (co_await write_all(wire_->stream(), buffers_of(kContinue))) co_return Body::lost;
   }
-  Body read = Body::lost;
-  if (parser->has_chunked_body()) {
-    read = co_await s.read_chunked_body(*parser);
-  } else {
-    read = co_await s.read_sized_body(parser->request().body,
-                                      static_cast<std::size_t>(parser->content_bytes()));
-  }
-  // A read that ended because time was up says nothing about the connection.
-  if (read != Body::lost || !s.overdue()) *body = read;
+  if (parser.has_chunked_body()) co_return co_await read_chunked_body(parser);
+  co_return co_await read_sized_body(parser.request().body,
+                                     static_cast<std::size_t>(parser.content_bytes()));
 }
 
 Session::Body Session::lost_by(error_code ec) {
@@ -432,8 +435,7 @@ void Session::watch(const std::shared_ptr<Session>& self) {
           const auto session = weak.lock();
           if (!session || session->phase_ != Phase::handling || session->request_ != request)
             return;
-          if (const auto task = session->task_.lock())
-            task->emit(asio::cancellation_type::terminal);
+          session->cancel_task();
         });
   });
 }

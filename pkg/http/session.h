@@ -20,7 +20,7 @@ class Session {
 
   // Serves until the connection ends. `self` keeps the session alive.
   static Task<void> run(std::shared_ptr<Session> self);
-  // The task of run(), to be cancelled if the client hangs up.
+  // The task of run(), to be cancelled if the client hangs up or its body is late.
   void set_task(std::weak_ptr<asio::cancellation_signal> task) { task_ = std::move(task); }
   // Allows two seconds for one request, which is rejected unless its path is served_when_full.
   void set_over_limit();
@@ -31,6 +31,8 @@ class Session {
   bool overdue() const { return server_->now >= deadline_; }
   // Returns whether a body is being read. If so, a timeout sends a response before closing.
   bool awaits_body() const { return phase_ == Phase::body; }
+  // Interrupts the read of the body. REQUIRES: awaits_body().
+  void end_late_body();
   void cut_off() {
     idle_.unlink();
     wire_->stream().close();
@@ -38,7 +40,7 @@ class Session {
   bool waits_for_a_request() const { return phase_ == Phase::first || phase_ == Phase::idle; }
 
  private:
-  enum class Phase { first, idle, reading, body, handling, writing, closing };
+  enum class Phase { first, idle, reading, body, late, handling, writing, closing };
   enum class Head { complete, partial, refused };
   enum class Body { complete, too_large, cut_short, late, no_memory, malformed, long_chunk, lost };
 
@@ -49,8 +51,8 @@ class Session {
   Task<bool> finish_head(RequestParser& parser, Head head);
   std::optional<Body> body_at_hand(RequestParser& parser, std::uint64_t limit);
   Task<Body> read_body_in_time(RequestParser& parser);
-  static Task<void> store_body(Session* session, RequestParser* parser, Body* body);
-  static Task<void> until_late(Session* session);
+  Task<Body> read_body(RequestParser& parser);
+  void cancel_task();
   static Body lost_by(error_code ec);
   static std::optional<Response> refusal_of(Body body, const RequestParser& parser);
   Task<Body> read_sized_body(std::string& body, std::size_t bytes);

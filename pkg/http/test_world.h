@@ -72,7 +72,8 @@ struct Pipe {
   std::string bytes;             // written and not yet read
   std::size_t window = 1 << 20;  // writers wait beyond it
   std::size_t read_max = ~std::size_t{0};
-  bool ended = false;  // no more will be written
+  bool takes_at_once = false;  // write_now() succeeds, as on a TCP socket with free space
+  bool ended = false;          // no more will be written
   bool reset = false;
   WaitingHandler<IoHandler> reader;
   asio::mutable_buffer reader_buffer;
@@ -120,6 +121,12 @@ class MemoryStream final : public Stream {
       out_->writer_bytes.append(static_cast<const char*>(b.data()), b.size());
     out_->writer.put(std::move(handler));
     out_->pump();
+  }
+  std::size_t write_now(const ConstBuffers& buffers) noexcept override {
+    if (closed_ || !out_->takes_at_once) return 0;
+    for (const auto& b : buffers) out_->bytes.append(static_cast<const char*>(b.data()), b.size());
+    out_->pump();
+    return buffers.bytes();
   }
   void shutdown_write() noexcept override {
     out_->ended = true;

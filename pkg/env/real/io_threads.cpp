@@ -1,6 +1,5 @@
 #include "pkg/env/real/io_threads.h"
 
-#include <boost/asio/bind_executor.hpp>
 #include <boost/asio/executor_work_guard.hpp>
 #include <thread>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "pkg/env/real/loop_context.h"
 #include "pkg/env/real/movable_stream.h"
 #include "pkg/env/real/real_timers.h"
+#include "pkg/env/real/tcp_stream.h"
 #include "pkg/env/real/thread.h"
 
 namespace narad {
@@ -29,9 +29,7 @@ class IoThreads::Loop final : private Net, private Signals {
              node.process,
              *this,
              parking_} {
-    // Asio creates a loop's descriptors on first use, and throws if the process has none left.
-    // Using a timer creates them now.
-    timers_.wait(Nanos(0), VoidHandler(asio::bind_executor(env_.executor, [](error_code) {})));
+    prepare_tcp_streams(env_.executor);  // creates all of the loop's descriptors, or throws
     thread_ = std::thread([this, index] {
       prepare_thread(cat("narad-io-", index));
       const auto keep_running = asio::make_work_guard(context_);

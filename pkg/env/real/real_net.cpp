@@ -1,9 +1,5 @@
 #include "pkg/env/real/real_net.h"
 
-#include <sys/socket.h>
-#include <sys/uio.h>
-#include <unistd.h>
-
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/bind_executor.hpp>
 #include <boost/asio/error.hpp>
@@ -17,6 +13,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/movable_stream.h"
+#include "pkg/env/real/tcp_stream.h"
 
 namespace narad {
 namespace {
@@ -32,79 +29,14 @@ Endpoint to_endpoint(const tcp::endpoint& from) {
   return Endpoint{address.to_string(), from.port()};
 }
 
-class RealStream final : public MovableStream {
- public:
-  explicit RealStream(Socket socket) : socket_(std::move(socket)) {
-    error_code ignored;
-    socket_.set_option(tcp::no_delay(true), ignored);
-    const auto peer = socket_.remote_endpoint(ignored);
-    if (!ignored) peer_ = to_endpoint(peer);
-  }
-  RealStream(Socket socket, Endpoint peer) : socket_(std::move(socket)), peer_(std::move(peer)) {}
-
-  // The handlers always belong to the socket's loop. Binding that executor saves Asio from querying
-  // the handler, which would double the cost of the call.
-  void read_some(asio::mutable_buffer buffer, IoHandler handler) override {
-    socket_.async_read_some(buffer,
-                            asio::bind_executor(socket_.get_executor(), std::move(handler)));
-  }
-  void write_some(const ConstBuffers& buffers, IoHandler handler) override {
-    socket_.async_write_some(buffers,
-                             asio::bind_executor(socket_.get_executor(), std::move(handler)));
-  }
-  std::size_t write_now(const ConstBuffers& buffers) noexcept override {
-    std::array<iovec, ConstBuffers::kMax> parts;
-    for (std::size_t i = 0; i < buffers.count; ++i) {
-      parts[i] = {const_cast<void*>(buffers.items[i].data()), buffers.items[i].size()};
-    }
-    msghdr message{};
-    message.msg_iov = parts.data();
-    message.msg_iovlen = buffers.count;
-    const ssize_t n = ::sendmsg(socket_.native_handle(), &message, MSG_DONTWAIT | MSG_NOSIGNAL);
-    return n > 0 ? static_cast<std::size_t>(n) : 0;
-  }
-  void shutdown_write() noexcept override {
-    error_code ignored;
-    socket_.shutdown(tcp::socket::shutdown_send, ignored);
-  }
-  void close() noexcept override {
-    error_code ignored;
-    socket_.close(ignored);
-  }
-  Endpoint peer() const override { return peer_; }
-  std::unique_ptr<DetachedStream> detach() override;
-
- private:
-  Socket socket_;
-  Endpoint peer_;
-};
-
-class DetachedSocket final : public DetachedStream {
- public:
-  DetachedSocket(int fd, Endpoint peer) : fd_(fd), peer_(std::move(peer)) {}
-  DetachedSocket(const DetachedSocket&) = delete;
-  ~DetachedSocket() override {
-    if (fd_ >= 0) ::close(fd_);
-  }
-
-  std::unique_ptr<Stream> attach(LoopExecutor loop) override {
-    Socket socket(loop);
-    error_code ec;
-    // Asio only records the protocol, and needs no address family for a connected socket.
-    socket.assign(tcp::v4(), fd_, ec);
-    if (ec) return nullptr;
-    fd_ = -1;
-    return std::make_unique<RealStream>(std::move(socket), std::move(peer_));
-  }
-
- private:
-  int fd_;
-  Endpoint peer_;
-};
-
-std::unique_ptr<DetachedStream> RealStream::detach() {
-  error_code ignored;  // a failure gives -1, which attach() rejects
-  return std::make_unique<DetachedSocket>(socket_.release(ignored), std::move(peer_));
+// Takes a connected socket from Asio. Returns null after an error.
+std::unique_ptr<Stream> to_stream(Socket& socket, error_code& error) {
+  error_code ignored;
+  socket.set_option(tcp::no_delay(true), ignored);
+  const auto address = socket.remote_endpoint(ignored);
+  Endpoint peer = ignored ? Endpoint{} : to_endpoint(address);
+  const int fd = socket.release(error);
+  return error ? nullptr : make_tcp_stream(socket.get_executor(), fd, std::move(peer), error);
 }
 
 class RealListener final : public Listener {
@@ -124,7 +56,7 @@ class RealListener final : public Listener {
     auto done = [handler = std::move(handler), kept = acceptor_](error_code ec,
                                                                  Socket socket) mutable {
       std::unique_ptr<Stream> stream;
-      if (!ec) stream = std::make_unique<RealStream>(std::move(socket));
+      if (!ec) stream = to_stream(socket, ec);
       std::move(handler)(ec, std::move(stream));
     };
     acceptor_->async_accept(
@@ -198,7 +130,10 @@ class Connecting : public std::enable_shared_from_this<Connecting> {
 
   void attempt_ended(std::size_t attempt, error_code ec) {
     if (!handler_) return;
-    if (!ec) return finish({}, std::make_unique<RealStream>(std::move(sockets_[attempt])));
+    if (!ec) {
+      auto stream = to_stream(sockets_[attempt], ec);
+      return finish(ec, std::move(stream));
+    }
     ++failures_;
     // Report the first error. Later addresses are often of a family that this host cannot use.
     if (!error_) error_ = ec;
@@ -254,7 +189,9 @@ std::unique_ptr<DetachedStream> detach(Stream& stream) {
 }
 
 RealNet::RealNet(asio::io_context& context, ResolverOptions resolver)
-    : context_(context), resolver_(std::move(resolver)) {}
+    : context_(context), resolver_(std::move(resolver)) {
+  prepare_tcp_streams(context.get_executor());
+}
 
 RealNet::~RealNet() = default;
 
