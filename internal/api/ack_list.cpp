@@ -57,7 +57,10 @@ Result<HandleList> parse_ack_list(std::string body) {
   std::vector<std::string> texts;
   json::Decoder d(document.root());
   d.field("ack", texts);
-  NARAD_TRY(d.finish());
+  if (const Result<void> decoded = d.finish(); !decoded) {
+    return Error(decoded.error().code(),
+                 cat(decoded.error().text(), R"(; the body of a consume is {"ack":["HANDLE"]})"));
+  }
   if (texts.size() > kSettleMax) {
     return Error(Errc::invalid_argument,
                  cat("ack must contain at most ", kSettleMax, " receipt handles"));

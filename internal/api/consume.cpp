@@ -154,7 +154,8 @@ http::Response nothing_response(std::uint32_t unavailable) {
 // Returns the handles in the body of a POST. Other unknown parameters are ignored, but not those
 // that suggest that the client expects something other than an ack of the handles in the body.
 Result<HandleList> take_acks(http::Request& request) {
-  for (const std::string_view name : {"ack", "nack", "extend", "receipt_handle"}) {
+  for (const std::string_view name :
+       {"ack", "nack", "extend", "mode", "delay", "handles", "receipt_handle", "receipt_handles"}) {
     if (request.query().find(name) == std::string_view::npos) continue;
     if (http::Query(request.query()).count(name) == 0) continue;
     return Error(Errc::invalid_argument,
@@ -238,6 +239,11 @@ Task<http::Response> consume(Context& context, http::Request request) {
   wanted.bytes_max = shape.lease_bytes_max;
   // The client must learn of such a failure while the lease is still live.
   if (acks && acks->needs_retry()) wanted.wait = Nanos(0);
+  // An owner that did not respond to an ack would hold up the consume for as long again.
+  if (acks && !partition &&
+      acks->outcomes.find(static_cast<char>(AckOutcome::unknown)) != std::string::npos) {
+    wanted.local_only = true;
+  }
   std::uint32_t unavailable = 0;
   wanted.unavailable = &unavailable;
   auto found = co_await context.broker.consume(std::move(wanted));

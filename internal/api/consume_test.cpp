@@ -422,6 +422,7 @@ TEST(ConsumeWithAcks, FailedAcks_AreReportedAndOnlyThoseToRetryEndTheWait) {
     EXPECT_EQ(response.headers.get("X-Narad-Acked"), "1");
     EXPECT_EQ(response.headers.get("X-Narad-Ack-Results"), cat("M.M", letter));
     EXPECT_EQ(f.broker.consumes.back().wait == Nanos(0), letter == 'R' || letter == 'U') << letter;
+    EXPECT_EQ(f.broker.consumes.back().local_only, letter == 'U') << letter;
     EXPECT_EQ(f.post(kConsume, kOneAck).headers.get("X-Narad-Ack-Results"), cat(letter));
   }
 }
@@ -434,14 +435,18 @@ TEST(ConsumeWithAcks, RefusedRequest_AcksAndLeasesNothing) {
     EXPECT_FALSE(response.headers.get("X-Narad-Acked")) << target << body;
     return response.status;
   };
-  for (const char* query : {"?max=0", "?partition=99", "?offset=1", "?partition=0&offset=1&max=2",
-                            "?extend=0", "?nack", "?ack=0:1:2", "?receipt_handle=0:1:2"}) {
+  for (const char* query :
+       {"?max=0", "?partition=99", "?offset=1", "?partition=0&offset=1&max=2", "?extend=0", "?nack",
+        "?ack=0:1:2", "?receipt_handle=0:1:2", "?mode=nack", "?delay=30s", "?receipt_handles=0:1:2",
+        "?handles=0:1:2"}) {
     EXPECT_EQ(refused(cat(kConsume, query), kOneAck), 400) << query;
   }
   for (const char* body : {R"({"nack":["0:1:2"]})", R"({"ack":["0:1:2"],"mode":"nack"})",
                            R"({"ack":["0:1:2"]}x)", R"({"ack":["0:1:2)", R"({"ack":"0:1:2"})"}) {
     EXPECT_EQ(refused(kConsume, body), 400) << body;
   }
+  EXPECT_NE(f.post(kConsume, R"({"handles":["0:1:2"]})").body.find(R"({\"ack\":[)"),
+            std::string::npos);
   EXPECT_EQ(refused(kConsume, ack_list(1001)), 400);
   EXPECT_EQ(refused("/v1/topics/none/consume", kOneAck), 404);
   f.headers = {{"Content-Type", "text/plain"}};

@@ -244,7 +244,7 @@ Task<Result<void>> Node::Impl::start() {
         Errc::invalid_argument,
         cat("this process may open only ", limit, " files, and a node needs at least ",
             DescriptorBudget::kLimitMin + io_descriptors, ": raise the limit (ulimit -n)",
-            io_threads > 0 ? " or lower http.io_threads" : ""));
+            limit >= DescriptorBudget::kLimitMin ? " or lower http.io_threads" : ""));
   }
   Endpoint at;
   if (options.serve_http) {

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <climits>
 
+#include "pkg/async/stream_io.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/runtime.h"
@@ -146,6 +147,31 @@ TEST_P(ServerThreads, ClientsThatHangUp_CancelTheirHandlers) {
   run_until([&] { return waiting == kClients; });
   run(clients.stop());
   run_until([&] { return waiting == 0; });
+}
+
+// Sends a request without the end of its body, and reads until the server closes the connection.
+Task<void> stall_in_a_body(Env& env, Endpoint at, std::string& response) {
+  const auto stream = co_await connect(env, std::move(at));
+  const std::string_view request = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nx";
+  EXPECT_FALSE(co_await write_all(*stream, buffers_of(request)));
+  for (std::array<char, 512> buffer{};;) {
+    const auto [ec, n] = co_await read_some(*stream, asio::buffer(buffer));
+    if (ec) co_return;
+    response.append(buffer.data(), n);
+  }
+}
+
+TEST_P(ServerThreads, BodyThatIsLate_Is400) {
+  Server impatient(
+      env, {.read_timeout = std::chrono::seconds(1), .io_loops = runtime.io_loops()},
+      [](Request&) { return Admission{}; },
+      [this](Request&& request) { return handle(std::move(request)); });
+  ASSERT_TRUE(impatient.listen(Endpoint{"127.0.0.1", 0}));
+  std::string response;
+  run(stall_in_a_body(env, impatient.local().at(0), response));
+  run(impatient.stop(Nanos(0)));
+  EXPECT_TRUE(response.starts_with("HTTP/1.1 400")) << response;
+  EXPECT_NE(response.find("did not arrive within the read timeout"), std::string::npos);
 }
 
 TEST_P(ServerThreads, StopUnderLoad_EndsEveryConnectionAndHandler) {

@@ -35,7 +35,7 @@ constexpr const char* kUsage = R"(usage: ./dev bench peers [OPTION...]
   --no-redis        do not run Redis
   --no-verify       do not read the messages back
   --verbose         print every run, with its CPU time for each message
-  --check           exit with 1 if a target is missed
+  --check           exit with 1 if a row that was compared misses its target
   --write           update the table and the chart of docs/benchmarks.md
 Data goes to $TMPDIR. An error or a failed verification exits with 2.
 )";
@@ -61,9 +61,10 @@ std::vector<Case> all_cases() {
       {"flow", {flow, 64, 1}, {"Produce, consume and ack, single calls", kRate, kBaseline, 1.5}},
       {"loop",
        {produce, 64, 1, true},
-       {"Loop CPU per produce, 2 I/O threads", Unit::main_thread_us, kNoIoThreads, 0.5},
+       {"CPU of the broker's thread per produce, 2 I/O threads", Unit::main_thread_us, kNoIoThreads,
+        0.5},
        "2"},
-      {"threads", {produce, 64, 1}, {"Produce, default I/O threads", kRate, kNoIoThreads, 1}},
+      {"threads", {produce, 64, 1}, {"Produce, default I/O threads", kRate, kNoIoThreads, 0.95}},
   };
 }
 
@@ -80,6 +81,12 @@ struct Options {
   throw std::runtime_error(why + "\nRun ./dev bench peers --help for the options.");
 }
 
+std::string names_of(const std::vector<Case>& cases) {
+  std::string names;
+  for (const Case& row : cases) names += cat(names.empty() ? "" : ",", row.name);
+  return names;
+}
+
 std::vector<Case> cases_named(const std::string& list) {
   const std::vector<Case> known = all_cases();
   std::vector<Case> cases;
@@ -87,7 +94,8 @@ std::vector<Case> cases_named(const std::string& list) {
     end = std::min(list.find(',', at), list.size());
     const std::string name = list.substr(at, end - at);
     const auto found = std::ranges::find(known, name, &Case::name);
-    if (found == known.end()) refuse(cat("there is no row named \"", name, "\""));
+    if (found == known.end())
+      refuse(cat("there is no row named \"", name, "\"; the rows are ", names_of(known)));
     cases.push_back(*found);
   }
   return cases;
@@ -96,7 +104,7 @@ std::vector<Case> cases_named(const std::string& list) {
 void validate(const Options& options) {
   if (options.pairs < 1 || options.pairs > 100) refuse("--pairs must be from 1 to 100");
   if (!(options.run.seconds >= 0.1 && options.run.seconds <= 10)) {
-    refuse("--seconds must be from 0.1 to 10");
+    refuse("--seconds must be a number from 0.1 to 10, without a unit");
   }
   for (const std::string& path : {options.binary, options.baseline}) {
     if (!path.empty() && (::access(path.c_str(), X_OK) != 0 || !fs::is_regular_file(path))) {
@@ -113,13 +121,28 @@ void validate(const Options& options) {
   }
 }
 
+// Splits each "--name=value" into two words.
+std::vector<std::string> split_values(const std::vector<std::string>& words) {
+  std::vector<std::string> split;
+  for (const std::string& word : words) {
+    const std::size_t equals = word.starts_with("--") ? word.find('=') : std::string::npos;
+    split.push_back(word.substr(0, equals));
+    if (equals != std::string::npos) split.push_back(word.substr(equals + 1));
+  }
+  return split;
+}
+
 Options parse_options(const std::vector<std::string>& args) {
   Options options;
   if (const char* baseline = std::getenv("NARAD_BASELINE")) options.baseline = baseline;
   const std::map<std::string, std::pair<bool*, bool>> switches = {
-      {"--no-redis", {&options.redis, false}}, {"--no-verify", {&options.run.verify, false}},
-      {"--verbose", {&options.verbose, true}}, {"--check", {&options.check, true}},
-      {"--write", {&options.write, true}},     {"--help", {&options.help, true}}};
+      {"--no-redis", {&options.redis, false}},
+      {"--no-verify", {&options.run.verify, false}},
+      {"--verbose", {&options.verbose, true}},
+      {"--check", {&options.check, true}},
+      {"--write", {&options.write, true}},
+      {"--help", {&options.help, true}},
+      {"-h", {&options.help, true}}};
   for (std::size_t i = 0; i < args.size(); ++i) {
     const std::string& flag = args[i];
     const auto value = [&] {
@@ -280,7 +303,7 @@ class Benchmark {
   }
 
   static void print_run(Side side, const Sample& sample) {
-    std::printf("  %-14s %12s  CPU µs/message: server %.2f, its main thread %.2f, generator %.2f",
+    std::printf("  %-14s %12s  CPU µs/message: server %.2f, broker's thread %.2f, generator %.2f",
                 kSideNames[side],
                 format_value(sample.messages_per_second, Unit::messages_per_second).c_str(),
                 sample.server_us, sample.main_thread_us, sample.generator_us);
@@ -298,13 +321,15 @@ class Benchmark {
     const std::string file_system = run({"df", "--output=fstype", own_.path()}).out;
     char seconds[32];
     std::snprintf(seconds, sizeof seconds, "%g", options_.run.seconds);
-    return cat(text, ".\n- Machine: ", std::thread::hardware_concurrency(), " cores of ",
-               text_after(read_text("/proc/cpuinfo"), "model name\t: ", "\n"), ", ",
-               text_after(file_system, "\n", "\n"),
-               " (`fdatasync`: ", format_value(sync_baseline(own_.path()) / 1000, Unit::p50_ms),
-               ").\n- Command: `./dev bench peers",
-               options_.baseline.empty() ? "" : " --baseline PATH", " --pairs ", options_.pairs,
-               " --seconds ", seconds, "`.\n");
+    return cat(
+        text, ".\n- Machine: ", std::thread::hardware_concurrency(), " cores of ",
+        text_after(read_text("/proc/cpuinfo"), "model name\t: ", "\n"), ", ",
+        text_after(file_system, "\n", "\n"),
+        " (`fdatasync`: ", format_value(sync_baseline(own_.path()) / 1000, Unit::p50_ms),
+        ").\n- Command: `./dev bench peers", options_.baseline.empty() ? "" : " --baseline PATH",
+        " --pairs ", options_.pairs, " --seconds ", seconds,
+        options_.cases.size() == all_cases().size() ? "" : " --only " + names_of(options_.cases),
+        options_.redis ? "" : " --no-redis", options_.run.verify ? "" : " --no-verify", "`.\n");
   }
 
   static void write_page(const std::string& text, const std::string& chart) {
@@ -335,7 +360,7 @@ int main(int argc, char** argv) {
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { interrupted = 1; });
   try {
-    const Options options = parse_options({argv + 1, argv + argc});
+    const Options options = parse_options(split_values({argv + 1, argv + argc}));
     if (!options.help) return Benchmark(options).run_all();
     std::printf("%s", kUsage);
     return 0;

@@ -261,7 +261,10 @@ Sample run_narad(const NaradServer& server, const std::string& directory, const 
     settings.env["NARAD_ADMIN_PASSWORD"] = kPassword;
   }
   Broker broker(directory + "/data", settings);
-  if (!broker.start()) throw std::runtime_error("Narad did not start: " + broker.why());
+  if (!broker.start()) {
+    throw std::runtime_error("Narad did not start: " +
+                             (broker.why().empty() ? "it printed nothing" : broker.why()));
+  }
   try {
     return NaradRun(broker, workload, options).run();
   } catch (const std::runtime_error& error) {

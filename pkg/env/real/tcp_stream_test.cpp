@@ -189,7 +189,7 @@ TEST_F(TcpStream, CancellationAfterItsReadEnded_MissesTheNextReadAndTheDestroyed
 }
 
 TEST_F(TcpStream, LoopThatShutsDown_DestroysAWaitingHandlerThatOwnsItsStream) {
-  const auto token = std::make_shared<int>();
+  auto token = std::make_shared<int>();
   char byte = 0;
   Stream& stream = *c.stream;
   auto owner = [token, owned = std::move(c.stream)](error_code, std::size_t) { FAIL(); };

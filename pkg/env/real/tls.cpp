@@ -264,7 +264,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   bool established() const { return ssl_ != nullptr && SSL_is_init_finished(ssl_); }
 
   void cancel(Operation& operation) {
-    if (!failed_) failed_ = asio::error::operation_aborted;
+    // Only a cancelled write breaks the stream. A server can still respond after a read timed out.
+    if (!failed_ && &operation == &writer_) failed_ = asio::error::operation_aborted;
     operation.finish(asio::error::operation_aborted, 0);
   }
 
