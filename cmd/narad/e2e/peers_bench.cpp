@@ -64,7 +64,7 @@ std::vector<Case> all_cases() {
        {"CPU of the broker's thread per produce, 2 I/O threads", Unit::main_thread_us, kNoIoThreads,
         0.5},
        "2"},
-      {"threads", {produce, 64, 1}, {"Produce, default I/O threads", kRate, kNoIoThreads, 0.95}},
+      {"threads", {produce, 64, 1}, {"Produce, default I/O threads", kRate, kNoIoThreads, 1}},
   };
 }
 
