@@ -7,11 +7,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
 endif()
 
 option(NARAD_STATIC "Link one fully static executable" OFF)
-option(NARAD_BENCH "Build the benchmarks" OFF)
+option(NARAD_DEBUG_INFO "Add line tables to optimised builds, for profilers and backtraces" OFF)
 option(NARAD_FUZZ "Build the libFuzzer targets" OFF)
 option(NARAD_COVERAGE "Instrument for source coverage" OFF)
 option(NARAD_QUICK "Compile faster: no optimisation of the coroutine code in internal/, no fuzzer coverage" OFF)
 option(NARAD_PCH "Precompile headers" ON)
+set(NARAD_UNITY_BATCH 1 CACHE STRING "The most source files in one translation unit; 1 turns unity builds off")
 set(NARAD_SANITIZE "" CACHE STRING "asan, tsan, ubsan or empty")
 
 # ---- compiler ------------------------------------------------------------------------------
@@ -19,14 +20,17 @@ set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG -gline-tables-only")
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG")
-set(CMAKE_CXX_FLAGS_SANITIZE "-O1 -gline-tables-only -fno-omit-frame-pointer")
-set(CMAKE_C_FLAGS_SANITIZE "-O1 -gline-tables-only -fno-omit-frame-pointer")
+set(CMAKE_CXX_FLAGS_SANITIZE "-O1 -fno-omit-frame-pointer")
+set(CMAKE_C_FLAGS_SANITIZE "-O1 -fno-omit-frame-pointer")
+if(NARAD_DEBUG_INFO)
+  add_compile_options(-gline-tables-only)
+endif()
 add_compile_options(-Wall -Wextra -Werror -Wno-unused-parameter -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 add_compile_definitions(
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED
-  BOOST_ASIO_DISABLE_BOOST_ARRAY BOOST_ASIO_DISABLE_BOOST_BIND BOOST_ALL_NO_LIB FMT_HEADER_ONLY)
+  BOOST_ASIO_DISABLE_BOOST_ARRAY BOOST_ASIO_DISABLE_BOOST_BIND BOOST_ALL_NO_LIB)
 # Allocate coroutine frames and handlers with plain operator new. Asio's two-block cache mostly misses
 # and falls back to aligned_alloc, which is slow in tcmalloc. This also lets sanitizers see every free.
 add_compile_definitions(
@@ -108,172 +112,26 @@ target_compile_options(asio_impl PRIVATE -w -ffunction-sections -fdata-sections)
 add_library(ext_asio INTERFACE)
 target_link_libraries(ext_asio INTERFACE asio_impl OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 
-include(packaging/precompiled-headers.cmake)
-
-# ---- one library per directory -------------------------------------------------------------
-# narad_directory(DEPS dir... EXT lib... TEST_DEPS dir... TEST_EXT lib... EXCLUDE file...)
-#   foo.cpp        -> static library <path_with_underscores>
-#   foo_test.cpp   -> one test executable <lib>_test, each case a CTest test, run in the source
-#                     root (testdata/...) with NARAD_BUILD_DIR in its environment; its label is
-#                     unit unless TEST_LABELS (one of unit, sim, e2e) says otherwise. Cases that
-#                     the GoogleTest patterns EXTRA_TESTS match are labelled extra instead and run
-#                     in `./dev ci-extra`; those of LONG_TESTS, long, and run in `./dev long`.
-#                     OPTIMISED_TESTS: compile the tests with optimisation, for CPU-heavy tests
-#   foo_fuzz.cpp   -> libFuzzer target <lib>_foo_fuzz (preset fuzz)
-#   foo_bench.cpp  -> benchmark executable <lib>_foo_bench (NARAD_BENCH)
-# DEPS are directories of this repository ("pkg/base"); internal/tidy checks every include
-# against this list, which is exported to link_graph.txt in the build directory.
+# ---- the source tree -----------------------------------------------------------------------
 enable_testing()
-include(GoogleTest)
-set_property(GLOBAL PROPERTY NARAD_GRAPH "")
-function(narad_directory)
-  cmake_parse_arguments(D "OPTIMISED_TESTS" "TEST_TIMEOUT" "DEPS;EXT;TEST_DEPS;TEST_EXT;EXCLUDE;TEST_LABELS;EXTRA_TESTS;LONG_TESTS" ${ARGN})
-  file(RELATIVE_PATH dir ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
-  string(REPLACE "/" "_" name ${dir})
-  set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "${dir}: ${D_DEPS} | ${D_TEST_DEPS}\n")
-  file(GLOB all CONFIGURE_DEPENDS *.cpp)
-  foreach(x ${D_EXCLUDE})
-    list(REMOVE_ITEM all ${CMAKE_CURRENT_SOURCE_DIR}/${x})
-  endforeach()
-  set(tests ${all})
-  list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
-  set(fuzzers ${all})
-  list(FILTER fuzzers INCLUDE REGEX "_fuzz\\.cpp$")
-  set(benches ${all})
-  list(FILTER benches INCLUDE REGEX "_bench\\.cpp$")
-  set(sources ${all})
-  list(FILTER sources EXCLUDE REGEX "_(test|fuzz|bench)\\.cpp$")
+include(packaging/cmake/precompiled-headers.cmake)
+include(packaging/cmake/unity-build.cmake)
+include(packaging/cmake/directory.cmake)
 
-  set(links)
-  foreach(dep ${D_DEPS})
-    string(REPLACE "/" "_" dep ${dep})
-    list(APPEND links ${dep})
-  endforeach()
-  foreach(ext ${D_EXT})
-    list(APPEND links ext_${ext})
-  endforeach()
-  set(test_links)
-  foreach(dep ${D_TEST_DEPS})
-    string(REPLACE "/" "_" dep ${dep})
-    list(APPEND test_links ${dep})
-  endforeach()
-  foreach(ext ${D_TEST_EXT})
-    list(APPEND test_links ext_${ext})
-  endforeach()
-
-  set(has_asio OFF)
-  get_property(with_asio GLOBAL PROPERTY NARAD_WITH_ASIO)
-  foreach(dep ${D_DEPS} ${D_EXT})
-    if(dep STREQUAL asio OR dep IN_LIST with_asio)
-      set(has_asio ON)
-    endif()
-  endforeach()
-  if(has_asio)
-    set_property(GLOBAL APPEND PROPERTY NARAD_WITH_ASIO ${dir})
-  endif()
-
-  if(sources)
-    add_library(${name} STATIC ${sources})
-    if(NARAD_QUICK AND has_asio AND dir MATCHES "^internal/")
-      narad_compile_as(${name} test)
-    else()
-      narad_compile_as(${name} library)
-    endif()
-    target_link_libraries(${name} PUBLIC ${links})
-  else()
-    add_library(${name} INTERFACE)
-    target_link_libraries(${name} INTERFACE ${links})
-  endif()
-  if(tests)
-    add_executable(${name}_test ${tests})
-    target_link_libraries(${name}_test PRIVATE ${name} ${test_links} ext_gtest)
-    if(D_OPTIMISED_TESTS)
-      narad_compile_as(${name}_test library)
-    else()
-      narad_compile_as(${name}_test test)
-    endif()
-    if(NOT D_TEST_TIMEOUT)
-      set(D_TEST_TIMEOUT 120)
-    endif()
-    if(NARAD_QUICK)
-      math(EXPR D_TEST_TIMEOUT "${D_TEST_TIMEOUT} * 5")
-    endif()
-    if(NOT D_TEST_LABELS)
-      set(D_TEST_LABELS unit)
-    endif()
-    list(JOIN D_EXTRA_TESTS ":" extra)
-    list(JOIN D_LONG_TESTS ":" long)
-    set(filter_extra "${extra}-${long}")
-    set(filter_long "${long}")
-    set(filter_${D_TEST_LABELS} "*-${extra}:${long}")
-    set(labels ${D_TEST_LABELS})
-    foreach(label extra long)
-      if(${label})
-        list(APPEND labels ${label})
-      endif()
-    endforeach()
-    foreach(label ${labels})
-      gtest_discover_tests(${name}_test TEST_PREFIX "${dir}/" DISCOVERY_MODE PRE_TEST
-        DISCOVERY_TIMEOUT 60 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} TEST_FILTER "${filter_${label}}"
-        PROPERTIES TIMEOUT ${D_TEST_TIMEOUT} LABELS ${label}
-          ENVIRONMENT NARAD_BUILD_DIR=${CMAKE_BINARY_DIR})
-    endforeach()
-  endif()
-  if(NARAD_FUZZ)
-    foreach(f ${fuzzers})
-      get_filename_component(stem ${f} NAME_WE)
-      add_executable(${name}_${stem} ${f})
-      narad_compile_as(${name}_${stem} library)
-      target_link_libraries(${name}_${stem} PRIVATE ${name} ${test_links})
-      target_link_options(${name}_${stem} PRIVATE -fsanitize=fuzzer)
-      set_property(GLOBAL APPEND PROPERTY NARAD_FUZZERS ${name}_${stem})
-      add_test(NAME fuzz/${name}_${stem}
-        COMMAND ${CMAKE_SOURCE_DIR}/.ci/fuzz-one $<TARGET_FILE:${name}_${stem}> ${CMAKE_SOURCE_DIR}/testdata/fuzz/${stem})
-      set_tests_properties(fuzz/${name}_${stem} PROPERTIES LABELS fuzz TIMEOUT 1200)
-    endforeach()
-  endif()
-  if(NARAD_BENCH)
-    foreach(f ${benches})
-      get_filename_component(stem ${f} NAME_WE)
-      add_executable(${name}_${stem} ${f})
-      narad_compile_as(${name}_${stem} library)
-      target_link_libraries(${name}_${stem} PRIVATE ${name} ${test_links})
-    endforeach()
-  endif()
-endfunction()
-
-# narad_embed(TARGET FILE NAMESPACE FUNCTION)
-# Adds `std::string_view NAMESPACE::FUNCTION()` to TARGET. The function returns the bytes of FILE.
-function(narad_embed target file namespace function)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
-  file(READ ${file} bytes HEX)
-  string(REGEX REPLACE "(..)" "\\\\x\\1" bytes "${bytes}")
-  file(CONFIGURE OUTPUT ${function}.cpp @ONLY CONTENT [[
-#include <string_view>
-namespace @namespace@ {
-std::string_view @function@() {
-  static constexpr char kBytes[] = "@bytes@";
-  return {kBytes, sizeof(kBytes) - 1};
-}
-}
-]])
-  # A library of its own, because TARGET's sources must wait for the precompiled header.
-  add_library(${target}_${function} STATIC ${CMAKE_CURRENT_BINARY_DIR}/${function}.cpp)
-  target_link_libraries(${target} PRIVATE ${target}_${function})
-endfunction()
-
+# A directory comes after its dependencies.
 foreach(dir
     pkg/base pkg/json pkg/env pkg/async pkg/env/real pkg/sim pkg/sqlite pkg/seglog pkg/http pkg/jsonschema
-    pkg/raft pkg/raft/sim_test pkg/metrics pkg/config pkg/client
-    internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
-    internal/wire internal/metastore/sim_test internal/peer internal/plans internal/cluster internal/datadir internal/moves
+    pkg/raft pkg/raft/sim_test pkg/metrics pkg/client
+    internal/config internal/metrics internal/loadgen internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
+    internal/wire internal/metastore/sim_test internal/peer internal/plans internal/cluster internal/datadir
+    internal/fanout/cursors internal/transfer internal/moves
     internal/dispatch internal/security internal/ui internal/api internal/storage internal/broker internal/moves/host
-    internal/fanout internal/deadletter internal/salvage internal/quarantine internal/node internal/fsck internal/repair internal/recovery
+    internal/fanout internal/deadletter internal/salvage internal/quarantine
+    internal/backlog internal/restore internal/admin internal/monitor internal/node internal/nodetest
+    internal/fsck internal/repair internal/recovery
     internal/simtest internal/tidy
-    cmd/narad cmd/narad/e2e cmd/narad-demo cmd/narad-docs cmd/narad-sim)
-  if(EXISTS ${CMAKE_SOURCE_DIR}/${dir}/CMakeLists.txt)
-    add_subdirectory(${dir})
-  endif()
+    cmd/narad cmd/narad/e2e cmd/narad-bench cmd/narad-demo cmd/narad-docs cmd/narad-sim)
+  add_subdirectory(${dir})
 endforeach()
 
 add_subdirectory(packaging)

@@ -13,9 +13,9 @@
 #include "cmd/narad-demo/output.h"
 #include "cmd/narad-demo/stranded.h"
 #include "cmd/narad-demo/traffic.h"
-#include "cmd/narad/cluster_view.h"
+#include "cmd/narad/cluster/cluster_view.h"
 #include "cmd/narad/e2e/cluster.h"
-#include "cmd/narad/moves_view.h"
+#include "cmd/narad/moves/moves_view.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/runtime.h"
 

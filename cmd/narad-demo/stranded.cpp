@@ -4,10 +4,10 @@
 
 #include "cmd/narad-demo/book.h"
 #include "cmd/narad-demo/output.h"
-#include "cmd/narad/cluster_view.h"
+#include "cmd/narad/cluster/cluster_view.h"
+#include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/e2e/cluster.h"
-#include "cmd/narad/moves_view.h"
-#include "cmd/narad/view_parts.h"
+#include "cmd/narad/moves/moves_view.h"
 #include "pkg/base/text.h"
 
 namespace narad::demo {

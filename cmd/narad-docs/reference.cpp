@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "cmd/narad/spec.h"
+#include "internal/config/config.h"
+#include "internal/metrics/narad_metrics.h"
 #include "pkg/base/text.h"
-#include "pkg/config/config.h"
-#include "pkg/metrics/narad_metrics.h"
 
 namespace narad::docs {
 namespace {

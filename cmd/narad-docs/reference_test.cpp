@@ -6,9 +6,9 @@
 #include <sstream>
 
 #include "cmd/narad/spec.h"
+#include "internal/config/config.h"
+#include "internal/metrics/narad_metrics.h"
 #include "pkg/base/text.h"
-#include "pkg/config/config.h"
-#include "pkg/metrics/narad_metrics.h"
 
 namespace narad::docs {
 namespace {
@@ -35,7 +35,7 @@ void expect_described(const cli::CommandSpec& command) {
 TEST(Reference, EveryEntry_HasAMeaning) {
   for (const SettingInfo& setting : describe_settings()) {
     EXPECT_FALSE(setting.meaning.empty())
-        << "add " << setting.path << " to pkg/config/meanings.cpp";
+        << "add " << setting.path << " to internal/config/meanings.cpp";
   }
   for (const metrics::Family& family : metrics::narad_families()) {
     EXPECT_FALSE(family.help.empty()) << family.name;

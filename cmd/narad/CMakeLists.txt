@@ -1,7 +1,8 @@
 narad_directory(
-  DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client pkg/config internal/node internal/salvage internal/fsck internal/recovery internal/repair internal/datadir internal/security internal/plans internal/metastore
+  DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client internal/config internal/node internal/salvage internal/fsck internal/recovery internal/repair internal/datadir internal/security internal/plans internal/metastore internal/loadgen
   EXT asio openssl
-  TEST_DEPS internal/api pkg/metrics
+  TEST_DEPS internal/api internal/metrics
+  ALONE cmd_version.cpp
   EXCLUDE main.cpp)
 set_source_files_properties(cmd_version.cpp PROPERTIES COMPILE_DEFINITIONS NARAD_VERSION="${NARAD_VERSION}")
 add_custom_target(narad_commit_source BYPRODUCTS commit.cpp VERBATIM

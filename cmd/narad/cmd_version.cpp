@@ -1,5 +1,5 @@
 #include "cmd/narad/commands.h"
-#include "cmd/narad/terminal.h"
+#include "cmd/narad/common/terminal.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {

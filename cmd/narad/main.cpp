@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "cmd/narad/go_flags.h"
-#include "cmd/narad/parser.h"
-#include "cmd/narad/terminal.h"
+#include "cmd/narad/common/terminal.h"
+#include "cmd/narad/parsing/go_flags.h"
+#include "cmd/narad/parsing/parser.h"
 #include "pkg/base/text.h"
 
 int main(int argc, char** argv) {

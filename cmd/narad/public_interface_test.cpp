@@ -7,9 +7,9 @@
 
 #include "cmd/narad/spec.h"
 #include "internal/api/routes.h"
+#include "internal/config/config.h"
+#include "internal/metrics/narad_metrics.h"
 #include "pkg/base/text.h"
-#include "pkg/config/config.h"
-#include "pkg/metrics/narad_metrics.h"
 
 namespace narad::cli {
 namespace {

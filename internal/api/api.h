@@ -10,8 +10,8 @@
 //   http::Server server(env, server_options, api.admit(), api.handler());
 #include <memory>
 
-#include "internal/api/admin.h"
 #include "internal/api/broker.h"
+#include "internal/api/cluster/admin.h"
 #include "internal/api/options.h"
 #include "internal/security/security.h"
 #include "pkg/http/server.h"

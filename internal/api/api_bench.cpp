@@ -7,12 +7,12 @@
 #include <cstdio>
 
 #include "internal/api/api.h"
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
+#include "internal/metrics/narad_metrics.h"
 #include "internal/security/credentials.h"
 #include "internal/security/password.h"
 #include "internal/security/test_proposer.h"
 #include "pkg/env/net.h"
-#include "pkg/metrics/narad_metrics.h"
 #include "pkg/sim/solo.h"
 
 namespace narad::api {

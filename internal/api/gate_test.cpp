@@ -3,9 +3,9 @@
 
 #include <set>
 
-#include "internal/api/backlog.h"
 #include "internal/api/routes.h"
 #include "internal/api/test_api.h"
+#include "internal/api/topics/backlog.h"
 #include "internal/security/credentials.h"
 #include "pkg/json/document.h"
 

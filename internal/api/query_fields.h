@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "internal/api/admin.h"
 #include "internal/api/broker.h"
+#include "internal/api/cluster/admin.h"
 #include "internal/api/options.h"
 #include "pkg/http/query.h"
 

@@ -1,5 +1,5 @@
 // The routes of the API, each with its handler, body limit, right and audit action.
-#include "internal/api/ack_list.h"
+#include "internal/api/messages/ack_list.h"
 #include "internal/api/routes.h"
 #include "internal/plans/messages.h"
 

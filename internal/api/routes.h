@@ -3,16 +3,16 @@
 // Handlers run on the node's event loop. Private to this directory.
 #include <span>
 
-#include "internal/api/admin.h"
 #include "internal/api/broker.h"
-#include "internal/api/fanout.h"
+#include "internal/api/cluster/admin.h"
 #include "internal/api/gate.h"
 #include "internal/api/http_metrics.h"
 #include "internal/api/in_flight_limit.h"
 #include "internal/api/options.h"
 #include "internal/api/request_body.h"
 #include "internal/api/response_budget.h"
-#include "internal/api/schemas.h"
+#include "internal/api/topics/fanout.h"
+#include "internal/api/topics/schemas.h"
 #include "pkg/http/message.h"
 #include "pkg/http/query.h"
 

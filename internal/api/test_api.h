@@ -6,12 +6,12 @@
 #include <map>
 
 #include "internal/api/api.h"
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
+#include "internal/metrics/narad_metrics.h"
 #include "internal/plans/service.h"
 #include "internal/security/credentials.h"
 #include "pkg/base/text.h"
 #include "pkg/env/net.h"
-#include "pkg/metrics/narad_metrics.h"
 #include "pkg/sim/solo.h"
 
 namespace narad::api {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
 

@@ -9,7 +9,7 @@
 #include "internal/api/broker.h"
 #include "internal/broker/rotation.h"
 #include "internal/metastore/metastore.h"
-#include "internal/moves/source.h"
+#include "internal/moves/source/source.h"
 #include "internal/storage/partitions.h"
 
 namespace narad::broker {

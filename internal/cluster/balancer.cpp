@@ -4,8 +4,8 @@
 
 #include "internal/cluster/controller.h"
 #include "internal/cluster/replicas.h"
-#include "internal/metastore/move_blocks.h"
-#include "internal/metastore/plan_rules.h"
+#include "internal/metastore/rules/move_blocks.h"
+#include "internal/metastore/rules/plan_rules.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "internal/cluster/placement.h"
-#include "internal/metastore/features.h"
+#include "internal/metastore/rules/features.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {

@@ -7,8 +7,8 @@
 
 #include "internal/cluster/replicas.h"
 #include "internal/cluster/targets.h"
-#include "internal/metastore/disk_rules.h"
-#include "internal/metastore/plan_rules.h"
+#include "internal/metastore/rules/disk_rules.h"
+#include "internal/metastore/rules/plan_rules.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {

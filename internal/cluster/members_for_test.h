@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "internal/cluster/decommission.h"
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {

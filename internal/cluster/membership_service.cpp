@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "internal/cluster/reasons.h"
-#include "internal/metastore/features.h"
+#include "internal/metastore/rules/features.h"
 #include "internal/peer/server.h"
 #include "pkg/base/text.h"
 

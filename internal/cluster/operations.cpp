@@ -6,7 +6,7 @@
 #include "internal/cluster/explain.h"
 #include "internal/cluster/replicas.h"
 #include "internal/cluster/safe_stop.h"
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "internal/peer/server.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"

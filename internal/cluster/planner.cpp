@@ -7,7 +7,7 @@
 
 #include "internal/cluster/replicas.h"
 #include "internal/cluster/targets.h"
-#include "internal/metastore/plan_rules.h"
+#include "internal/metastore/rules/plan_rules.h"
 
 namespace narad::cluster {
 namespace {

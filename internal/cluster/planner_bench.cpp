@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "internal/cluster/planner.h"
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 

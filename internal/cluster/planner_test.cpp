@@ -9,8 +9,8 @@
 #include "internal/cluster/placement.h"
 #include "internal/cluster/replicas.h"
 #include "internal/cluster/targets.h"
-#include "internal/metastore/apply.h"
-#include "internal/metastore/plan_rules.h"
+#include "internal/metastore/rules/apply.h"
+#include "internal/metastore/rules/plan_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {

@@ -2,7 +2,7 @@
 // The bookkeeping that detects a node whose disk has gone back in time. A restored disk looks like
 // one after a power failure, so the evidence must be kept elsewhere: each node reports its durable
 // progress to two other members, its witnesses, and its next process compares their memory with
-// what it finds. Pure; internal/node/restore_watch.h does the I/O.
+// what it finds. Pure; internal/restore/restore_watch.h does the I/O.
 //
 // Only durable positions are reported, and they are compared only within one log and one period of
 // ownership. A crash, a move, a reset or a deleted topic therefore never counts as a loss.

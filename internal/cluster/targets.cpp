@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "internal/metastore/move_rules.h"
-#include "internal/metastore/plan_rules.h"
+#include "internal/metastore/rules/move_rules.h"
+#include "internal/metastore/rules/plan_rules.h"
 
 namespace narad::cluster {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 
 namespace narad::cluster {
 namespace {

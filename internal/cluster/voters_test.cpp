@@ -4,7 +4,7 @@
 
 #include "internal/cluster/placement.h"
 #include "internal/cluster/reasons.h"
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {

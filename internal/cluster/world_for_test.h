@@ -10,7 +10,7 @@
 #include "internal/cluster/addresses.h"
 #include "internal/cluster/membership.h"
 #include "internal/cluster/operations.h"
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "internal/peer/server.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/machine.h"

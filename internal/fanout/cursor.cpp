@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/fanout/cursors/link_files.h"
 #include "internal/fanout/files.h"
-#include "internal/moves/link_files.h"
 #include "pkg/base/text.h"
 
 namespace narad::fanout {

@@ -3,8 +3,8 @@
 #include <set>
 #include <tuple>
 
+#include "internal/fanout/cursors/cursor_file.h"
 #include "internal/metastore/pass_gate.h"
-#include "internal/moves/cursor_file.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::fanout {

@@ -1,11 +1,11 @@
 #pragma once
-// Reads the offsets of a closed log, and writes cursor files (internal/moves/cursor_file.h).
-// Blocking: call from a job.
+// Reads the offsets of a closed log, and writes cursor files
+// (internal/fanout/cursors/cursor_file.h). Blocking: call from a job.
 #include <optional>
 #include <string>
 
+#include "internal/fanout/cursors/cursor_file.h"
 #include "internal/metastore/children.h"
-#include "internal/moves/cursor_file.h"
 #include "pkg/env/fs.h"
 
 namespace narad::fanout {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/moves/cursor_file.h"
+#include "internal/fanout/cursors/cursor_file.h"
 #include "pkg/base/text.h"
 
 namespace narad::fanout {

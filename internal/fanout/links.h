@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/metastore/state.h"
-#include "internal/moves/freeze_gate.h"
+#include "internal/moves/source/freeze_gate.h"
 
 namespace narad::fanout {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/fanout.h"
+#include "internal/api/topics/fanout.h"
 #include "internal/fanout/engine.h"
 #include "internal/peer/peers.h"
 #include "internal/peer/server.h"

@@ -4,8 +4,8 @@
 
 #include "internal/fanout/batch.h"
 #include "internal/fanout/budget.h"
+#include "internal/fanout/cursors/link_files.h"
 #include "internal/fanout/files.h"
-#include "internal/moves/link_files.h"
 #include "internal/wire/fanout_messages.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/log.h"

@@ -3,10 +3,10 @@
 
 #include "internal/datadir/quarantine_note.h"
 #include "internal/datadir/quarantine_salvage.h"
+#include "internal/fanout/cursors/cursor_file.h"
 #include "internal/fsck/job.h"
 #include "internal/fsck/store_testing.h"
-#include "internal/moves/cursor_file.h"
-#include "internal/moves/staging_rules.h"
+#include "internal/transfer/staging_rules.h"
 #include "pkg/base/checksum.h"
 #include "pkg/json/document.h"
 #include "pkg/seglog/digest.h"

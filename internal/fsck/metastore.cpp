@@ -1,9 +1,9 @@
 // Checks the metastore directory, and computes the state that the node would have after its start.
 #include "internal/fsck/parts.h"
-#include "internal/metastore/apply.h"
-#include "internal/metastore/features.h"
-#include "internal/metastore/storage.h"
-#include "internal/metastore/stored_state.h"
+#include "internal/metastore/rules/apply.h"
+#include "internal/metastore/rules/features.h"
+#include "internal/metastore/storage/storage.h"
+#include "internal/metastore/storage/stored_state.h"
 #include "internal/raftnode/stored_log.h"
 #include "pkg/base/text.h"
 #include "pkg/sqlite/generation_store.h"

@@ -1,9 +1,9 @@
 // Checks the files that moves and fan-out keep beside a log: move.marker, staging.json and cursors.
 #include <algorithm>
 
+#include "internal/fanout/cursors/cursor_file.h"
 #include "internal/fsck/parts.h"
-#include "internal/moves/cursor_file.h"
-#include "internal/moves/staging_rules.h"
+#include "internal/transfer/staging_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::fsck {

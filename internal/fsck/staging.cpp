@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "internal/fsck/segment_reader.h"
-#include "internal/moves/staging_rules.h"
+#include "internal/transfer/staging_rules.h"
 #include "pkg/seglog/file_source.h"
 
 namespace narad::fsck {

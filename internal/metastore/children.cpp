@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {

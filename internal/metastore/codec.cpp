@@ -1,8 +1,8 @@
 #include "internal/metastore/codec.h"
 
-#include "internal/metastore/features.h"
 #include "internal/metastore/fields.h"
 #include "internal/metastore/plan_fields.h"
+#include "internal/metastore/rules/features.h"
 
 namespace narad::metastore {
 namespace {

@@ -1,6 +1,6 @@
 // Fuzzes log entries. Checks that any bytes decode to a command, that applying it leaves a
 // consistent state, and that a known command survives a round trip.
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "pkg/base/assert.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 
 namespace narad::metastore {
 namespace {

@@ -3,11 +3,11 @@
 #include <map>
 #include <optional>
 
-#include "internal/metastore/apply.h"
-#include "internal/metastore/features.h"
 #include "internal/metastore/outcome.h"
-#include "internal/metastore/snapshot.h"
-#include "internal/metastore/storage.h"
+#include "internal/metastore/rules/apply.h"
+#include "internal/metastore/rules/features.h"
+#include "internal/metastore/storage/snapshot.h"
+#include "internal/metastore/storage/storage.h"
 #include "internal/raftnode/damage_advice.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"

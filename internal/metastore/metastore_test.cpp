@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/metastore/outcome.h"
-#include "internal/metastore/storage.h"
+#include "internal/metastore/storage/storage.h"
 #include "internal/metastore/topics.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "internal/metastore/metastore.h"
-#include "internal/metastore/move_rules.h"
+#include "internal/metastore/rules/move_rules.h"
 
 namespace narad::metastore {
 

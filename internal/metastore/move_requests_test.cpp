@@ -6,7 +6,7 @@
 
 #include <map>
 
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "internal/metastore/codec.h"
-#include "internal/metastore/fanout_rules.h"
 #include "internal/metastore/plan_rows.h"
-#include "internal/metastore/retry_rules.h"
+#include "internal/metastore/rules/fanout_rules.h"
+#include "internal/metastore/rules/retry_rules.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"

@@ -1,6 +1,6 @@
 #include "internal/moves/histories.h"
 
-#include "internal/moves/staging_history.h"
+#include "internal/transfer/staging_history.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"
 

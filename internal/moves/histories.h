@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "internal/moves/calls.h"
-#include "internal/moves/staging_rules.h"
+#include "internal/transfer/staging_rules.h"
 #include "pkg/env/env.h"
 
 namespace narad::moves {

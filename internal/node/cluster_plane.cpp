@@ -5,7 +5,7 @@
 
 #include "internal/broker/peer_routes.h"
 #include "internal/cluster/addresses.h"
-#include "internal/metastore/disk_rules.h"
+#include "internal/metastore/rules/disk_rules.h"
 #include "internal/node/single_node.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"

@@ -16,23 +16,23 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/admin.h"
+#include "internal/api/cluster/admin.h"
 #include "internal/broker/local_broker.h"
 #include "internal/broker/long_poll_notifier.h"
 #include "internal/broker/remote_owners.h"
 #include "internal/cluster/membership.h"
 #include "internal/cluster/operations.h"
 #include "internal/cluster/raft_consensus.h"
+#include "internal/config/config.h"
 #include "internal/datadir/data_dir.h"
 #include "internal/metastore/metastore.h"
+#include "internal/monitor/call_metrics.h"
 #include "internal/moves/host/move_routes.h"
-#include "internal/node/call_metrics.h"
 #include "internal/peer/peers.h"
 #include "internal/peer/raft_lane.h"
 #include "internal/peer/server.h"
 #include "internal/raftnode/transport.h"
 #include "internal/wire/move_messages.h"
-#include "pkg/config/config.h"
 
 namespace narad::node {
 

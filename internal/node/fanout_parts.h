@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
+#include "internal/config/config.h"
 #include "internal/fanout/queries.h"
-#include "pkg/config/config.h"
 
 namespace narad::node {
 

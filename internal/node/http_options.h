@@ -3,8 +3,8 @@
 #include <string_view>
 
 #include "internal/api/options.h"
+#include "internal/config/config.h"
 #include "internal/security/security.h"
-#include "pkg/config/config.h"
 #include "pkg/http/server.h"
 
 namespace narad::node {

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "internal/api/api.h"
-#include "pkg/config/config.h"
+#include "internal/config/config.h"
 
 namespace narad::node {
 

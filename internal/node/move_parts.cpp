@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "internal/datadir/quarantine.h"
+#include "internal/moves/destination/promotion_rules.h"
 #include "internal/moves/host/free_space.h"
 #include "internal/moves/host/move_timing.h"
 #include "internal/moves/host/own_source.h"
@@ -12,7 +13,6 @@
 #include "internal/moves/host/remote_source.h"
 #include "internal/moves/host/source_partitions.h"
 #include "internal/moves/host/stale_copies.h"
-#include "internal/moves/promotion_rules.h"
 #include "internal/node/cluster_plane.h"
 #include "pkg/base/assert.h"
 

@@ -15,14 +15,14 @@
 #include <optional>
 #include <string>
 
+#include "internal/config/config.h"
 #include "internal/datadir/data_dir.h"
+#include "internal/moves/destination/runner.h"
 #include "internal/moves/host/move_hooks.h"
 #include "internal/moves/host/move_routes.h"
-#include "internal/moves/runner.h"
-#include "internal/moves/source.h"
-#include "internal/moves/sweep.h"
+#include "internal/moves/source/source.h"
+#include "internal/moves/sweep/sweep.h"
 #include "internal/storage/partitions.h"
-#include "pkg/config/config.h"
 
 namespace narad::node {
 

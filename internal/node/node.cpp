@@ -4,6 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "internal/admin/admin.h"
+#include "internal/admin/disks.h"
 #include "internal/api/api.h"
 #include "internal/broker/broker.h"
 #include "internal/broker/drain.h"
@@ -12,21 +14,20 @@
 #include "internal/datadir/quarantine.h"
 #include "internal/deadletter/service.h"
 #include "internal/dispatch/source.h"
-#include "internal/metastore/features.h"
-#include "internal/node/admin.h"
+#include "internal/metastore/rules/features.h"
+#include "internal/metrics/narad_metrics.h"
+#include "internal/monitor/monitor.h"
+#include "internal/monitor/node_metrics.h"
 #include "internal/node/cluster_plane.h"
 #include "internal/node/descriptor_budget.h"
-#include "internal/node/disks.h"
 #include "internal/node/fanout_parts.h"
 #include "internal/node/http_options.h"
 #include "internal/node/metrics_listener.h"
-#include "internal/node/monitor.h"
 #include "internal/node/move_parts.h"
-#include "internal/node/node_metrics.h"
 #include "internal/node/plan_parts.h"
-#include "internal/node/restore_watch.h"
 #include "internal/node/single_node.h"
 #include "internal/quarantine/service.h"
+#include "internal/restore/restore_watch.h"
 #include "internal/security/security.h"
 #include "internal/storage/clock_watch.h"
 #include "internal/storage/retention.h"
@@ -38,7 +39,6 @@
 #include "pkg/base/text.h"
 #include "pkg/env/io_loops.h"
 #include "pkg/http/server.h"
-#include "pkg/metrics/narad_metrics.h"
 
 namespace narad::node {
 

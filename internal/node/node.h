@@ -8,16 +8,16 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/admin.h"
 #include "internal/api/broker.h"
-#include "internal/api/fanout.h"
+#include "internal/api/cluster/admin.h"
+#include "internal/api/topics/fanout.h"
+#include "internal/config/config.h"
 #include "internal/datadir/disk_reserve.h"
 #include "internal/dispatch/dispatcher.h"
 #include "internal/fanout/hooks.h"
 #include "internal/ingress/ingress.h"
 #include "internal/node/move_parts.h"
 #include "internal/storage/partitions.h"
-#include "pkg/config/config.h"
 #include "pkg/metrics/registry.h"
 
 namespace narad {

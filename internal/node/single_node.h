@@ -8,7 +8,7 @@
 #include "internal/broker/local_broker.h"
 #include "internal/cluster/operations.h"
 #include "internal/cluster/raft_consensus.h"
-#include "pkg/config/config.h"
+#include "internal/config/config.h"
 
 namespace narad::node {
 

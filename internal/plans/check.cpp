@@ -6,10 +6,10 @@
 #include <unordered_map>
 #include <utility>
 
-#include "internal/metastore/disk_rules.h"
-#include "internal/metastore/fanout_rules.h"
-#include "internal/metastore/move_rules.h"
-#include "internal/metastore/plan_rules.h"
+#include "internal/metastore/rules/disk_rules.h"
+#include "internal/metastore/rules/fanout_rules.h"
+#include "internal/metastore/rules/move_rules.h"
+#include "internal/metastore/rules/plan_rules.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 

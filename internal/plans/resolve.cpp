@@ -4,7 +4,7 @@
 #include <set>
 #include <tuple>
 
-#include "internal/metastore/disk_rules.h"
+#include "internal/metastore/rules/disk_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::plans {

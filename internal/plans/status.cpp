@@ -4,10 +4,10 @@
 #include <functional>
 #include <utility>
 
-#include "internal/metastore/disk_rules.h"
-#include "internal/metastore/fanout_rules.h"
-#include "internal/metastore/move_rules.h"
-#include "internal/metastore/plan_rules.h"
+#include "internal/metastore/rules/disk_rules.h"
+#include "internal/metastore/rules/fanout_rules.h"
+#include "internal/metastore/rules/move_rules.h"
+#include "internal/metastore/rules/plan_rules.h"
 #include "internal/plans/check.h"
 #include "pkg/base/text.h"
 

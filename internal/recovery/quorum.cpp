@@ -4,9 +4,9 @@
 
 #include "internal/datadir/data_dir.h"
 #include "internal/datadir/identity_file.h"
-#include "internal/metastore/snapshot.h"
-#include "internal/metastore/storage.h"
-#include "internal/metastore/stored_state.h"
+#include "internal/metastore/storage/snapshot.h"
+#include "internal/metastore/storage/storage.h"
+#include "internal/metastore/storage/stored_state.h"
 #include "internal/raftnode/stored_log.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "internal/metastore/apply.h"
-#include "internal/metastore/features.h"
+#include "internal/metastore/rules/apply.h"
+#include "internal/metastore/rules/features.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/raft/core.h"

@@ -5,8 +5,8 @@
 
 #include "internal/datadir/data_dir.h"
 #include "internal/datadir/identity_file.h"
-#include "internal/metastore/storage.h"
-#include "internal/node/traffic_for_test.h"
+#include "internal/metastore/storage/storage.h"
+#include "internal/nodetest/traffic_for_test.h"
 
 namespace narad::recovery {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "internal/datadir/identity_file.h"
 #include "internal/datadir/names.h"
-#include "internal/metastore/apply.h"
+#include "internal/metastore/rules/apply.h"
 #include "internal/repair/plan_parts.h"
 #include "pkg/base/text.h"
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "internal/datadir/names.h"
-#include "internal/metastore/apply.h"
-#include "internal/metastore/features.h"
-#include "internal/metastore/snapshot.h"
-#include "internal/metastore/storage.h"
-#include "internal/metastore/stored_state.h"
+#include "internal/metastore/rules/apply.h"
+#include "internal/metastore/rules/features.h"
+#include "internal/metastore/storage/snapshot.h"
+#include "internal/metastore/storage/storage.h"
+#include "internal/metastore/storage/stored_state.h"
 #include "internal/raftnode/stored_log.h"
 #include "internal/repair/memory_fs.h"
 #include "internal/repair/plan_parts.h"

@@ -8,7 +8,7 @@
 #include "internal/delivery/consumer_files.h"
 #include "internal/fsck/check.h"
 #include "internal/ingress/wal.h"
-#include "internal/node/traffic_for_test.h"
+#include "internal/nodetest/traffic_for_test.h"
 #include "internal/repair/files_for_test.h"
 #include "internal/repair/survey.h"
 

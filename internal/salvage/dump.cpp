@@ -2,11 +2,11 @@
 
 #include "internal/datadir/quarantine_note.h"
 #include "internal/delivery/consumer_state.h"
-#include "internal/moves/cursor_file.h"
-#include "internal/moves/staging_rules.h"
+#include "internal/fanout/cursors/cursor_file.h"
 #include "internal/salvage/copy_reader.h"
 #include "internal/salvage/dump_line.h"
 #include "internal/salvage/selection.h"
+#include "internal/transfer/staging_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
 #include "pkg/json/text.h"

@@ -1,5 +1,5 @@
 #pragma once
-// Writes records in the NDJSON format of `produce:batch` (internal/api/batch.h).
+// Writes records in the NDJSON format of `produce:batch` (internal/api/messages/batch.h).
 #include <memory>
 #include <string>
 #include <string_view>

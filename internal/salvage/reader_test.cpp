@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "internal/delivery/consumer_files.h"
-#include "internal/moves/staging_rules.h"
 #include "internal/salvage/store_for_test.h"
+#include "internal/transfer/staging_rules.h"
 #include "pkg/base/checksum.h"
 
 namespace narad::salvage::testing {

@@ -1,7 +1,7 @@
 // Tests of the selection, the two ways out (a file and an outbox), and the dump.
 #include <gtest/gtest.h>
 
-#include "internal/api/batch.h"
+#include "internal/api/messages/batch.h"
 #include "internal/api/options.h"
 #include "internal/delivery/consumer_files.h"
 #include "internal/raftnode/log_store.h"

@@ -3,8 +3,8 @@
 // refuses them with a given error.
 #include <optional>
 
-#include "internal/metastore/apply.h"
 #include "internal/metastore/metastore.h"
+#include "internal/metastore/rules/apply.h"
 
 namespace narad::security {
 

@@ -2,8 +2,8 @@
 // them, and swaps a drained one for an empty disk, while faults hit those moves.
 #include <algorithm>
 
-#include "internal/api/disks.h"
-#include "internal/metastore/disk_rules.h"
+#include "internal/api/cluster/disks.h"
+#include "internal/metastore/rules/disk_rules.h"
 #include "internal/simtest/parts.h"
 #include "pkg/base/assert.h"
 #include "pkg/seglog/names.h"

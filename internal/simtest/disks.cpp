@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "internal/ingress/wal.h"
-#include "internal/moves/local_copy.h"
-#include "internal/moves/staging.h"
+#include "internal/moves/sweep/local_copy.h"
 #include "internal/simtest/parts.h"
+#include "internal/transfer/staging.h"
 #include "pkg/base/assert.h"
 #include "pkg/seglog/frame.h"
 #include "pkg/seglog/names.h"

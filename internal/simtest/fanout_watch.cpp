@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "internal/moves/cursor_file.h"
+#include "internal/fanout/cursors/cursor_file.h"
 #include "internal/node/node.h"
 #include "internal/simtest/disks.h"
 #include "pkg/seglog/names.h"

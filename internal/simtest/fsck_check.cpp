@@ -4,9 +4,9 @@
 
 #include "internal/fsck/check.h"
 #include "internal/ingress/wal.h"
-#include "internal/moves/staging_rules.h"
 #include "internal/simtest/disks.h"
 #include "internal/simtest/knobs.h"
+#include "internal/transfer/staging_rules.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/scan.h"

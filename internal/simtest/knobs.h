@@ -2,9 +2,9 @@
 // Knobs: the settings of a simulated run, chosen from its seed before it starts.
 #include <string>
 
+#include "internal/config/config.h"
 #include "internal/dispatch/dispatcher.h"
 #include "internal/ingress/ingress.h"
-#include "pkg/config/config.h"
 #include "pkg/seglog/log.h"
 #include "pkg/sim/sim.h"
 

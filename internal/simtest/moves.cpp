@@ -2,7 +2,7 @@
 // that moves leave behind.
 #include <algorithm>
 
-#include "internal/metastore/move_rules.h"
+#include "internal/metastore/rules/move_rules.h"
 #include "internal/simtest/fanout_watch.h"
 #include "internal/simtest/parts.h"
 #include "pkg/json/decode.h"

@@ -6,7 +6,7 @@
 namespace narad::tidy {
 namespace {
 
-constexpr std::string_view kDeclarations = "pkg/metrics/narad_metrics.cpp";
+constexpr std::string_view kDeclarations = "internal/metrics/narad_metrics.cpp";
 
 // The string literals that calls of that name begin with. `code` is code_only(text).
 std::set<std::string_view> first_arguments(std::string_view text, std::string_view code,

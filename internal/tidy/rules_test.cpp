@@ -201,7 +201,7 @@ TEST(LongFunctions, MoreThanAScreen_IsAdvised) {
 
 TEST(Metrics, FamilyThatIsOnlyMentioned_IsNamed) {
   const Tree tree{
-      {"pkg/metrics/narad_metrics.cpp", R"(add("a", gauge); add("b", gauge);)"},
+      {"internal/metrics/narad_metrics.cpp", R"(add("a", gauge); add("b", gauge);)"},
       {"internal/x/x.cpp", "r.gauge(\n \"a\").set(1); r.clear(\"b\"); // r.gauge(\"b\")\n"},
       {"internal/x/x_test.cpp", R"(r.gauge("b").set(1);)"}};
   EXPECT_THAT(check_metrics(tree),

@@ -91,8 +91,8 @@ Findings check_test_names(const Tree& tree);
 // its first three words.
 Findings check_log_lines(const Tree& tree, std::string_view page);
 
-// Every metric family declared in pkg/metrics/narad_metrics.cpp must be updated: outside tests and
-// benchmarks, its name is the first argument of counter(), gauge(), histogram() or add().
+// Every metric family declared in internal/metrics/narad_metrics.cpp must be updated: outside tests
+// and benchmarks, its name is the first argument of counter(), gauge(), histogram() or add().
 Findings check_metrics(const Tree& tree);
 
 inline constexpr std::size_t kFunctionLinesMax = 70;

@@ -1,4 +1,4 @@
-narad_directory(DEPS pkg/base)
+narad_directory(DEPS pkg/base TEST_DEPS internal/metrics)
 
 # This test exists only if promtool is found. .ci/get-promtool downloads it.
 find_program(PROMTOOL promtool HINTS ${CMAKE_SOURCE_DIR}/build/promtool/usr/bin)

@@ -6,7 +6,7 @@
 #include <set>
 #include <sstream>
 
-#include "pkg/metrics/narad_metrics.h"
+#include "internal/metrics/narad_metrics.h"
 
 namespace narad::metrics {
 namespace {

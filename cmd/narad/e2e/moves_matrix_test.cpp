@@ -24,8 +24,8 @@
 #include "cmd/narad/e2e/moves_for_test.h"
 #include "cmd/narad/e2e/network.h"
 #include "cmd/narad/e2e/tmpfs.h"
+#include "internal/config/config.h"
 #include "pkg/base/text.h"
-#include "pkg/config/config.h"
 
 namespace narad::e2e {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/datadir/disk_space.h"
-#include "internal/moves/runner.h"
+#include "internal/moves/destination/runner.h"
 #include "internal/wire/member_messages.h"
 
 namespace narad::moves::host {

@@ -3,9 +3,9 @@
 // record that was ever committed is there, at its offset, with its bytes.
 #include <gtest/gtest.h>
 
+#include "internal/moves/destination/world_for_test.h"
 #include "internal/moves/host/partition_installer.h"
-#include "internal/moves/staging.h"
-#include "internal/moves/world_for_test.h"
+#include "internal/transfer/staging.h"
 
 namespace narad::moves::host {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/metastore/state.h"
-#include "internal/moves/runner.h"
+#include "internal/moves/destination/runner.h"
 #include "pkg/metrics/registry.h"
 
 namespace narad::moves::host {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "pkg/metrics/narad_metrics.h"
+#include "internal/metrics/narad_metrics.h"
 
 namespace narad::moves::host {
 namespace {

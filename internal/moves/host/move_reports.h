@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/admin.h"
+#include "internal/api/cluster/admin.h"
 #include "internal/moves/host/ask_all.h"
 #include "internal/peer/peers.h"
 

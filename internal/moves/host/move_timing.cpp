@@ -10,7 +10,7 @@ SourceTiming source_timing(const Config& config) {
   timing.freeze_ttl = t.freeze_ttl;
   timing.lease_drain = std::min(timing.lease_drain, t.freeze_ttl / 4);
   // Half of the heartbeat age at which an owner can be replaced, because one node's clock may run
-  // twice as fast as another's (internal/moves/move_lease.h). It must not depend on
+  // twice as fast as another's (internal/moves/source/move_lease.h). It must not depend on
   // moves.force_promote_after, because the destination may have another value.
   timing.move_lease = t.dead_after / 2;
   timing.retry = t.move_tick;

@@ -1,9 +1,9 @@
 #pragma once
 // Derives the timeouts of moves from the few durations in the configuration, keeping the
 // proportions of the defaults (docs/internals/moves.md). Pure.
-#include "internal/moves/runner.h"
-#include "internal/moves/source.h"
-#include "pkg/config/config.h"
+#include "internal/config/config.h"
+#include "internal/moves/destination/runner.h"
+#include "internal/moves/source/source.h"
 
 namespace narad::moves::host {
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "internal/moves/move_state_machine_for_test.h"
+#include "internal/moves/destination/move_state_machine_for_test.h"
 
 namespace narad::moves::host {
 namespace {

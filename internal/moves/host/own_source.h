@@ -5,7 +5,7 @@
 #include <string>
 
 #include "internal/moves/calls.h"
-#include "internal/moves/source.h"
+#include "internal/moves/source/source.h"
 
 namespace narad::moves::host {
 

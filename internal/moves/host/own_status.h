@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "internal/moves/calls.h"
-#include "internal/moves/source.h"
-#include "internal/moves/sweep.h"
+#include "internal/moves/source/source.h"
+#include "internal/moves/sweep/sweep.h"
 
 namespace narad::moves::host {
 

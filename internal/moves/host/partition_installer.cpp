@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "internal/moves/staging.h"
+#include "internal/transfer/staging.h"
 #include "pkg/base/text.h"
 
 namespace narad::moves::host {

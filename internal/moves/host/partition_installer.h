@@ -1,12 +1,12 @@
 #pragma once
-// PartitionInstaller implements Installer (internal/moves/runner.h): it renames staged copies into
-// this node's partition directories, and back. Each operation runs under the topic's lock with the
-// partition closed, and there checks the applied state and the directory's incarnation again. Runs
-// on the node's loop.
+// PartitionInstaller implements Installer (internal/moves/destination/runner.h): it renames staged
+// copies into this node's partition directories, and back. Each operation runs under the topic's
+// lock with the partition closed, and there checks the applied state and the directory's
+// incarnation again. Runs on the node's loop.
 #include <string>
 
 #include "internal/datadir/data_dir.h"
-#include "internal/moves/runner.h"
+#include "internal/moves/destination/runner.h"
 #include "internal/storage/partitions.h"
 
 namespace narad::moves::host {

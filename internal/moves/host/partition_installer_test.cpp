@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/broker/local_broker.h"
-#include "internal/moves/source_for_test.h"
+#include "internal/transfer/source_for_test.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
 

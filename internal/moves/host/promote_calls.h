@@ -3,7 +3,7 @@
 // move. Runs on the node's loop.
 #include <string>
 
-#include "internal/moves/runner.h"
+#include "internal/moves/destination/runner.h"
 #include "internal/peer/peers.h"
 #include "internal/peer/server.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/moves/link_files.h"
+#include "internal/fanout/cursors/link_files.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/names.h"

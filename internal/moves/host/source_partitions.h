@@ -1,12 +1,12 @@
 #pragma once
-// SourcePartitions gives Source (internal/moves/source.h) access to this node's partitions:
+// SourcePartitions gives Source (internal/moves/source/source.h) access to this node's partitions:
 // listings, committed bytes and digests. A listing reads the consumer positions, then the high
 // watermark, then the segments, so that none of them is ahead of the next. Runs on the node's loop.
 #include <functional>
 #include <string>
 #include <utility>
 
-#include "internal/moves/source.h"
+#include "internal/moves/source/source.h"
 #include "internal/storage/partitions.h"
 
 namespace narad::moves::host {

@@ -2,7 +2,7 @@
 // watermark and segments read in that order.
 #include "internal/moves/host/source_partitions.h"
 
-#include "internal/moves/cursor_file.h"
+#include "internal/fanout/cursors/cursor_file.h"
 #include "internal/moves/host/move_world_for_test.h"
 #include "internal/wire/data_missing.h"
 #include "pkg/seglog/names.h"

@@ -1,9 +1,9 @@
 // The owner's side of moves over real partitions and a real metastore: freezes, fences, the move
 // lease, restarts.
-#include "internal/moves/source.h"
+#include "internal/moves/source/source.h"
 
 #include "internal/moves/host/move_world_for_test.h"
-#include "internal/moves/staging_rules.h"
+#include "internal/transfer/staging_rules.h"
 
 namespace narad::moves::host {
 namespace {

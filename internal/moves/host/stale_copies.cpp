@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "internal/moves/local_copy.h"
+#include "internal/moves/sweep/local_copy.h"
 #include "internal/storage/old_logs.h"
 #include "pkg/base/text.h"
 

@@ -1,12 +1,13 @@
 #pragma once
-// StaleCopies implements StaleCopyStore (internal/moves/sweep.h): it finds, reads, deletes and
-// quarantines partition directories on this node's disks for the sweep. Runs on the node's loop.
+// StaleCopies implements StaleCopyStore (internal/moves/sweep/sweep.h): it finds, reads, deletes
+// and quarantines partition directories on this node's disks for the sweep. Runs on the node's
+// loop.
 #include <functional>
 #include <set>
 #include <string>
 
 #include "internal/datadir/data_dir.h"
-#include "internal/moves/sweep.h"
+#include "internal/moves/sweep/sweep.h"
 #include "internal/storage/partitions.h"
 
 namespace narad::moves::host {

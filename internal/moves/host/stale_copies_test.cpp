@@ -7,7 +7,7 @@
 #include "internal/broker/local_broker.h"
 #include "internal/datadir/quarantine.h"
 #include "internal/delivery/consumer_files.h"
-#include "internal/moves/local_copy.h"
+#include "internal/moves/sweep/local_copy.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
 

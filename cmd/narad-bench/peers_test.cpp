@@ -1,0 +1,174 @@
+// The parts of the peers benchmark that do no I/O: the checker, the parsers and the report.
+#include <gtest/gtest.h>
+
+#include <stdexcept>
+
+#include "cmd/narad-bench/peers_report.h"
+#include "cmd/narad-bench/peers_wire.h"
+#include "cmd/narad/e2e/child.h"
+#include "pkg/base/text.h"
+
+namespace narad::e2e::peers {
+namespace {
+
+std::string payload(std::uint64_t number) {
+  std::string bytes(kPayloadBytes, '\0');
+  write_payload(number, bytes.data());
+  return bytes;
+}
+
+Ledger ledger_of(int messages) {
+  Ledger ledger;
+  for (int i = 0; i < messages; ++i) ledger.issue();
+  return ledger;
+}
+
+template <class Call>
+std::string failure_of(Call call) {
+  try {
+    call();
+  } catch (const std::runtime_error& error) {
+    return error.what();
+  }
+  return "";
+}
+
+// Returns the checker's complaint about reading these payloads back after three were sent.
+std::string verdict_on(const std::vector<std::string>& payloads) {
+  return failure_of([&] {
+    Ledger ledger = ledger_of(3);
+    for (const std::string& bytes : payloads) ledger.receive(bytes);
+    ledger.require_complete();
+  });
+}
+
+std::string binary_response(const std::vector<std::string>& payloads) {
+  Bytes out = to_bytes("NRC1");
+  ByteWriter writer(out);
+  writer.u32(static_cast<std::uint32_t>(payloads.size()));
+  std::uint64_t offset = 7;
+  for (const std::string& bytes : payloads) {
+    writer.u32(2);
+    writer.u64(offset++);
+    writer.u64(18446744073709551615U);
+    writer.u64(1'700'000'000'000);
+    writer.u32(1);
+    writer.u32(3);
+    writer.u32(static_cast<std::uint32_t>(bytes.size()));
+    writer.bytes(as_bytes("key" + bytes));
+  }
+  return to_text(out);
+}
+
+TEST(PeersLedger, EveryMessageOnceInAnyOrder_Passes) {
+  EXPECT_EQ(verdict_on({payload(2), payload(0), payload(1)}), "");
+}
+
+TEST(PeersLedger, PlantedViolations_AreNamed) {
+  EXPECT_EQ(verdict_on({payload(0), payload(2)}), "message 1 is missing; 2 of 3 came back");
+  EXPECT_EQ(verdict_on({}), "message 0 is missing; 0 of 3 came back");
+  EXPECT_EQ(verdict_on({payload(0), payload(2), payload(2)}), "message 2 came back twice");
+  EXPECT_EQ(verdict_on({payload(3)}), "message 3 was never sent");
+  EXPECT_EQ(verdict_on({payload(0).substr(1)}), "a payload has the wrong size");
+}
+
+TEST(PeersLedger, AnyChangedByte_IsFound) {
+  for (std::size_t at = 0; at < kPayloadBytes; ++at) {
+    std::string damaged = payload(1);
+    damaged[at] ^= 1;
+    EXPECT_NE(failure_of([&] { ledger_of(3).receive(damaged); }), "") << at;
+  }
+}
+
+TEST(PeersParsers, HttpResponse_IsCompleteOnlyWithItsLastByte) {
+  const std::string bytes = "HTTP/1.1 200 OK\r\nX-Narad-Acked: 12\r\ncontent-length: 3\r\n\r\na\nb";
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_FALSE(parse_http(std::string_view(bytes).substr(0, size))) << size;
+  }
+  const auto response = parse_http(bytes);
+  ASSERT_TRUE(response);
+  EXPECT_EQ(response->status, 200);
+  EXPECT_EQ(response->acked, 12U);
+  EXPECT_EQ(response->body, "a\nb");
+  EXPECT_EQ(parse_http("HTTP/1.1 204 No Content\r\n\r\n").value().status, 204);
+}
+
+TEST(PeersParsers, RedisReply_IsCompleteOnlyWithItsLastByte) {
+  const std::string bytes = "*1\r\n*2\r\n$3\r\n1-0\r\n*2\r\n$1\r\nv\r\n$4\r\na\r\nb\r\n";
+  std::vector<std::string_view> strings;
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_EQ(parse_resp(std::string_view(bytes).substr(0, size), strings), 0U) << size;
+  }
+  strings.clear();
+  const std::string pipeline = bytes + "$1\r\nx\r\n";
+  EXPECT_EQ(parse_resp(pipeline, strings), bytes.size());
+  EXPECT_EQ(strings, (std::vector<std::string_view>{"1-0", "v", "a\r\nb"}));
+}
+
+TEST(PeersParsers, ConsumeResponsesOfBothForms_GivePayloadsAndHandles) {
+  Ledger ledger = ledger_of(3);
+  std::string handles;
+  EXPECT_EQ(read_messages(binary_response({payload(0), payload(1)}), ledger, handles), 2U);
+  const std::string json = cat(R"([{"key":"k","payload":")", to_base64(as_bytes(payload(2))),
+                               R"(","payload_encoding":"base64","receipt_handle":"0:1:5"}])");
+  EXPECT_EQ(read_messages(json, ledger, handles), 1U);
+  EXPECT_EQ(handles, R"("2:7:18446744073709551615","2:8:18446744073709551615","0:1:5")");
+  EXPECT_EQ(failure_of([&] { ledger.require_complete(); }), "");
+}
+
+TEST(PeersParsers, BadResponses_AreRefused) {
+  std::vector<std::string_view> strings;
+  EXPECT_EQ(failure_of([&] { parse_resp("-ERR no\r\n", strings); }), "Redis replied: -ERR no");
+  EXPECT_EQ(failure_of([] { parse_http("+OK\r\n"); }), "a response is not HTTP/1.1");
+  EXPECT_EQ(failure_of([] { parse_http("HTTP/1.1 200 OK\r\nContent-Length: x\r\n"); }),
+            "a response has a malformed number");
+  const auto failure_of_reading = [](const std::string& body) {
+    Ledger ledger = ledger_of(1);
+    std::string handles;
+    return failure_of([&] { read_messages(body, ledger, handles); });
+  };
+  const std::string whole = binary_response({payload(0)});
+  for (const std::string& body : {whole.substr(0, whole.size() - 1), whole + "x"}) {
+    EXPECT_EQ(failure_of_reading(body), "a binary consume response has the wrong length");
+  }
+  EXPECT_EQ(failure_of_reading(R"({"payload":"aGk="})"), "a payload has the wrong size");
+}
+
+std::vector<Comparison> example() {
+  return {{"Rate", Unit::messages_per_second, kRedis, 1.3, {{{3e3, 1e3, 8e3}, {1e3, 2e3, 4e3}}}},
+          {"Time", Unit::p50_ms, kRedis, 1, {{{0.3}, {0.25}}}},
+          {"Alone", Unit::messages_per_second, kBaseline, 2, {{{1'234'567}}}}};
+}
+
+// The ratio of the medians of "Rate" would be 1.5.
+TEST(PeersReport, Table_JudgesTheMedianOfThePairsRatios) {
+  EXPECT_EQ(
+      render_table(example()),
+      R"(| Measurement | This build  | Redis    | Ratio (range)       | Target           | Result       |
+|-------------|-------------|----------|---------------------|------------------|--------------|
+| Rate        | 3,000/s     | 2,000/s  | 2.00 (0.50 to 3.00) | ≥ 1.3 × Redis    | met          |
+| Time        | 0.300 ms    | 0.250 ms | 1.20 (1.20 to 1.20) | ≤ 1.0 × Redis    | **missed**   |
+| Alone       | 1,230,000/s |          |                     | ≥ 2.0 × baseline | not compared |
+)");
+}
+
+TEST(PeersReport, Chart_ScalesTheBarsOfEachRowFromZero) {
+  const std::string chart = render_chart(example());
+  std::size_t at = 0;
+  for (const char* part : {">Rate<", "width='480'", ">3,000/s<", "width='320'", ">2,000/s<",
+                           ">Time (less is better)<", "width='480'", "width='400'", "</svg>"}) {
+    at = chart.find(part, at);
+    ASSERT_NE(at, std::string::npos) << part << " in\n" << chart;
+  }
+}
+
+TEST(PeersReport, Page_ChangesOnlyBetweenItsMarkers) {
+  EXPECT_EQ(replace_section(cat("a\n", kSectionBegin, "old\n", kSectionEnd, "z\n"), "new\n"),
+            cat("a\n", kSectionBegin, "\nnew\n\n", kSectionEnd, "z\n"));
+  EXPECT_FALSE(replace_section(cat(kSectionBegin, "old\n"), "new\n"));
+  EXPECT_FALSE(replace_section(cat("old\n", kSectionEnd), "new\n"));
+  EXPECT_TRUE(replace_section(read_text("docs/benchmarks.md"), "new\n"));
+}
+
+}  // namespace
+}  // namespace narad::e2e::peers

@@ -1,0 +1,601 @@
+#include "cmd/narad/cluster/cluster_view.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "cmd/narad/cluster/quarantine_view.h"
+#include "cmd/narad/common/format.h"
+#include "cmd/narad/common/view_parts.h"
+#include "cmd/narad/moves/moves_view.h"
+#include "internal/plans/resolve.h"
+#include "pkg/base/text.h"
+
+namespace narad::cli {
+namespace {
+
+using plans::counted;
+
+constexpr std::size_t kQuarantinedShown = 5;
+constexpr std::size_t kReplicatedShown = 20;
+
+Error invalid_response(std::string_view what) {
+  return Error(Errc::data_loss, cat("the server's response is not a valid ", what));
+}
+
+// ---- reading
+
+std::vector<DrainReasonView> read_reasons(const Fields& f) {
+  std::vector<DrainReasonView> out;
+  // Under contract 3, a dry run lists the reasons that only delay a drain separately.
+  for (const std::string_view name : {"reasons", "waiting_for"}) {
+    const auto reasons = f.objects(name);
+    for (const Fields& r : reasons.value_or(std::vector<Fields>())) {
+      out.push_back({r.text("rule"), r.text("detail"), r.flag("hopeless")});
+    }
+  }
+  return out;
+}
+
+DrainView read_drain(const Fields& f) {
+  DrainView d;
+  d.leaving = f.flag("leaving");
+  d.partitions = f.count("partitions");
+  d.unused = f.count("unused");
+  d.inbound = f.count("inbound");
+  d.reasons = read_reasons(f);
+  return d;
+}
+
+QuarantinedCopyView read_copy(const Fields& f) {
+  return {f.text("node"),       f.text("kind"),   f.text("topic"), f.text("path"),   f.text("why"),
+          f.maybe("partition"), f.count("bytes"), f.time("since"), f.text("salvage")};
+}
+
+QuarantineSummaryView read_quarantined(const Fields& f) {
+  QuarantineSummaryView kept;
+  kept.count = f.count("count");
+  kept.bytes = f.count("bytes");
+  kept.error = f.text("error");
+  const auto copies = f.objects("copies");
+  for (const Fields& c : copies.value_or(std::vector<Fields>())) {
+    kept.copies.push_back(read_copy(c));
+  }
+  return kept;
+}
+
+std::vector<PartitionCopyView> read_partition_copies(const Fields& f) {
+  std::vector<PartitionCopyView> out;
+  const auto copies = f.objects("copies");
+  for (const Fields& c : copies.value_or(std::vector<Fields>())) {
+    out.push_back({c.text("topic"), c.text("node"), c.flag("alive")});
+  }
+  return out;
+}
+
+ReplicatedView read_replicated(const Fields& verdict) {
+  ReplicatedView out;
+  const auto f = verdict.object("replicated");
+  if (!f) return out;
+  out.count = f->count("count");
+  const auto partitions = f->objects("partitions");
+  for (const Fields& p : partitions.value_or(std::vector<Fields>())) {
+    out.partitions.push_back({p.text("topic"), p.count("partition"), read_partition_copies(p)});
+  }
+  return out;
+}
+
+PlannedMoveView read_planned(const Fields& f) {
+  PlannedMoveView m;
+  m.topic = f.text("topic");
+  m.partition = f.count("partition");
+  m.from = f.text("from");
+  m.to = f.text("to");
+  m.to_disk = f.text("to_disk");
+  m.reason = f.text("reason");
+  m.at_once = f.flag("at_once");
+  return m;
+}
+
+// ---- text helpers
+
+std::string partitions_text(std::uint64_t n) { return counted(n, "partition", "partitions"); }
+
+// Returns text such as "4 partitions left (1 never used), 2 incoming moves".
+std::string what_is_left(const DrainView& d) {
+  std::string out = cat(partitions_text(d.partitions), " left");
+  if (d.unused > 0) out += cat(" (", d.unused, " never used)");
+  if (d.inbound > 0) {
+    out += cat(", ", counted(d.inbound, "incoming move", "incoming moves"));
+  }
+  return out;
+}
+
+std::string copies_text(const std::vector<PartitionCopyView>& copies, std::uint64_t partition) {
+  std::string out;
+  for (const PartitionCopyView& c : copies) {
+    out += cat(out.empty() ? "" : ", ", c.topic, '/', partition, " on ", c.node,
+               c.alive ? "" : " (dead)");
+  }
+  return out;
+}
+
+std::string replicated_lines(const ReplicatedView& r) {
+  if (r.count == 0) return {};
+  std::string out = cat("  ", r.count, " of its partitions ", r.count == 1 ? "has" : "have",
+                        " a copy on another node (copies are asynchronous, and consumers do not "
+                        "fail over):\n");
+  const std::size_t shown = std::min(r.partitions.size(), kReplicatedShown);
+  for (std::size_t i = 0; i < shown; ++i) {
+    const ReplicatedPartitionView& p = r.partitions[i];
+    out += cat("    ", p.topic, '/', p.partition, ": ", copies_text(p.copies, p.partition), "\n");
+  }
+  if (r.count > shown) out += cat("    and ", r.count - shown, " more: see -o json\n");
+  return out;
+}
+
+std::string reason_line(const DrainReasonView& r) {
+  return cat("    ", r.rule, ": ", r.detail, "\n");
+}
+
+std::string drain_paragraph(const MemberView& m) {
+  if (!m.drain) return cat("\n", m.id, " is being decommissioned\n");
+  if (m.drain->leaving) return cat("\n", m.id, " is empty and is leaving the cluster\n");
+  std::string out = cat("\n", m.id, " is being decommissioned: ", what_is_left(*m.drain), "\n");
+  for (const DrainReasonView& r : m.drain->reasons) out += reason_line(r);
+  return out;
+}
+
+std::string reasons_of(const DrainView& d, bool hopeless) {
+  std::string out;
+  for (const DrainReasonView& r : d.reasons) {
+    if (r.hopeless == hopeless) out += reason_line(r);
+  }
+  return out;
+}
+
+// Returns the parts of a member's state whose changes --watch reports.
+std::string member_line(const MemberView& m) {
+  std::string out = cat(m.id, ": ", m.status, ", ", m.role, ", ", partitions_text(m.owned));
+  if (m.outbound > 0) out += cat(", ", counted(m.outbound, "outgoing move", "outgoing moves"));
+  if (m.held_until != 0) out += ", held for a stop";
+  if (!m.draining) return out;
+  out += m.drain && m.drain->leaving ? "; is leaving the cluster" : "; is being decommissioned";
+  if (!m.drain) return out;
+  for (const DrainReasonView& r : m.drain->reasons) out += cat("; ", r.rule, ": ", r.detail);
+  return out;
+}
+
+std::string held_text(const std::string& node, std::int64_t until) {
+  return cat(" is held for a stop until ", time_text(until),
+             " or until it restarts; to end the hold, run narad cluster safe-to-stop ", node,
+             " --release\n");
+}
+
+std::string copy_name(const QuarantinedCopyView& c) {
+  std::string name = c.partition ? cat(c.topic, '/', *c.partition) : c.topic;
+  if (c.kind != "partition") name += cat(" (", c.kind, ')');
+  return name;
+}
+
+std::string next_step(const QuarantinedCopyView& c) {
+  if (c.salvage == "complete") return quarantine_command_line("rm", c.node, c.path);
+  if (c.salvage == "partial") return quarantine_command_line("rm", c.node, c.path) + " --dry-run";
+  return quarantine_command_line("salvage", c.node, c.path);
+}
+
+std::string place(const std::string& node, const std::string& disk) {
+  return disk.empty() ? node : cat(node, " (disk ", disk, ')');
+}
+
+}  // namespace
+
+// ---- members
+
+Result<std::vector<MemberView>> read_members(std::string body) {
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("list of members")));
+  const auto list = Fields(document.root()).objects("members");
+  if (!list) return invalid_response("list of members");
+  std::vector<MemberView> out;
+  for (const Fields& f : *list) {
+    MemberView m;
+    m.id = f.text("id");
+    m.addr = f.text("addr");
+    m.status = f.text("status");
+    m.role = f.text("role");
+    m.draining = f.flag("draining");
+    m.owned = f.count("owned_partitions");
+    m.outbound = f.count("outbound_moves");
+    m.inbound = f.count("inbound_moves");
+    m.data_bytes = f.count("data_bytes");
+    m.disk_available = f.count("disk_available_bytes");
+    m.disk_total = f.count("disk_total_bytes");
+    m.held_until = f.time("held_until");
+    m.version = f.text("version");
+    m.data_missing = f.count("partitions_data_missing");
+    if (const auto drain = f.object("drain")) m.drain = read_drain(*drain);
+    out.push_back(std::move(m));
+  }
+  return out;
+}
+
+std::string members_table(const std::vector<MemberView>& members) {
+  std::vector<Column> columns{{"NODE"},     {"ADDRESS"},          {"STATUS"},         {"ROLE"},
+                              {"DRAINING"}, {"PARTITIONS", true}, {"MOVES OUT", true}};
+  const bool detail = std::ranges::any_of(members, [](const auto& m) { return m.disk_total > 0; });
+  if (detail) columns.insert(columns.end(), {{"IN", true}, {"DATA", true}, {"DISK FREE", true}});
+  const bool versions =
+      std::ranges::any_of(members, [](const auto& m) { return !m.version.empty(); });
+  if (versions) columns.push_back({"VERSION"});
+  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
+  std::vector<Row> rows;
+  for (const MemberView& m : members) {
+    rows.push_back({m.id, or_dash(m.addr), or_dash(m.status), or_dash(m.role),
+                    m.draining ? "yes" : "no", cat(m.owned), cat(m.outbound)});
+    const bool reported = m.disk_total > 0;
+    const std::string free = cat(short_bytes(m.disk_available), " of ", short_bytes(m.disk_total));
+    if (detail) {
+      rows.back().insert(
+          rows.back().end(),
+          {cat(m.inbound), reported ? short_bytes(m.data_bytes) : "-", reported ? free : "-"});
+    }
+    if (versions) rows.back().push_back(or_dash(m.version));
+  }
+  std::string out = together(align(columns, rows));
+  for (const MemberView& m : members) {
+    if (m.draining) out += drain_paragraph(m);
+  }
+  for (const MemberView& m : members) {
+    if (m.held_until != 0) out += cat("\n", m.id, held_text(m.id, m.held_until));
+  }
+  for (const MemberView& m : members) {
+    if (m.data_missing == 0) continue;
+    out +=
+        cat("\n", m.id, " is missing the data of ", partitions_text(m.data_missing),
+            " (data_missing; its /readyz lists them). Mount the right disk or restore the files. "
+            "If they are lost for good, see narad cluster reset-partition\n");
+  }
+  for (const MemberView& m : members) {
+    if (m.status != "dead" || m.owned == 0) continue;
+    out += cat("\n", m.id, " is dead and owns ", partitions_text(m.owned),
+               ": no other node takes over. Restart it with its disks. "
+               "If they are lost for good, see narad cluster reset-partition\n");
+  }
+  return out;
+}
+
+Result<std::string> member_status_table(std::string body) {
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("list of members")));
+  const auto list = Fields(document.root()).objects("members");
+  if (!list) return invalid_response("list of members");
+  const std::vector<Column> columns{{"NODE"},
+                                    {"HEARTBEAT", true},
+                                    {"PRODUCING", true},
+                                    {"TO DISPATCH", true},
+                                    {"QUARANTINED", true},
+                                    {"COPYING IN", true}};
+  std::vector<Row> rows;
+  std::string notes;
+  for (const Fields& f : *list) {
+    const auto age = f.maybe("heartbeat_age_seconds");
+    Row& row = rows.emplace_back(Row{f.text("id"), age ? cat(*age, "s ago") : "-"});
+    if (const auto status = f.object("node_status")) {
+      const auto kept = status->object("quarantine");
+      const std::uint64_t copies = kept ? kept->count("copies") : 0;
+      row.push_back(cat(status->count("produce_in_flight")));
+      row.push_back(cat(status->count("dispatch_backlog")));
+      row.push_back(copies == 0 ? "0" : cat(copies, " (", short_bytes(kept->count("bytes")), ')'));
+      row.push_back(cat(status->objects("moves").value_or(std::vector<Fields>()).size()));
+    } else {
+      const std::string error = f.text("status_error");
+      notes += cat(f.text("id"), " did not report its status: ",
+                   error.empty() ? "the server's release does not offer it" : error, "\n");
+    }
+    row.resize(columns.size(), "-");
+  }
+  return cat(together(align(columns, rows)), notes.empty() ? "" : "\n", notes);
+}
+
+std::string drain_line(const MemberView& m) {
+  if (!m.drain) return cat(m.id, " is being decommissioned");
+  if (m.drain->leaving) return cat(m.id, " is empty and is leaving the cluster");
+  std::string out = cat(m.id, ": ", what_is_left(*m.drain));
+  for (const DrainReasonView& r : m.drain->reasons) out += cat("; ", r.rule, ": ", r.detail);
+  return out;
+}
+
+std::vector<std::string> member_changes(const std::vector<MemberView>& before,
+                                        const std::vector<MemberView>& now) {
+  const auto find = [](const std::vector<MemberView>& list, const std::string& id) {
+    const auto at =
+        std::find_if(list.begin(), list.end(), [&](const MemberView& m) { return m.id == id; });
+    return at == list.end() ? nullptr : &*at;
+  };
+  std::vector<std::string> lines;
+  for (const MemberView& m : now) {
+    const MemberView* was = find(before, m.id);
+    std::string line = member_line(m);
+    if (was == nullptr || member_line(*was) != line) lines.push_back(std::move(line));
+  }
+  for (const MemberView& m : before) {
+    if (find(now, m.id) == nullptr) lines.push_back(cat(m.id, " has left the cluster"));
+  }
+  return lines;
+}
+
+std::vector<std::string> members_screen(const std::vector<MemberView>& members,
+                                        const std::vector<std::string>& recent, ScreenSize size) {
+  const std::string table = members_table(members);
+  std::vector<std::string> lines;
+  for (std::size_t at = 0; at < table.size();) {
+    const std::size_t end = table.find('\n', at);  // each line has one
+    lines.push_back(table.substr(at, end - at));
+    at = end + 1;
+  }
+  // Leave the last row for the cursor, and always keep the most recent event line.
+  const std::size_t rows_left = std::max<std::size_t>(size.rows, 3) - 1 - (recent.empty() ? 0 : 1);
+  if (lines.size() > rows_left) {
+    lines.resize(rows_left - 1);
+    lines.emplace_back("...");
+  }
+  if (!recent.empty()) lines.push_back(recent.back());
+  for (std::string& line : lines) line = cut(printable(line, false), size.columns);
+  return lines;
+}
+
+// ---- decommission and stop checks
+
+Result<VerdictView> read_verdict(std::string body) {
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("check result")));
+  const Fields f(document.root());
+  VerdictView v;
+  v.node = f.text("node");
+  v.possible = f.flag("possible");
+  v.draining = f.flag("draining");
+  v.drain = read_drain(f);
+  v.replicated = read_replicated(f);
+  if (const auto kept = f.object("quarantine")) v.quarantine = read_quarantined(*kept);
+  if (v.node.empty()) return invalid_response("check result");
+  return v;
+}
+
+std::string verdict_page(const VerdictView& v) {
+  const std::string kept = quarantine_lines(v.node, v.quarantine);
+  if (v.drain.leaving) return cat(v.node, " is empty and is leaving the cluster\n", kept);
+  const std::string never = reasons_of(v.drain, true);
+  const std::string passing = reasons_of(v.drain, false);
+  std::string out;
+  if (v.draining) {
+    out = cat(v.node, " is already being decommissioned: ", what_is_left(v.drain), "\n");
+  } else {
+    out = cat(v.node, v.possible ? " can" : " cannot", " be decommissioned\n");
+  }
+  if (!never.empty()) out += cat("  problems that you must fix first:\n", never);
+  if (!passing.empty()) {
+    out += cat("  it ", v.draining ? "is waiting" : "would wait", " for:\n", passing);
+  }
+  return out + replicated_lines(v.replicated) + kept;
+}
+
+bool StopView::unknown() const {
+  return !reasons.empty() && std::all_of(reasons.begin(), reasons.end(),
+                                         [](const auto& r) { return r.rule == "unreachable"; });
+}
+
+Result<StopView> read_stop(std::string body) {
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("check result")));
+  const Fields f(document.root());
+  StopView v;
+  v.node = f.text("node");
+  v.safe = f.flag("safe");
+  v.reasons = read_reasons(f);
+  v.held_until = f.time("held_until");
+  v.replicated = read_replicated(f);
+  if (v.node.empty()) return invalid_response("check result");
+  return v;
+}
+
+std::string stop_page(const StopView& v) {
+  if (v.safe && v.held_until != 0) {
+    return cat(v.node, " is safe to stop, and", held_text(v.node, v.held_until));
+  }
+  if (v.safe) return cat(v.node, " is safe to stop now\n");
+  std::string out = cat(
+      v.node, v.unknown() ? " is not known to be safe to stop\n" : " is not safe to stop now\n");
+  for (const DrainReasonView& r : v.reasons) out += reason_line(r);
+  return out + replicated_lines(v.replicated);
+}
+
+// ---- quarantine
+
+Result<QuarantineView> read_quarantine(std::string body) {
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("quarantine list")));
+  const Fields f(document.root());
+  const auto copies = f.objects("copies");
+  if (!copies) return invalid_response("quarantine list");
+  QuarantineView q;
+  q.left_out = f.count("left_out");
+  for (const Fields& c : *copies) q.copies.push_back(read_copy(c));
+  const auto unanswered = f.objects("unanswered");
+  for (const Fields& u : unanswered.value_or(std::vector<Fields>())) {
+    q.unanswered.emplace_back(u.text("node"), u.text("error"));
+  }
+  return q;
+}
+
+std::string quarantine_page(const QuarantineView& q) {
+  std::vector<Row> rows;
+  std::uint64_t bytes = 0;
+  for (const QuarantinedCopyView& c : q.copies) {
+    bytes += c.bytes;
+    rows.push_back({c.node, copy_name(c), short_bytes(c.bytes), time_text(c.since),
+                    c.salvage.empty() ? "-" : c.salvage, c.path, c.why.empty() ? "-" : c.why});
+  }
+  std::string out;
+  if (!rows.empty()) {
+    out = together(align(
+        {{"NODE"}, {"COPY OF"}, {"BYTES", true}, {"SINCE"}, {"SALVAGE"}, {"PATH"}, {"WHY"}}, rows));
+    out += cat("\n", counted(q.copies.size(), "copy", "copies"), ", ", short_bytes(bytes),
+               ". Narad does not delete them automatically. The next step for each:\n");
+    for (const QuarantinedCopyView& c : q.copies) out += cat("  ", next_step(c), "\n");
+  } else if (q.unanswered.empty()) {
+    out = "nothing is in quarantine\n";
+  }
+  if (q.left_out > 0) out += cat("and ", q.left_out, " more not listed here\n");
+  for (const auto& [node, why] : q.unanswered) {
+    out += cat(node, ": cannot list its quarantined copies: ", why, "\n");
+  }
+  return out;
+}
+
+QuarantineSummaryView quarantined_by(const std::string& node, const QuarantineView& q) {
+  QuarantineSummaryView kept;
+  for (const auto& [failed_node, why] : q.unanswered) {
+    if (failed_node == node) kept.error = why;
+  }
+  bool alone = true;
+  for (const QuarantinedCopyView& c : q.copies) {
+    alone = alone && c.node == node;
+    if (c.node != node) continue;
+    ++kept.count;
+    kept.bytes += c.bytes;
+    if (kept.copies.size() < kQuarantinedShown) kept.copies.push_back(c);
+  }
+  if (alone) kept.count += q.left_out;
+  return kept;
+}
+
+std::string quarantine_lines(const std::string& node, const QuarantineSummaryView& kept) {
+  const std::string see = cat("narad cluster quarantine --node ", node);
+  if (!kept.error.empty()) {
+    return cat("cannot list the quarantined copies that would leave with ", node, ": ", kept.error,
+               "\n    if its disks survive, run narad fsck on them before you discard them\n");
+  }
+  if (kept.count == 0) return {};
+  std::string out = cat(node, " has ", counted(kept.count, "copy", "copies"), " in quarantine (",
+                        short_bytes(kept.bytes),
+                        "); quarantined data stays on its disks and may exist nowhere else\n");
+  for (const QuarantinedCopyView& c : kept.copies) {
+    out += cat("    ", copy_name(c), ": ", short_bytes(c.bytes), " in ", c.path, "\n");
+  }
+  if (kept.count > kept.copies.size()) {
+    out += cat("    and ", kept.count - kept.copies.size(), " more\n");
+  }
+  return out + cat("    save any data you need before you discard its disks; for details run ", see,
+                   "\n");
+}
+
+// ---- plans
+
+Result<RebalanceView> read_rebalance(std::string body) {
+  NARAD_TRY(const json::Document document, read_object(std::move(body), invalid_response("plan")));
+  const Fields f(document.root());
+  const auto moves = f.objects("moves");
+  if (!moves) return invalid_response("plan");
+  RebalanceView plan;
+  plan.dry_run = f.flag("dry_run");
+  plan.wanted = f.count("wanted");
+  for (const Fields& m : *moves) plan.moves.push_back(read_planned(m));
+  const auto cleared = f.objects("cleared");
+  for (const Fields& m : cleared.value_or(std::vector<Fields>())) {
+    plan.cleared.push_back(read_planned(m));
+  }
+  return plan;
+}
+
+std::string rebalance_page(const RebalanceView& plan) {
+  std::string out;
+  for (const PlannedMoveView& c : plan.cleared) {
+    out += cat("the move of ", c.topic, '/', c.partition, " to ", c.to,
+               plan.dry_run ? " would be" : " was", " cancelled: ", c.reason, "\n");
+  }
+  if (plan.moves.empty()) {
+    if (plan.wanted == 0) return cat(out, "no partitions need to move\n");
+    return cat(out, "no more moves can start now; ", counted(plan.wanted, "move", "moves"),
+               " still needed\n");
+  }
+  std::vector<Row> rows;
+  for (const PlannedMoveView& m : plan.moves) {
+    rows.push_back({cat(m.topic, '/', m.partition), m.from, m.to, m.to_disk,
+                    m.at_once ? cat(m.reason, ", without a copy: it was never used") : m.reason});
+  }
+  out += cat(counted(plan.moves.size(), "partition", "partitions"),
+             plan.dry_run ? " would be moved now\n" : " to move\n");
+  out += together(align({{"PARTITION"}, {"FROM"}, {"TO"}, {"DISK"}, {"WHY"}}, rows));
+  if (plan.wanted > plan.moves.size()) {
+    out += cat(plan.wanted - plan.moves.size(), " more will start as running moves finish\n");
+  }
+  return out;
+}
+
+// ---- explanations
+
+Result<ExplanationView> read_explanation(std::string body) {
+  NARAD_TRY(const json::Document document,
+            read_object(std::move(body), invalid_response("explanation")));
+  const Fields f(document.root());
+  ExplanationView e;
+  e.topic = f.text("topic");
+  e.partition = f.count("partition");
+  e.owner = f.text("owner");
+  e.owner_disk = f.text("owner_disk");
+  e.target = f.text("target");
+  e.target_disk = f.text("target_disk");
+  e.verdict = f.text("verdict");
+  e.text = f.text("text");
+  e.used = f.flag("used");
+  e.move_id = f.count("id");
+  if (e.topic.empty()) return invalid_response("explanation");
+  e.pinned = f.flag("pinned");
+  e.copies = read_partition_copies(f);
+  e.colocated = f.text("colocated");
+  if (const auto queued = f.object("queued")) {
+    e.queued_plan = queued->count("plan");
+    e.queued_to = queued->text("to");
+    e.queued_disk = queued->text("to_disk");
+  }
+  if (const auto slow = f.object("will_not_converge")) {
+    e.written = slow->count("write_bytes_per_second");
+    e.budget = slow->count("budget_bytes_per_second");
+  }
+  const auto members = f.objects("members");
+  for (const Fields& m : members.value_or(std::vector<Fields>())) {
+    e.members.push_back({m.text("node"), m.text("standing"), m.count("owned"), m.count("share")});
+  }
+  return e;
+}
+
+std::string explanation_page(const ExplanationView& e) {
+  const std::string name = cat(e.topic, '/', e.partition);
+  std::string out = e.owner.empty() ? cat(name, " has no owner yet\n")
+                                    : cat(name, " is on ", place(e.owner, e.owner_disk),
+                                          e.used ? "" : " and was never used",
+                                          e.pinned ? "; it is pinned" : "", "\n");
+  if (!e.target.empty()) {
+    out += cat("moving to ", place(e.target, e.target_disk), ": see narad cluster moves show ",
+               e.move_id, "\n");
+  }
+  if (e.queued_plan != 0) {
+    out += cat("plan ", e.queued_plan, " has queued a move to ",
+               e.queued_disk.empty() ? e.queued_to : place(e.queued_to, e.queued_disk), "\n");
+  }
+  out += cat(e.verdict, ": ", e.text, "\n");
+  if (!e.copies.empty()) out += cat("copies: ", copies_text(e.copies, e.partition), "\n");
+  if (!e.colocated.empty()) out += cat("colocated: ", e.colocated, "\n");
+  if (e.budget > 0) out += cat(slower_than_writes(name, e.budget, e.written), "\n");
+  out += "\n";
+  std::vector<Row> rows;
+  for (const ShareView& m : e.members) {
+    rows.push_back({m.node, cat(m.owned), cat(m.share),
+                    m.standing.empty() ? std::string("yes") : cat("no: it is ", m.standing)});
+  }
+  return out +
+         together(align({{"NODE"}, {"PARTITIONS", true}, {"SHARE", true}, {"CAN RECEIVE"}}, rows));
+}
+
+}  // namespace narad::cli

@@ -1,0 +1,56 @@
+// `narad cluster features`: shows and raises the cluster feature level.
+#include "cmd/narad/commands.h"
+#include "cmd/narad/common/operator.h"
+#include "cmd/narad/common/view_parts.h"
+#include "pkg/base/text.h"
+
+namespace narad::cli {
+namespace {
+
+Result<std::string> features_page(std::string body) {
+  const Error unreadable(Errc::data_loss, "the server's response has no feature level");
+  NARAD_TRY(const json::Document document, read_object(std::move(body), unreadable));
+  const Fields f(document.root());
+  const auto members = f.objects("members");
+  const std::uint64_t level = f.count("feature_level"),
+                      supported = f.count("supported_feature_level");
+  if (!members || level == 0) return unreadable;
+  std::vector<Row> rows;
+  std::string waited_for;
+  for (const Fields& m : *members) {
+    const auto supports = m.maybe("feature_level");
+    rows.push_back({m.text("id"), m.text("status"), supports ? m.text("version") : "-",
+                    supports ? cat(*supports) : "-"});
+    if (supports.value_or(0) < supported)
+      waited_for += cat(waited_for.empty() ? "" : ", ", m.text("id"));
+  }
+  std::string page =
+      cat("cluster feature level: ", level, "\n\n",
+          together(align({{"NODE"}, {"STATUS"}, {"VERSION"}, {"SUPPORTS", true}}, rows)));
+  if (level < supported && !waited_for.empty()) {
+    page +=
+        cat("\nLevel ", supported, " needs these nodes upgraded and running: ", waited_for, "\n");
+  }
+  return page;
+}
+
+Task<Result<int>> print(Session& s, http::Method method, std::string target) {
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, method, std::move(target)));
+  co_return show_response(s, std::move(answer.body), features_page, std::identity());
+}
+
+Task<Result<int>> show(Session& s) { return print(s, http::Method::get, "/v1/cluster/features"); }
+
+Task<Result<int>> raise_level(Session& s) {
+  return print(s, http::Method::post,
+               cat("/v1/cluster/features/raise", s.args.flag("skip-dead") ? "?skip_dead=1" : ""));
+}
+
+}  // namespace
+
+int cluster_features(const Arguments& a, Terminal& t) { return run_session(a, t, show); }
+int cluster_features_raise(const Arguments& a, Terminal& t) {
+  return run_session(a, t, raise_level);
+}
+
+}  // namespace narad::cli

@@ -1,0 +1,54 @@
+#pragma once
+// Saved connections (contexts), stored in contexts.json, and the rules that choose the connection
+// for a command. All functions do blocking file I/O on the calling thread.
+#include <map>
+#include <string>
+
+#include "cmd/narad/parsing/parser.h"
+#include "pkg/base/result.h"
+
+namespace narad::cli {
+
+struct Connection {
+  std::string server;
+  std::string user;
+  std::string password;
+  std::string ca_file = {};     // verifies an https:// server; empty uses the system's CAs
+  bool login_withheld = false;  // the current context has a login, but for another server
+};
+
+// Returns whether two URLs have the same scheme, host, port and base path.
+bool same_server(std::string_view a, std::string_view b);
+
+struct ContextStore {
+  std::string current;  // empty if no context is selected
+  std::map<std::string, Connection> contexts;
+};
+
+// Returns $NARAD_CONFIG_DIR/contexts.json or, if that variable is unset, narad/contexts.json in the
+// user's configuration directory.
+Result<std::string> context_path();
+// Returns an empty store if the file does not exist, and an error if it cannot be read or parsed.
+Result<ContextStore> load_contexts(const std::string& path);
+// Replaces the file atomically, with mode 0600. Creates a missing directory with mode 0700.
+Result<void> save_contexts(const std::string& path, const ContextStore& store);
+
+std::string encode_contexts(const ContextStore& store);
+Result<ContextStore> decode_contexts(std::string text);
+
+// Resolves each field separately, from the first source that sets it: the flag, the environment
+// (NARAD_ADDR, NARAD_USER, NARAD_PASS, NARAD_CAFILE), then the context that --ctx names or else the
+// current one. The default is http://127.0.0.1:7942 without credentials. A context's password is
+// used only for that context's server. An unreadable contexts file is ignored. A `password` that is
+// not empty replaces
+// --password.
+Connection resolve_connection(const Arguments& args, const std::string& password = {});
+
+// Fails if --ctx names no context, or if an environment variable would override its server or
+// login.
+Result<void> check_named_context(const Arguments& args);
+
+// Returns a warning if the connection sends a login without TLS to another machine, or else "".
+std::string plaintext_login_warning(const Connection& connection);
+
+}  // namespace narad::cli

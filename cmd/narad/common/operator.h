@@ -1,0 +1,45 @@
+#pragma once
+// Helpers shared by the `narad cluster` commands: exit codes, usage errors, confirmation prompts,
+// and the choice between text and JSON output.
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cmd/narad/common/session.h"
+
+namespace narad::cli {
+
+inline constexpr int kRefused = 1;
+inline constexpr int kUsage = 2;
+inline constexpr int kInterrupted = 130;
+
+// Returns whether to print text instead of JSON: --output is "text", or it was omitted and standard
+// output is a terminal.
+bool wants_text(const Session& s);
+// Prints a usage error that points to the command's help, and returns kUsage.
+int usage(const Session& s, std::string_view text);
+// Returns whether a retry against the same server may succeed.
+bool is_retryable(const Error& error);
+// Returns PARTITION, the second operand. If it is not a number, prints a usage error and returns
+// nullopt.
+std::optional<std::uint32_t> partition_operand(const Session& s);
+// Asks for confirmation on standard error, which keeps standard output parseable. Returns true if
+// the user confirms.
+bool confirmed(Session& s, std::string_view question);
+// Completes when SIGINT or SIGTERM arrives. REQUIRES: SessionOptions::signals.
+Task<void> interruption(Session& s);
+
+// Prints a response body as JSON or, if wants_text(), as `page(read(body))`. Returns 0, or the
+// error of `read`.
+template <class Read, class Page>
+Result<int> show_response(Session& s, std::string body, Read read, Page page) {
+  if (!wants_text(s)) {
+    print_json(s.terminal, body);
+    return 0;
+  }
+  NARAD_TRY(const auto view, read(std::move(body)));
+  print_out(s.terminal, page(view));
+  return 0;
+}
+
+}  // namespace narad::cli

@@ -1,0 +1,130 @@
+#include "cmd/narad/common/session.h"
+
+#include <algorithm>
+
+#include "cmd/narad/common/contexts.h"
+#include "cmd/narad/common/format.h"
+#include "cmd/narad/common/passwords.h"
+#include "pkg/base/text.h"
+#include "pkg/client/server_url.h"
+#include "pkg/env/real/runtime.h"
+#include "pkg/env/real/tls.h"
+#include "pkg/json/text.h"
+
+namespace narad::cli {
+namespace {
+
+constexpr Nanos kTimeoutMax = std::chrono::days(365);  // so that no deadline overflows
+
+// Adds the sources of a password that resolve_connection() does not read.
+Result<void> complete_login(Connection& connection, const Arguments& args, Terminal& terminal) {
+  NARAD_TRY(std::optional<std::string> password, password_from_flags(args, terminal));
+  const std::string file = environment("NARAD_PASS_FILE");
+  if (!password && !file.empty() && environment("NARAD_PASS").empty()) {
+    NARAD_TRY(password, read_password_file(file));
+  }
+  if (!password && connection.password.empty() && args.given("user") && can_prompt(terminal)) {
+    NARAD_TRY(password, read_password(terminal, cat("Password of ", connection.user, ": ")));
+  }
+  if (password) connection = resolve_connection(args, *password);
+  return ok();
+}
+
+Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&), Connection connection) {
+  auto result = co_await body(session);
+  if (result) co_return result.value();
+  const int status = report(session.terminal, result.error(), session.args.command().exit_style);
+  if (result.error().text().find(kCertificateRejected) != std::string::npos) {
+    complain(session.terminal,
+             connection.ca_file.empty()
+                 ? "the server's certificate was checked against the system's CAs; name another CA "
+                   "with --cafile"
+                 : cat("the server's certificate was checked against ", connection.ca_file));
+  }
+  if (!connection.server.starts_with("https:") &&
+      result.error().text().ends_with("closed the connection without an answer")) {
+    complain(session.terminal, "if the server uses TLS, its URL must start with https://");
+  }
+  if (connection.login_withheld && result.error().code() == Errc::unauthenticated) {
+    complain(session.terminal,
+             "the current context's login is sent only to that context's server; give --user and "
+             "--password, or add a context for this server");
+  }
+  co_return status;
+}
+
+}  // namespace
+
+void print_out(Terminal& terminal, std::string_view text) {
+  if (!terminal.out_is_terminal()) return terminal.out(text);
+  terminal.out(printable(text, true));
+}
+
+void print_err(Terminal& terminal, std::string_view text) {
+  if (!terminal.err_is_terminal()) return terminal.err(text);
+  terminal.err(printable(text, true));
+}
+
+void complain(Terminal& terminal, std::string_view text) {
+  print_err(terminal, cat("narad: ", text, "\n"));
+}
+
+int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style) {
+  complain(terminal, error.text());
+  if (exit_style == ExitCodeStyle::classic) return 1;
+  bool unknown = error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome ||
+                 error.code() == Errc::data_loss;
+  return unknown ? kUnknown : 1;
+}
+
+int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*body)(Session&),
+                SessionOptions options) {
+  if (auto named = check_named_context(args); !named) {
+    return report(terminal, named.error(), args.command().exit_style);
+  }
+  Connection connection = resolve_connection(args);
+  if (auto login = complete_login(connection, args, terminal); !login) {
+    return report(terminal, login.error(), args.command().exit_style);
+  }
+  RuntimeOptions runtime_options;
+  runtime_options.handle_signals = options.signals;
+  runtime_options.log.level = LogLevel::error;
+  runtime_options.log.format = LogOptions::Format::text;
+  runtime_options.log.fd = 2;
+  Runtime runtime(runtime_options);
+  client::ClientOptions client_options;
+  client_options.pool.idle_max = options.connections;
+  if (options.response_bytes_max != 0)
+    client_options.pool.body_bytes_max = options.response_bytes_max;
+  if (const Nanos timeout = args.duration("timeout"); timeout > Nanos(0)) {
+    client_options.timeout = std::min(timeout, kTimeoutMax);
+  }
+  std::unique_ptr<TlsNet> tls;
+  // A malformed URL is not reported here: every client call returns that error.
+  const auto url = client::parse_server_url(connection.server);
+  if (url && !url.value().tls && !args.text("cafile").empty()) {
+    const Error error(Errc::invalid_argument, cat("--cafile needs an https:// server, but ",
+                                                  connection.server, " does not use TLS"));
+    return report(terminal, error, args.command().exit_style);
+  }
+  if (url && url.value().tls) {
+    auto context = TlsContext::trust({url.value().endpoint.host, connection.ca_file});
+    if (!context) return report(terminal, context.error(), args.command().exit_style);
+    tls = std::make_unique<TlsNet>(runtime.env().net, runtime.env().executor, context.value());
+    client_options.tls = true;
+  }
+  if (const std::string warning = plaintext_login_warning(connection); !warning.empty()) {
+    complain(terminal, warning);
+  }
+  Env env = tls ? with_net(runtime.env(), *tls) : runtime.env();
+  Client client(env, connection.server, connection.user, connection.password, client_options);
+  return runtime.run(run_body(Session{args, terminal, runtime.env(), client}, body, connection));
+}
+
+void print_json(Terminal& terminal, std::string_view body) {
+  if (body.empty()) return;
+  auto pretty = json::pretty(body);
+  print_out(terminal, pretty ? cat(*pretty, "\n") : std::string(body));
+}
+
+}  // namespace narad::cli

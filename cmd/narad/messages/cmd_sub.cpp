@@ -1,0 +1,315 @@
+// `narad sub` and `narad replay`: reading messages, with and without consuming them.
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "cmd/narad/commands.h"
+#include "cmd/narad/common/format.h"
+#include "cmd/narad/common/session.h"
+#include "pkg/async/timeout.h"
+#include "pkg/base/text.h"
+
+namespace narad::cli {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr Nanos kPoll = seconds(10);
+constexpr Nanos kErrorPauseMin = seconds(1);
+constexpr Nanos kErrorPauseMax = seconds(10);
+constexpr Nanos kPeekPause = milliseconds(400);
+constexpr int kPeekPerSweep = 100;
+constexpr int kAckTries = 5;
+constexpr Nanos kAckAfterInterruptMax = seconds(3);
+
+Error refuse(std::string_view text) { return {Errc::invalid_argument, std::string(text)}; }
+
+// Prints messages in the format that the flags select, and counts them.
+class Printer {
+ public:
+  // `count_max` is the number of messages after which the printer is done(); 0 means no limit.
+  Printer(const Session& s, std::uint64_t count_max)
+      : terminal_(s.terminal),
+        raw_(s.args.flag("raw")),
+        json_(s.args.text("output") == "jsonl"),
+        with_handle_(s.args.given("no-ack") && s.args.flag("no-ack")),
+        count_max_(count_max),
+        utc_offset_s_(local_utc_offset_s()) {}
+  void print(const client::Received& m) {
+    bool escape = terminal_.out_is_terminal();
+    if (json_) {
+      print_out(terminal_, json_line(m, with_handle_));
+    } else {
+      terminal_.out(raw_ ? raw_line(m, escape) : message_line(m, utc_offset_s_, escape));
+    }
+    if (!closed()) ++count_;
+  }
+  std::uint64_t count() const { return count_; }
+  // Returns true once standard output has failed, for example because its pipe was closed.
+  bool closed() const { return terminal_.out_failed(); }
+  bool done() const { return closed() || (count_max_ != 0 && count_ >= count_max_); }
+
+ private:
+  Terminal& terminal_;
+  bool raw_;
+  bool json_;
+  bool with_handle_;
+  std::uint64_t count_max_;
+  std::int64_t utc_offset_s_;
+  std::uint64_t count_ = 0;
+};
+
+Result<void> check_format(const Arguments& args) {
+  if (args.flag("raw") && args.text("output") == "jsonl") {
+    return refuse("--raw and -o jsonl cannot be combined");
+  }
+  return ok();
+}
+
+// Returns whether a retry may help: the broker did not respond, is overloaded, or has no leader.
+// Any other error is permanent.
+bool is_retryable(const Error& error) {
+  return error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome ||
+         error.code() == Errc::busy;
+}
+
+// Prints an error and waits, with exponential backoff over consecutive errors.
+class RetryBackoff {
+ public:
+  explicit RetryBackoff(Session& s) : session_(s) {}
+  Task<void> after(const Error& error) {
+    complain(session_.terminal, cat(error.text(), "; trying again"));
+    Nanos pause = std::exchange(pause_, std::min(pause_ * 2, kErrorPauseMax));
+    co_await sleep_for(session_.env, pause);
+  }
+  void reset() { pause_ = kErrorPauseMin; }
+
+ private:
+  Session& session_;
+  Nanos pause_ = kErrorPauseMin;
+};
+
+// Retries a few times: the message was already printed, so a lost ack would cause a duplicate.
+Task<void> ack(Session& s, std::string handle) {
+  for (int attempt = 1;; ++attempt) {
+    auto done = co_await s.client.ack(s.args.operand(0), handle);
+    if (done) co_return;
+    // A lost lease is reported, because the message will be delivered again.
+    const bool lease_lost = client::gone_code(done.error()) == client::kLeaseLost;
+    if (done.error().code() == Errc::gone && !lease_lost) co_return;
+    if (attempt == kAckTries || !is_retryable(done.error())) {
+      complain(s.terminal, cat("ack ", handle, ": ", done.error().text()));
+      co_return;
+    }
+    co_await sleep_for(s.env, milliseconds(200) * attempt);
+  }
+}
+
+// The receipt handles of printed messages whose acks are not confirmed yet.
+using Unacked = std::vector<std::string>;
+
+// Acks with separate requests, whose errors have the text to report. If the task is cancelled,
+// `unacked` keeps the handles that are not finished.
+Task<void> flush(Session& s, Unacked& unacked) {
+  for (; !unacked.empty(); unacked.pop_back()) co_await ack(s, unacked.back());
+}
+
+// Runs until the printer is done (ok), or until an error that retrying cannot fix. It leases one
+// message at a time, so it never takes a message that --count would not let it print.
+Task<Result<void>> consume_forever(Session& s, Printer& printer, Unacked& unacked) {
+  client::ConsumeOptions options;
+  if (std::int64_t p = s.args.integer("partition"); p >= 0) {
+    options.partition = PartitionId(static_cast<std::uint32_t>(p));
+  }
+  std::uint32_t unavailable = 0;
+  options.unavailable_partitions = &unavailable;
+  RetryBackoff backoff(s);
+  while (!printer.done()) {
+    const std::uint32_t reported = unavailable;
+    // A request with an ack does not wait, so that the ack's outcome is known at once.
+    options.wait = unacked.empty() ? kPoll : Nanos(0);
+    const client::Consumed got =
+        co_await s.client.ack_and_consume(s.args.operand(0), unacked, options);
+    unacked = got.failed_acks();
+    if (!unacked.empty()) co_await flush(s, unacked);
+    const auto& messages = got.messages;
+    if (unavailable > 0 && unavailable != reported) {
+      complain(s.terminal,
+               cat(unavailable,
+                   " of the topic's partitions cannot be read now; see narad cluster members"));
+    }
+    if (!messages) {
+      Error error = messages.error();
+      if (!is_retryable(error)) co_return error;
+      co_await backoff.after(error);
+      continue;
+    }
+    backoff.reset();
+    for (const client::Received& m : messages.value()) {
+      printer.print(m);
+      if (!s.args.flag("no-ack") && !printer.closed()) unacked.push_back(m.receipt_handle);
+    }
+  }
+  co_await flush(s, unacked);
+  co_return ok();
+}
+
+// The error is not retryable, because the owner may stay away for a long time.
+Error owner_down(const Session& s, const client::PartitionStats& partition) {
+  return {Errc::not_owner, unavailable_text(s.args.operand(0), partition)};
+}
+
+// Returns `error`, which a read of the partition gave, or a clearer one if its owner is down.
+Task<Error> explain_read_error(Session& s, PartitionId partition, Error error) {
+  const auto topic = co_await s.client.topic(s.args.operand(0));
+  if (!topic) co_return error;
+  for (const client::PartitionStats& p : topic.value().stats) {
+    if (p.index == partition && !p.available()) co_return owner_down(s, p);
+  }
+  co_return error;
+}
+
+using Positions = std::map<PartitionId, Offset>;
+
+Task<Result<Positions>> peek_start(Session& s) {
+  NARAD_CO_TRY(auto topic, co_await s.client.topic(s.args.operand(0)));
+  std::int64_t only = s.args.integer("partition");
+  std::int64_t from = s.args.integer("from");
+  Positions next;
+  for (const client::PartitionStats& p : topic.stats) {
+    if (only >= 0 && p.index.value() != only) continue;
+    if (!p.available()) co_return owner_down(s, p);
+    next[p.index] = from >= 0 ? Offset(static_cast<std::uint64_t>(from)) : p.high_watermark;
+  }
+  if (next.empty()) co_return Error(Errc::not_found, cat("no partition ", only));
+  co_return next;
+}
+
+// Retention deleted the record at `next`, so continue at the oldest remaining record.
+Task<void> jump_to_oldest(Session& s, PartitionId partition, Offset& next) {
+  auto topic = co_await s.client.topic(s.args.operand(0));
+  if (!topic) co_return;
+  for (const client::PartitionStats& p : topic.value().stats) {
+    if (p.index != partition || !p.available()) continue;
+    next = p.oldest_offset > next ? p.oldest_offset : next.next();
+  }
+}
+
+// Reads new records from each partition. Returns whether there were any.
+Task<Result<bool>> peek_sweep(Session& s, Printer& printer, Positions& positions) {
+  bool any = false;
+  for (auto& [partition, next] : positions) {
+    for (int i = 0; i < kPeekPerSweep && !printer.done(); ++i) {
+      auto message = co_await s.client.replay(s.args.operand(0), partition, next);
+      if (!message) {
+        Error error = message.error();
+        if (error.code() != Errc::gone) co_return co_await explain_read_error(s, partition, error);
+        co_await jump_to_oldest(s, partition, next);
+        break;
+      }
+      if (!message.value()) break;
+      printer.print(*message.value());
+      next = next.next();
+      any = true;
+    }
+  }
+  co_return any;
+}
+
+Task<Result<void>> peek_forever(Session& s, Printer& printer, Positions positions) {
+  RetryBackoff backoff(s);
+  while (!printer.done()) {
+    auto any = co_await peek_sweep(s, printer, positions);
+    if (!any) {
+      Error error = any.error();
+      if (!is_retryable(error)) co_return error;
+      co_await backoff.after(error);
+      continue;
+    }
+    backoff.reset();
+    if (!any.value()) co_await sleep_for(s.env, kPeekPause);
+  }
+  co_return ok();
+}
+
+Task<void> interrupted(Session& s) { co_await next_signal(s.env); }
+
+Task<Result<int>> until_interrupted(Session& s, Printer& printer, Unacked& unacked,
+                                    Task<Result<void>> reading) {
+  auto interruption = interrupted(s);
+  auto ended = co_await result_before(std::move(reading), std::move(interruption));
+  if (!unacked.empty()) {
+    auto flushing = flush(s, unacked);
+    (void)co_await finishes_within(s.env, kAckAfterInterruptMax, std::move(flushing));
+  }
+  for (const std::string& handle : unacked) {
+    complain(s.terminal, cat("ack ", handle, ": no response; the message may be delivered again"));
+  }
+  s.terminal.err(cat(printer.count(), " message(s)\n"));
+  if (ended && !*ended) co_return ended->error();
+  co_return 0;
+}
+
+Task<Result<int>> run_sub(Session& s) {
+  bool peek = s.args.flag("peek");
+  bool from = s.args.integer("from") >= 0;
+  if (from && !peek) co_return refuse("--from needs --peek; to read a range use narad replay");
+  if (from && s.args.integer("partition") < 0) co_return refuse("--from needs --partition");
+  NARAD_CO_TRY(check_format(s.args));
+  Printer printer(s, static_cast<std::uint64_t>(s.args.integer("count")));
+  Unacked unacked;
+  if (peek) {
+    NARAD_CO_TRY(auto positions, co_await peek_start(s));
+    auto reading = peek_forever(s, printer, std::move(positions));
+    co_return co_await until_interrupted(s, printer, unacked, std::move(reading));
+  }
+  auto reading = consume_forever(s, printer, unacked);
+  co_return co_await until_interrupted(s, printer, unacked, std::move(reading));
+}
+
+struct Range {
+  Offset from{0};
+  Offset to{0};
+};
+
+Task<Result<Range>> replay_range(Session& s, PartitionId partition) {
+  std::int64_t from = s.args.integer("from");
+  std::int64_t to = s.args.integer("to");
+  NARAD_CO_TRY(auto topic, co_await s.client.topic(s.args.operand(0)));
+  for (const client::PartitionStats& p : topic.stats) {
+    if (p.index != partition) continue;
+    if (!p.available()) co_return owner_down(s, p);
+    Range range;
+    range.from = from >= 0 ? Offset(static_cast<std::uint64_t>(from)) : p.oldest_offset;
+    range.to = to >= 0 ? Offset(static_cast<std::uint64_t>(to)) : p.high_watermark;
+    co_return range;
+  }
+  co_return Error(Errc::not_found,
+                  cat("topic ", s.args.operand(0), " has no partition ", partition));
+}
+
+Task<Result<int>> run_replay(Session& s) {
+  if (s.args.integer("partition") < 0) co_return refuse("--partition is required");
+  PartitionId partition(static_cast<std::uint32_t>(s.args.integer("partition")));
+  NARAD_CO_TRY(check_format(s.args));
+  NARAD_CO_TRY(auto range, co_await replay_range(s, partition));
+  Printer printer(s, 0);
+  for (Offset at = range.from; at < range.to && !printer.closed(); at = at.next()) {
+    auto message = co_await s.client.replay(s.args.operand(0), partition, at);
+    if (!message && message.error().code() == Errc::gone) continue;
+    if (!message) co_return co_await explain_read_error(s, partition, message.error());
+    if (!message.value()) break;
+    printer.print(*message.value());
+  }
+  s.terminal.err(cat(printer.count(), " message(s) replayed from p", partition, " [", range.from,
+                     ", ", range.to, ")\n"));
+  co_return 0;
+}
+
+}  // namespace
+
+int sub(const Arguments& a, Terminal& t) { return run_session(a, t, run_sub, {.signals = true}); }
+int replay(const Arguments& a, Terminal& t) { return run_session(a, t, run_replay); }
+
+}  // namespace narad::cli

@@ -1,0 +1,332 @@
+// `narad cluster moves` and `throttle`: lists and controls partition moves.
+#include <utility>
+
+#include "cmd/narad/commands.h"
+#include "cmd/narad/common/operator.h"
+#include "cmd/narad/common/watch.h"
+#include "cmd/narad/moves/moves_view.h"
+#include "pkg/base/quoting.h"
+#include "pkg/base/text.h"
+#include "pkg/http/query.h"
+#include "pkg/json/writer.h"
+
+namespace narad::cli {
+namespace {
+
+using http::Method;
+
+// Adds to a conflict or not-found error the command that shows the current state.
+Error with_hint(Error error, std::string_view command) {
+  if (error.code() != Errc::conflict && error.code() != Errc::not_found) return error;
+  return {error.code(), cat(error.text(), "; see ", command)};
+}
+
+// ---- listing
+
+std::string list_target(const Session& s, bool detail, bool history) {
+  std::string query;
+  const auto add = [&](std::string_view name, std::string_view value) {
+    query += cat(query.empty() ? '?' : '&', name, '=', http::encode_component(value));
+  };
+  if (detail) add("detail", "1");
+  if (history) {
+    add("history", "1");
+    add("limit", cat(s.args.integer("limit")));
+  }
+  if (const std::string topic = s.args.text("topic"); !topic.empty()) add("topic", topic);
+  if (const std::string node = s.args.text("node"); !node.empty()) add("node", node);
+  return cat("/v1/cluster/moves", query);
+}
+
+// Fails if --topic names a topic that does not exist. Other errors are left to the request for the
+// moves, which does not depend on the topic's owners.
+Task<Result<void>> check_topic(Session& s) {
+  const std::string topic = s.args.text("topic");
+  if (topic.empty()) co_return ok();
+  const auto answer = co_await s.client.call(client::kOk, Method::get,
+                                             cat("/v1/topics/", http::encode_component(topic)));
+  if (answer || answer.error().code() != Errc::not_found) co_return ok();
+  co_return Error(Errc::not_found,
+                  cat("there is no topic \"", printable(topic, false), "\"; see narad topic ls"));
+}
+
+Task<Result<int>> list(Session& s) {
+  const bool history = s.args.flag("history");
+  // The text table shows phases and bytes, so it always needs the destinations' reports.
+  const bool detail = s.args.flag("detail") || (wants_text(s) && !history);
+  std::string target = list_target(s, detail, history);
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, std::move(target)));
+  // The history also has the moves of deleted topics.
+  if (const auto view = read_moves(answer.body);
+      view && view.value().moves.empty() && view.value().history.empty()) {
+    NARAD_CO_TRY(co_await check_topic(s));
+  }
+  co_return show_response(s, std::move(answer.body), read_moves, [&](const MovesView& view) {
+    if (history) return history_table(view.history);
+    std::string page = moves_table(view.moves, s.args.flag("detail"));
+    if (!s.args.flag("detail")) page += slow_lines(view.moves);
+    if (view.paused) page += "moves: all are paused\n";
+    if (view.rate || view.gentle) page += throttle_text({view.rate, std::nullopt, view.gentle});
+    return page;
+  });
+}
+
+// ---- watching
+
+class WatchedMoves final : public Watched {
+ public:
+  explicit WatchedMoves(Session& s) : s_(s) {}
+
+  std::string target() const override { return list_target(s_, true, false); }
+  Task<Result<Update>> take(std::string body) override {
+    NARAD_CO_TRY(MovesView view, read_moves(std::move(body)));
+    Update update;
+    update.changes = changes(before_, view.moves);
+    for (const MoveView& ended : gone(before_, view.moves)) {
+      update.ends.push_back(co_await end_of(ended));
+    }
+    if (std::exchange(first_, false) && view.moves.empty()) update.changes.emplace_back("no moves");
+    before_ = std::move(view.moves);
+    co_return update;
+  }
+  std::vector<std::string> screen(const std::vector<std::string>& recent,
+                                  ScreenSize size) const override {
+    return watch_screen(before_, recent, size);
+  }
+  std::string_view interrupt_message() const override {
+    return "stopped watching; the moves continue. To watch again, run narad cluster moves --watch";
+  }
+
+ private:
+  Task<std::string> end_of(MoveView move) {
+    auto answer =
+        co_await s_.client.call(client::kOk, Method::get, cat("/v1/cluster/moves/", move.id));
+    if (answer) {
+      auto one = read_move(std::move(answer.value().body));
+      if (one && one.value().ended) co_return end_line(*one.value().ended);
+    }
+    co_return cat(move.topic, '/', move.partition, ": move ", move.id, " has ended");
+  }
+
+  Session& s_;
+  bool first_ = true;
+  std::vector<MoveView> before_;
+};
+
+Task<Result<int>> moves(Session& s) {
+  if (!s.args.flag("watch")) co_return co_await list(s);
+  if (s.args.flag("history")) co_return usage(s, "--watch and --history cannot be combined");
+  NARAD_CO_TRY(co_await check_topic(s));
+  WatchedMoves what(s);
+  co_return co_await watch(s, what);
+}
+
+// ---- show, start and abort
+
+std::string see_moves_of(const std::string& topic) {
+  return cat("narad cluster moves --topic ", topic);
+}
+
+Task<Result<int>> show(Session& s) {
+  if (!parse_number<std::uint64_t>(s.args.operand(0))) {
+    co_return usage(s, cat("invalid move id \"", s.args.operand(0), "\": must be a number"));
+  }
+  auto answer = co_await s.client.call(client::kOk, Method::get,
+                                       cat("/v1/cluster/moves/", s.args.operand(0)));
+  if (!answer) co_return with_hint(answer.error(), "narad cluster moves --history");
+  co_return show_response(s, std::move(answer.value().body), read_move, [](const OneMove& move) {
+    return move.running ? move_page(*move.running) : move_page(*move.ended);
+  });
+}
+
+Task<Result<int>> start(Session& s) {
+  const auto partition = partition_operand(s);
+  if (!partition) co_return kUsage;
+  const std::string to = s.args.text("to"), disk = s.args.text("disk");
+  if (to.empty() && disk.empty()) {
+    co_return usage(s, "--to NODE is required, or --disk DISK for another disk of the same node");
+  }
+  json::Writer w;
+  w.begin_object().member("topic", s.args.operand(0)).member("partition", *partition);
+  if (!to.empty()) w.member("to", to);
+  if (!disk.empty()) w.member("disk", disk);
+  if (const std::string text = s.args.text("max-rate"); !text.empty()) {
+    const auto rate = parse_rate(text);
+    if (!rate) co_return usage(s, rate.error().text());
+    w.member("max_bytes_per_second", rate.value());
+  }
+  w.end_object();
+  auto answer = co_await s.client.call(client::Success{202, 200}, Method::post, "/v1/cluster/moves",
+                                       w.take(), "application/json");
+  if (!answer) co_return answer.error();
+  co_return show_response(s, std::move(answer.value().body), read_started, started_text);
+}
+
+std::string abort_target(const std::string& topic, std::uint64_t partition,
+                         const std::string& only_to) {
+  std::string target =
+      cat("/v1/cluster/moves/", http::encode_component(topic), '/', partition, "/abort");
+  if (!only_to.empty()) target += cat("?target=", http::encode_component(only_to));
+  return target;
+}
+
+// Aborts the moves one at a time. Stops at the first unknown result, because its cause would affect
+// the remaining requests too.
+Task<Result<std::vector<AbortedMove>>> abort_each(Session& s, std::vector<MoveView> moves) {
+  std::vector<AbortedMove> out;
+  for (MoveView& move : moves) out.push_back({std::move(move), AbortEnd::untried, {}});
+  for (AbortedMove& one : out) {
+    std::string target = abort_target(one.move.topic, one.move.partition, one.move.to);
+    auto answer = co_await s.client.call(client::kAccepted, Method::post, std::move(target));
+    if (answer) {
+      one.end = AbortEnd::aborted;
+      continue;
+    }
+    const Errc code = answer.error().code();
+    if (code == Errc::unauthenticated || code == Errc::forbidden) co_return answer.error();
+    one.why = std::string(answer.error().text());
+    const bool refused = code == Errc::conflict || code == Errc::not_found;
+    one.end = refused ? AbortEnd::refused : AbortEnd::unknown;
+    if (!refused) break;
+  }
+  co_return out;
+}
+
+int status_of(AbortEnd worst) {
+  if (worst == AbortEnd::aborted) return 0;
+  return worst == AbortEnd::refused ? kRefused : kUnknown;
+}
+
+Task<Result<int>> abort_many(Session& s) {
+  std::string all = "/v1/cluster/moves";
+  if (const std::string node = s.args.text("node"); !node.empty()) {
+    all += cat("?node=", http::encode_component(node));
+  }
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, std::move(all)));
+  NARAD_CO_TRY(MovesView view, read_moves(std::move(answer.body)));
+  if (!view.moves.empty() && !s.args.flag("yes")) {
+    const std::string asked = cat(moves_table(view.moves, false), "abort ",
+                                  view.moves.size() == 1 ? "this move?" : "all of these moves?");
+    if (!confirmed(s, asked)) {
+      complain(s.terminal, "nothing was aborted");
+      co_return kRefused;
+    }
+  }
+  NARAD_CO_TRY(const auto done, co_await abort_each(s, std::move(view.moves)));
+  if (wants_text(s)) {
+    print_out(s.terminal, aborts_page(done));
+  } else {
+    print_json(s.terminal, aborts_json(done));
+  }
+  const int status = status_of(worst_of(done));
+  if (status != 0) complain(s.terminal, "not all moves were aborted; see narad cluster moves");
+  co_return status;
+}
+
+// Returns the usage error for an invalid combination of arguments, or "" if they are valid.
+std::string abort_usage_error(const Arguments& a) {
+  const bool all = a.flag("all"), node = !a.text("node").empty();
+  const bool many = all || node;
+  if (all && node) return "--all and --node cannot be combined";
+  if (many && !a.operands().empty())
+    return "--all and --node cannot be combined with TOPIC and PARTITION";
+  if (many && !a.text("target").empty()) return "--target needs TOPIC and PARTITION";
+  if (!many && a.operands().size() != 2) {
+    return "no move selected: give TOPIC and PARTITION as two arguments (such as orders 3), or "
+           "--node or --all";
+  }
+  return {};
+}
+
+Task<Result<int>> abort(Session& s) {
+  if (const std::string wrong = abort_usage_error(s.args); !wrong.empty())
+    co_return usage(s, wrong);
+  if (s.args.operands().empty()) co_return co_await abort_many(s);
+  const auto partition = partition_operand(s);
+  if (!partition) co_return kUsage;
+  const std::string& topic = s.args.operand(0);
+  std::string target = abort_target(topic, *partition, s.args.text("target"));
+  auto answer = co_await s.client.call(client::kAccepted, Method::post, std::move(target));
+  if (!answer) co_return with_hint(answer.error(), see_moves_of(topic));
+  co_return show_response(s, std::move(answer.value().body), read_started, aborted_text);
+}
+
+// ---- pauses
+
+std::string pause_usage_error(const Arguments& a) {
+  const bool all = a.flag("all"), node = !a.text("node").empty();
+  if (all && node) return "--all and --node cannot be combined";
+  if ((all || node) && !a.operands().empty())
+    return "--all and --node cannot be combined with TOPIC and PARTITION";
+  if (!all && !node && a.operands().size() != 2) {
+    return "no move selected: give TOPIC and PARTITION as two arguments (such as orders 3), or "
+           "--node or --all";
+  }
+  return {};
+}
+
+Task<Result<int>> pause_or_resume(Session& s, std::string verb) {
+  if (const std::string wrong = pause_usage_error(s.args); !wrong.empty())
+    co_return usage(s, wrong);
+  std::string target = "/v1/cluster/moves/";
+  std::string see = "narad cluster members";
+  if (!s.args.operands().empty()) {
+    const auto partition = partition_operand(s);
+    if (!partition) co_return kUsage;
+    target += cat(http::encode_component(s.args.operand(0)), '/', *partition, '/');
+    see = see_moves_of(s.args.operand(0));
+  }
+  target += verb;
+  if (const std::string node = s.args.text("node"); !node.empty()) {
+    target += cat("?node=", http::encode_component(node));
+  }
+  auto answer = co_await s.client.call(client::kOk, Method::post, std::move(target));
+  if (!answer) co_return with_hint(answer.error(), see);
+  co_return show_response(s, std::move(answer.value().body), read_pause, pause_text);
+}
+
+Task<Result<int>> pause(Session& s) { return pause_or_resume(s, "pause"); }
+Task<Result<int>> resume(Session& s) { return pause_or_resume(s, "resume"); }
+
+// ---- throttle
+
+Task<Result<int>> throttle(Session& s) {
+  const std::string target = "/v1/cluster/throttle";
+  const std::vector<std::string>& words = s.args.operands();
+  if (!words.empty() && (words.front() == "set") != (words.size() == 2)) {
+    co_return usage(s, "expected show, set RATE or clear");
+  }
+  if (words.empty() || words.front() == "show") {
+    NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, target));
+    co_return show_response(s, std::move(answer.body), read_throttle, throttle_text);
+  }
+  if (words.front() == "clear") {
+    NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::delete_, target));
+    co_return show_response(s, std::move(answer.body), read_throttle, throttle_text);
+  }
+  json::Writer w;
+  if (words.back() == "gentle") {
+    w.begin_object().member("gentle", true).end_object();
+  } else {
+    const auto rate = parse_rate(words.back());
+    if (!rate) co_return usage(s, cat(rate.error().text(), ", or gentle"));
+    w.begin_object().member("max_bytes_per_second", rate.value()).end_object();
+  }
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::put, target, w.take(),
+                                                   "application/json"));
+  co_return show_response(s, std::move(answer.body), read_throttle, throttle_text);
+}
+
+}  // namespace
+
+int cluster_moves_pause(const Arguments& a, Terminal& t) { return run_session(a, t, pause); }
+int cluster_moves_resume(const Arguments& a, Terminal& t) { return run_session(a, t, resume); }
+int cluster_throttle(const Arguments& a, Terminal& t) { return run_session(a, t, throttle); }
+int cluster_moves(const Arguments& a, Terminal& t) {
+  return run_session(a, t, moves, {.signals = a.flag("watch")});
+}
+int cluster_moves_show(const Arguments& a, Terminal& t) { return run_session(a, t, show); }
+int cluster_moves_start(const Arguments& a, Terminal& t) { return run_session(a, t, start); }
+int cluster_moves_abort(const Arguments& a, Terminal& t) { return run_session(a, t, abort); }
+
+}  // namespace narad::cli

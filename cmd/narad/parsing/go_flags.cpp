@@ -1,0 +1,33 @@
+#include "cmd/narad/parsing/go_flags.h"
+
+#include <algorithm>
+
+#include "cmd/narad/spec.h"
+
+namespace narad::cli {
+namespace {
+
+bool is_switch(const std::string& name) {
+  const auto& flags = find_child(root_command(), "serve")->flags;
+  const auto flag = std::ranges::find(flags, name, &FlagSpec::name);
+  return name == "help" || (flag != flags.end() && flag->kind == FlagKind::boolean);
+}
+
+}  // namespace
+
+std::vector<std::string> go_flag_words(const std::vector<std::string>& words) {
+  std::vector<std::string> out;
+  if (!words.empty()) out.push_back(words[0]);
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    const std::string& word = words[i];
+    if (word.size() < 2 || word[0] != '-' || word == "--") break;
+    std::string name = word.substr(word[1] == '-' ? 2 : 1);
+    if (name == "h") name = "help";
+    std::string& flag = out.emplace_back("--" + name);
+    bool takes_value = !is_switch(name) && name.find('=') == std::string::npos;
+    if (takes_value && i + 1 < words.size()) flag += "=" + words[++i];
+  }
+  return out;
+}
+
+}  // namespace narad::cli

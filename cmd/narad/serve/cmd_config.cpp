@@ -1,0 +1,185 @@
+// `narad config check` and `narad config show`, which read a node's settings without running it.
+#include <algorithm>
+#include <filesystem>
+
+#include "cmd/narad/common/session.h"
+#include "cmd/narad/common/view_parts.h"
+#include "cmd/narad/serve/node_settings.h"
+#include "cmd/narad/spec_parts.h"
+#include "internal/config/names.h"
+#include "internal/security/security.h"
+#include "pkg/base/quoting.h"
+#include "pkg/env/real/certificate_check.h"
+#include "pkg/env/real/real_net.h"
+#include "pkg/json/writer.h"
+
+namespace narad::cli {
+namespace {
+
+// Loads the settings, and prints the warnings and problems.
+std::optional<Config> load(const Arguments& args, Terminal& terminal,
+                           std::vector<SettingValue>* values) {
+  SettingSources sources;
+  sources.config_path = args.text("config");
+  for (const UnknownVariable& unknown : unknown_variables(sources.input.env)) {
+    complain(terminal,
+             cat("warning: unknown variable ", unknown.name, " is ignored",
+                 unknown.nearest.empty() ? "" : cat(" (did you mean ", unknown.nearest, "?)")));
+  }
+  auto config = sources.load(values);
+  if (config) return std::move(config).value();
+  print_err(terminal, cat(config.error().text(), "\n"));
+  return std::nullopt;
+}
+
+// Returns the problems that a node would find only while it starts.
+std::vector<std::string> start_up_problems(const Config& config) {
+  std::vector<std::string> problems;
+  const auto check = [&](std::string_view subject, const auto& result) {
+    if (!result) problems.push_back(cat(subject, ": ", result.error().text()));
+  };
+  const auto check_listener = [&](std::string_view setting, const std::string& address) {
+    const auto at = parse_endpoint(address);
+    check(setting, at);
+    if (at) check(setting, RealNet::check_listen_address(at.value()));
+  };
+  check_listener("http.addr", config.http.addr);
+  if (!config.http.metrics_addr.empty())
+    check_listener("http.metrics_addr", config.http.metrics_addr);
+  if (!config.cluster.peers.empty()) check_listener("cluster.addr", config.cluster.addr);
+  for (const ClusterPeer& peer : config.cluster.peers)
+    check("cluster.peers", parse_endpoint(peer.addr));
+  if (!config.http.tls_cert_file.empty()) check("http", check_certificate(http_files(config)));
+  if (!config.security.cluster_tls_cert_file.empty())
+    check("security", check_certificate(cluster_files(config)));
+  if (const std::string& password = config.security.admin_password; !password.empty()) {
+    check("the admin password", security::check_admin_password(password));
+  }
+  std::error_code ec;
+  const std::filesystem::path data = config.storage.data_dir;
+  if (std::filesystem::exists(data, ec) && !std::filesystem::is_directory(data, ec)) {
+    problems.push_back(cat("storage.data_dir: ", data.string(), " is not a directory"));
+  }
+  return problems;
+}
+
+// Returns what is allowed, but probably not meant.
+std::vector<std::string> warnings_of(const Config& config) {
+  constexpr std::size_t kSecretBytesMin = 16;
+  std::vector<std::string> warnings;
+  const Config::Http& http = config.http;
+  for (const Nanos time : {http.read_timeout, http.write_timeout, http.idle_timeout,
+                           http.shutdown_grace, http.max_consume_wait}) {
+    if (time <= Nanos(0) || time >= std::chrono::milliseconds(1)) continue;
+    warnings.push_back(cat("a duration in the http section is only ", format_duration(time),
+                           ": a plain number means nanoseconds, so write a unit, as in \"20s\""));
+  }
+  for (const std::string& setting : config.ignored)
+    warnings.push_back(cat(setting, " has no effect"));
+  if (!config.cluster.secret.empty() && config.cluster.secret.size() < kSecretBytesMin) {
+    warnings.emplace_back("the cluster secret is short; generate one with: openssl rand -hex 32");
+  }
+  std::error_code ec;
+  const auto audit = std::filesystem::path(config.audit.file).parent_path();
+  if (!audit.empty() && !std::filesystem::is_directory(audit, ec)) {
+    warnings.push_back(
+        cat("audit.file: the directory ", audit.string(), " must exist when the node starts"));
+  }
+  return warnings;
+}
+
+int check(const Arguments& args, Terminal& terminal) {
+  const auto config = load(args, terminal, nullptr);
+  if (!config) return 1;
+  for (const std::string& warning : warnings_of(*config))
+    complain(terminal, cat("warning: ", warning));
+  const std::vector<std::string> problems = start_up_problems(*config);
+  for (const std::string& problem : problems) print_err(terminal, cat("config: ", problem, "\n"));
+  if (!problems.empty()) return 1;
+  const std::string file = args.text("config");
+  print_out(terminal, file.empty() ? "The defaults and the environment are valid. No file was "
+                                     "checked; name one with --config.\n"
+                                   : cat(file, " is valid.\n"));
+  return 0;
+}
+
+std::string as_json(const std::vector<SettingValue>& values) {
+  json::Writer w;
+  w.begin_object().member("version", 1).key("settings").begin_array();
+  for (const SettingValue& v : values) {
+    w.begin_object()
+        .member("name", v.path)
+        .member("value", v.value)
+        .member("source", v.source)
+        .end_object();
+  }
+  w.end_array().end_object();
+  return w.take() + "\n";
+}
+
+std::string as_table(const std::vector<SettingValue>& values) {
+  std::vector<Row> rows;
+  for (const SettingValue& v : values) {
+    if (v.path.starts_with("timing.") && v.source == "default") continue;
+    // The value comes last, because a list of peers is much longer than everything else.
+    rows.push_back({v.path, printable(v.source, false), printable(v.value, false)});
+  }
+  return together(align({{"SETTING"}, {"SOURCE"}, {"VALUE"}}, rows));
+}
+
+int show(const Arguments& args, Terminal& terminal) {
+  std::vector<SettingValue> values;
+  if (!load(args, terminal, &values)) return 1;
+  const bool one = args.operand_count() == 1;
+  if (one) {
+    const std::string key = lower_case(args.operand(0));
+    std::erase_if(values, [&](const SettingValue& v) { return lower_case(v.path) != key; });
+    if (values.empty()) {
+      complain(terminal, cat("unknown setting \"", args.operand(0), "\"", suggest_key(key)));
+      return 1;
+    }
+  }
+  if (args.text("output") == "json") {
+    print_out(terminal, as_json(values));
+  } else {
+    print_out(terminal, one ? values.front().value + "\n" : as_table(values));
+  }
+  return 0;
+}
+
+}  // namespace
+
+CommandSpec config_group() {
+  const FlagSpec file = {"config", 0, FlagKind::text, "", "PATH", "JSON configuration file"};
+  CommandSpec group = {
+      .name = "config",
+      .summary = "Check or show the settings of a node without running it",
+      .details =
+          "These commands read the defaults, the --config file and the NARAD_* variables, as narad "
+          "serve does. "
+          "Run them as the node's user and with its environment to get the node's result.\n\n"
+          "The exit status is 0 if the settings are valid, 1 if they are not, and 2 for a usage "
+          "error.",
+      .exit_style = ExitCodeStyle::operators};
+  group.children = {
+      {.name = "check",
+       .summary = "Check the settings, and the secrets and TLS files that they name",
+       .details = "Lists the problems, including certificates that have expired or that the CA "
+                  "does not verify. It opens no port and does not look "
+                  "into the data directory.",
+       .flags = {file},
+       .exit_style = ExitCodeStyle::operators,
+       .run = check},
+      {.name = "show",
+       .operands = "[SETTING]",
+       .operands_max = 1,
+       .summary = "Show the value of each setting and where it comes from",
+       .details =
+           "Secrets are hidden. With SETTING, such as storage.data_dir, it prints only that value.",
+       .flags = {file, kTextOutput},
+       .exit_style = ExitCodeStyle::operators,
+       .run = show}};
+  return group;
+}
+
+}  // namespace narad::cli

@@ -1,0 +1,362 @@
+// `narad serve` and `narad server start`: loads the settings and runs a node until a signal stops
+// it.
+#include <signal.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "cmd/narad/commands.h"
+#include "cmd/narad/common/passwords.h"
+#include "cmd/narad/common/session.h"
+#include "cmd/narad/serve/node_settings.h"
+#include "internal/config/config.h"
+#include "internal/config/names.h"
+#include "internal/datadir/disk_reserve.h"
+#include "internal/node/node.h"
+#include "pkg/async/task_group.h"
+#include "pkg/base/text.h"
+#include "pkg/env/real/cgroup.h"
+#include "pkg/env/real/real_fs.h"
+#include "pkg/env/real/runtime.h"
+#include "pkg/env/real/service_manager.h"
+#include "pkg/env/real/tls.h"
+
+namespace narad::cli {
+namespace {
+
+constexpr int kExitBadConfig = 78;  // EX_CONFIG of sysexits.h
+
+LogLevel level_of(std::string_view name) {
+  if (name == "debug") return LogLevel::debug;
+  if (name == "warn") return LogLevel::warn;
+  if (name == "error") return LogLevel::error;
+  return LogLevel::info;
+}
+
+SettingSources sources_of(const Arguments& args) {
+  SettingSources sources;
+  sources.config_path = args.text("config");
+  auto& flags = sources.input.flags;
+  auto take = [&](std::string_view flag, std::string_view path, std::string_view before = "") {
+    std::string value = args.text(flag);
+    if (!value.empty() && value != "0") flags.emplace_back(path, cat(before, value));
+  };
+  if (args.text("addr").empty()) take("port", "http.addr", ":");
+  take("addr", "http.addr");
+  take("cluster-port", "cluster.addr", ":");
+  take("node-id", "cluster.node_id");
+  take("data-dir", "storage.data_dir");
+  take("log-level", "log.level");
+  take("log-format", "log.format");
+  take("pprof-addr", "http.pprof_addr");
+  sources.input.bootstrap = args.flag("bootstrap");
+  return sources;
+}
+
+// Raises the open-file limit to the hard limit, because every partition and connection uses
+// descriptors.
+void raise_file_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  ::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+// I/O threads need descriptors. If there are few, "auto" starts none, so that the node still runs.
+unsigned io_threads_on_this_host(const Config& config) {
+  constexpr rlim_t kFewFiles = 256;
+  rlimit limit{};
+  const bool few = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < kFewFiles;
+  return io_threads_for(config, few ? 1 : usable_cores());
+}
+
+// The parent process may have blocked these signals, and exec preserves the signal mask.
+void unblock_signals() {
+  sigset_t signals;
+  ::sigemptyset(&signals);
+  for (int number : {SIGTERM, SIGINT, SIGHUP}) ::sigaddset(&signals, number);
+  ::pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
+}
+
+std::string host_name() {
+  char name[256] = {};
+  if (::gethostname(name, sizeof name - 1) != 0 || name[0] == '\0') return "narad";
+  return name;
+}
+
+// Owns a TLS network and an Env that uses it, if certificates are configured.
+class TlsEnv {
+ public:
+  // Reads the files (blocks).
+  Result<void> open(Env& env, const TlsFiles& files) {
+    if (files.cert_file.empty()) return ok();
+    NARAD_TRY(auto context, TlsContext::load(files));
+    net_ = std::make_unique<TlsNet>(env.net, env.executor, std::move(context));
+    env_.emplace(with_net(env, *net_));
+    return ok();
+  }
+  // REQUIRES: env() is not null.
+  node::CertificateExpiry expiry() const {
+    return {net_->context().certificate_expiry(), net_->context().ca_expiry()};
+  }
+  // Null without certificates.
+  Env* env() { return env_ ? &*env_ : nullptr; }
+  // Loads renewed certificates for future connections. A reload cannot turn TLS on or off.
+  static Task<Result<void>> renew(Env& env, TlsEnv* tls, TlsFiles files) {
+    if (!tls->net_ || files.cert_file.empty()) co_return ok();
+    auto job = [files = std::move(files)] { return TlsContext::load(files); };
+    NARAD_CO_TRY(auto context, co_await blocking(env, "tls files", std::move(job)));
+    tls->net_->replace(std::move(context));
+    co_return ok();
+  }
+
+ private:
+  std::unique_ptr<TlsNet> net_;
+  std::optional<Env> env_;
+};
+
+struct Certificates {
+  TlsEnv http, cluster;
+};
+
+// A node that listens on all interfaces is reachable as localhost.
+std::string status_page_url(Endpoint at, bool tls) {
+  if (at.host.empty() || at.host == "0.0.0.0" || at.host == "::") at.host = "localhost";
+  return cat(tls ? "https://" : "http://", to_string(at), "/ui/");
+}
+
+// The banner that --dev prints once the node is listening. Without a terminal it prints nothing.
+struct Greeting {
+  Terminal* terminal = nullptr;
+  std::string data_dir;
+  void print(const Endpoint& at) const {
+    if (terminal == nullptr) return;
+    terminal->err(cat("narad: development broker on http://", to_string(at), ", data in ", data_dir,
+                      ", no authentication\n"));
+  }
+};
+
+// One run of a node. Lives in serve_until_stopped()'s frame, which waits for its tasks.
+struct Serving {
+  Serving(Runtime& r, Env& e, Certificates& c, SettingSources l, Greeting g, Config config,
+          node::NodeOptions options)
+      : runtime(r),
+        env(e),
+        certificates(c),
+        sources(std::move(l)),
+        greeting(std::move(g)),
+        node(env, std::move(config), std::move(options)),
+        ended(env),
+        tasks(env) {}
+  Runtime& runtime;
+  Env& env;
+  Certificates& certificates;
+  SettingSources sources;
+  Greeting greeting;
+  node::Node node;
+  const ServiceManager manager{
+      {environment("NOTIFY_SOCKET"), environment("WATCHDOG_USEC"), environment("WATCHDOG_PID")}};
+  int bad_config_status = kExitFailure;
+  bool listening = false;
+  bool notify_failed = false;
+  bool stopping = false;
+  bool stopped = false;
+  Event ended;
+  TaskGroup tasks;
+};
+
+void notify(Serving& s, std::string_view state) {
+  const auto sent = s.manager.notify(state);
+  if (!sent && !std::exchange(s.notify_failed, true)) {
+    NARAD_LOG_WARN(s.env.log, "cannot notify the service manager", {"error", sent.error()});
+  }
+}
+
+// Runs on the event loop, so the service manager notices when the loop hangs.
+Task<void> feed_watchdog(Serving& s, Nanos interval) {
+  for (;;) {
+    notify(s, "WATCHDOG=1");
+    co_await sleep_for(s.env, interval);
+  }
+}
+
+Task<void> stop_node(Serving& s) {
+  notify(s, "STOPPING=1");
+  co_await s.node.stop();
+  s.stopped = true;
+  s.ended.notify_all();
+}
+
+Task<void> reload(Serving& s) {
+  auto fresh = s.sources.load();
+  if (!fresh) {
+    NARAD_LOG_ERROR(s.env.log, "reload failed; keeping the current settings",
+                    {"error", fresh.error()});
+    co_return;
+  }
+  s.runtime.set_log_level(level_of(fresh.value().log.level));
+  auto http = co_await TlsEnv::renew(s.env, &s.certificates.http, http_files(fresh.value()));
+  auto cluster =
+      co_await TlsEnv::renew(s.env, &s.certificates.cluster, cluster_files(fresh.value()));
+  for (const auto& renewed : {http, cluster}) {
+    if (!renewed)
+      NARAD_LOG_ERROR(s.env.log, "cannot reload the TLS certificates; keeping the current ones",
+                      {"error", renewed.error()});
+  }
+  if (auto reloaded = co_await s.node.reload(); !reloaded) {
+    NARAD_LOG_ERROR(s.env.log, "reload is incomplete", {"error", reloaded.error()});
+  }
+  NARAD_LOG_INFO(s.env.log, "settings reloaded", {"log_level", fresh.value().log.level});
+}
+
+// The first stop signal shuts the node down gracefully, and the second exits immediately.
+Task<void> watch_signals(Serving& s) {
+  for (;;) {
+    Signal signal = co_await next_signal(s.env);
+    if (signal == Signal::reload) {
+      // READY=1 ends a reload, so it must not be sent before the node listens or after it stops.
+      const bool serving = s.listening && !s.stopping;
+      if (serving) notify(s, "RELOADING=1");
+      co_await reload(s);
+      if (serving) notify(s, "READY=1");
+    } else if (!s.stopping) {
+      s.stopping = true;
+      NARAD_LOG_INFO(s.env.log, "stopping; a second signal exits immediately");
+      s.tasks.spawn("stop", stop_node(s));
+    } else {
+      s.env.process.exit(kExitFailure, "received a second stop signal");
+    }
+  }
+}
+
+Task<int> serve_until_stopped(Serving& s) {
+  s.tasks.spawn("signals", watch_signals(s));
+  auto started = co_await s.node.start();
+  if (started && !s.node.http_endpoints().empty()) {
+    const Endpoint at = s.node.http_endpoints().front();
+    s.greeting.print(at);
+    NARAD_LOG_INFO(s.env.log, "status page",
+                   {"url", status_page_url(at, s.certificates.http.env() != nullptr)});
+    // "Ready" means listening. A member becomes ready for clients only when its peers run too.
+    s.listening = true;
+    if (!s.stopping) notify(s, cat("READY=1\nSTATUS=Listening on ", to_string(at)));
+    if (const auto interval = s.manager.watchdog_interval()) {
+      s.tasks.spawn("watchdog", feed_watchdog(s, *interval));
+    }
+  }
+  if (started || s.stopping) {
+    while (!s.stopped) co_await s.ended.wait();
+  } else {
+    NARAD_LOG_ERROR(s.env.log, "start failed", {"error", started.error()});
+  }
+  co_await s.tasks.stop();
+  if (started || s.stopping) co_return kExitOk;
+  co_return started.error().code() == Errc::invalid_argument ? s.bad_config_status : kExitFailure;
+}
+
+void warn_of_unknown_variables(LogSink& log, const ConfigInput& input) {
+  for (const UnknownVariable& unknown : unknown_variables(input.env)) {
+    NARAD_LOG_WARN(log, "unknown environment variable; it is ignored", {"name", unknown.name},
+                   {"did_you_mean", unknown.nearest});
+  }
+}
+
+node::NodeOptions options_for_this_host(Env& env) {
+  node::NodeOptions options;
+  options.release.version = version_text();
+  options.default_node_id = host_name();
+  options.started_at = env.clock.mono();
+  if (const auto limit = cgroup_memory_limit()) {
+    node::fit_to_memory(options, *limit);
+    NARAD_LOG_INFO(env.log, "memory budgets follow the cgroup's limit", {"limit_bytes", *limit},
+                   {"cache_bytes", options.cache_bytes});
+  }
+  return options;
+}
+
+int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
+             Greeting greeting = {}) {
+  auto config = sources.load();
+  if (!config) {
+    terminal.err(cat(config.error().text(), "\n"));
+    return bad_config_status;
+  }
+  raise_file_limit();
+  unblock_signals();
+  RuntimeOptions options;
+  options.handle_signals = true;
+  options.io_threads = io_threads_on_this_host(config.value());
+  options.log.level = level_of(config.value().log.level);
+  options.log.format =
+      config.value().log.format == "text" ? LogOptions::Format::text : LogOptions::Format::json;
+  // Declared before the runtime, because its jobs use these objects until it is destroyed.
+  const Config::Storage& storage = config.value().storage;
+  std::vector<std::string> disks = storage.data_dirs;
+  disks.push_back(storage.data_dir);
+  RealFs files;
+  datadir::DiskReserve reserve(files, std::move(disks), storage.reserve_bytes);
+  AdminPasswordFile password_file(terminal, storage.data_dir);
+  Runtime runtime(options);
+  Env env = with_fs(runtime.env(), reserve);
+  warn_of_unknown_variables(env.log, sources.input);
+  for (const std::string& setting : config.value().ignored) {
+    NARAD_LOG_WARN(env.log, "this setting is accepted for compatibility and has no effect",
+                   {"setting", setting});
+  }
+  node::NodeOptions node_options = options_for_this_host(env);
+  node_options.io_loops = runtime.io_loops();
+  node_options.reserve = &reserve;
+  node_options.password_keeper = &password_file;
+  Certificates certificates;
+  for (auto opened : {certificates.http.open(env, http_files(config.value())),
+                      certificates.cluster.open(env, cluster_files(config.value()))}) {
+    if (opened) continue;
+    terminal.err(cat("narad: ", opened.error().text(), "\n"));
+    return bad_config_status;
+  }
+  node_options.http_env = certificates.http.env();
+  node_options.cluster_env = certificates.cluster.env();
+  if (node_options.cluster_env != nullptr) {
+    node_options.cluster_certificates = [&certificates] { return certificates.cluster.expiry(); };
+  }
+  Serving serving(runtime, env, certificates, std::move(sources), std::move(greeting),
+                  config.value(), std::move(node_options));
+  serving.bad_config_status = bad_config_status;
+  return runtime.run(serve_until_stopped(serving));
+}
+
+}  // namespace
+
+int serve(const Arguments& args, Terminal& terminal) {
+  return run_node(sources_of(args), terminal,
+                  args.flag("sysexits") ? kExitBadConfig : kExitFailure);
+}
+
+int server_start(const Arguments& args, Terminal& terminal) {
+  SettingSources sources;
+  Greeting greeting;
+  auto& flags = sources.input.flags;
+  std::int64_t port = args.integer("port");
+  std::string data_dir = args.text("data-dir");
+  if (args.flag("dev")) {
+    if (data_dir.empty()) data_dir = cat(environment("HOME"), "/.narad/data");
+    sources.input.dev = true;
+    sources.input.env["NARAD_SECURITY_ENABLED"] = "false";
+    std::int64_t cluster_port = port == 0 || port == kPortMax ? 0 : port + 1;
+    sources.input.env.try_emplace("NARAD_CLUSTER_ADDR", cat("127.0.0.1:", cluster_port));
+    flags.emplace_back("http.addr", cat("127.0.0.1:", port));
+    flags.emplace_back("log.format", "text");
+    greeting = {&terminal, data_dir};
+  } else if (port != 7942) {
+    flags.emplace_back("http.addr", cat(":", port));
+  }
+  if (!data_dir.empty()) flags.emplace_back("storage.data_dir", data_dir);
+  int status = run_node(std::move(sources), terminal, kExitFailure, std::move(greeting));
+  if (status != kExitOk && !args.flag("dev")) {
+    terminal.err(
+        "narad: for a local development broker without authentication, run narad server start "
+        "--dev\n");
+  }
+  return status;
+}
+
+}  // namespace narad::cli

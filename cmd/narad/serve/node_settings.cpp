@@ -1,0 +1,50 @@
+#include "cmd/narad/serve/node_settings.h"
+
+#include <unistd.h>
+
+#include "cmd/narad/common/file.h"
+#include "cmd/narad/common/passwords.h"
+
+namespace narad::cli {
+namespace {
+
+constexpr std::size_t kConfigBytesMax = 1 << 20;
+
+std::map<std::string, std::string> narad_variables() {
+  std::map<std::string, std::string> variables;
+  for (char** v = environ; v != nullptr && *v != nullptr; ++v) {
+    std::string_view text = *v;
+    std::size_t equals = text.find('=');
+    if (!text.starts_with("NARAD_") || equals == std::string_view::npos) continue;
+    variables.emplace(text.substr(0, equals), text.substr(equals + 1));
+  }
+  return variables;
+}
+
+}  // namespace
+
+SettingSources::SettingSources() {
+  input.env = narad_variables();
+  input.read_file = [](const std::string& path) { return read_whole(path, kSecretFileBytesMax); };
+}
+
+Result<Config> SettingSources::load(std::vector<SettingValue>* values) const {
+  ConfigInput all = input;
+  if (!config_path.empty()) {
+    auto text = read_whole(config_path, kConfigBytesMax);
+    if (!text) return text.error().with_context("config");
+    all.file_text = std::move(text).value();
+    all.file_name = config_path;
+  }
+  return load_config(all, values);
+}
+
+TlsFiles http_files(const Config& config) {
+  return TlsFiles{config.http.tls_cert_file, config.http.tls_key_file, ""};
+}
+TlsFiles cluster_files(const Config& config) {
+  const auto& s = config.security;
+  return TlsFiles{s.cluster_tls_cert_file, s.cluster_tls_key_file, s.cluster_tls_ca_file};
+}
+
+}  // namespace narad::cli

@@ -1,0 +1,24 @@
+#pragma once
+// Reads the settings of a node from its file, the environment and flags, for `narad serve` and
+// `narad config`. All calls block.
+#include <string>
+#include <vector>
+
+#include "internal/config/config.h"
+#include "pkg/env/real/tls.h"
+
+namespace narad::cli {
+
+// The environment and flags are fixed at construction. Files are read by each load().
+struct SettingSources {
+  SettingSources();
+  Result<Config> load(std::vector<SettingValue>* values = nullptr) const;
+
+  std::string config_path;  // empty: no file
+  ConfigInput input;
+};
+
+TlsFiles http_files(const Config& config);
+TlsFiles cluster_files(const Config& config);
+
+}  // namespace narad::cli

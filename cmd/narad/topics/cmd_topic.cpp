@@ -1,0 +1,324 @@
+#include "cmd/narad/commands.h"
+#include "cmd/narad/common/file.h"
+#include "cmd/narad/common/format.h"
+#include "cmd/narad/common/session.h"
+#include "cmd/narad/topics/fanout_notes.h"
+#include "pkg/base/text.h"
+#include "pkg/http/query.h"
+#include "pkg/json/text.h"
+#include "pkg/json/writer.h"
+
+namespace narad::cli {
+namespace {
+
+using http::Method;
+
+constexpr std::int64_t kKeepForEver = -1;  // has this meaning under both contracts
+
+std::string topic_path(std::string_view topic, std::string_view rest = {}) {
+  return cat("/v1/topics/", http::encode_component(topic), rest);
+}
+
+std::int64_t millis(std::chrono::nanoseconds d) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(d).count();
+}
+
+Error refuse(std::string_view text) { return {Errc::invalid_argument, std::string(text)}; }
+
+// Sends one request and prints the JSON response.
+Task<Result<int>> show(Session& s, client::Success success, Method method, std::string target,
+                       std::string body = {}) {
+  std::string type = body.empty() ? "" : "application/json";
+  NARAD_CO_TRY(auto answer, co_await s.client.call(success, method, std::move(target),
+                                                   std::move(body), std::move(type)));
+  print_json(s.terminal, answer.body);
+  co_return 0;
+}
+
+// Returns --delay in milliseconds, rounded up so that no message is delivered early.
+std::int64_t delay_millis(const Arguments& args) {
+  return std::chrono::ceil<std::chrono::milliseconds>(args.duration("delay")).count();
+}
+
+// Returns --retention as the value of retention_ms, or 0 for the server's default. 0 must not be
+// sent, because under contract 3 it keeps messages for ever.
+std::int64_t retention_millis(const Arguments& args) {
+  return args.text("retention") == "forever" ? kKeepForEver : millis(args.duration("retention"));
+}
+
+// Returns the JSON text that --schema gives directly, as @FILE or as "-", or "" without the flag.
+Result<std::string> read_schema(const Session& s) {
+  if (!s.args.given("schema")) return std::string();
+  std::string text = s.args.text("schema");
+  if (text == "-") {
+    NARAD_TRY(text, s.terminal.read_all(client::kMessageBytesMax));
+  } else if (text.starts_with('@')) {
+    NARAD_TRY(text, read_whole(text.substr(1), client::kMessageBytesMax));
+  }
+  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
+  if (auto valid = json::check(text, json::kPayloadDepthMax); !valid) {
+    return refuse(cat("--schema is not valid JSON: ", valid.error().text(),
+                      "; give a JSON Schema, @FILE, or - for standard input"));
+  }
+  return json::compact(text).value_or(text);
+}
+
+// Writes the schema and the retry settings that were given. 0 and "" turn a retry setting off.
+void write_schema_and_retries(json::Writer& w, const Arguments& args, std::string_view schema) {
+  if (!schema.empty()) w.key("schema").raw(schema);
+  if (args.given("redelivery-backoff")) {
+    w.member("redelivery_backoff_ms", millis(args.duration("redelivery-backoff")));
+  }
+  if (args.given("max-deliveries")) w.member("max_deliveries", args.integer("max-deliveries"));
+  if (args.given("dead-letter-topic"))
+    w.member("dead_letter_topic", args.text("dead-letter-topic"));
+}
+
+constexpr std::string_view kStrictSchemaQuery = "?strict_schema=true";
+
+// Returns whether the topic's current schema version is strict. An older server has no such
+// versions.
+Task<Result<bool>> has_strict_schema(Session& s) {
+  const auto versions = co_await s.client.schema_history(s.args.operand(0));
+  if (!versions && versions.error().code() != Errc::not_found) co_return versions.error();
+  co_return versions && !versions.value().empty() && versions.value().back().strict;
+}
+
+// Fails if --strict-schema was given and had no effect.
+Task<Result<int>> confirm_strict_schema(Session& s) {
+  if (!s.args.flag("strict-schema")) co_return 0;
+  NARAD_CO_TRY(const bool strict, co_await has_strict_schema(s));
+  if (strict) co_return 0;
+  co_return refuse(
+      "the schema is in effect, but it is not strict: the server is older than 0.5.0, or the topic "
+      "already had this schema as a lenient version");
+}
+
+Result<void> check_schema_flags(const Arguments& args) {
+  if (args.flag("strict-schema") && !args.given("schema"))
+    return refuse("--strict-schema needs --schema");
+  return ok();
+}
+
+// Writes the limits on each partition that were given.
+void write_partition_limits(json::Writer& w, const Arguments& args) {
+  if (args.integer("max-in-flight") > 0)
+    w.member("max_in_flight_per_partition", args.integer("max-in-flight"));
+  if (args.integer("max-acked-ahead") > 0)
+    w.member("max_acked_ahead_per_partition", args.integer("max-acked-ahead"));
+}
+
+Task<Result<int>> add(Session& s) {
+  NARAD_CO_TRY(check_schema_flags(s.args));
+  NARAD_CO_TRY(const std::string schema, read_schema(s));
+  json::Writer w;
+  w.begin_object().member("name", s.args.operand(0));
+  if (s.args.integer("partitions") > 0) w.member("partitions", s.args.integer("partitions"));
+  if (const std::int64_t ms = retention_millis(s.args); ms != 0) w.member("retention_ms", ms);
+  if (const std::int64_t ms = millis(s.args.duration("visibility")); ms != 0) {
+    w.member("visibility_timeout_ms", ms);
+  }
+  write_schema_and_retries(w, s.args, schema);
+  write_partition_limits(w, s.args);
+  std::string parent = s.args.text("parent");
+  if (!parent.empty()) w.member("parent", parent);
+  const std::int64_t delay_ms = delay_millis(s.args);
+  if (delay_ms > 0) w.member("fanout_delay_ms", delay_ms);
+  if (s.args.text("from") == "earliest") w.member("from", "earliest");
+  if (s.args.flag("replica")) w.member("replica", true);
+  w.end_object();
+  if (parent.empty()) {
+    if (delay_ms > 0) co_return refuse("--delay needs --parent");
+    if (s.args.given("from")) co_return refuse("--from needs --parent");
+    if (s.args.flag("replica")) co_return refuse("--replica needs --parent");
+  }
+  std::string body = w.take();
+  std::string target = cat("/v1/topics", s.args.flag("strict-schema") ? kStrictSchemaQuery : "");
+  NARAD_CO_TRY(auto answer,
+               co_await s.client.call(client::kCreated, Method::post, std::move(target),
+                                      std::move(body), "application/json"));
+  print_json(s.terminal, answer.body);
+  if (s.args.flag("replica") && s.args.text("from") != "earliest") {
+    s.terminal.err(late_replica_note(std::move(answer.body)));
+  }
+  co_return co_await confirm_strict_schema(s);
+}
+
+std::string role_text(const client::TopicInfo& t) {
+  if (t.replica) return cat("replica of ", t.parent);
+  if (!t.parent.empty()) {
+    if (t.fanout_delay_ms <= 0) return cat("child of ", t.parent);
+    std::string delay = format_duration(std::chrono::milliseconds(t.fanout_delay_ms));
+    return cat("child of ", t.parent, " (delay ", delay, ")");
+  }
+  return t.role == "parent" ? "parent" : "-";
+}
+
+std::string topic_row(std::string_view name, std::string_view partitions,
+                      std::string_view retention, std::string_view role) {
+  return cat(left(name, 32), ' ', right(partitions, 10), ' ', right(retention, 12), "  ", role);
+}
+
+std::string topics_json(const std::vector<client::TopicInfo>& topics) {
+  if (topics.empty()) return "null\n";
+  json::Writer w;
+  w.begin_array();
+  for (const client::TopicInfo& t : topics) {
+    w.begin_object().member("name", t.name).member("partitions", t.partitions);
+    w.member("retention_ms", t.retention_ms).member("role", t.role).member("parent", t.parent);
+    w.member("fanout_delay_ms", t.fanout_delay_ms);
+    if (t.replica) w.member("replica", true);
+    w.end_object();
+  }
+  w.end_array();
+  return cat(w.take(), "\n");
+}
+
+Task<Result<int>> ls(Session& s) {
+  NARAD_CO_TRY(auto topics, co_await s.client.all_topics());
+  if (s.args.flag("json")) {
+    print_out(s.terminal, topics_json(topics));
+    co_return 0;
+  }
+  if (topics.empty()) {
+    s.terminal.out("no topics\n");
+    co_return 0;
+  }
+  std::string header = topic_row("NAME", "PARTITIONS", "RETENTION", "ROLE");
+  s.terminal.out(cat(s.terminal.faint(header), "\n"));
+  std::string out;
+  for (const client::TopicInfo& t : topics) {
+    out += cat(topic_row(t.name, cat(t.partitions), retention_text(t.retention_ms), role_text(t)),
+               "\n");
+  }
+  print_out(s.terminal, out);
+  co_return 0;
+}
+
+// The notes go to standard error, so that standard output is only the server's JSON.
+Task<Result<int>> info(Session& s) {
+  NARAD_CO_TRY(auto body, co_await s.client.topic_json(s.args.operand(0)));
+  print_json(s.terminal, body);
+  NARAD_CO_TRY(const auto topic, client::decode_topic(std::move(body)));
+  for (const client::PartitionStats& p : topic.stats) {
+    if (!p.available()) complain(s.terminal, unavailable_text(topic.name, p));
+  }
+  if (topic.dead_letter_topic_deleted) {
+    complain(s.terminal,
+             cat("the dead-letter topic ", topic.dead_letter_topic,
+                 " was deleted, so messages that have used up their deliveries stay in ",
+                 topic.name, "; set one with narad topic edit --dead-letter-topic"));
+  }
+  co_return 0;
+}
+
+Task<Result<int>> show_schema(Session& s) {
+  if (!s.args.flag("current")) {
+    co_return co_await show(s, client::kOk, Method::get, topic_path(s.args.operand(0), "/schema"));
+  }
+  NARAD_CO_TRY(const auto versions, co_await s.client.schema_history(s.args.operand(0)));
+  print_json(s.terminal, versions.empty() ? "no schema\n" : versions.back().schema);
+  co_return 0;
+}
+
+// A server that knows reset_retention may run contract 3. One that does not know it is older, and
+// takes a retention of 0 for its default.
+enum class DefaultRetention : std::uint8_t { by_reset, by_zero };
+
+std::string edit_body(const Arguments& args, std::string_view schema, DefaultRetention how) {
+  json::Writer w;
+  w.begin_object();
+  if (args.given("partitions")) w.member("partitions", args.integer("partitions"));
+  if (args.given("retention")) {
+    if (retention_millis(args) == 0 && how == DefaultRetention::by_reset) {
+      w.member("reset_retention", true);
+    } else {
+      w.member("retention_ms", retention_millis(args));
+    }
+  }
+  if (args.given("visibility")) {
+    w.member("visibility_timeout_ms", millis(args.duration("visibility")));
+  }
+  write_partition_limits(w, args);
+  write_schema_and_retries(w, args, schema);
+  if (args.given("schema-base-version")) {
+    w.member("schema_base_version", args.integer("schema-base-version"));
+  }
+  w.end_object();
+  return w.take();
+}
+
+Task<Result<int>> edit(Session& s) {
+  if (s.args.given("schema-base-version") && !s.args.given("schema")) {
+    co_return refuse("--schema-base-version needs --schema");
+  }
+  NARAD_CO_TRY(check_schema_flags(s.args));
+  NARAD_CO_TRY(const std::string schema, read_schema(s));
+  std::string body = edit_body(s.args, schema, DefaultRetention::by_reset);
+  if (body == "{}")
+    co_return refuse("nothing to change: give a setting; see narad help topic edit");
+  bool strict = s.args.flag("strict-schema");
+  if (!strict && !schema.empty()) {
+    // A lenient version after a strict one would let through messages that are refused now.
+    NARAD_CO_TRY(strict, co_await has_strict_schema(s));
+  }
+  const std::string target = topic_path(s.args.operand(0), strict ? kStrictSchemaQuery : "");
+  auto answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
+  if (!answer && answer.error().text().ends_with("unknown field \"reset_retention\"")) {
+    body = edit_body(s.args, schema, DefaultRetention::by_zero);
+    answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
+  }
+  if (!answer) co_return answer.error();
+  print_json(s.terminal, answer.value().body);
+  if (s.args.given("retention")) {
+    s.terminal.err(co_await shorter_replicas_note(s.client, std::move(answer.value().body)));
+  }
+  co_return co_await confirm_strict_schema(s);
+}
+
+Task<Result<int>> rm(Session& s) {
+  const std::string& name = s.args.operand(0);
+  if (!s.args.flag("force")) {
+    s.terminal.err(co_await children_note(s.client, name));
+    s.terminal.out(cat("delete topic ", name, " and all its messages? [y/N] "));
+    std::string answer = s.terminal.read_line();
+    if (answer != "y" && answer != "Y" && answer != "yes") co_return refuse("aborted");
+  }
+  NARAD_CO_TRY(co_await s.client.delete_topic(name));
+  s.terminal.out(cat("deleted ", name, "\n"));
+  co_return 0;
+}
+
+Task<Result<int>> attach(Session& s) {
+  std::string body = client::encode_attach(
+      s.args.operand(1), {delay_millis(s.args), s.args.text("from") == "earliest"});
+  return show(s, client::kOk, Method::post, topic_path(s.args.operand(0), "/children"),
+              std::move(body));
+}
+
+Task<Result<int>> detach(Session& s) {
+  std::string child = http::encode_component(s.args.operand(1));
+  std::string target = topic_path(s.args.operand(0), cat("/children/", child));
+  const std::string note = co_await uncopied_note(s.client, s.args.operand(0), s.args.operand(1));
+  NARAD_CO_TRY(co_await show(s, client::kNoContent, Method::delete_, std::move(target)));
+  s.terminal.err(note);
+  co_return 0;
+}
+
+Task<Result<int>> children(Session& s) {
+  return show(s, client::kOk, Method::get, topic_path(s.args.operand(0), "/children"));
+}
+
+}  // namespace
+
+int topic_add(const Arguments& a, Terminal& t) { return run_session(a, t, add); }
+int topic_ls(const Arguments& a, Terminal& t) { return run_session(a, t, ls); }
+int topic_info(const Arguments& a, Terminal& t) { return run_session(a, t, info); }
+int topic_schema(const Arguments& a, Terminal& t) { return run_session(a, t, show_schema); }
+int topic_edit(const Arguments& a, Terminal& t) { return run_session(a, t, edit); }
+int topic_rm(const Arguments& a, Terminal& t) { return run_session(a, t, rm); }
+int topic_attach(const Arguments& a, Terminal& t) { return run_session(a, t, attach); }
+int topic_detach(const Arguments& a, Terminal& t) { return run_session(a, t, detach); }
+int topic_children(const Arguments& a, Terminal& t) { return run_session(a, t, children); }
+
+}  // namespace narad::cli

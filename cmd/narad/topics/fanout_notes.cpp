@@ -1,0 +1,79 @@
+#include "cmd/narad/topics/fanout_notes.h"
+
+#include <algorithm>
+
+#include "cmd/narad/common/format.h"
+#include "pkg/base/text.h"
+#include "pkg/json/document.h"
+
+namespace narad::cli {
+namespace {
+
+constexpr std::size_t kDepthMax = 8;
+
+std::string messages_text(std::uint64_t count) {
+  return cat(count, count == 1 ? " message" : " messages");
+}
+
+}  // namespace
+
+std::string retention_text(std::int64_t ms) {
+  return ms <= 0 ? "forever" : format_duration(std::chrono::milliseconds(ms));
+}
+
+std::string late_replica_note(std::string replica_json) {
+  const auto document = json::Document::parse(std::move(replica_json), kDepthMax);
+  if (!document || !document.value().root().is(json::Kind::object)) return {};
+  const auto offsets = document.value().root().find("attach_offsets");
+  for (std::size_t i = 0; offsets && offsets->is(json::Kind::array) && i < offsets->size(); ++i) {
+    if (offsets->element(i).raw() == "0") continue;
+    return "note: the replica does not get the messages that the parent already has. To copy those "
+           "too, delete it and create it again with --from earliest\n";
+  }
+  return {};
+}
+
+Task<std::string> shorter_replicas_note(Client& client, std::string topic_json) {
+  const auto edited = client::decode_topic(std::move(topic_json));
+  if (!edited || (edited.value().children.empty() && !edited.value().replica)) co_return "";
+  const auto topics = co_await client.all_topics();
+  if (!topics) co_return "";
+  const std::string& name = edited.value().replica ? edited.value().parent : edited.value().name;
+  const auto parent = std::ranges::find(topics.value(), name, &client::TopicInfo::name);
+  if (parent == topics.value().end()) co_return "";
+  std::string note;
+  for (const client::TopicInfo& t : topics.value()) {
+    if (!t.replica || t.parent != name || t.retention_ms == 0) continue;
+    if (parent->retention_ms != 0 && t.retention_ms >= parent->retention_ms) continue;
+    note += cat("note: the replica ", printable(t.name, false), " keeps messages for only ",
+                retention_text(t.retention_ms), ", and its parent's retention is ",
+                retention_text(parent->retention_ms), "\n");
+  }
+  co_return note;
+}
+
+Task<std::string> children_note(Client& client, std::string parent) {
+  const auto children = co_await client.children(std::move(parent));
+  if (!children) co_return "";
+  std::string note;
+  for (const client::ChildInfo& child : children.value()) {
+    note += cat("note: its child ", printable(child.name, false), " will be detached and kept");
+    if (child.lag_messages > 0) {
+      note += cat(", without the ", messages_text(child.lag_messages), " not copied yet");
+    }
+    note += '\n';
+  }
+  co_return note;
+}
+
+Task<std::string> uncopied_note(Client& client, std::string parent, std::string child) {
+  const auto children = co_await client.children(std::move(parent));
+  if (!children) co_return "";
+  const auto found = std::ranges::find(children.value(), child, &client::ChildInfo::name);
+  if (found == children.value().end() || found->lag_messages == 0) co_return "";
+  co_return cat("note: ", printable(child, false), " was ", messages_text(found->lag_messages),
+                " behind, and will not get those. To copy them with all that the parent retains, "
+                "attach it again with --from earliest\n");
+}
+
+}  // namespace narad::cli

@@ -1,0 +1,219 @@
+#include "internal/admin/disks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/datadir/disk_contents.h"
+#include "internal/metastore/rules/disk_rules.h"
+#include "internal/moves/host/remote_source.h"
+#include "internal/peer/server.h"
+#include "internal/storage/partitions.h"
+#include "pkg/base/text.h"
+
+namespace narad::node {
+namespace {
+
+constexpr Nanos kCheckInterval = std::chrono::seconds(2);
+
+bool lists(const std::vector<std::string>& ids, const std::string& id) {
+  return std::ranges::find(ids, id) != ids.end();
+}
+
+// Fills in the space and the copies of a usable disk, and whether it is empty. Blocking.
+Result<void> measure(FileSystem& fs, const datadir::Disk& disk, const metastore::State& state,
+                     const std::string& self, wire::DiskReport& report) {
+  NARAD_TRY(const DiskSpace space, fs.space(disk.path));
+  NARAD_TRY(const datadir::DiskContents contents, datadir::read_disk_contents(fs, disk));
+  // The mount point of a disk that was unmounted looks empty too.
+  NARAD_TRY(const std::string id, datadir::read_disk_id(fs, disk.path));
+  if (id != disk.id) return Error(Errc::conflict, cat(disk.path, " is now disk ", id));
+  report.total_bytes = space.total;
+  report.available_bytes = space.available;
+  report.staged = contents.staged;
+  report.quarantined = contents.quarantined;
+  for (const TopicPartition& partition : contents.partitions) {
+    const Assignment* a = state.assignment(partition.topic, partition.partition);
+    if (a != nullptr && a->owner_node == self && a->owner_disk == disk.id) continue;
+    const bool installed = a != nullptr && a->target_node == self && a->target_disk == disk.id;
+    ++(installed ? report.staged : report.stale);
+  }
+  report.drained = contents.empty();
+  return ok();
+}
+
+// Reports on `disks`, in the same order. Blocking.
+wire::DiskReports measure_all(FileSystem& fs, const std::vector<datadir::Disk>& disks,
+                              const metastore::State& state, const std::string& self) {
+  const metastore::Member* member = state.members.find(self);
+  auto loads = std::move(metastore::disk_loads(state)[self]);
+  wire::DiskReports reports;
+  for (const datadir::Disk& disk : disks) {
+    wire::DiskReport report{disk.id, metastore::reported_disk_path(disk.path), disk.missing};
+    if (report.problem.empty()) {
+      const auto measured = measure(fs, disk, state, self, report);
+      if (!measured) report.problem = measured.error().text();
+    }
+    // `state` is from before the scan. If it assigns nothing to a draining disk, nothing can have
+    // been written there since, unless the drain was cancelled.
+    report.drained = report.drained && member != nullptr && member->is_draining(disk.id) &&
+                     loads[disk.id] == metastore::DiskLoad{};
+    report.problem.resize(std::min(report.problem.size(), wire::kDiskTextBytesMax));
+    reports.disks.push_back(std::move(report));
+  }
+  return reports;
+}
+
+// Returns the additional disks that must be present at the next start. A disk that could not be
+// read stays as it is.
+std::vector<std::string> still_expected(std::vector<std::string> expected,
+                                        const wire::DiskReports& reports) {
+  for (std::size_t i = 1; i < reports.disks.size(); ++i) {
+    const wire::DiskReport& disk = reports.disks[i];
+    if (disk.drained) {
+      std::erase(expected, disk.id);
+    } else if (disk.problem.empty() && !lists(expected, disk.id)) {
+      expected.push_back(disk.id);
+    }
+  }
+  return expected;
+}
+
+// A directory without a disk.id stands for an expected disk that was not found. If there is one of
+// each, they are reported together.
+void name_absent_disk(wire::DiskReports& reports, std::vector<std::string> expected) {
+  for (const wire::DiskReport& disk : reports.disks) std::erase(expected, disk.id);
+  if (expected.size() != 1 || std::ranges::count(reports.disks, "", &wire::DiskReport::id) != 1) {
+    return;
+  }
+  std::ranges::find(reports.disks, "", &wire::DiskReport::id)->id = expected.front();
+}
+
+}  // namespace
+
+std::vector<std::string> disk_paths(const datadir::DataDir& data) {
+  std::vector<std::string> paths;
+  for (const datadir::Disk& disk : data.disks()) {
+    if (disk.missing.empty()) paths.push_back(metastore::reported_disk_path(disk.path));
+  }
+  return paths;
+}
+
+Disks::Disks(Env& env, datadir::DataDir& data, metastore::Proposer& metastore,
+             const storage::Partitions& partitions, peer::Caller* peers)
+    : env_(env),
+      data_(data),
+      metastore_(metastore),
+      partitions_(partitions),
+      peers_(peers),
+      self_(data.identity().node_id),
+      surveying_(env),
+      shield_(env),
+      all_(env, [this](std::string node, Nanos deadline) {
+        return report_of(std::move(node), deadline);
+      }) {}
+
+void Disks::add_route(peer::Server& server) {
+  server.route("GET /peer/v1/disks", peer::Lane::control,
+               [this](const peer::Sender&, const http::Request&) { return serve(); });
+}
+
+Task<http::Response> Disks::serve() {
+  const wire::DiskReports report = co_await own_report();
+  co_return http::json_response(200, wire::encode(report));
+}
+
+Task<void> Disks::run() {
+  if (data_.disks().size() == 1) co_return;
+  for (;;) {
+    if (has_unfinished_drain()) (void)co_await own_report();
+    co_await sleep_for(env_, kCheckInterval);
+  }
+}
+
+Task<void> Disks::stop() {
+  co_await all_.stop();
+  co_await shield_.drain();
+}
+
+// Returns true if a draining disk is still expected, or a disk whose drain was cancelled is not.
+bool Disks::has_unfinished_drain() const {
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::Member* member = view->members.find(self_);
+  if (member == nullptr) return false;
+  return std::any_of(data_.disks().begin() + 1, data_.disks().end(), [&](const datadir::Disk& d) {
+    return d.missing.empty() &&
+           member->is_draining(d.id) == lists(data_.identity().expected_disk_ids, d.id);
+  });
+}
+
+Task<api::DisksByNode> Disks::reports(std::vector<std::string> nodes, Nanos deadline) {
+  return all_.ask(std::move(nodes), deadline);
+}
+
+Task<Result<>> Disks::set_draining(metastore::SetDiskDraining entry) {
+  metastore::Command command = std::move(entry);
+  NARAD_CO_TRY(metastore::require_done(co_await metastore_.propose(std::move(command))));
+  co_return ok();
+}
+
+Task<Result<wire::DiskReports>> Disks::report_of(std::string node, Nanos deadline) {
+  if (node == self_) co_return co_await own_report();
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::Member* member = view->members.find(node);
+  if (peers_ == nullptr || member == nullptr || member->status == metastore::MemberStatus::dead) {
+    co_return Error(Errc::unreachable, cat("node ", node, " is dead"));
+  }
+  if (view->feature_level < metastore::kDisksFeatureLevel) {
+    co_return Error(Errc::unavailable,
+                    cat("other nodes report their disks from cluster feature level ",
+                        metastore::kDisksFeatureLevel, " on; see narad cluster features"));
+  }
+  co_return co_await moves::host::ask_for_disks(*peers_, std::move(node), deadline);
+}
+
+Task<wire::DiskReports> Disks::own_report() {
+  Task<wire::DiskReports> task = survey();
+  co_return co_await shield_.run("survey disks", std::move(task));
+}
+
+Task<wire::DiskReports> Disks::survey() {
+  const auto guard = co_await surveying_.lock();
+  std::vector<datadir::Disk> disks = data_.disks();
+  for (datadir::Disk& disk : disks) disk.missing = partitions_.why_unusable(disk);
+  // A node that has caught up has joined its cluster, so nothing else writes node.json.
+  const bool caught_up = metastore_.caught_up();
+  auto job = [&fs = env_.fs, disks = std::move(disks), view = metastore_.view(), self = self_] {
+    return measure_all(fs, disks, *view, self);
+  };
+  wire::DiskReports reports = co_await blocking(env_, "survey disks", std::move(job));
+  std::vector<std::string> expected = still_expected(data_.identity().expected_disk_ids, reports);
+  if (caught_up && expected != data_.identity().expected_disk_ids) {
+    const Result<> updated = co_await update_expected(std::move(expected));
+    if (!std::exchange(write_failed_, !updated) && !updated) {
+      NARAD_LOG_WARN(env_.log, "cannot record the drain of a disk in node.json; retrying",
+                     {"error", updated.error()});
+    }
+  }
+  for (wire::DiskReport& disk : reports.disks) {
+    disk.drained = disk.drained && !lists(data_.identity().expected_disk_ids, disk.id);
+  }
+  name_absent_disk(reports, data_.identity().expected_disk_ids);
+  co_return reports;
+}
+
+Task<Result<>> Disks::update_expected(std::vector<std::string> ids) {
+  auto write = [&fs = env_.fs, root = data_.root(), identity = data_.identity(), ids] {
+    return datadir::DataDir::expect_disks(fs, root, identity, ids);
+  };
+  NARAD_CO_TRY(datadir::Identity identity,
+               co_await blocking(env_, "expected disks", std::move(write)));
+  for (const std::string& id : data_.identity().expected_disk_ids) {
+    if (lists(ids, id)) continue;
+    NARAD_LOG_INFO(env_.log, "disk drained: the node can start without it", {"disk", id},
+                   {"path", data_.disk(id)->path});
+  }
+  data_.set_identity(std::move(identity));
+  co_return ok();
+}
+
+}  // namespace narad::node

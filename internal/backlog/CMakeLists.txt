@@ -1,0 +1,2 @@
+narad_directory(DEPS pkg/base pkg/env pkg/async internal/model internal/wire internal/peer internal/delivery
+    internal/storage internal/api)

@@ -1,0 +1,100 @@
+#pragma once
+// Monitor keeps a node's gauges up to date, and knows the backlog of its partitions. It only reads:
+// it changes nothing on disk and opens no partition. Owned by Node; runs on its event loop.
+//
+// Four loops do the work, so that a slow disk cannot hold up the gauges that come from memory:
+// - vitals copies the state of the node's parts into the registry;
+// - backlog reads what the BacklogTracker needs from the partitions' files;
+// - space reads the free space of the disks;
+// - inventory walks the directories, for file sizes and quarantined copies.
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "internal/backlog/backlog_queries.h"
+#include "internal/backlog/backlog_tracker.h"
+#include "internal/node/node.h"
+#include "internal/wire/move_messages.h"
+
+namespace narad::cluster {
+struct BalancerReport;
+}
+namespace narad::dispatch {
+class Dispatcher;
+}
+namespace narad::security {
+class Security;
+}
+namespace narad::storage {
+class ClockWatch;
+class StorageWatch;
+}  // namespace narad::storage
+
+namespace narad::node {
+
+class ClusterPlane;
+class MoveParts;
+class NodeMetrics;
+
+// Returns the words that /readyz lists under `degraded` for expired cluster certificates.
+std::vector<std::string> expired_certificates(const NodeOptions& options, UnixMillis now);
+
+class Monitor {
+ public:
+  // The referenced objects must stay valid until stop() has returned.
+  struct Parts {
+    const Config& config;
+    const NodeOptions& options;
+    metrics::Registry& registry;
+    NodeMetrics& publisher;
+    metastore::Metastore& metastore;
+    const storage::Partitions& partitions;
+    ClusterPlane* plane;  // null on a node without peers; must not be listening yet
+  };
+  // The parts that are created after the monitor. They must stay valid as long as `Parts`.
+  struct Sources {
+    const ingress::Ingress* ingress = nullptr;
+    const dispatch::Dispatcher* dispatcher = nullptr;
+    const MoveParts* moves = nullptr;
+    storage::ClockWatch* clock = nullptr;
+    security::Security* security = nullptr;  // null on a node without HTTP
+    std::function<cluster::BalancerReport()> balance;
+    const storage::StorageWatch* storage = nullptr;
+  };
+
+  Monitor(Env& env, Parts parts);
+  void start(Sources sources);
+  Task<void> stop();
+
+  api::Backlogs& backlogs() { return queries_; }
+  // Returns the use of the data directory's disk, as last measured.
+  const wire::DiskUse& disk_use() const { return disk_use_; }
+
+  // The callbacks of storage::PartitionsOptions with the same names.
+  void opened(const storage::OpenPartition& partition) { tracker_.opened(partition); }
+  void retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome, Nanos took);
+  void retention_failed(const TopicPartition& id);
+
+ private:
+  Task<void> vitals_loop();
+  Task<void> backlog_loop();
+  Task<void> space_loop();
+  Task<void> inventory_loop();
+  void publish_ingress();
+  void publish_raft();
+  void publish_membership();
+  void polled(const char* loop);
+  void set(std::string_view gauge, double value) { parts_.registry.gauge(gauge).set(value); }
+
+  Env& env_;
+  const Parts parts_;
+  const datadir::DataDir& data_;
+  const Nanos interval_;
+  Sources sources_;
+  BacklogTracker tracker_;
+  BacklogQueries queries_;
+  wire::DiskUse disk_use_;
+  TaskGroup tasks_;
+};
+
+}  // namespace narad::node

@@ -1,0 +1,194 @@
+#include "internal/monitor/node_metrics.h"
+
+#include <algorithm>
+
+#include "internal/backlog/backlog_tracker.h"
+#include "pkg/base/text.h"
+
+namespace narad::node {
+namespace {
+
+double d(std::uint64_t n) { return static_cast<double>(n); }
+double seconds(Nanos span) { return std::chrono::duration<double>(span).count(); }
+
+struct GaugeSeries {
+  std::string_view name;
+  double (*value)(const Backlog&);
+};
+constexpr GaugeSeries kGauges[] = {
+    GaugeSeries{"narad_partition_size_bytes",
+                [](const Backlog& b) { return d(b.figures.size_bytes); }},
+    GaugeSeries{"narad_segments", [](const Backlog& b) { return d(b.figures.segments); }},
+    GaugeSeries{"narad_consumer_lag_messages", [](const Backlog& b) { return d(b.figures.lag); }},
+    GaugeSeries{"narad_consumer_dropped_messages",
+                [](const Backlog& b) { return d(b.figures.dropped); }},
+    GaugeSeries{"narad_inflight_size", [](const Backlog& b) { return d(b.figures.in_flight); }},
+    GaugeSeries{"narad_acked_ahead_size",
+                [](const Backlog& b) { return d(b.figures.acked_ahead); }},
+    GaugeSeries{"narad_oldest_unconsumed_message_age_seconds",
+                [](const Backlog& b) { return d(b.oldest_age_ms) / 1000; }},
+};
+
+// The statistics of an open partition.
+struct Counted {
+  seglog::LogStats log;
+  delivery::DeliveryStats consumers;
+};
+enum class By : std::uint8_t { partition, topic };
+struct CounterSeries {
+  std::string_view name;
+  By labels;
+  std::uint64_t (*value)(const Counted&);
+};
+constexpr CounterSeries kCounters[] = {
+    CounterSeries{"narad_storage_flush_bytes_total", By::partition,
+                  [](const Counted& c) { return c.log.frame_bytes; }},
+    CounterSeries{"narad_messages_produced_total", By::partition,
+                  [](const Counted& c) { return c.log.records; }},
+    CounterSeries{"narad_bytes_produced_total", By::partition,
+                  [](const Counted& c) { return c.log.record_bytes; }},
+    CounterSeries{"narad_messages_consumed_total", By::partition,
+                  [](const Counted& c) { return c.consumers.delivered_total; }},
+    CounterSeries{"narad_bytes_consumed_total", By::partition,
+                  [](const Counted& c) { return c.consumers.delivered_bytes_total; }},
+    CounterSeries{"narad_consumer_corrupt_skipped_total", By::partition,
+                  [](const Counted& c) { return c.consumers.corrupt_skipped_total; }},
+    CounterSeries{"narad_consume_state_unreadable_total", By::partition,
+                  [](const Counted& c) { return c.consumers.state_unreadable_total; }},
+    CounterSeries{"narad_origin_dropped_total", By::partition,
+                  [](const Counted& c) { return c.log.origins_dropped; }},
+    CounterSeries{"narad_ack_extended_total", By::topic,
+                  [](const Counted& c) { return c.consumers.extended_total; }},
+    CounterSeries{"narad_nack_total", By::topic,
+                  [](const Counted& c) { return c.consumers.nacked_total; }},
+};
+
+}  // namespace
+
+metrics::LabelValues NodeMetrics::labels_of(const TopicPartition& id) {
+  if (partitions_.try_emplace(id).second) topics_.try_emplace(id.topic);
+  return {id.topic, to_string(id.partition)};
+}
+
+void NodeMetrics::consumed(const std::string& topic, broker::ConsumeEnd end, Nanos took) {
+  static constexpr std::array kOutcomes{"hit", "no_wait", "timeout", "cancelled"};
+  const auto i = static_cast<std::size_t>(end);
+  TopicCells& cells = topics_[topic];
+  if (cells.waits[i] == nullptr) {
+    cells.waits[i] = &registry_.histogram("narad_consume_wait_seconds", {topic, kOutcomes[i]});
+    cells.empty = &registry_.counter("narad_consume_empty_total", {topic});
+  }
+  cells.waits[i]->observe(seconds(took));
+  if (end != broker::ConsumeEnd::hit) cells.empty->add();
+}
+
+void NodeMetrics::timed(const TopicPartition& id, DiskWork work, Nanos took) {
+  metrics::LabelValues labels = labels_of(id);
+  if (work == DiskWork::write) {
+    registry_.histogram("narad_storage_flush_duration_seconds", labels).observe(seconds(took));
+  } else if (work == DiskWork::sync) {
+    registry_.histogram("narad_storage_fsync_duration_seconds", labels).observe(seconds(took));
+  } else {
+    labels.emplace_back(work == DiskWork::hwm ? "ok" : "error");
+    registry_.histogram("narad_storage_high_watermark_persist_duration_seconds", labels)
+        .observe(seconds(took));
+  }
+}
+
+void NodeMetrics::retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome,
+                           Nanos took) {
+  metrics::LabelValues labels = labels_of(id);
+  registry_.histogram("narad_storage_retention_run_duration_seconds", labels)
+      .observe(seconds(took));
+  if (outcome.segments == 0) return;
+  labels.emplace_back("age");
+  registry_.counter("narad_storage_retention_bytes_deleted_total", labels).add(d(outcome.bytes));
+  registry_.counter("narad_storage_retention_messages_deleted_total", labels)
+      .add(d(outcome.records));
+}
+
+void NodeMetrics::raft_stored(Nanos took) {
+  registry_.histogram("narad_raft_append_duration_seconds").observe(seconds(took));
+}
+
+void NodeMetrics::publish(const metastore::State& state, const storage::Partitions& partitions,
+                          const BacklogTracker& backlog) {
+  const std::string& self = partitions.data().identity().node_id;
+  publish_totals(partitions);
+  remove_departed(state, self);
+  registry_.clear("narad_topic_bytes");
+  state.topics.for_each([&](const metastore::TopicRowPtr& topic) {
+    const std::string& name = topic->topic.name;
+    topics_.try_emplace(name);  // other parts of the node add series for topics too
+    std::optional<std::uint64_t> bytes;
+    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
+      if (topic->assignments[p].owner_node != self) continue;
+      const TopicPartition id{name, PartitionId(p)};
+      const std::optional<Backlog> found = backlog.find(id, topic->assignments[p]);
+      publish_gauges(id, found);
+      if (found) bytes = bytes.value_or(0) + found->figures.size_bytes;
+    }
+    if (bytes) registry_.gauge("narad_topic_bytes", {name}).set(d(*bytes));
+  });
+  registry_.gauge("narad_topics_total").set(d(state.topics.size()));
+}
+
+void NodeMetrics::publish_totals(const storage::Partitions& partitions) {
+  static_assert(std::size(kCounters) == Totals().size());
+  std::map<std::uint64_t, Totals> open;
+  std::uint64_t latched = 0;
+  for (const auto& partition : partitions.open_now()) {
+    if (partition->log->latched()) ++latched;
+    const Counted counted{partition->log->stats().log, partition->delivery->stats()};
+    const Totals& last = totals_[partition->opening];
+    Totals& now = open[partition->opening];
+    for (std::size_t i = 0; i < now.size(); ++i) {
+      now[i] = kCounters[i].value(counted);
+      if (now[i] <= last[i]) continue;
+      metrics::LabelValues labels = labels_of(partition->id);
+      if (kCounters[i].labels == By::topic) labels.pop_back();
+      registry_.counter(kCounters[i].name, labels).add(d(now[i] - last[i]));
+    }
+  }
+  registry_.gauge("narad_partitions_total").set(d(open.size()));
+  registry_.gauge("narad_open_partition_logs").set(d(open.size()));
+  registry_.gauge("narad_partitions_latched").set(d(latched));
+  totals_ = std::move(open);
+}
+
+void NodeMetrics::publish_gauges(const TopicPartition& id, const std::optional<Backlog>& backlog) {
+  static_assert(std::size(kGauges) == Gauges().size());
+  std::optional<Gauges> now;
+  if (backlog) {
+    now.emplace();
+    for (std::size_t i = 0; i < now->size(); ++i) (*now)[i] = kGauges[i].value(*backlog);
+  }
+  std::optional<Gauges>& last = partitions_[id];
+  if (now == last) return;
+  const metrics::LabelValues labels = labels_of(id);
+  for (std::size_t i = 0; i < std::size(kGauges); ++i) {
+    if (!now) {
+      registry_.remove(kGauges[i].name, labels);
+    } else if (!last || (*last)[i] != (*now)[i]) {
+      registry_.gauge(kGauges[i].name, labels).set((*now)[i]);
+    }
+  }
+  last = now;
+}
+
+void NodeMetrics::remove_departed(const metastore::State& state, const std::string& self) {
+  std::erase_if(partitions_, [&](const auto& item) {
+    const TopicPartition& id = item.first;
+    const Assignment* row = state.assignment(id.topic, id.partition);
+    if (row != nullptr && row->owner_node == self) return false;
+    registry_.remove_leading({"topic", "partition"}, {id.topic, to_string(id.partition)});
+    return true;
+  });
+  std::erase_if(topics_, [&](const auto& item) {
+    if (state.topics.contains(item.first)) return false;
+    registry_.remove_leading({"topic"}, {item.first});
+    return true;
+  });
+}
+
+}  // namespace narad::node

@@ -1,0 +1,1 @@
+narad_directory(DEPS internal/node pkg/sim)

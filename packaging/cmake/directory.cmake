@@ -1,0 +1,187 @@
+# narad_directory() declares the library, tests, fuzz targets and benchmarks of a source directory.
+# A subdirectory without a CMakeLists.txt only groups files: they belong to the same library.
+#
+#   foo.cpp        is part of the static library <path_with_underscores>
+#   foo_test.cpp   is part of the test program <library>_test. Each case is a CTest test, which runs
+#                  in the source root with NARAD_BUILD_DIR in its environment.
+#   foo_fuzz.cpp   is the libFuzzer target <path_with_underscores>_foo_fuzz (preset fuzz)
+#   foo_bench.cpp  is the program <path_with_underscores>_foo_bench, built by the target `benchmarks`
+#
+#   DEPS, TEST_DEPS     directories of this repository ("pkg/base"). They are exported to
+#                       link_graph.txt, against which internal/tidy checks every include.
+#   EXT, TEST_EXT       third-party libraries
+#   EXCLUDE             sources that the directory builds in some other way
+#   ALONE               sources to keep out of unity builds, because they have options of their own
+#   TEST_LABELS         unit (the default), sim or e2e
+#   EXTRA_TESTS         GoogleTest patterns of the cases that run in `./dev ci-extra` instead
+#   LONG_TESTS          the same for `./dev long`
+#   TEST_TIMEOUT        the time limit of each case, in seconds
+#   OPTIMISED_TESTS     compiles the tests with optimisation, for tests that need much CPU time
+include(GoogleTest)
+set_property(GLOBAL PROPERTY NARAD_GRAPH "")
+add_custom_target(benchmarks)
+
+function(narad_directory)
+  cmake_parse_arguments(D "OPTIMISED_TESTS" "TEST_TIMEOUT"
+    "DEPS;EXT;TEST_DEPS;TEST_EXT;EXCLUDE;ALONE;TEST_LABELS;EXTRA_TESTS;LONG_TESTS" ${ARGN})
+  file(RELATIVE_PATH dir ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  string(REPLACE "/" "_" name ${dir})
+  narad_find_sources(all groups)
+  list(REMOVE_ITEM all "" ${D_EXCLUDE})
+  foreach(kind test fuzz bench)
+    set(${kind}_sources ${all})
+    list(FILTER ${kind}_sources INCLUDE REGEX "_${kind}\\.cpp$")
+  endforeach()
+  set(sources ${all})
+  list(FILTER sources EXCLUDE REGEX "_(test|fuzz|bench)\\.cpp$")
+
+  set(includable ${D_DEPS} ${groups})
+  foreach(member ${dir} ${groups})
+    set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "${member}: ${includable} | ${D_TEST_DEPS}\n")
+    set(includable ${dir})
+  endforeach()
+  narad_link_names(links "${D_DEPS}" "${D_EXT}")
+  narad_link_names(test_links "${D_TEST_DEPS}" "${D_TEST_EXT}")
+
+  set(has_asio OFF)
+  get_property(with_asio GLOBAL PROPERTY NARAD_WITH_ASIO)
+  foreach(dep ${D_DEPS} ${D_EXT})
+    if(dep STREQUAL asio OR dep IN_LIST with_asio)
+      set(has_asio ON)
+    endif()
+  endforeach()
+  if(has_asio)
+    set_property(GLOBAL APPEND PROPERTY NARAD_WITH_ASIO ${dir})
+  endif()
+
+  if(sources)
+    list(REMOVE_ITEM sources "" ${D_ALONE})
+    narad_unity_sources(units ${name} ${sources})
+    add_library(${name} STATIC ${units} ${D_ALONE})
+    if(NARAD_QUICK AND has_asio AND dir MATCHES "^internal/")
+      narad_compile_as(${name} test)
+    else()
+      narad_compile_as(${name} library)
+    endif()
+    target_link_libraries(${name} PUBLIC ${links})
+  else()
+    add_library(${name} INTERFACE)
+    target_link_libraries(${name} INTERFACE ${links})
+  endif()
+  if(test_sources)
+    narad_add_tests()
+  endif()
+  foreach(source ${bench_sources})
+    narad_add_program(program ${source})
+    set_target_properties(${program} PROPERTIES EXCLUDE_FROM_ALL ON)
+    add_dependencies(benchmarks ${program})
+  endforeach()
+  if(NARAD_FUZZ)
+    foreach(source ${fuzz_sources})
+      narad_add_program(program ${source})
+      target_link_options(${program} PRIVATE -fsanitize=fuzzer)
+      get_filename_component(stem ${source} NAME_WE)
+      add_test(NAME fuzz/${program}
+        COMMAND ${CMAKE_SOURCE_DIR}/.ci/fuzz-one $<TARGET_FILE:${program}> ${CMAKE_SOURCE_DIR}/testdata/fuzz/${stem})
+      set_tests_properties(fuzz/${program} PROPERTIES LABELS fuzz TIMEOUT 1200)
+    endforeach()
+  endif()
+endfunction()
+
+# The following four functions are parts of narad_directory(), and read its variables.
+
+# Sets OUT_SOURCES to the C++ sources of the directory and its groups, and OUT_GROUPS to those groups.
+function(narad_find_sources out_sources out_groups)
+  file(GLOB found RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cpp */*.cpp)
+  set(sources)
+  set(groups)
+  foreach(source ${found})
+    get_filename_component(group ${source} DIRECTORY)
+    if(NOT group)
+      list(APPEND sources ${source})
+    elseif(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${group}/CMakeLists.txt)
+      list(APPEND sources ${source})
+      list(APPEND groups ${dir}/${group})
+    endif()
+  endforeach()
+  list(REMOVE_DUPLICATES groups)
+  set(${out_sources} ${sources} PARENT_SCOPE)
+  set(${out_groups} ${groups} PARENT_SCOPE)
+endfunction()
+
+# Sets OUT to the targets of the given directories and third-party libraries.
+function(narad_link_names out directories libraries)
+  list(TRANSFORM directories REPLACE "/" "_")
+  list(TRANSFORM libraries PREPEND ext_)
+  set(${out} ${directories} ${libraries} PARENT_SCOPE)
+endfunction()
+
+# Adds a program with one source, and sets OUT to its name. a/b/x.cpp is built as a/b/a_b_x.
+function(narad_add_program out source)
+  string(REGEX REPLACE "\\.cpp$" "" program ${dir}/${source})
+  get_filename_component(output ${CMAKE_BINARY_DIR}/${program} DIRECTORY)
+  string(REPLACE "/" "_" program ${program})
+  add_executable(${program} ${source})
+  set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${output})
+  narad_compile_as(${program} library)
+  target_link_libraries(${program} PRIVATE ${name} ${test_links})
+  set(${out} ${program} PARENT_SCOPE)
+endfunction()
+
+# Adds the directory's test program, and registers its cases with CTest.
+function(narad_add_tests)
+  narad_unity_sources(units ${name}_test ${test_sources})
+  add_executable(${name}_test ${units})
+  target_link_libraries(${name}_test PRIVATE ${name} ${test_links} ext_gtest)
+  if(D_OPTIMISED_TESTS)
+    narad_compile_as(${name}_test library)
+  else()
+    narad_compile_as(${name}_test test)
+  endif()
+  if(NOT D_TEST_TIMEOUT)
+    set(D_TEST_TIMEOUT 120)
+  endif()
+  if(NARAD_QUICK)
+    math(EXPR D_TEST_TIMEOUT "${D_TEST_TIMEOUT} * 5")
+  endif()
+  if(NOT D_TEST_LABELS)
+    set(D_TEST_LABELS unit)
+  endif()
+  list(JOIN D_EXTRA_TESTS ":" extra)
+  list(JOIN D_LONG_TESTS ":" long)
+  set(filter_extra "${extra}-${long}")
+  set(filter_long "${long}")
+  set(filter_${D_TEST_LABELS} "*-${extra}:${long}")
+  set(labels ${D_TEST_LABELS})
+  foreach(label extra long)
+    if(${label})
+      list(APPEND labels ${label})
+    endif()
+  endforeach()
+  foreach(label ${labels})
+    gtest_discover_tests(${name}_test TEST_PREFIX "${dir}/" DISCOVERY_MODE PRE_TEST
+      DISCOVERY_TIMEOUT 60 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} TEST_FILTER "${filter_${label}}"
+      PROPERTIES TIMEOUT ${D_TEST_TIMEOUT} LABELS ${label}
+        ENVIRONMENT NARAD_BUILD_DIR=${CMAKE_BINARY_DIR})
+  endforeach()
+endfunction()
+
+# narad_embed(TARGET FILE NAMESPACE FUNCTION)
+# Adds `std::string_view NAMESPACE::FUNCTION()` to TARGET. The function returns the bytes of FILE.
+function(narad_embed target file namespace function)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  file(READ ${file} bytes HEX)
+  string(REGEX REPLACE "(..)" "\\\\x\\1" bytes "${bytes}")
+  file(CONFIGURE OUTPUT ${function}.cpp @ONLY CONTENT [[
+#include <string_view>
+namespace @namespace@ {
+std::string_view @function@() {
+  static constexpr char kBytes[] = "@bytes@";
+  return {kBytes, sizeof(kBytes) - 1};
+}
+}
+]])
+  # A library of its own, because TARGET's sources must wait for the precompiled header.
+  add_library(${target}_${function} STATIC ${CMAKE_CURRENT_BINARY_DIR}/${function}.cpp)
+  target_link_libraries(${target} PRIVATE ${target}_${function})
+endfunction()
