@@ -7,17 +7,10 @@ import {badge, disclosure, empty, facts, muted, note, searchBox, section, showFi
 
 /** @type {Record<string, Tone>} */
 const TONES = {moved: 'good', given: 'good', promoted: 'warn', reset: 'bad'};
-/** @type {Record<string, string>} The page's words for the API's outcomes, where they differ. */
-const OUTCOME_WORDS = {cleared: 'aborted', given: 'moved empty', promoted: 'force-promoted', topic_deleted: 'topic deleted'};
 
 let filter = '';
 /** @type {Set<number>} The ids of the moves whose details are shown. */
 const opened = new Set();
-
-/** @param {EndedMove} move */
-function outcome(move) {
-  return OUTCOME_WORDS[move.outcome] || move.outcome;
-}
 
 /** @param {EndedMove} move */
 function why(move) {
@@ -60,7 +53,7 @@ const COLUMNS = [
     cell: move => disclosure(partitionName(move), opened.has(move.id), () => opened.delete(move.id) || opened.add(move.id)),
   },
   {title: 'Route', cell: route},
-  {title: 'Outcome', cell: move => badge(TONES[move.outcome] || 'plain', outcome(move))},
+  {title: 'Outcome', cell: move => badge(TONES[move.outcome] || 'plain', move.outcome)},
   {title: 'Why', class: 'wide', cell: why},
   {title: 'Copied', class: 'number', cell: move => (move.receipt ? bytes(move.receipt.bytes) : muted('–'))},
   {title: 'Took', class: 'number', cell: move => (move.took_ms === undefined ? muted('–') : millis(move.took_ms))},
@@ -76,7 +69,7 @@ export function historySection({sources}) {
   });
   return section({id: 'history', title: 'History', what: 'the history', source: sources.history, tools}, ({history}) => {
     if (history.length === 0) return empty('No move has ended yet.');
-    const rows = history.filter(m => `${partitionName(m)} ${route(m)} ${outcome(m)} ${why(m)}`.toLowerCase().includes(filter));
+    const rows = history.filter(m => `${partitionName(m)} ${route(m)} ${m.outcome} ${why(m)}`.toLowerCase().includes(filter));
     return [
       rows.length === 0
         ? empty('No move matches the filter.')
