@@ -291,8 +291,8 @@ void Plan::decide(Slot& slot, Nanos now, const Routing& routing, Actions& action
   // There is no owner to send to. Record since when, for the grace period and for trouble().
   if (!slot.failing) start_failing(slot, now, route.assignment_index, now);
   const Nanos graced = slot.failing->since + options_.grace;
-  if (route.owner == OwnerState::unassigned && now >= graced &&
-      reroute(slot, route, now, routing, actions)) {
+  if (route.owner == OwnerState::unassigned &&
+      reroute_after_grace(slot, route, now, routing, actions)) {
     return;
   }
   set_timer(slot, now < graced ? std::min(now + options_.retry, graced) : now + options_.retry);
@@ -305,8 +305,7 @@ void Plan::decide_alive(Slot& slot, const Route& route, Nanos now, const Routing
     // A failing destination is probed with one record, so the rest can still be rerouted if the
     // call hangs. Probes are limited so that they never use up the capacity that other homes need.
     if (failed && probes_ >= std::max<std::size_t>(options_.in_flight_max / 4, 1)) {
-      const bool graced = now >= slot.failing->since + options_.grace;
-      if (graced && reroute(slot, route, now, routing, actions)) return;
+      if (reroute_after_grace(slot, route, now, routing, actions)) return;
       set_timer(slot, now + options_.retry);
     } else if (slot.lane != 0) {
       slot.lane_waiters.insert(slot.id);
@@ -318,7 +317,7 @@ void Plan::decide_alive(Slot& slot, const Route& route, Nanos now, const Routing
     return;
   }
   const Nanos graced = slot.failing->since + options_.grace;
-  if (now >= graced && reroute(slot, route, now, routing, actions)) return;
+  if (reroute_after_grace(slot, route, now, routing, actions)) return;
   const Nanos next_try = slot.failing->next_try;
   set_timer(slot, now < graced ? std::min(next_try, graced) : next_try);
 }
@@ -330,42 +329,6 @@ void Plan::decide_gone(Slot& slot, Nanos now, Actions& actions) {
     actions.confirms.push_back({slot.key.topic, slot.key.incarnation});
   }
   set_timer(slot, now + options_.retry);
-}
-
-// Reroutes to the next sibling, in circular order, whose owner is alive and not waiting for a
-// retry, preferring one with a free lane. Returns true if a batch was sent or the home now waits
-// for a lane, capacity or a read; false if there is no such sibling.
-bool Plan::reroute(Slot& home, const Route& route, Nanos now, const Routing& routing,
-                   Actions& actions) {
-  std::uint64_t busy = 0;
-  Share* crowded = nullptr;  // a full share that is likely to have capacity soon
-  for (std::uint32_t i = 1; i < route.partitions; ++i) {
-    const PartitionId partition((home.key.partition.value() + i) % route.partitions);
-    if (partition == home.key.partition) continue;
-    const Route other =
-        routing.route(TopicPartition{home.key.topic, partition}, home.key.incarnation);
-    if (!other.topic_known || other.owner != OwnerState::alive) continue;
-    if (Share& share = shares_[other.node]; !has_capacity(share)) {
-      if (now - share.last_progress < options_.slow_after) crowded = &share;
-      continue;
-    }
-    Slot& to = slot_of(KeyView{home.key.topic, home.key.incarnation, partition});
-    const bool failed = to.failing && to.failing->tried == other.assignment_index;
-    if (failed && now < to.failing->next_try) continue;
-    if (to.lane != 0) {
-      if (busy == 0) busy = to.id;
-      continue;
-    }
-    if (!wait_for_message(home)) send(home, to, other, failed, now, actions);
-    if (to.lane == 0) remove_if_idle(to, now);
-    return true;
-  }
-  if (busy != 0) {
-    slots_.at(busy).lane_waiters.insert(home.id);
-  } else if (crowded != nullptr) {
-    wait_for_capacity(home, *crowded);
-  }
-  return busy != 0 || crowded != nullptr;
 }
 
 // Returns true, and requests the read, if the first message must be read again before sending.

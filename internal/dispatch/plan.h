@@ -328,7 +328,6 @@ class Plan {
   void decide_alive(Slot& slot, const Route& route, Nanos now, const Routing& routing,
                     Actions& actions);
   void decide_gone(Slot& slot, Nanos now, Actions& actions);
-  bool reroute(Slot& home, const Route& route, Nanos now, const Routing& routing, Actions& actions);
   void send(Slot& home, Slot& to, const Route& route, bool probe, Nanos now, Actions& actions);
   std::vector<Entry> take_batch(Slot& home, std::size_t records_max);
   bool wait_for_message(Slot& slot);
@@ -341,6 +340,11 @@ class Plan {
   void remove_if_idle(Slot& slot, Nanos now);
   void check_slot(const Slot& slot) const;
   void check_batches() const;
+
+  // Defined in rerouting.cpp.
+  bool reroute(Slot& home, const Route& route, Nanos now, const Routing& routing, Actions& actions);
+  bool reroute_after_grace(Slot& home, const Route& route, Nanos now, const Routing& routing,
+                           Actions& actions);
 
   // Limits and timing. Never changes.
   PlanOptions options_;
