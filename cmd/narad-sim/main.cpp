@@ -139,8 +139,7 @@ Arguments parse(int argc, char** argv) {
       }
     } else if (word == "--defects") {
       for (const auto& info : simtest::all_defects()) {
-        if (a.scenario == simtest::kMovesScenario && (!info.of_moves || info.of_walk)) continue;
-        if (a.scenario == simtest::kWalkScenario && !info.of_walk) continue;
+        if (a.scenario == simtest::kMovesScenario && !info.of_moves) continue;
         const bool has_own_checks = a.scenario == simtest::kRecoveryScenario ||
                                     a.scenario == simtest::kFanoutScenario ||
                                     a.scenario == simtest::kRetriesScenario;

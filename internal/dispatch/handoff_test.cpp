@@ -1,7 +1,8 @@
 // A property test of exactly-once dispatch: a WAL, a dispatcher and partitions with origin tables,
 // under random loss, delay, reordering, refusals, node deaths, crashes and topic deletions. Every
 // record acknowledged with 202 must reach the logs at least once, and exactly once unless it was
-// rerouted. The same test must then catch each injected defect.
+// rerouted. The same test must catch each bug planted in the model of the WAL, and the mutants of
+// Plan in testdata/mutants/hand-off.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -25,7 +26,7 @@ struct Faults {
   bool write_errors = true;
   bool deletes = true;
 };
-// Planted in the WAL's part of the model; those of the plan are PlanDefects.
+// Bugs planted in the model of the WAL.
 struct WalDefects {
   bool answer_before_sync = false;
   bool dispatch_before_sync = false;
@@ -69,7 +70,7 @@ struct Topic {
 
 class World final : public Routing {
  public:
-  World(std::uint64_t seed, Faults faults, PlanDefects plan_defects, WalDefects wal_defects)
+  World(std::uint64_t seed, Faults faults, WalDefects wal_defects)
       : rng_(seed), faults_(faults), wal_defects_(wal_defects) {
     options_.batch_records_max = rng_.range(1, 6);
     options_.batch_bytes_max = rng_.range(40, 400);
@@ -80,7 +81,6 @@ class World final : public Routing {
     options_.retry = rng_.below(2) == 0 ? 1s : 100ms;
     options_.retry_max = 3s;
     options_.grace = std::chrono::milliseconds(rng_.below(3000));
-    options_.defects = plan_defects;
     for (std::uint64_t t = rng_.range(1, 3); t > 0; --t) {
       Topic topic{cat("t", t), Incarnation(100 + t), {}};
       topic.partitions.resize(1 + rng_.range(0, 8) % 5);
@@ -272,10 +272,7 @@ class World final : public Routing {
   }
 
   void check() const {
-    const PlanDefects& d = options_.defects;
-    const bool planted = d.ignore_home_order || d.forget_dispatched_ahead ||
-                         d.checkpoint_past_undispatched || d.mix_origins ||
-                         wal_defects_.dispatch_before_sync || wal_defects_.compact_too_much;
+    const bool planted = wal_defects_.dispatch_before_sync || wal_defects_.compact_too_much;
     if (!planted) plan_->check_invariants();
   }
 
@@ -466,9 +463,9 @@ class World final : public Routing {
 
 constexpr std::uint64_t kSteps = 600;
 
-std::string first_violation(std::uint64_t seeds, Faults faults, PlanDefects plan, WalDefects wal) {
+std::string first_violation(std::uint64_t seeds, Faults faults, WalDefects wal) {
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
-    std::string violation = World(seed, faults, plan, wal).run(kSteps);
+    std::string violation = World(seed, faults, wal).run(kSteps);
     if (!violation.empty()) return cat("seed ", seed, ": ", violation);
   }
   return {};
@@ -477,7 +474,7 @@ std::string first_violation(std::uint64_t seeds, Faults faults, PlanDefects plan
 TEST(Handoff_AnyFaults, EveryRecord_AtLeastOnceAndOnceUnlessRerouted) {
   Reach all;
   for (std::uint64_t seed = 1; seed <= 250; ++seed) {
-    World world(seed, Faults{}, {}, {});
+    World world(seed, Faults{}, {});
     ASSERT_EQ(world.run(kSteps), "") << "seed " << seed;
     const Reach& r = world.reach;
     all.accepted += r.accepted;
@@ -511,57 +508,30 @@ TEST(Handoff_NothingLostAndNoCrash, EveryRecord_ExactlyOnceEvenRerouted) {
   faults.crashes = false;
   std::uint64_t rerouted = 0;
   for (std::uint64_t seed = 1; seed <= 150; ++seed) {
-    World world(seed, faults, {}, {});
+    World world(seed, faults, {});
     ASSERT_EQ(world.run(kSteps), "") << "seed " << seed;
     rerouted += world.reach.rerouted;
   }
   EXPECT_GT(rerouted, 300u);
 }
 
-TEST(Handoff_NoHomeSettlingPlanted, Run_IsCaught) {
-  PlanDefects defects;
-  defects.ignore_home_order = true;
-  EXPECT_THAT(first_violation(3000, Faults{}, defects, {}), testing::HasSubstr("is lost"));
-}
-
-TEST(Handoff_SkipSetLostPlanted, Run_IsCaught) {
-  PlanDefects defects;
-  defects.forget_dispatched_ahead = true;
-  Faults faults;
-  faults.loss = false;
-  faults.crashes = false;
-  EXPECT_THAT(first_violation(500, faults, defects, {}), testing::HasSubstr("times"));
-}
-
-TEST(Handoff_CheckpointPastUnsettledPlanted, Run_IsCaught) {
-  PlanDefects defects;
-  defects.checkpoint_past_undispatched = true;
-  EXPECT_THAT(first_violation(500, Faults{}, defects, {}), testing::HasSubstr("is lost"));
-}
-
-TEST(Handoff_MixedOriginsPlanted, Run_IsCaught) {
-  PlanDefects defects;
-  defects.mix_origins = true;
-  EXPECT_THAT(first_violation(500, Faults{}, defects, {}), testing::HasSubstr("record "));
-}
-
 TEST(Handoff_DispatchedBeforeSyncedPlanted, Run_IsCaught) {
   WalDefects defects;
   defects.dispatch_before_sync = true;
-  EXPECT_THAT(first_violation(500, Faults{}, {}, defects), testing::HasSubstr("record "));
+  EXPECT_THAT(first_violation(500, Faults{}, defects), testing::HasSubstr("record "));
 }
 
 TEST(Handoff_CompactedTooMuchPlanted, Run_IsCaught) {
   WalDefects defects;
   defects.compact_too_much = true;
-  EXPECT_THAT(first_violation(500, Faults{}, {}, defects),
+  EXPECT_THAT(first_violation(500, Faults{}, defects),
               testing::AnyOf(testing::HasSubstr("is lost"), testing::HasSubstr("stuck")));
 }
 
 TEST(Handoff_AnsweredBeforeSyncPlanted, Run_IsCaught) {
   WalDefects defects;
   defects.answer_before_sync = true;
-  EXPECT_THAT(first_violation(500, Faults{}, {}, defects), testing::HasSubstr("is lost"));
+  EXPECT_THAT(first_violation(500, Faults{}, defects), testing::HasSubstr("is lost"));
 }
 
 }  // namespace

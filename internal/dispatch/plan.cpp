@@ -272,7 +272,7 @@ void Plan::on_routing_changed() {
 }
 
 void Plan::decide(Slot& slot, Nanos now, const Routing& routing, Actions& actions) {
-  if (!slot.has_records() || (slot.out != 0 && !options_.defects.ignore_home_order)) {
+  if (!slot.has_records() || slot.out != 0) {
     remove_if_idle(slot, now);
     return;
   }
@@ -348,7 +348,7 @@ std::vector<Plan::Entry> Plan::take_batch(Slot& home, std::size_t records_max) {
     Entry& entry = home.queue.front();
     if (!entries.empty()) {
       if (bytes + entry.bytes > options_.batch_bytes_max) break;
-      if (entry.origin != entries.front().origin && !options_.defects.mix_origins) break;
+      if (entry.origin != entries.front().origin) break;
     }
     bytes += entry.bytes;
     entries.push_back(std::move(entry));
@@ -362,7 +362,7 @@ std::vector<Plan::Entry> Plan::take_batch(Slot& home, std::size_t records_max) {
 
 void Plan::send(Slot& home, Slot& to, const Route& route, bool probe, Nanos now, Actions& actions) {
   NARAD_ASSERT(to.lane == 0);
-  NARAD_ASSERT(home.out == 0 || options_.defects.ignore_home_order);
+  NARAD_ASSERT(home.out == 0);
   std::vector<Entry> entries = take_batch(home, probe ? 1 : options_.batch_records_max);
   Send out;
   out.id = ++last_batch_;
@@ -387,9 +387,6 @@ void Plan::send(Slot& home, Slot& to, const Route& route, bool probe, Nanos now,
   in_flight_.emplace(out.id, Batch{home.id, to.id, now, route.assignment_index, probe, &share,
                                    bytes, std::move(entries)});
   actions.sends.push_back(std::move(out));
-  if (options_.defects.ignore_home_order && &home != &to && !home.queue.empty()) {
-    make_ready(home);
-  }
 }
 
 // ---- results --------------------------------------------------------------------------------
@@ -469,17 +466,12 @@ void Plan::discard(Slot& slot) {
 }
 
 void Plan::mark_dispatched(Slot& home, std::vector<Entry> entries) {
-  if (options_.defects.forget_dispatched_ahead && checkpoint() < entries.front().sequence) {
-    put_back(home, std::move(entries));
-    return;
-  }
   for (const Entry& entry : entries) {
     home.bytes -= entry.bytes;
     stats_.loaded_bytes -= entry.bytes;
   }
   loaded_records_ -= entries.size();
   stats_.undispatched -= entries.size();
-  highest_dispatched_ = std::max(highest_dispatched_, entries.back().sequence);
   home.waiting_since.reset();
 }
 
@@ -534,12 +526,7 @@ void Plan::remove_if_idle(Slot& slot, Nanos now) {
 
 // ---- queries --------------------------------------------------------------------------------
 
-Sequence Plan::checkpoint() const {
-  const Sequence lowest = pins_.empty() ? next_ : *pins_.begin();
-  if (options_.defects.checkpoint_past_undispatched)
-    return std::max(lowest, highest_dispatched_.next());
-  return lowest;
-}
+Sequence Plan::checkpoint() const { return pins_.empty() ? next_ : *pins_.begin(); }
 
 Backlog Plan::backlog(Nanos now) const {
   Backlog out;

@@ -50,14 +50,6 @@ namespace narad::dispatch {
 using Nanos = std::chrono::nanoseconds;
 using BatchId = std::uint64_t;
 
-// Bugs that tests inject to prove that they would detect them. Never set outside tests.
-struct PlanDefects {
-  bool ignore_home_order = false;             // send home while a rerouted batch is in flight
-  bool forget_dispatched_ahead = false;       // resend records dispatched above the checkpoint
-  bool checkpoint_past_undispatched = false;  // the checkpoint follows the highest dispatched one
-  bool mix_origins = false;                   // a batch takes records of any origin
-};
-
 struct PlanOptions {
   std::size_t batch_records_max = 16384;
   std::uint64_t batch_bytes_max = 4u << 20;   // one frame of the partition log, raw
@@ -83,7 +75,6 @@ struct PlanOptions {
   // rest_records_max waiting records does not rest.
   Nanos rest_max = std::chrono::milliseconds(50);
   std::size_t rest_records_max = 64;
-  PlanDefects defects;
 };
 
 struct Send {
@@ -244,8 +235,7 @@ class Plan {
     // When this home first tried to send since it last dispatched a record. Reset by every
     // dispatch. Decides whether the home is slow or stalled.
     std::optional<Nanos> waiting_since;
-    // The number of batches of this home's records in flight, to itself or a sibling. At most 1,
-    // unless a test injects a defect.
+    // The number of batches of this home's records in flight, to itself or a sibling. At most 1.
     std::size_t out = 0;
     // The batch in flight to this partition, from any home, or 0. If not 0, it is in in_flight_.
     BatchId lane = 0;
@@ -397,8 +387,6 @@ class Plan {
   // The number of batches in in_flight_ with `probe` set. A home does not probe its own partition
   // while this is a quarter of PlanOptions::in_flight_max or more.
   std::size_t probes_ = 0;
-  // The highest sequence committed so far. Used only by PlanDefects::checkpoint_past_undispatched.
-  Sequence highest_dispatched_{0};
   // The topic incarnations with an outstanding ConfirmGone, so that each has at most one.
   std::set<std::pair<std::string, Incarnation>> confirming_;
   // The running counters. `undispatched` is loaded_records_ plus every Slot::unread, and

@@ -56,8 +56,7 @@ MoveParts::MoveParts(Env& env, const Config& config, const datadir::DataDir& dat
       runner_metastore_(wrapped(hooks_.runner_metastore, metastore)),
       parts_(std::make_unique<Parts>()),
       tasks_(env) {
-  moves::SourceTiming timing = moves::host::source_timing(config);
-  timing.move_lease = hooks_.move_lease.value_or(timing.move_lease);
+  const moves::SourceTiming timing = moves::host::source_timing(config);
   source_ = std::make_unique<moves::Source>(
       env, node_id_, source_metastore_ ? *source_metastore_ : metastore, plane != nullptr,
       [this] { return lease_proof(); }, timing);
@@ -108,8 +107,7 @@ void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool(
                                                               metastore_);
   p.stale_copies = std::make_unique<moves::host::StaleCopies>(env_, node_id_, data_, partitions,
                                                               metastore_, std::move(clock_trusted));
-  moves::RunnerTiming timing = moves::host::runner_timing(config_);
-  timing.plant_believes_less = hooks_.believes_less;
+  const moves::RunnerTiming timing = moves::host::runner_timing(config_);
   p.runner = std::make_unique<moves::Runner>(env_, node_id_,
                                              runner_metastore_ ? *runner_metastore_ : metastore_,
                                              *owners, *p.leader, *p.place, timing);

@@ -55,7 +55,6 @@ App::App(Env& env, World& world, int index)
               options.log = world.knobs_.log;
               options.ingress = world.knobs_.ingress;
               options.dispatch = world.knobs_.dispatch;
-              options.dispatch.plan.defects = plan_defects(world.defect_);
               options.moves = move_hooks(world.defect_);
               options.fanout = world.fanout_hooks_of(index);
               options.wrap_dead_letter_target =

@@ -132,7 +132,6 @@ const std::vector<DefectInfo>& all_defects() {
       {Defect::replaced_before_sync, "replaced_before_sync"},
       {Defect::ack_journal_ignored, "ack_journal_ignored"},
       {Defect::failed_sync_ignored, "failed_sync_ignored"},
-      {Defect::checkpoint_too_high, "checkpoint_too_high"},
       {Defect::double_append, "double_append"},
       {Defect::failure_taken_for_success, "failure_taken_for_success"},
       {Defect::batch_cut_short, "batch_cut_short"},
@@ -140,36 +139,30 @@ const std::vector<DefectInfo>& all_defects() {
       {Defect::flip_without_move_id, "flip_without_move_id", true},
       {Defect::promote_without_mark, "promote_without_mark", true},
       {Defect::thaw_without_void, "thaw_without_void", true},
-      {Defect::no_move_lease, "no_move_lease", true},
       {Defect::no_check_after_sync, "no_check_after_sync", true},
       {Defect::displaced_copy_deleted, "displaced_copy_deleted", true},
       {Defect::staged_not_synced, "staged_not_synced", true},
-      {Defect::believes_less, "believes_less", true, true},
-      {Defect::crash_damages_log, "crash_damages_log", false, false,
-       "fsck reports segment_corrupt on n"},
-      {Defect::fsck_skips_payloads, "fsck_skips_payloads", false, false,
-       "fsck does not report the rot"},
-      {Defect::log_vanishes, "log_vanishes", false, false, "on the cluster after the salvage"},
-      {Defect::removed_without_salvage, "removed_without_salvage", false, false,
+      {Defect::crash_damages_log, "crash_damages_log", false, "fsck reports segment_corrupt on n"},
+      {Defect::fsck_skips_payloads, "fsck_skips_payloads", false, "fsck does not report the rot"},
+      {Defect::log_vanishes, "log_vanishes", false, "on the cluster after the salvage"},
+      {Defect::removed_without_salvage, "removed_without_salvage", false,
        "was accepted and is lost"},
-      {Defect::former_member_deletes, "former_member_deletes", false, false, "has deleted records"},
-      {Defect::disk_rolled_back, "disk_rolled_back", false, false, "says that it has lost data"},
-      {Defect::copy_left_out, "copy_left_out", false, false, "was never copied", "fanout"},
-      {Defect::cursor_starts_late, "cursor_starts_late", false, false, "was never copied",
+      {Defect::former_member_deletes, "former_member_deletes", false, "has deleted records"},
+      {Defect::disk_rolled_back, "disk_rolled_back", false, "says that it has lost data"},
+      {Defect::copy_left_out, "copy_left_out", false, "was never copied", "fanout"},
+      {Defect::cursor_starts_late, "cursor_starts_late", false, "was never copied", "fanout"},
+      {Defect::cursor_starts_at_zero, "cursor_starts_at_zero", false, "from before the attach",
        "fanout"},
-      {Defect::cursor_starts_at_zero, "cursor_starts_at_zero", false, false,
-       "from before the attach", "fanout"},
-      {Defect::copies_reversed, "copies_reversed", false, false, "overtook", "fanout"},
-      {Defect::copies_diverted, "copies_diverted", false, false, "the wrong partition", "fanout"},
-      {Defect::delay_cut_short, "delay_cut_short", false, false, "ms early", "fanout"},
-      {Defect::drops_not_counted, "drops_not_counted", false, false,
-       "without being copied or counted", "fanout"},
-      {Defect::dead_letter_left_out, "dead_letter_left_out", false, false,
+      {Defect::copies_reversed, "copies_reversed", false, "overtook", "fanout"},
+      {Defect::copies_diverted, "copies_diverted", false, "the wrong partition", "fanout"},
+      {Defect::delay_cut_short, "delay_cut_short", false, "ms early", "fanout"},
+      {Defect::drops_not_counted, "drops_not_counted", false, "without being copied or counted",
+       "fanout"},
+      {Defect::dead_letter_left_out, "dead_letter_left_out", false,
        "neither acked nor dead-lettered", "retries"},
-      {Defect::dead_letter_acked_unsent, "dead_letter_acked_unsent", false, false,
+      {Defect::dead_letter_acked_unsent, "dead_letter_acked_unsent", false,
        "neither acked nor dead-lettered", "retries"},
-      {Defect::dead_letter_key_lost, "dead_letter_key_lost", false, false, "has another key",
-       "retries"},
+      {Defect::dead_letter_key_lost, "dead_letter_key_lost", false, "has another key", "retries"},
   };
   return all;
 }
@@ -182,12 +175,6 @@ bool runs_fsck(Defect defect) {
 
 std::unique_ptr<FileSystem> plant(Defect defect, FileSystem& inner) {
   return std::make_unique<DefectiveFs>(defect, inner);
-}
-
-dispatch::PlanDefects plan_defects(Defect defect) {
-  dispatch::PlanDefects defects;
-  defects.checkpoint_past_undispatched = defect == Defect::checkpoint_too_high;
-  return defects;
 }
 
 std::unique_ptr<dispatch::CommitTarget> plant(Defect defect, dispatch::CommitTarget& inner) {

@@ -1,15 +1,13 @@
 #pragma once
 // Planted bugs, which show that the simulation can detect real ones. Each imitates a release that
-// forgot a step, by wrapping the file system or the dispatch target, or through dispatcher options
-// and move hooks. The simulation must find every one (world_test.cpp); none exists in the product.
-// Rarer dispatch bugs (feeding the home partition while a rerouted batch is in flight, a lost skip
-// set, mixed origins) are planted and found in internal/dispatch.
+// forgot a step, by wrapping an interface: the file system, a commit target, the metastore or the
+// commit gate. The simulation must find every one (world_test.cpp and .ci/move-bugs). None exists
+// in the product. A bug that needs a change to the product's code is a patch in testdata/mutants.
 #include <cstdint>
 #include <memory>
 #include <string_view>
 #include <vector>
 
-#include "internal/dispatch/plan.h"
 #include "internal/dispatch/target.h"
 #include "internal/fanout/hooks.h"
 #include "internal/moves/host/move_hooks.h"
@@ -29,7 +27,6 @@ enum class Defect : std::uint8_t {
   ack_journal_ignored,     // the most recent acks are not read back at open
   failed_sync_ignored,     // a failed sync is treated as a success
   // Dispatch:
-  checkpoint_too_high,        // the checkpoint passes undispatched records
   double_append,              // the owner does not recognise a repeated batch
   failure_taken_for_success,  // a failed commit counts as dispatched
   batch_cut_short,            // the last record of a batch is dropped but counts as dispatched
@@ -38,11 +35,9 @@ enum class Defect : std::uint8_t {
   flip_without_move_id,    // a flip applies to whichever move is in progress
   promote_without_mark,    // an owner is replaced although it has come back
   thaw_without_void,       // an expired freeze ends without a Raft entry
-  no_move_lease,           // an owner cut off from the leader keeps committing
   no_check_after_sync,     // the gate is not checked again before the HWM advances
   displaced_copy_deleted,  // a copy is deleted instead of quarantined
   staged_not_synced,       // staging.json records unsynced data as synced
-  believes_less,           // a source that restarted with fewer records is copied as it is
   // Violations of the checks on fsck, salvage and recovery:
   crash_damages_log,        // a crash changes a committed byte
   fsck_skips_payloads,      // fsck verifies only headers
@@ -68,7 +63,6 @@ struct DefectInfo {
   Defect defect;
   std::string_view name;
   bool of_moves = false;  // only runs with moves expose it
-  bool of_walk = false;   // only the faults of a walk expose it
   // Set for a defect that tests one check: a part of its violation.
   std::string_view violation = {};
   std::string_view scenario = "recovery";  // in which that check runs
@@ -79,7 +73,6 @@ bool runs_fsck(Defect defect);
 
 // Returns a file system that wraps `inner` and has the defect. `inner` must outlive it.
 std::unique_ptr<FileSystem> plant(Defect defect, FileSystem& inner);
-dispatch::PlanDefects plan_defects(Defect defect);
 // Returns the move hooks that plant the defect (defects_moves.cpp).
 moves::host::MoveHooks move_hooks(Defect defect);
 // Returns the fan-out hooks that plant the defect (defects_fanout.cpp).

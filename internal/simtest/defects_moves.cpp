@@ -164,9 +164,7 @@ moves::host::MoveHooks move_hooks(Defect defect) {
   if (defect == Defect::flip_without_epoch) hooks.runner_metastore = wrap<FlipWithoutEpoch>();
   if (defect == Defect::flip_without_move_id) hooks.runner_metastore = wrap<FlipWithoutMoveId>();
   if (defect == Defect::promote_without_mark) hooks.runner_metastore = wrap<PromoteWithoutMark>();
-  hooks.believes_less = defect == Defect::believes_less;
   if (defect == Defect::thaw_without_void) hooks.source_metastore = wrap<ThawWithoutVoid>();
-  if (defect == Defect::no_move_lease) hooks.move_lease = std::chrono::hours(1);
   if (defect == Defect::no_check_after_sync) {
     hooks.gate = [](std::shared_ptr<CommitGate> inner) -> std::shared_ptr<CommitGate> {
       return std::make_shared<GateWithoutSecondLook>(std::move(inner));

@@ -261,11 +261,10 @@ Result<void> Staging::revert_hwm() {
   return sync();
 }
 
-Result<void> Staging::accept(wire::Listing listing, UnixMillis arrived_at, Recorded recorded,
-                             bool plant_believes_less) {
+Result<void> Staging::accept(wire::Listing listing, UnixMillis arrived_at, Recorded recorded) {
   const TakenListing* before = reached_source() ? &newest() : nullptr;
   const std::string why = went_back(before, record_.highest_hwm, listing);
-  if (!why.empty() && !plant_believes_less) return Error(Errc::conflict, why);
+  if (!why.empty()) return Error(Errc::conflict, why);
 
   if (listing.log != log_) {
     for (auto& [base, segment] : segments_) {

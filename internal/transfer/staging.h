@@ -136,7 +136,7 @@ class Staging {
   // truncates those that are longer than listed, and creates a file for each empty one. Returns
   // `conflict` with the reason, and changes nothing, if it is not of the staged log.
   Result<void> accept(wire::Listing listing, UnixMillis arrived_at,
-                      Recorded recorded = Recorded::now, bool plant_believes_less = false);
+                      Recorded recorded = Recorded::now);
 
   // Returns the listed bytes that are not staged, in order, as one range per segment.
   std::vector<SegmentRange> missing() const;

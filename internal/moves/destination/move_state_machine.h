@@ -82,9 +82,6 @@ struct RunnerTiming {
   // the phase named `hold_phase`. 0: never.
   Nanos hold{0};
   std::string hold_phase;
-  // A bug that the simulation plants to check that it is detected: accept the listing of a source
-  // that has lost data. Never set outside the simulation.
-  bool plant_believes_less = false;
 };
 
 // Identifies one move and its two ends.

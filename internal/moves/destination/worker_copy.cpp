@@ -291,9 +291,8 @@ Task<void> Worker::pass(Step step) {
   const UnixMillis arrived = env_.clock.wall_millis();
   const auto recorded =
       machine_.draining() ? Staging::Recorded::with_the_copy : Staging::Recorded::now;
-  auto take = [listing = std::move(listing.value()), arrived, recorded,
-               believe = context_.timing.plant_believes_less](Staging& staging) mutable {
-    return staging.accept(std::move(listing), arrived, recorded, believe);
+  auto take = [listing = std::move(listing.value()), arrived, recorded](Staging& staging) mutable {
+    return staging.accept(std::move(listing), arrived, recorded);
   };
   auto accepted = co_await job("take listing", std::move(take));
   if (!accepted && accepted.error().code() == Errc::conflict) {

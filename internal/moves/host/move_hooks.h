@@ -3,11 +3,9 @@
 // (internal/simtest/defects.h). All hooks are empty in production.
 #include <functional>
 #include <memory>
-#include <optional>
 
 #include "internal/metastore/metastore.h"
 #include "internal/partition/partition.h"
-#include "pkg/base/text.h"
 
 namespace narad::moves::host {
 
@@ -17,8 +15,6 @@ struct MoveHooks {
   WrapMetastore source_metastore;  // as the owner's side sees it
   WrapMetastore runner_metastore;  // as the destination's side sees it
   std::function<std::shared_ptr<CommitGate>(std::shared_ptr<CommitGate> inner)> gate;
-  std::optional<Nanos> move_lease;  // overrides the length derived from the configuration
-  bool believes_less = false;       // accept the listing of a source that has lost data
 };
 
 }  // namespace narad::moves::host
