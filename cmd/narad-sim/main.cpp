@@ -74,7 +74,7 @@ struct Arguments {
                "       narad-sim --seeds N [--from N] [--defect NAME]\n"
                "       narad-sim --seed-list FILE\n"
                "       narad-sim --seconds N [--from N] [--mark NAME]\n"
-               "       narad-sim --scenario walk --every K [--start S] [--seed N] [--deed NAME]\n"
+               "       narad-sim --scenario walk --every K [--start S] [--seed N] [--fault NAME]\n"
                "       narad-sim --defects\n",
                why.c_str(), names.c_str());
   std::exit(2);
@@ -103,13 +103,13 @@ Arguments parse(int argc, char** argv) {
       a.from = number();
     } else if (word == "--every") {
       a.every = number();
-    } else if (word == "--deed") {
+    } else if (word == "--fault") {
       const std::string name = value();
       for (auto d = simtest::WalkFault::none; d <= simtest::WalkFault::abort;
            d = static_cast<simtest::WalkFault>(static_cast<int>(d) + 1)) {
         if (simtest::to_string(d) == name) a.fault = d;
       }
-      if (!a.fault) usage(cat("no deed is called \"", name, "\""));
+      if (!a.fault) usage(cat("no fault is called \"", name, "\""));
     } else if (word == "--start") {
       a.start = number();
     } else if (word == "--plan") {
@@ -206,7 +206,8 @@ int run_single(const Arguments& a) {
   std::printf("%s\n",
               cat("sent ", c.sent, ", accepted ", c.accepted, ", refused ", c.refused, ", unknown ",
                   c.unknown, ", delivered ", c.delivered, " (again ", c.redelivered, "), acked ",
-                  c.acked, ", topics deleted ", c.topics_deleted, ", events ", r.outcome.events)
+                  c.acked, ", topics deleted ", c.topics_deleted, ", events ", r.outcome.events,
+                  ", trace hash ", r.outcome.trace)
                   .c_str());
   if (r.outcome.violation.empty()) return 0;
   std::printf("BROKEN: %s\n", r.outcome.violation.c_str());

@@ -97,7 +97,7 @@ Task<void> App::main() {
     clients_.spawn("producer", producer(i));
   for (std::uint32_t i = 0; i < world_.knobs_.consumers; ++i)
     clients_.spawn("consumer", consumer(i));
-  if (index_ < 2 && world_.knobs_.pauses_moves) clients_.spawn("brakes", pause_workload());
+  if (index_ < 2 && world_.knobs_.pauses_moves) clients_.spawn("pause workload", pause_workload());
   if (world_.knobs_.under_load) {
     if (index_ == 0) clients_.spawn("make topic", make_topic(kTopics[0], 1));
     co_return;

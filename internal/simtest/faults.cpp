@@ -139,11 +139,11 @@ void World::apply_to_network(const sim::Fault& fault) {
     decommission(fault.node);
   } else if (fault.kind == "cancel_decommission") {
     cancel_decommission();
-  } else if (fault.kind == "doom") {
-    doom(node, number);
-  } else if (fault.kind == "ambush") {
-    ambush(number);
-  } else if (fault.kind == "strike") {
+  } else if (fault.kind == "evacuate_and_fail") {
+    evacuate_and_fail(node, number);
+  } else if (fault.kind == "fail_during_freeze") {
+    fail_during_freeze(number);
+  } else if (fault.kind == "move_fault") {
     move_faults_.push_back({draw_move_fault(number), static_cast<int>(node), sim_.now() + 10s});
   } else if (fault.kind == "pause") {
     pause(node, length, false);
@@ -170,7 +170,7 @@ void World::heal_network() {
 
 // A node whose partitions are on their way to others is gone in the middle of it, for so long that
 // it is replaced: dead, or cut off and alive.
-void World::doom(int node, std::uint64_t number) {
+void World::evacuate_and_fail(int node, std::uint64_t number) {
   sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
   if (!knobs_.moves || !machine.up()) return;
   for (const auto& other : machines_) {
@@ -229,7 +229,7 @@ std::optional<int> World::source_of_whole_copy() {
 
 // The next partition that is frozen loses one of those who are to end the freeze, for longer than
 // the freeze lasts.
-void World::ambush(std::uint64_t number) {
+void World::fail_during_freeze(std::uint64_t number) {
   if (knobs_.moves) watch_for_freezes(number, 1000);
 }
 
@@ -256,7 +256,9 @@ void World::hit_frozen_move(const Assignment& frozen, std::uint64_t number) {
   sim::Machine& machine = *machines_[static_cast<std::size_t>(node)];
   if (!machine.up() || machine.paused()) return;
   const Nanos length = knobs_.config.timing.freeze_ttl * 5 / 4 + 500ms;
-  reach_.hit(cat("ambush: ", number % 3 == 0 ? "source" : number % 3 == 1 ? "target" : "leader"));
+  reach_.hit(cat("fail_during_freeze: ", number % 3 == 0   ? "source"
+                                         : number % 3 == 1 ? "target"
+                                                           : "leader"));
   switch (number / 3 % 4) {
     case 0:
       return pause(node, length, false);

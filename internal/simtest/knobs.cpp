@@ -100,12 +100,12 @@ Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick, int 
   if (moves) draw_moves(sim, k);
   if (quick) quicken(sim, k);
   if (nodes > 0) set_nodes(k, nodes);
-  k.text =
-      cat("segment ", k.log.segment_bytes, ", frame ", k.log.frame_raw_bytes, ", wal segment ",
-          k.ingress.segment_bytes_max, ", batch ", k.dispatch.plan.batch_records_max, ", message ",
-          k.message_bytes_max, ", producers ", k.producers, ", consumers ", k.consumers,
-          k.reroutes ? ", reroutes" : "", k.nodes > 1 ? cat(", nodes ", k.nodes) : "",
-          k.moves ? ", moves" : "", k.pauses_moves ? ", brakes" : "", k.quick ? ", quick" : "");
+  k.text = cat("segment ", k.log.segment_bytes, ", frame ", k.log.frame_raw_bytes, ", wal segment ",
+               k.ingress.segment_bytes_max, ", batch ", k.dispatch.plan.batch_records_max,
+               ", message ", k.message_bytes_max, ", producers ", k.producers, ", consumers ",
+               k.consumers, k.reroutes ? ", reroutes" : "",
+               k.nodes > 1 ? cat(", nodes ", k.nodes) : "", k.moves ? ", moves" : "",
+               k.pauses_moves ? ", move pauses" : "", k.quick ? ", quick" : "");
   return k;
 }
 
@@ -142,7 +142,7 @@ Knobs draw_load_knobs(const sim::Sim& sim) {
                k.dispatch.plan.batch_records_max, ", message ", k.message_bytes_max, ", producers ",
                k.producers, ", freeze ", format_duration(timing.freeze_ttl), ", rate ",
                k.config.moves.max_bytes_per_second, ", slow disks ",
-               format_duration(k.slow_disk_max), k.pauses_moves ? ", brakes" : "");
+               format_duration(k.slow_disk_max), k.pauses_moves ? ", move pauses" : "");
   return k;
 }
 

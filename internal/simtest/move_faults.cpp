@@ -124,7 +124,7 @@ void World::watch_moves() {
   if (move_faults_.empty()) return;
   const PendingMoveFault first = move_faults_.front();
   if (sim_.now() > first.until) {
-    reach_.hit("strike: never came");
+    reach_.hit("move_fault: never came");
   } else if (!watch_for(first.fault, first.node)) {
     return;
   }
@@ -197,7 +197,7 @@ void World::inject_move_fault(const Assignment& row, MoveFault fault) {
   if (leads < 0 && fault.victim != Victim::source && fault.victim != Victim::target) return;
   const std::string what =
       cat(name_of(fault.action), " at ", fault.phase, ": ", name_of(fault.victim));
-  reach_.hit(cat("strike: ", what));
+  reach_.hit(cat("move_fault: ", what));
   knobs_.text += cat("\n  at ", format_duration(sim_.now()), " for ", format_duration(fault.length),
                      ", ", what, fault.retargeted ? ", retargeted" : "",
                      fault.source_returns ? ", returns when it would be replaced" : "",

@@ -43,8 +43,7 @@ inline constexpr std::uint32_t kRetryClientTopics = 2;
 // The range of clock rates in runs with moves. Any two clocks differ by less than a factor of two.
 inline constexpr sim::Ppm kSlowestClock = 700'000, kFastestClock = 1'350'000;
 
-// A fault that is injected in a given phase of a move (move_faults.cpp). Plans and marks call it a
-// "strike".
+// A fault that is injected in a given phase of a move (move_faults.cpp).
 struct MoveFault {
   enum class Victim { source, target, leader, source_target, source_leader, target_leader };
   enum class Action { pause, cut_off, power_cut, kill9 };
@@ -79,13 +78,13 @@ class World {
   void apply(const sim::Fault& fault);
   void went_down(int node);
   void apply_to_network(const sim::Fault& fault);
-  void doom(int node, std::uint64_t number);
+  void evacuate_and_fail(int node, std::uint64_t number);
   void heal_network();
   void keep_away(int node, bool alive);
   void refuse_calls(int node);
   void aim_at_source(sim::Fault fault, int looks);
   std::optional<int> source_of_whole_copy();
-  void ambush(std::uint64_t number);
+  void fail_during_freeze(std::uint64_t number);
   void watch_for_freezes(std::uint64_t number, int looks);
   void hit_frozen_move(const Assignment& frozen, std::uint64_t number);
 
@@ -141,7 +140,7 @@ class World {
   void salvage_everything();
 
   // ---- accidents and the recovery commands (recovery.cpp)
-  enum class Fate : std::uint8_t { returns, returns_wiped, stays_off, salvaged };
+  enum class NodeOutcome : std::uint8_t { returns, returns_wiped, stays_off, salvaged };
   void run_recovery();
   bool wait_for(const char* what, const std::function<bool()>& done);
   void wait_up_to(Nanos most);
@@ -150,8 +149,8 @@ class World {
   sim::SimFs& idle_disk(int node);
   void lose(int node, bool keeps_running);
   void crash_during_command();
-  Fate draw_fate();
-  void meet_fate(int node, Fate fate, const char* prefix);
+  NodeOutcome draw_node_outcome();
+  void apply_node_outcome(int node, NodeOutcome outcome, const char* prefix);
   std::optional<std::pair<TopicPartition, int>> draw_victim();
   const Assignment& assignment_of(const TopicPartition& id);
   bool start_slow_move(const TopicPartition& id, int source);
@@ -241,7 +240,7 @@ class World {
   void inject_walk_fault();
   void revert(sim::Machine& machine);
   // Returns true if producers must stop: new records would hide the source's data loss.
-  bool quiet() const { return walk_.struck && walk_.point.fault == WalkFault::reverted; }
+  bool quiet() const { return walk_.injected && walk_.point.fault == WalkFault::reverted; }
   void walk_abort_answered(const Result<metastore::AbortAnswer>& answer);
   void check_walk_abort();
   void walk_went_down(int node);
@@ -380,7 +379,7 @@ class World {
   struct Walk {
     bool on = false;
     WalkPoint point;
-    bool started = false, begun = false, struck = false;
+    bool started = false, begun = false, injected = false;
     int nodes[kRoles] = {0, 0, 0};
     Incarnation incarnation{0};
     std::uint64_t chunks = 0;

@@ -31,8 +31,8 @@ std::vector<sim::FaultKind> cluster_faults(std::int64_t seconds, bool moves) {
       {"wipe", 1, 0},
   };
   if (moves) {
-    kinds.push_back({"doom", 2, in_time(4'000)});
-    kinds.push_back({"ambush", 4, 1'199});
+    kinds.push_back({"evacuate_and_fail", 2, in_time(4'000)});
+    kinds.push_back({"fail_during_freeze", 4, 1'199});
     kinds.push_back({"source_away", 2, 43});
     kinds.push_back({"source_suspend", 1, in_time(20'000)});
     kinds.push_back({"source_wipe", 1, 10});
@@ -94,9 +94,9 @@ std::vector<std::string> recovery_marks() {
                                  "salvage: records produced from a disk"};
   for (const char* who :
        {"promote: the source", "reset: the old owner", "quorum: a former member"}) {
-    for (const char* fate : {"returns with its data", "returns wiped", "stays off",
-                             "stays off and its disk is salvaged"}) {
-      marks.push_back(cat(who, " ", fate));
+    for (const char* outcome : {"returns with its data", "returns wiped", "stays off",
+                                "stays off and its disk is salvaged"}) {
+      marks.push_back(cat(who, " ", outcome));
     }
   }
   return marks;
@@ -180,7 +180,7 @@ sim::Plan cluster_plan_of(std::uint64_t seed) {
   sim::PlanShape shape;
   shape.scenario = kClusterScenario;
   shape.nodes = {0, 1, 2, 3, 4};
-  // Most bugs show in a few seconds of a cluster that works and is struck often, at a third of what
+  // Most bugs show in a few seconds of a cluster that works and has many faults, at a third of what
   // a minute costs. Some take the minute.
   const bool minute = sim::derive(seed, "a minute") % 16 == 0;
   const std::int64_t seconds = minute ? kFaultSeconds : 10;
@@ -241,11 +241,11 @@ sim::Plan moves_plan_of(std::uint64_t seed) {
   shape.nodes = {0, 1, 2};
   shape.duration_ms = 40'000;
   shape.faults_max = 7;
-  shape.kinds = {{"strike", 1, 999'999}};
+  shape.kinds = {{"move_fault", 1, 999'999}};
   sim::Plan plan = sim::draw_plan(shape, seed);
   // A first one in every plan, early enough for the longest.
   sim::Rng first(sim::derive(seed, "first strike"));
-  const sim::Fault early{3'000, "strike", static_cast<int>(first.below(3)),
+  const sim::Fault early{3'000, "move_fault", static_cast<int>(first.below(3)),
                          static_cast<std::int64_t>(first.below(1'000'000))};
   add_fault(plan, early);
   draw_staging_rot(plan, 10'000);
@@ -325,7 +325,7 @@ sim::Plan retries_plan_of(std::uint64_t seed) {
     add({{"isolate", 1, 3'000}, {"one_way", 1, 3'000}, {"resets", 2, 3}, {"pause", 1, 2'000}});
   }
   if (seed % 3 != 0) add({{"power_cut", 3, 0}, {"kill9", 2, 0}, {"cut_at_call", 4, 120}});
-  if (seed % 3 != 0 && !alone) add({{"ambush", 3, 1'199}, {"source_away", 1, 43}});
+  if (seed % 3 != 0 && !alone) add({{"fail_during_freeze", 3, 1'199}, {"source_away", 1, 43}});
   if (seed % 3 == 2) {
     add({{"eio_write", 1, 20},
          {"eio_sync", 1, 20},

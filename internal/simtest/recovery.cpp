@@ -108,28 +108,29 @@ void World::crash_during_command() {
 }
 
 // Decides what becomes of a node that the cluster has given up. `prefix` begins the mark.
-void World::meet_fate(int node, Fate fate, const char* prefix) {
-  if (fate != Fate::returns && !off_.contains(node)) switch_off({node});
-  if (fate == Fate::salvaged) {
+void World::apply_node_outcome(int node, NodeOutcome outcome, const char* prefix) {
+  if (outcome != NodeOutcome::returns && !off_.contains(node)) switch_off({node});
+  if (outcome == NodeOutcome::salvaged) {
     retired_disks_.push_back(image_of(machine(node).disk()));
     machine(node).disk().wipe();
-  } else if (fate != Fate::returns) {
+  } else if (outcome != NodeOutcome::returns) {
     destroy_disk(node);
   }
-  if (fate == Fate::returns || fate == Fate::returns_wiped) {
+  if (outcome == NodeOutcome::returns || outcome == NodeOutcome::returns_wiped) {
     switch_on(node);
   } else {
     std::erase(present_, &machine(node));
   }
   constexpr const char* kNames[] = {"returns with its data", "returns wiped", "stays off",
                                     "stays off and its disk is salvaged"};
-  reach_.hit(cat(prefix, " ", kNames[static_cast<std::size_t>(fate)]));
+  reach_.hit(cat(prefix, " ", kNames[static_cast<std::size_t>(outcome)]));
 }
 
-World::Fate World::draw_fate() {
-  constexpr Fate kFates[] = {Fate::returns, Fate::returns, Fate::returns_wiped, Fate::stays_off,
-                             Fate::salvaged};
-  return kFates[operator_random_.below(std::size(kFates))];
+World::NodeOutcome World::draw_node_outcome() {
+  constexpr NodeOutcome kOutcomes[] = {NodeOutcome::returns, NodeOutcome::returns,
+                                       NodeOutcome::returns_wiped, NodeOutcome::stays_off,
+                                       NodeOutcome::salvaged};
+  return kOutcomes[operator_random_.below(std::size(kOutcomes))];
 }
 
 // Returns a partition and its owner. It is never the first node, which the final checks use.
@@ -178,7 +179,7 @@ void World::promote_partial_copy(const TopicPartition& id, int source, bool keep
     lose(source, keeps_running);
     if (promote(id, source)) {
       wait_up_to(2s);
-      return meet_fate(source, draw_fate(), "promote: the source");
+      return apply_node_outcome(source, draw_node_outcome(), "promote: the source");
     }
     switch_on(source);
   }
@@ -262,7 +263,7 @@ void World::reset_lost_owner(const TopicPartition& id, int owner, bool keeps_run
   const auto at_reset = hwm();
   wait_up_to(3s);
   if (at_reset && hwm() > at_reset) reach_.hit("reset: the old owner kept committing");
-  meet_fate(owner, draw_fate(), "reset: the old owner");
+  apply_node_outcome(owner, draw_node_outcome(), "reset: the old owner");
 }
 
 void World::reset_missing_data(const TopicPartition& id, int owner) {
@@ -351,13 +352,13 @@ void World::recover_quorum() {
     const std::vector<TopicPartition> owned = partitions_of(*ownership_.newest(), host_of(node));
     const bool resets = operator_random_.below(3) == 0 && !owned.empty();
     if (resets) reset_partition(owned.front(), node);
-    const Fate fate = draw_fate();
-    if (fate == Fate::returns) {
+    const NodeOutcome outcome = draw_node_outcome();
+    if (outcome == NodeOutcome::returns) {
       sim::SimFs& disk = idle_disk(node);
       NARAD_ASSERT(disk.rename("/data/metastore", "/data/metastore.old") && disk.sync_dir("/data"));
       if (resets) reach_.hit("quorum: a former owner returns after a reset");
     }
-    meet_fate(node, fate, "quorum: a former member");
+    apply_node_outcome(node, outcome, "quorum: a former member");
   }
 }
 

@@ -73,8 +73,8 @@ std::string_view to_string(WalkFault fault) {
       return "pause";
     case WalkFault::separate_all_but:
       return "separate-all-but";
-    case WalkFault::reborn_apart:
-      return "reborn-apart";
+    case WalkFault::restart_isolated:
+      return "restart-isolated";
     case WalkFault::reverted:
       return "reverted";
     case WalkFault::abort:
@@ -88,7 +88,7 @@ sim::Plan walk_plan(std::uint64_t seed, const WalkPoint& point) {
   plan.scenario = kWalkScenario;
   plan.seed = seed;
   if (point.fault == WalkFault::none) return plan;
-  plan.options["deed"] = static_cast<std::int64_t>(point.fault);
+  plan.options["fault"] = static_cast<std::int64_t>(point.fault);
   plan.options["role"] = static_cast<std::int64_t>(point.role);
   plan.options["step"] = static_cast<std::int64_t>(point.step);
   plan.options["lasting"] = point.lasting ? 1 : 0;
@@ -126,7 +126,7 @@ std::vector<WalkPoint> walk_points(const WalkSteps& steps, std::uint64_t every,
       for (const WalkFault fault : {WalkFault::kill9, WalkFault::power_cut, WalkFault::pause})
         add(fault, role, i + 1);
     }
-    out.push_back({WalkFault::reborn_apart, Role::source, i + 1, true});
+    out.push_back({WalkFault::restart_isolated, Role::source, i + 1, true});
     for (const Role spared : kAllRoles) {
       // Of two machines there is one pair.
       if (steps.leader_apart || spared == Role::leader)
@@ -206,11 +206,11 @@ bool World::watch_walk() {
   walk_.look_at = sim_.now() + kLookEvery;
   const Assignment* row = ownership_.newest()->assignment(kTopics[0], PartitionId(0));
   if (row == nullptr) return false;
-  walk_.begun = walk_.begun || walk_.struck || !row->target_node.empty() ||
+  walk_.begun = walk_.begun || walk_.injected || !row->target_node.empty() ||
                 node_of(row->owner_node) != walk_.nodes[0];
   if (walk_.begun && row->target_node.empty() && !row->freeze_armed && leftovers().empty())
     walk_.steps.whole = true;
-  if (walk_.point.fault != WalkFault::none && !walk_.struck) {
+  if (walk_.point.fault != WalkFault::none && !walk_.injected) {
     // A run that ends before the step comes has no such step.
     if (!walk_.steps.whole) return sim_.now() >= walk_.ends_at;
     // It was the last disk call of all: the machine goes down with the next event.
@@ -218,7 +218,7 @@ bool World::watch_walk() {
     reach_.hit("walk: the step never came");
     return true;
   }
-  if (walk_.struck && sim_.now() < walk_.heals_at) return false;
+  if (walk_.injected && sim_.now() < walk_.heals_at) return false;
   return walk_.steps.whole || sim_.now() >= walk_.ends_at;
 }
 
@@ -240,7 +240,7 @@ std::string World::shown_of_move() {
 // More than one may come with one step of the simulation, but not to one node.
 void World::count_message() {
   walk_.chunks = net_.stats.chunks;
-  if (walk_.steps.whole || walk_.struck) return;
+  if (walk_.steps.whole || walk_.injected) return;
   auto& messages = walk_.steps.messages;
   std::string shown = shown_of_move();
   const bool marked = std::exchange(walk_.shown, shown) != shown;
@@ -259,11 +259,11 @@ void World::count_message() {
 void World::inject_walk_fault() {
   const WalkPoint& point = walk_.point;
   const int* nodes = walk_.nodes;
-  const Nanos length = point.fault == WalkFault::reborn_apart ? kServesAnyway
-                       : point.lasting                        ? kLasting
-                                                              : kPassing;
+  const Nanos length = point.fault == WalkFault::restart_isolated ? kServesAnyway
+                       : point.lasting                            ? kLasting
+                                                                  : kPassing;
   sim::Machine& machine = of_role(point.role);
-  walk_.struck = true;
+  walk_.injected = true;
   walk_.heals_at = sim_.now() + length;
   walk_.ends_at = walk_.heals_at + (point.lasting ? Nanos(0) : kRecovery);
   reach_.hit(cat("walk: ", to_string(point.fault), ": ", to_string(point.role)));
@@ -279,7 +279,7 @@ void World::inject_walk_fault() {
       const auto spared = static_cast<std::size_t>(point.role);
       return separate(nodes[(spared + 1) % kRoles], nodes[(spared + 2) % kRoles], length);
     }
-    case WalkFault::reborn_apart:
+    case WalkFault::restart_isolated:
       cut_off_.insert(machine.id());
       heal_network();
       return machine.kill(sim::Machine::Kill::power_cut);
@@ -357,8 +357,8 @@ void World::check_walk_abort() {
 void World::walk_went_down(int node) {
   if (phase_ != Phase::faults || !walk_.started) return;
   if (node != of_role(walk_.point.role).id()) return;
-  if (at_a_disk_call(walk_.point.fault) && !walk_.struck) inject_walk_fault();
-  if (walk_.point.lasting && walk_.struck)
+  if (at_a_disk_call(walk_.point.fault) && !walk_.injected) inject_walk_fault();
+  if (walk_.point.lasting && walk_.injected)
     down_until_[static_cast<std::size_t>(node)] = walk_.heals_at;
 }
 

@@ -61,7 +61,7 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
       down_until_(shown_.size(), Nanos(0)) {
   if (plan.scenario == kWalkScenario) {
     walk_.on = true;
-    walk_.point.fault = static_cast<WalkFault>(plan.option("deed", 0));
+    walk_.point.fault = static_cast<WalkFault>(plan.option("fault", 0));
     walk_.point.role = static_cast<Role>(plan.option("role", 0));
     walk_.point.step = static_cast<std::uint64_t>(plan.option("step", 0));
     walk_.point.lasting = plan.option("lasting", 0) != 0;

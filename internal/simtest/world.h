@@ -62,7 +62,7 @@ sim::Plan plans_plan_of(std::uint64_t seed);
 
 // One move of the partition of "moves", with a fault at one chosen step. A step is a disk change on
 // the source, the destination or the leader, or a message between nodes. The plan names the step
-// and the fault (option "deed"). A plan without a fault only counts the steps.
+// and the fault (option "fault"). A plan without a fault only counts the steps.
 inline constexpr const char* kWalkScenario = "walk";
 
 // How long the faults last, unless the plan overrides it with "option seconds 10". With "option
@@ -107,7 +107,7 @@ enum class WalkFault : std::uint8_t {
   power_cut,
   pause,
   separate_all_but,  // disconnects the other two roles from each other
-  reborn_apart,      // power cut; the node restarts isolated from all others
+  restart_isolated,  // power cut; the node restarts isolated from all others
   reverted,          // power cut; the node restarts with an earlier state of its log
   abort,             // asks the role to abort the move; the response must be true
 };

@@ -54,9 +54,9 @@ TEST(ClusterWorld, StagedSegmentRots_ItIsCopiedAgainAndNothingIsLost) {
   std::uint64_t copied_again = 0;
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     sim::Plan plan = moves_plan_of(seed);
-    // The strike is what makes the operator move the partition.
+    // The move fault makes the operator move the partition.
     plan.faults = {{0, "staging_rot", 0, static_cast<std::int64_t>(1000 * seed)},
-                   {3'000, "strike", 0, static_cast<std::int64_t>(seed)}};
+                   {3'000, "move_fault", 0, static_cast<std::int64_t>(seed)}};
     const RunResult r = run(plan);
     EXPECT_EQ(r.outcome.violation, "") << "seed " << seed;
     copied_again +=
@@ -89,8 +89,8 @@ TEST(MembersWorld, PlannerLeftToItself_RestsEvenAndMovesNothingTwice) {
   }
 }
 
-TEST(MovesWorld, StruckAtItsSteps_PromisesHold) {
-  std::uint64_t moved = 0, struck = 0, stranded = 0;
+TEST(MovesWorld, FaultsAtItsSteps_PromisesHold) {
+  std::uint64_t moved = 0, injected = 0, stranded = 0;
   for (std::uint64_t seed = 1; seed <= 14; ++seed) {
     const RunResult r = run(moves_plan_of(seed));
     EXPECT_EQ(r.outcome.violation, "") << "seed " << seed << " (" << r.options << ")\n"
@@ -98,11 +98,11 @@ TEST(MovesWorld, StruckAtItsSteps_PromisesHold) {
     stranded += r.counts.salvaged;
     for (const auto& [mark, n] : r.outcome.reach.all()) {
       if (mark == "partition moved" || mark == "partition promoted") moved += n;
-      if (mark.starts_with("strike: ") && mark != "strike: never came") struck += n;
+      if (mark.starts_with("move_fault: ") && mark != "move_fault: never came") injected += n;
     }
   }
   EXPECT_GE(moved, 15u);
-  EXPECT_GE(struck, 20u);
+  EXPECT_GE(injected, 20u);
   EXPECT_GT(stranded, 0u) << "by a promotion, and then salvaged";
 }
 
@@ -150,8 +150,8 @@ TEST(PlansWorld, UnderRandomFaults_PromisesHoldAndEveryPlanEndsWithoutAThrottle)
 }
 
 TEST(World, SameSeed_RepeatsEventForEvent) {
-  const auto scenario = [](const sim::Plan& plan, const sim::RunRequest& wish) {
-    return run(plan, wish).outcome;
+  const auto scenario = [](const sim::Plan& plan, const sim::RunRequest& request) {
+    return run(plan, request).outcome;
   };
   std::uint64_t events = 0;
   EXPECT_EQ(sim::compare_runs(plan_of(77), scenario, &events), "");
@@ -199,7 +199,7 @@ void end_if(bool found) {
   if (found) std::abort();
 }
 
-// Teeth: each planted bug is found within a small part of the seeds that CI runs. Those of moves
+// Each planted bug is found within a small part of the seeds that CI runs. Those of moves
 // take many seeds of whole clusters: .ci/move-bugs.
 class PlantedBug : public testing::TestWithParam<DefectInfo> {};
 

@@ -40,7 +40,8 @@ class Rng final : public Random {
   std::uint64_t state_;
 };
 
-// Returns the seed of the stream for the pair (`purpose`, `index`).
+// Returns the seed of the stream for the pair (`purpose`, `index`). Renaming a purpose changes
+// its draws, and so the run of every listed seed and stored plan.
 inline std::uint64_t derive(std::uint64_t seed, std::string_view purpose, std::uint64_t index = 0) {
   std::uint64_t h = seed ^ 0xcbf29ce484222325ull;
   for (char c : purpose) h = (h ^ static_cast<unsigned char>(c)) * 0x100000001b3ull;

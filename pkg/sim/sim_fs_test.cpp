@@ -325,7 +325,7 @@ TEST(PowerCut, DurableNameOfAnUnsyncedFile_CanBeEmpty) {
   EXPECT_GT(empty, 5);
 }
 
-TEST(PowerCut, EachFateOfAnUnsyncedWrite_ReallyOccurs) {
+TEST(PowerCut, EachOutcomeOfAnUnsyncedWrite_ReallyOccurs) {
   const std::string old(4'096, 'o'), fresh(4'096, 'n');
   SimFs::Stats sum;
   int all_old = 0, all_new = 0, mixed = 0, noisy = 0;
@@ -772,7 +772,7 @@ TEST(Clone, OfADiskWithOpenFiles_HoldsNoHandlesOrLocks) {
   EXPECT_EQ(fs.used_bytes(), 3u);
 }
 
-TEST(Reseed, GivesADifferentFate) {
+TEST(Reseed, GivesADifferentOutcome) {
   SimFs fs(1);
   put_durably(fs, "/a", std::string(40'000, 'x'));
   put(fs, "/a", std::string(40'000, 'y'), false);
