@@ -1,5 +1,6 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/sim internal/config pkg/json pkg/seglog pkg/sqlite internal/model
-    internal/metastore internal/partition internal/delivery internal/ingress internal/dispatch
-    internal/api internal/cluster internal/moves internal/node internal/fsck internal/salvage
-    internal/recovery internal/plans internal/fanout
+narad_directory(DEPS pkg/base pkg/env pkg/async pkg/sim pkg/json pkg/seglog pkg/sqlite
+    internal/config internal/model internal/wire internal/datadir internal/metastore internal/ingress
+    internal/dispatch internal/transfer internal/api internal/cluster internal/moves internal/moves/host
+    internal/node internal/fsck internal/salvage internal/recovery internal/plans internal/fanout
+    internal/fanout/cursors
   OPTIMISED_TESTS TEST_TIMEOUT 600 TEST_LABELS sim)
