@@ -6,6 +6,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::cluster {
 namespace {
@@ -24,12 +25,6 @@ bool contains(const std::vector<std::string>& ids, const std::string& id) {
 bool names(const std::vector<raft::Member>& members, const std::string& node, ReplicaId replica) {
   return std::any_of(members.begin(), members.end(),
                      [&](const raft::Member& m) { return m.node == node && m.replica == replica; });
-}
-
-std::string join_words(const std::vector<std::string>& words) {
-  std::string out;
-  for (const std::string& w : words) out += cat(out.empty() ? "" : ", ", w);
-  return out;
 }
 
 // Formats a report as "n2 (connection refused)".
@@ -160,11 +155,11 @@ Decision decide_without_cluster(const BootstrapRules& rules, const OwnDisk& own,
   if (!may) {
     return Wait{cat("waiting for a cluster to join: this node is not in cluster.initial_members",
                     missing.empty() ? "; none of its peers has a cluster yet"
-                                    : cat("; no response from ", join_words(missing)))};
+                                    : cat("; no response from ", joined(missing)))};
   }
   if (!missing.empty()) {
     return Wait{cat(
-        "waiting to hear from ", join_words(missing),
+        "waiting to hear from ", joined(missing),
         " before bootstrapping a new cluster, because they may already belong to one. Start them, "
         "or correct cluster.peers or the cluster secret. Only if their disks are permanently lost, "
         "run narad serve --bootstrap on one node, which creates a separate, new cluster")};
@@ -250,9 +245,9 @@ Decision decide_bootstrap(const BootstrapRules& rules, const OwnDisk& own,
   if (known.members.size() > 1) {
     std::vector<std::string> parts;
     for (const auto& [id, who] : known.members) {
-      parts.push_back(cat(to_hex16(id), " (", join_words(who), ")"));
+      parts.push_back(cat(to_hex16(id), " (", joined(who), ")"));
     }
-    return Wait{cat("the peers belong to different clusters: ", join_words(parts),
+    return Wait{cat("the peers belong to different clusters: ", joined(parts),
                     ". Correct cluster.peers, or empty the nodes that should join")};
   }
   if (known.bootstrapped_with_us != nullptr) {

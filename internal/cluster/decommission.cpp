@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "internal/cluster/reasons.h"
 #include "internal/cluster/targets.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::cluster {
 namespace {
@@ -313,8 +313,7 @@ class DrainCheck {
           next.empty());
     }
     if (r.alive * 2 <= r.voters) {
-      std::string names;
-      for (const std::string& d : r.dead) names += cat(names.empty() ? "" : ", ", d);
+      const std::string names = joined(r.dead);
       add_reason(
           DrainRule::no_live_majority,
           cat("without ", id(), " only ", r.alive, " of ", r.voters,

@@ -4,8 +4,8 @@
 #include <tuple>
 #include <utility>
 
-#include "internal/cluster/reasons.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::cluster {
 namespace {

@@ -1,13 +1,14 @@
 #include "internal/cluster/reasons.h"
 
+#include "pkg/base/words.h"
+
 namespace narad::cluster {
 namespace {
 
 // Adds the way out of a lost quorum to `reasons`, once an outage no longer looks like a brief one.
 std::vector<std::string> with_recovery_advice(std::vector<std::string> reasons, const Standing& s) {
   if (s.emptied_voters.empty() && !s.long_outage) return reasons;
-  std::string emptied;
-  for (const std::string& id : s.emptied_voters) emptied += cat(emptied.empty() ? "" : ", ", id);
+  const std::string emptied = joined(s.emptied_voters);
   reasons.push_back(cat(
       "quorum: ",
       emptied.empty() ? "" : cat("too many members run without their metadata (", emptied, "). "),
@@ -72,10 +73,6 @@ std::string superseded_text(const std::string& node, const std::string& by,
              ", narad recover quorum has continued its cluster without it. It has stopped and "
              "deleted nothing. To rejoin with its partitions and its ingress WAL, move ",
              data_dir, "/metastore out of the data directory and start the node again");
-}
-
-std::string counted(std::uint64_t n, std::string_view one, std::string_view many) {
-  return cat(n, " ", n == 1 ? one : many);
 }
 
 }  // namespace narad::cluster

@@ -47,7 +47,4 @@ std::string removed_text(const std::string& node, RaftIndex removed_at, UnixMill
 std::string superseded_text(const std::string& node, const std::string& by,
                             const std::string& data_dir);
 
-// "1 move", "3 moves".
-std::string counted(std::uint64_t n, std::string_view one, std::string_view many);
-
 }  // namespace narad::cluster

@@ -2,10 +2,10 @@
 
 #include <vector>
 
-#include "internal/cluster/reasons.h"
 #include "internal/cluster/replicas.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::cluster {
 namespace {

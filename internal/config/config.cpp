@@ -9,6 +9,7 @@
 #include "internal/config/names.h"
 #include "internal/config/validate.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/words.h"
 #include "pkg/json/relaxed.h"
 #include "pkg/json/text.h"
 
@@ -295,8 +296,7 @@ class Schema {
   }
   void list(std::string_view path, std::string_view env, std::vector<std::string>& out) {
     Setting& s = add(path, env, "");
-    for (const std::string& item : out)
-      s.initial_value += cat(s.initial_value.empty() ? "" : ",", item);
+    s.initial_value = joined(out, ",");
     s.from_text = [&out](std::string_view v) -> Result<void> {
       out = split_list(v);
       return ok();

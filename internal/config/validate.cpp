@@ -4,6 +4,7 @@
 #include <set>
 
 #include "internal/config/names.h"
+#include "pkg/base/words.h"
 
 namespace narad {
 namespace {
@@ -133,12 +134,6 @@ void validate_moves(const Config& c, Problems& problems) {
              ", because a node is not marked dead any sooner");
 }
 
-std::string names_of_phases() {
-  std::string names;
-  for (const std::string_view phase : kMovePhases) names += cat(names.empty() ? "" : ", ", phase);
-  return names;
-}
-
 }  // namespace
 
 std::vector<std::string> validate(Config& c) {
@@ -227,7 +222,7 @@ std::vector<std::string> validate(Config& c) {
   const std::string& phase = c.timing.move_hold_phase;
   const bool known = std::find(kMovePhases.begin(), kMovePhases.end(), phase) != kMovePhases.end();
   require(phase.empty() || known, cat("timing.move_hold_phase: \"", phase,
-                                      "\" is not a move phase: use ", names_of_phases()));
+                                      "\" is not a move phase: use ", joined(kMovePhases)));
   require(c.timing.move_hold == zero || !phase.empty(),
           "timing.move_hold: requires timing.move_hold_phase");
   return problems;

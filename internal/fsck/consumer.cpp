@@ -5,6 +5,7 @@
 #include "internal/delivery/consumer_state.h"
 #include "internal/fsck/parts.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::fsck {
 namespace {
@@ -74,7 +75,7 @@ class ConsumerCheck {
     if (foreign > 0 && !snapshot_unread_) {
       Finding& f = in_.report.problem(
           Code::consumer_journal_damaged, journal_path_,
-          cat("holds ", foreign, foreign == 1 ? " entry" : " entries",
+          cat("holds ", counted(foreign, "entry", "entries"),
               " of a snapshot that is missing or damaged; the node ignores them"));
       f.remedy = kDeliveredAgain;
     }

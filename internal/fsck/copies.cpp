@@ -7,6 +7,7 @@
 #include "internal/salvage/copy_reader.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::fsck {
 namespace {
@@ -158,7 +159,7 @@ class CopyJudge {
     const Stranded& stranded = *copy_.stranded;
     Finding& f =
         report_.problem(code, copy_.path,
-                        cat(what, counted(stranded.records, "stranded record", "stranded records"),
+                        cat(what, counted_with_commas(stranded.records, "stranded record"),
                             stranded.against.empty() ? std::string(", by its quarantine note")
                                                      : cat(" that ", stranded.against, " lacks")));
     if (stranded.offsets.size() == 1) f.offsets = stranded.offsets.front();
@@ -198,7 +199,7 @@ class CopyJudge {
     if (!stored) report_.unchecked(unit_.quarantined, stored.error());
     if (!stored || !stored.value()) return false;
     const datadir::SalvageRecord& record = *stored.value();
-    const std::string returned = counted(record.returned(), "record", "records");
+    const std::string returned = counted_with_commas(record.returned(), "record");
     if (record.state() == SalvageState::started) {
       copy_.salvaged = cat("a salvage was interrupted after it had returned ", returned);
       return false;

@@ -2,16 +2,11 @@
 
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/json/writer.h"
 
 namespace narad::fsck {
 namespace {
-
-std::string grouped(std::uint64_t number) {
-  std::string text = std::to_string(number);
-  for (std::size_t at = text.size(); at > 3; at -= 3) text.insert(at - 3, ",");
-  return text;
-}
 
 std::string_view in_words(CopyKind kind) {
   constexpr std::string_view kWords[] = {"partition",
@@ -54,12 +49,12 @@ std::string describe_consumer(const Copy& copy) {
   if (!copy.consumer_position) return "no position is stored";
   std::string text = cat("at offset ", *copy.consumer_position);
   if (copy.acked_ahead == 0) return text;
-  return cat(text, ", with ", counted(copy.acked_ahead, "later record", "later records"), " acked");
+  return cat(text, ", with ", counted_with_commas(copy.acked_ahead, "later record"), " acked");
 }
 
 std::string describe_receipt(const CopyMarker& marker) {
   const Span offsets = marker.receipt_offsets;
-  const std::string text = cat(counted(offsets.to - offsets.from, "record", "records"), ", ",
+  const std::string text = cat(counted_with_commas(offsets.to - offsets.from, "record"), ", ",
                                format_bytes(marker.receipt_bytes), "; ");
   if (marker.receipt == ReceiptState::matches) return text + "matches the bytes";
   const bool differs = marker.receipt == ReceiptState::differs;
@@ -73,7 +68,7 @@ std::string describe_stranded(const Copy& copy) {
   const Stranded& stranded = *copy.stranded;
   if (stranded.records == 0 && stranded.against.empty()) return "none";
   std::string text =
-      stranded.records == 0 ? "none" : counted(stranded.records, "record", "records");
+      stranded.records == 0 ? "none" : counted_with_commas(stranded.records, "record");
   std::uint64_t listed = 0;
   for (const Span& span : stranded.offsets) {
     text += cat(", ", describe("offset", span));
@@ -105,10 +100,6 @@ void write_marker(json::Writer& out, const CopyMarker& marker) {
 
 }  // namespace
 
-std::string counted(std::uint64_t count, std::string_view one, std::string_view many) {
-  return cat(grouped(count), " ", count == 1 ? one : many);
-}
-
 std::string describe(std::string_view unit, Span span) {
   if (span.to <= span.from + 1) return cat(unit, " ", span.from);
   return cat(unit, "s ", span.from, " to ", span.to - 1);
@@ -130,9 +121,11 @@ std::string_view to_string(CopyKind kind) {
 }
 
 std::string describe_records(const Copy& copy) {
-  if (!copy.move || !copy.move->records_expected) return counted(copy.records, "record", "records");
-  return cat(grouped(copy.records), " of ",
-             counted(*copy.move->records_expected, "record", "records"));
+  if (!copy.move || !copy.move->records_expected) {
+    return counted_with_commas(copy.records, "record");
+  }
+  return cat(with_commas(copy.records), " of ",
+             counted_with_commas(*copy.move->records_expected, "record"));
 }
 
 std::string describe(const Copy& copy) {

@@ -101,8 +101,6 @@ struct Copy {
   }
 };
 
-// Returns "1 record" or "4,001 records".
-std::string counted(std::uint64_t count, std::string_view one, std::string_view many);
 // Returns "offset 7" or "offsets 7 to 9".
 std::string describe(std::string_view unit, Span span);
 void write_json(json::Writer& out, Span span);

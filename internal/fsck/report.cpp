@@ -4,6 +4,7 @@
 
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/json/writer.h"
 
 namespace narad::fsck {
@@ -74,7 +75,7 @@ Finding& Report::add(Finding finding) {
     findings_.emplace_back(finding.kind, Code::findings_omitted, finding.where, "");
   }
   findings_[path.summary].what =
-      cat("has ", counted(omitted, "more finding", "more findings"), " of this kind, not listed");
+      cat("has ", counted_with_commas(omitted, "more finding"), " of this kind, not listed");
   return omitted_.emplace(std::move(finding));
 }
 Finding& Report::note(Code code, std::string where, std::string what) {
@@ -113,16 +114,16 @@ std::string Report::verdict() const {
   const std::size_t unchecked = count(Kind::unchecked);
   std::string out;
   const auto add = [&](const std::string& part) { out += cat(out.empty() ? "" : "; ", part); };
-  if (problems > 0) add(counted(problems, "problem", "problems"));
-  if (unchecked > 0) add(cat(counted(unchecked, "thing", "things"), " could not be checked"));
+  if (problems > 0) add(counted_with_commas(problems, "problem"));
+  if (unchecked > 0) add(cat(counted_with_commas(unchecked, "thing"), " could not be checked"));
   if (!out.empty()) return out;
   const auto others = static_cast<std::size_t>(std::ranges::count_if(
       copies, [](const Copy& copy) { return copy.kind != CopyKind::partition; }));
   if (others == 0 && counters.segments_resumed == 0) return "clean";
   add("no problems");
-  if (others > 0) add(cat(counted(others, "copy", "copies"), " that no node serves"));
+  if (others > 0) add(cat(counted_with_commas(others, "copy", "copies"), " that no node serves"));
   if (counters.segments_resumed > 0) {
-    add(cat(counted(counters.segments_resumed, "segment was", "segments were"),
+    add(cat(counted_with_commas(counters.segments_resumed, "segment was", "segments were"),
             " verified by an earlier run and not read again"));
   }
   return out;
@@ -132,14 +133,14 @@ std::string Report::text() const {
   std::string out;
   for (const Copy& copy : copies) out += describe(copy);
   for (const Finding& finding : findings_) out += describe(finding);
-  std::string checked = counted(counters.partitions, "partition", "partitions");
-  checked += cat(" with ", counted(counters.segments, "segment", "segments"));
-  checked += cat(", ", counted(counters.wal_segments, "WAL segment", "WAL segments"));
+  std::string checked = counted_with_commas(counters.partitions, "partition");
+  checked += cat(" with ", counted_with_commas(counters.segments, "segment"));
+  checked += cat(", ", counted_with_commas(counters.wal_segments, "WAL segment"));
   if (counters.wal_segments > 0) {
-    checked += cat(" with ", counted(counters.wal_records, "intact record", "intact records"), ", ",
+    checked += cat(" with ", counted_with_commas(counters.wal_records, "intact record"), ", ",
                    counters.wal_records_pending, " of them not yet dispatched");
   }
-  return cat(out, "checked: ", checked, "; ", counted(counters.files, "file", "files"), ", ",
+  return cat(out, "checked: ", checked, "; ", counted_with_commas(counters.files, "file"), ", ",
              format_bytes(counters.bytes_read), " read\n", verdict(), "\n");
 }
 

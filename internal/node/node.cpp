@@ -37,6 +37,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/env/io_loops.h"
 #include "pkg/http/server.h"
 
@@ -196,12 +197,6 @@ Result<Endpoint> http_endpoint(Env& env, const Config& config) {
                    {"http_addr", config.http.addr});
   }
   return at;
-}
-
-std::string joined(const std::vector<std::string>& reasons) {
-  std::string text;
-  for (const std::string& reason : reasons) text += (text.empty() ? "" : "; ") + reason;
-  return text;
 }
 
 }  // namespace
@@ -626,8 +621,8 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
 }
 
 Task<http::Response> Node::Impl::not_ready() const {
-  co_return http::error_response(503,
-                                 cat("this node is not ready: ", joined(readiness().waiting_for)));
+  co_return http::error_response(
+      503, cat("this node is not ready: ", joined(readiness().waiting_for, "; ")));
 }
 
 Task<std::optional<http::Response>> Node::Impl::refuse_large_body() const {
@@ -683,7 +678,7 @@ Task<void> Node::Impl::serve_anyway() {
   }
   if (ready) co_return;
   NARAD_LOG_WARN(env.log, "no leader for 60 s; serving from local metadata",
-                 {"why", joined(plane->why_not_ready())});
+                 {"why", joined(plane->why_not_ready(), "; ")});
   become_ready();
 }
 

@@ -8,6 +8,7 @@
 
 #include "internal/plans/resolve.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::plans {
 namespace {

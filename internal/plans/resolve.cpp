@@ -6,6 +6,7 @@
 
 #include "internal/metastore/rules/disk_rules.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::plans {
 namespace {
@@ -400,11 +401,6 @@ PlanFile to_kafka_form(const PlanFile& file, const Layout& layout, const BrokerM
             "numbers, use --map ID=NODE"));
   }
   return out;
-}
-
-std::string counted(std::uint64_t count, std::string_view noun, std::string_view plural) {
-  if (count != 1 && !plural.empty()) return cat(count, ' ', plural);
-  return cat(count, ' ', noun, count == 1 ? "" : "s");
 }
 
 std::string some_of(const std::vector<std::string>& names) {

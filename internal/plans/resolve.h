@@ -56,8 +56,6 @@ PlanFile to_file(const std::vector<Placement>& placements, const Layout& layout)
 // notice.
 PlanFile to_kafka_form(const PlanFile& file, const Layout& layout, const BrokerMap& map);
 
-// Returns "1 move" or "2 moves". `plural` is needed only if it is not the noun with an "s".
-std::string counted(std::uint64_t count, std::string_view noun, std::string_view plural = {});
 // Returns "a, b, c, d, e and 7 more".
 std::string some_of(const std::vector<std::string>& names);
 

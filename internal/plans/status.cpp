@@ -10,6 +10,7 @@
 #include "internal/metastore/rules/plan_rules.h"
 #include "internal/plans/check.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::plans {
 namespace {
@@ -113,7 +114,7 @@ void add_waits(const State& state, const PlanRow& plan, PlanSummary& out) {
     if (verdict.step == EntryStep::start) ++(a.used ? ready : unused);
     if (verdict.obstacle != Obstacle::none) ++obstacles[explain(verdict.obstacle, e, a)];
   });
-  const auto entries = [](std::uint64_t n) { return cat(n, n == 1 ? " entry" : " entries"); };
+  const auto entries = [](std::uint64_t n) { return counted(n, "entry", "entries"); };
   for (const auto& [why, count] : obstacles) {
     if (out.waiting_for.size() < kWaitsListed)
       out.waiting_for.push_back(cat(entries(count), ": ", why));

@@ -61,10 +61,6 @@ std::string describe_file(const Survey& survey, const FileRef& file, Health heal
   return cat(path, health == Health::missing ? " is missing" : " is damaged");
 }
 
-std::string counted(std::uint64_t count, std::string_view noun) {
-  return cat(count, " ", noun, count == 1 ? "" : "s");
-}
-
 bool differ_in_one_digit(std::string_view a, std::string_view b) {
   if (a.size() != b.size()) return false;
   std::size_t differences = 0;

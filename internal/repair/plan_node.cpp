@@ -8,6 +8,7 @@
 #include "internal/metastore/rules/apply.h"
 #include "internal/repair/plan_parts.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::repair {
 namespace {

@@ -22,8 +22,6 @@ std::string full_path(const Survey& survey, const FileRef& file);
 // Returns "<path> is missing" or "<path> is damaged", or for an intact file "<path> <otherwise>".
 std::string describe_file(const Survey& survey, const FileRef& file, Health health,
                           std::string_view otherwise = {});
-// Returns "1 record" or "2 records".
-std::string counted(std::uint64_t count, std::string_view noun);
 // Returns whether two ids differ in exactly one digit. Random ids practically never do, so one is a
 // damaged copy of the other.
 bool differ_in_one_digit(std::string_view a, std::string_view b);

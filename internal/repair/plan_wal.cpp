@@ -8,6 +8,7 @@
 #include "internal/repair/plan_parts.h"
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
+#include "pkg/base/words.h"
 
 namespace narad::repair {
 namespace {

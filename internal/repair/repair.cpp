@@ -8,6 +8,7 @@
 #include "internal/repair/transaction.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::repair {
 namespace {

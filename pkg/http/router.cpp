@@ -5,6 +5,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/http/message.h"
 #include "pkg/http/query.h"
 
@@ -180,8 +181,7 @@ Response Router::refuse(Method method, std::string_view target) const {
     if (node->route(m) != nullptr) allowed.push_back(name);
   }
   std::sort(allowed.begin(), allowed.end());
-  std::string allow;
-  for (const std::string_view name : allowed) allow += cat(allow.empty() ? "" : ", ", name);
+  const std::string allow = joined(allowed);
   Response response = text_response(405, "Method Not Allowed");
   response.headers.add("Allow", allow);
   return response;

@@ -8,13 +8,11 @@
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/moves/moves_view.h"
-#include "internal/plans/resolve.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::cli {
 namespace {
-
-using plans::counted;
 
 constexpr std::size_t kQuarantinedShown = 5;
 constexpr std::size_t kReplicatedShown = 20;

@@ -5,10 +5,10 @@
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/spec_parts.h"
-#include "internal/plans/resolve.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/http/query.h"
 
 namespace narad::cli {
@@ -81,8 +81,6 @@ Result<DisksView> read_disks(std::string body) {
 }
 
 // ---- text
-
-using plans::counted;
 
 // Returns the moves and leftover copies of a disk, such as "1 moving out, 2 stale copies".
 std::string activity(const DiskView& d) {

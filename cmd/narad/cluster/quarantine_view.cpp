@@ -6,6 +6,7 @@
 #include "cmd/narad/common/view_parts.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::cli {
 namespace {
@@ -30,11 +31,10 @@ CopyPartView read_part(const Fields& f) {
   return part;
 }
 
-std::string records_text(std::uint64_t n) { return cat(n, n == 1 ? " record" : " records"); }
-
 // Returns text such as "25 records (3.0KiB): offsets 1001 to 1020, 1022, and 4 more".
 std::string stranded_text(const CopyPartView& part) {
-  std::string out = cat(records_text(part.stranded), " (", short_bytes(part.stranded_bytes), ")");
+  std::string out =
+      cat(counted(part.stranded, "record"), " (", short_bytes(part.stranded_bytes), ")");
   std::uint64_t listed = 0;
   for (const auto& [first, end] : part.stranded_offsets) {
     out += cat(listed > 0 ? ", " : part.stranded == 1 ? ": offset " : ": offsets ", first);
@@ -57,10 +57,10 @@ std::string part_lines(const CopyReportView& report, const CopyPartView& part) {
   out += part.owner.empty() ? "\n" : cat(", owned by ", part.owner, "\n");
   if (!part.unconfirmed.empty()) out += line("not compared", part.unconfirmed);
   if (part.at_owner > 0 || (is_partition && part.unconfirmed.empty())) {
-    out += line("at the owner", records_text(part.at_owner));
+    out += line("at the owner", counted(part.at_owner, "record"));
   }
   if (part.acked > 0) {
-    out += line("acked", cat(records_text(part.acked),
+    out += line("acked", cat(counted(part.acked, "record"),
                              " that only this copy holds; consumers have "
                              "acked them, so a salvage leaves them out"));
   }
@@ -68,7 +68,7 @@ std::string part_lines(const CopyReportView& report, const CopyPartView& part) {
     out += line(report.salvaged_at != 0 ? "returned" : "stranded", stranded_text(part));
   }
   if (part.unreadable_records > 0) {
-    out += line("unreadable", cat("at least ", records_text(part.unreadable_records)));
+    out += line("unreadable", cat("at least ", counted(part.unreadable_records, "record")));
   }
   for (const std::string& what : part.unreadable) out += line("unreadable", what);
   return out;
@@ -133,11 +133,11 @@ std::string salvage_page(const CopyReportView& report, std::uint64_t sent) {
   const std::uint64_t stranded = report.total(&CopyPartView::stranded);
   std::string out = all_parts(report);
   if (report.salvaged_at == 0) {
-    return out + cat("dry run: a salvage would return ", records_text(stranded), " to topic ",
+    return out + cat("dry run: a salvage would return ", counted(stranded, "record"), " to topic ",
                      report.topic, "\n");
   }
   if (sent > 0) {
-    out += cat("returned ", records_text(sent), " to topic ", report.topic, "\n");
+    out += cat("returned ", counted(sent, "record"), " to topic ", report.topic, "\n");
   } else if (stranded > 0) {
     out +=
         cat("nothing was sent: the salvage was completed at ", time_text(report.salvaged_at), "\n");
@@ -160,7 +160,7 @@ std::string loss_page(const CopyReportView& report) {
   }
   std::string lost;
   if (const std::uint64_t records = only_here(report); records > 0) {
-    lost = cat(records_text(records),
+    lost = cat(counted(records, "record"),
                all_compared(report) ? " found nowhere else" : " that may exist nowhere else");
   }
   if (report.has_unreadable()) lost += cat(lost.empty() ? "" : ", and ", "its unreadable data");

@@ -12,13 +12,12 @@
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/interrupt.h"
 #include "cmd/narad/messages/line_splitter.h"
-#include "internal/plans/resolve.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::cli {
 namespace {
 
-using plans::counted;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 

@@ -6,6 +6,7 @@
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/view_parts.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/json/writer.h"
 
 namespace narad::cli {
@@ -177,12 +178,6 @@ std::string destination_of(const MoveView& m) {
 }
 std::string source_of(const EndedMoveView& m) { return end_of(m, m.from_disk, m.from); }
 std::string destination_of(const EndedMoveView& m) { return end_of(m, m.to_disk, m.to); }
-
-std::string joined(const std::vector<std::string>& words) {
-  std::string out;
-  for (const std::string& w : words) out += cat(out.empty() ? "" : ", ", w);
-  return out;
-}
 
 std::string pause_label(const std::string& by, const std::string& from, const std::string& to) {
   if (by == "source") return cat("pause of ", from);

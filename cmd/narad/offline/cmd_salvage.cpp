@@ -9,6 +9,7 @@
 #include "internal/salvage/ndjson.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/client/server_url.h"
 #include "pkg/env/real/real_fs.h"
 
@@ -187,7 +188,7 @@ class Salvage {
         list += cat(" and ", counts.size() - kTopicsShownMax, " more");
         break;
       }
-      list += cat(list.empty() ? "" : ", ", topic, " (", records_text(count), ")");
+      list += cat(list.empty() ? "" : ", ", topic, " (", counted(count, "record"), ")");
     }
     return usage(cat(source.directory(),
                      options.topic.empty() ? " holds several topics"

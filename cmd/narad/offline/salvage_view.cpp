@@ -3,6 +3,7 @@
 #include "cmd/narad/common/format.h"
 #include "internal/fsck/report.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/json/writer.h"
 
 namespace narad::cli {
@@ -68,10 +69,6 @@ void write_range(json::Writer& w, std::string_view name, salvage::Range range) {
 
 }  // namespace
 
-std::string records_text(std::uint64_t count) {
-  return cat(count, count == 1 ? " record" : " records");
-}
-
 // ---- diff ---------------------------------------------------------------------------------------
 
 std::string DiffView::head() const {
@@ -120,8 +117,8 @@ std::string DiffView::tail(bool complete) const {
   }
   if (!complete) return "\nInterrupted: the remaining offsets were not compared.\n";
   if (status(true) == bits::kClean) return "\nBoth logs hold the same records.\n";
-  std::string text = cat("\nB lacks ", records_text(b_lacks_), " of A. A lacks ",
-                         records_text(a_lacks_), " of B.\n");
+  std::string text = cat("\nB lacks ", counted(b_lacks_, "record"), " of A. A lacks ",
+                         counted(a_lacks_, "record"), " of B.\n");
   if ((status(true) & bits::kUnchecked) != 0) {
     text += "Some data could not be compared; narad fsck describes it.\n";
   }
@@ -142,12 +139,13 @@ std::string SalvageReport::text() const {
   const std::string where = printable(destination, false);
   std::string out;
   if (produce) {
-    out = cat("Sent ", records_text(records), " to topic ", where, ".\n");
+    out = cat("Sent ", counted(records, "record"), " to topic ", where, ".\n");
   } else if (complete) {
-    out = cat("Wrote ", records_text(records), " (", format_bytes(bytes), ") to ", where, ".\n");
+    out =
+        cat("Wrote ", counted(records, "record"), " (", format_bytes(bytes), ") to ", where, ".\n");
   }
   const auto add = [&](std::uint64_t count, std::string_view label, std::string_view what) {
-    if (count > 0) out += cat(label, records_text(count), what, ".\n");
+    if (count > 0) out += cat(label, counted(count, "record"), what, ".\n");
   };
   add(sent_earlier, "Skipped ", " that an earlier run had sent");
   add(possibly_repeated, "Sent ", " again after a failed attempt, which may have stored them too");
@@ -170,7 +168,7 @@ std::string SalvageReport::text() const {
     out += "The topic was deleted and created again; records from before that are included.\n";
   }
   if (const std::uint64_t count = tally.damaged_gaps + tally.unreadable_gaps; count > 0) {
-    out += cat("Could not read ", count, count == 1 ? " range" : " ranges",
+    out += cat("Could not read ", counted(count, "range"),
                ", listed above, that may have held more records.\n");
   }
   if (produce) return cat(out, "Progress file: ", printable(progress_file, false), "\n");

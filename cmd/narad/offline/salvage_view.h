@@ -59,7 +59,4 @@ struct SalvageReport {
   std::string json() const;
 };
 
-// Returns "1 record" or "25 records".
-std::string records_text(std::uint64_t count);
-
 }  // namespace narad::cli

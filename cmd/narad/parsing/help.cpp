@@ -8,6 +8,7 @@
 #include "cmd/narad/spec.h"
 #include "internal/config/config.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::cli {
 namespace {
@@ -90,19 +91,13 @@ std::vector<std::string> completions_of(const CommandSpec& command) {
   return words;
 }
 
-std::string joined(const std::vector<std::string>& words) {
-  std::string out;
-  for (const std::string& w : words) out += out.empty() ? w : cat(' ', w);
-  return out;
-}
-
 // One line per command: "  'topic add') words='--partitions ...' ;;".
 std::string shell_cases() {
   std::string out;
   for_each_path(root_path(), [&](const CommandPath& path) {
     std::string text = path.text();
     std::string key = text == "narad" ? "" : text.substr(6);
-    out += cat("    '", key, "') words='", joined(completions_of(path.leaf())), "' ;;\n");
+    out += cat("    '", key, "') words='", joined(completions_of(path.leaf()), " "), "' ;;\n");
   });
   return out;
 }

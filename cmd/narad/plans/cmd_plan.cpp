@@ -16,12 +16,12 @@
 #include "pkg/async/timeout.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::cli {
 namespace {
 
 using http::Method;
-using plans::counted;
 using plans::Layout;
 using plans::PlanFile;
 using plans::PlanSummary;

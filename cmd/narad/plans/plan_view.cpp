@@ -7,12 +7,12 @@
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/view_parts.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/json/writer.h"
 
 namespace narad::cli {
 namespace {
 
-using plans::counted;
 using plans::EntryState;
 using plans::MoveCost;
 using plans::MoveKind;

@@ -12,15 +12,14 @@
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/interrupt.h"
 #include "cmd/narad/common/operator.h"
-#include "internal/plans/resolve.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/http/query.h"
 
 namespace narad::cli {
 namespace {
 
 using client::Received;
-using plans::counted;
 
 constexpr std::uint64_t kBatchMessagesMax = 100;
 constexpr int kTriesMax = 5;

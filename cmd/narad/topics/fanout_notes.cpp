@@ -4,16 +4,13 @@
 
 #include "cmd/narad/common/format.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/json/document.h"
 
 namespace narad::cli {
 namespace {
 
 constexpr std::size_t kDepthMax = 8;
-
-std::string messages_text(std::uint64_t count) {
-  return cat(count, count == 1 ? " message" : " messages");
-}
 
 }  // namespace
 
@@ -59,7 +56,7 @@ Task<std::string> children_note(Client& client, std::string parent) {
   for (const client::ChildInfo& child : children.value()) {
     note += cat("note: its child ", printable(child.name, false), " will be detached and kept");
     if (child.lag_messages > 0) {
-      note += cat(", without the ", messages_text(child.lag_messages), " not copied yet");
+      note += cat(", without the ", counted(child.lag_messages, "message"), " not copied yet");
     }
     note += '\n';
   }
@@ -71,7 +68,7 @@ Task<std::string> uncopied_note(Client& client, std::string parent, std::string 
   if (!children) co_return "";
   const auto found = std::ranges::find(children.value(), child, &client::ChildInfo::name);
   if (found == children.value().end() || found->lag_messages == 0) co_return "";
-  co_return cat("note: ", printable(child, false), " was ", messages_text(found->lag_messages),
+  co_return cat("note: ", printable(child, false), " was ", counted(found->lag_messages, "message"),
                 " behind, and will not get those. To copy them with all that the parent retains, "
                 "attach it again with --from earliest\n");
 }
