@@ -15,18 +15,18 @@ std::string checksum_line(std::string_view text) {
   return cat("\n", to_hex16(xxh3(as_bytes(text), kSalvageRecordSeed)), "\n");
 }
 
-void read_record(wire::Fields& f, SalvageRecord& record) {
+void read_record(json::Fields& f, SalvageRecord& record) {
   std::uint64_t version = 0;
-  f.number("version", version).id("contents", record.contents);
-  f.number("completed_at_ms", record.completed_at);
+  f.field("version", version).id("contents", record.contents);
+  f.field("completed_at_ms", record.completed_at);
   if (version != kVersion) f.fail("version", "is unknown");
   f.each("parts", wire::kCopyPartsMax, [&](json::Value value) {
-    wire::Fields item(value);
+    json::Fields item(value);
     PartProgress& part = record.parts.emplace_back();
     wire::read_part(item, part.report);
-    item.id("origin", part.origin).number("reset_id", part.reset_id);
-    item.number("next_part", part.next_part).number("next_index", part.next_index);
-    item.flag("done", part.done);
+    item.id("origin", part.origin).field("reset_id", part.reset_id);
+    item.field("next_part", part.next_part).field("next_index", part.next_index);
+    item.field("done", part.done);
     if (!item.ok()) f.fail(item.problem());
   });
 }

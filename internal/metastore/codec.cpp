@@ -160,7 +160,7 @@ template <Described<User> C, class F>
 void describe(C& u, F& f) {
   f("username", u.username);
   f("password_hash", u.password_hash);
-  f("grants", u.grants);
+  f.objects("grants", u.grants);
   f("root", u.root);
   f("created_at_ms", u.created_at);
   f("updated_at_ms", u.updated_at);

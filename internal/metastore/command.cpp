@@ -385,7 +385,7 @@ template <Described<CreateUser> C, class F>
 void describe(C& c, F& f) {
   f("username", c.username);
   f("password_hash", c.password_hash);
-  f("grants", c.grants);
+  f.objects("grants", c.grants);
   f("root", c.root);
   f("now_ms", c.now);
 }
@@ -394,7 +394,7 @@ template <Described<SetUserGrants> C, class F>
 void describe(C& c, F& f) {
   f("username", c.username);
   f("version", c.version);
-  f("grants", c.grants);
+  f.objects("grants", c.grants);
   f("now_ms", c.now);
 }
 
@@ -460,11 +460,8 @@ Command decode_command(std::string_view bytes) {
   auto document = json::Document::parse(std::string(bytes), json::kBodyDepthMax);
   if (!document) return unknown;
   const json::Value object = document.value().root();
-  if (!object.is(json::Kind::object)) return unknown;
-  if (auto op = object.find("op"); op && op->is(json::Kind::string)) unknown.op = op->as_string();
-  if (auto v = object.find("v"); v && v->is(json::Kind::number)) {
-    unknown.version = v->as_int64().value_or(0);
-  }
+  unknown.op = json::get<std::string_view>(object, "op").value_or("");
+  unknown.version = json::get<std::int64_t>(object, "v").value_or(0);
   const std::string op = unknown.op;
   const bool version_fits = unknown.version == kCommandVersion;
   Command command = std::move(unknown);

@@ -29,33 +29,10 @@ class FieldWriter {
     writer_.member(name, value);
     return *this;
   }
-  FieldWriter& operator()(std::string_view name, const std::vector<std::string>& values) {
+  template <class T>
+  FieldWriter& operator()(std::string_view name, const std::vector<T>& values) {
     writer_.key(name).begin_array();
-    for (const std::string& v : values) writer_.value(v);
-    writer_.end_array();
-    return *this;
-  }
-  template <class Tag>
-  FieldWriter& operator()(std::string_view name, const std::vector<StrongNumber<Tag>>& values) {
-    writer_.key(name).begin_array();
-    for (StrongNumber<Tag> v : values) writer_.value(v.value());
-    writer_.end_array();
-    return *this;
-  }
-  FieldWriter& operator()(std::string_view name, const std::vector<Grant>& grants) {
-    writer_.key(name).begin_array();
-    for (const Grant& g : grants) {
-      writer_.begin_object();
-      choice("action", g.action, kGrantActions);
-      (*this)("patterns", g.patterns);
-      writer_.end_object();
-    }
-    writer_.end_array();
-    return *this;
-  }
-  FieldWriter& operator()(std::string_view name, const std::vector<std::uint32_t>& values) {
-    writer_.key(name).begin_array();
-    for (const std::uint32_t v : values) writer_.value(v);
+    for (const T& v : values) writer_.value(v);
     writer_.end_array();
     return *this;
   }
@@ -77,28 +54,10 @@ class FieldWriter {
     if (value) writer_.member(name, *value);
     return *this;
   }
-  // A field that was added to an existing format. It is omitted while it is 0 or false.
-  template <class Tag, class Rep>
-  FieldWriter& later(std::string_view name, StrongNumber<Tag, Rep> value) {
-    if (value.value() != 0) writer_.member(name, value);
-    return *this;
-  }
-  FieldWriter& later(std::string_view name, const std::string& value) {
-    if (!value.empty()) writer_.member(name, value);
-    return *this;
-  }
-  template <std::integral T>
-  FieldWriter& later(std::string_view name, T value) {
-    if (value != 0) writer_.member(name, value);
-    return *this;
-  }
-  FieldWriter& later(std::string_view name, bool value) {
-    if (value) writer_.member(name, true);
-    return *this;
-  }
+  // A field that was added to an existing format. It is omitted while it is 0, false or empty.
   template <class T>
-  FieldWriter& later(std::string_view name, const std::vector<T>& values) {
-    return values.empty() ? *this : (*this)(name, values);
+  FieldWriter& later(std::string_view name, const T& value) {
+    return value == T{} ? *this : (*this)(name, value);
   }
   // 16 hex digits.
   FieldWriter& hex(std::string_view name, std::uint64_t value) {
@@ -124,21 +83,16 @@ class FieldWriter {
   json::Writer& writer_;
 };
 
+// Reads with the rules of json::Decoder, and also requires each field under its exact name. An
+// error of the decoder is reported before one that is found here.
 class FieldReader {
  public:
-  explicit FieldReader(json::Value object) : object_(object), decoder_(object) {}
+  explicit FieldReader(json::Value object) : decoder_(object) {}
 
   template <class T>
   FieldReader& operator()(std::string_view name, T& value) {
     require(name);
     decoder_.field(name, value);
-    return *this;
-  }
-  template <class Tag, class Rep>
-  FieldReader& operator()(std::string_view name, StrongNumber<Tag, Rep>& value) {
-    Rep plain = value.value();
-    (*this)(name, plain);
-    value = StrongNumber<Tag, Rep>(plain);
     return *this;
   }
   template <class T>
@@ -151,7 +105,7 @@ class FieldReader {
     require(name);
     values.clear();
     decoder_.each(name, [&values, name](json::Value item) -> Result<void> {
-      const std::int64_t number = item.is(json::Kind::number) ? item.as_int64().value_or(-1) : -1;
+      const std::int64_t number = json::as<std::int64_t>(item).value_or(-1);
       if (number < 0) {
         return Error(Errc::invalid_argument,
                      cat("field \"", name, "\" must hold non-negative integers"));
@@ -182,47 +136,16 @@ class FieldReader {
     });
     return *this;
   }
-  FieldReader& operator()(std::string_view name, std::vector<Grant>& grants) {
-    require(name);
-    grants.clear();
-    decoder_.each(name, [&grants](json::Value item) -> Result<void> {
-      Grant grant;
-      FieldReader f(item);
-      f.choice("action", grant.action, kGrantActions);
-      f("patterns", grant.patterns);
-      NARAD_TRY(f.finish());
-      grants.push_back(std::move(grant));
-      return ok();
-    });
-    return *this;
-  }
-  template <class Tag, class Rep>
-  FieldReader& later(std::string_view name, StrongNumber<Tag, Rep>& value) {
-    Rep plain = 0;
-    decoder_.field(name, plain);
-    value = StrongNumber<Tag, Rep>(plain);
-    return *this;
-  }
-  FieldReader& later(std::string_view name, std::string& value) {
-    value.clear();
-    decoder_.field(name, value);
-    return *this;
-  }
-  template <std::integral T>
+  template <class T>
   FieldReader& later(std::string_view name, T& value) {
-    value = 0;
-    decoder_.field(name, value);
-    return *this;
-  }
-  FieldReader& later(std::string_view name, bool& value) {
-    value = false;
+    value = T{};
     decoder_.field(name, value);
     return *this;
   }
   template <class T>
   FieldReader& later(std::string_view name, std::vector<T>& values) {
     values.clear();
-    return has(name) ? (*this)(name, values) : *this;
+    return decoder_.has(name) ? (*this)(name, values) : *this;
   }
   FieldReader& hex(std::string_view name, std::uint64_t& value) {
     std::string text;
@@ -244,7 +167,7 @@ class FieldReader {
   template <class Tag>
   FieldReader& later_hex(std::string_view name, StrongNumber<Tag>& value) {
     value = StrongNumber<Tag>(0);
-    return has(name) ? hex(name, value) : *this;
+    return decoder_.has(name) ? hex(name, value) : *this;
   }
   template <class E, std::size_t N>
   FieldReader& choice(std::string_view name, E& value, const std::array<E, N>& all) {
@@ -267,16 +190,12 @@ class FieldReader {
   }
 
  private:
-  bool has(std::string_view name) const {
-    return object_.is(json::Kind::object) && object_.find(name).has_value();
-  }
   void require(std::string_view name) {
-    if (!has(name)) fail(cat("field \"", name, "\" is missing"));
+    if (!decoder_.has(name)) fail(cat("field \"", name, "\" is missing"));
   }
   void fail(std::string problem) {
     if (problem_.empty()) problem_ = std::move(problem);
   }
-  json::Value object_;
   json::Decoder decoder_;
   std::string problem_;
 };
@@ -284,5 +203,11 @@ class FieldReader {
 // `T` or `const T`, so that one describe() serves both directions.
 template <class C, class T>
 concept Described = std::same_as<std::remove_const_t<C>, T>;
+
+template <Described<Grant> C, class F>
+void describe(C& g, F& f) {
+  f.choice("action", g.action, kGrantActions);
+  f("patterns", g.patterns);
+}
 
 }  // namespace narad::metastore

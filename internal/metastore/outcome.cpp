@@ -2,7 +2,7 @@
 
 #include "internal/metastore/codec.h"
 #include "pkg/base/text.h"
-#include "pkg/json/document.h"
+#include "pkg/json/fields.h"
 #include "pkg/json/writer.h"
 
 namespace narad::metastore {
@@ -51,16 +51,13 @@ Result<Row> decode_row(json::Value row) {
     NARAD_TRY(auto decoded, decode_user(doc->raw()));
     return Row(std::move(decoded));
   }
-  const auto doc = row.find("assignment"), topic = row.find("topic_name"),
-             partition = row.find("partition");
-  if (!doc || !topic || !topic->is(json::Kind::string) || !partition ||
-      !partition->is(json::Kind::number) || !partition->as_uint64() ||
-      *partition->as_uint64() > 0xffffffffu) {
-    return Error(Errc::data_loss, "the row is of unknown kind");
-  }
+  const auto doc = row.find("assignment");
+  const auto topic = json::get<std::string_view>(row, "topic_name");
+  const auto partition = json::get<std::uint32_t>(row, "partition");
+  if (!doc || !topic || !partition) return Error(Errc::data_loss, "the row is of unknown kind");
   AssignmentRow out;
-  out.partition.topic = std::string(topic->as_string());
-  out.partition.partition = PartitionId(static_cast<std::uint32_t>(*partition->as_uint64()));
+  out.partition.topic = *topic;
+  out.partition.partition = PartitionId(*partition);
   NARAD_TRY(out.assignment, decode_assignment(doc->raw()));
   return Row(std::move(out));
 }
@@ -71,26 +68,14 @@ Error not_understood(std::string_view why) {
                    "); the change may have been applied. Check before retrying"));
 }
 
-std::optional<std::uint64_t> number_at(json::Value object, std::string_view name) {
-  const auto value = object.find(name);
-  if (!value || !value->is(json::Kind::number)) return std::nullopt;
-  return value->as_uint64();
-}
-
-std::optional<std::string_view> text_at(json::Value object, std::string_view name) {
-  const auto value = object.find(name);
-  if (!value || !value->is(json::Kind::string)) return std::nullopt;
-  return value->as_string();
-}
-
 Result<Applied> decode_applied(json::Value root) {
-  const auto index = number_at(root, "index");
+  const auto index = json::get<std::uint64_t>(root, "index");
   const auto result = root.find("result");
   if (!index || *index == 0 || !result || !result->is(json::Kind::object)) {
     return not_understood("no index or result");
   }
-  const auto code = number_at(*result, "code");
-  const auto text = text_at(*result, "text");
+  const auto code = json::get<std::uint64_t>(*result, "code");
+  const auto text = json::get<std::string_view>(*result, "text");
   const auto row = result->find("row");
   if (!code || *code > static_cast<std::uint64_t>(ResultCode::unsupported) || !text || !row) {
     return not_understood("an unknown result");
@@ -128,12 +113,13 @@ Result<Applied> decode_outcome(std::string_view text) {
   if (!document) return not_understood(document.error().text());
   const json::Value root = document.value().root();
   if (!root.is(json::Kind::object)) return not_understood("not an object");
-  if (number_at(root, "v") != std::uint64_t{1}) return not_understood("unsupported version");
-  const auto name = text_at(root, "error");
+  if (json::get<std::uint64_t>(root, "v") != std::uint64_t{1})
+    return not_understood("unsupported version");
+  const auto name = json::get<std::string_view>(root, "error");
   if (!name) return decode_applied(root);
   for (Errc code : kErrors) {
     if (*name == to_string(code))
-      return Error(code, std::string(text_at(root, "text").value_or("")));
+      return Error(code, std::string(json::get<std::string_view>(root, "text").value_or("")));
   }
   return not_understood(cat("error ", *name));
 }

@@ -81,19 +81,15 @@ class In {
     if (!object.is(json::Kind::object)) return " must be an object";
     In in(object, strict);
     describe(out, in);
-    if (!strict || in.found_ == object.unique_size()) return std::move(in.problem_);
     // A misspelled field is also missing, and its spelling is the more useful news.
-    for (std::size_t i = 0; i < object.size(); ++i) {
-      const std::string_view name = object.member(i).name;
-      if (std::ranges::find(in.known_, name) != in.known_.end() && !name.empty()) continue;
-      return cat('.', shortened(name, 64, "..."), " is not a known field");
-    }
-    return std::move(in.problem_);
+    const auto unknown = in.fields_.first_unknown();
+    if (unknown) return cat('.', shortened(*unknown, 64, "..."), " is not a known field");
+    return in.fields_.problem();
   }
 
   template <class T>
   void operator()(std::string_view name, T& value) {
-    if (!take(name, value) && problem_.empty()) problem_ = cat('.', name, " is missing");
+    if (!take(name, value)) fields_.fail(cat('.', name, " is missing"));
   }
   template <class T>
   void unless(std::string_view name, T& value, const std::type_identity_t<T>& = {}) {
@@ -101,58 +97,53 @@ class In {
   }
   void hex(std::string_view name, std::uint64_t& value) {
     std::string text;
-    if (!take(name, text) || !problem_.empty()) return;
+    if (!take(name, text)) return;
     const auto bits = parse_hex16(text);
-    if (!bits) problem_ = cat('.', name, " must be 16 hex digits");
+    if (!bits) fields_.fail(cat('.', name, " must be 16 hex digits"));
     value = bits.value_or(0);
   }
 
  private:
-  In(json::Value object, bool strict) : object_(object), strict_(strict) {}
+  static constexpr json::Dialect kStrict{.refuses_unknown = true};
+
+  In(json::Value object, bool strict)
+      : fields_(object, strict ? kStrict : json::kRequiredFields), strict_(strict) {}
 
   // Returns false if the field is absent or null.
   template <class T>
   bool take(std::string_view name, T& value) {
-    if (strict_) known_.at(asked_++) = name;
-    const std::optional<json::Value> field = object_.find(name);
-    if (field) ++found_;
-    if (!field || field->is(json::Kind::null)) return false;
-    if (!problem_.empty()) return true;
-    if (const std::string why = read(*field, value); !why.empty()) problem_ = cat('.', name, why);
+    const auto field = fields_.present(name);
+    if (!field || !fields_.ok()) return field.has_value();
+    if (const auto why = read(*field, value); !why.empty()) fields_.fail(cat('.', name, why));
     return true;
   }
 
+  template <class Plain, class T>
+  static std::string scalar(json::Value v, T& out, std::string_view wanted) {
+    const auto plain = json::as<Plain>(v);
+    if (plain) out = T(*plain);
+    return plain ? "" : cat(" must be ", wanted);
+  }
   std::string read(json::Value v, std::string& out) const {
-    if (!v.is(json::Kind::string)) return " must be a string";
-    if (strict_ && v.as_string().size() > kRequestTextBytesMax) return " is too long";
-    out = v.as_string();
-    return {};
+    const std::string why = scalar<std::string_view>(v, out, "a string");
+    return strict_ && out.size() > kRequestTextBytesMax ? " is too long" : why;
   }
   static std::string read(json::Value v, bool& out) {
-    if (!v.is(json::Kind::boolean)) return " must be true or false";
-    out = v.as_bool();
-    return {};
+    return scalar<bool>(v, out, "true or false");
   }
   static std::string read(json::Value v, std::int64_t& out) {
-    const auto number = v.is(json::Kind::number) ? v.as_int64() : std::nullopt;
-    out = number.value_or(0);
-    return number ? "" : " must be an integer";
+    return scalar<std::int64_t>(v, out, "an integer");
   }
   static std::string read(json::Value v, std::uint64_t& out) {
-    const auto number = v.is(json::Kind::number) ? v.as_uint64() : std::nullopt;
-    out = number.value_or(0);
-    return number ? "" : " must be a non-negative integer";
+    return scalar<std::uint64_t>(v, out, "a non-negative integer");
   }
   static std::string read(json::Value v, PartitionId& out) {
-    std::uint64_t number = 0;
-    const bool valid = read(v, number).empty() && std::in_range<std::uint32_t>(number);
-    out = PartitionId(static_cast<std::uint32_t>(number));
-    return valid ? "" : " must be a partition number";
+    return scalar<std::uint32_t>(v, out, "a partition number");
   }
   static std::string read(json::Value v, EntryState& out) {
     for (const EntryState state : kEntryStates) {
       out = state;
-      if (v.is(json::Kind::string) && v.as_string() == to_string(state)) return {};
+      if (json::as<std::string_view>(v) == to_string(state)) return {};
     }
     return " is not a known state";
   }
@@ -174,12 +165,8 @@ class In {
     return read_object(v, strict_, out);
   }
 
-  json::Value object_;
+  json::Fields fields_;
   bool strict_;
-  std::array<std::string_view, 8> known_{};  // the fields of a request's object
-  std::size_t asked_ = 0;
-  std::size_t found_ = 0;
-  std::string problem_;
 };
 
 template <class C, class T>

@@ -49,27 +49,25 @@ std::optional<StagingRecord> decode_staging_record(std::string_view file) {
   const auto sum = parse_hex16(tail.substr(1, 16));
   if (!sum || *sum != xxh3(as_bytes(text), kRecordSeed)) return std::nullopt;
 
-  auto read = [](wire::Fields& f, StagingRecord& r) {
+  auto read = [](json::Fields& f, StagingRecord& r) {
     std::uint64_t version = 0, partition = 0;
-    f.number("v", version)
-        .text("topic", r.partition.topic, kNameBytesMax)
-        .number("partition", partition, UINT32_MAX)
+    f.field("v", version)
+        .field("topic", r.partition.topic, kNameBytesMax)
+        .field("partition", partition, UINT32_MAX)
         .id("incarnation", r.incarnation)
-        .number("move_id", r.move_id)
-        .text("source", r.source, kNameBytesMax)
-        .number("highest_hwm", r.highest_hwm);
+        .field("move_id", r.move_id)
+        .field("source", r.source, kNameBytesMax)
+        .field("highest_hwm", r.highest_hwm);
     if (f.ok() && version != kRecordVersion) f.fail("v", "is unknown");
     r.partition.partition = PartitionId(static_cast<std::uint32_t>(partition));
-    f.each("synced", wire::kListedSegmentsMax, [&](json::Value v) {
+    f.objects("synced", wire::kListedSegmentsMax, [&](json::Fields& item) {
       SyncedSegment& s = r.synced.emplace_back();
-      wire::Fields item(v);
-      item.number("base", s.base).number("bytes", s.bytes);
+      item.field("base", s.base).field("bytes", s.bytes);
       if (item.has("digest")) item.id("digest", s.digest.emplace());
-      if (!item.ok()) f.fail("synced", item.problem());
     });
     if (!f.has("listing")) return;
     TakenListing& taken = r.newest.emplace();
-    f.number("arrived_at_ms", taken.arrived_at);
+    f.field("arrived_at_ms", taken.arrived_at);
     const auto object = f.object("listing");
     if (!object) return;
     auto listing = wire::decode_listing(object->raw());

@@ -12,17 +12,15 @@ constexpr std::size_t kQueryBytesMax = 4096;
 constexpr std::size_t kReportBytesMax = 16u << 20;
 
 void read_partitions(Fields& f, TopicBacklog& topic) {
-  f.each("partitions", kPartitionsMax, [&](json::Value v) {
-    Fields item(v);
+  f.objects("partitions", kPartitionsMax, [&](Fields& item) {
     PartitionBacklog& p = topic.partitions.emplace_back();
     std::uint64_t index = 0;
-    item.number("partition", index, kPartitionsMax - 1)
-        .number("messages", p.messages)
-        .number("in_flight", p.in_flight)
-        .number("bytes", p.size_bytes)
-        .number("age_ms", p.oldest_age_ms);
+    item.field("partition", index, kPartitionsMax - 1)
+        .field("messages", p.messages)
+        .field("in_flight", p.in_flight)
+        .field("bytes", p.size_bytes)
+        .field("age_ms", p.oldest_age_ms);
     p.partition = PartitionId(static_cast<std::uint32_t>(index));
-    if (!item.ok()) f.fail("partitions", item.problem());
   });
 }
 
@@ -36,7 +34,7 @@ std::string encode(const BacklogQuery& m) {
 
 Result<BacklogQuery> decode_backlog_query(std::string_view body) {
   const auto fields = [](Fields& f, BacklogQuery& m) {
-    f.text("first", m.first, kNameBytesMax).text("last", m.last, kNameBytesMax);
+    f.field("first", m.first, kNameBytesMax).field("last", m.last, kNameBytesMax);
     if (f.ok() && !validate_topic_name(m.first)) f.fail("first", "is not a topic name");
     if (f.ok() && !validate_topic_name(m.last)) f.fail("last", "is not a topic name");
   };
@@ -66,13 +64,11 @@ std::string encode(const BacklogReport& m) {
 
 Result<BacklogReport> decode_backlog_report(std::string_view body) {
   const auto fields = [](Fields& f, BacklogReport& m) {
-    f.each("topics", kBacklogTopicsMax, [&](json::Value v) {
-      Fields item(v);
+    f.objects("topics", kBacklogTopicsMax, [&](Fields& item) {
       TopicBacklog& topic = m.topics.emplace_back();
-      item.text("topic", topic.topic, kNameBytesMax).id("incarnation", topic.incarnation);
+      item.field("topic", topic.topic, kNameBytesMax).id("incarnation", topic.incarnation);
       if (item.ok() && !validate_topic_name(topic.topic)) item.fail("topic", "is not a topic name");
       read_partitions(item, topic);
-      if (!item.ok()) f.fail("topics", item.problem());
     });
   };
   return decode_object<BacklogReport>({"the backlog report", kReportBytesMax}, body, fields);

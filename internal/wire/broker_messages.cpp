@@ -6,7 +6,7 @@
 #include "internal/wire/data_missing.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
-#include "pkg/json/document.h"
+#include "pkg/json/fields.h"
 #include "pkg/json/writer.h"
 
 namespace narad::wire {
@@ -496,11 +496,8 @@ std::string encode_error(const Error& error) { return encode_error(error, 0); }
 
 std::optional<std::uint32_t> decode_unavailable_partitions(std::string_view body) {
   auto document = json::Document::parse(std::string(body), 4);
-  if (!document || !document.value().root().is(json::Kind::object)) return std::nullopt;
-  const auto field = document.value().root().find("unavailable_partitions");
-  const auto count = field && field->is(json::Kind::number) ? field->as_uint64() : std::nullopt;
-  if (!count || *count > UINT32_MAX) return std::nullopt;
-  return static_cast<std::uint32_t>(*count);
+  if (!document) return std::nullopt;
+  return json::get<std::uint32_t>(document.value().root(), "unavailable_partitions");
 }
 
 std::string encode_error(const Error& error, std::uint32_t unavailable_partitions) {
@@ -517,17 +514,15 @@ Error decode_error(std::string_view body) {
   constexpr std::size_t kTextMax = 2'000;
   const Error odd(Errc::internal, std::string(body.substr(0, kTextMax)));
   auto document = json::Document::parse(std::string(body), 4);
-  if (!document || !document.value().root().is(json::Kind::object)) return odd;
-  const auto code = document.value().root().find("code");
-  const auto text = document.value().root().find("error");
-  if (!code || !text || !code->is(json::Kind::string) || !text->is(json::Kind::string)) return odd;
-  const auto cause = document.value().root().find("cause");
-  const bool missing =
-      cause && cause->is(json::Kind::string) && cause->as_string() == "data_missing";
+  if (!document) return odd;
+  const json::Value root = document.value().root();
+  const auto code = json::get<std::string_view>(root, "code");
+  const auto text = json::get<std::string_view>(root, "error");
+  if (!code || !text) return odd;
+  const bool missing = json::get<std::string_view>(root, "cause") == "data_missing";
   for (std::uint8_t c = 1; c <= static_cast<std::uint8_t>(kErrcLast); ++c) {
-    if (to_string(static_cast<Errc>(c)) != code->as_string()) continue;
-    return Error(static_cast<Errc>(c), std::string(text->as_string()),
-                 missing ? kDataMissingErrno : 0);
+    if (to_string(static_cast<Errc>(c)) != *code) continue;
+    return Error(static_cast<Errc>(c), std::string(*text), missing ? kDataMissingErrno : 0);
   }
   return odd;
 }

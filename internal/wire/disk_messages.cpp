@@ -10,15 +10,15 @@ constexpr std::size_t kBodyBytesMax = 4u << 20;
 constexpr std::size_t kIdBytesMax = 255;
 
 void read(Fields& f, DiskReport& d) {
-  f.text("id", d.id, kIdBytesMax)
-      .text("path", d.path, kDiskTextBytesMax)
-      .text("problem", d.problem, kDiskTextBytesMax)
-      .number("total_bytes", d.total_bytes)
-      .number("available_bytes", d.available_bytes)
-      .number("staged", d.staged)
-      .number("stale", d.stale)
-      .number("quarantined", d.quarantined)
-      .flag("drained", d.drained);
+  f.field("id", d.id, kIdBytesMax)
+      .field("path", d.path, kDiskTextBytesMax)
+      .field("problem", d.problem, kDiskTextBytesMax)
+      .field("total_bytes", d.total_bytes)
+      .field("available_bytes", d.available_bytes)
+      .field("staged", d.staged)
+      .field("stale", d.stale)
+      .field("quarantined", d.quarantined)
+      .field("drained", d.drained);
 }
 
 }  // namespace
@@ -45,11 +45,7 @@ std::string encode(const DiskReports& m) {
 
 Result<DiskReports> decode_disk_reports(std::string_view body) {
   const auto fields = [](Fields& f, DiskReports& m) {
-    f.each("disks", kDiskReportsMax, [&](json::Value v) {
-      Fields item(v);
-      read(item, m.disks.emplace_back());
-      if (!item.ok()) f.fail("disks", item.problem());
-    });
+    f.objects("disks", kDiskReportsMax, [&](Fields& item) { read(item, m.disks.emplace_back()); });
   };
   return decode_object<DiskReports>({"the report on disks", kBodyBytesMax}, body, fields);
 }

@@ -13,7 +13,7 @@ constexpr std::size_t kReportBytesMax = 4u << 20;
 
 PartitionId read_partition(Fields& f) {
   std::uint64_t partition = 0;
-  f.number("partition", partition, UINT32_MAX);
+  f.field("partition", partition, UINT32_MAX);
   return PartitionId(static_cast<std::uint32_t>(partition));
 }
 
@@ -31,9 +31,9 @@ std::string encode(const FanoutQuery& m) {
 
 Result<FanoutQuery> decode_fanout_query(std::string_view body) {
   const auto fields = [](Fields& f, FanoutQuery& m) {
-    f.text("topic", m.topic, kNameBytesMax)
+    f.field("topic", m.topic, kNameBytesMax)
         .id("incarnation", m.incarnation)
-        .number("applied", m.applied);
+        .field("applied", m.applied);
     if (f.ok() && !validate_topic_name(m.topic)) f.fail("topic", "is not a topic name");
   };
   return decode_object<FanoutQuery>({"the fan-out query", kQueryBytesMax}, body, fields);
@@ -64,20 +64,16 @@ std::string encode(const FanoutReport& m) {
 
 Result<FanoutReport> decode_fanout_report(std::string_view body) {
   const auto fields = [](Fields& f, FanoutReport& m) {
-    f.each("ranges", kPartitionsMax, [&](json::Value v) {
-      Fields item(v);
+    f.objects("ranges", kPartitionsMax, [&](Fields& item) {
       PartitionRange& r = m.ranges.emplace_back();
       r.partition = read_partition(item);
-      item.number("move", r.owned_by_move).number("oldest", r.oldest).number("hwm", r.hwm);
+      item.field("move", r.owned_by_move).field("oldest", r.oldest).field("hwm", r.hwm);
       if (item.ok() && r.oldest > r.hwm) item.fail("oldest", "is above the high watermark");
-      if (!item.ok()) f.fail("ranges", item.problem());
     });
-    f.each("cursors", kPartitionsMax * kChildrenMax, [&](json::Value v) {
-      Fields item(v);
+    f.objects("cursors", kPartitionsMax * kChildrenMax, [&](Fields& item) {
       CursorLag& c = m.cursors.emplace_back();
       c.partition = read_partition(item);
-      item.id("epoch", c.epoch).number("lag", c.lag);
-      if (!item.ok()) f.fail("cursors", item.problem());
+      item.id("epoch", c.epoch).field("lag", c.lag);
     });
   };
   return decode_object<FanoutReport>({"the fan-out report", kReportBytesMax}, body, fields);

@@ -18,8 +18,8 @@ inline void write_release(json::Writer& w, const NodeRelease& r) {
 
 inline void read_release(Fields& f, NodeRelease& r) {
   if (!f.has("feature_level")) return;
-  f.text("version", r.version, kVersionBytesMax)
-      .number("feature_level", r.feature_level, UINT32_MAX);
+  f.field("version", r.version, kVersionBytesMax)
+      .field("feature_level", r.feature_level, UINT32_MAX);
 }
 
 // Omitted if no disk is reported.
@@ -41,11 +41,11 @@ inline void read_capacity(Fields& outer, MemberCapacity& m) {
   f.each("disks", kCapacityDisksMax, [&](json::Value v) {
     DiskCapacity& d = m.disks.emplace_back();
     Fields disk(v);
-    disk.text("id", d.disk, 255).number("total", d.total).number("room", d.capacity);
+    disk.field("id", d.disk, 255).field("total", d.total).field("room", d.capacity);
     if (!disk.ok()) f.fail(disk.problem());
   });
   f.each("moves", kCapacityMovesMax, [&](json::Value v) {
-    const auto id = v.is(json::Kind::number) ? v.as_uint64() : std::nullopt;
+    const auto id = json::as<std::uint64_t>(v);
     if (!id) f.fail("moves", "contains an invalid id");
     m.moves.emplace_back(id.value_or(0));
   });
@@ -70,15 +70,15 @@ inline void read_drain(Fields& outer, DrainStatus& d) {
   const auto object = outer.object("drain");
   if (!object) return;
   Fields f(*object);
-  f.number("id", d.drain_id).number("wal_records", d.wal_records);
+  f.field("id", d.drain_id).field("wal_records", d.wal_records);
   if (f.has("refuses_produce")) {  // else an older release
-    f.flag("refuses_produce", d.refuses_produce)
-        .number("unanswered", d.unanswered)
-        .flag("wal_open", d.wal_open);
+    f.field("refuses_produce", d.refuses_produce)
+        .field("unanswered", d.unanswered)
+        .field("wal_open", d.wal_open);
   }
-  if (f.has("unjudged_copies")) f.flag("unjudged_copies", d.unchecked_copies);
-  if (f.has("disk_missing")) f.flag("disk_missing", d.disk_missing);
-  if (f.has("hold_id")) f.number("hold_id", d.hold_id);
+  if (f.has("unjudged_copies")) f.field("unjudged_copies", d.unchecked_copies);
+  if (f.has("disk_missing")) f.field("disk_missing", d.disk_missing);
+  if (f.has("hold_id")) f.field("hold_id", d.hold_id);
   if (!f.ok()) outer.fail(cat("drain: ", f.problem()));
 }
 

@@ -53,11 +53,11 @@ void read_member(Fields& outer, MemberInfo& m) {
   const auto object = outer.object("member");
   if (!object) return;
   Fields f(*object);
-  f.text("id", m.id, kIdBytesMax)
+  f.field("id", m.id, kIdBytesMax)
       .id("replica", m.replica)
-      .text("boot_id", m.boot_id, kIdBytesMax)
-      .text("http_addr", m.http_addr, kAddressBytesMax)
-      .text("cluster_addr", m.cluster_addr, kAddressBytesMax)
+      .field("boot_id", m.boot_id, kIdBytesMax)
+      .field("http_addr", m.http_addr, kAddressBytesMax)
+      .field("cluster_addr", m.cluster_addr, kAddressBytesMax)
       .each("disks", kDisksMax, [&](json::Value v) {
         if (!v.is(json::Kind::string) || v.as_string().empty() ||
             v.as_string().size() > kIdBytesMax) {
@@ -77,27 +77,27 @@ void read_member(Fields& outer, MemberInfo& m) {
     if (m.disk_paths.size() != m.disks.size()) f.fail("disk_paths", "needs one path for each disk");
   }
   read_release(f, m.release);
-  if (f.problem().empty() && m.id.empty()) f.fail("id", "is empty");
-  if (f.problem().empty() && m.replica.value() == 0) f.fail("replica", "is 0");
-  if (!f.problem().empty()) outer.fail(cat("member: ", f.problem()));
+  if (f.ok() && m.id.empty()) f.fail("id", "is empty");
+  if (f.ok() && m.replica.value() == 0) f.fail("replica", "is 0");
+  if (!f.ok()) outer.fail(cat("member: ", f.problem()));
 }
 
 raft::Member read_bootstrap_member(Fields& outer, json::Value v) {
   raft::Member m;
   Fields f(v);
   std::string role;
-  f.text("node", m.node, kIdBytesMax).id("replica", m.replica).text("role", role, 16);
-  if (f.problem().empty() && role != "voter" && role != "learner") f.fail("role", "is unknown");
+  f.field("node", m.node, kIdBytesMax).id("replica", m.replica).field("role", role, 16);
+  if (f.ok() && role != "voter" && role != "learner") f.fail("role", "is unknown");
   m.role = role == "voter" ? raft::MemberRole::voter : raft::MemberRole::learner;
-  if (!f.problem().empty()) outer.fail(cat("founding: ", f.problem()));
+  if (!f.ok()) outer.fail(cat("founding: ", f.problem()));
   return m;
 }
 
 MemberAddress read_address(Fields& outer, json::Value v) {
   MemberAddress a;
   Fields f(v);
-  f.text("id", a.id, kIdBytesMax).text("cluster_addr", a.cluster_addr, kAddressBytesMax);
-  if (!f.problem().empty()) outer.fail(cat("members: ", f.problem()));
+  f.field("id", a.id, kIdBytesMax).field("cluster_addr", a.cluster_addr, kAddressBytesMax);
+  if (!f.ok()) outer.fail(cat("members: ", f.problem()));
   return a;
 }
 
@@ -222,15 +222,15 @@ std::string encode(const MemberRefusal& m) {
 
 Result<WhoAnswer> decode_who_answer(std::string_view body) {
   return decode<WhoAnswer>("the response to an identity probe", body, [](Fields& f, WhoAnswer& m) {
-    f.text("node", m.node, kIdBytesMax)
+    f.field("node", m.node, kIdBytesMax)
         .id("replica", m.replica)
         .id("cluster", m.cluster_id)
         .each("founding", kBootstrapNodesMax,
               [&](json::Value v) { m.bootstrap_members.push_back(read_bootstrap_member(f, v)); })
-        .text("leader", m.leader, kIdBytesMax)
+        .field("leader", m.leader, kIdBytesMax)
         .each("members", raft::kMembersMax,
               [&](json::Value v) { m.members.push_back(read_address(f, v)); });
-    if (!f.problem().empty()) return;
+    if (!f.ok()) return;
     if (m.node.empty()) f.fail("node", "is empty");
     if (m.replica.value() == 0) f.fail("replica", "is 0");
     if (auto made = raft::Configuration::make(m.bootstrap_members); !made)
@@ -243,44 +243,44 @@ Result<JoinRequest> decode_join_request(std::string_view body) {
   return decode<JoinRequest>("the join request", body, [](Fields& f, JoinRequest& m) {
     f.id("cluster", m.cluster_id);
     read_member(f, m.member);
-    if (f.problem().empty() && m.member.disks.empty()) f.fail("member: disks", "is empty");
+    if (f.ok() && m.member.disks.empty()) f.fail("member: disks", "is empty");
   });
 }
 
 Result<JoinAnswer> decode_join_answer(std::string_view body) {
   return decode<JoinAnswer>("the join response", body, [](Fields& f, JoinAnswer& m) {
-    f.id("cluster", m.cluster_id).text("leader", m.leader, kIdBytesMax).number("index", m.index);
+    f.id("cluster", m.cluster_id).field("leader", m.leader, kIdBytesMax).field("index", m.index);
   });
 }
 
 Result<HeartbeatRequest> decode_heartbeat_request(std::string_view body) {
   return decode<HeartbeatRequest>("the heartbeat", body, [](Fields& f, HeartbeatRequest& m) {
     read_member(f, m.member);
-    if (f.problem().empty() && m.member.disks.empty()) f.fail("member: disks", "is empty");
+    if (f.ok() && m.member.disks.empty()) f.fail("member: disks", "is empty");
     read_capacity(f, m.capacity);
-    if (f.has("wall_ms")) f.number("wall_ms", m.wall);
+    if (f.has("wall_ms")) f.field("wall_ms", m.wall);
     read_drain(f, m.drain);
   });
 }
 
 Result<HeartbeatAnswer> decode_heartbeat_answer(std::string_view body) {
   return decode<HeartbeatAnswer>("the heartbeat response", body, [](Fields& f, HeartbeatAnswer& m) {
-    f.number("index", m.index)
-        .number("term", m.term)
-        .text("leader", m.leader, kIdBytesMax)
-        .number("leader_wall_ms", m.wall);
+    f.field("index", m.index)
+        .field("term", m.term)
+        .field("leader", m.leader, kIdBytesMax)
+        .field("leader_wall_ms", m.wall);
   });
 }
 
 MemberRefusal decode_refusal(int status, std::string_view body) {
   auto read = decode<MemberRefusal>("the refusal", body, [](Fields& f, MemberRefusal& m) {
     std::string reason;
-    f.text("error", m.error, kTextBytesMax)
-        .text("reason", reason, 32)
-        .text("leader", m.leader, kIdBytesMax)
-        .number("removed_at", m.removed_at)
-        .number("removed_at_ms", m.removed_ms);
-    if (!f.problem().empty()) return;
+    f.field("error", m.error, kTextBytesMax)
+        .field("reason", reason, 32)
+        .field("leader", m.leader, kIdBytesMax)
+        .field("removed_at", m.removed_at)
+        .field("removed_at_ms", m.removed_ms);
+    if (!f.ok()) return;
     const auto known = std::find_if(kReasons.begin(), kReasons.end(),
                                     [&](Refused r) { return to_string(r) == reason; });
     if (known == kReasons.end()) {

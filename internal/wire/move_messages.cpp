@@ -158,29 +158,29 @@ void write(json::Writer& w, const MoveReport& m) {
 struct MoveFields : Fields {
   using Fields::Fields;
   MoveFields& span(std::string_view name, std::uint64_t& out) {
-    number(name, out, kSpanMsMax);
+    field(name, out, kSpanMsMax);
     return *this;
   }
   MoveFields& count(std::string_view name, std::uint64_t& out) {
-    number(name, out, kNumberMax);
+    field(name, out, kNumberMax);
     return *this;
   }
   MoveFields& count(std::string_view name, std::uint32_t& out) {
     std::uint64_t n = out;
-    number(name, n, UINT32_MAX);
+    field(name, n, UINT32_MAX);
     out = static_cast<std::uint32_t>(n);
     return *this;
   }
   template <class Tag>
   MoveFields& position(std::string_view name, StrongNumber<Tag>& out) {
     std::uint64_t n = out.value();
-    number(name, n, kNumberMax);
+    field(name, n, kNumberMax);
     out = StrongNumber<Tag>(n);
     return *this;
   }
   MoveFields& wall(std::string_view name, UnixMillis& out) {
     UnixMillis t = out;
-    number(name, t);
+    field(name, t);
     if (t.value() > kWallMsMax || t.value() < -kWallMsMax) fail(name, "is not a valid time");
     if (ok()) out = t;
     return *this;
@@ -189,7 +189,7 @@ struct MoveFields : Fields {
     return has(name) ? wall(name, out.emplace()) : *this;
   }
   MoveFields& digits(std::string_view name, std::string& out, std::size_t size) {
-    text(name, out, size);
+    field(name, out, size);
     const auto is_digit = [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); };
     if (ok() && (out.size() != size || !std::all_of(out.begin(), out.end(), is_digit))) {
       fail(name, cat("is not ", size, " hex digits"));
@@ -197,12 +197,12 @@ struct MoveFields : Fields {
     return *this;
   }
   MoveFields& topic(std::string_view name, std::string& out) {
-    text(name, out, kIdBytesMax);
+    field(name, out, kIdBytesMax);
     if (ok() && !validate_topic_name(out)) fail(name, "is not a valid topic name");
     return *this;
   }
   MoveFields& node(std::string_view name, std::string& out) {
-    text(name, out, kIdBytesMax);
+    field(name, out, kIdBytesMax);
     if (ok() && out.empty()) fail(name, "is empty");
     return *this;
   }
@@ -224,7 +224,7 @@ Result<T> decode_move(std::string_view what, std::string_view body, F read) {
 void read(MoveFields& f, MoveRef& m) {
   std::uint64_t partition = 0;
   f.topic("topic", m.partition.topic)
-      .number("partition", partition, kPartitionMax)
+      .field("partition", partition, kPartitionMax)
       .id("incarnation", m.incarnation);
   f.position("move_id", m.move_id);
   m.partition.partition = PartitionId(static_cast<std::uint32_t>(partition));
@@ -245,7 +245,8 @@ void read(MoveFields& f, Receipt& r) {
 }
 
 void read_links(MoveFields& f, std::vector<ChildLink>& links) {
-  f.maybe_each("links", kSidecarsMax, [&](json::Value v) {
+  if (!f.has("links")) return;
+  f.each("links", kSidecarsMax, [&](json::Value v) {
     f.nested("links", v, [&](MoveFields& l) {
       ChildLink& link = links.emplace_back();
       l.topic("child", link.child).digits("epoch", link.epoch, kLinkEpochDigits);
@@ -255,21 +256,21 @@ void read_links(MoveFields& f, std::vector<ChildLink>& links) {
 
 void read(MoveFields& f, MoveMarker& m) {
   std::uint64_t version = 0;
-  f.number("version", version);
+  f.field("version", version);
   if (f.ok() && version != kMarkerVersion) f.fail("version", "is unknown");
   f.position("move_id", m.move_id)
       .count("epoch", m.epoch)
       .node("source", m.source)
       .node("self", m.self)
       .id("incarnation", m.incarnation);
-  f.position("promoted_hwm", m.promoted_hwm).flag("force_promoted", m.force_promoted);
+  f.position("promoted_hwm", m.promoted_hwm).field("force_promoted", m.force_promoted);
   f.wall("installed_at_ms", m.installed_at).maybe_wall("durable_at_ms", m.durable_at);
   read_links(f, m.links);
   if (f.has("accepted_loss")) {
     f.nested("accepted_loss", f.object("accepted_loss"), [&](MoveFields& k) {
       AcceptedLoss& loss = m.accepted_loss.emplace();
       k.position("dead_mark", loss.dead_mark);
-      k.text("reason", loss.reason, kAcceptedLossBytesMax);
+      k.field("reason", loss.reason, kAcceptedLossBytesMax);
     });
   }
   if (!f.has("receipt")) return;
@@ -278,7 +279,8 @@ void read(MoveFields& f, MoveMarker& m) {
 
 void read_acked(MoveFields& f, Listing& m) {
   Offset least = m.frontier;
-  f.maybe_each("acked_ahead", kAckedRunsMax, [&](json::Value v) {
+  if (!f.has("acked_ahead")) return;
+  f.each("acked_ahead", kAckedRunsMax, [&](json::Value v) {
     f.nested("acked_ahead", v, [&](MoveFields& r) {
       AckedRun& run = m.acked_ahead.emplace_back();
       r.position("begin", run.begin).position("end", run.end);
@@ -291,7 +293,7 @@ void read_acked(MoveFields& f, Listing& m) {
 void read_deliveries(MoveFields& f, Listing& m) {
   if (!f.has("deliveries")) return;
   std::string text;
-  f.text("deliveries", text, (kDeliveriesBytesMax + 2) / 3 * 4);
+  f.field("deliveries", text, (kDeliveriesBytesMax + 2) / 3 * 4);
   if (!f.ok()) return;
   if (const auto bytes = parse_base64(text)) {
     m.deliveries = to_text(*bytes);
@@ -301,11 +303,12 @@ void read_deliveries(MoveFields& f, Listing& m) {
 }
 
 void read_cursors(MoveFields& f, Listing& m) {
-  f.maybe_each("cursors", kSidecarsMax, [&](json::Value v) {
+  if (!f.has("cursors")) return;
+  f.each("cursors", kSidecarsMax, [&](json::Value v) {
     f.nested("cursors", v, [&](MoveFields& c) {
       Sidecar& cursor = m.cursors.emplace_back();
       std::string text;
-      c.topic("child", cursor.child).text("base64", text, (kSidecarBytesMax + 2) / 3 * 4);
+      c.topic("child", cursor.child).field("base64", text, (kSidecarBytesMax + 2) / 3 * 4);
       if (!c.ok()) return;
       const auto bytes = parse_base64(text);
       if (!bytes || bytes->size() > kSidecarBytesMax) {
@@ -321,8 +324,8 @@ void read_segments(MoveFields& f, Listing& m) {
   f.each("segments", kListedSegmentsMax, [&](json::Value v) {
     f.nested("segments", v, [&](MoveFields& s) {
       ListedSegment segment;
-      s.position("base", segment.base).number("bytes", segment.bytes, kSegmentBytesMax);
-      s.flag("sealed", segment.sealed);
+      s.position("base", segment.base).field("bytes", segment.bytes, kSegmentBytesMax);
+      s.field("sealed", segment.sealed);
       s.maybe_wall("mtime_ms", segment.mtime);
       if (s.ok() && !m.segments.empty() && segment.base <= m.segments.back().base) {
         s.fail("base", "is not in ascending order");
@@ -348,7 +351,7 @@ void read(MoveFields& f, Listing& m) {
   if (f.has("marker_age_ms")) f.span("marker_age_ms", m.marker_age_ms.emplace());
   if (f.has("bytes_per_second")) f.count("bytes_per_second", m.bytes_per_second);
   if (f.has("opening")) f.id("opening", m.opening);
-  if (f.has("older_left_out")) f.flag("older_left_out", m.older_left_out);
+  if (f.has("older_left_out")) f.field("older_left_out", m.older_left_out);
 }
 
 void read_token(MoveFields& f, std::optional<FreezeToken>& token) {
@@ -360,7 +363,7 @@ void read_token(MoveFields& f, std::optional<FreezeToken>& token) {
 
 void read(MoveFields& f, MoveReport& m) {
   read(f, m.move);
-  f.text("source", m.source, kIdBytesMax).text("phase", m.phase, kWordBytesMax);
+  f.field("source", m.source, kIdBytesMax).field("phase", m.phase, kWordBytesMax);
   f.count("bytes_done", m.bytes_done)
       .count("bytes_total", m.bytes_total)
       .count("bytes_per_second", m.bytes_per_second)
@@ -369,9 +372,9 @@ void read(MoveFields& f, MoveReport& m) {
       .count("passes", m.passes)
       .count("attempts", m.attempts)
       .span("frozen_ms", m.frozen_ms)
-      .text("blocked", m.blocked, kWordBytesMax)
-      .text("last_error", m.last_error, kTextBytesMax);
-  if (f.has("slowed_by")) f.text("slowed_by", m.slowed_by, kIdBytesMax);
+      .field("blocked", m.blocked, kWordBytesMax)
+      .field("last_error", m.last_error, kTextBytesMax);
+  if (f.has("slowed_by")) f.field("slowed_by", m.slowed_by, kIdBytesMax);
 }
 
 }  // namespace
@@ -544,7 +547,7 @@ Result<FreezeAnswer> decode_freeze_answer(std::string_view body) {
 
 Result<SegmentDigests> decode_segment_digests(std::string_view body) {
   return decode_move<SegmentDigests>("the digests", body, [](MoveFields& f, SegmentDigests& m) {
-    f.number("segment_bytes", m.segment_bytes, kSegmentBytesMax);
+    f.field("segment_bytes", m.segment_bytes, kSegmentBytesMax);
     f.each("blocks", kDigestsMax, [&](json::Value v) {
       auto& block = m.blocks.emplace_back();
       if (v.is(json::Kind::null)) return;
@@ -563,7 +566,7 @@ Result<MoveReports> decode_move_reports(std::string_view body) {
     if (f.has("partitions_missing")) f.count("partitions_missing", m.partitions_missing);
     if (f.has("dispatch_backlog")) {
       IngressStatus& ingress = m.ingress.emplace();
-      f.flag("draining", ingress.draining);
+      f.field("draining", ingress.draining);
       f.count("produce_in_flight", ingress.produce_in_flight);
       f.count("dispatch_backlog", ingress.dispatch_backlog);
     }
@@ -591,7 +594,7 @@ Result<SourceStatus> decode_source_status(std::string_view body) {
 
 Result<SweepStatus> decode_sweep_status(std::string_view body) {
   return decode_move<SweepStatus>("the sweep's status", body, [](MoveFields& f, SweepStatus& m) {
-    f.flag("pending", m.pending);
+    f.field("pending", m.pending);
   });
 }
 

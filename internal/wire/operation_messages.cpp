@@ -31,33 +31,33 @@ void write_facts(json::Writer& w, const MemberFacts& m) {
 
 void read_partition(Fields& f, TopicPartition& tp) {
   std::uint64_t p = 0;
-  f.text("topic", tp.topic, kNameBytesMax).number("partition", p, UINT32_MAX);
+  f.field("topic", tp.topic, kNameBytesMax).field("partition", p, UINT32_MAX);
   tp.partition = PartitionId(static_cast<std::uint32_t>(p));
 }
 
 void read_facts(Fields& f, MemberFacts& m) {
-  f.text("id", m.id, kNameBytesMax).number("silent_ms", m.silent_ms);
+  f.field("id", m.id, kNameBytesMax).field("silent_ms", m.silent_ms);
   read_capacity(f, m.capacity);
   if (f.has("drain")) read_drain(f, m.drain.emplace());
 }
 
 void read_move(Fields& f, PlannedMove& m) {
   read_partition(f, m.partition);
-  f.text("from", m.from, kNameBytesMax)
-      .text("to", m.to, kNameBytesMax)
-      .text("to_disk", m.to_disk, kNameBytesMax)
-      .text("reason", m.reason, kReasonBytesMax)
-      .flag("at_once", m.at_once);
+  f.field("from", m.from, kNameBytesMax)
+      .field("to", m.to, kNameBytesMax)
+      .field("to_disk", m.to_disk, kNameBytesMax)
+      .field("reason", m.reason, kReasonBytesMax)
+      .field("at_once", m.at_once);
 }
 
 void read_cleared(Fields& f, ClearedTarget& c) {
   read_partition(f, c.partition);
-  f.text("to", c.to, kNameBytesMax).text("reason", c.reason, kReasonBytesMax);
+  f.field("to", c.to, kNameBytesMax).field("reason", c.reason, kReasonBytesMax);
 }
 
 void read_kind(Fields& f, QuarantineKind& kind) {
   std::string word;
-  f.text("kind", word, kNameBytesMax);
+  f.field("kind", word, kNameBytesMax);
   for (const QuarantineKind k : kQuarantineKinds) {
     if (to_string(k) == word) {
       kind = k;
@@ -70,7 +70,7 @@ void read_kind(Fields& f, QuarantineKind& kind) {
 // A state that only a newer release knows counts as none.
 void read_salvage(Fields& f, SalvageState& state) {
   std::string word;
-  f.text("salvage", word, kNameBytesMax);
+  f.field("salvage", word, kNameBytesMax);
   for (const SalvageState s : kSalvageStates) {
     if (to_string(s) == word) state = s;
   }
@@ -78,17 +78,17 @@ void read_salvage(Fields& f, SalvageState& state) {
 
 void read_copy(Fields& f, QuarantinedCopy& c) {
   read_kind(f, c.kind);
-  f.text("topic", c.topic, kNameBytesMax)
-      .text("disk", c.disk, kNameBytesMax)
-      .text("path", c.path, kPathBytesMax)
-      .number("bytes", c.bytes)
-      .text("why", c.why, kWhyBytesMax)
-      .number("since_ms", c.since);
+  f.field("topic", c.topic, kNameBytesMax)
+      .field("disk", c.disk, kNameBytesMax)
+      .field("path", c.path, kPathBytesMax)
+      .field("bytes", c.bytes)
+      .field("why", c.why, kWhyBytesMax)
+      .field("since_ms", c.since);
   if (f.has("salvage")) read_salvage(f, c.salvage);
-  if (f.has("modified_ms")) f.number("modified_ms", c.modified);
+  if (f.has("modified_ms")) f.field("modified_ms", c.modified);
   if (!f.has("partition")) return;
   std::uint64_t p = 0;
-  f.number("partition", p, UINT32_MAX);
+  f.field("partition", p, UINT32_MAX);
   c.partition = PartitionId(static_cast<std::uint32_t>(p));
 }
 
@@ -168,17 +168,18 @@ std::string encode(const ForgottenServer& m) {
 }
 
 Result<ForgottenServer> decode_forgotten_server(std::string_view body) {
-  return decode_object<ForgottenServer>({"the Raft server to forget", kOperationMessageBytesMax},
-                                        body, [](Fields& f, ForgottenServer& m) {
-                                          f.text("id", m.id, kNameBytesMax).flag("voter", m.voter);
-                                        });
+  return decode_object<ForgottenServer>(
+      {"the Raft server to forget", kOperationMessageBytesMax}, body,
+      [](Fields& f, ForgottenServer& m) {
+        f.field("id", m.id, kNameBytesMax).field("voter", m.voter);
+      });
 }
 
 Result<LeaderFacts> decode_leader_facts(std::string_view body) {
   return decode_object<LeaderFacts>(
       {"the leader's member status", kOperationMessageBytesMax}, body,
       [](Fields& f, LeaderFacts& m) {
-        f.text("leader", m.leader, kNameBytesMax).number("term", m.term);
+        f.field("leader", m.leader, kNameBytesMax).field("term", m.term);
         read_list(f, "members", kMembersMax, m.members, read_facts);
       });
 }
@@ -189,7 +190,7 @@ Result<RebalanceOutcome> decode_rebalance_outcome(std::string_view body) {
                                            read_list(f, "cleared", kStepsMax, m.cleared,
                                                      read_cleared);
                                            read_list(f, "moves", kStepsMax, m.moves, read_move);
-                                           f.number("wanted", m.wanted);
+                                           f.field("wanted", m.wanted);
                                          });
 }
 
@@ -198,7 +199,7 @@ Result<QuarantinedCopies> decode_quarantined_copies(std::string_view body) {
       {"the list of quarantined copies", kOperationMessageBytesMax}, body,
       [](Fields& f, QuarantinedCopies& m) {
         read_list(f, "copies", kQuarantinedMax, m.copies, read_copy);
-        f.number("left_out", m.left_out);
+        f.field("left_out", m.left_out);
       });
 }
 

@@ -10,12 +10,12 @@ constexpr std::size_t kNameBytesMax = 255;
 
 void read(Fields& f, PartitionProgress& p) {
   std::uint64_t partition = 0;
-  f.text("topic", p.partition.topic, kNameBytesMax)
-      .number("partition", partition, UINT32_MAX)
+  f.field("topic", p.partition.topic, kNameBytesMax)
+      .field("partition", partition, UINT32_MAX)
       .id("incarnation", p.incarnation)
-      .number("move", p.owned_by_move)
+      .field("move", p.owned_by_move)
       .id("log", p.log)
-      .number("hwm", p.hwm);
+      .field("hwm", p.hwm);
   p.partition.partition = PartitionId(static_cast<std::uint32_t>(partition));
 }
 
@@ -48,18 +48,15 @@ std::string encode(const Progress& m) {
 
 Result<Progress> decode_progress(std::string_view body) {
   const auto fields = [](Fields& f, Progress& m) {
-    f.number("generation", m.generation)
-        .number("serial", m.serial)
-        .text("disk", m.node.disk, kNameBytesMax)
+    f.field("generation", m.generation)
+        .field("serial", m.serial)
+        .field("disk", m.node.disk, kNameBytesMax)
         .id("replica", m.node.replica)
-        .number("raft_index", m.node.raft_index)
-        .number("wal_end", m.node.wal_end)
-        .number("wal_dispatched", m.node.wal_dispatched);
-    f.each("partitions", kProgressPartitionsMax, [&](json::Value v) {
-      Fields item(v);
-      read(item, m.partitions.emplace_back());
-      if (!item.ok()) f.fail("partitions", item.problem());
-    });
+        .field("raft_index", m.node.raft_index)
+        .field("wal_end", m.node.wal_end)
+        .field("wal_dispatched", m.node.wal_dispatched);
+    f.objects("partitions", kProgressPartitionsMax,
+              [&](Fields& item) { read(item, m.partitions.emplace_back()); });
   };
   return decode_object<Progress>({"the progress report", kProgressBytesMax}, body, fields);
 }

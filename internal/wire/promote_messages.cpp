@@ -17,18 +17,16 @@ constexpr std::size_t kDetailBytesMax = 16u << 10;
 constexpr std::array<std::string_view, 4> kOutcomes{"refused", "planned", "promoting", "promoted"};
 
 void read(Fields& f, CopyContents& copy) {
-  f.number("first", copy.first)
-      .number("end", copy.end)
-      .number("records", copy.records)
-      .number("source_hwm", copy.source_hwm)
-      .number("acked_below", copy.acked_below)
-      .number("missing_records", copy.missing_records);
-  f.each("missing", kMissingRangesMax, [&](json::Value v) {
+  f.field("first", copy.first)
+      .field("end", copy.end)
+      .field("records", copy.records)
+      .field("source_hwm", copy.source_hwm)
+      .field("acked_below", copy.acked_below)
+      .field("missing_records", copy.missing_records);
+  f.objects("missing", kMissingRangesMax, [&](Fields& item) {
     OffsetRange& range = copy.missing.emplace_back();
-    Fields item(v);
-    item.number("from", range.from).number("to", range.to);
+    item.field("from", range.from).field("to", range.to);
     if (item.ok() && range.from >= range.to) item.fail("to", "is not above \"from\"");
-    if (!item.ok()) f.fail("missing", item.problem());
   });
 }
 
@@ -80,14 +78,14 @@ std::string encode(const Promotion& m) {
 Result<PromoteRequest> decode_promote_request(std::string_view body) {
   const auto fields = [](Fields& f, PromoteRequest& m) {
     std::uint64_t partition = 0;
-    f.text("topic", m.partition.topic, kNameBytesMax)
-        .number("partition", partition, UINT32_MAX)
-        .flag("accept_loss", m.accept_loss)
-        .text("by", m.by, kNameBytesMax);
+    f.field("topic", m.partition.topic, kNameBytesMax)
+        .field("partition", partition, UINT32_MAX)
+        .field("accept_loss", m.accept_loss)
+        .field("by", m.by, kNameBytesMax);
     m.partition.partition = PartitionId(static_cast<std::uint32_t>(partition));
-    if (f.has("move_id")) f.number("move_id", m.move_id.emplace(0));
-    if (f.has("dead_mark")) f.number("dead_mark", m.dead_mark.emplace(0));
-    if (f.has("records")) f.number("records", m.records.emplace(0));
+    if (f.has("move_id")) f.field("move_id", m.move_id.emplace(0));
+    if (f.has("dead_mark")) f.field("dead_mark", m.dead_mark.emplace(0));
+    if (f.has("records")) f.field("records", m.records.emplace(0));
   };
   return decode_object<PromoteRequest>({"the promote request", kBodyBytesMax}, body, fields);
 }
@@ -95,20 +93,20 @@ Result<PromoteRequest> decode_promote_request(std::string_view body) {
 Result<Promotion> decode_promotion(std::string_view body) {
   const auto fields = [](Fields& f, Promotion& m) {
     std::string outcome;
-    f.text("outcome", outcome, kNameBytesMax);
+    f.field("outcome", outcome, kNameBytesMax);
     const auto known = std::ranges::find(kOutcomes, outcome);
     if (known == kOutcomes.end()) {
       f.fail("outcome", "is unknown");
       return;
     }
     m.outcome = static_cast<PromoteOutcome>(known - kOutcomes.begin());
-    f.text("rule", m.rule, kNameBytesMax)
-        .text("detail", m.detail, kDetailBytesMax)
-        .text("source", m.source, kNameBytesMax)
-        .text("target", m.target, kNameBytesMax)
-        .number("move_id", m.move_id)
-        .number("dead_mark", m.dead_mark)
-        .number("wait_ms", m.wait_ms, kSpanMsMax);
+    f.field("rule", m.rule, kNameBytesMax)
+        .field("detail", m.detail, kDetailBytesMax)
+        .field("source", m.source, kNameBytesMax)
+        .field("target", m.target, kNameBytesMax)
+        .field("move_id", m.move_id)
+        .field("dead_mark", m.dead_mark)
+        .field("wait_ms", m.wait_ms, kSpanMsMax);
     read(f, m.copy);
   };
   return decode_object<Promotion>({"the outcome of the promotion", kBodyBytesMax}, body, fields);

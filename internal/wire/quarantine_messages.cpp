@@ -12,16 +12,16 @@ constexpr std::size_t kDecodedTextBytesMax = 3 * kCopyTextBytesMax;
 
 void read_request(Fields& f, CopyRequest& m) {
   std::string action;
-  f.text("action", action, kDecodedTextBytesMax).text("path", m.path, kCopyPathBytesMax);
-  f.flag("dry_run", m.dry_run).flag("accept_loss", m.accept_loss);
+  f.field("action", action, kDecodedTextBytesMax).field("path", m.path, kCopyPathBytesMax);
+  f.field("dry_run", m.dry_run).field("accept_loss", m.accept_loss);
   if (action != "salvage" && action != "remove") f.fail("action", "is unknown");
   m.action = action == "remove" ? CopyAction::remove : CopyAction::salvage;
 }
 
 void read_report(Fields& f, CopyReport& m) {
-  f.text("topic", m.topic, kDecodedTextBytesMax).flag("complete", m.complete);
-  f.number("sent", m.sent).number("salvaged_at_ms", m.salvaged_at);
-  f.flag("removable", m.removable).flag("removed", m.removed);
+  f.field("topic", m.topic, kDecodedTextBytesMax).field("complete", m.complete);
+  f.field("sent", m.sent).field("salvaged_at_ms", m.salvaged_at);
+  f.field("removable", m.removable).field("removed", m.removed);
   f.each("parts", kCopyPartsMax, [&](json::Value value) {
     Fields item(value);
     read_part(item, m.parts.emplace_back());
@@ -48,20 +48,20 @@ void write_part(json::Writer& w, const PartReport& part) {
 
 void read_part(Fields& f, PartReport& part) {
   std::uint64_t partition = 0;
-  f.text("directory", part.directory, kDecodedTextBytesMax);
-  f.number("partition", partition, UINT32_MAX);
+  f.field("directory", part.directory, kDecodedTextBytesMax);
+  f.field("partition", partition, UINT32_MAX);
   part.partition = PartitionId(static_cast<std::uint32_t>(partition));
-  f.text("owner", part.owner, kDecodedTextBytesMax);
-  f.text("unconfirmed", part.unconfirmed, kDecodedTextBytesMax);
-  f.number("at_owner", part.at_owner).number("acked", part.acked);
-  f.number("stranded", part.stranded).number("stranded_bytes", part.stranded_bytes);
+  f.field("owner", part.owner, kDecodedTextBytesMax);
+  f.field("unconfirmed", part.unconfirmed, kDecodedTextBytesMax);
+  f.field("at_owner", part.at_owner).field("acked", part.acked);
+  f.field("stranded", part.stranded).field("stranded_bytes", part.stranded_bytes);
   f.each("stranded_offsets", kCopyRangesMax, [&](json::Value value) {
     Fields item(value);
     OffsetSpan& span = part.stranded_offsets.emplace_back();
-    item.number("first", span.from).number("end", span.to);
+    item.field("first", span.from).field("end", span.to);
     if (!item.ok() || span.to <= span.from) f.fail("stranded_offsets", "has an invalid range");
   });
-  f.number("unreadable_records", part.unreadable_records);
+  f.field("unreadable_records", part.unreadable_records);
   f.each("unreadable", kCopyRangesMax, [&](json::Value value) {
     if (value.is(json::Kind::string) && value.as_string().size() <= kDecodedTextBytesMax) {
       part.unreadable.emplace_back(value.as_string());

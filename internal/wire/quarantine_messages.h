@@ -13,12 +13,11 @@
 #include "pkg/base/result.h"
 
 namespace narad::json {
+class Fields;
 class Writer;
-}
+}  // namespace narad::json
 
 namespace narad::wire {
-
-class Fields;
 
 inline constexpr std::size_t kCopyPathBytesMax = 8192;
 inline constexpr std::size_t kCopyPartsMax = 1024;
@@ -73,7 +72,7 @@ struct CopyReport {
 
 // Write and read the members of a PartReport, inside an object that the caller has opened.
 void write_part(json::Writer& w, const PartReport& part);
-void read_part(Fields& f, PartReport& part);
+void read_part(json::Fields& f, PartReport& part);
 
 std::string encode(const CopyRequest& m);
 std::string encode(const CopyReport& m);

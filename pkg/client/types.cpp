@@ -1,7 +1,7 @@
 #include "pkg/client/types.h"
 
 #include "pkg/base/text.h"
-#include "pkg/json/document.h"
+#include "pkg/json/fields.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
@@ -10,9 +10,16 @@ namespace {
 
 constexpr std::size_t kAnswerDepthMax = 1'100;  // a payload may nest 1,000 deep
 
-Error malformed(std::string_view what) {
-  return {Errc::data_loss, cat("the server's response is malformed: ", std::string(what))};
-}
+// Every field is optional, so that the client works with older and newer servers.
+constexpr json::Dialect kResponse{.skips_null = true,
+                                  .int64_only = true,
+                                  .code = Errc::data_loss,
+                                  .prefix = "the server's response is malformed: ",
+                                  .not_object = "expected an object",
+                                  .wrong_kind = "{name} is {found}",
+                                  .not_integer = "{name} is no integer"};
+
+Error malformed(std::string_view what) { return {kResponse.code, cat(kResponse.prefix, what)}; }
 
 Result<json::Document> parse(std::string text) {
   auto document = json::Document::parse(std::move(text), kAnswerDepthMax);
@@ -20,129 +27,64 @@ Result<json::Document> parse(std::string text) {
   return std::move(document).value();
 }
 
-// Reads members of one object; a member of the wrong type counts as malformed.
-class Reader {
- public:
-  explicit Reader(json::Value object) : object_(object) {
-    if (!object.is(json::Kind::object)) fail("expected an object");
-  }
-  Reader& text(std::string_view name, std::string& out) {
-    if (auto v = member(name, json::Kind::string)) out = v->as_string();
-    return *this;
-  }
-  template <class T>
-  Reader& number(std::string_view name, T& out) {
-    auto v = member(name, json::Kind::number);
-    if (!v) return *this;
-    auto n = v->as_int64();
-    if (!n) {
-      fail(cat(std::string(name), " is no integer"));
-    } else {
-      out = T(static_cast<decltype(plain(out))>(*n));
-    }
-    return *this;
-  }
-  Reader& flag(std::string_view name, bool& out) {
-    if (auto v = member(name, json::Kind::boolean)) out = v->as_bool();
-    return *this;
-  }
-  // Reads a member of any type as its JSON text.
-  Reader& json_text(std::string_view name, std::string& out) {
-    if (error_) return *this;
-    if (auto v = object_.find(name); v && !v->is(json::Kind::null)) out = v->raw();
-    return *this;
-  }
-  std::optional<json::Value> member(std::string_view name, json::Kind kind) {
-    if (error_) return std::nullopt;
-    auto v = object_.find(name);
-    if (!v || v->is(json::Kind::null)) return std::nullopt;
-    if (!v->is(kind)) {
-      fail(cat(std::string(name), " is ", std::string(json::describe(v->kind()))));
-      return std::nullopt;
-    }
-    return v;
-  }
-  void fail(std::string_view what) {
-    if (!error_) error_ = malformed(what);
-  }
-  Result<void> finish() {
-    if (error_) return *error_;
+// Reads the array `name` as the last field of `r`, and returns the first error of both.
+template <class T>
+Result<std::vector<T>> read_list(json::Fields& r, std::string_view name,
+                                 Result<T> (*read)(json::Value)) {
+  std::vector<T> out;
+  r.each(name, [&](json::Value value) -> Result<void> {
+    NARAD_TRY(out.emplace_back(), read(value));
     return ok();
-  }
-
- private:
-  template <class T>
-  static auto plain(const T& v) {
-    if constexpr (requires { v.value(); }) {
-      return v.value();
-    } else {
-      return v;
-    }
-  }
-  json::Value object_;
-  std::optional<Error> error_;
-};
+  });
+  NARAD_TRY(r.finish());
+  return out;
+}
 
 Result<PartitionCopy> read_copy(json::Value value) {
   PartitionCopy copy;
-  Reader r(value);
-  r.text("topic", copy.topic).text("role", copy.role).text("owner_node", copy.owner_node);
-  if (r.member("lag_messages", json::Kind::number)) {
-    r.number("lag_messages", copy.lag_messages.emplace());
-  }
+  json::Fields r(value, kResponse);
+  r.field("topic", copy.topic).field("role", copy.role).field("owner_node", copy.owner_node);
+  r.field("lag_messages", copy.lag_messages);
   NARAD_TRY(r.finish());
   return copy;
 }
 
 Result<PartitionStats> read_stats(json::Value value) {
   PartitionStats s;
-  Reader r(value);
-  r.number("index", s.index).number("segments", s.segments);
-  r.number("oldest_offset", s.oldest_offset).number("next_offset", s.next_offset);
-  r.number("high_watermark", s.high_watermark).number("size_bytes", s.size_bytes);
-  r.number("oldest_segment_at", s.oldest_segment_at_s).text("owner_node", s.owner_node);
+  json::Fields r(value, kResponse);
+  r.field("index", s.index).field("segments", s.segments);
+  r.field("oldest_offset", s.oldest_offset).field("next_offset", s.next_offset);
+  r.field("high_watermark", s.high_watermark).field("size_bytes", s.size_bytes);
+  r.field("oldest_segment_at", s.oldest_segment_at_s).field("owner_node", s.owner_node);
   std::string status = "ok";
-  r.text("status", status).text("owner_liveness", s.owner_liveness);
+  r.field("status", status).field("owner_liveness", s.owner_liveness);
   if (status != "ok" && s.owner_liveness.empty()) s.owner_liveness = "unknown";
-  if (r.member("committed_offset", json::Kind::number)) {
-    r.number("committed_offset", s.committed_offset.emplace(0));
-  }
-  auto copies = r.member("copies", json::Kind::array);
-  NARAD_TRY(r.finish());
-  for (std::size_t i = 0; copies && i < copies->size(); ++i) {
-    NARAD_TRY(auto copy, read_copy(copies->element(i)));
-    s.copies.push_back(std::move(copy));
-  }
+  r.field("committed_offset", s.committed_offset);
+  NARAD_TRY(s.copies, read_list(r, "copies", read_copy));
   return s;
 }
 
 Result<TopicInfo> read_topic(json::Value value) {
   TopicInfo t;
-  Reader r(value);
-  r.text("name", t.name).number("partitions", t.partitions);
-  r.number("retention_ms", t.retention_ms);
-  r.number("visibility_timeout_ms", t.visibility_timeout_ms);
-  r.number("max_in_flight_per_partition", t.max_in_flight_per_partition);
-  r.number("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition);
-  r.number("created_at", t.created_at_s).text("owner", t.owner).text("role", t.role);
-  r.text("parent", t.parent)
-      .number("fanout_delay_ms", t.fanout_delay_ms)
-      .flag("replica", t.replica);
-  r.text("id", t.id).number("schema_version", t.schema_version).json_text("schema", t.schema);
-  r.flag("partial", t.partial).number("redelivery_backoff_ms", t.redelivery_backoff_ms);
-  r.number("max_deliveries", t.max_deliveries).text("dead_letter_topic", t.dead_letter_topic);
-  r.flag("dead_letter_topic_deleted", t.dead_letter_topic_deleted);
-  auto children = r.member("children", json::Kind::array);
-  for (std::size_t i = 0; children && i < children->size(); ++i) {
-    json::Value child = children->element(i);
+  json::Fields r(value, kResponse);
+  r.field("name", t.name).field("partitions", t.partitions);
+  r.field("retention_ms", t.retention_ms);
+  r.field("visibility_timeout_ms", t.visibility_timeout_ms);
+  r.field("max_in_flight_per_partition", t.max_in_flight_per_partition);
+  r.field("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition);
+  r.field("created_at", t.created_at_s).field("owner", t.owner).field("role", t.role);
+  r.field("parent", t.parent)
+      .field("fanout_delay_ms", t.fanout_delay_ms)
+      .field("replica", t.replica);
+  r.field("id", t.id).field("schema_version", t.schema_version);
+  if (const auto schema = r.present("schema")) t.schema = schema->raw();
+  r.field("partial", t.partial).field("redelivery_backoff_ms", t.redelivery_backoff_ms);
+  r.field("max_deliveries", t.max_deliveries).field("dead_letter_topic", t.dead_letter_topic);
+  r.field("dead_letter_topic_deleted", t.dead_letter_topic_deleted);
+  r.each("children", SIZE_MAX, [&](json::Value child) {
     if (child.is(json::Kind::string)) t.children.emplace_back(child.as_string());
-  }
-  auto stats = r.member("partition_stats", json::Kind::array);
-  NARAD_TRY(r.finish());
-  for (std::size_t i = 0; stats && i < stats->size(); ++i) {
-    NARAD_TRY(auto s, read_stats(stats->element(i)));
-    t.stats.push_back(std::move(s));
-  }
+  });
+  NARAD_TRY(t.stats, read_list(r, "partition_stats", read_stats));
   return t;
 }
 
@@ -163,11 +105,11 @@ Result<std::string> read_payload(json::Value payload, std::string_view encoding)
 Result<Received> read_received(json::Value value) {
   Received m;
   std::string encoding, key_encoding;
-  Reader r(value);
-  r.text("topic", m.topic).number("partition", m.partition).number("offset", m.offset);
-  r.text("key", m.key).text("payload_encoding", encoding).number("timestamp", m.timestamp_s);
-  r.text("receipt_handle", m.receipt_handle).number("delivery_count", m.delivery_count);
-  r.text("key_encoding", key_encoding);
+  json::Fields r(value, kResponse);
+  r.field("topic", m.topic).field("partition", m.partition).field("offset", m.offset);
+  r.field("key", m.key).field("payload_encoding", encoding).field("timestamp", m.timestamp_s);
+  r.field("receipt_handle", m.receipt_handle).field("delivery_count", m.delivery_count);
+  r.field("key_encoding", key_encoding);
   NARAD_TRY(r.finish());
   if (key_encoding == "base64") {
     auto key = parse_base64(m.key);
@@ -294,30 +236,24 @@ Result<TopicInfo> decode_topic(std::string text) {
 Result<TopicPage> decode_topic_page(std::string text) {
   NARAD_TRY(auto document, parse(std::move(text)));
   TopicPage page;
-  Reader r(document.root());
-  r.text("next_page_token", page.next_page_token);
-  auto topics = r.member("topics", json::Kind::array);
-  NARAD_TRY(r.finish());
-  for (std::size_t i = 0; topics && i < topics->size(); ++i) {
-    NARAD_TRY(auto topic, read_topic(topics->element(i)));
-    page.topics.push_back(std::move(topic));
-  }
+  json::Fields r(document.root(), kResponse);
+  r.field("next_page_token", page.next_page_token);
+  NARAD_TRY(page.topics, read_list(r, "topics", read_topic));
   return page;
 }
 
 Result<std::vector<SchemaVersion>> decode_schema_history(std::string text) {
   NARAD_TRY(auto document, parse(std::move(text)));
-  Reader r(document.root());
-  auto list = r.member("versions", json::Kind::array);
+  json::Fields r(document.root(), kResponse);
+  auto list = r.find("versions", json::Kind::array);
   NARAD_TRY(r.finish());
   if (!list) return malformed("expected a list of schema versions");
   std::vector<SchemaVersion> versions;
   for (std::size_t i = 0; i < list->size(); ++i) {
     SchemaVersion version;
-    Reader item(list->element(i));
-    item.number("version", version.version)
-        .json_text("schema", version.schema)
-        .flag("strict", version.strict);
+    json::Fields item(list->element(i), kResponse);
+    item.field("version", version.version).field("strict", version.strict);
+    if (const auto schema = item.present("schema")) version.schema = schema->raw();
     NARAD_TRY(item.finish());
     versions.push_back(std::move(version));
   }
@@ -346,14 +282,14 @@ Result<std::vector<Received>> decode_received_list(std::string text) {
 
 Result<std::vector<AckResult>> decode_ack_results(std::string text) {
   NARAD_TRY(auto document, parse(std::move(text)));
-  Reader r(document.root());
-  auto list = r.member("results", json::Kind::array);
+  json::Fields r(document.root(), kResponse);
+  auto list = r.find("results", json::Kind::array);
   NARAD_TRY(r.finish());
   std::vector<AckResult> results;
   for (std::size_t i = 0; list && i < list->size(); ++i) {
     AckResult result;
-    Reader item(list->element(i));
-    item.text("handle", result.handle).number("status", result.status).text("code", result.code);
+    json::Fields item(list->element(i), kResponse);
+    item.field("handle", result.handle).field("status", result.status).field("code", result.code);
     NARAD_TRY(item.finish());
     results.push_back(std::move(result));
   }
@@ -362,15 +298,17 @@ Result<std::vector<AckResult>> decode_ack_results(std::string text) {
 
 Result<std::vector<ChildInfo>> decode_children(std::string text) {
   NARAD_TRY(auto document, parse(std::move(text)));
-  Reader r(document.root());
-  auto list = r.member("children", json::Kind::array);
+  json::Fields r(document.root(), kResponse);
+  auto list = r.find("children", json::Kind::array);
   NARAD_TRY(r.finish());
   std::vector<ChildInfo> children;
   for (std::size_t i = 0; list && i < list->size(); ++i) {
     ChildInfo child;
-    Reader item(list->element(i));
-    item.text("name", child.name).number("delay_ms", child.delay_ms).flag("replica", child.replica);
-    item.number("lag_messages", child.lag_messages).flag("lag_complete", child.lag_complete);
+    json::Fields item(list->element(i), kResponse);
+    item.field("name", child.name)
+        .field("delay_ms", child.delay_ms)
+        .field("replica", child.replica);
+    item.field("lag_messages", child.lag_messages).field("lag_complete", child.lag_complete);
     NARAD_TRY(item.finish());
     children.push_back(std::move(child));
   }
@@ -379,16 +317,16 @@ Result<std::vector<ChildInfo>> decode_children(std::string text) {
 
 Result<std::vector<MemberInfo>> decode_members(std::string text) {
   NARAD_TRY(auto document, parse(std::move(text)));
-  Reader r(document.root());
-  auto list = r.member("members", json::Kind::array);
+  json::Fields r(document.root(), kResponse);
+  auto list = r.find("members", json::Kind::array);
   NARAD_TRY(r.finish());
   std::vector<MemberInfo> members;
   for (std::size_t i = 0; list && i < list->size(); ++i) {
     MemberInfo m;
-    Reader item(list->element(i));
-    item.text("id", m.id).text("addr", m.addr).text("status", m.status);
-    item.flag("draining", m.draining).number("owned_partitions", m.owned_partitions);
-    item.number("outbound_moves", m.outbound_moves);
+    json::Fields item(list->element(i), kResponse);
+    item.field("id", m.id).field("addr", m.addr).field("status", m.status);
+    item.field("draining", m.draining).field("owned_partitions", m.owned_partitions);
+    item.field("outbound_moves", m.outbound_moves);
     NARAD_TRY(item.finish());
     members.push_back(std::move(m));
   }
@@ -405,7 +343,7 @@ std::string error_text(std::string_view body) {
     auto error = document.value().root().find("error");
     if (error && error->is(json::Kind::string) && !error->as_string().empty()) {
       std::string text(error->as_string()), hint, code;
-      Reader(document.value().root()).text("hint", hint).text("code", code);
+      json::Fields(document.value().root(), kResponse).field("hint", hint).field("code", code);
       if (!hint.empty()) text += cat(": ", hint);
       // gone_code() reads these two. Other codes would only repeat the message.
       return code == kAlreadyAcked || code == kLeaseLost ? cat(text, " (", code, ')') : text;

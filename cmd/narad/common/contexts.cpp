@@ -10,7 +10,7 @@
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
 #include "pkg/http/ascii.h"
-#include "pkg/json/document.h"
+#include "pkg/json/fields.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
@@ -21,9 +21,7 @@ constexpr std::size_t kStoreBytesMax = 1 << 20;
 constexpr std::string_view kDefaultServer = "http://127.0.0.1:7942";
 
 std::string text_member(json::Value object, std::string_view name) {
-  if (!object.is(json::Kind::object)) return {};
-  auto v = object.find(name);
-  return v && v->is(json::Kind::string) ? std::string(v->as_string()) : std::string();
+  return std::string(json::get<std::string_view>(object, name).value_or(""));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "cmd/narad/common/format.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
+#include "pkg/json/fields.h"
 #include "pkg/json/text.h"
 
 namespace narad::cli {
@@ -15,25 +16,16 @@ Result<json::Document> read_object(std::string body, Error otherwise) {
   return document;
 }
 
-std::optional<json::Value> Fields::find(std::string_view name, json::Kind kind) const {
-  auto v = object_.find(name);
-  if (v && !v->is(kind)) v.reset();
-  return v;
-}
-
 std::string Fields::text(std::string_view name) const {
-  const auto v = find(name, json::Kind::string);
-  return v ? printable(v->as_string(), false) : std::string();
+  return printable(json::get<std::string_view>(object_, name).value_or(""), false);
 }
 
 bool Fields::flag(std::string_view name) const {
-  const auto v = find(name, json::Kind::boolean);
-  return v && v->as_bool();
+  return json::get<bool>(object_, name).value_or(false);
 }
 
 std::optional<std::uint64_t> Fields::maybe(std::string_view name) const {
-  const auto v = find(name, json::Kind::number);
-  const auto n = v ? v->as_int64() : std::nullopt;
+  const auto n = json::get<std::int64_t>(object_, name);
   if (!n || *n < 0) return std::nullopt;
   return static_cast<std::uint64_t>(*n);
 }
@@ -45,27 +37,25 @@ std::int64_t Fields::time(std::string_view name) const {
 
 std::vector<std::string> Fields::texts(std::string_view name) const {
   std::vector<std::string> out;
-  const auto v = find(name, json::Kind::array);
-  for (std::size_t i = 0; v && i < v->size(); ++i) {
-    const json::Value item = v->element(i);
+  json::Fields(object_).each(name, SIZE_MAX, [&](json::Value item) {
     if (item.is(json::Kind::string)) out.push_back(printable(item.as_string(), false));
-  }
+  });
   return out;
 }
 
 std::optional<Fields> Fields::object(std::string_view name) const {
-  const auto v = find(name, json::Kind::object);
+  const auto v = json::Fields(object_).object(name);
   if (!v) return std::nullopt;
   return Fields(*v);
 }
 
 std::optional<std::vector<Fields>> Fields::objects(std::string_view name) const {
-  const auto list = find(name, json::Kind::array);
-  if (!list) return std::nullopt;
   std::vector<Fields> out;
-  for (std::size_t i = 0; i < list->size(); ++i) {
-    if (list->element(i).is(json::Kind::object)) out.emplace_back(list->element(i));
-  }
+  json::Fields fields(object_);
+  fields.each(name, SIZE_MAX, [&](json::Value item) {
+    if (item.is(json::Kind::object)) out.emplace_back(item);
+  });
+  if (!fields.ok()) return std::nullopt;
   return out;
 }
 

@@ -31,7 +31,6 @@ class Fields {
   std::optional<std::vector<Fields>> objects(std::string_view name) const;
 
  private:
-  std::optional<json::Value> find(std::string_view name, json::Kind kind) const;
   json::Value object_;
 };
 
