@@ -550,13 +550,13 @@ TEST(RateLimit, Bytes_CountInBothDirections) {
 
 // ---- the record -------------------------------------------------------------------------------
 
-struct Recorded : Secured {
+struct Audited : Secured {
   static security::Options to_file() {
     security::Options options;
     options.audit_file = "/audit.jsonl";
     return options;
   }
-  Recorded() : Secured(to_file()) {
+  Audited() : Secured(to_file()) {
     NARAD_ASSERT(solo.run([this](Env&) { return security.audit().open(); }).has_value());
   }
   // The lines without their time, which begins each.
@@ -574,7 +574,7 @@ struct Recorded : Secured {
 };
 
 TEST(Record, AdministrativeWrites_LeaveOneLineEach) {
-  Recorded f;
+  Audited f;
   f.as("admin");
   f.topic("orders");
   f.patch("/v1/topics/orders", R"({"partitions":9})");
@@ -619,7 +619,7 @@ TEST(Record, AdministrativeWrites_LeaveOneLineEach) {
 }
 
 TEST(Record, FailedWrite_IsRecordedWithWhatTheClientWasTold) {
-  Recorded f;
+  Audited f;
   f.as("admin");
   f.broker.refuse_write = Error(Errc::unknown_outcome, "no answer in time");
   EXPECT_EQ(f.post("/v1/topics", R"({"name":"orders"})").status, 503);

@@ -10,8 +10,7 @@ namespace {
 
 constexpr std::size_t kPageMax = 1000;
 
-Error invalid(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
-Error invalid_partition() { return invalid("invalid partition"); }
+Error invalid_partition() { return bad_input("invalid partition"); }
 
 // Parses a non-negative integer: an optional '+', then digits, with a value of at most 63 bits.
 std::optional<std::uint64_t> parse_index(std::string_view text) {
@@ -32,7 +31,7 @@ std::optional<std::string> given(const http::Query& query, std::string_view name
 
 // Returns the parameter's value, rejecting duplicates and bad escapes, as produce requires.
 Result<std::optional<std::string>> single(const http::Query& query, std::string_view name) {
-  if (query.count(name) > 1) return invalid(cat(name, " is given more than once"));
+  if (query.count(name) > 1) return bad_input(cat(name, " is given more than once"));
   return query.get(name);
 }
 
@@ -48,7 +47,7 @@ Result<bool> parse_switch(const http::Query& query, std::string_view name) {
   const std::string text = given(query, name).value_or("0");
   if (text == "1" || text == "true") return true;
   if (text == "0" || text == "false") return false;
-  return invalid(cat(name, " must be 1 or 0"));
+  return bad_input(cat(name, " must be 1 or 0"));
 }
 
 // Fast path for the usual produce and ack query, which has one parameter: it avoids scanning the
@@ -62,7 +61,7 @@ std::optional<std::string> only_value(const http::Query& query, std::string_view
 }
 
 Result<void> check_names(const http::Query& query) {
-  if (query.has_bad_name()) return invalid("invalid query: bad escape in a parameter name");
+  if (query.has_bad_name()) return bad_input("invalid query: bad escape in a parameter name");
   return ok();
 }
 
@@ -79,7 +78,7 @@ Result<bool> parse_strict_switch(const http::Query& query, std::string_view name
   NARAD_TRY(const auto text, strict_param(query, name));
   if (!text || *text == "0" || *text == "false") return false;
   if (*text == "1" || *text == "true") return true;
-  return invalid(cat(name, " must be 1 or 0"));
+  return bad_input(cat(name, " must be 1 or 0"));
 }
 
 }  // namespace
@@ -88,7 +87,7 @@ Result<ListQuery> parse_list_query(http::Query query) {
   ListQuery out;
   if (auto limit = given(query, "limit")) {
     auto n = parse_index(*limit);
-    if (!n || *n == 0) return invalid("limit must be an integer of at least 1");
+    if (!n || *n == 0) return bad_input("limit must be an integer of at least 1");
     out.limit = static_cast<std::size_t>(std::min<std::uint64_t>(*n, kPageMax));
   }
   out.page_token = given(query, "page_token").value_or("");
@@ -120,7 +119,7 @@ Result<ProduceQuery> parse_produce_query(http::Query query) {
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query) {
   NARAD_TRY(check_names(query));
   if (query.count("key") > 0)
-    return invalid("key is not allowed in the query of a batch: set it on each record");
+    return bad_input("key is not allowed in the query of a batch: set it on each record");
   return produce_partition(query);
 }
 
@@ -128,7 +127,7 @@ Result<void> check_json_batch_query(http::Query query) {
   NARAD_TRY(check_names(query));
   for (const std::string_view name : {"key", "partition"}) {
     if (query.count(name) == 0) continue;
-    return invalid(cat(name, " is not allowed in the query of a batch: set it on each message"));
+    return bad_input(cat(name, " is not allowed in the query of a batch: set it on each message"));
   }
   return ok();
 }
@@ -142,22 +141,22 @@ Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& optio
   }
   if (auto text = given(query, "offset")) {
     auto n = parse_index(*text);
-    if (!n) return invalid("invalid offset");
-    if (!out.partition) return invalid("offset needs a partition");
+    if (!n) return bad_input("invalid offset");
+    if (!out.partition) return bad_input("offset needs a partition");
     out.offset = Offset(*n);
   }
   if (auto text = given(query, "max")) {
     auto n = parse_index(*text);
     if (!n || *n == 0 || *n > kConsumeMax) {
-      return invalid(cat("max must be an integer from 1 to ", kConsumeMax));
+      return bad_input(cat("max must be an integer from 1 to ", kConsumeMax));
     }
     if (out.offset)
-      return invalid("max cannot be combined with offset: a replay reads one message");
+      return bad_input("max cannot be combined with offset: a replay reads one message");
     out.max = static_cast<std::uint32_t>(*n);
   }
   if (auto text = given(query, "wait")) {
     auto wait = parse_duration(*text);
-    if (!wait) return invalid(cat("invalid wait: ", wait.error().text()));
+    if (!wait) return bad_input(cat("invalid wait: ", wait.error().text()));
     const Nanos ceiling =
         options.max_consume_wait > Nanos(0) ? options.max_consume_wait : kWaitCeiling;
     out.wait = std::clamp(wait.value(), Nanos(0), ceiling);
@@ -165,7 +164,7 @@ Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& optio
   }
   out.local_only = given(query, "local_only") == "1";
   if (auto text = given(query, "encoding")) {
-    if (*text != "base64") return invalid("encoding must be base64");
+    if (*text != "base64") return bad_input("encoding must be base64");
     out.base64 = true;
   }
   return out;
@@ -173,12 +172,12 @@ Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& optio
 
 Result<std::chrono::milliseconds> parse_nack_delay(std::string_view text, SettleMode mode) {
   if (mode != SettleMode::nack) {
-    return invalid("delay is only allowed with a nack (extend=0, or mode nack)");
+    return bad_input("delay is only allowed with a nack (extend=0, or mode nack)");
   }
   const auto delay = parse_duration(text);
-  if (!delay) return invalid(cat("invalid delay: ", delay.error().text()));
+  if (!delay) return bad_input(cat("invalid delay: ", delay.error().text()));
   if (delay.value() < Nanos(0) || delay.value() > kRedeliveryDelayMax) {
-    return invalid("delay must be between 0s and 12h");
+    return bad_input("delay must be between 0s and 12h");
   }
   return std::chrono::ceil<std::chrono::milliseconds>(delay.value());
 }
@@ -191,7 +190,7 @@ Result<Settlement> parse_settlement(const http::Query& query) {
   } else if (extend == "0") {
     out.mode = SettleMode::nack;
   } else if (!extend.empty() && extend != "false") {
-    return invalid("extend must be true or 1 (extend), 0 (nack), or false (ack)");
+    return bad_input("extend must be true or 1 (extend), 0 (nack), or false (ack)");
   }
   NARAD_TRY(const auto delay, single(query, "delay"));
   if (delay && !delay->empty()) {
@@ -207,7 +206,7 @@ Result<SettleQuery> parse_settle_query(http::Query query) {
     return out;
   }
   NARAD_TRY(auto handle, query.get("receipt_handle"));
-  if (!handle || handle->empty()) return invalid("receipt_handle required as a query parameter");
+  if (!handle || handle->empty()) return bad_input("receipt_handle required as a query parameter");
   NARAD_TRY(const Settlement how, parse_settlement(query));
   out.mode = how.mode;
   out.delay = how.delay;
@@ -221,7 +220,7 @@ Result<MovesQuery> parse_moves_query(http::Query query) {
   NARAD_TRY(out.history, parse_switch(query, "history"));
   if (auto limit = given(query, "limit")) {
     auto n = parse_index(*limit);
-    if (!n || *n == 0) return invalid("limit must be an integer of at least 1");
+    if (!n || *n == 0) return bad_input("limit must be an integer of at least 1");
     out.limit = static_cast<std::size_t>(std::min<std::uint64_t>(*n, kMovesShownMax));
   }
   out.topic = given(query, "topic").value_or("");
@@ -251,8 +250,8 @@ Result<std::uint64_t> parse_hold_query(http::Query query) {
   NARAD_TRY(const auto text, strict_param(query, "hold_ms"));
   const auto ms = text ? parse_index(*text) : std::nullopt;
   if (ms && *ms >= metastore::kHoldMsMin && *ms <= metastore::kHoldMsMax) return *ms;
-  return invalid(cat("hold_ms must be an integer from ", metastore::kHoldMsMin, " to ",
-                     metastore::kHoldMsMax));
+  return bad_input(cat("hold_ms must be an integer from ", metastore::kHoldMsMin, " to ",
+                       metastore::kHoldMsMax));
 }
 
 Result<bool> parse_raise_query(http::Query query) {
@@ -279,7 +278,7 @@ Result<PromoteQuery> parse_promote_query(http::Query query) {
   const auto condition = [&](std::string_view name) -> Result<std::optional<std::uint64_t>> {
     NARAD_TRY(const auto text, strict_param(query, name));
     const auto number = parse_index(text.value_or(""));
-    if (!number && query.count(name) > 0) return invalid(cat(name, " must be a whole number"));
+    if (!number && query.count(name) > 0) return bad_input(cat(name, " must be a whole number"));
     return number;
   };
   PromoteQuery out;
@@ -298,7 +297,7 @@ Result<std::string> parse_pause_query(http::Query query) {
   if (node) return std::move(*node);
   // Only an absent `node` selects all moves; an empty one is an error.
   if (query.count("node") > 0)
-    return invalid("node must not be empty: omit it to select all moves");
+    return bad_input("node must not be empty: omit it to select all moves");
   return std::string();
 }
 
@@ -309,7 +308,7 @@ Result<std::optional<std::string>> parse_quarantine_query(http::Query query) {
 Result<DiskQuery> parse_disk_query(http::Query query) {
   DiskQuery out;
   NARAD_TRY(auto disk, strict_param(query, "disk"));
-  if (!disk) return invalid("disk is required: a path or id that GET /v1/cluster/disks lists");
+  if (!disk) return bad_input("disk is required: a path or id that GET /v1/cluster/disks lists");
   out.disk = std::move(*disk);
   NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
   return out;
@@ -318,7 +317,7 @@ Result<DiskQuery> parse_disk_query(http::Query query) {
 Result<CopyQuery> parse_copy_query(http::Query query) {
   CopyQuery out;
   NARAD_TRY(auto path, strict_param(query, "path"));
-  if (!path) return invalid("path is required: give it as GET /v1/cluster/quarantine lists it");
+  if (!path) return bad_input("path is required: give it as GET /v1/cluster/quarantine lists it");
   out.path = std::move(*path);
   NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
   NARAD_TRY(out.accept_loss, parse_strict_switch(query, "accept_loss"));

@@ -10,7 +10,7 @@ namespace {
 
 using Kind = PeerReport::Kind;
 using raft::MemberRole;
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 constexpr std::uint64_t kCluster = 0xc1;
 constexpr std::uint64_t kOther = 0xc2;
@@ -140,7 +140,7 @@ TEST(Bootstrap, EmptiedVoters_AreNamedOnlyIfNoMajorityRemains) {
   };
   const OwnDisk own = empty_disk("n1");
   EXPECT_THAT(emptied_majority(own, group, {wiped("n2"), wiped("n3")}),
-              testing::ElementsAre("n2", "n3"));
+              ::testing::ElementsAre("n2", "n3"));
   EXPECT_TRUE(emptied_majority(own, group, {wiped("n2"), silent("n3")}).empty());
   EXPECT_TRUE(emptied_majority(own, group, {empty("n2"), empty("n3")}).empty()) << "bootstrapping";
 }
@@ -266,7 +266,7 @@ TEST(Bootstrap, LoneNodeInterruptedWhileBootstrap_KeepsItsId) {
 // Every combination of what three nodes may hold and of who may hear whom. Whatever they do by
 // their decisions, in whatever order, at most one new cluster id comes of it, and none if anybody
 // remembers a cluster.
-class World {
+class StartingNodes {
  public:
   struct Node {
     bool up = true;
@@ -274,7 +274,7 @@ class World {
     std::uint64_t cluster = 0;
     std::vector<raft::Member> bootstrap_members;
   };
-  World(int disks, int hears) {
+  StartingNodes(int disks, int hears) {
     for (int i = 0; i < 3; ++i) {
       const int kind = disks % 3;
       disks /= 3;
@@ -344,7 +344,7 @@ TEST(Bootstrap, EveryStateOfThreeNodes_EndsInOneCluster) {
     for (int hears = 0; hears < 512; ++hears) {
       if ((hears & 0b100'010'001) != 0) continue;  // a node need not hear itself
       for (const auto& order : orders) {
-        World world(disks, hears);
+        StartingNodes world(disks, hears);
         for (int i : order) world.act(i, false);
         world.wake_all();
         for (int round = 0; round < 3; ++round) {

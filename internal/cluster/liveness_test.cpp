@@ -11,12 +11,12 @@ namespace {
 using namespace std::chrono_literals;
 using metastore::MemberStatus;
 
-struct World {
+struct WatchedMembers {
   metastore::State state;
   Liveness liveness;
   Nanos now = 1h;
 
-  World() {
+  WatchedMembers() {
     for (const char* id : {"n1", "n2", "n3"}) enter(id);
     liveness.elected(now);
   }
@@ -44,7 +44,7 @@ struct World {
 };
 
 TEST(Liveness, SilentMember_IsOverdueAfterThirtySeconds) {
-  World w;
+  WatchedMembers w;
   w.pass(29s, {"n1", "n2"});
   EXPECT_EQ(w.overdue(), "");
   w.pass(1s, {"n1", "n2"});
@@ -56,7 +56,7 @@ TEST(Liveness, SilentMember_IsOverdueAfterThirtySeconds) {
 }
 
 TEST(Liveness, NewLeader_MarksNobodyOnWhatItInherited) {
-  World w;
+  WatchedMembers w;
   w.pass(10min, {});  // nobody was heard by the one before
   w.liveness.elected(w.now);
   EXPECT_EQ(w.overdue(), "");
@@ -67,7 +67,7 @@ TEST(Liveness, NewLeader_MarksNobodyOnWhatItInherited) {
 }
 
 TEST(Liveness, LeaderThatDidNotRun_GivesEverybodyTheWholeTimeAgain) {
-  World w;
+  WatchedMembers w;
   w.pass(10s, {"n1", "n2", "n3"});
   w.now += 5min;  // stopped and continued: nothing was listened to
   EXPECT_EQ(w.overdue(), "");
@@ -78,7 +78,7 @@ TEST(Liveness, LeaderThatDidNotRun_GivesEverybodyTheWholeTimeAgain) {
 }
 
 TEST(Liveness, MarkOfAnOlderStamp_IsRefusedByApply) {
-  World w;
+  WatchedMembers w;
   w.pass(30s, {"n1", "n2"});
   const auto marks = w.liveness.overdue(w.state, w.now);
   ASSERT_EQ(marks.size(), 1u);
@@ -89,7 +89,7 @@ TEST(Liveness, MarkOfAnOlderStamp_IsRefusedByApply) {
 }
 
 TEST(Liveness, DeadMember_IsNeitherMarkedNorStampedAgain) {
-  World w;
+  WatchedMembers w;
   w.pass(30s, {"n1", "n2"});
   for (const auto& mark : w.liveness.overdue(w.state, w.now)) w.apply(mark);
   w.liveness.mark_ended("n3");
@@ -101,7 +101,7 @@ TEST(Liveness, DeadMember_IsNeitherMarkedNorStampedAgain) {
 }
 
 TEST(Liveness, Stamps_AreOneEntryEveryTenSeconds) {
-  World w;
+  WatchedMembers w;
   w.liveness.heard("n2", w.now);
   w.liveness.heard("n1", w.now);
   w.liveness.heard("stranger", w.now);
@@ -114,7 +114,7 @@ TEST(Liveness, Stamps_AreOneEntryEveryTenSeconds) {
 }
 
 TEST(Liveness, NewMember_HasTheWholeTimeFromTheElectionOrItsFirstWord) {
-  World w;
+  WatchedMembers w;
   w.pass(25s, {"n1", "n2", "n3"});
   w.enter("n4");
   w.liveness.heard("n4", w.now);

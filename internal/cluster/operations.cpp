@@ -61,7 +61,7 @@ bool is_working_voter(const Result<http::Response>& response, const raft::Member
   return who && who.value().replica == voter.replica && !who.value().leader.empty();
 }
 
-http::Response respond(const Error& error) {
+http::Response respond_with_error(const Error& error) {
   const int status = error.code() == Errc::not_leader ? 421 : 503;
   return http::json_response(
       status,
@@ -147,14 +147,14 @@ Task<Result<wire::LeaderFacts>> Operations::facts() {
 
 Task<http::Response> Operations::serve_facts(Operations* self) {
   if (!self->consensus_.raft().leads) {
-    co_return respond(Error(Errc::not_leader, cat(self->node_, " is not the leader")));
+    co_return respond_with_error(Error(Errc::not_leader, cat(self->node_, " is not the leader")));
   }
   co_return http::json_response(200, wire::encode(self->own_facts()) + "\n");
 }
 
 Task<http::Response> Operations::serve_rebalance(Operations* self) {
   auto outcome = co_await self->balancer_.rebalance();
-  if (!outcome) co_return respond(outcome.error());
+  if (!outcome) co_return respond_with_error(outcome.error());
   co_return http::json_response(200, wire::encode(outcome.value()) + "\n");
 }
 

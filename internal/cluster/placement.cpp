@@ -8,15 +8,15 @@
 namespace narad::cluster {
 namespace {
 
-struct Receiver {
+struct Candidate {
   const metastore::Member* member = nullptr;
   std::vector<std::string> disks;  // those that are not draining; never empty
 };
 
-std::vector<Receiver> receivers_of(const metastore::State& state) {
-  std::vector<Receiver> receivers;
+std::vector<Candidate> receivers_of(const metastore::State& state) {
+  std::vector<Candidate> receivers;
   state.members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
-    Receiver r{m.get(), m->disks};
+    Candidate r{m.get(), m->disks};
     for (const std::string& disk : m->draining_disks) std::erase(r.disks, disk);
     if (m->receives() && !r.disks.empty()) receivers.push_back(std::move(r));
   });
@@ -24,11 +24,11 @@ std::vector<Receiver> receivers_of(const metastore::State& state) {
 }
 
 // Returns the first receiver, from `turn` on, among those with the lowest cost.
-const Receiver& next_apart(const std::vector<Receiver>& receivers, std::uint64_t turn,
-                           const RelatedNodes& related) {
-  const Receiver* best = &receivers[turn % receivers.size()];
+const Candidate& next_apart(const std::vector<Candidate>& receivers, std::uint64_t turn,
+                            const RelatedNodes& related) {
+  const Candidate* best = &receivers[turn % receivers.size()];
   for (std::size_t i = 1; i < receivers.size() && related.cost_of(best->member->id) > 0; ++i) {
-    const Receiver& r = receivers[(turn + i) % receivers.size()];
+    const Candidate& r = receivers[(turn + i) % receivers.size()];
     if (related.cost_of(r.member->id) < related.cost_of(best->member->id)) best = &r;
   }
   return *best;
@@ -38,7 +38,7 @@ const Receiver& next_apart(const std::vector<Receiver>& receivers, std::uint64_t
 
 std::vector<metastore::AssignPartition> assign_unassigned(const metastore::State& state,
                                                           std::size_t max) {
-  const std::vector<Receiver> receivers = receivers_of(state);
+  const std::vector<Candidate> receivers = receivers_of(state);
   std::vector<metastore::AssignPartition> out;
   if (receivers.empty()) return out;
   std::map<const Assignment*, std::string_view> assigned;  // only looked up, never iterated
@@ -55,7 +55,7 @@ std::vector<metastore::AssignPartition> assign_unassigned(const metastore::State
         }
       }
       const std::uint64_t turn = state.placed + out.size();
-      const Receiver& r = next_apart(receivers, turn, related);
+      const Candidate& r = next_apart(receivers, turn, related);
       const std::string& disk = r.disks[turn / receivers.size() % r.disks.size()];
       assigned[&row->assignments[p]] = r.member->id;
       out.push_back({row->topic.name, row->topic.incarnation, PartitionId(p), r.member->id, disk});

@@ -21,7 +21,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 // A cluster that is changed by entries only, as the real one.
-struct Cluster {
+struct PlannedCluster {
   State state;
   bool checks = true;  // after every entry
   bool run(const metastore::Command& command) {
@@ -141,7 +141,7 @@ struct Cluster {
 using Counts = std::map<std::string, std::size_t>;
 
 TEST(Planner, PLN_4_SixSixSixNothing_MovesFourToTheEmptyNode) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create("orders", 18);
   c.join("d");
@@ -155,7 +155,7 @@ TEST(Planner, PLN_4_SixSixSixNothing_MovesFourToTheEmptyNode) {
 
 // What was never used goes away from a member that is held for a stop, and nothing goes there.
 TEST(Planner, MemberThatIsHeld_GetsNothingAndGivesAwayWhatIsUnused) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create_unused("orders", 6);
   ASSERT_TRUE(c.run(metastore::HoldMember{"b", 60'000, c.state.versions.members, UnixMillis(1)}));
@@ -170,7 +170,7 @@ TEST(Planner, MemberThatIsHeld_GetsNothingAndGivesAwayWhatIsUnused) {
 }
 
 TEST(Planner, PLN_2_PLN_3_RemaindersStayWithThoseWhoHoldMost) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create("orders", 10);  // 4, 3, 3
   EXPECT_TRUE(plan_moves(c.state).moves.empty());
@@ -180,7 +180,7 @@ TEST(Planner, PLN_2_PLN_3_RemaindersStayWithThoseWhoHoldMost) {
 }
 
 TEST(Planner, PLN_5_WhileMovesRun_PlansNothingThatIsUnderWayAndNothingBack) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b"}) c.join(id);
   c.create("orders", 12);
   c.join("c");
@@ -195,7 +195,7 @@ TEST(Planner, PLN_5_WhileMovesRun_PlansNothingThatIsUnderWayAndNothingBack) {
 }
 
 TEST(Planner, PLN_6_NeverMoreInFlightThanTheLimit) {
-  Cluster c;
+  PlannedCluster c;
   c.join("a");
   c.create("orders", 100);
   c.join("b");
@@ -212,7 +212,7 @@ TEST(Planner, PLN_6_NeverMoreInFlightThanTheLimit) {
 }
 
 TEST(Planner, TGT_1_MovesFromADeadSource_OccupyNoSlot) {
-  Cluster c;
+  PlannedCluster c;
   c.join("a");
   c.create("orders", 100);
   c.join("b");
@@ -228,7 +228,7 @@ TEST(Planner, TGT_1_MovesFromADeadSource_OccupyNoSlot) {
 }
 
 TEST(Planner, PLN_8_PartitionsOfADeadOwner_AreLeftAlone) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create("orders", 9);
   c.die("c");
@@ -240,7 +240,7 @@ TEST(Planner, PLN_8_PartitionsOfADeadOwner_AreLeftAlone) {
 }
 
 TEST(Planner, PLN_8_WhatLiesOnADiskThatItsOwnerDoesNotHave_IsLeftAlone) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create("orders", 9);
   c.join("d");
@@ -259,7 +259,7 @@ TEST(Planner, PLN_8_WhatLiesOnADiskThatItsOwnerDoesNotHave_IsLeftAlone) {
 }
 
 TEST(Planner, PLN_9_AmongEquals_AChildKeepsAwayFromItsParent) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b"}) c.join(id);
   c.create("orders", 2);
   ASSERT_EQ(c.state.assignment("orders", PartitionId(0))->owner_node, "a");
@@ -279,7 +279,7 @@ TEST(Planner, PLN_9_AmongEquals_AChildKeepsAwayFromItsParent) {
 }
 
 TEST(Planner, PLN_9_BalanceWins_AChildMayLieWithItsParent) {
-  Cluster c;
+  PlannedCluster c;
   c.join("a");
   c.create("orders", 1);
   c.join("b");
@@ -299,7 +299,7 @@ TEST(Planner, PLN_9_BalanceWins_AChildMayLieWithItsParent) {
 }
 
 TEST(Planner, PLN_5_WhatAnOperatorHasPutSomewhere_StaysUntilThatNodeDrains) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c", "d"}) c.join(id);
   c.create("orders", 12);
   PlannerLimits limits;
@@ -317,7 +317,7 @@ TEST(Planner, PLN_5_WhatAnOperatorHasPutSomewhere_StaysUntilThatNodeDrains) {
 }
 
 TEST(Planner, DEC_2_DrainingNode_ShedsEverythingEvenly) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c", "d"}) c.join(id);
   c.create("orders", 12);
   c.drain("d");
@@ -326,7 +326,7 @@ TEST(Planner, DEC_2_DrainingNode_ShedsEverythingEvenly) {
 }
 
 TEST(Planner, NeverUsed_TakeNoPlaceOfAMoveAndLeaveInAFewPasses) {
-  Cluster c;
+  PlannedCluster c;
   c.checks = false;  // large
   c.join("a");
   c.create("used", 20);
@@ -354,7 +354,7 @@ TEST(Planner, NeverUsed_TakeNoPlaceOfAMoveAndLeaveInAFewPasses) {
 
 // When a dead owner is drained, only the partitions that have data to copy stay on it.
 TEST(Planner, NeverUsedOfADeadNodeThatIsToGo_AreGivenAway) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create("orders", 9);
   c.create_unused("empty", 9);
@@ -366,7 +366,7 @@ TEST(Planner, NeverUsedOfADeadNodeThatIsToGo_AreGivenAway) {
 }
 
 TEST(Planner, HeldPartitions_StayAndOthersGoInstead) {
-  Cluster c;
+  PlannedCluster c;
   c.join("a");
   c.create("orders", 4);
   c.join("b");
@@ -385,7 +385,7 @@ TEST(Planner, HeldPartitions_StayAndOthersGoInstead) {
 }
 
 TEST(Planner, Shares_SayWhatEachHasAndShouldHave) {
-  Cluster c;
+  PlannedCluster c;
   c.join("a");
   c.create("orders", 5);
   c.join("b");
@@ -403,7 +403,7 @@ TEST(Planner, Shares_SayWhatEachHasAndShouldHave) {
 }
 
 TEST(Planner, TwoDrainsAtOnce_EmptyBoth) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c", "d"}) c.join(id);
   c.create("orders", 12);
   c.drain("c");
@@ -413,7 +413,7 @@ TEST(Planner, TwoDrainsAtOnce_EmptyBoth) {
 }
 
 TEST(Planner, FullDisk_GetsNothingAndTheOthersShareTheRest) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b"}) c.join(id);
   c.create("orders", 8);
   c.join("c");
@@ -432,7 +432,7 @@ TEST(Planner, FullDisk_GetsNothingAndTheOthersShareTheRest) {
 }
 
 TEST(Planner, EverybodyIsFull_ADrainSaysSo) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b"}) c.join(id);
   c.create("orders", 2);
   c.drain("a");
@@ -447,7 +447,7 @@ TEST(Planner, EverybodyIsFull_ADrainSaysSo) {
 
 // Of what d lacks it gets what it has room for, and the others keep what is too large for it.
 TEST(Planner, DiskWithLittleRoom_GetsThePartitionsThatFit) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create("orders", 12);
   c.join("d");
@@ -464,7 +464,7 @@ TEST(Planner, DiskWithLittleRoom_GetsThePartitionsThatFit) {
 }
 
 TEST(Planner, DrainWhoseShareFitsNowhereElse_GoesWhereThereIsRoom) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create("orders", 6);
   c.drain("a");
@@ -483,7 +483,7 @@ TEST(Planner, DrainWhoseShareFitsNowhereElse_GoesWhereThereIsRoom) {
 }
 
 TEST(Planner, NewPartitionsOnAFullDisk_GoElsewhereBeforeTheirFirstRecord) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create_unused("orders", 6);
   PlannerLimits limits;
@@ -502,7 +502,7 @@ TEST(Planner, NewPartitionsOnAFullDisk_GoElsewhereBeforeTheirFirstRecord) {
 }
 
 TEST(Planner, NewPartitionsStay_WhereAnOperatorPutThemOrOnlyALargeOneWasRefused) {
-  Cluster c;
+  PlannedCluster c;
   for (const char* id : {"a", "b", "c"}) c.join(id);
   c.create_unused("orders", 6);
   PlannerLimits refused;
@@ -515,7 +515,7 @@ TEST(Planner, NewPartitionsStay_WhereAnOperatorPutThemOrOnlyALargeOneWasRefused)
 }
 
 TEST(Planner, WithoutReceivers_SaysSoAndPlansNothing) {
-  Cluster c;
+  PlannedCluster c;
   c.join("a");
   c.create("orders", 3);
   c.drain("a");
@@ -525,7 +525,7 @@ TEST(Planner, WithoutReceivers_SaysSoAndPlansNothing) {
 }
 
 TEST(Planner, SeveralDisks_FillEvenly) {
-  Cluster c;
+  PlannedCluster c;
   c.join("a");
   c.create("orders", 12);
   c.join("b", {"x", "y", "z"});
@@ -539,16 +539,16 @@ TEST(Planner, SeveralDisks_FillEvenly) {
 
 // ---- replicas ----------------------------------------------------------------------------------
 
-Cluster cluster_of(const std::vector<std::string>& ids,
-                   const std::vector<std::string>& disks = {"d1"}) {
-  Cluster c;
+PlannedCluster cluster_of(const std::vector<std::string>& ids,
+                          const std::vector<std::string>& disks = {"d1"}) {
+  PlannedCluster c;
   for (const std::string& id : ids) c.join(id, disks);
   c.raise_level();
   return c;
 }
 
 TEST(PlannerReplicas, PLN_9_SharedNodeInAnEvenCluster_MovesNothingAndIsExplained) {
-  Cluster c = cluster_of({"a", "b"});
+  PlannedCluster c = cluster_of({"a", "b"});
   c.create_at("orders", {"a", "b"});
   c.create_at("copy", {"a", "b"});
   c.attach("copy", "orders", true);
@@ -562,7 +562,7 @@ TEST(PlannerReplicas, PLN_9_SharedNodeInAnEvenCluster_MovesNothingAndIsExplained
 }
 
 TEST(PlannerReplicas, Join_MovesThePartitionsThatShareANodeFirst) {
-  Cluster c = cluster_of({"a", "b"});
+  PlannedCluster c = cluster_of({"a", "b"});
   c.create_at("copy", {"a", "b", "a"});
   c.create_at("orders", {"a", "b", "b"});
   c.attach("copy", "orders", true);
@@ -573,7 +573,7 @@ TEST(PlannerReplicas, Join_MovesThePartitionsThatShareANodeFirst) {
 }
 
 TEST(PlannerReplicas, Drain_GivesTheLargerShareToTheNodeWithoutACopy) {
-  Cluster c = cluster_of({"a", "b", "c"});
+  PlannedCluster c = cluster_of({"a", "b", "c"});
   c.create_at("orders", {"c"});
   c.create_at("copy", {"a"});
   c.create_at("other", {"b"});
@@ -584,7 +584,7 @@ TEST(PlannerReplicas, Drain_GivesTheLargerShareToTheNodeWithoutACopy) {
 }
 
 TEST(PlannerReplicas, Drain_ExchangesDestinationsWhenOnlyTheCopysNodeIsLeft) {
-  Cluster c = cluster_of({"a", "b", "c"});
+  PlannedCluster c = cluster_of({"a", "b", "c"});
   c.create_at("bills", {"c", "a"});
   c.create_at("orders", {"c"});
   c.create_at("copy", {"b"});
@@ -596,7 +596,7 @@ TEST(PlannerReplicas, Drain_ExchangesDestinationsWhenOnlyTheCopysNodeIsLeft) {
 }
 
 TEST(PlannerReplicas, Drain_AvoidsAnotherReplicaBeforeAPlainChild) {
-  Cluster c = cluster_of({"a", "b", "c", "d"});
+  PlannedCluster c = cluster_of({"a", "b", "c", "d"});
   c.create_at("orders", {"a"});
   c.create_at("copy1", {"b"});
   c.create_at("copy2", {"d"});
@@ -613,7 +613,7 @@ TEST(PlannerReplicas, Drain_AvoidsAnotherReplicaBeforeAPlainChild) {
 }
 
 TEST(PlannerReplicas, PLN_9_BalanceOrTooFewNodes_AreNamedAsTheCause) {
-  Cluster c = cluster_of({"a", "b", "c"});
+  PlannedCluster c = cluster_of({"a", "b", "c"});
   c.create_at("orders", {"c"});
   c.create_at("copy", {"a"});
   c.create_at("other", {"b", "b"});
@@ -626,7 +626,7 @@ TEST(PlannerReplicas, PLN_9_BalanceOrTooFewNodes_AreNamedAsTheCause) {
 }
 
 TEST(PlannerReplicas, ChildWithAnotherPartitionCount_IsNotRelated) {
-  Cluster c = cluster_of({"a"});
+  PlannedCluster c = cluster_of({"a"});
   c.create("orders", 2);
   c.create("audit", 3);
   c.attach("audit", "orders");
@@ -634,7 +634,7 @@ TEST(PlannerReplicas, ChildWithAnotherPartitionCount_IsNotRelated) {
 }
 
 TEST(PlannerReplicas, ReplicatedPartitions_AreThoseWithACopyOnAnotherNode) {
-  Cluster c = cluster_of({"a", "b", "c"});
+  PlannedCluster c = cluster_of({"a", "b", "c"});
   c.create_at("orders", {"a", "a", "a", "b"});
   c.create_at("copy", {"b", "a", "c", "a"});
   c.create_at("audit", {"b", "b", "b", "b"});
@@ -652,7 +652,7 @@ TEST(PlannerReplicas, ReplicatedPartitions_AreThoseWithACopyOnAnotherNode) {
 }
 
 TEST(PlannerReplicas, LatePlacement_AvoidsCopiesAndDrainingDisks) {
-  Cluster c;
+  PlannedCluster c;
   c.create_unused("orders", 4);
   c.create_unused("copy", 4);
   c.attach("copy", "orders", true);
@@ -673,7 +673,7 @@ TEST(PlannerReplicas, PLN_9_JoinsAndDrains_KeepEveryPairApartWithTheFewestMoves)
   for (std::uint32_t nodes = 3; nodes <= 6; ++nodes) {
     for (std::uint32_t partitions = 3; partitions <= 24; ++partitions) {
       SCOPED_TRACE(cat(nodes, " nodes, ", partitions, " partitions"));
-      Cluster c = cluster_of({});
+      PlannedCluster c = cluster_of({});
       std::vector<std::string> parent, replica;
       for (std::uint32_t n = 0; n < nodes; ++n) c.join(cat("n", n));
       for (std::uint32_t p = 0; p < partitions; ++p) {
@@ -682,9 +682,9 @@ TEST(PlannerReplicas, PLN_9_JoinsAndDrains_KeepEveryPairApartWithTheFewestMoves)
       }
       c.create_at("orders", parent);
       c.create_at("copy", replica);
-      Cluster unrelated = c;
+      PlannedCluster unrelated = c;
       c.attach("copy", "orders", true);
-      for (Cluster* each : {&c, &unrelated}) each->join("new");
+      for (PlannedCluster* each : {&c, &unrelated}) each->join("new");
       EXPECT_EQ(c.settle(), unrelated.settle());
       EXPECT_EQ(colocated_child_partitions(c.state), 0u) << "after the join";
       const std::size_t to_drain = c.owned().at("n0");
@@ -698,7 +698,7 @@ TEST(PlannerReplicas, PLN_9_JoinsAndDrains_KeepEveryPairApartWithTheFewestMoves)
 // ---- pins and plans ----------------------------------------------------------------------------
 
 TEST(PlannerPins, StoredPin_HoldsAgainstBalanceUntilItIsRemoved) {
-  Cluster c = cluster_of({"a", "b"});
+  PlannedCluster c = cluster_of({"a", "b"});
   c.create_at("orders", {"a", "a"});
   for (const std::uint32_t p : {0u, 1u}) c.pin("orders", p);
   EXPECT_EQ(c.settle(), 0u);
@@ -714,7 +714,7 @@ TEST(PlannerPins, StoredPin_HoldsAgainstBalanceUntilItIsRemoved) {
 }
 
 TEST(PlannerPins, OperatorsMoveInTheHistory_DoesNotOutlastAnUnpin) {
-  Cluster c = cluster_of({"a", "b"});
+  PlannedCluster c = cluster_of({"a", "b"});
   c.create_at("orders", {"b"});
   ASSERT_TRUE(c.run(metastore::SetTarget{"orders", c.row("orders", 0).incarnation, PartitionId(0),
                                          "b", RaftIndex(0), "a", "d1", "operator"}));
@@ -725,7 +725,8 @@ TEST(PlannerPins, OperatorsMoveInTheHistory_DoesNotOutlastAnUnpin) {
 }
 
 // Starts a plan that sends the first `count` partitions of the topic to `to`.
-void start_plan(Cluster& c, const std::string& topic, std::uint32_t count, const std::string& to) {
+void start_plan(PlannedCluster& c, const std::string& topic, std::uint32_t count,
+                const std::string& to) {
   metastore::RecordPlanPart part;
   part.header.request_id = 1;
   part.header.entries = count;
@@ -737,7 +738,7 @@ void start_plan(Cluster& c, const std::string& topic, std::uint32_t count, const
 }
 
 TEST(PlannerPlans, WhileAPlanRuns_NothingMovesForBalance) {
-  Cluster c = cluster_of({"a", "b", "c"});
+  PlannedCluster c = cluster_of({"a", "b", "c"});
   c.create_at("orders", {"a", "a", "a", "a", "a", "a"});
   start_plan(c, "orders", 1, "b");
   EXPECT_EQ(plan_moves(c.state).wanted, 0u);
@@ -748,7 +749,7 @@ TEST(PlannerPlans, WhileAPlanRuns_NothingMovesForBalance) {
 }
 
 TEST(PlannerPlans, WhileAPlanRuns_ADrainGetsHalfOfTheSlots) {
-  Cluster c = cluster_of({"a", "b", "c"});
+  PlannedCluster c = cluster_of({"a", "b", "c"});
   c.create("orders", 60);
   c.create_at("bills", {"a"});
   start_plan(c, "bills", 1, "b");
@@ -762,7 +763,7 @@ TEST(PlannerPlans, WhileAPlanRuns_ADrainGetsHalfOfTheSlots) {
 // ---- disks -------------------------------------------------------------------------------------
 
 TEST(PlannerDisks, DrainingDisk_IsEmptiedOntoTheNodesOtherDisksDespitePins) {
-  Cluster c = cluster_of({"a", "b"}, {"d1", "d2", "d3"});
+  PlannedCluster c = cluster_of({"a", "b"}, {"d1", "d2", "d3"});
   c.create_at("orders", {"a:d1", "a:d1", "b:d1", "b:d2"});
   c.pin("orders", 0);
   c.drain_disk("a", "d1");
@@ -776,7 +777,7 @@ TEST(PlannerDisks, DrainingDisk_IsEmptiedOntoTheNodesOtherDisksDespitePins) {
 }
 
 TEST(PlannerDisks, DrainingDisk_SendsToAnotherNodeOnlyWhatDoesNotFit) {
-  Cluster c = cluster_of({"a", "b"}, {"d1", "d2"});
+  PlannedCluster c = cluster_of({"a", "b"}, {"d1", "d2"});
   c.create_at("orders", {"a:d1", "a:d1", "b:d1"});
   c.drain_disk("a", "d1");
   PlannerLimits limits;
@@ -790,7 +791,7 @@ TEST(PlannerDisks, DrainingDisk_SendsToAnotherNodeOnlyWhatDoesNotFit) {
 }
 
 TEST(PlannerDisks, NodeWhoseLastDiskIsDraining_IsEmptiedOntoOtherNodes) {
-  Cluster c = cluster_of({"a", "b"}, {"d1", "d2"});
+  PlannedCluster c = cluster_of({"a", "b"}, {"d1", "d2"});
   c.create_at("orders", {"a:d1", "b:d1"});
   c.drain_disk("a", "d1");
   c.join("a", {"d1"});
@@ -799,7 +800,7 @@ TEST(PlannerDisks, NodeWhoseLastDiskIsDraining_IsEmptiedOntoOtherNodes) {
 }
 
 TEST(PlannerDisks, DrainingDisk_ReceivesNothingAndItsIncomingMoveIsCancelled) {
-  Cluster c = cluster_of({"a"});
+  PlannedCluster c = cluster_of({"a"});
   c.create("orders", 4);
   c.join("b", {"d1", "d2"});
   c.begin(plan_moves(c.state));
@@ -815,7 +816,7 @@ TEST(PlannerDisks, DrainingDisk_ReceivesNothingAndItsIncomingMoveIsCancelled) {
 
 // Node a has disks of 1,000 bytes. d1 is full, with partitions of 10, 200 and 390 bytes.
 struct FullDisk {
-  Cluster c = cluster_of({"a"}, {"d1", "d2"});
+  PlannedCluster c = cluster_of({"a"}, {"d1", "d2"});
   PlannerLimits limits;
   FullDisk() {
     c.create_at("orders", {"a:d1", "a:d1", "a:d1"});
@@ -882,7 +883,7 @@ struct Dice {
   }
 };
 
-void shake(Cluster& c, Dice& dice) {
+void shake(PlannedCluster& c, Dice& dice) {
   const auto members = 1 + dice.below(7);
   for (std::uint64_t i = 0; i < members; ++i) c.join(cat("n", i), {"d1", "d2"});
   for (std::uint64_t t = 0; t < dice.below(5); ++t) {
@@ -906,7 +907,7 @@ void shake(Cluster& c, Dice& dice) {
 TEST(Planner, PLN_1_RandomClusters_EndEvenAndMoveNothingTwice) {
   for (std::uint64_t seed = 1; seed <= 300; ++seed) {
     Dice dice{seed};
-    Cluster c;
+    PlannedCluster c;
     shake(c, dice);
     const MovePlan whole = plan_moves(c.state, PlannerLimits{100'000});
     ASSERT_EQ(whole.moves.size(), whole.wanted) << "seed " << seed;

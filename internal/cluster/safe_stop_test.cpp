@@ -75,7 +75,7 @@ TEST(SafeStop, ACopyOfADeadOwnersPartition_IsSaidToBeTheLast) {
   Quiet t(4);
   t.topic("a", "n2");
   t.move("a", "n3");
-  EXPECT_THAT(t.check("n3").reasons[0].detail, testing::Not(HasSubstr("last copy")));
+  EXPECT_THAT(t.check("n3").reasons[0].detail, ::testing::Not(HasSubstr("last copy")));
   t.die("n2");
   EXPECT_THAT(t.check("n3").reasons[0].detail, HasSubstr("last copy"));
 }
@@ -100,7 +100,7 @@ TEST(SafeStop, WhatItDoesNotSay_IsNotTakenForNothing) {
   t.of("n3") = {"n3", kAnswersWithinMs + 1, wire::DrainStatus{RaftIndex(0), false, 0, true, 0}};
   EXPECT_THAT(t.rules("n3"), ElementsAre("unreachable")) << "that was long ago";
   t.facts.members.clear();
-  EXPECT_THAT(t.rules("n3"), testing::Contains("unreachable"));
+  EXPECT_THAT(t.rules("n3"), ::testing::Contains("unreachable"));
 }
 
 // Voters, who of them is not heard of, and whether n1 can be spared.

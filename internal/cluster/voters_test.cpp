@@ -14,11 +14,11 @@ using raft::MemberRole;
 using raft::ReplicaId;
 
 // "1 2 3 4L 5L": replicas by number, L a learner; the leader is the first.
-struct World {
+struct VotingMembers {
   metastore::State state;
   VoterInputs inputs;
 
-  explicit World(int voters, int learners) {
+  explicit VotingMembers(int voters, int learners) {
     std::vector<raft::Member> members;
     for (int i = 1; i <= voters + learners; ++i) {
       const ReplicaId id(static_cast<std::uint64_t>(i));
@@ -53,26 +53,26 @@ struct World {
 };
 
 TEST(Promotion, NumberOfVoters_BecomesOddOrStays) {
-  EXPECT_EQ(World(1, 1).promoted(), 0u);
-  EXPECT_EQ(World(1, 2).promoted(), 2u);
-  EXPECT_EQ(World(2, 1).promoted(), 3u);
-  EXPECT_EQ(World(3, 1).promoted(), 0u);
-  EXPECT_EQ(World(3, 2).promoted(), 4u);
-  EXPECT_EQ(World(4, 1).promoted(), 5u);
-  EXPECT_EQ(World(5, 2).promoted(), 0u) << "five are enough";
+  EXPECT_EQ(VotingMembers(1, 1).promoted(), 0u);
+  EXPECT_EQ(VotingMembers(1, 2).promoted(), 2u);
+  EXPECT_EQ(VotingMembers(2, 1).promoted(), 3u);
+  EXPECT_EQ(VotingMembers(3, 1).promoted(), 0u);
+  EXPECT_EQ(VotingMembers(3, 2).promoted(), 4u);
+  EXPECT_EQ(VotingMembers(4, 1).promoted(), 5u);
+  EXPECT_EQ(VotingMembers(5, 2).promoted(), 0u) << "five are enough";
 }
 
 TEST(Promotion, LearnerThatIsAwayOrBehind_DoesNotRaiseTheQuorum) {
-  World w(2, 1);
+  VotingMembers w(2, 1);
   w.inputs.caught_up.clear();
   EXPECT_EQ(w.promoted(), 0u);
-  w = World(2, 1);
+  w = VotingMembers(2, 1);
   w.away(3);
   EXPECT_EQ(w.promoted(), 0u);
 }
 
 TEST(Promotion, QuorumThatWouldNeedASilentVoter_IsNotMade) {
-  World w(4, 2);
+  VotingMembers w(4, 2);
   w.away(4);
   EXPECT_EQ(w.promoted(), 5u) << "three of five answer without it";
   w.away(3);
@@ -82,19 +82,19 @@ TEST(Promotion, QuorumThatWouldNeedASilentVoter_IsNotMade) {
 }
 
 TEST(Promotion, MemberThatDrainsOrIsDeadOrUnknown_StaysALearner) {
-  World w(2, 1);
+  VotingMembers w(2, 1);
   w.apply(metastore::SetDraining{"n3", true});
   EXPECT_EQ(w.promoted(), 0u);
-  w = World(2, 1);
+  w = VotingMembers(2, 1);
   w.apply(metastore::MarkDead{"n3", w.member(3).stamp});
   EXPECT_EQ(w.promoted(), 0u);
-  w = World(2, 1);
+  w = VotingMembers(2, 1);
   w.state.members.erase("n3");
   EXPECT_EQ(w.promoted(), 0u) << "admitted by Raft, not registered yet";
 }
 
 TEST(Promotion, DEC_5_VoterThatIsAboutToGo_IsReplacedBefore) {
-  World w(3, 1);
+  VotingMembers w(3, 1);
   EXPECT_EQ(w.promoted(), 0u) << "four voters survive no more than three";
   w.apply(metastore::SetDraining{"n3", true});
   EXPECT_EQ(w.promoted(), 4u) << "without n3 it is the third";
@@ -103,11 +103,11 @@ TEST(Promotion, DEC_5_VoterThatIsAboutToGo_IsReplacedBefore) {
   topic.incarnation = Incarnation(7);
   topic.partitions = 3;
   topic.max_in_flight_per_partition = topic.max_acked_ahead_per_partition = 1;
-  w = World(3, 1);
+  w = VotingMembers(3, 1);
   w.apply(topic);
   w.apply(metastore::SetDraining{"n3", true});
   EXPECT_EQ(w.promoted(), 0u) << "it still has a partition, and the drain may be cancelled";
-  w = World(4, 1);
+  w = VotingMembers(4, 1);
   w.leave(2);
   EXPECT_EQ(w.promoted(), 0u) << "three stay: a fourth would be one too many";
 }
@@ -119,7 +119,7 @@ TEST(Promotion, EverySmallPicture_KeepsAMajorityWithinReach) {
     for (int learners = 0; learners <= 3; ++learners) {
       for (unsigned away = 0; away < (1u << (voters + learners)); ++away) {
         if ((away & 1) != 0) continue;  // the leader is here
-        World w(voters, learners);
+        VotingMembers w(voters, learners);
         for (int i = 1; i <= voters + learners; ++i) {
           if ((away >> (i - 1)) & 1) w.away(i);
         }
@@ -139,7 +139,7 @@ TEST(Promotion, EverySmallPicture_KeepsAMajorityWithinReach) {
 }
 
 TEST(Departure, LeavingMember_GoesFromRaftFirst) {
-  World w(3, 0);
+  VotingMembers w(3, 0);
   EXPECT_EQ(w.departure(), "");
   w.leave(3);
   EXPECT_EQ(w.departure(), "replica 3");
@@ -152,21 +152,21 @@ TEST(Departure, LeavingMember_GoesFromRaftFirst) {
 }
 
 TEST(Departure, LeaderThatLeaves_HandsOverInsteadOfRemovingItself) {
-  World w(3, 0);
+  VotingMembers w(3, 0);
   w.leave(1);
   EXPECT_EQ(w.departure(), "hand over");
   EXPECT_EQ(transferee(w.inputs, w.state), ReplicaId(2));
 }
 
 TEST(Departure, RemovalThatWouldNeedASilentVoter_Waits) {
-  World w(3, 0);
+  VotingMembers w(3, 0);
   w.leave(3);
   w.away(2);
   EXPECT_EQ(w.departure(), "");
 }
 
 TEST(Departure, ReplicaOfARemovedMember_IsCleanedUp) {
-  World w(3, 1);
+  VotingMembers w(3, 1);
   w.state.members.erase("n4");
   w.state.tombstones.put(std::make_shared<const metastore::Tombstone>(
       metastore::Tombstone{"n4", RaftIndex(4), UnixMillis(1)}));
@@ -174,7 +174,7 @@ TEST(Departure, ReplicaOfARemovedMember_IsCleanedUp) {
 }
 
 TEST(Transferee, LivingVoterThatStays_IsPreferred) {
-  World w(3, 1);
+  VotingMembers w(3, 1);
   EXPECT_EQ(transferee(w.inputs, w.state), ReplicaId(2));
   w.apply(metastore::SetDraining{"n2", true});
   EXPECT_EQ(transferee(w.inputs, w.state), ReplicaId(3));
@@ -185,8 +185,9 @@ TEST(Transferee, LivingVoterThatStays_IsPreferred) {
 }
 
 TEST(Placement, UnassignedPartitions_GoRoundTheReceivers) {
-  World w(3, 0);
-  for (int i = 1; i <= 3; ++i) w.apply(metastore::MarkDead{World::node(i), w.member(i).stamp});
+  VotingMembers w(3, 0);
+  for (int i = 1; i <= 3; ++i)
+    w.apply(metastore::MarkDead{VotingMembers::node(i), w.member(i).stamp});
   metastore::CreateTopic topic;
   topic.name = "orders";
   topic.incarnation = Incarnation(7);
@@ -195,7 +196,7 @@ TEST(Placement, UnassignedPartitions_GoRoundTheReceivers) {
   w.apply(topic);
   EXPECT_TRUE(assign_unassigned(w.state, 100).empty()) << "nobody is alive";
   for (int i = 1; i <= 3; ++i) {
-    w.apply(metastore::RegisterMember{World::node(i), "h", "c", "b", {"d"}, UnixMillis(1)});
+    w.apply(metastore::RegisterMember{VotingMembers::node(i), "h", "c", "b", {"d"}, UnixMillis(1)});
   }
   w.apply(metastore::SetDraining{"n2", true});
   EXPECT_EQ(assign_unassigned(w.state, 2).size(), 2u);
@@ -246,7 +247,7 @@ TEST(Reasons, EachPhase_SaysWhatIsMissing) {
 }
 
 TEST(Forget, OnlyAServerWithoutAMemberRecord_MayBeRemoved) {
-  World w(4, 1);
+  VotingMembers w(4, 1);
   w.state.members.erase("n4");
   w.state.members.erase("n5");
   const auto refusal = [&](const char* node) {

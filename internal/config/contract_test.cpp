@@ -242,7 +242,7 @@ TEST(ConfigContract, Peers_NeedASecretUnlessSecurityIsOff) {
   EXPECT_NE(text.find("addr \"h1:7943\" twice"), std::string::npos) << text;
 }
 
-ConfigInput file(std::string text) {
+ConfigInput file_input(std::string text) {
   ConfigInput input;
   input.file_text = std::move(text);
   input.file_name = "narad.json";
@@ -251,7 +251,7 @@ ConfigInput file(std::string text) {
 
 TEST(ConfigContract, FileNames_MatchWithoutCase_NullIsAbsent) {
   const Config config =
-      load_config(file(R"({"HTTP":{"Addr":"127.0.0.1:9","read_timeout":null},"log":null,
+      load_config(file_input(R"({"HTTP":{"Addr":"127.0.0.1:9","read_timeout":null},"log":null,
                            "cluster":{"peers":null}})"))
           .value();
   EXPECT_EQ(config.http.addr, "127.0.0.1:9");
@@ -259,16 +259,17 @@ TEST(ConfigContract, FileNames_MatchWithoutCase_NullIsAbsent) {
 }
 
 TEST(ConfigContract, UnknownKeys_AreRefusedAtEveryLevel) {
-  EXPECT_EQ(load_config(file(R"({"htpp":{}})")).error().text(),
+  EXPECT_EQ(load_config(file_input(R"({"htpp":{}})")).error().text(),
             "config: unknown key \"htpp\" (did you mean \"http\"?) (narad.json, line 1, column 2)");
-  EXPECT_EQ(load_config(file(R"({"http":{"adr":""}})")).error().text(),
+  EXPECT_EQ(load_config(file_input(R"({"http":{"adr":""}})")).error().text(),
             "config: unknown key \"http.adr\" (did you mean \"http.addr\"?) (narad.json, line 1, "
             "column 10)");
-  EXPECT_EQ(load_config(file(R"({"cluster":{"peers":[{"id":"a","adr":"x"}]}})")).error().text(),
-            "config: cluster.peers: entry 0: unknown key \"adr\" (narad.json, line 1, column 13)");
-  EXPECT_EQ(load_config(file(R"({"storage":{"segment_bytes":1}})")).error().text(),
+  EXPECT_EQ(
+      load_config(file_input(R"({"cluster":{"peers":[{"id":"a","adr":"x"}]}})")).error().text(),
+      "config: cluster.peers: entry 0: unknown key \"adr\" (narad.json, line 1, column 13)");
+  EXPECT_EQ(load_config(file_input(R"({"storage":{"segment_bytes":1}})")).error().text(),
             "config: unknown key \"storage.segment_bytes\" (narad.json, line 1, column 13)");
-  EXPECT_EQ(load_config(file(R"({"http":3})")).error().text(),
+  EXPECT_EQ(load_config(file_input(R"({"http":3})")).error().text(),
             "config: http: expected an object (narad.json, line 1, column 2)");
 }
 
@@ -280,7 +281,7 @@ TEST(ConfigContract, FileValues_AreStrictlyTyped) {
         R"({"cluster":{"peers":{}}})", R"({"cluster":{"peers":[1]}})",
         R"({"cluster":{"peers":[{"id":1}]}})", R"({"cluster":{"initial_members":"a"}})",
         R"({"cluster":{"initial_members":[1]}})", R"({"storage":{"data_dirs":[null]}})"}) {
-    EXPECT_FALSE(load_config(file(text))) << text;
+    EXPECT_FALSE(load_config(file_input(text))) << text;
   }
 }
 

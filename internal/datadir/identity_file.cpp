@@ -8,18 +8,17 @@
 namespace narad::datadir {
 namespace {
 
-namespace json = boost::json;
-
 constexpr int kFormatVersion = 1;
 
 Error damaged(std::string why) { return Error(Errc::data_loss, std::move(why)); }
 
-Result<void> parse_bootstrap_members(const json::value& list, std::vector<raft::Member>& out) {
+Result<void> parse_bootstrap_members(const boost::json::value& list,
+                                     std::vector<raft::Member>& out) {
   const Error bad(Errc::data_loss, "\"founding\" is not a valid list of replicas");
   if (!list.is_array()) return bad;
   for (const auto& item : list.get_array()) {
     if (!item.is_object()) return bad;
-    const json::object& o = item.get_object();
+    const boost::json::object& o = item.get_object();
     const auto* node = o.if_contains("node");
     const auto* replica = o.if_contains("replica");
     const auto* voter = o.if_contains("voter");
@@ -35,7 +34,7 @@ Result<void> parse_bootstrap_members(const json::value& list, std::vector<raft::
   return raft::Configuration::make(out) ? Result<void>(ok()) : Result<void>(bad);
 }
 
-bool parse_disk_ids(const json::value& list, std::vector<std::string>& out) {
+bool parse_disk_ids(const boost::json::value& list, std::vector<std::string>& out) {
   if (!list.is_array()) return false;
   for (const auto& id : list.get_array()) {
     if (!id.is_string() || !parse_hex16(std::string_view(id.get_string()))) return false;
@@ -44,7 +43,7 @@ bool parse_disk_ids(const json::value& list, std::vector<std::string>& out) {
   return true;
 }
 
-bool parse_cluster_ids(const json::value& list, std::vector<std::uint64_t>& out) {
+bool parse_cluster_ids(const boost::json::value& list, std::vector<std::uint64_t>& out) {
   if (!list.is_array()) return false;
   for (const auto& text : list.get_array()) {
     const auto id = text.is_string() ? parse_hex16(text.get_string()) : std::nullopt;
@@ -58,9 +57,10 @@ bool parse_cluster_ids(const json::value& list, std::vector<std::uint64_t>& out)
 
 Result<Identity> decode_identity(ByteView content) {
   boost::system::error_code ec;
-  json::value value = json::parse(json::string_view(as_chars(content).data(), content.size()), ec);
+  boost::json::value value =
+      boost::json::parse(boost::json::string_view(as_chars(content).data(), content.size()), ec);
   if (ec || !value.is_object()) return damaged("not a JSON object");
-  const json::object& object = value.get_object();
+  const boost::json::object& object = value.get_object();
   const auto* format = object.if_contains("format");
   if (format == nullptr || !format->is_int64()) return damaged("no format version");
   if (format->get_int64() != kFormatVersion) {
@@ -122,31 +122,32 @@ Result<Identity> parse_identity(const std::string& path, ByteView content) {
 }
 
 std::string encode_identity(const Identity& identity) {
-  json::object object{
+  boost::json::object object{
       {"format", kFormatVersion},
       {"node_id", identity.node_id},
       {"cluster_id", identity.cluster_id == 0 ? std::string() : to_hex16(identity.cluster_id)},
       {"created_at_ms", identity.created_at.value()},
-      {"disks", json::value_from(identity.disk_ids)}};
+      {"disks", boost::json::value_from(identity.disk_ids)}};
   if (!identity.expected_disk_ids.empty()) {
-    object["expected_disks"] = json::value_from(identity.expected_disk_ids);
+    object["expected_disks"] = boost::json::value_from(identity.expected_disk_ids);
   }
   if (identity.joined) object["joined"] = true;
   if (!identity.former_clusters.empty()) {
-    json::array former;
+    boost::json::array former;
     for (const std::uint64_t id : identity.former_clusters) former.emplace_back(to_hex16(id));
     object["former_clusters"] = std::move(former);
   }
   if (!identity.bootstrap_members.empty()) {
-    json::array bootstrap_members;
+    boost::json::array bootstrap_members;
     for (const raft::Member& m : identity.bootstrap_members) {
-      bootstrap_members.push_back(json::object{{"node", m.node},
-                                               {"replica", to_hex16(m.replica.value())},
-                                               {"voter", m.role == raft::MemberRole::voter}});
+      bootstrap_members.push_back(
+          boost::json::object{{"node", m.node},
+                              {"replica", to_hex16(m.replica.value())},
+                              {"voter", m.role == raft::MemberRole::voter}});
     }
     object["founding"] = std::move(bootstrap_members);
   }
-  return json::serialize(object) + "\n";
+  return boost::json::serialize(object) + "\n";
 }
 
 }  // namespace narad::datadir

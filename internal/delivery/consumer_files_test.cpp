@@ -5,6 +5,7 @@
 #include <functional>
 #include <set>
 
+#include "internal/delivery/offsets_for_test.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/rng.h"
@@ -14,20 +15,18 @@ namespace narad::delivery {
 namespace {
 
 constexpr std::uint64_t kIdentity = 0xfeed;
-const std::string kDirectory = "/data/p";
-const std::string kSnapshot = kDirectory + "/consumer.offset";
-const std::string kJournal = kDirectory + "/consumer.acks";
-
-OffsetRun run(std::uint64_t begin, std::uint64_t end) { return {Offset(begin), Offset(end)}; }
+const std::string kStateDirectory = "/data/p";
+const std::string kSnapshot = kStateDirectory + "/consumer.offset";
+const std::string kJournal = kStateDirectory + "/consumer.acks";
 
 std::unique_ptr<sim::SimFs> disk(std::uint64_t seed = 1) {
   auto fs = std::make_unique<sim::SimFs>(seed);
-  EXPECT_TRUE(make_directories(*fs, kDirectory));
+  EXPECT_TRUE(make_directories(*fs, kStateDirectory));
   return fs;
 }
 
 ConsumerFiles::Opened open(FileSystem& fs, std::uint64_t hwm = 1'000'000) {
-  auto opened = ConsumerFiles::open(fs, kDirectory, kIdentity, Offset(hwm));
+  auto opened = ConsumerFiles::open(fs, kStateDirectory, kIdentity, Offset(hwm));
   EXPECT_TRUE(opened) << opened.error().text();
   return std::move(opened).value();
 }
@@ -83,7 +82,7 @@ TEST(ConsumerFiles, PositionsAboveTheHighWatermark_AreClampedAndStoredBeforeOpen
     ASSERT_TRUE(opened.files->snapshot({Offset(10), {run(12, 20)}}));
     ASSERT_TRUE(opened.files->append({run(30, 40)}));
   }
-  auto report = clamp_consumer_state(*fs, kDirectory, kIdentity, Offset(15));
+  auto report = clamp_consumer_state(*fs, kStateDirectory, kIdentity, Offset(15));
   ASSERT_TRUE(report);
   EXPECT_TRUE(report.value().clamped);
   EXPECT_EQ(report.value().frontier_before, Offset(10));
@@ -91,12 +90,12 @@ TEST(ConsumerFiles, PositionsAboveTheHighWatermark_AreClampedAndStoredBeforeOpen
   // The HWM has risen again, over other records.
   EXPECT_EQ(open(*fs, 100).positions, (ConsumerPositions{Offset(10), {run(12, 15)}}));
 
-  report = clamp_consumer_state(*fs, kDirectory, kIdentity, Offset(7));
+  report = clamp_consumer_state(*fs, kStateDirectory, kIdentity, Offset(7));
   ASSERT_TRUE(report);
   EXPECT_TRUE(report.value().clamped);
   fs->power_cycle();
   EXPECT_EQ(open(*fs, 100).positions, (ConsumerPositions{Offset(7), {}}));
-  report = clamp_consumer_state(*fs, kDirectory, kIdentity, Offset(7));
+  report = clamp_consumer_state(*fs, kStateDirectory, kIdentity, Offset(7));
   EXPECT_FALSE(report.value().clamped);
 }
 
@@ -104,10 +103,11 @@ TEST(ConsumerFiles, ClampThatCannotBeStored_RefusesTheOpening) {
   auto fs = disk();
   ASSERT_TRUE(open(*fs).files->snapshot({Offset(10), {}}));
   fs->faults.read_only = true;
-  auto opened = ConsumerFiles::open(*fs, kDirectory, kIdentity, Offset(5));
+  auto opened = ConsumerFiles::open(*fs, kStateDirectory, kIdentity, Offset(5));
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error().code(), Errc::unavailable);
-  EXPECT_TRUE(ConsumerFiles::open(*fs, kDirectory, kIdentity, Offset(10))) << "nothing to store";
+  EXPECT_TRUE(ConsumerFiles::open(*fs, kStateDirectory, kIdentity, Offset(10)))
+      << "nothing to store";
 }
 
 TEST(ConsumerFiles, UnknownVersion_IsRefusedAndNotTouched) {
@@ -123,7 +123,7 @@ TEST(ConsumerFiles, UnknownVersion_IsRefusedAndNotTouched) {
     store_le(bytes.data() + 24, xxh3(ByteView(bytes).first(24), 0));
     ASSERT_TRUE(replace_file(*fs, path, bytes));
     const std::uint64_t before = fs->digest();
-    auto opened = ConsumerFiles::open(*fs, kDirectory, kIdentity, Offset(3));
+    auto opened = ConsumerFiles::open(*fs, kStateDirectory, kIdentity, Offset(3));
     ASSERT_FALSE(opened);
     EXPECT_EQ(opened.error().code(), Errc::unavailable);
     EXPECT_NE(opened.error().text().find(path + " has version 2"), std::string::npos)
@@ -135,7 +135,7 @@ TEST(ConsumerFiles, UnknownVersion_IsRefusedAndNotTouched) {
 TEST(ConsumerFiles, StateOfAnotherIncarnation_IsNotTakenOver) {
   auto fs = disk();
   {
-    auto opened = ConsumerFiles::open(*fs, kDirectory, kIdentity + 1, Offset(100));
+    auto opened = ConsumerFiles::open(*fs, kStateDirectory, kIdentity + 1, Offset(100));
     ASSERT_TRUE(opened.value().files->snapshot({Offset(10), {}}));
     ASSERT_TRUE(opened.value().files->append({run(10, 20)}));
   }
@@ -162,7 +162,7 @@ TEST(ConsumerFiles, SnapshotDamaged_DeliversAgainAndIsKeptForTheCurious) {
   EXPECT_NE(opened.report.unreadable[0].find(kSnapshot), std::string::npos);
   EXPECT_EQ(fs->seen_bytes(kSnapshot), damaged) << "reading changes nothing";
   ASSERT_TRUE(opened.files->snapshot({Offset(1), {}}));
-  EXPECT_EQ(fs->seen_bytes(kDirectory + "/" + kUnreadableSnapshotFileName), damaged);
+  EXPECT_EQ(fs->seen_bytes(kStateDirectory + "/" + kUnreadableSnapshotFileName), damaged);
   EXPECT_EQ(open(*fs).positions, (ConsumerPositions{Offset(1), {}}))
       << "entries of the lost snapshot do not follow the new one";
 }
@@ -224,16 +224,17 @@ TEST(ConsumerFiles, JournalNotWhole_IsToldFromATornEnd) {
 
 TEST(AckedEnd, IsAboveEveryAckAndChangesNothing) {
   auto fs = disk();
-  EXPECT_EQ(acked_end(*fs, kDirectory, kIdentity).value(), Offset(0));
+  EXPECT_EQ(acked_end(*fs, kStateDirectory, kIdentity).value(), Offset(0));
   {
     auto opened = open(*fs);
     ASSERT_TRUE(opened.files->snapshot({Offset(10), {run(20, 22)}}));
-    EXPECT_EQ(acked_end(*fs, kDirectory, kIdentity).value(), Offset(22));
+    EXPECT_EQ(acked_end(*fs, kStateDirectory, kIdentity).value(), Offset(22));
     ASSERT_TRUE(opened.files->append({run(30, 31)}));
   }
   const auto before = fs->digest();
-  EXPECT_EQ(acked_end(*fs, kDirectory, kIdentity).value(), Offset(31));
-  EXPECT_EQ(acked_end(*fs, kDirectory, kIdentity + 1).value(), Offset(0)) << "another incarnation";
+  EXPECT_EQ(acked_end(*fs, kStateDirectory, kIdentity).value(), Offset(31));
+  EXPECT_EQ(acked_end(*fs, kStateDirectory, kIdentity + 1).value(), Offset(0))
+      << "another incarnation";
   EXPECT_EQ(fs->digest(), before);
 }
 
@@ -276,7 +277,7 @@ TEST(ConsumerFiles, ReadError_IsNotDamage) {
       ASSERT_TRUE(opened.files->append({run(10, 12)}));
     }
     fs->fail_call(sim::FsCall::pread, 1, false, 5, path);
-    auto opened = ConsumerFiles::open(*fs, kDirectory, kIdentity, Offset(100));
+    auto opened = ConsumerFiles::open(*fs, kStateDirectory, kIdentity, Offset(100));
     ASSERT_FALSE(opened);
     EXPECT_EQ(opened.error().code(), Errc::unavailable);
     EXPECT_EQ(open(*fs).positions, (ConsumerPositions{Offset(12), {}})) << "later it is read";
@@ -393,7 +394,7 @@ class CrashRun {
 
   void reopen() {
     while (problem_.empty()) {
-      auto opened = ConsumerFiles::open(*fs_, kDirectory, kIdentity, Offset(hwm_));
+      auto opened = ConsumerFiles::open(*fs_, kStateDirectory, kIdentity, Offset(hwm_));
       if (fs_->frozen()) {  // the cut came while we opened
         fs_->power_cycle();
         continue;

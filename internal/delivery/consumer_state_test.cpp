@@ -5,12 +5,11 @@
 #include <fstream>
 #include <iterator>
 
+#include "internal/delivery/offsets_for_test.h"
 #include "pkg/base/text.h"
 
 namespace narad::delivery {
 namespace {
-
-OffsetRun run(std::uint64_t begin, std::uint64_t end) { return {Offset(begin), Offset(end)}; }
 
 const SnapshotId kId{0x0123'4567'89ab'cdef, 7};
 const ConsumerPositions kPositions{Offset(1000),

@@ -4,12 +4,11 @@
 
 #include <set>
 
+#include "internal/delivery/offsets_for_test.h"
 #include "pkg/sim/rng.h"
 
 namespace narad::delivery {
 namespace {
-
-OffsetRun run(std::uint64_t begin, std::uint64_t end) { return {Offset(begin), Offset(end)}; }
 
 TEST(OffsetSet, TouchingRuns_BecomeOne) {
   OffsetSet set;

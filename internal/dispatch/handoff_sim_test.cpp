@@ -45,8 +45,8 @@ struct Settings {
   std::size_t producers = 3;
 };
 
-struct Node {
-  Node(Env& e, sim::Sim& sim, TestWorld& world, Produced& produced, Settings settings)
+struct HandoffNode {
+  HandoffNode(Env& e, sim::Sim& sim, TestWorld& world, Produced& produced, Settings settings)
       : env(e),
         s(settings),
         world(world),
@@ -133,7 +133,7 @@ class Scenario {
     std::uint64_t compactions = 0;
     for (std::uint64_t n = rng_.range(1, 10); n > 0; --n) {
       sim_.run_for(std::chrono::milliseconds(rng_.below(700)));
-      if (machine_.up()) compactions = machine_.component<Node>().in.stats().compactions;
+      if (machine_.up()) compactions = machine_.component<HandoffNode>().in.stats().compactions;
       disturb();
       if (lying_) disk.faults.lying_sync = sim::kAlways;
     }
@@ -146,7 +146,7 @@ class Scenario {
 
   void boot() {
     machine_.boot([this](Env& env) {
-      return std::make_shared<Node>(env, sim_, world_, produced_, settings_);
+      return std::make_shared<HandoffNode>(env, sim_, world_, produced_, settings_);
     });
   }
 
@@ -168,7 +168,7 @@ class Scenario {
       default:
         world_.assignment = world_.assignment.next();
     }
-    if (machine_.up()) machine_.component<Node>().target.routing_changed().notify_all();
+    if (machine_.up()) machine_.component<HandoffNode>().target.routing_changed().notify_all();
   }
 
   // Everything heals and nobody produces: all must be handed over, and the node stops cleanly.
@@ -184,20 +184,20 @@ class Scenario {
     boot();
     const bool dispatched = sim_.run_until(
         [&] {
-          Node& node = machine_.component<Node>();
+          HandoffNode& node = machine_.component<HandoffNode>();
           return node.in.is_open() && node.in.checkpoint() == node.in.durable_end();
         },
         5min);
     if (!produced_.refusal.empty()) fail(produced_.refusal);
     if (!dispatched) fail("not everything is dispatched");
     auto done = std::make_shared<bool>(false);
-    Node& node = machine_.component<Node>();
+    HandoffNode& node = machine_.component<HandoffNode>();
     TaskGroup stopper(node.env);
     stopper.spawn("stop", stop(node, done));
     if (!sim_.run_until([&] { return *done && stopper.size() == 0; }, 1min)) fail("does not stop");
   }
 
-  static Task<void> stop(Node& node, std::shared_ptr<bool> done) {
+  static Task<void> stop(HandoffNode& node, std::shared_ptr<bool> done) {
     co_await node.stop();
     *done = true;
   }
@@ -280,11 +280,12 @@ class StuckPartition : public testing::Test {
   void TearDown() override { machine.kill(sim::Machine::Kill::process_exit); }
 
   void boot() {
-    machine.boot(
-        [this](Env& env) { return std::make_shared<Node>(env, sim, world, produced, settings); });
+    machine.boot([this](Env& env) {
+      return std::make_shared<HandoffNode>(env, sim, world, produced, settings);
+    });
     ASSERT_TRUE(sim.run_until([&] { return machine.up() && node().in.is_open(); }, 1min));
   }
-  Node& node() { return machine.component<Node>(); }
+  HandoffNode& node() { return machine.component<HandoffNode>(); }
 
   // Why the record was refused, or nothing. Takes 20 ms at least.
   std::string produce(std::uint32_t partition) {

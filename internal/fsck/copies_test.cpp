@@ -35,7 +35,7 @@ const std::string kStaging = "/data/.moves/orders-0";
 const std::string kDisk2 = "00000000000000d2";
 constexpr CheckOptions kFull{.payloads = true};
 
-Report check(const std::vector<Target>& targets) {
+Report check_copies(const std::vector<Target>& targets) {
   Report report;
   check_targets(targets, report, kFull);
   return report;
@@ -56,7 +56,7 @@ void append(FileSystem& fs, std::size_t count, std::string_view payload) {
   must(log->close());
 }
 
-std::string segment(const std::string& directory, std::uint64_t base) {
+std::string segment_in(const std::string& directory, std::uint64_t base) {
   return join_path(directory, seglog::segment_name(Offset(base)));
 }
 
@@ -71,7 +71,7 @@ void write_marker(sim::SimFs& fs, RaftIndex move_id, std::uint64_t digest_error 
   marker.promoted_hwm = marker.receipt.end = Offset(60);
   Bytes digests;
   for (const std::uint64_t base : {0, 25, 50}) {
-    const Bytes bytes = fs.seen_bytes(segment(kPartition, base)).value();
+    const Bytes bytes = fs.seen_bytes(segment_in(kPartition, base)).value();
     seglog::BlockDigester digester(testing::kLog);
     digester.update(bytes);
     ByteWriter(digests).u64(digester.digests().at(0));
@@ -84,10 +84,10 @@ void write_marker(sim::SimFs& fs, RaftIndex move_id, std::uint64_t digest_error 
 // A staging directory with the first segment, synced, and a part of the second.
 void write_staging(sim::SimFs& fs, const std::string& directory) {
   must(make_directories(fs, directory));
-  const Bytes first = *fs.seen_bytes(segment(kPartition, 0));
-  const Bytes second = *fs.seen_bytes(segment(kPartition, 25));
-  must(replace_file(fs, segment(directory, 0), first));
-  must(replace_file(fs, segment(directory, 25), ByteView(second).first(second.size() - 10)));
+  const Bytes first = *fs.seen_bytes(segment_in(kPartition, 0));
+  const Bytes second = *fs.seen_bytes(segment_in(kPartition, 25));
+  must(replace_file(fs, segment_in(directory, 0), first));
+  must(replace_file(fs, segment_in(directory, 25), ByteView(second).first(second.size() - 10)));
   moves::StagingRecord record;
   record.partition = {"orders", PartitionId(0)};
   record.incarnation = kIncarnation;
@@ -122,7 +122,7 @@ struct Move {
     history.push_back(metastore::CompleteMove{"orders", kIncarnation, PartitionId(0), "n1", id, 1});
     testing::write_metastore(*n2, "n2", history);
   }
-  Report check_both() { return check({{n1.get(), "/data"}, {n2.get(), "/data"}}); }
+  Report check_both() { return check_copies({{n1.get(), "/data"}, {n2.get(), "/data"}}); }
 
   std::unique_ptr<sim::SimFs> n1 = sound_store();
   std::unique_ptr<sim::SimFs> n2 = sound_store();
@@ -169,7 +169,7 @@ TEST(Copies, RenamedCopyWithoutItsOwner_UsesTheNoteOrSaysHowToFindOut) {
   for (const bool figures : {true, false}) {
     Quarantine q(figures ? kWhy : "no figures\x1b[2J");
     copy_files(*q.n1, kQuarantined, *q.n1, "/else where/it's");
-    const Report report = check({{q.n1.get(), "/else where/it's/"}});
+    const Report report = check_copies({{q.n1.get(), "/else where/it's/"}});
     EXPECT_THAT(codes(report, Kind::problem),
                 ElementsAre(figures ? "copy_stranded" : "copy_unproven"));
     EXPECT_THAT(report.text(),
@@ -190,20 +190,20 @@ TEST(Copies, RenamedCopyWithoutItsOwner_UsesTheNoteOrSaysHowToFindOut) {
 TEST(Copies, OwnerHasEveryRecord_IsANoteUntilTheOwnersCopyIsDamaged) {
   auto fs = sound_store();
   copy_files(*fs, kPartition, *fs, kQuarantined);
-  Report report = check({{fs.get(), "/data"}});
+  Report report = check_copies({{fs.get(), "/data"}});
   EXPECT_THAT(codes(report, Kind::note), ElementsAre("copy_redundant"));
   EXPECT_EQ(report.result(), kClean) << report.text();
   EXPECT_THAT(report.text(), EndsWith("no problems; 1 copy that no node serves\n"));
-  ASSERT_TRUE(fs->corrupt(segment(kPartition, 25), 200, std::byte{1}));
-  report = check({{fs.get(), "/data"}});
+  ASSERT_TRUE(fs->corrupt(segment_in(kPartition, 25), 200, std::byte{1}));
+  report = check_copies({{fs.get(), "/data"}});
   EXPECT_THAT(codes(report, Kind::problem), ElementsAre("segment_corrupt", "copy_stranded"));
   EXPECT_THAT(report.copies.at(0).stranded->offsets, ElementsAre(Span{25, 30}));
 }
 
 TEST(Copies, RecordsThatRetentionRemovedAtTheOwner_AreNotStranded) {
   Quarantine q(kWhy);
-  must(q.n2->remove(segment(kPartition, 0)));
-  const Report report = check({{q.n1.get(), kQuarantined}, {q.n2.get(), kPartition}});
+  must(q.n2->remove(segment_in(kPartition, 0)));
+  const Report report = check_copies({{q.n1.get(), kQuarantined}, {q.n2.get(), kPartition}});
   EXPECT_EQ(report.copies.at(0).stranded->records, 5u) << report.text();
   EXPECT_THAT(report.copies.at(1).marker->receipt_why, HasSubstr("retention"));
   EXPECT_FALSE(report.damaged());
@@ -217,7 +217,7 @@ TEST(Copies, OnlyACompletedSalvage_SettlesACopy) {
     record.parts.emplace_back().done = completed;
     record.parts[0].report.stranded = 5;
     must(datadir::write_salvage_record(*q.n1, kQuarantined, record));
-    const Report report = check({{q.n1.get(), "/data"}});
+    const Report report = check_copies({{q.n1.get(), "/data"}});
     EXPECT_EQ(report.result(), completed ? kClean : kProblems) << report.text();
     EXPECT_THAT(report.text(),
                 HasSubstr(completed ? "returned 5 records to the topic" : "interrupted"));
@@ -230,12 +230,12 @@ TEST(Copies, QuarantinedTopic_IsRecognisedInPlaceAndRenamed) {
   copy_files(*fs, kPartition, *fs, topic + "/p00000");
   put(*fs, topic + "/topic.incarnation", "0000000000000abc\n");
   datadir::note_quarantine(*fs, topic, "unknown topic");
-  const Report in_place = check({{fs.get(), "/data"}});
+  const Report in_place = check_copies({{fs.get(), "/data"}});
   EXPECT_EQ(in_place.copies.at(0).kind, CopyKind::quarantined_topic);
   EXPECT_EQ(in_place.copies.at(0).topic, "old");
   must(fs->rename(topic, "/x"));
   for (const char* path : {"/x", "/x/p00000"}) {
-    const Report report = check({{fs.get(), path}});
+    const Report report = check_copies({{fs.get(), path}});
     EXPECT_THAT(codes(report, Kind::problem), ElementsAre("copy_unproven")) << report.text();
     EXPECT_EQ(report.copies.at(0).kind, CopyKind::quarantined_topic);
     EXPECT_EQ(report.copies.at(0).why, "unknown topic");
@@ -248,11 +248,11 @@ TEST(Copies, OnlyCutBytesAreLeft_TheirRecordsCountAndTheLogIsNotMissing) {
   must(replace_file(*fs, kQuarantined + "/hwm", *fs->seen_bytes(kPartition + "/hwm")));
   const std::string cut =
       join_path(kQuarantined, seglog::log_file_name(Offset(50), seglog::kCutSuffix));
-  must(replace_file(*fs, cut, *fs->seen_bytes(segment(kPartition, 50))));
-  EXPECT_THAT(codes(check({{fs.get(), kQuarantined}}), Kind::problem),
+  must(replace_file(*fs, cut, *fs->seen_bytes(segment_in(kPartition, 50))));
+  EXPECT_THAT(codes(check_copies({{fs.get(), kQuarantined}}), Kind::problem),
               ElementsAre("copy_unproven"));
   put(*fs, cut, "no frame");
-  EXPECT_THAT(codes(check({{fs.get(), kQuarantined}}), Kind::note), Contains("copy_empty"));
+  EXPECT_THAT(codes(check_copies({{fs.get(), kQuarantined}}), Kind::note), Contains("copy_empty"));
 }
 
 TEST(Copies, NodeIsRunning_OnlyAQuarantinedCopyIsChecked) {
@@ -260,9 +260,10 @@ TEST(Copies, NodeIsRunning_OnlyAQuarantinedCopyIsChecked) {
   copy_files(*fs, kPartition, *fs, kQuarantined);
   auto lock = fs->open("/data/LOCK", OpenMode::read_write).value();
   ASSERT_TRUE(lock->try_lock().value());
-  EXPECT_THAT(codes(check({{fs.get(), kQuarantined}}), Kind::unchecked), IsEmpty());
+  EXPECT_THAT(codes(check_copies({{fs.get(), kQuarantined}}), Kind::unchecked), IsEmpty());
   for (const char* path : {"/data/topics", "/data/topics/orders", "/data/metastore"}) {
-    EXPECT_THAT(codes(check({{fs.get(), path}}), Kind::unchecked), ElementsAre("in_use")) << path;
+    EXPECT_THAT(codes(check_copies({{fs.get(), path}}), Kind::unchecked), ElementsAre("in_use"))
+        << path;
   }
 }
 
@@ -271,14 +272,14 @@ TEST(Copies, NodeIsRunning_OnlyAQuarantinedCopyIsChecked) {
 TEST(Staged, UnfinishedCopy_IsANoteInADataDirectoryAndNeverClean) {
   auto fs = sound_store();
   write_staging(*fs, kStaging);
-  const Report report = check({{fs.get(), "/data"}});
+  const Report report = check_copies({{fs.get(), "/data"}});
   EXPECT_EQ(report.result(), kClean) << report.text();
   EXPECT_THAT(report.text(), HasSubstr("45 of 4,001 records"));
   EXPECT_THAT(report.text(), Not(HasSubstr("clean")));
   must(fs->rename(kStaging, "/renamed"));
   for (const CopyKind kind : {CopyKind::staging, CopyKind::quarantined_staging}) {
     if (is_quarantined(kind)) datadir::note_quarantine(*fs, "/renamed", "its move ended");
-    const Report alone = check({{fs.get(), "/renamed"}});
+    const Report alone = check_copies({{fs.get(), "/renamed"}});
     EXPECT_THAT(codes(alone, Kind::problem), ElementsAre("copy_unfinished")) << alone.text();
     EXPECT_EQ(alone.copies.at(0).kind, kind);
     EXPECT_EQ(alone.copies.at(0).end_offset, Offset(45));
@@ -289,8 +290,8 @@ TEST(Staged, Damage_IsAProblemOnlyInSyncedBytes) {
   for (const std::uint64_t base : {0, 25}) {
     auto fs = sound_store();
     write_staging(*fs, kStaging);
-    ASSERT_TRUE(fs->corrupt(segment(kStaging, base), 200, std::byte{1}));
-    const Report report = check({{fs.get(), "/data"}});
+    ASSERT_TRUE(fs->corrupt(segment_in(kStaging, base), 200, std::byte{1}));
+    const Report report = check_copies({{fs.get(), "/data"}});
     EXPECT_EQ(report.damaged(), base == 0) << report.text();
     EXPECT_EQ(report.copies.at(0).records, 40u);
     for (const Finding& finding : report.findings()) EXPECT_TRUE(finding.in_copy);
@@ -302,7 +303,7 @@ TEST(Staged, WorkDirectoryOnTheTopicsOwnVolume_IsFound) {
   must(make_directories(*fs, "/data/topics/big"));
   fs->make_mount_point("/data/topics/big");
   write_staging(*fs, "/data/topics/big/@moves/big-0");
-  const Report report = check({{fs.get(), "/data"}});
+  const Report report = check_copies({{fs.get(), "/data"}});
   EXPECT_EQ(report.result(), kClean) << report.text();
   EXPECT_EQ(report.copies.at(0).path, "/data/topics/big/@moves/big-0");
 }
@@ -311,14 +312,16 @@ TEST(Marker, Receipt_IsHeldAgainstTheBytes) {
   auto fs = sound_store();
   write_marker(*fs, RaftIndex(9));
   append(*fs, 1, "written after the move");
-  EXPECT_EQ(check({{fs.get(), kPartition}}).copies.at(0).marker->receipt, ReceiptState::matches);
+  EXPECT_EQ(check_copies({{fs.get(), kPartition}}).copies.at(0).marker->receipt,
+            ReceiptState::matches);
 
   fs = sound_store();
   write_marker(*fs, RaftIndex(9), 1);
-  EXPECT_THAT(codes(check({{fs.get(), kPartition}}), Kind::problem),
+  EXPECT_THAT(codes(check_copies({{fs.get(), kPartition}}), Kind::problem),
               ElementsAre("receipt_mismatch"));
   ASSERT_TRUE(fs->corrupt(join_path(kPartition, wire::kMoveMarkerFileName), 20, std::byte{1}));
-  EXPECT_THAT(codes(check({{fs.get(), kPartition}}), Kind::problem), ElementsAre("marker_damaged"));
+  EXPECT_THAT(codes(check_copies({{fs.get(), kPartition}}), Kind::problem),
+              ElementsAre("marker_damaged"));
 }
 
 TEST(Cursor, DamagedOrAheadOfTheLog_IsAProblem) {
@@ -326,7 +329,7 @@ TEST(Cursor, DamagedOrAheadOfTheLog_IsAProblem) {
   const std::string path = join_path(kPartition, moves::cursor_file_name("child"));
   const auto with = [&](std::uint64_t next, Incarnation parent) {
     must(replace_file(*fs, path, moves::encode_cursor_file({1, 1, Offset(next), "child"}, parent)));
-    return codes(check({{fs.get(), "/data"}}), Kind::problem);
+    return codes(check_copies({{fs.get(), "/data"}}), Kind::problem);
   };
   EXPECT_THAT(with(60, kIncarnation), IsEmpty());
   EXPECT_THAT(with(61, kIncarnation), ElementsAre("cursor_ahead_of_log"));
@@ -348,7 +351,7 @@ TEST(Copies, RandomFilesReplacedByGarbage_NeverCrashTheCheck) {
       bytes->resize(random.below(2 * bytes->size()), std::byte{0xa5});
       must(replace_file(*fs, path, *bytes));
     }
-    const Report report = check({{fs.get(), "/data"}});
+    const Report report = check_copies({{fs.get(), "/data"}});
     ASSERT_NE(report.result(), kClean) << "seed " << seed << "\n" << report.text();
     ASSERT_TRUE(json::Document::parse(report.json(), 8)) << "seed " << seed;
   }
@@ -383,7 +386,7 @@ TEST(Ownership, SweptCopyAndAFlipThatIsOnlyInTheLog_IsNotMissing) {
   move.flip();
   testing::write_metastore(*move.n1, "n1", move.history, before_flip);
   must(remove_tree(*move.n1, kPartition));
-  const Report report = check({{move.n1.get(), "/data"}});
+  const Report report = check_copies({{move.n1.get(), "/data"}});
   EXPECT_THAT(report.findings(), IsEmpty()) << report.text();
 }
 
@@ -392,12 +395,12 @@ TEST(Ownership, OwnerLacksAUsedPartition_IsAProblemAlsoIfTheStateDatabaseLags) {
   must(remove_tree(*fs, kPartition));
   History history = testing::sound_history();
   testing::write_metastore(*fs, "n1", history, history.size(), 1);
-  const Report report = check({{fs.get(), "/data"}});
+  const Report report = check_copies({{fs.get(), "/data"}});
   EXPECT_THAT(codes(report, Kind::problem), ElementsAre("partition_missing"));
   EXPECT_THAT(report.text(), HasSubstr("narad cluster reset-partition orders 0"));
   history.pop_back();
   testing::write_metastore(*fs, "n1", history);
-  EXPECT_EQ(check({{fs.get(), "/data"}}).result(), kClean) << "it was never used";
+  EXPECT_EQ(check_copies({{fs.get(), "/data"}}).result(), kClean) << "it was never used";
 }
 
 TEST(Ownership, CopyThatNoMoveExplainsOrAClonedNode_IsTwoOwners) {
@@ -431,7 +434,7 @@ TEST(Ownership, AssignmentNamesARemovedNode_IsAProblem) {
   state.tombstones.put(
       std::make_shared<const metastore::Tombstone>(metastore::Tombstone{"n2", state.applied}));
   testing::write_metastore(*move.n1, "n1", move.history, state, move.history.size());
-  const Report report = check({{move.n1.get(), "/data"}});
+  const Report report = check_copies({{move.n1.get(), "/data"}});
   EXPECT_THAT(codes(report, Kind::problem), ElementsAre("removed_node"));
   EXPECT_THAT(report.text(), HasSubstr("names node n2 as the move target of orders/0"));
 }
@@ -440,12 +443,15 @@ TEST(Ownership, MetastoreOlderThanTheTopicEmptyOrForeign_IsAProblem) {
   auto fs = sound_store();
   History history = testing::sound_history();
   testing::write_metastore(*fs, "n9", history);
-  EXPECT_THAT(codes(check({{fs.get(), "/data"}}), Kind::problem), ElementsAre("metastore_foreign"));
+  EXPECT_THAT(codes(check_copies({{fs.get(), "/data"}}), Kind::problem),
+              ElementsAre("metastore_foreign"));
   history.resize(2);
   testing::write_metastore(*fs, "n1", history);
-  EXPECT_THAT(codes(check({{fs.get(), "/data"}}), Kind::problem), ElementsAre("topic_unknown"));
+  EXPECT_THAT(codes(check_copies({{fs.get(), "/data"}}), Kind::problem),
+              ElementsAre("topic_unknown"));
   must(remove_tree(*fs, "/data/metastore"));
-  EXPECT_THAT(codes(check({{fs.get(), "/data"}}), Kind::problem), ElementsAre("metastore_empty"));
+  EXPECT_THAT(codes(check_copies({{fs.get(), "/data"}}), Kind::problem),
+              ElementsAre("metastore_empty"));
 }
 
 // ---- further disks --------------------------------------------------------------------------
@@ -466,18 +472,18 @@ std::unique_ptr<sim::SimFs> store_with_disk(const std::string& path) {
 
 TEST(Disks, FurtherDisk_IsFoundGivenInAnyOrderOrUnchecked) {
   auto near = store_with_disk("/data2");
-  const Report found = check({{near.get(), "/data"}});
+  const Report found = check_copies({{near.get(), "/data"}});
   EXPECT_EQ(found.result(), kClean) << found.text();
   EXPECT_THAT(codes(found, Kind::note), ElementsAre("disk_found"));
 
   const std::string disk = "/far/away/disk";
   auto fs = store_with_disk(disk);
-  const Report without = check({{fs.get(), "/data"}});
+  const Report without = check_copies({{fs.get(), "/data"}});
   EXPECT_EQ(without.result(), kUnchecked) << without.text();
   EXPECT_THAT(codes(without, Kind::unchecked), ElementsAre("disk_not_given"));
-  EXPECT_THAT(codes(check({{fs.get(), disk}}), Kind::note), ElementsAre("disk_alone"));
+  EXPECT_THAT(codes(check_copies({{fs.get(), disk}}), Kind::note), ElementsAre("disk_alone"));
   const std::vector<Target> targets{{fs.get(), disk}, {fs.get(), "/data"}, {fs.get(), disk + "/"}};
-  const Report both = check(targets);
+  const Report both = check_copies(targets);
   EXPECT_THAT(both.findings(), IsEmpty()) << both.text();
   EXPECT_EQ(both.counters.partitions, 1u);
   EXPECT_EQ(Job(targets, kFull).disks(), 2u);
@@ -512,7 +518,7 @@ TEST(Resume, ShortestRuns_FinishAndOnlyTheLastHasAVerdict) {
 
 TEST(Resume, DamageThatAnEarlierRunFound_IsInTheLastReport) {
   auto fs = sound_store();
-  ASSERT_TRUE(fs->corrupt(segment(kPartition, 0), 200, std::byte{1}));
+  ASSERT_TRUE(fs->corrupt(segment_in(kPartition, 0), 200, std::byte{1}));
   ResumeState state;
   EXPECT_EQ(run_briefly(*fs, state).result(), kProblems | kUnchecked);
   EXPECT_EQ(run_briefly(*fs, state).result(), kProblems);
@@ -522,9 +528,9 @@ TEST(Resume, SegmentChangedSinceTheEarlierRun_IsReadAgain) {
   auto fs = sound_store();
   ResumeState state;
   run_briefly(*fs, state);
-  Bytes bytes = *fs->seen_bytes(segment(kPartition, 0));
+  Bytes bytes = *fs->seen_bytes(segment_in(kPartition, 0));
   bytes[200] ^= std::byte{1};
-  must(replace_file(*fs, segment(kPartition, 0), bytes));
+  must(replace_file(*fs, segment_in(kPartition, 0), bytes));
   EXPECT_TRUE(run_briefly(*fs, state).damaged());
 }
 

@@ -25,7 +25,7 @@ std::unique_ptr<sim::SimFs> wal(bool clean = true) {
   return fs;
 }
 
-Report check(FileSystem& fs) {
+Report wal_report(FileSystem& fs) {
   Report report;
   check_wal(fs, kIngress, report);
   return report;
@@ -66,7 +66,7 @@ TEST(CheckWal, SoundOne_IsCleanAndCounted) {
   for (bool clean : {true, false}) {
     auto fs = wal(clean);
     ASSERT_GE(segments(*fs).size(), 3u);
-    const Report report = check(*fs);
+    const Report report = wal_report(*fs);
     EXPECT_THAT(report.findings(), IsEmpty()) << report.text();
     EXPECT_EQ(report.counters.wal_records, 30u);
     EXPECT_EQ(report.counters.wal_records_pending, 26u);
@@ -76,9 +76,9 @@ TEST(CheckWal, SoundOne_IsCleanAndCounted) {
 TEST(CheckWal, EmptyOne_IsClean) {
   sim::SimFs fs(1);
   testing::must(make_directories(fs, kIngress));
-  EXPECT_EQ(check(fs).result(), kClean);
+  EXPECT_EQ(wal_report(fs).result(), kClean);
   ASSERT_TRUE(fs.rmdir(kIngress));
-  EXPECT_EQ(check(fs).result(), kUnchecked) << "a directory that is not there was not checked";
+  EXPECT_EQ(wal_report(fs).result(), kUnchecked) << "a directory that is not there was not checked";
 }
 
 TEST(CheckWal, AllSegmentsGone_TheirWaitingRecordsAreCounted) {
@@ -86,7 +86,7 @@ TEST(CheckWal, AllSegmentsGone_TheirWaitingRecordsAreCounted) {
   ingress::CheckpointFile checkpoint(*fs, kIngress, 100);
   ASSERT_TRUE(checkpoint.store({Sequence(5), Sequence(0), Sequence(31)}));
   for (const SegmentFile& segment : segments(*fs)) ASSERT_TRUE(fs->remove(segment.path));
-  EXPECT_THAT(check(*fs).text(), HasSubstr("at least 26 of them had not been dispatched"));
+  EXPECT_THAT(wal_report(*fs).text(), HasSubstr("at least 26 of them had not been dispatched"));
 }
 
 TEST(CheckWal, TornEnd_IsANote) {
@@ -94,7 +94,7 @@ TEST(CheckWal, TornEnd_IsANote) {
   const SegmentFile last = segments(*fs).back();
   ASSERT_TRUE(fs->corrupt(last.path, last.end_at - 1, std::byte{1}));
   ASSERT_FALSE(start_refuses(*fs));
-  const Report report = check(*fs);
+  const Report report = wal_report(*fs);
   EXPECT_EQ(report.result(), kClean) << report.text();
   ASSERT_EQ(report.count(Kind::note), 1u);
   EXPECT_THAT(report.findings()[0].what, HasSubstr("nothing from record 30 on was acknowledged"));
@@ -108,7 +108,7 @@ TEST(CheckWal, DamagedRecordInTheMiddle_IsNamedWithBytesAndSequence) {
   const std::uint64_t sequence = all[1].first.value() + 3;
   ASSERT_TRUE(fs->corrupt(all[1].path, at + 30, std::byte{1}));
   ASSERT_TRUE(start_refuses(*fs));
-  const Report report = check(*fs);
+  const Report report = wal_report(*fs);
   ASSERT_EQ(report.count(Kind::problem), 2u) << report.text();
   EXPECT_EQ(report.findings()[0].where, all[1].path);
   EXPECT_EQ(report.findings()[0].bytes, (Span{at, end}));
@@ -131,7 +131,7 @@ TEST(CheckWal, EveryFrameDamagedInTurn_IsNamed) {
       auto fs = sound->clone();
       const std::uint64_t at = frame_at(*sound, segment, n);
       ASSERT_TRUE(fs->corrupt(segment.path, at + 4, std::byte{0x80}));
-      const Report report = check(*fs);
+      const Report report = wal_report(*fs);
       ASSERT_FALSE(report.findings().empty());
       ASSERT_EQ(report.findings()[0].where, segment.path) << report.text();
       ASSERT_EQ(report.findings()[0].bytes->from, at) << report.text();
@@ -146,7 +146,7 @@ TEST(CheckWal, MissingSegment_IsNamedWithItsSequences) {
   const auto all = segments(*fs);
   ASSERT_TRUE(fs->remove(all[1].path));
   ASSERT_TRUE(start_refuses(*fs));
-  const Report report = check(*fs);
+  const Report report = wal_report(*fs);
   EXPECT_EQ(report.findings()[0].where, all[2].path) << report.text();
   EXPECT_EQ(report.findings()[0].sequences, (Span{all[1].first.value(), all[2].first.value()}));
 }
@@ -155,7 +155,7 @@ TEST(CheckWal, DamagedHeader_StillFindsItsRecords) {
   auto fs = wal();
   const auto all = segments(*fs);
   ASSERT_TRUE(fs->corrupt(all[1].path, 9, std::byte{1}));
-  const Report report = check(*fs);
+  const Report report = wal_report(*fs);
   EXPECT_EQ(report.result(), kProblems);
   EXPECT_EQ(report.findings()[0].bytes, (Span{0, ingress::kSegmentHeaderBytes}));
   EXPECT_EQ(report.counters.wal_records, 30u) << report.text();
@@ -165,7 +165,7 @@ TEST(CheckWal, DamageThatWasHandedOver_NeedsNothing) {
   auto fs = wal();
   const auto all = segments(*fs);
   ASSERT_TRUE(fs->corrupt(all[0].path, frame_at(*fs, all[0], 1) + 30, std::byte{1}));
-  const Report report = check(*fs);
+  const Report report = wal_report(*fs);
   EXPECT_THAT(report.findings()[0].remedy, HasSubstr("were dispatched"));
 }
 
@@ -174,9 +174,9 @@ TEST(CheckWal, CheckpointMissingOrDamaged_IsAProblemThatStartsAnyway) {
   auto missing = fs->clone();
   testing::put(*fs, kIngress + "/checkpoint", "garbage");
   ASSERT_FALSE(start_refuses(*fs));
-  EXPECT_THAT(texts(check(*fs), Kind::problem), ElementsAre(HasSubstr("no valid slot")));
+  EXPECT_THAT(texts(wal_report(*fs), Kind::problem), ElementsAre(HasSubstr("no valid slot")));
   ASSERT_TRUE(missing->remove(kIngress + "/checkpoint"));
-  EXPECT_EQ(check(*missing).result(), kClean) << "nothing was dispatched then";
+  EXPECT_EQ(wal_report(*missing).result(), kClean) << "nothing was dispatched then";
 }
 
 // Of the first two segments only the last two records are left; the second has not been removed.
@@ -191,7 +191,7 @@ std::unique_ptr<sim::SimFs> compacted_wal() {
 }
 
 TEST(CheckWal, CompactedSegment_LacksNothing) {
-  const Report report = check(*compacted_wal());
+  const Report report = wal_report(*compacted_wal());
   EXPECT_EQ(report.findings().size(), 1u) << report.text();
   EXPECT_THAT(report.text(), HasSubstr("was compacted into an earlier segment"));
   EXPECT_LT(report.counters.wal_records, 30u);
@@ -204,7 +204,7 @@ TEST(CheckWal, DamageInACompactedSegment_IsFound) {
     const SegmentFile segment{ingress::segment_path(kIngress, first), first, 0};
     ASSERT_TRUE(fs->corrupt(segment.path, frame_at(*fs, segment, frame) + 30, std::byte{1}));
     EXPECT_TRUE(start_refuses(*fs));
-    EXPECT_THAT(check(*fs).text(), HasSubstr("it held only some of these records"));
+    EXPECT_THAT(wal_report(*fs).text(), HasSubstr("it held only some of these records"));
   }
 }
 
@@ -216,9 +216,9 @@ TEST(CheckWal, DamagedHeaderOfACompactedSegment_CountsNoGapAsLost) {
     Backlog backlog;
     backlog.end = Sequence(segment.end.value() - 2);
     ASSERT_TRUE(ingress::compact_segments(*fs, {kIngress}, {segment}, backlog).value().replacement);
-    const std::uint64_t records = check(*fs).counters.wal_records;
+    const std::uint64_t records = wal_report(*fs).counters.wal_records;
     ASSERT_TRUE(fs->corrupt(ingress::segment_path(kIngress, segment.first), 9, std::byte{1}));
-    const Report report = check(*fs);
+    const Report report = wal_report(*fs);
     EXPECT_THAT(report.text(), HasSubstr("does not start on this WAL"));
     EXPECT_EQ(report.text().find("if it was compacted") != std::string::npos, n == 0);
     EXPECT_THAT(report.text(), ::testing::Not(HasSubstr("at least")));
@@ -230,7 +230,7 @@ TEST(CheckWal, DamagedLastRecordOfASealedSegment_IsCountedOnce) {
   auto fs = wal();
   const SegmentFile sealed = segments(*fs)[1];
   ASSERT_TRUE(fs->corrupt(sealed.path, sealed.end_at - 1, std::byte{1}));
-  EXPECT_THAT(check(*fs).text(), HasSubstr("at least 1 of them"));
+  EXPECT_THAT(wal_report(*fs).text(), HasSubstr("at least 1 of them"));
 }
 
 TEST(CheckWal, LaterReleases_AreUnchecked) {
@@ -244,7 +244,7 @@ TEST(CheckWal, LaterReleases_AreUnchecked) {
     store_le(changed.data() + slot + 4, std::uint32_t{9});
   }
   testing::must(replace_file(*fs, kIngress + "/checkpoint", changed));
-  EXPECT_EQ(check(*fs).result(), kUnchecked) << check(*fs).text();
+  EXPECT_EQ(wal_report(*fs).result(), kUnchecked) << wal_report(*fs).text();
 }
 
 TEST(CheckWal, NodeRunning_IsNotChecked) {
@@ -252,7 +252,7 @@ TEST(CheckWal, NodeRunning_IsNotChecked) {
   testing::put(*fs, "/data/LOCK", "");
   auto lock = fs->open("/data/LOCK", OpenMode::read_write).value();
   ASSERT_TRUE(lock->try_lock().value());
-  EXPECT_EQ(check(*fs).result(), kUnchecked);
+  EXPECT_EQ(wal_report(*fs).result(), kUnchecked);
 }
 
 // Whatever happens to the files: if a start refuses, this names a problem; if a start goes on
@@ -280,7 +280,7 @@ TEST(CheckWal, RandomDamage_AgreesWithWhatAStartSays) {
       }
     }
     const bool refuses = start_refuses(*fs);
-    const Report report = check(*fs);
+    const Report report = wal_report(*fs);
     (refuses ? refused : started) += 1;
     const bool says_refused = report.text().find("does not start on this WAL") != std::string::npos;
     ASSERT_EQ(says_refused, refuses) << "seed " << seed << "\n" << report.text();

@@ -19,17 +19,17 @@ using testing::IsEmpty;
 using testing::IsSupersetOf;
 
 const WalOptions kOptions{"/data/ingress", 4096, 0, 5};
-const std::string& kDir = kOptions.directory;
+const std::string& kCompactedDir = kOptions.directory;
 const Backlog::Home kStuck{Incarnation(7), PartitionId(0), "orders"};
 
-Message message(std::uint64_t sequence) {
+Message numbered_message(std::uint64_t sequence) {
   const PartitionId home(sequence % 5 == 0 ? 0 : 1);
   return {Incarnation(7), "orders", home, "k", UnixMillis(5), cat("p", sequence)};
 }
 
 // As a start of the node does it.
 std::unique_ptr<WalWriter> start(FileSystem& fs, OriginId origin) {
-  const Inspection found = inspect_wal(fs, kDir).value();
+  const Inspection found = inspect_wal(fs, kCompactedDir).value();
   recover_wal(fs, kOptions, found).value();
   return WalWriter::create(fs, kOptions, origin, found.next).value();
 }
@@ -39,7 +39,8 @@ Result<std::vector<std::uint64_t>> read(FileSystem& fs, const std::vector<Segmen
   std::vector<std::uint64_t> out;
   for (const SegmentInfo& segment : segments) {
     for (ReadPosition at{segment.first}; at.sequence < segment.end;) {
-      NARAD_TRY(auto got, read_records(fs, kDir, segment, at.sequence, segment.end, 1, 1, at));
+      NARAD_TRY(auto got,
+                read_records(fs, kCompactedDir, segment, at.sequence, segment.end, 1, 1, at));
       for (const DurableRecord& record : got.records) {
         EXPECT_EQ(record.message->payload, cat("p", record.sequence));
         EXPECT_EQ(record.origin, OriginId(11));
@@ -51,7 +52,9 @@ Result<std::vector<std::uint64_t>> read(FileSystem& fs, const std::vector<Segmen
   return out;
 }
 
-std::vector<SegmentInfo> segments(FileSystem& fs) { return inspect_wal(fs, kDir).value().segments; }
+std::vector<SegmentInfo> segments(FileSystem& fs) {
+  return inspect_wal(fs, kCompactedDir).value().segments;
+}
 std::vector<std::uint64_t> kept(FileSystem& fs) { return read(fs, segments(fs)).value(); }
 
 // Records 1 to 24 in four sealed segments; 10, 15 and 20 are not dispatched.
@@ -60,8 +63,8 @@ class WalCompaction : public testing::Test {
   WalCompaction() {
     const auto writer = start(fs, OriginId(11));
     for (std::uint64_t sequence = 1; sequence <= 24; ++sequence) {
-      Bytes frame(frame_bytes(message(sequence)).value());
-      encode_frame(frame.data(), frame.size(), message(sequence));
+      Bytes frame(frame_bytes(numbered_message(sequence)).value());
+      encode_frame(frame.data(), frame.size(), numbered_message(sequence));
       writer->append(frame, 1).value();
       if (sequence % 6 == 0) writer->roll().value();
     }
@@ -75,14 +78,14 @@ class WalCompaction : public testing::Test {
     if (done.in_doubt) return Error(Errc::internal, "a sync failed");
     std::vector<Sequence> superseded;
     for (std::size_t i = 1; i < done.segments; ++i) superseded.push_back(run[i].first);
-    return remove_segments(disk, kDir, superseded);
+    return remove_segments(disk, kCompactedDir, superseded);
   }
   static void expect_nothing_lost_by_a_power_cut(sim::SimFs& disk) {
     disk.clear_failures();
     disk.power_cycle();
     EXPECT_EQ(start(disk, OriginId(12))->segment().first, Sequence(25));
     EXPECT_THAT(kept(disk), IsSupersetOf({10, 15, 20}));
-    EXPECT_THAT(inspect_wal(disk, kDir).value().superseded, IsEmpty());
+    EXPECT_THAT(inspect_wal(disk, kCompactedDir).value().superseded, IsEmpty());
   }
   bool worth(std::uint64_t gain_bytes_min) {
     const auto all = segments(fs);
@@ -92,7 +95,7 @@ class WalCompaction : public testing::Test {
   sim::SimFs fs;
   std::vector<SegmentInfo> run;
   Backlog backlog;
-  const std::string first = segment_path(kDir, Sequence(1));
+  const std::string first = segment_path(kCompactedDir, Sequence(1));
 };
 
 TEST_F(WalCompaction, SettledRecords_GoAndTheOthersShareOneFile) {
@@ -122,15 +125,16 @@ TEST_F(WalCompaction, Run_HasOneOriginAndNothingUnknown) {
 TEST_F(WalCompaction, LastSegmentWithoutAnyRecord_StillSaysWhereSequencesGoOn) {
   backlog.homes.clear();
   ASSERT_TRUE(compact(fs));
-  ASSERT_TRUE(remove_segments(fs, kDir, {Sequence(25)}));  // by a start that did not get further
+  ASSERT_TRUE(
+      remove_segments(fs, kCompactedDir, {Sequence(25)}));  // by a start that did not get further
   EXPECT_EQ(start(fs, OriginId(12))->segment().first, Sequence(25));
   EXPECT_THAT(kept(fs), IsEmpty());
 }
 
 TEST_F(WalCompaction, SupersededSegmentBelowTheCheckpoint_DoesNotEndTheCompactedOne) {
   ASSERT_TRUE(compact_segments(fs, kOptions, run, backlog));
-  ASSERT_TRUE(remove_segments(fs, kDir, {Sequence(13), Sequence(19)}));
-  ASSERT_TRUE(CheckpointFile(fs, kDir, 1).store({Sequence(10)}));
+  ASSERT_TRUE(remove_segments(fs, kCompactedDir, {Sequence(13), Sequence(19)}));
+  ASSERT_TRUE(CheckpointFile(fs, kCompactedDir, 1).store({Sequence(10)}));
   expect_nothing_lost_by_a_power_cut(fs);
 }
 
@@ -168,7 +172,7 @@ TEST_F(WalCompaction, FailedRenameThatMayHaveHappened_IsInDoubt) {
 }
 
 TEST_F(WalCompaction, DamagedSegment_IsLeftAsItIs) {
-  ASSERT_TRUE(fs.corrupt(segment_path(kDir, Sequence(13)), 250, std::byte{1}));
+  ASSERT_TRUE(fs.corrupt(segment_path(kCompactedDir, Sequence(13)), 250, std::byte{1}));
   const Compaction done = compact_segments(fs, kOptions, run, backlog).value();
   ASSERT_EQ(done.segments, 2u);
   EXPECT_THAT(read(fs, {*done.replacement}).value(), ElementsAre(10));
@@ -187,7 +191,7 @@ TEST_F(WalCompaction, AnyByteChangedOrCutOff_IsNeverTakenForASettledRecord) {
     changed[at] ^= std::byte{3};
     for (const ByteView content : {ByteView(changed), ByteView(whole).first(at)}) {
       ASSERT_TRUE(replace_file(fs, first, content));
-      EXPECT_FALSE(inspect_wal(fs, kDir)) << at;
+      EXPECT_FALSE(inspect_wal(fs, kCompactedDir)) << at;
       EXPECT_FALSE(read(fs, compacted)) << at;
     }
   }

@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "internal/ingress/ingress.h"
+#include "internal/ingress/ingress_for_test.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/runtime.h"
@@ -13,11 +14,6 @@ namespace narad::ingress {
 namespace {
 
 using namespace std::chrono_literals;
-
-MessagePtr message(std::string payload) {
-  return std::make_shared<const Message>(
-      Message{Incarnation(7), "orders", PartitionId(1), "k", UnixMillis(5), std::move(payload)});
-}
 
 Task<void> accept_many(Ingress& ingress, int count, std::uint64_t& accepted) {
   for (int i = 0; i < count; ++i) {

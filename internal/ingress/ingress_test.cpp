@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "internal/ingress/ingress_for_test.h"
 #include "internal/ingress/wal.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
@@ -14,13 +15,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using testing::HasSubstr;
-
-const std::string kDir = "/data/ingress";
-
-MessagePtr message(std::string payload) {
-  return std::make_shared<const Message>(
-      Message{Incarnation(7), "orders", PartitionId(1), "k", UnixMillis(5), std::move(payload)});
-}
 
 std::vector<MessagePtr> messages(std::size_t count, std::size_t size) {
   std::vector<MessagePtr> out;

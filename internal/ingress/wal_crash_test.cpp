@@ -7,14 +7,13 @@
 
 #include <map>
 
+#include "internal/ingress/ingress_for_test.h"
 #include "internal/ingress/wal.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/sim_fs.h"
 
 namespace narad::ingress {
 namespace {
-
-const std::string kDir = "/data/ingress";
 
 // A node without its loop: opens the WAL, appends groups, hands over, and knows what must be true.
 class Driver {

@@ -16,7 +16,7 @@ namespace {
 
 constexpr OriginId kOrigin{0x1122334455667788};
 
-Message message(std::string payload = "hello", std::string key = "k") {
+Message keyed_message(std::string payload = "hello", std::string key = "k") {
   return Message{
       Incarnation(7),    "orders", PartitionId(3), std::move(key), UnixMillis(1700000000123),
       std::move(payload)};
@@ -45,7 +45,7 @@ Bytes segment_of(Sequence first, const Bytes& frames, std::size_t zeros = 0) {
 TEST(WalFrame, AnyMessage_ComesBackWhole) {
   sim::Rng rng(1);
   for (int i = 0; i < 200; ++i) {
-    Message m = message();
+    Message m = keyed_message();
     m.incarnation = Incarnation(rng.next());
     m.partition = PartitionId(static_cast<std::uint32_t>(rng.next()));
     m.accepted_at = UnixMillis(static_cast<std::int64_t>(rng.next()));
@@ -70,7 +70,7 @@ TEST(WalFrame, AnyMessage_ComesBackWhole) {
 }
 
 TEST(WalFrame, EveryFlippedBit_IsRefused) {
-  const Bytes good = frames_of({message()}, Sequence(9), Sequence(4));
+  const Bytes good = frames_of({keyed_message()}, Sequence(9), Sequence(4));
   for (std::size_t bit = 0; bit < good.size() * 8; ++bit) {
     Bytes bad = good;
     bad[bit / 8] ^= static_cast<std::byte>(1u << (bit % 8));
@@ -79,32 +79,32 @@ TEST(WalFrame, EveryFlippedBit_IsRefused) {
 }
 
 TEST(WalFrame, EveryShorterPrefix_IsRefused) {
-  const Bytes good = frames_of({message()}, Sequence(9), Sequence(4));
+  const Bytes good = frames_of({keyed_message()}, Sequence(9), Sequence(4));
   for (std::size_t n = 0; n < good.size(); ++n) {
     EXPECT_FALSE(decode_frame(ByteView(good).first(n), kOrigin)) << n;
   }
 }
 
 TEST(WalFrame, AnotherOrigin_IsRefused) {
-  const Bytes good = frames_of({message()}, Sequence(9), Sequence(4));
+  const Bytes good = frames_of({keyed_message()}, Sequence(9), Sequence(4));
   EXPECT_FALSE(decode_frame(good, OriginId(kOrigin.value() + 1)));
 }
 
 TEST(WalFrame, LengthBeyondTheLimit_IsRefusedBeforeItIsUsed) {
-  Bytes bytes = frames_of({message()}, Sequence(9), Sequence(4));
+  Bytes bytes = frames_of({keyed_message()}, Sequence(9), Sequence(4));
   store_le<std::uint32_t>(bytes.data(), 0xffffffff);
   EXPECT_FALSE(decode_frame(bytes, kOrigin));
 }
 
 TEST(WalFrame, MessageBeyondTheLimit_IsTooLarge) {
-  Message m = message(std::string(kFramePayloadBytesMax, 'x'));
+  Message m = keyed_message(std::string(kFramePayloadBytesMax, 'x'));
   auto size = frame_bytes(m);
   ASSERT_FALSE(size);
   EXPECT_EQ(size.error().code(), Errc::too_large);
 }
 
 TEST(WalFrame, LargestMessage_ComesBack) {
-  Message m = message();
+  Message m = keyed_message();
   const std::size_t overhead = frame_bytes(m).value() - kFrameHeaderBytes - m.payload.size();
   m.payload.assign(kFramePayloadBytesMax - overhead - 3, 'x');  // its length takes 4 bytes, not 1
   ASSERT_EQ(frame_bytes(m).value(), kFrameHeaderBytes + kFramePayloadBytesMax);
@@ -131,8 +131,8 @@ TEST(WalHeader, LaterVersion_IsUnknownNotDamaged) {
 }
 
 TEST(WalSegment, ZerosBehindTheFrames_AreItsEnd) {
-  const Bytes frames =
-      frames_of({message("a"), message("b"), message("c")}, Sequence(5), Sequence(4));
+  const Bytes frames = frames_of({keyed_message("a"), keyed_message("b"), keyed_message("c")},
+                                 Sequence(5), Sequence(4));
   for (std::size_t zeros : {0, 1, 23, 4096}) {
     SegmentScan scan = scan_segment(segment_of(Sequence(5), frames, zeros));
     EXPECT_EQ(scan.end, Sequence(8));
@@ -143,8 +143,8 @@ TEST(WalSegment, ZerosBehindTheFrames_AreItsEnd) {
 }
 
 TEST(WalSegment, SequenceThatSkips_EndsTheWalk) {
-  Bytes frames = frames_of({message("a")}, Sequence(5), Sequence(4));
-  const Bytes more = frames_of({message("b")}, Sequence(7), Sequence(4));
+  Bytes frames = frames_of({keyed_message("a")}, Sequence(5), Sequence(4));
+  const Bytes more = frames_of({keyed_message("b")}, Sequence(7), Sequence(4));
   frames.insert(frames.end(), more.begin(), more.end());
   SegmentScan scan = scan_segment(segment_of(Sequence(5), frames));
   EXPECT_EQ(scan.end, Sequence(6));
@@ -153,9 +153,9 @@ TEST(WalSegment, SequenceThatSkips_EndsTheWalk) {
 
 TEST(WalWitness, LaterFrameThatSaysSynced_IsFound) {
   const Bytes torn =
-      frames_of({message("aaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")}, Sequence(5), Sequence(4));
-  const Bytes same_group = frames_of({message("b")}, Sequence(6), Sequence(4));
-  const Bytes next_group = frames_of({message("c")}, Sequence(7), Sequence(6));
+      frames_of({keyed_message("aaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")}, Sequence(5), Sequence(4));
+  const Bytes same_group = frames_of({keyed_message("b")}, Sequence(6), Sequence(4));
+  const Bytes next_group = frames_of({keyed_message("c")}, Sequence(7), Sequence(6));
   Bytes bytes = segment_of(Sequence(5), torn);
   bytes[kSegmentHeaderBytes + 30] ^= std::byte{1};
   bytes.insert(bytes.end(), same_group.begin(), same_group.end());
@@ -171,9 +171,9 @@ TEST(WalWitness, LaterFrameThatSaysSynced_IsFound) {
 }
 
 TEST(WalWitness, FramesInsideAPayload_AreNotBelieved) {
-  const Bytes inner = frames_of({message("c")}, Sequence(6), Sequence(5), OriginId(99));
+  const Bytes inner = frames_of({keyed_message("c")}, Sequence(6), Sequence(5), OriginId(99));
   Bytes bytes =
-      segment_of(Sequence(5), frames_of({message(to_text(inner))}, Sequence(5), Sequence(4)));
+      segment_of(Sequence(5), frames_of({keyed_message(to_text(inner))}, Sequence(5), Sequence(4)));
   bytes[kSegmentHeaderBytes + 4] ^= std::byte{1};
   EXPECT_FALSE(find_witness(bytes, kSegmentHeaderBytes, kOrigin, Sequence(5)));
 }
@@ -205,12 +205,12 @@ TEST(WalCheckpoint, Value_ComesBackAndNothingElseDoes) {
 // ---- golden files ---------------------------------------------------------------------------
 
 Bytes golden_segment() {
-  Message utf8 = message("{\"total\": 12.5, \"name\": \"M\xc3\xbcller\"}", "customer-17");
-  Message binary = message(std::string("\0\x01\xff\xfe", 4), "");
+  Message utf8 = keyed_message("{\"total\": 12.5, \"name\": \"M\xc3\xbcller\"}", "customer-17");
+  Message binary = keyed_message(std::string("\0\x01\xff\xfe", 4), "");
   binary.incarnation = Incarnation(0xfedcba9876543210);
   binary.partition = PartitionId(107);
-  Message empty = message("", "key-1b");
-  Bytes frames = frames_of({message(), utf8}, Sequence(4711), Sequence(4710));
+  Message empty = keyed_message("", "key-1b");
+  Bytes frames = frames_of({keyed_message(), utf8}, Sequence(4711), Sequence(4710));
   const Bytes second = frames_of({binary, empty}, Sequence(4713), Sequence(4712));
   frames.insert(frames.end(), second.begin(), second.end());
   return segment_of(Sequence(4711), frames, 100);
@@ -249,7 +249,7 @@ TEST(WalGolden, SegmentOfVersion1_IsReadAndWrittenTheSame) {
 TEST(WalGolden, CompactedSegment_IsReadAndWrittenTheSame) {
   Backlog backlog;
   backlog.end = Sequence(4715);
-  backlog.homes[{Incarnation(0xfedcba9876543210), PartitionId(107), message().topic}].from =
+  backlog.homes[{Incarnation(0xfedcba9876543210), PartitionId(107), keyed_message().topic}].from =
       Sequence(4713);
   const Bytes whole = golden_segment();
   Compactor compactor(backlog);

@@ -7,6 +7,7 @@
 
 #include <cerrno>
 
+#include "internal/ingress/ingress_for_test.h"
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
 #include "pkg/sim/sim_fs.h"
@@ -17,9 +18,7 @@ namespace {
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-const std::string kDir = "/data/ingress";
-
-Bytes frames_of(const std::vector<std::string>& payloads) {
+Bytes frames_of_payloads(const std::vector<std::string>& payloads) {
   Bytes out;
   for (const std::string& payload : payloads) {
     const Message m{Incarnation(7), "orders", PartitionId(3), "k", UnixMillis(5), payload};
@@ -46,7 +45,7 @@ class WalTest : public testing::Test {
     ASSERT_TRUE(r) << r.error().text();
   }
   Result<Sequence> append(const std::vector<std::string>& payloads) {
-    Bytes frames = frames_of(payloads);
+    Bytes frames = frames_of_payloads(payloads);
     return writer->append(frames, payloads.size());
   }
   void must_append(const std::vector<std::string>& payloads) {
@@ -166,8 +165,8 @@ TEST_F(WalTest, LastSegmentWithoutARecord_IsReplaced) {
 TEST_F(WalTest, TornGroup_IsCutAtTheFirstBadFrame) {
   must_open(11);
   must_append({"a"});
-  const std::uint64_t end = kSegmentHeaderBytes + frames_of({"a"}).size();
-  Bytes torn = frames_of({std::string(100, 'b'), "c", "d"});
+  const std::uint64_t end = kSegmentHeaderBytes + frames_of_payloads({"a"}).size();
+  Bytes torn = frames_of_payloads({std::string(100, 'b'), "c", "d"});
   seal_frames(torn, 3, OriginId(11), Sequence(2), Sequence(1));
   torn[50] ^= std::byte{1};  // the first is damaged, the others of the same group are whole
   write_raw(path(Sequence(1)), end, torn);
@@ -183,7 +182,7 @@ TEST_F(WalTest, TornGroup_IsCutAtTheFirstBadFrame) {
 
 TEST_F(WalTest, FirstGroupTorn_LeavesNothing) {
   must_open(11);
-  Bytes torn = frames_of({"a"});
+  Bytes torn = frames_of_payloads({"a"});
   seal_frames(torn, 1, OriginId(11), Sequence(1), Sequence(0));
   torn.back() ^= std::byte{1};
   write_raw(path(Sequence(1)), kSegmentHeaderBytes, torn);

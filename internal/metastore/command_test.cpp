@@ -5,12 +5,11 @@
 #include <fstream>
 #include <sstream>
 
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/rules/apply.h"
 
 namespace narad::metastore {
 namespace {
-
-constexpr const char* kHash = "$2b$10$abcdefghijklmnopqrstuvABCDEFGHIJKLMNOPQRSTUVWXYZ01234";
 
 std::vector<Command> one_of_each() {
   CreateTopic create;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/outcome.h"
 #include "internal/metastore/storage/storage.h"
 #include "internal/metastore/topics.h"
@@ -11,8 +12,6 @@
 
 namespace narad::metastore {
 namespace {
-
-constexpr const char* kDirectory = "/data/metastore";
 
 // One machine, and the tasks of a test on it.
 struct World {

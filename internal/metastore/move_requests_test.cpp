@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
@@ -13,11 +14,9 @@
 namespace narad::metastore {
 namespace {
 
-constexpr PartitionId kP{0};
-constexpr Incarnation kIncarnation{7};
 const TopicPartition kOrders{"orders", kP};
 
-RegisterMember member(std::string id) {
+RegisterMember member_with_two_disks(std::string id) {
   return {id, id + ":7942", id + ":7943", "boot", {"d1", "d2"}, UnixMillis(1000)};
 }
 
@@ -25,7 +24,7 @@ RegisterMember member(std::string id) {
 class Log final : public Proposer {
  public:
   explicit Log(Env& env) : changed_(env) {
-    run(member("s"));
+    run(member_with_two_disks("s"));
     CreateTopic c;
     c.name = "orders";
     c.incarnation = kIncarnation;
@@ -34,7 +33,7 @@ class Log final : public Proposer {
     c.max_in_flight_per_partition = 100;
     c.max_acked_ahead_per_partition = 100;
     run(c);
-    for (const char* id : {"d", "e"}) run(member(id));
+    for (const char* id : {"d", "e"}) run(member_with_two_disks(id));
     run(MarkUsed{"orders", kIncarnation, kP, "s", "d1"});
     view_ = state_;
   }
@@ -103,7 +102,7 @@ class Log final : public Proposer {
   Event changed_;
 };
 
-struct World {
+struct Requests {
   sim::Solo solo;
   Log log{solo.env()};
 
@@ -120,7 +119,7 @@ struct World {
 // ---- how things stand -------------------------------------------------------------------------
 
 TEST(MoveStanding, OBS_1_EachSideIsAliveDeadDrainingOrNoMember) {
-  World w;
+  Requests w;
   EXPECT_EQ(standing_of(w.log.truth(), "s"), "alive");
   EXPECT_EQ(standing_of(w.log.truth(), "x"), "not_a_member");
   w.log.run(SetDraining{"d", true});
@@ -130,7 +129,7 @@ TEST(MoveStanding, OBS_1_EachSideIsAliveDeadDrainingOrNoMember) {
 }
 
 TEST(MoveStanding, OBS_2_DeadOrMissingSidesBlockAMove) {
-  World w;
+  Requests w;
   w.log.set_target("d");
   EXPECT_TRUE(blocks_of(w.log.truth(), w.log.row()).empty());
   w.log.run(MarkDead{"s", w.log.truth().members.find("s")->stamp});
@@ -147,7 +146,7 @@ TEST(MoveStanding, OBS_2_DeadOrMissingSidesBlockAMove) {
 // ---- start ------------------------------------------------------------------------------------
 
 TEST(StartMove, APartition_IsGivenATargetByAnOperator) {
-  World w;
+  Requests w;
   const auto answer = w.start("d", "d2");
   ASSERT_TRUE(answer) << answer.error().text();
   EXPECT_EQ(answer.value().outcome, StartOutcome::started);
@@ -161,7 +160,7 @@ TEST(StartMove, APartition_IsGivenATargetByAnOperator) {
 }
 
 TEST(StartMove, WithoutADisk_TheOneWithTheFewestPartitionsIsTaken) {
-  World w;
+  Requests w;
   w.log.set_target("d", "d1");
   // The other partition was never used: it is given at once.
   const auto answer = w.start("d", {}, {"orders", PartitionId(1)});
@@ -173,7 +172,7 @@ TEST(StartMove, WithoutADisk_TheOneWithTheFewestPartitionsIsTaken) {
 }
 
 TEST(StartMove, WhatIsThereOrOnItsWay_IsLeftAlone) {
-  World w;
+  Requests w;
   EXPECT_EQ(w.start("s").value().outcome, StartOutcome::there);
   EXPECT_EQ(w.start("s", "d1").value().outcome, StartOutcome::there);
   const RaftIndex move = w.log.set_target("d");
@@ -188,14 +187,14 @@ TEST(StartMove, WhatIsThereOrOnItsWay_IsLeftAlone) {
 
 // The copy would have to be opened beside the partition that it is made of.
 TEST(StartMove, AnotherDiskOfTheOwner_IsRefused) {
-  World w;
+  Requests w;
   const auto answer = w.start("s", "d2").value();
   EXPECT_EQ(answer.outcome, StartOutcome::refused);
   EXPECT_EQ(w.log.proposals, 0u);
 }
 
 TEST(StartMove, WhatIsUnknown_IsNotFound) {
-  World w;
+  Requests w;
   EXPECT_EQ(w.start("d", {}, {"nope", kP}).error().code(), Errc::not_found);
   EXPECT_EQ(w.start("d", {}, {"orders", PartitionId(2)}).error().code(), Errc::not_found);
   EXPECT_EQ(w.start("x").error().code(), Errc::not_found);
@@ -203,7 +202,7 @@ TEST(StartMove, WhatIsUnknown_IsNotFound) {
 }
 
 TEST(StartMove, WhoCannotReceive_IsRefusedByName) {
-  World w;
+  Requests w;
   const auto rule = [&](const std::string& to, const std::string& disk = {}) {
     const auto answer = w.start(to, disk);
     EXPECT_EQ(answer.value().outcome, StartOutcome::refused);
@@ -217,14 +216,14 @@ TEST(StartMove, WhoCannotReceive_IsRefusedByName) {
   EXPECT_EQ(rule("e"), "target_draining");
   w.log.run(Leaving{"e", w.log.truth().members.find("e")->drain_id});
   EXPECT_EQ(rule("e"), "target_leaving");
-  w.log.run(member("d"));
+  w.log.run(member_with_two_disks("d"));
   w.log.set_target("d");
   EXPECT_EQ(rule("s"), "moves_away");
   EXPECT_EQ(w.log.proposals, 0u);
 }
 
 TEST(StartMove, MoveOfADeadSource_IsNotReplaced) {
-  World w;
+  Requests w;
   w.log.set_target("d");
   w.log.run(MarkDead{"s", w.log.truth().members.find("s")->stamp});
   EXPECT_EQ(w.start("e").value().refusal.rule, "source_dead");
@@ -233,7 +232,7 @@ TEST(StartMove, MoveOfADeadSource_IsNotReplaced) {
 }
 
 TEST(StartMove, RivalWasFaster_TheAnswerIsWhatTheRivalMade) {
-  World other, same;
+  Requests other, same;
   other.log.before_propose = [&] { other.log.set_target("e"); };
   const auto refused = other.start("d");
   EXPECT_EQ(refused.value().outcome, StartOutcome::refused);
@@ -244,7 +243,7 @@ TEST(StartMove, RivalWasFaster_TheAnswerIsWhatTheRivalMade) {
 }
 
 TEST(StartMove, OwnerChangedMeanwhile_IsSaid) {
-  World w;
+  Requests w;
   w.log.set_target("e");
   w.log.before_propose = [&] {
     w.log.arm();
@@ -256,7 +255,7 @@ TEST(StartMove, OwnerChangedMeanwhile_IsSaid) {
 }
 
 TEST(StartMove, AnswerLost_IsResolvedByReading) {
-  World applied, lost, blind;
+  Requests applied, lost, blind;
   applied.log.fault = Log::Fault::answer_lost;
   EXPECT_EQ(applied.start("d").value().outcome, StartOutcome::started);
   lost.log.fault = Log::Fault::comes_late;
@@ -267,7 +266,7 @@ TEST(StartMove, AnswerLost_IsResolvedByReading) {
 }
 
 TEST(StartMove, NoLeader_ChangesNothingAndSaysSo) {
-  World w;
+  Requests w;
   w.log.proposals = 1;  // so that the first barrier fails
   w.log.barrier_fails = true;
   const auto answer = w.start("d");
@@ -279,7 +278,7 @@ TEST(StartMove, NoLeader_ChangesNothingAndSaysSo) {
 // ---- abort ------------------------------------------------------------------------------------
 
 TEST(AbortMove, ABT_2_ABT_7_TheTargetAsReadIsCleared_AndTheOwnerStays) {
-  World w;
+  Requests w;
   const RaftIndex move = w.log.set_target("d");
   const auto answer = w.abort();
   ASSERT_TRUE(answer) << answer.error().text();
@@ -294,7 +293,7 @@ TEST(AbortMove, ABT_2_ABT_7_TheTargetAsReadIsCleared_AndTheOwnerStays) {
 }
 
 TEST(AbortMove, ABT_4_UnderAnArmedFreeze_EndsIt) {
-  World w;
+  Requests w;
   w.log.set_target("d");
   w.log.arm();
   const CompleteMove flip = w.log.flip();
@@ -305,14 +304,14 @@ TEST(AbortMove, ABT_4_UnderAnArmedFreeze_EndsIt) {
 }
 
 TEST(AbortMove, ABT_5_ThePartitionMayBePlannedAgain) {
-  World w;
+  Requests w;
   w.log.set_target("d");
   EXPECT_TRUE(w.abort().value().aborted);
   EXPECT_GT(w.log.set_target("d"), RaftIndex(0));
 }
 
 TEST(AbortMove, ABT_3_AMoveToAnotherNode_IsLeftAlone) {
-  World w;
+  Requests w;
   w.log.set_target("e");
   const auto answer = w.abort("d");
   EXPECT_FALSE(answer.value().aborted);
@@ -323,14 +322,14 @@ TEST(AbortMove, ABT_3_AMoveToAnotherNode_IsLeftAlone) {
 }
 
 TEST(AbortMove, NoMoveUnderWay_IsRefused) {
-  World w;
+  Requests w;
   EXPECT_EQ(w.abort().value().refusal.rule, "no_move");
   EXPECT_EQ(w.abort({}, {"nope", kP}).error().code(), Errc::not_found);
   EXPECT_EQ(w.abort({}, {"orders", PartitionId(2)}).error().code(), Errc::not_found);
 }
 
 TEST(AbortMove, ABT_6_TheFlipWasFaster_IsReadBack) {
-  World w;
+  Requests w;
   w.log.set_target("d");
   w.log.arm();
   w.log.before_propose = [&] { w.log.run(w.log.flip()); };
@@ -342,7 +341,7 @@ TEST(AbortMove, ABT_6_TheFlipWasFaster_IsReadBack) {
 }
 
 TEST(AbortMove, ABT_2_PlannedElsewhereMeanwhile_TheNewMoveIsUntouched) {
-  World w;
+  Requests w;
   w.log.set_target("d");
   RaftIndex later{0};
   w.log.before_propose = [&] { later = w.log.set_target("e"); };
@@ -353,7 +352,7 @@ TEST(AbortMove, ABT_2_PlannedElsewhereMeanwhile_TheNewMoveIsUntouched) {
 }
 
 TEST(AbortMove, ABT_7_PlannedThereAgainMeanwhile_IsNoSuccess) {
-  World w;
+  Requests w;
   w.log.set_target("d");
   w.log.before_barrier = [&] {
     if (w.log.proposals > 0) w.log.set_target("d");
@@ -365,7 +364,7 @@ TEST(AbortMove, ABT_7_PlannedThereAgainMeanwhile_IsNoSuccess) {
 }
 
 TEST(AbortMove, MoveBetweenTheDisksOfOneNode_IsTold) {
-  World w;
+  Requests w;
   w.log.set_target("s", "d2");
   w.log.arm();
   w.log.before_propose = [&] { w.log.run(w.log.flip()); };
@@ -373,14 +372,14 @@ TEST(AbortMove, MoveBetweenTheDisksOfOneNode_IsTold) {
 }
 
 TEST(AbortMove, TopicDeletedMeanwhile_IsNotFound) {
-  World w;
+  Requests w;
   w.log.set_target("d");
   w.log.before_propose = [&] { w.log.run(DeleteTopic{"orders", kIncarnation}); };
   EXPECT_EQ(w.abort().error().code(), Errc::not_found);
 }
 
 TEST(AbortMove, ABT_6_ABT_9_WhatCannotBeReadBack_IsUnknown) {
-  World blind, late, lost;
+  Requests blind, late, lost;
   blind.log.set_target("d");
   blind.log.barrier_fails = true;
   EXPECT_EQ(blind.abort().error().code(), Errc::unknown_outcome);
@@ -395,7 +394,7 @@ TEST(AbortMove, ABT_6_ABT_9_WhatCannotBeReadBack_IsUnknown) {
 }
 
 TEST(AbortMove, CertainlyNotSent_IsUnavailable) {
-  World w;
+  Requests w;
   w.log.set_target("d");
   w.log.fault = Log::Fault::not_sent;
   EXPECT_EQ(w.abort().error().code(), Errc::unavailable);
@@ -469,7 +468,7 @@ class Rivals {
     log_.run(MarkDead{owner, log_.truth().members.find(owner)->stamp});
     log_.run(ForcePromote{"orders", kIncarnation, kP, owner, log_.row().move_id,
                           log_.truth().members.find(owner)->dead_mark, "dead", UnixMillis(1)});
-    log_.run(member(owner));
+    log_.run(member_with_two_disks(owner));
   }
 
   Log& log_;
@@ -521,13 +520,13 @@ struct Tally {
   std::string lie;  // the first one
 };
 
-using Abort = std::function<Result<AbortAnswer>(World&)>;
+using Abort = std::function<Result<AbortAnswer>(Requests&)>;
 
 Tally race(std::uint64_t first_seed, int rounds, bool all, const Abort& abort) {
   Tally tally;
   for (int i = 0; i < rounds; ++i) {
     sim::Rng rng(first_seed + static_cast<std::uint64_t>(i));
-    World w;
+    Requests w;
     w.log.set_target("d");
     Rivals rivals(w.log,
                   sim::Rng(sim::derive(first_seed + static_cast<std::uint64_t>(i), "rivals")), all);
@@ -547,7 +546,7 @@ Tally race(std::uint64_t first_seed, int rounds, bool all, const Abort& abort) {
   return tally;
 }
 
-Result<AbortAnswer> as_built(World& w) { return w.abort(); }
+Result<AbortAnswer> as_built(Requests& w) { return w.abort(); }
 
 // Racing with freezes and flips, an abort reports exactly "aborted" or
 // "already moved", and that report is true.
@@ -574,13 +573,13 @@ TEST(AbortMove, ABT_2_ABT_9_RacesWithEverythingThatMayHappen_AreAnsweredTruly) {
 // The checker sees through what looks right: an answer by the target alone, which a flip takes away
 // as well, and one by what this node has heard of so far.
 TEST(AbortMove, PlantedAnswers_AreCaught) {
-  const auto by_target = [](World& w) {
+  const auto by_target = [](Requests& w) {
     auto answer = w.abort();
     if (answer && answer.value().now.target_node.empty()) answer.value().aborted = true;
     return answer;
   };
   EXPECT_NE(race(1, 2'000, false, by_target).lie, "");
-  const auto by_hearsay = [](World& w) {
+  const auto by_hearsay = [](Requests& w) {
     auto answer = w.abort();
     if (answer && answer.value().read.move_id != RaftIndex(0)) {
       answer.value().aborted = true;
@@ -593,7 +592,7 @@ TEST(AbortMove, PlantedAnswers_AreCaught) {
 }
 
 TEST(StartMove, RateOfTheMove_IsInTheRow) {
-  World w;
+  Requests w;
   MoveRequest request{kOrders, "d", "", 4096};
   const auto started = w.solo.run([&](Env& env) { return start_move(env, w.log, request); });
   EXPECT_EQ(started.value().outcome, StartOutcome::started);
@@ -606,7 +605,7 @@ TEST(StartMove, RateOfTheMove_IsInTheRow) {
 
 // ---- the throttle
 
-struct Throttled : World {
+struct Throttled : Requests {
   Result<RateAnswer> set(std::optional<std::uint64_t> rate) {
     return solo.run([&](Env&) { return set_move_rate(log, rate); });
   }
@@ -643,7 +642,7 @@ TEST(MoveRateOrder, NobodyLeadsOrNonsense_ChangesNothing) {
 
 // ---- pause and resume
 
-struct Pausing : World {
+struct Pausing : Requests {
   Result<PauseAnswer> one(bool pause, TopicPartition p = kOrders) {
     return give({std::move(p), "", pause});
   }

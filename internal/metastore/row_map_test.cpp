@@ -1,4 +1,5 @@
 #include "internal/metastore/row_map.h"
+#include "internal/metastore/commands_for_test.h"
 
 #include <gtest/gtest.h>
 
@@ -18,19 +19,6 @@ using Map = RowMap<Entry>;
 std::shared_ptr<const Entry> entry(std::string name, int value) {
   return std::make_shared<const Entry>(Entry{std::move(name), value});
 }
-
-// A small generator of our own: the same numbers on every platform.
-struct Numbers {
-  std::uint64_t state;
-  std::uint64_t next() {
-    state += 0x9E3779B97F4A7C15u;
-    std::uint64_t z = state;
-    z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9u;
-    z = (z ^ (z >> 27)) * 0x94D049BB133111EBu;
-    return z ^ (z >> 31);
-  }
-  std::uint64_t below(std::uint64_t n) { return next() % n; }
-};
 
 TEST(RowMap, RandomChanges_MatchAnOrderedMap) {
   Numbers numbers{7};

@@ -25,8 +25,6 @@ bool is_pattern(std::string_view text) {
          std::all_of(text.begin(), text.end(), is_name_character);
 }
 
-Error invalid(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
-
 }  // namespace
 
 std::string_view to_string(GrantAction action) {
@@ -55,23 +53,23 @@ Result<void> validate_username(std::string_view name) {
       std::all_of(name.begin(), name.end(), is_name_character)) {
     return ok();
   }
-  return invalid("invalid username: use 1 to 64 of A-Z a-z 0-9 . _ -");
+  return bad_input("invalid username: use 1 to 64 of A-Z a-z 0-9 . _ -");
 }
 
 Result<void> validate_grant(const Grant& grant) {
   const std::string_view action = to_string(grant.action);
   if (grant.action == GrantAction::admin) {
     if (grant.patterns.empty()) return ok();
-    return invalid("an admin grant takes no patterns: it allows everything");
+    return bad_input("an admin grant takes no patterns: it allows everything");
   }
   if (grant.patterns.empty()) {
-    return invalid(cat("a ", action, " grant needs at least one topic pattern"));
+    return bad_input(cat("a ", action, " grant needs at least one topic pattern"));
   }
   for (const std::string& pattern : grant.patterns) {
     if (is_pattern(pattern)) continue;
-    return invalid(cat("invalid pattern \"", pattern, "\" in a ", action,
-                       " grant: use a topic name, or the beginning of one and a single * at the "
-                       "end"));
+    return bad_input(cat("invalid pattern \"", pattern, "\" in a ", action,
+                         " grant: use a topic name, or the beginning of one and a single * at the "
+                         "end"));
   }
   return ok();
 }

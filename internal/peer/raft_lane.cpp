@@ -143,8 +143,8 @@ RaftLaneStats RaftLane::stats() const {
 namespace {
 
 // The Raft core trusts a message's `from`, so it is checked here against the authenticated sender.
-Task<http::Response> receive(std::shared_ptr<const RaftLane::Deliver> deliver, Sender who,
-                             http::Request request) {
+Task<http::Response> receive_batch(std::shared_ptr<const RaftLane::Deliver> deliver, Sender who,
+                                   http::Request request) {
   auto messages = wire::decode_raft_body(as_bytes(request.body));
   if (!messages) co_return http::error_response(400, messages.error().text());
   for (const raft::Message& m : messages.value()) {
@@ -167,7 +167,7 @@ void RaftLane::add_route(Server& server, Deliver deliver) {
   server.route(
       cat("POST ", kTarget), {Lane::raft, Lane::pulse},
       [shared](Sender who, http::Request request) {
-        return receive(shared, std::move(who), std::move(request));
+        return receive_batch(shared, std::move(who), std::move(request));
       },
       options);
 }

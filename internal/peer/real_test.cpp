@@ -46,8 +46,8 @@ ServerOptions listening(std::string secret) {
   return options;
 }
 
-struct World {
-  explicit World(Env& env)
+struct RealPeers {
+  explicit RealPeers(Env& env)
       : n0(Sender{"n0", ReplicaId(1), 7}),
         n1(Sender{"n1", ReplicaId(2), 7}),
         peers(env, calling("s"), n0, n0),
@@ -61,7 +61,7 @@ struct World {
   int answered = 0;
 };
 
-Task<void> call_often(World* w, Lane lane, std::size_t bytes) {
+Task<void> call_often(RealPeers* w, Lane lane, std::size_t bytes) {
   for (int i = 0; i < 50; ++i) {
     const std::string body(bytes + static_cast<std::size_t>(i), 'x');
     Call call(http::Method::post, cat("/peer/v1/", to_string(lane), "/echo"), body);
@@ -75,7 +75,7 @@ Task<void> call_often(World* w, Lane lane, std::size_t bytes) {
 }
 
 Task<int> check(Env& env) {
-  auto w = std::make_shared<World>(env);
+  auto w = std::make_shared<RealPeers>(env);
   RouteOptions options;
   options.body_bytes_max = 4u << 20;
   for (Lane lane : {Lane::raft, Lane::control, Lane::data, Lane::bulk})

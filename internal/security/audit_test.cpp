@@ -21,12 +21,12 @@ AuditEvent event(std::string target, int status = 201) {
   return e;
 }
 
-struct World {
+struct AuditFixture {
   sim::Solo solo;
   Audit audit{solo.env(), kFile};
 
-  World() { NARAD_ASSERT(make_directories(solo.env().fs, "/log").has_value()); }
-  ~World() {
+  AuditFixture() { NARAD_ASSERT(make_directories(solo.env().fs, "/log").has_value()); }
+  ~AuditFixture() {
     solo.run([this](Env&) { return audit.stop(); });
   }
   Result<void> open() {
@@ -61,7 +61,7 @@ TEST(Audit, Line_SaysWhoFromWhereWhatAndHow) {
 }
 
 TEST(Audit, Lines_AreAppendedInOrderAndSurviveAPowerCut) {
-  World w;
+  AuditFixture w;
   ASSERT_TRUE(w.open());
   w.record(event("a"));
   w.record(event("b"));
@@ -72,7 +72,7 @@ TEST(Audit, Lines_AreAppendedInOrderAndSurviveAPowerCut) {
 }
 
 TEST(Audit, RenamedFile_IsLeftAtReopen) {
-  World w;
+  AuditFixture w;
   ASSERT_TRUE(w.open());
   w.record(event("a"));
   ASSERT_TRUE(w.solo.env().fs.rename(kFile, "/log/audit.1"));
@@ -93,7 +93,7 @@ TEST(Audit, PathThatCannotBeOpened_IsFoundAtStart) {
 }
 
 TEST(Audit, FullDisk_LogsTheLineAndGoesOn) {
-  World w;
+  AuditFixture w;
   ASSERT_TRUE(w.open());
   w.solo.machine.disk().fail_call(sim::FsCall::pwrite, 1, false, 28 /* ENOSPC */);
   w.record(event("lost"));

@@ -12,17 +12,17 @@
 namespace narad::security {
 namespace {
 
-struct World {
+struct AuthenticatorFixture {
   sim::Solo solo;
   TestProposer proposer{solo.env()};
   Authenticator authenticator{solo.env(), proposer};
   std::string host = "home";  // of the following logins
 
-  World() {
+  AuthenticatorFixture() {
     add("ann", "right", {{GrantAction::produce, {"*"}}});
     add("bob", "other");
   }
-  ~World() {
+  ~AuthenticatorFixture() {
     solo.run([this](Env&) { return authenticator.stop(); });
   }
   static std::string hash_of(const std::string& password) {
@@ -59,7 +59,7 @@ struct World {
 };
 
 TEST(Authenticator, RightPassword_IsHashedOnceAndRecalled) {
-  World w;
+  AuthenticatorFixture w;
   const std::string header = basic_header("ann", "right");
   EXPECT_EQ(w.authenticator.recall(header, w.host), nullptr);
   const auto who = w.login("ann", "right");
@@ -74,7 +74,7 @@ TEST(Authenticator, RightPassword_IsHashedOnceAndRecalled) {
 }
 
 TEST(Authenticator, EveryKindOfWrong_HasTheSameAnswer) {
-  World w;
+  AuthenticatorFixture w;
   const auto wrong = w.login("ann", "wrong");
   ASSERT_FALSE(wrong);
   EXPECT_EQ(wrong.error().code(), Errc::unauthenticated);
@@ -91,7 +91,7 @@ TEST(Authenticator, EveryKindOfWrong_HasTheSameAnswer) {
 }
 
 TEST(Authenticator, UnknownUser_CostsAHashAsAWrongPasswordDoes) {
-  World w;
+  AuthenticatorFixture w;
   EXPECT_EQ(w.refusal("ann", "wrong"), Errc::unauthenticated);
   EXPECT_EQ(w.authenticator.hashed(), 1u);
   EXPECT_EQ(w.refusal("nobody", "wrong"), Errc::unauthenticated);
@@ -103,7 +103,7 @@ TEST(Authenticator, UnknownUser_CostsAHashAsAWrongPasswordDoes) {
 }
 
 TEST(Authenticator, SixthWrongPassword_IsBusyUntilAnAttemptComesBack) {
-  World w;
+  AuthenticatorFixture w;
   for (int n = 0; n < 5; ++n) EXPECT_EQ(w.refusal("ann", cat("w", n)), Errc::unauthenticated);
   EXPECT_EQ(w.refusal("ann", "w5"), Errc::busy);
   EXPECT_EQ(w.refusal("ann", "right"), Errc::busy) << "not looked at either";
@@ -116,12 +116,12 @@ TEST(Authenticator, SixthWrongPassword_IsBusyUntilAnAttemptComesBack) {
 }
 
 TEST(Authenticator, UnknownUser_IsNeverLockedOut) {
-  World w;
+  AuthenticatorFixture w;
   for (int n = 0; n < 12; ++n) EXPECT_EQ(w.refusal("nobody", cat(n)), Errc::unauthenticated);
 }
 
 TEST(Authenticator, KnownCredentials_StayGoodWhileOthersGuess) {
-  World w;
+  AuthenticatorFixture w;
   ASSERT_TRUE(w.login("ann", "right"));
   for (int n = 0; n < 7; ++n) (void)w.login("ann", cat("w", n)).has_value();
   EXPECT_EQ(w.refusal("ann", "more"), Errc::busy);
@@ -130,7 +130,7 @@ TEST(Authenticator, KnownCredentials_StayGoodWhileOthersGuess) {
 }
 
 TEST(Authenticator, GuesserWithoutAttempts_CannotTellTheRightPassword) {
-  World w;
+  AuthenticatorFixture w;
   ASSERT_TRUE(w.login("ann", "right"));
   w.host = "elsewhere";
   for (int n = 0; n < 5; ++n) EXPECT_EQ(w.refusal("ann", cat("w", n)), Errc::unauthenticated);
@@ -143,7 +143,7 @@ TEST(Authenticator, GuesserWithoutAttempts_CannotTellTheRightPassword) {
 }
 
 TEST(Authenticator, MoreHostsThanAreRemembered_PushOutTheOneNotSeenForLongest) {
-  World w;
+  AuthenticatorFixture w;
   const std::string header = basic_header("ann", "right");
   ASSERT_TRUE(w.identify(header));
   for (std::size_t n = 0; n < Authenticator::kHostsMax; ++n) {
@@ -156,18 +156,18 @@ TEST(Authenticator, MoreHostsThanAreRemembered_PushOutTheOneNotSeenForLongest) {
 }
 
 TEST(Authenticator, ChangedPassword_CountsWithTheNextRequest) {
-  World w;
+  AuthenticatorFixture w;
   ASSERT_TRUE(w.login("ann", "right"));
   EXPECT_EQ(w.refusal("ann", "new"), Errc::unauthenticated);
-  w.proposer.apply(
-      metastore::SetUserPassword{"ann", w.row("ann").changed_at, World::hash_of("new"), {}});
+  w.proposer.apply(metastore::SetUserPassword{
+      "ann", w.row("ann").changed_at, AuthenticatorFixture::hash_of("new"), {}});
   EXPECT_EQ(w.authenticator.recall(basic_header("ann", "right"), w.host), nullptr);
   EXPECT_EQ(w.refusal("ann", "right"), Errc::unauthenticated);
   EXPECT_TRUE(w.login("ann", "new")) << "remembered as wrong for the old hash only";
 }
 
 TEST(Authenticator, ChangedGrants_CountWithoutHashingAgain) {
-  World w;
+  AuthenticatorFixture w;
   ASSERT_TRUE(w.login("ann", "right"));
   w.proposer.apply(metastore::SetUserGrants{"ann", w.row("ann").changed_at, {}, {}});
   const auto user = w.authenticator.recall(basic_header("ann", "right"), w.host);
@@ -177,7 +177,7 @@ TEST(Authenticator, ChangedGrants_CountWithoutHashingAgain) {
 }
 
 TEST(Authenticator, DeletedUser_IsOutAtOnceAndInAgainOnlyWithTheNewPassword) {
-  World w;
+  AuthenticatorFixture w;
   ASSERT_TRUE(w.login("ann", "right"));
   w.proposer.apply(metastore::DeleteUser{"ann", w.row("ann").changed_at});
   EXPECT_EQ(w.refusal("ann", "right"), Errc::unauthenticated);
@@ -203,7 +203,7 @@ Task<void> all_done(Env& env, std::shared_ptr<Logins> logins) {
 }
 
 TEST(Authenticator, SamePasswordManyTimesAtOnce_IsHashedOnce) {
-  World w;
+  AuthenticatorFixture w;
   auto logins = std::make_shared<Logins>();
   logins->answers.resize(40);
   TaskGroup group(w.solo.env());
@@ -222,11 +222,11 @@ TEST(Authenticator, SamePasswordManyTimesAtOnce_IsHashedOnce) {
 }
 
 TEST(Authenticator, MoreChecksThanMayWait_AreTurnedAway) {
-  World w;
+  AuthenticatorFixture w;
   auto logins = std::make_shared<Logins>();
   logins->answers.resize(Authenticator::kWaitingMax + 5);
   TaskGroup group(w.solo.env());
-  const std::string hash = World::hash_of("pw");
+  const std::string hash = AuthenticatorFixture::hash_of("pw");
   for (std::size_t i = 0; i < logins->answers.size(); ++i) {
     // A user each: nothing but the bound stops them. Cut off before they are hashed, all but the
     // first.
@@ -242,7 +242,7 @@ TEST(Authenticator, MoreChecksThanMayWait_AreTurnedAway) {
 }
 
 TEST(Authenticator, FloodOfInventedNames_KeepsNobodyOutAndCostsFewHashes) {
-  World w;
+  AuthenticatorFixture w;
   constexpr std::size_t kFlood = 2 * Authenticator::kWaitingMax;
   auto logins = std::make_shared<Logins>();
   logins->answers.resize(kFlood + 1);
@@ -263,7 +263,7 @@ TEST(Authenticator, FloodOfInventedNames_KeepsNobodyOutAndCostsFewHashes) {
 }
 
 TEST(Authenticator, NameTakenWhileItStoodInvented_IsLookedAtAgain) {
-  World w;
+  AuthenticatorFixture w;
   auto logins = std::make_shared<Logins>();
   logins->answers.resize(Authenticator::kUnknownUserChecksMax + 1);
   TaskGroup group(w.solo.env());
@@ -280,7 +280,7 @@ TEST(Authenticator, NameTakenWhileItStoodInvented_IsLookedAtAgain) {
 }
 
 TEST(Authenticator, CallerThatGoesAway_LeavesTheCheckToOthers) {
-  World w;
+  AuthenticatorFixture w;
   auto logins = std::make_shared<Logins>();
   logins->answers.resize(1);
   TaskGroup group(w.solo.env());
@@ -294,7 +294,7 @@ TEST(Authenticator, CallerThatGoesAway_LeavesTheCheckToOthers) {
 }
 
 TEST(Authenticator, PasswordChangedWhileItIsChecked_IsCheckedAgain) {
-  World w;
+  AuthenticatorFixture w;
   auto logins = std::make_shared<Logins>();
   logins->answers.resize(2);
   TaskGroup group(w.solo.env());
@@ -302,8 +302,8 @@ TEST(Authenticator, PasswordChangedWhileItIsChecked_IsCheckedAgain) {
   group.spawn("login", login_task(w.authenticator, header, logins, 0));
   group.spawn("login", login_task(w.authenticator, basic_header("ann", "new"), logins, 1));
   w.wait(Nanos(1));
-  w.proposer.apply(
-      metastore::SetUserPassword{"ann", w.row("ann").changed_at, World::hash_of("new"), {}});
+  w.proposer.apply(metastore::SetUserPassword{
+      "ann", w.row("ann").changed_at, AuthenticatorFixture::hash_of("new"), {}});
   w.solo.run([&](Env& env) { return all_done(env, logins); });
   w.solo.run([&](Env&) { return group.stop(); });
   EXPECT_EQ(logins->answers[0], Errc::unauthenticated);
@@ -311,29 +311,29 @@ TEST(Authenticator, PasswordChangedWhileItIsChecked_IsCheckedAgain) {
 }
 
 TEST(Authenticator, IsPasswordOf_CountsNoFailure) {
-  World w;
+  AuthenticatorFixture w;
   for (int n = 0; n < 7; ++n) EXPECT_FALSE(w.is_password_of_ann(cat("w", n)));
   EXPECT_TRUE(w.is_password_of_ann("right"));
   EXPECT_TRUE(w.login("ann", "right"));
 }
 
 TEST(Authenticator, IsPasswordOfOneWhoHasLoggedIn_CostsNoHash) {
-  World w;
+  AuthenticatorFixture w;
   ASSERT_TRUE(w.login("ann", "right"));
   EXPECT_TRUE(w.is_password_of_ann("right"));
   EXPECT_FALSE(w.is_password_of_ann("wrong"));
   EXPECT_FALSE(w.is_password_of_ann(""));
   EXPECT_EQ(w.authenticator.hashed(), 1u);
   // What is known counts for the hash that it was found with.
-  w.proposer.apply(
-      metastore::SetUserPassword{"ann", w.row("ann").changed_at, World::hash_of("new"), {}});
+  w.proposer.apply(metastore::SetUserPassword{
+      "ann", w.row("ann").changed_at, AuthenticatorFixture::hash_of("new"), {}});
   EXPECT_FALSE(w.is_password_of_ann("right"));
   EXPECT_TRUE(w.is_password_of_ann("new"));
   EXPECT_EQ(w.authenticator.hashed(), 3u);
 }
 
 TEST(Authenticator, StoredHashThatCannotBeChecked_IsUnavailableAndCostsNothing) {
-  World w;
+  AuthenticatorFixture w;
   // Of a kind that has the form but that the library refuses: cost 99.
   w.proposer.apply(metastore::SetUserPassword{
       "ann", w.row("ann").changed_at, "$2b$99$" + std::string(53, 'a'), {}});

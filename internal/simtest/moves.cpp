@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr Nanos kLookEvery = 250ms;
+constexpr Nanos kMovePollInterval = 250ms;
 constexpr Nanos kMovesMax = 400s;  // after all faults, until every move has ended by itself
 
 bool is_aside(std::string_view name) { return name.find(".quarantine") != std::string_view::npos; }
@@ -189,7 +189,7 @@ void World::look_regularly() {
   check_former_owners();
   check_leases();
   if (phase_ != Phase::faults) resume_moves();
-  sim_.after(kLookEvery, sim::kWorld, "look", [this](bool) { look_regularly(); });
+  sim_.after(kMovePollInterval, sim::kWorld, "look", [this](bool) { look_regularly(); });
 }
 
 void World::changed_hands(const Ownership::Change& change) {

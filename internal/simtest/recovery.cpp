@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr Nanos kStepMax = 90s;  // for each thing that the operator waits for
-constexpr Nanos kLookAgain = 10ms;
+constexpr Nanos kRecoveryPollInterval = 10ms;
 constexpr Nanos kAttemptEvery = 300ms;
 constexpr int kCrashesMax = 2;  // aimed at the operator's commands, in one run
 
@@ -56,7 +56,7 @@ bool World::wait_for(const char* what, const std::function<bool()>& done) {
     look();
     return done();
   };
-  if (sim_.run_until(every(kLookAgain, look_and_ask), kStepMax)) return true;
+  if (sim_.run_until(every(kRecoveryPollInterval, look_and_ask), kStepMax)) return true;
   oracle_.violation(cat("the operator waits in vain for ", what));
   return false;
 }
@@ -168,7 +168,7 @@ bool World::start_slow_move(const TopicPartition& id, int source) {
   for (int attempt = 0; attempt < 5 && assignment_of(id).owner_node == host_of(source); ++attempt) {
     (void)call<metastore::StartAnswer>(
         [&](App& app) { return app.node().admin().start_move(request); });
-    if (sim_.run_until(every(kLookAgain, copies), 3s)) return true;
+    if (sim_.run_until(every(kRecoveryPollInterval, copies), 3s)) return true;
   }
   return false;
 }

@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr int kAttemptsMax = 120;
-constexpr Nanos kAttemptEvery = 500ms;
+constexpr Nanos kSalvageRetryInterval = 500ms;
 
 // Returns the directories at or below `path` that are copies of a partition.
 std::vector<std::string> copies_below(sim::SimFs& image, const std::string& path) {
@@ -157,7 +157,7 @@ Result<wire::CopyReport> World::work_on_copy(int node, const wire::CopyRequest& 
     if (report) continue;
     const Errc code = report.error().code();
     if (code == Errc::not_found || (code == Errc::conflict && !retry_conflicts)) return report;
-    sim_.run_for(kAttemptEvery);
+    sim_.run_for(kSalvageRetryInterval);
   }
   if (report) return Error(Errc::unavailable, "it never completes");
   return report;
@@ -278,7 +278,7 @@ void World::produce_salvaged(const std::vector<MessagePtr>& messages) {
     } else if (++attempts > kAttemptsMax) {
       return oracle_.violation(cat("cannot produce salvaged records: ", sent.error().text()));
     } else {
-      sim_.run_for(kAttemptEvery);
+      sim_.run_for(kSalvageRetryInterval);
     }
   }
 }

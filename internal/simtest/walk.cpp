@@ -13,7 +13,7 @@ namespace {
 constexpr Nanos kWarmUp = 2s;
 constexpr Offset kEarlier{5};         // a state that may come back
 constexpr Offset kRecordsFirst{120};  // some segments; more than what is on its way at a time
-constexpr Nanos kLookEvery = 100ms;
+constexpr Nanos kWalkPollInterval = 100ms;
 // Past every time limit of a move but the one after which a dead source is replaced, which is five
 // times dead_after; by clocks that are slow.
 constexpr Nanos kPassing = 4500ms;
@@ -193,7 +193,7 @@ void World::start_walk() {
 bool World::watch_walk() {
   if (!walk_.started) {
     if (sim_.now() >= walk_.look_at) {
-      walk_.look_at = sim_.now() + kLookEvery;
+      walk_.look_at = sim_.now() + kWalkPollInterval;
       look();
       start_walk();
     }
@@ -203,7 +203,7 @@ bool World::watch_walk() {
   if (!former_owners_.empty()) check_former_owners();
   if (net_.stats.chunks != walk_.chunks) count_message();
   if (sim_.now() < walk_.look_at) return false;
-  walk_.look_at = sim_.now() + kLookEvery;
+  walk_.look_at = sim_.now() + kWalkPollInterval;
   const Assignment* row = ownership_.newest()->assignment(kTopics[0], PartitionId(0));
   if (row == nullptr) return false;
   walk_.begun = walk_.begun || walk_.injected || !row->target_node.empty() ||

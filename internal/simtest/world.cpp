@@ -15,7 +15,7 @@ namespace {
 
 constexpr Nanos kFoundedMax = 60s;  // then the faults begin anyway
 constexpr Nanos kCalmMax = 900s;    // by then everything must be handed over and consumable
-constexpr Nanos kLookAgain = 5ms;
+constexpr Nanos kWorldPollInterval = 5ms;
 
 Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
   if (plan.option("script", 0) != 0) return script_knobs();
@@ -173,7 +173,7 @@ std::function<bool()> World::every(Nanos pause, std::function<bool()> holds) {
 }
 
 bool World::settle(const char* what, const std::function<bool()>& done) {
-  if (sim_.run_until(every(kLookAgain, done), kCalmMax)) return true;
+  if (sim_.run_until(every(kWorldPollInterval, done), kCalmMax)) return true;
   std::string why = cat("no progress: ", what, " does not end within ", format_duration(kCalmMax),
                         " after all faults stopped");
   for (const auto& machine : present_) {

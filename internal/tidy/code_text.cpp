@@ -7,8 +7,6 @@
 namespace narad::tidy {
 namespace {
 
-bool is_word(char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_'; }
-
 // Walks C++ text and blanks what is not code. One function per kind of span, each of which leaves
 // `at_` behind the span.
 class Blanker {

@@ -2,6 +2,7 @@
 // Checks for source tree rules that the compiler does not enforce. Each is a pure function from
 // files to findings. tree_test.cpp runs them over the repository, and rules_test.cpp tests each
 // against a planted violation. docs/CODING.md gives the reasons for the rules.
+#include <cctype>
 #include <map>
 #include <string>
 #include <string_view>
@@ -110,5 +111,7 @@ struct Coverage {
 // and its text on each line, and '#' comments. In a test name, the id's hyphen becomes an
 // underscore.
 Coverage cover_requirements(const Tree& tree, std::string_view list);
+
+inline bool is_word(char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_'; }
 
 }  // namespace narad::tidy

@@ -7,9 +7,8 @@
 namespace narad::wire {
 namespace {
 
-constexpr std::size_t kNameBytesMax = 255;
-constexpr std::size_t kQueryBytesMax = 4096;
-constexpr std::size_t kReportBytesMax = 16u << 20;
+constexpr std::size_t kBacklogQueryBytesMax = 4096;
+constexpr std::size_t kBacklogReportBytesMax = 16u << 20;
 
 void read_partitions(Fields& f, TopicBacklog& topic) {
   f.objects("partitions", kPartitionsMax, [&](Fields& item) {
@@ -38,7 +37,7 @@ Result<BacklogQuery> decode_backlog_query(std::string_view body) {
     if (f.ok() && !validate_topic_name(m.first)) f.fail("first", "is not a topic name");
     if (f.ok() && !validate_topic_name(m.last)) f.fail("last", "is not a topic name");
   };
-  return decode_object<BacklogQuery>({"the backlog query", kQueryBytesMax}, body, fields);
+  return decode_object<BacklogQuery>({"the backlog query", kBacklogQueryBytesMax}, body, fields);
 }
 
 std::string encode(const BacklogReport& m) {
@@ -71,7 +70,7 @@ Result<BacklogReport> decode_backlog_report(std::string_view body) {
       read_partitions(item, topic);
     });
   };
-  return decode_object<BacklogReport>({"the backlog report", kReportBytesMax}, body, fields);
+  return decode_object<BacklogReport>({"the backlog report", kBacklogReportBytesMax}, body, fields);
 }
 
 }  // namespace narad::wire

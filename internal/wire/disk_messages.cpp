@@ -6,8 +6,7 @@
 namespace narad::wire {
 namespace {
 
-constexpr std::size_t kBodyBytesMax = 4u << 20;
-constexpr std::size_t kIdBytesMax = 255;
+constexpr std::size_t kDiskBodyBytesMax = 4u << 20;
 
 void read(Fields& f, DiskReport& d) {
   f.field("id", d.id, kIdBytesMax)
@@ -47,7 +46,7 @@ Result<DiskReports> decode_disk_reports(std::string_view body) {
   const auto fields = [](Fields& f, DiskReports& m) {
     f.objects("disks", kDiskReportsMax, [&](Fields& item) { read(item, m.disks.emplace_back()); });
   };
-  return decode_object<DiskReports>({"the report on disks", kBodyBytesMax}, body, fields);
+  return decode_object<DiskReports>({"the report on disks", kDiskBodyBytesMax}, body, fields);
 }
 
 }  // namespace narad::wire

@@ -7,11 +7,10 @@
 namespace narad::wire {
 namespace {
 
-constexpr std::size_t kNameBytesMax = 255;
-constexpr std::size_t kQueryBytesMax = 4096;
-constexpr std::size_t kReportBytesMax = 4u << 20;
+constexpr std::size_t kFanoutQueryBytesMax = 4096;
+constexpr std::size_t kFanoutReportBytesMax = 4u << 20;
 
-PartitionId read_partition(Fields& f) {
+PartitionId read_partition_id(Fields& f) {
   std::uint64_t partition = 0;
   f.field("partition", partition, UINT32_MAX);
   return PartitionId(static_cast<std::uint32_t>(partition));
@@ -36,7 +35,7 @@ Result<FanoutQuery> decode_fanout_query(std::string_view body) {
         .field("applied", m.applied);
     if (f.ok() && !validate_topic_name(m.topic)) f.fail("topic", "is not a topic name");
   };
-  return decode_object<FanoutQuery>({"the fan-out query", kQueryBytesMax}, body, fields);
+  return decode_object<FanoutQuery>({"the fan-out query", kFanoutQueryBytesMax}, body, fields);
 }
 
 std::string encode(const FanoutReport& m) {
@@ -66,17 +65,17 @@ Result<FanoutReport> decode_fanout_report(std::string_view body) {
   const auto fields = [](Fields& f, FanoutReport& m) {
     f.objects("ranges", kPartitionsMax, [&](Fields& item) {
       PartitionRange& r = m.ranges.emplace_back();
-      r.partition = read_partition(item);
+      r.partition = read_partition_id(item);
       item.field("move", r.owned_by_move).field("oldest", r.oldest).field("hwm", r.hwm);
       if (item.ok() && r.oldest > r.hwm) item.fail("oldest", "is above the high watermark");
     });
     f.objects("cursors", kPartitionsMax * kChildrenMax, [&](Fields& item) {
       CursorLag& c = m.cursors.emplace_back();
-      c.partition = read_partition(item);
+      c.partition = read_partition_id(item);
       item.id("epoch", c.epoch).field("lag", c.lag);
     });
   };
-  return decode_object<FanoutReport>({"the fan-out report", kReportBytesMax}, body, fields);
+  return decode_object<FanoutReport>({"the fan-out report", kFanoutReportBytesMax}, body, fields);
 }
 
 }  // namespace narad::wire

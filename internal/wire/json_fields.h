@@ -16,6 +16,11 @@ namespace narad::wire {
 
 using json::Fields;
 
+// The limits of a name, an id and a free text in any body.
+inline constexpr std::size_t kNameBytesMax = 255;
+inline constexpr std::size_t kIdBytesMax = 255;
+inline constexpr std::size_t kTextBytesMax = 4096;
+
 struct BodyKind {
   std::string_view what;  // for errors: "the heartbeat"
   std::size_t bytes_max;

@@ -12,8 +12,6 @@
 namespace narad::wire {
 namespace {
 
-constexpr std::size_t kIdBytesMax = 255;
-constexpr std::size_t kTextBytesMax = 4096;
 constexpr std::size_t kAddressBytesMax = 512;
 constexpr std::size_t kDisksMax = 256;
 

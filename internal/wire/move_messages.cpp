@@ -11,9 +11,7 @@
 namespace narad::wire {
 namespace {
 
-constexpr std::size_t kIdBytesMax = 255;
 constexpr std::size_t kWordBytesMax = 64;
-constexpr std::size_t kTextBytesMax = 4096;
 constexpr std::size_t kLinkEpochDigits = 16;
 constexpr std::size_t kNonceDigits = 32;
 constexpr std::uint64_t kPartitionMax = UINT32_MAX;

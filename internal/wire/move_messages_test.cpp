@@ -87,7 +87,7 @@ MoveReports reports() {
 }
 HeartbeatAgeAnswer silence() { return {120'500, 9}; }
 
-std::vector<std::string> one_of_each() {
+std::vector<std::string> one_of_each_move_body() {
   return {encode(listing()),  encode(older_listing()),   encode(arm()),
           encode(extend()),   encode(fence()),           encode(frozen()),
           encode(extended()), encode(frozen_by_older()), encode(digests()),
@@ -108,7 +108,7 @@ TEST(MoveMessages, GoldenFile_IsWhatWeWrite) {
   ASSERT_TRUE(file) << "run in the source root";
   std::vector<std::string> lines;
   for (std::string line; std::getline(file, line);) lines.push_back(line);
-  std::vector<std::string> expected = one_of_each();
+  std::vector<std::string> expected = one_of_each_move_body();
   for (const MoveMarker& m : {marker(), forced()}) {
     for (std::string& line : lines_of(encode_marker_file(m))) expected.push_back(std::move(line));
   }

@@ -7,7 +7,6 @@
 namespace narad::wire {
 namespace {
 
-constexpr std::size_t kNameBytesMax = 255;
 constexpr std::size_t kReasonBytesMax = 255;
 constexpr std::size_t kPathBytesMax = 8192;
 constexpr std::size_t kWhyBytesMax = 1024;

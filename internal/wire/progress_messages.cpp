@@ -6,8 +6,6 @@
 namespace narad::wire {
 namespace {
 
-constexpr std::size_t kNameBytesMax = 255;
-
 void read(Fields& f, PartitionProgress& p) {
   std::uint64_t partition = 0;
   f.field("topic", p.partition.topic, kNameBytesMax)

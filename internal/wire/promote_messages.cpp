@@ -11,7 +11,6 @@ namespace narad::wire {
 namespace {
 
 constexpr std::size_t kBodyBytesMax = 256u << 10;
-constexpr std::size_t kNameBytesMax = 255;
 constexpr std::size_t kDetailBytesMax = 16u << 10;
 // Indexed by PromoteOutcome.
 constexpr std::array<std::string_view, 4> kOutcomes{"refused", "planned", "promoting", "promoted"};

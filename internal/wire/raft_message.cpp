@@ -10,14 +10,14 @@ using raft::MessageKind;
 
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kRaftBatchVersion = 1;
 constexpr std::size_t kBatchHeaderBytes = 5;
 constexpr std::uint8_t kReject = 1;
 constexpr std::uint8_t kForce = 2;
 constexpr std::size_t kEntryHeaderBytes = 13;
 constexpr std::size_t kMessageHeaderBytes = 26;
 
-Error malformed(std::string_view what) {
+Error malformed_batch(std::string_view what) {
   return Error(Errc::invalid_argument, cat("a batch of Raft messages is malformed: ", what));
 }
 
@@ -156,9 +156,10 @@ raft::Payload payload(ByteView bytes) {
 
 Result<void> read_entries(raft::Message& m, ByteReader& in) {
   const std::uint32_t count = in.u32();
-  if (count > in.remaining() / kEntryHeaderBytes) return malformed("more entries than bytes");
+  if (count > in.remaining() / kEntryHeaderBytes) return malformed_batch("more entries than bytes");
   // The index of the last entry must not overflow.
-  if (m.index.value() > ~std::uint64_t{0} - count) return malformed("its entry indexes overflow");
+  if (m.index.value() > ~std::uint64_t{0} - count)
+    return malformed_batch("its entry indexes overflow");
   m.entries.reserve(count);
   for (std::uint32_t i = 0; i < count; ++i) {
     raft::Entry e;
@@ -166,13 +167,13 @@ Result<void> read_entries(raft::Message& m, ByteReader& in) {
     e.term = read_term(in);
     const std::uint8_t kind = in.u8();
     if (kind > static_cast<std::uint8_t>(raft::EntryKind::configuration) && kind != kRaiseKind) {
-      return malformed("an entry of unknown kind");
+      return malformed_batch("an entry of unknown kind");
     }
     e.kind = kind == kRaiseKind ? raft::EntryKind::command : static_cast<raft::EntryKind>(kind);
     const ByteView bytes = in.bytes(in.u32());
-    if (!in.ok()) return malformed("an entry is cut short");
+    if (!in.ok()) return malformed_batch("an entry is cut short");
     e.payload = payload(bytes);
-    if (kind != kind_byte(e)) return malformed("an entry does not match its kind");
+    if (kind != kind_byte(e)) return malformed_batch("an entry does not match its kind");
     m.entries.push_back(std::move(e));
   }
   return ok();
@@ -185,20 +186,20 @@ Result<void> read_chunk(raft::Message& m, ByteReader& in) {
   meta.size_bytes = in.u64();
   meta.checksum = in.u64();
   const ByteView configuration = in.bytes(in.u32());
-  if (!in.ok()) return malformed("a configuration is cut short");
+  if (!in.ok()) return malformed_batch("a configuration is cut short");
   auto decoded = raft::Configuration::decode(configuration);
-  if (!decoded) return malformed(decoded.error().text());
+  if (!decoded) return malformed_batch(decoded.error().text());
   meta.configuration = std::move(decoded.value());
   // Only the canonical order is accepted, so that all nodes see the same bytes for one snapshot.
   if (meta.configuration.encode() != Bytes(configuration.begin(), configuration.end())) {
-    return malformed("a configuration out of order");
+    return malformed_batch("a configuration out of order");
   }
   m.snapshot = std::make_shared<const raft::SnapshotMeta>(std::move(meta));
   m.offset = in.u64();
   m.chunk_checksum = in.u64();
   m.length = in.u32();
   const ByteView bytes = in.bytes(m.length);
-  if (!in.ok()) return malformed("a chunk is cut short");
+  if (!in.ok()) return malformed_batch("a chunk is cut short");
   m.chunk = payload(bytes);
   return ok();
 }
@@ -247,7 +248,7 @@ Result<void> read_body(raft::Message& m, ByteReader& in) {
       m.index = read_index(in);
       return ok();
   }
-  return malformed("its kind is unknown");
+  return malformed_batch("its kind is unknown");
 }
 
 Result<raft::Message> read_message(ByteView bytes) {
@@ -258,13 +259,13 @@ Result<raft::Message> read_message(ByteView bytes) {
   m.from = raft::ReplicaId(in.u64());
   m.to = raft::ReplicaId(in.u64());
   m.term = read_term(in);
-  if (!in.ok()) return malformed("a message is cut short");
-  if ((flags & ~(kReject | kForce)) != 0) return malformed("unknown flags");
+  if (!in.ok()) return malformed_batch("a message is cut short");
+  if ((flags & ~(kReject | kForce)) != 0) return malformed_batch("unknown flags");
   m.reject = (flags & kReject) != 0;
   m.force = (flags & kForce) != 0;
   NARAD_TRY(read_body(m, in));
-  if (!in.ok()) return malformed("a message is cut short");
-  if (in.remaining() != 0) return malformed("a message has trailing bytes");
+  if (!in.ok()) return malformed_batch("a message is cut short");
+  if (in.remaining() != 0) return malformed_batch("a message has trailing bytes");
   return m;
 }
 
@@ -286,7 +287,7 @@ std::vector<std::string> encode_raft_bodies(const std::vector<raft::Message>& me
     Bytes out;
     out.reserve(bytes);
     ByteWriter writer(out);
-    writer.u8(kVersion);
+    writer.u8(kRaftBatchVersion);
     writer.u32(static_cast<std::uint32_t>(end - at));
     for (; at < end; ++at) {
       writer.u32(static_cast<std::uint32_t>(encoded_size(messages[at])));
@@ -299,26 +300,27 @@ std::vector<std::string> encode_raft_bodies(const std::vector<raft::Message>& me
 }
 
 Result<std::vector<raft::Message>> decode_raft_body(ByteView body) {
-  if (body.size() > kRaftBodyMax) return malformed("it is too large");
+  if (body.size() > kRaftBodyMax) return malformed_batch("it is too large");
   ByteReader in(body);
   const std::uint8_t version = in.u8();
   const std::uint32_t count = in.u32();
-  if (!in.ok()) return malformed("it is cut short");
-  if (version != kVersion) {
-    return malformed(cat("it has version ", version, ", this release knows ", kVersion));
+  if (!in.ok()) return malformed_batch("it is cut short");
+  if (version != kRaftBatchVersion) {
+    return malformed_batch(
+        cat("it has version ", version, ", this release knows ", kRaftBatchVersion));
   }
   if (count > kRaftBatchMessagesMax || count > in.remaining() / (4 + kMessageHeaderBytes)) {
-    return malformed("more messages than it can hold");
+    return malformed_batch("more messages than it can hold");
   }
   std::vector<raft::Message> messages;
   messages.reserve(count);
   for (std::uint32_t i = 0; i < count; ++i) {
     const ByteView bytes = in.bytes(in.u32());
-    if (!in.ok()) return malformed("it is cut short");
+    if (!in.ok()) return malformed_batch("it is cut short");
     NARAD_TRY(raft::Message m, read_message(bytes));
     messages.push_back(std::move(m));
   }
-  if (in.remaining() != 0) return malformed("bytes after the last message");
+  if (in.remaining() != 0) return malformed_batch("bytes after the last message");
   return messages;
 }
 

@@ -35,7 +35,7 @@ Message plain(MessageKind kind) {
 }
 
 // One of each kind, every field of it set.
-std::map<std::string, Message> samples() {
+std::map<std::string, Message> raft_samples() {
   std::map<std::string, Message> all;
   for (auto kind : {MessageKind::pre_vote, MessageKind::vote}) {
     Message m = plain(kind);
@@ -105,7 +105,7 @@ std::string only_body(std::vector<Message> messages) {
 
 TEST(RaftMessage, WrittenToday_IsByteForByteTheGoldenFile) {
   std::map<std::string, std::string> today;
-  for (const auto& [name, m] : samples()) today[name] = to_hex(as_bytes(only_body({m})));
+  for (const auto& [name, m] : raft_samples()) today[name] = to_hex(as_bytes(only_body({m})));
   if (std::getenv("NARAD_WRITE_GOLDEN") != nullptr) {
     std::ofstream out("testdata/wire/raft.v1.txt");
     for (const auto& [name, hex] : today) out << name << ' ' << hex << '\n';
@@ -143,7 +143,7 @@ void expect_equal(const Message& a, const Message& b) {
 
 TEST(RaftMessage, EveryKind_IsReadAsItWasWritten) {
   std::vector<Message> all;
-  for (const auto& [name, m] : samples()) all.push_back(m);
+  for (const auto& [name, m] : raft_samples()) all.push_back(m);
   auto read = decode_raft_body(as_bytes(only_body(all)));
   ASSERT_TRUE(read) << read.error().text();
   ASSERT_EQ(read.value().size(), all.size());
@@ -208,7 +208,7 @@ TEST(RaftMessage, LargeBatches_AreSplitInOrderAndALargeMessageGoesAlone) {
 
 TEST(RaftMessage, BodyCutAnywhereOrLonger_IsRefused) {
   std::vector<Message> all;
-  for (const auto& [name, m] : samples()) all.push_back(m);
+  for (const auto& [name, m] : raft_samples()) all.push_back(m);
   const std::string body = only_body(all);
   for (std::size_t n = 0; n < body.size(); ++n) {
     auto r = decode_raft_body(as_bytes(std::string_view(body).substr(0, n)));
@@ -224,7 +224,7 @@ TEST(RaftMessage, LengthsThatLie_AreRefusedBeforeAnythingIsAllocated) {
     ASSERT_FALSE(r) << why;
     EXPECT_NE(r.error().text().find(why), std::string::npos) << r.error().text();
   };
-  const std::string body = only_body({samples().at("append")});
+  const std::string body = only_body({raft_samples().at("append")});
   const auto with = [&](std::size_t at, std::string_view bytes) {
     std::string changed = body;
     changed.replace(at, bytes.size(), bytes);

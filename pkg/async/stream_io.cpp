@@ -5,8 +5,8 @@
 namespace narad {
 namespace {
 
-using Token = asio::as_tuple_t<UseTask>;
-constexpr Token kTuple{};
+using TupleToken = asio::as_tuple_t<UseTask>;
+constexpr TupleToken kTuple{};
 
 // Drops `n` bytes from the front.
 void consume(ConstBuffers& buffers, std::size_t n) {
@@ -21,7 +21,7 @@ void consume(ConstBuffers& buffers, std::size_t n) {
 }  // namespace
 
 Task<IoResult> read_some(Stream& stream, asio::mutable_buffer buffer) {
-  return asio::async_initiate<const Token, void(error_code, std::size_t)>(
+  return asio::async_initiate<const TupleToken, void(error_code, std::size_t)>(
       [&stream](auto handler, asio::mutable_buffer into) {
         stream.read_some(into, IoHandler(std::move(handler)));
       },
@@ -29,7 +29,7 @@ Task<IoResult> read_some(Stream& stream, asio::mutable_buffer buffer) {
 }
 
 Task<IoResult> write_some(Stream& stream, ConstBuffers buffers) {
-  return asio::async_initiate<const Token, void(error_code, std::size_t)>(
+  return asio::async_initiate<const TupleToken, void(error_code, std::size_t)>(
       [&stream](auto handler, const ConstBuffers& from) {
         stream.write_some(from, IoHandler(std::move(handler)));
       },

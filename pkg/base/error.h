@@ -69,4 +69,7 @@ class [[nodiscard]] Error {
   std::shared_ptr<const Detail> detail_;
 };
 
+// Returns an invalid_argument error.
+inline Error bad_input(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
+
 }  // namespace narad

@@ -25,7 +25,7 @@ constexpr Outcome kOutcomes[] = {{kAcked, 204},
                                  {'U', 502},
                                  {'E', 500}};
 
-Error malformed(std::string_view what) {
+Error malformed_batch(std::string_view what) {
   return {Errc::data_loss, cat("the server's response is malformed: the binary batch ", what)};
 }
 
@@ -51,9 +51,10 @@ std::vector<std::string> Consumed::failed_acks() const {
 
 Result<std::vector<Received>> decode_received_batch(std::string_view body, std::string_view topic) {
   ByteReader in(as_bytes(body));
-  if (as_chars(in.bytes(4)) != "NRC1") return malformed("does not begin with NRC1");
+  if (as_chars(in.bytes(4)) != "NRC1") return malformed_batch("does not begin with NRC1");
   const std::uint32_t count = in.u32();
-  if (!in.ok() || count > in.remaining() / kMessageHeaderBytes) return malformed("is truncated");
+  if (!in.ok() || count > in.remaining() / kMessageHeaderBytes)
+    return malformed_batch("is truncated");
   std::vector<Received> messages(count);
   for (Received& m : messages) {
     m.topic = topic;
@@ -69,9 +70,9 @@ Result<std::vector<Received>> decode_received_batch(std::string_view body, std::
     const std::uint32_t payload_bytes = in.u32();
     m.key = as_chars(in.bytes(key_bytes));
     m.payload = as_chars(in.bytes(payload_bytes));
-    if (!in.ok()) return malformed("is truncated");
+    if (!in.ok()) return malformed_batch("is truncated");
   }
-  if (in.remaining() != 0) return malformed("has bytes after its last message");
+  if (in.remaining() != 0) return malformed_batch("has bytes after its last message");
   return messages;
 }
 

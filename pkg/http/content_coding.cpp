@@ -20,7 +20,7 @@ Error damaged(std::string_view coding, std::string_view why) {
   return Error(Errc::invalid_argument, cat("the body is not valid ", coding, " data: ", why));
 }
 
-Error too_large(std::size_t bytes_max) {
+Error decompresses_too_large(std::size_t bytes_max) {
   return Error(Errc::too_large, cat("it decompresses to more than ", bytes_max, " bytes"));
 }
 
@@ -54,7 +54,7 @@ Result<std::string> from_gzip(std::string_view body, std::size_t bytes_max) {
     const int status = inflate(&stream, Z_NO_FLUSH);
     body.remove_prefix(offered - stream.avail_in);
     filled += space - stream.avail_out;
-    if (filled > bytes_max) return too_large(bytes_max);
+    if (filled > bytes_max) return decompresses_too_large(bytes_max);
     if (status == Z_STREAM_END && body.empty()) break;
     if (status == Z_STREAM_END) {
       inflateReset(&stream);  // another member follows
@@ -94,7 +94,7 @@ Result<std::string> from_zstd(std::string_view body, std::size_t bytes_max) {
     if (ZSTD_getErrorCode(bytes) != ZSTD_error_dstSize_tooSmall) {
       return damaged("zstd", ZSTD_getErrorName(bytes));
     }
-    if (space == bytes_max) return too_large(bytes_max);
+    if (space == bytes_max) return decompresses_too_large(bytes_max);
   }
 }
 
@@ -131,7 +131,7 @@ std::optional<Coding> content_coding(const Headers& headers) {
 Result<std::string> decompress(Coding coding, std::string_view body, std::size_t bytes_max) {
   if (coding == Coding::gzip) return from_gzip(body, bytes_max);
   if (coding == Coding::zstd) return from_zstd(body, bytes_max);
-  if (body.size() > bytes_max) return too_large(bytes_max);
+  if (body.size() > bytes_max) return decompresses_too_large(bytes_max);
   return std::string(body);
 }
 

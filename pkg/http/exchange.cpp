@@ -10,7 +10,7 @@
 namespace narad::http {
 namespace {
 
-constexpr std::size_t kChunkBufferMax = 64 * 1024;
+constexpr std::size_t kResponseChunkBufferMax = 64 * 1024;
 constexpr std::size_t kBodyStep = 64 * 1024;
 constexpr std::size_t kReservedMax = 8u << 20;
 
@@ -37,7 +37,7 @@ Error malformed(const Endpoint& to) {
   return Error(Errc::data_loss, cat("malformed HTTP response from ", to_string(to)));
 }
 
-Error too_large(const Endpoint& to, std::uint64_t limit) {
+Error response_too_large(const Endpoint& to, std::uint64_t limit) {
   return Error(Errc::too_large,
                cat("the response from ", to_string(to), " is larger than ", limit, " bytes"));
 }
@@ -66,10 +66,10 @@ Task<Reading> read_chunked_body(BufferedStream& wire, ResponseParser& parser, co
     const auto step = parser.feed_chunks(wire.buffer().data(), used);
     wire.buffer().consume(used);
     if (step == ResponseParser::Step::body_done) co_return Reading::done;
-    const bool stuck = wire.buffer().full() && !wire.buffer().grow(kChunkBufferMax);
+    const bool stuck = wire.buffer().full() && !wire.buffer().grow(kResponseChunkBufferMax);
     if (step != ResponseParser::Step::need_more || stuck) {
       progress.error =
-          step == ResponseParser::Step::too_large ? too_large(to, limit) : malformed(to);
+          step == ResponseParser::Step::too_large ? response_too_large(to, limit) : malformed(to);
       co_return Reading::failed;
     }
     if (co_await wire.fill()) co_return Reading::lost;
@@ -82,7 +82,7 @@ Task<Reading> read_body_to_end(BufferedStream& wire, std::string& body, const En
     body += wire.buffer().data();
     wire.buffer().consume(wire.buffer().data().size());
     if (body.size() > limit) {
-      progress.error = too_large(to, limit);
+      progress.error = response_too_large(to, limit);
       co_return Reading::failed;
     }
     const error_code ec = co_await wire.fill();
@@ -103,7 +103,7 @@ Task<Reading> read_response(BufferedStream& wire, const ClientOptions& options, 
       if (step == ResponseParser::Step::head_done) break;
       if (step != ResponseParser::Step::need_more) {
         progress.error = step == ResponseParser::Step::too_large
-                             ? too_large(to, options.header_bytes_max)
+                             ? response_too_large(to, options.header_bytes_max)
                              : malformed(to);
         co_return Reading::failed;
       }
@@ -121,7 +121,7 @@ Task<Reading> read_response(BufferedStream& wire, const ClientOptions& options, 
       } else if (parser.content_length()) {
         const std::uint64_t bytes = *parser.content_length();
         if (bytes > limit) {
-          progress.error = too_large(to, limit);
+          progress.error = response_too_large(to, limit);
           co_return Reading::failed;
         }
         const bool whole =

@@ -154,7 +154,7 @@ std::string cause_at(std::string_view text, std::size_t offset) {
 }
 
 // Explains why Document::parse() refused `text` with `error`.
-Error explain(std::string_view text, std::size_t depth_max, const Error& error) {
+Error explain_with_position(std::string_view text, std::size_t depth_max, const Error& error) {
   boost::json::parse_options options;
   options.max_depth = depth_max;
   boost::json::parser parser({}, options);
@@ -182,7 +182,7 @@ Result<Document> parse_relaxed(std::string_view text, std::size_t depth_max) {
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   NARAD_TRY(const std::string strict, to_strict(text));
   auto document = Document::parse(strict, depth_max);
-  if (!document) return explain(strict, depth_max, document.error());
+  if (!document) return explain_with_position(strict, depth_max, document.error());
   return document;
 }
 

@@ -14,13 +14,11 @@ namespace {
 constexpr std::size_t kGroupDepthMax = 64;
 constexpr std::uint32_t kRepeatMax = 1000;  // as in RE2
 constexpr std::uint32_t kUnbounded = ~std::uint32_t{0};
-constexpr std::size_t kSizeMax = 50'000;  // syntax nodes, after repetitions are written out
+constexpr std::size_t kSyntaxNodesMax = 50'000;  // syntax nodes, after repetitions are written out
 constexpr std::size_t kClassesMax = 256;
 constexpr std::size_t kLookAheadsMax = 32;
 // The work that is counted for testing a character outside ASCII.
 constexpr std::uint64_t kClassTestWork = 16;
-
-Error refused(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
 
 bool continues_character(char c) { return (static_cast<unsigned char>(c) & 0xC0) == 0x80; }
 
@@ -40,9 +38,9 @@ class Automaton::Builder {
 
   Result<Automaton> run() {
     NARAD_TRY(const Syntax tree, alternatives(0));
-    if (!rest_.empty()) return refused("unexpected )");
+    if (!rest_.empty()) return bad_input("unexpected )");
     add_expression(tree);
-    if (size_ > kSizeMax) return refused("its repetitions are too large");
+    if (size_ > kSyntaxNodesMax) return bad_input("its repetitions are too large");
     return std::move(out_);
   }
 
@@ -68,18 +66,18 @@ class Automaton::Builder {
   }
 
   Result<Syntax> alternatives(std::size_t depth) {
-    if (depth > kGroupDepthMax) return refused("its groups are nested too deep");
+    if (depth > kGroupDepthMax) return bad_input("its groups are nested too deep");
     Syntax choice{Form::choice};
     do {
       Syntax sequence;
       while (!rest_.empty() && rest_[0] != '|' && rest_[0] != ')') {
-        if (repetition()) return refused("a repetition has nothing to repeat");
+        if (repetition()) return bad_input("a repetition has nothing to repeat");
         NARAD_TRY(Syntax part, atom(depth));
         if (auto repeated = repetition()) {
           const bool bounded = repeated->most != kUnbounded;
           if (repeated->least > repeated->most ||
               (bounded ? repeated->most : repeated->least) > kRepeatMax) {
-            return refused(cat("a repetition count is out of order or above ", kRepeatMax));
+            return bad_input(cat("a repetition count is out of order or above ", kRepeatMax));
           }
           skip("?");  // a lazy repetition matches the same texts
           repeated->parts.push_back(std::move(part));
@@ -122,7 +120,7 @@ class Automaton::Builder {
     if (skip("$") || skip("\\z")) return single(Kind::text_end);
     if (skip("\\b")) return single(Kind::word_boundary);
     if (skip("\\B")) return single(Kind::word_boundary, true);
-    if (skip("\\Q") || skip("\\C")) return refused("\\Q and \\C are not supported here");
+    if (skip("\\Q") || skip("\\C")) return bad_input("\\Q and \\C are not supported here");
     const std::size_t size = rest_[0] == '[' ? bracket_size() : character_size(0);
     const std::string_view text = rest_.substr(0, size);
     rest_.remove_prefix(text.size());
@@ -135,16 +133,16 @@ class Automaton::Builder {
     const bool look_ahead = negated || skip("?=");
     if (!look_ahead && skip("?P<")) {
       const std::size_t close = rest_.find('>');
-      if (close == std::string_view::npos) return refused("missing > after a group's name");
+      if (close == std::string_view::npos) return bad_input("missing > after a group's name");
       rest_.remove_prefix(close + 1);
     } else if (!look_ahead && !skip("?:") && rest_.starts_with('?')) {
-      return refused("look-behinds and flags are not supported here");
+      return bad_input("look-behinds and flags are not supported here");
     }
     NARAD_TRY(Syntax inner, alternatives(depth + 1));
-    if (!skip(")")) return refused("missing )");
+    if (!skip(")")) return bad_input("missing )");
     if (!look_ahead) return inner;
     if (out_.expressions_.size() == kLookAheadsMax) {
-      return refused(cat("it has more than ", kLookAheadsMax, " look-aheads"));
+      return bad_input(cat("it has more than ", kLookAheadsMax, " look-aheads"));
     }
     return single(Kind::look_ahead, negated, add_expression(inner));
   }
@@ -183,7 +181,7 @@ class Automaton::Builder {
   Result<std::uint32_t> class_for(std::string_view text) {
     if (const auto known = class_of_.find(text); known != class_of_.end()) return known->second;
     if (out_.classes_.size() == kClassesMax) {
-      return refused(cat("it has more than ", kClassesMax, " different characters and classes"));
+      return bad_input(cat("it has more than ", kClassesMax, " different characters and classes"));
     }
     Class added;
     if (text[0] == '\\' || text[0] == '[' || text[0] == '.') {
@@ -214,7 +212,7 @@ class Automaton::Builder {
 
   // Adds states that match `tree` backwards and continue at `next`. Returns the first of them.
   std::uint32_t emit(const Syntax& tree, std::uint32_t next) {
-    if (++size_ > kSizeMax) return next;
+    if (++size_ > kSyntaxNodesMax) return next;
     switch (tree.form) {
       case Form::state:
         return add({tree.state.kind, tree.state.negated, next, tree.state.other});
@@ -237,11 +235,11 @@ class Automaton::Builder {
       const std::uint32_t body = emit(tree.parts[0], first);
       out_.states_[first].other = body;
     } else {
-      for (std::uint32_t i = tree.least; i < tree.most && size_ <= kSizeMax; ++i) {
+      for (std::uint32_t i = tree.least; i < tree.most && size_ <= kSyntaxNodesMax; ++i) {
         first = add({Kind::split, false, next, emit(tree.parts[0], first)});
       }
     }
-    for (std::uint32_t i = 0; i < tree.least && size_ <= kSizeMax; ++i) {
+    for (std::uint32_t i = 0; i < tree.least && size_ <= kSyntaxNodesMax; ++i) {
       first = emit(tree.parts[0], first);
     }
     return first;

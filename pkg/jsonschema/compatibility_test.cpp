@@ -10,7 +10,7 @@ namespace narad::jsonschema {
 namespace {
 
 // Compiles a schema that is written with ' for ".
-Schema compiled(std::string text, Mode mode = Mode::strict) {
+Schema compile_quoted(std::string text, Mode mode = Mode::strict) {
   std::ranges::replace(text, '\'', '"');
   auto schema = Schema::compile(text, mode);
   EXPECT_TRUE(schema) << text << ": " << schema.error().text();
@@ -75,7 +75,7 @@ TEST(JsonSchemaCompatibility, Widening_IsAcceptedAndItsReverseIsRefused) {
        "/properties/b was removed"},
   };
   for (const Change& c : changes) {
-    const Schema before = compiled(c.before), after = compiled(c.after);
+    const Schema before = compile_quoted(c.before), after = compile_quoted(c.after);
     EXPECT_EQ(change(before, after), "compatible") << c.before << " to " << c.after;
     if (c.problem == nullptr) continue;
     const std::string reverse = change(after, before);
@@ -115,17 +115,17 @@ TEST(JsonSchemaCompatibility, HiddenNarrowingAndDoubt_AreRefused) {
       {"{}", "{'$schema':'http://json-schema.org/draft-07/schema#'}", "/$schema was changed"},
   };
   for (const Change& c : changes) {
-    const std::string problem = change(compiled(c.before), compiled(c.after));
+    const std::string problem = change(compile_quoted(c.before), compile_quoted(c.after));
     EXPECT_TRUE(problem.starts_with(c.problem)) << c.before << " to " << c.after << ": " << problem;
   }
 }
 
 TEST(JsonSchemaCompatibility, FormatOfALenientVersion_CountsAsAdded) {
-  const Schema before = compiled("{'format':'date'}", Mode::lenient);
-  EXPECT_EQ(change(before, compiled("{'format':'date','minLength':0}")),
+  const Schema before = compile_quoted("{'format':'date'}", Mode::lenient);
+  EXPECT_EQ(change(before, compile_quoted("{'format':'date','minLength':0}")),
             "/format (\"date\") was added. The previous version is not strict and asserts no "
             "format, so every known format counts as added");
-  EXPECT_EQ(change(before, compiled("{'minLength':0}")), "compatible");
+  EXPECT_EQ(change(before, compile_quoted("{'minLength':0}")), "compatible");
 }
 
 TEST(JsonSchemaCompatibility, LongChainOfChangedDefinitions_EndsAtTheLimit) {
@@ -133,7 +133,7 @@ TEST(JsonSchemaCompatibility, LongChainOfChangedDefinitions_EndsAtTheLimit) {
     std::string text = "{'$ref':'#/$defs/0','$defs':{";
     for (int i = 0; i < length; ++i)
       text += cat("'", i, "':{'items':{'$ref':'#/$defs/", i + 1, "'}},");
-    return compiled(cat(text, "'", length, "':{'maximum':", most, "}}}"));
+    return compile_quoted(cat(text, "'", length, "':{'maximum':", most, "}}}"));
   };
   EXPECT_EQ(change(chain(200, 1), chain(200, 2)), "compatible");
   EXPECT_EQ(change(chain(200, 2), chain(200, 1)),
@@ -150,7 +150,7 @@ TEST(JsonSchemaCompatibility, OneChangeInALargeRecursiveSchema_IsJudged) {
       text += cat("'a':{'$ref':'#/$defs/", (2 * i + 1) % 300, "'},'b':{'$ref':'#/$defs/",
                   (2 * i + 2) % 300, "'},'n':{'maximum':", i == 299 ? most : 1, "}}}");
     }
-    return compiled(text + "}}");
+    return compile_quoted(text + "}}");
   };
   EXPECT_EQ(change(large(1), large(2)), "compatible");
   EXPECT_EQ(change(large(1), large(0)),
@@ -159,7 +159,7 @@ TEST(JsonSchemaCompatibility, OneChangeInALargeRecursiveSchema_IsJudged) {
 
 TEST(JsonSchemaAnnotations, OnlyAnnotationsOfSubschemas_AreIgnored) {
   const auto same = [](const char* a, const char* b) {
-    return same_but_for_annotations(compiled(a), compiled(b));
+    return same_but_for_annotations(compile_quoted(a), compile_quoted(b));
   };
   EXPECT_TRUE(same("{'maximum':1,'type':'number'}", "{'type':'number','maximum':1.0}"));
   EXPECT_TRUE(same("{'properties':{'a':{'title':'x','default':1,'examples':[],'$comment':''}}}",

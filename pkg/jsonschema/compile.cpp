@@ -9,6 +9,7 @@
 #include "pkg/json/text.h"
 #include "pkg/jsonschema/compiled.h"
 #include "pkg/jsonschema/equality.h"
+#include "pkg/jsonschema/keywords.h"
 #include "pkg/jsonschema/resources.h"
 #include "pkg/jsonschema/schema.h"
 
@@ -22,10 +23,6 @@ constexpr std::size_t kNodesMax = 100'000;
 constexpr std::size_t kPatternMemoryMax = 512 << 20;
 // The longest chain of nested schemas that may apply to a single value.
 constexpr std::size_t kChainMax = 256;
-constexpr std::string_view kTypeNames[] = {"null",   "boolean", "number", "integer",
-                                           "string", "array",   "object"};
-
-Error refused(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
 
 std::uint8_t type_bit(std::string_view name) {
   const auto at = std::find(std::begin(kTypeNames), std::end(kTypeNames), name);
@@ -46,10 +43,10 @@ std::vector<std::string> strings_of(Value array) {
 }
 
 Result<void> check_strict_limits(const json::Document& schema) {
-  if (schema.root().raw() == "false") return refused("the schema false allows no message");
+  if (schema.root().raw() == "false") return bad_input("the schema false allows no message");
   if (schema.text().size() > kStrictSchemaBytesMax) {
-    return refused(cat("the schema has ", schema.text().size(), " bytes, and the limit is ",
-                       kStrictSchemaBytesMax));
+    return bad_input(cat("the schema has ", schema.text().size(), " bytes, and the limit is ",
+                         kStrictSchemaBytesMax));
   }
   return json::check(schema.text(), kStrictSchemaDepthMax);
 }
@@ -65,7 +62,7 @@ class Compiler {
       node_for(resources_.schemas()[i]);
     }
     for (std::size_t next = 0; next < out_.nodes.size(); ++next) {
-      if (out_.nodes.size() > kNodesMax) return refused("the schema has too many subschemas");
+      if (out_.nodes.size() > kNodesMax) return bad_input("the schema has too many subschemas");
       NARAD_TRY(fill(static_cast<NodeId>(next)));
       for (; known_ < resources_.schemas().size(); ++known_) {
         node_for(resources_.schemas()[known_]);
@@ -177,8 +174,8 @@ class Compiler {
       op.number = nearest_float(*v);
       op.decimal = decimal_of(*v, out_.precision());
       if (kind == OpKind::multiple_of && op.decimal.digits.size() > kUnitDigitsMax) {
-        return refused(cat(resources_.place(schema), ": multipleOf must have at most ",
-                           kUnitDigitsMax, " significant digits"));
+        return bad_input(cat(resources_.place(schema), ": multipleOf must have at most ",
+                             kUnitDigitsMax, " significant digits"));
       }
     }
     return ok();
@@ -227,7 +224,7 @@ class Compiler {
     if (!pattern) return pattern.error().with_context(resources_.place(schema));
     pattern_memory_ += pattern.value().memory();
     if (pattern_memory_ > kPatternMemoryMax) {
-      return refused("the schema has too many patterns");
+      return bad_input("the schema has too many patterns");
     }
     out_.patterns.push_back(std::move(pattern).value());
     out_.pattern_texts.push_back(text);
@@ -405,18 +402,18 @@ class Compiler {
           if (open.empty()) break;
           std::size_t& above = length[open.back().node];
           above = std::max(above, below + 1);
-          if (above > kChainMax) return refused("references in the schema are nested too deep");
+          if (above > kChainMax) return bad_input("references in the schema are nested too deep");
           continue;
         }
         const NodeId child = top.children[top.next++];
         if (state[child] == kOpen) {
-          return refused(cat(resources_.place(out_.nodes[child].schema),
-                             " refers to itself without going into the instance"));
+          return bad_input(cat(resources_.place(out_.nodes[child].schema),
+                               " refers to itself without going into the instance"));
         }
         if (state[child] == kDone) {
           length[top.node] = std::max(length[top.node], length[child] + 1);
           if (length[top.node] > kChainMax) {
-            return refused("references in the schema are nested too deep");
+            return bad_input("references in the schema are nested too deep");
           }
           continue;
         }

@@ -42,7 +42,7 @@ bool has(const Names& names, std::string_view name) {
   return std::find(names.begin(), names.end(), name) != names.end();
 }
 
-Error incompatible(std::string text) {
+Error incompatible_version(std::string text) {
   return Error(Errc::invalid_argument,
                cat("schema is not compatible with the previous version: ", text));
 }
@@ -53,7 +53,7 @@ Result<void> check_types(std::string_view subject, Value old, Value now) {
   if (before.empty() || after.empty()) return ok();
   for (std::string_view type : before) {
     if (!has(after, type) && !(type == "integer" && has(after, "number"))) {
-      return incompatible(cat(subject, " no longer allows type ", type));
+      return incompatible_version(cat(subject, " no longer allows type ", type));
     }
   }
   return ok();
@@ -71,19 +71,19 @@ Result<void> check_evolution(std::string_view previous, std::string_view next) {
     for (std::size_t i = 0; i < properties->unique_size(); ++i) {
       const json::Member m = properties->unique_member(i);
       const auto kept = property(now, m.name);
-      if (!kept) return incompatible(cat("property ", json::quote(m.name), " is gone"));
+      if (!kept) return incompatible_version(cat("property ", json::quote(m.name), " is gone"));
       NARAD_TRY(check_types(cat("property ", json::quote(m.name)), m.value, *kept));
     }
   }
   const Names required = member_names(old, "required");
   for (std::string_view name : required) {
     if (!property(now, name)) {
-      return incompatible(cat("required property ", json::quote(name), " is gone"));
+      return incompatible_version(cat("required property ", json::quote(name), " is gone"));
     }
   }
   for (std::string_view name : member_names(now, "required")) {
     if (!has(required, name)) {
-      return incompatible(cat("property ", json::quote(name), " becomes required"));
+      return incompatible_version(cat("property ", json::quote(name), " becomes required"));
     }
   }
   return check_types("the schema", old, now);

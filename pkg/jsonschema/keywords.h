@@ -46,4 +46,8 @@ struct Keyword {
 // Returns null if none of the drafts defines the keyword.
 const Keyword* find_keyword(std::string_view name);
 
+// The values of the keyword "type". A compiled schema has one bit for each, in this order.
+inline constexpr std::string_view kTypeNames[] = {"null",   "boolean", "number", "integer",
+                                                  "string", "array",   "object"};
+
 }  // namespace narad::jsonschema

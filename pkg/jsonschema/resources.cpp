@@ -6,6 +6,7 @@
 
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
+#include "pkg/jsonschema/keywords.h"
 #include "pkg/jsonschema/schema.h"
 
 namespace narad::jsonschema {
@@ -14,8 +15,6 @@ namespace {
 using json::Kind;
 using json::Value;
 
-constexpr std::string_view kTypeNames[] = {"null",   "boolean", "number", "integer",
-                                           "string", "array",   "object"};
 // The base URI of a schema without $id. No real schema uses it.
 constexpr std::string_view kDefaultBase = "narad:///schema";
 
@@ -127,8 +126,6 @@ bool is_anchor_name(std::string_view s, Draft draft) {
   });
 }
 
-Error refused(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
-
 std::optional<Draft> draft_named(std::string_view uri) {
   if (uri.ends_with('#')) uri.remove_suffix(1);
   for (std::string_view scheme : {"http://", "https://"}) {
@@ -179,7 +176,7 @@ std::vector<Value> subschemas_of(Shape shape, Value value) {
 Result<Resources> Resources::discover(Value root) {
   Resources out(root);
   if (!is_schema(root)) {
-    return refused(cat("a schema is an object or a boolean, not ", describe(root.kind())));
+    return bad_input(cat("a schema is an object or a boolean, not ", describe(root.kind())));
   }
   NARAD_TRY(out.find_draft());
   Resource first{*Uri::parse(kDefaultBase), root, {}, {}, false};
@@ -201,8 +198,8 @@ Result<void> Resources::find_draft() {
   const auto draft =
       named->is(Kind::string) ? draft_named(named->as_string()) : std::optional<Draft>();
   if (!draft) {
-    return refused(cat("$schema names ", named->raw().substr(0, 100),
-                       ", which is not supported; use draft 2020-12, 2019-09, 7, 6 or 4"));
+    return bad_input(cat("$schema names ", named->raw().substr(0, 100),
+                         ", which is not supported; use draft 2020-12, 2019-09, 7, 6 or 4"));
   }
   draft_ = *draft;
   return ok();
@@ -246,20 +243,20 @@ Result<void> Resources::enter(Value schema, std::uint32_t resource) {
 Result<void> Resources::check_keyword(const Keyword& keyword, Value schema, Value value) const {
   const bool hidden = hides_siblings(draft_, schema) && keyword.name != "$ref";
   if (!keyword.in(draft_) && !hidden) {
-    return refused(cat(place(schema), " uses ", keyword.name, ", which ", to_string(draft_),
-                       " does not have; ", keyword.instead));
+    return bad_input(cat(place(schema), " uses ", keyword.name, ", which ", to_string(draft_),
+                         " does not have; ", keyword.instead));
   }
   const std::string_view expected = shape_problem(keyword.shape, value, draft_);
   if (!expected.empty()) {
-    return refused(cat(place(schema), ": ", keyword.name, " must be ", expected));
+    return bad_input(cat(place(schema), ": ", keyword.name, " must be ", expected));
   }
   if (keyword.name == "$schema" && schema.id() != root_.id() &&
       draft_named(value.as_string()) != draft_) {
-    return refused(cat(place(schema), ": $schema differs from the root schema's, which is ",
-                       to_string(draft_)));
+    return bad_input(cat(place(schema), ": $schema differs from the root schema's, which is ",
+                         to_string(draft_)));
   }
   if (keyword.name == "$recursiveRef" && value.as_string() != "#") {
-    return refused(cat(place(schema), ": $recursiveRef must be \"#\""));
+    return bad_input(cat(place(schema), ": $recursiveRef must be \"#\""));
   }
   return ok();
 }
@@ -270,10 +267,10 @@ Result<std::uint32_t> Resources::identify(Value schema, std::uint32_t resource) 
   const auto id = schema.find(name);
   if (!id || hides_siblings(draft_, schema)) return resource;
   const auto text = id->is(Kind::string) ? Uri::parse(id->as_string()) : std::optional<Uri>();
-  if (!text) return refused(cat(place(schema), ": ", name, " is not a URI reference"));
+  if (!text) return bad_input(cat(place(schema), ": ", name, " is not a URI reference"));
   const std::string fragment = text->fragment.value_or("");
   if (!fragment.empty() && draft_ > Draft::draft7) {
-    return refused(cat(place(schema), ": $id has a fragment; use $anchor"));
+    return bad_input(cat(place(schema), ": $id has a fragment; use $anchor"));
   }
   std::uint32_t own = resource;
   if (!text->only_fragment()) {
@@ -290,7 +287,8 @@ Result<std::uint32_t> Resources::identify(Value schema, std::uint32_t resource) 
       resources_.push_back({std::move(base), schema, {}, {}, false});
     }
     if (!by_uri_.emplace(uri, own).second) {
-      return refused(cat(place(schema), ": $id ", uri, " is taken by another part of the schema"));
+      return bad_input(
+          cat(place(schema), ": $id ", uri, " is taken by another part of the schema"));
     }
   }
   // Generators for drafts 4 and 6 give each subschema its own JSON pointer as an id.
@@ -303,13 +301,13 @@ Result<std::uint32_t> Resources::identify(Value schema, std::uint32_t resource) 
 Result<void> Resources::add_anchor(std::uint32_t resource, std::string name, Value schema,
                                    bool dynamic) {
   if (!is_anchor_name(name, draft_)) {
-    return refused(cat(place(schema), ": ", json::quote(name), " is not a valid anchor"));
+    return bad_input(cat(place(schema), ": ", json::quote(name), " is not a valid anchor"));
   }
   Resource& in = resources_[resource];
   if (dynamic) in.dynamic_anchors.emplace(name, schema);
   const auto [at, fresh] = in.anchors.emplace(std::move(name), schema);
   if (!fresh && at->second.id() != schema.id()) {
-    return refused(cat(place(schema), ": anchor ", json::quote(at->first), " is taken"));
+    return bad_input(cat(place(schema), ": anchor ", json::quote(at->first), " is taken"));
   }
   return ok();
 }
@@ -334,16 +332,16 @@ Result<void> Resources::add_anchors(Value schema, std::uint32_t resource) {
 
 Result<Resources::Target> Resources::resolve(std::uint32_t resource, std::string_view reference) {
   const auto parsed = Uri::parse(reference);
-  if (!parsed) return refused(cat(json::quote(reference), " is not a URI reference"));
+  if (!parsed) return bad_input(cat(json::quote(reference), " is not a URI reference"));
   const Uri uri = resources_[resource].base.resolve(*parsed);
   const auto found = parsed->only_fragment() ? by_uri_.find(resources_[resource].base.resource())
                                              : by_uri_.find(uri.resource());
   if (found == by_uri_.end()) {
-    return refused(cat(json::quote(reference),
-                       " is not within the schema, and nothing is fetched from elsewhere"));
+    return bad_input(cat(json::quote(reference),
+                         " is not within the schema, and nothing is fetched from elsewhere"));
   }
   const auto fragment = percent_decode(uri.fragment.value_or(""));
-  if (!fragment) return refused(cat(json::quote(reference), " has a malformed escape"));
+  if (!fragment) return bad_input(cat(json::quote(reference), " has a malformed escape"));
   if (fragment->empty() || fragment->starts_with('/')) {
     auto target = follow_pointer(found->second, *fragment);
     if (!target) return target.error().with_context(json::quote(reference));
@@ -352,7 +350,7 @@ Result<Resources::Target> Resources::resolve(std::uint32_t resource, std::string
   const Resource& in = resources_[found->second];
   const auto anchor = in.anchors.find(*fragment);
   if (anchor == in.anchors.end()) {
-    return refused(cat(json::quote(reference), ": there is no such anchor"));
+    return bad_input(cat(json::quote(reference), ": there is no such anchor"));
   }
   return Target{anchor->second, in.dynamic_anchors.contains(*fragment), *fragment};
 }
@@ -377,12 +375,12 @@ Result<Resources::Target> Resources::follow_pointer(std::uint32_t resource,
       const auto index = parse_number<std::uint32_t>(token);
       if (index && *index < at.size()) next = at.element(*index);
     }
-    if (!next) return refused("its target does not exist");
+    if (!next) return bad_input("its target does not exist");
     at = *next;
     // Schemas on the way may begin a resource of their own.
     if (const auto owner = owner_.find(at.id()); owner != owner_.end()) resource = owner->second;
   }
-  if (!is_schema(at)) return refused("the referenced value is not a schema");
+  if (!is_schema(at)) return bad_input("the referenced value is not a schema");
   NARAD_TRY(add(at, resource));
   return Target{at, false, {}};
 }

@@ -14,7 +14,7 @@ namespace {
 
 using testing::HasSubstr;
 
-std::string refusal(std::string schema, Mode mode = Mode::strict) {
+std::string refusal_in_mode(std::string schema, Mode mode = Mode::strict) {
   const auto compiled = Schema::compile(std::move(schema), mode);
   return compiled ? "accepted" : compiled.error().text();
 }
@@ -62,7 +62,7 @@ TEST(JsonSchemaNumbers, Comparisons_AreExactForIntegersAndInStrictSchemas) {
     EXPECT_EQ(outcome(c.schema, c.document), c.strict) << c.schema << c.document;
   }
   EXPECT_EQ(outcome(R"({"maximum":1e400})", "1.1e400"), "invalid");
-  EXPECT_THAT(refusal(cat(R"({"multipleOf":)", repeated("1", 37), "}")),
+  EXPECT_THAT(refusal_in_mode(cat(R"({"multipleOf":)", repeated("1", 37), "}")),
               HasSubstr("36 significant"));
 }
 
@@ -70,8 +70,10 @@ TEST(JsonSchemaDrafts, Draft4_HasItsOwnIdsAndBounds) {
   const std::string start = R"({"$schema":"http://json-schema.org/draft-04/schema#",)";
   EXPECT_EQ(outcome(start + R"("minimum":1,"exclusiveMinimum":true})", "1"), "invalid");
   EXPECT_EQ(outcome(start + R"("minimum":1,"exclusiveMinimum":false})", "1"), "valid");
-  EXPECT_THAT(refusal(start + R"("exclusiveMinimum":1})"), HasSubstr("a boolean in draft 4"));
-  EXPECT_THAT(refusal(start + R"("const":1})"), HasSubstr("draft 4 does not have; use enum"));
+  EXPECT_THAT(refusal_in_mode(start + R"("exclusiveMinimum":1})"),
+              HasSubstr("a boolean in draft 4"));
+  EXPECT_THAT(refusal_in_mode(start + R"("const":1})"),
+              HasSubstr("draft 4 does not have; use enum"));
   EXPECT_EQ(outcome(start + R"("properties":{"id":{"id":"#/properties/id","type":"null"}}})",
                     R"({"id":1})"),
             "invalid");
@@ -117,14 +119,14 @@ TEST(JsonSchemaStrict, Limits_HoldAtTheirEdges) {
   EXPECT_EQ(outcome(R"({"items":{"$ref":"#"}})", arrays(256)), "valid");
   EXPECT_EQ(outcome("true", arrays(257)), "depth");
   EXPECT_EQ(outcome("true", "{"), "malformed");
-  EXPECT_EQ(refusal(cat(R"({"default":)", arrays(63), "}")), "accepted");
-  EXPECT_THAT(refusal(cat(R"({"default":)", arrays(64), "}")), HasSubstr("deeper than 64"));
+  EXPECT_EQ(refusal_in_mode(cat(R"({"default":)", arrays(63), "}")), "accepted");
+  EXPECT_THAT(refusal_in_mode(cat(R"({"default":)", arrays(64), "}")), HasSubstr("deeper than 64"));
   const auto of_size = [](std::size_t n) {
     return cat(R"({"title":")", std::string(n - 12, 'a'), "\"}");
   };
-  EXPECT_EQ(refusal(of_size(256 << 10)), "accepted");
-  EXPECT_THAT(refusal(of_size((256 << 10) + 1)), HasSubstr("the limit is 262144"));
-  EXPECT_EQ(refusal("false"), "invalid schema: the schema false allows no message");
+  EXPECT_EQ(refusal_in_mode(of_size(256 << 10)), "accepted");
+  EXPECT_THAT(refusal_in_mode(of_size((256 << 10) + 1)), HasSubstr("the limit is 262144"));
+  EXPECT_EQ(refusal_in_mode("false"), "invalid schema: the schema false allows no message");
 }
 
 TEST(JsonSchemaStrict, MoreThan64Paths_AreRefused) {
@@ -132,21 +134,23 @@ TEST(JsonSchemaStrict, MoreThan64Paths_AreRefused) {
     return cat(R"({"$defs":{"a":{"type":"null"}},"anyOf":[)",
                repeated(R"({"$ref":"#/$defs/a"},)", n), "true]}");
   };
-  EXPECT_EQ(refusal(shared_by(64)), "accepted");
-  EXPECT_THAT(refusal(shared_by(65)), HasSubstr("the schema at /$defs/a by more than 64 paths"));
-  EXPECT_EQ(refusal(shared_by(65), Mode::lenient), "accepted");
+  EXPECT_EQ(refusal_in_mode(shared_by(64)), "accepted");
+  EXPECT_THAT(refusal_in_mode(shared_by(65)),
+              HasSubstr("the schema at /$defs/a by more than 64 paths"));
+  EXPECT_EQ(refusal_in_mode(shared_by(65), Mode::lenient), "accepted");
   for (const char* doubles_at_each_level :
        {R"({"allOf":[{"properties":{"a":{"$ref":"#"}}},{"additionalProperties":{"$ref":"#"}}]})",
         R"({"properties":{"a":{"$ref":"#"}},"patternProperties":{"^a":{"$ref":"#"}}})",
         R"({"items":{"$ref":"#"},"contains":{"$ref":"#"}})"}) {
-    EXPECT_THAT(refusal(doubles_at_each_level), HasSubstr("64 paths")) << doubles_at_each_level;
+    EXPECT_THAT(refusal_in_mode(doubles_at_each_level), HasSubstr("64 paths"))
+        << doubles_at_each_level;
   }
   for (const char* one_path :
        {R"({"properties":{"left":{"$ref":"#"},"right":{"$ref":"#"}}})",
         R"({"anyOf":[{"items":{"$ref":"#"}},{"additionalProperties":{"$ref":"#"}}]})",
         R"({"patternProperties":{"^a":{"$ref":"#"},"^b":{"$ref":"#"}}})",
         R"({"if":{"minItems":2},"then":{"items":{"$ref":"#"}},"else":{"items":{"$ref":"#"}}})"}) {
-    EXPECT_EQ(refusal(one_path), "accepted") << one_path;
+    EXPECT_EQ(refusal_in_mode(one_path), "accepted") << one_path;
   }
 }
 

@@ -8,31 +8,30 @@ namespace narad::raft {
 
 namespace {
 constexpr std::uint8_t kFormat = 1;
-Error invalid(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
 }  // namespace
 
 Result<Configuration> Configuration::make(std::vector<Member> members) {
   if (members.size() > kMembersMax) {
-    return invalid(cat("a configuration of ", members.size(), " members; at most ", kMembersMax));
+    return bad_input(cat("a configuration of ", members.size(), " members; at most ", kMembersMax));
   }
   std::sort(members.begin(), members.end(),
             [](const Member& a, const Member& b) { return a.replica < b.replica; });
   std::vector<std::string_view> nodes;
   for (std::size_t i = 0; i < members.size(); ++i) {
     const Member& m = members[i];
-    if (m.replica == ReplicaId()) return invalid("replica id 0 in a configuration");
+    if (m.replica == ReplicaId()) return bad_input("replica id 0 in a configuration");
     if (i > 0 && members[i - 1].replica == m.replica) {
-      return invalid(cat("replica ", m.replica.value(), " twice in a configuration"));
+      return bad_input(cat("replica ", m.replica.value(), " twice in a configuration"));
     }
     if (m.node.empty() || m.node.size() > kNodeNameBytesMax) {
-      return invalid(cat("replica ", m.replica.value(), " has a node name of ", m.node.size(),
-                         " bytes; 1 to ", kNodeNameBytesMax, " are allowed"));
+      return bad_input(cat("replica ", m.replica.value(), " has a node name of ", m.node.size(),
+                           " bytes; 1 to ", kNodeNameBytesMax, " are allowed"));
     }
     nodes.push_back(m.node);
   }
   std::sort(nodes.begin(), nodes.end());
   auto twice = std::adjacent_find(nodes.begin(), nodes.end());
-  if (twice != nodes.end()) return invalid(cat("node ", *twice, " twice in a configuration"));
+  if (twice != nodes.end()) return bad_input(cat("node ", *twice, " twice in a configuration"));
   Configuration c;
   c.members_ = std::move(members);
   return c;

@@ -14,7 +14,7 @@ namespace {
 using namespace testing;
 
 constexpr const char* kGolden = "testdata/seglog/";
-constexpr UnixMillis kNow{1'767'225'600'000};
+constexpr UnixMillis kGoldenTime{1'767'225'600'000};
 
 Bytes golden(const std::string& name) {
   std::ifstream in(kGolden + name, std::ios::binary);
@@ -37,12 +37,12 @@ std::unique_ptr<sim::SimFs> write_all_kinds() {
   knobs.segment_bytes = 600;
   auto log = SegmentedLog::open(*fs, options(knobs));
   EXPECT_TRUE(log);
-  EXPECT_TRUE(append(*log.value(), recs(0x0101, 1, 3), kNow));
-  EXPECT_TRUE(append(*log.value(), recs(0, 1, 1), UnixMillis(kNow.value() + 1)));
+  EXPECT_TRUE(append(*log.value(), recs(0x0101, 1, 3), kGoldenTime));
+  EXPECT_TRUE(append(*log.value(), recs(0, 1, 1), UnixMillis(kGoldenTime.value() + 1)));
   auto rerouted = recs(0x0202, 7, 7);
   rerouted.front().rerouted = true;
-  EXPECT_TRUE(append(*log.value(), rerouted, UnixMillis(kNow.value() + 2)));
-  EXPECT_TRUE(append(*log.value(), recs(0x0303, 40, 48), UnixMillis(kNow.value() + 3)));
+  EXPECT_TRUE(append(*log.value(), rerouted, UnixMillis(kGoldenTime.value() + 2)));
+  EXPECT_TRUE(append(*log.value(), recs(0x0303, 40, 48), UnixMillis(kGoldenTime.value() + 3)));
   EXPECT_EQ(log.value()->view()->segments(), 2u);
   EXPECT_TRUE(log.value()->close());
   return fs;
@@ -70,7 +70,7 @@ TEST(GoldenFiles, OfTheFirstRelease_AreReadWhole) {
   EXPECT_TRUE(log.value()->open_report().clean);
   EXPECT_EQ(log.value()->id(), kLog);
   EXPECT_EQ(log.value()->hwm(), Offset(14));
-  EXPECT_EQ(log.value()->last_commit(), UnixMillis(kNow.value() + 3));
+  EXPECT_EQ(log.value()->last_commit(), UnixMillis(kGoldenTime.value() + 3));
   EXPECT_TRUE(log.value()->origins().known(OriginId(0x0101), Sequence(3)));
   EXPECT_FALSE(log.value()->origins().known(OriginId(0x0202), Sequence(7)));
   EXPECT_TRUE(log.value()->origins().known(OriginId(0x0303), Sequence(48)));
@@ -94,7 +94,7 @@ TEST(GoldenFiles, CompressedSegment_IsReadWhole) {
     Knobs knobs;
     knobs.compression = {Codec::zstd, 3};
     auto log = SegmentedLog::open(*fs, options(knobs));
-    ASSERT_TRUE(append(*log.value(), recs(1, 1, 20, 200), kNow));
+    ASSERT_TRUE(append(*log.value(), recs(1, 1, 20, 200), kGoldenTime));
     ASSERT_TRUE(log.value()->close());
     expect_golden("segment-zstd.v1.log", *fs->seen_bytes(file_path(Offset(0))));
   }

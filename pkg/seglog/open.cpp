@@ -9,11 +9,11 @@
 #include "pkg/seglog/fresh_copy.h"
 #include "pkg/seglog/log.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/scan.h"
 
 namespace narad::seglog {
 namespace {
 
-constexpr std::size_t kScanWindow = 256u << 10;
 constexpr std::uint64_t kCutBytesMax = 1u << 30;
 constexpr std::size_t kControlBytesMin = kHeaderBytes + 12;  // the smallest control frame
 

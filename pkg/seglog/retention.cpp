@@ -4,12 +4,11 @@
 
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/scan.h"
 #include "pkg/seglog/segment_age.h"
 
 namespace narad::seglog {
 namespace {
-
-constexpr std::size_t kScanWindow = 256u << 10;
 
 Result<void> remove_if_there(FileSystem& fs, const std::string& path) {
   auto r = fs.remove(path);

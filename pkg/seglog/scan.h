@@ -98,4 +98,7 @@ class SegmentScanner {
 // Returns an upper bound on the number of records in `bytes` bytes of frames.
 std::uint64_t records_max_in(std::uint64_t bytes);
 
+// The usual number of bytes that a scan reads at a time.
+inline constexpr std::size_t kScanWindow = 256u << 10;
+
 }  // namespace narad::seglog

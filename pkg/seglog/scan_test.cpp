@@ -14,14 +14,14 @@
 namespace narad::seglog {
 namespace {
 
-constexpr LogId kLog{0xabcdef};
+constexpr LogId kScannedLog{0xabcdef};
 
 // Builds a segment frame by frame and remembers where each one lies.
 class Segment {
  public:
   explicit Segment(std::uint64_t base = 0) : next_(base) {
     Control control;
-    control.log = kLog;
+    control.log = kScannedLog;
     control.base = Offset(base);
     control.sync_head = true;
     starts.push_back(0);
@@ -29,7 +29,7 @@ class Segment {
   }
   Segment& frame(std::uint32_t records, bool sync_head, std::string_view payload = "payload") {
     starts.push_back(bytes.size());
-    FrameWriter writer(bytes, kLog, {});
+    FrameWriter writer(bytes, kScannedLog, {});
     writer.begin();
     for (std::uint32_t i = 0; i < records; ++i) writer.add({"key", payload});
     FrameHeader header;
@@ -73,7 +73,7 @@ std::vector<std::string> scan(const Segment& segment, Offset end = kNoOffset,
                               Offset verify_from = Offset(0), std::uint64_t base = 0) {
   MemorySource source(segment.bytes);
   ScanOptions o;
-  o.log = kLog;
+  o.log = kScannedLog;
   o.expected = Offset(base);
   o.bytes = segment.bytes.size();
   o.end = end;
@@ -188,12 +188,12 @@ TEST(Scan, FrameOfANewerRelease_IsRefused) {
   s.bytes[at + 4] = std::byte{2};
   store_le(s.bytes.data() + at + 28, std::uint32_t{0});
   store_le(s.bytes.data() + at + 28,
-           xxh3_low(ByteView(s.bytes).subspan(at, kHeaderBytes), kLog.value()));
+           xxh3_low(ByteView(s.bytes).subspan(at, kHeaderBytes), kScannedLog.value()));
   for (const bool behind_damage : {false, true}) {
     if (behind_damage) s.damage_header(1);
     MemorySource source(s.bytes);
     ScanOptions o;
-    o.log = kLog;
+    o.log = kScannedLog;
     o.bytes = s.bytes.size();
     SegmentScanner scanner(source, o);
     Result<bool> more = true;
@@ -220,7 +220,7 @@ TEST(Scan, ArbitraryDamage_Walked_AccountsForEveryByteAndOffset) {
     const Offset end = known_end ? Offset(s.next()) : kNoOffset;
     MemorySource source(s.bytes);
     ScanOptions o;
-    o.log = kLog;
+    o.log = kScannedLog;
     o.bytes = s.bytes.size();
     o.end = end;
     SegmentScanner scanner(source, o);
@@ -248,12 +248,12 @@ TEST(Scan, ArbitraryDamage_Walked_AccountsForEveryByteAndOffset) {
 RecoveryPlan recover(const Segment& s, std::uint64_t persisted) {
   MemorySource source(s.bytes);
   ScanOptions o;
-  o.log = kLog;
+  o.log = kScannedLog;
   o.bytes = s.bytes.size();
   SegmentScanner scanner(source, o);
   Recovery recovery(Offset(0), Offset(persisted), OriginTable(), UnixMillis(0));
   while (scanner.next().value()) {
-    EXPECT_TRUE(recovery.feed(scanner.item(), kLog));
+    EXPECT_TRUE(recovery.feed(scanner.item(), kScannedLog));
   }
   return recovery.finish(s.bytes.size());
 }

@@ -210,7 +210,7 @@ class Client {
   TaskGroup group_;
 };
 
-PlanShape shape() {
+PlanShape ledger_shape() {
   PlanShape s;
   s.scenario = "ledger";
   s.kinds = {{"power-cut", 2, 40},    {"power-cut-at-call", 3, 60},
@@ -351,13 +351,14 @@ Report run(Bug bug, std::uint64_t seeds, std::uint64_t failures_max) {
   options.seeds = seeds;
   options.failures_max = failures_max;
   options.double_events_min = 500;
-  for (const FaultKind& kind : shape().kinds) options.must_reach.push_back("fault: " + kind.kind);
+  for (const FaultKind& kind : ledger_shape().kinds)
+    options.must_reach.push_back("fault: " + kind.kind);
   for (const char* mark : {"power cuts", "torn writes", "garbage sectors", "names lost", "EIO",
                            "resets", "acked", "log: ledger open"}) {
     options.must_reach.emplace_back(mark);
   }
   const auto make_plan = [](std::uint64_t seed) {
-    Plan plan = draw_plan(shape(), seed);
+    Plan plan = draw_plan(ledger_shape(), seed);
     plan.options["workload"] = 60;
     return plan;
   };

@@ -18,10 +18,12 @@ using sim::SimFs;
 constexpr const char* kFile = "/m/a.1.db";
 constexpr const char* kLog = "/m/a.1.db-wal";
 
-GenerationStore open_store(SimFs& fs) { return GenerationStore::open(fs, "/m", {"a"}).value(); }
+GenerationStore open_store_of_one(SimFs& fs) {
+  return GenerationStore::open(fs, "/m", {"a"}).value();
+}
 
 Result<std::string> read_rows(SimFs& fs) {
-  NARAD_TRY(Database db, open_store(fs).open_database("a", {}));
+  NARAD_TRY(Database db, open_store_of_one(fs).open_database("a", {}));
   NARAD_TRY(db.quick_check());
   return db.query_text("SELECT group_concat(v) FROM t");
 }
@@ -32,7 +34,7 @@ class Damage : public testing::Test {
 
   void write(End end) {
     ASSERT_TRUE(make_directories(fs, "/m"));
-    GenerationStore store = open_store(fs);
+    GenerationStore store = open_store_of_one(fs);
     std::vector<Database> all;
     const auto fill = [](Database& db) { return db.exec("CREATE TABLE t(v)"); };
     Database& db = all.emplace_back(store.create_database("a", {}, fill).value());
@@ -122,7 +124,7 @@ TEST_F(Damage, DatabaseCutShort_IsRefused) {
 // Its pages are then written before its header, which says that they have checksums.
 TEST_F(Damage, CopyLargerThanTheCache_Verifies) {
   write(End::closed);
-  ASSERT_TRUE(open_store(fs).open_database("a", {}).value().exec(
+  ASSERT_TRUE(open_store_of_one(fs).open_database("a", {}).value().exec(
       "CREATE TABLE large AS SELECT zeroblob(5000000)"));
   const auto rows = read_rows(fs);
   EXPECT_TRUE(rows) << rows.error().text();
@@ -135,7 +137,7 @@ TEST_F(Damage, DatabaseWithoutChecksums_IsWrittenAsItIsAndItsCopyHasThem) {
   ASSERT_FALSE(old.empty());
   ASSERT_TRUE(replace_file(fs, kFile, as_bytes(old)));
   {
-    Database db = open_store(fs).open_database("a", {}).value();
+    Database db = open_store_of_one(fs).open_database("a", {}).value();
     ASSERT_TRUE(db.exec("CREATE TABLE t AS SELECT 'at the end of its page' AS v"));
     ASSERT_TRUE(db.checkpoint());
   }

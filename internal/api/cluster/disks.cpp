@@ -15,7 +15,7 @@ namespace {
 
 using metastore::Member;
 
-constexpr Nanos kAskDeadline = std::chrono::milliseconds(1500);
+constexpr Nanos kDiskReportDeadline = std::chrono::milliseconds(1500);
 // The reason that the planner gives for the moves that empty a draining disk.
 constexpr std::string_view kDrainReason = "disk_draining";
 
@@ -95,7 +95,7 @@ Error not_supported() { return Error(Errc::unavailable, "this server does not ma
 
 Task<DisksByNode> ask(Context& context, std::vector<std::string> nodes) {
   if (context.options.disks != nullptr) {
-    co_return co_await context.options.disks->reports(std::move(nodes), kAskDeadline);
+    co_return co_await context.options.disks->reports(std::move(nodes), kDiskReportDeadline);
   }
   DisksByNode reports;
   for (const std::string& node : nodes) reports.emplace(node, not_supported());

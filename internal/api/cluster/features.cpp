@@ -17,7 +17,7 @@ using metastore::MemberSupport;
 constexpr int kLevelPolls = 100;
 constexpr Nanos kLevelPollInterval = std::chrono::milliseconds(100);
 
-constexpr Nanos kAskDeadline = std::chrono::milliseconds(1500);
+constexpr Nanos kFeatureReportDeadline = std::chrono::milliseconds(1500);
 
 struct Survey {
   metastore::ViewPtr view;  // from before the nodes were asked
@@ -32,7 +32,8 @@ Task<Survey> survey(Context& context) {
   for (const auto& [node, role] : context.admin.cluster_info().roles) nodes.push_back(node);
   std::vector<std::string> asked;
   for (const MemberSupport& m : metastore::member_support(*view, nodes, {})) asked.push_back(m.id);
-  const ReportsByNode reports = co_await context.admin.move_reports(std::move(asked), kAskDeadline);
+  const ReportsByNode reports =
+      co_await context.admin.move_reports(std::move(asked), kFeatureReportDeadline);
   std::map<std::string, NodeRelease> reported;
   for (const auto& [node, report] : reports) {
     if (report) reported.emplace(node, report.value().release);

@@ -182,8 +182,6 @@ std::vector<const MoveRecord*> ended_moves(const State& state, const MovesShown&
   return ended;
 }
 
-Error invalid(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
-
 std::string_view to_string(metastore::StartOutcome outcome) {
   switch (outcome) {
     case metastore::StartOutcome::started:
@@ -336,10 +334,10 @@ Result<ThrottleSetting> parse_throttle(std::string body) {
   NARAD_TRY(d.finish());
   if (!throttle.gentle) {
     if (throttle.rate) return throttle;
-    return invalid("max_bytes_per_second is required (0 for no limit), unless gentle is true");
+    return bad_input("max_bytes_per_second is required (0 for no limit), unless gentle is true");
   }
   if (throttle.rate.value_or(0) != 0) {
-    return invalid("a gentle throttle has no rate: give either gentle or max_bytes_per_second");
+    return bad_input("a gentle throttle has no rate: give either gentle or max_bytes_per_second");
   }
   return ThrottleSetting{std::nullopt, true};
 }
@@ -371,10 +369,10 @@ Result<metastore::MoveRequest> parse_move_request(std::string body) {
       .field("disk", request.disk)
       .field("max_bytes_per_second", request.max_bytes_per_second);
   NARAD_TRY(d.finish());
-  if (request.partition.topic.empty()) return invalid("topic is required");
-  if (!partition) return invalid("partition is required");
+  if (request.partition.topic.empty()) return bad_input("topic is required");
+  if (!partition) return bad_input("partition is required");
   if (request.to.empty() && request.disk.empty()) {
-    return invalid("to is required: the id of the destination node");
+    return bad_input("to is required: the id of the destination node");
   }
   request.partition.partition = PartitionId(*partition);
   return request;

@@ -571,8 +571,8 @@ TEST(AbortMove, WhatIsUnknownOrSenseless) {
 
 // ---- who, and the record ----------------------------------------------------------------------
 
-struct Recorded : SecuredMoving {
-  Recorded() : SecuredMoving(with_file()) {}
+struct AuditedMoves : SecuredMoving {
+  AuditedMoves() : SecuredMoving(with_file()) {}
   static security::Options with_file() {
     security::Options options;
     options.audit_file = "/audit.jsonl";
@@ -599,7 +599,7 @@ TEST(MoveOrders, OnlyAdmins_GiveThem) {
 }
 
 TEST(MoveOrders, ABT_8_AnAbortIsRecordedWithItsOutcome) {
-  Recorded f;
+  AuditedMoves f;
   const RaftIndex move = f.set_target("n2");
   ASSERT_EQ(f.post("/v1/cluster/moves/orders/1/abort").status, 202);
   EXPECT_TRUE(f.last_line().ends_with(
@@ -614,7 +614,7 @@ TEST(MoveOrders, ABT_8_AnAbortIsRecordedWithItsOutcome) {
 }
 
 TEST(MoveOrders, ABT_9_AnUnreadableOutcome_Is503AndRecordedAsUnknown) {
-  Recorded f;
+  AuditedMoves f;
   f.set_target("n2");
   f.proposer.before_apply = [&] {
     f.proposer.refuse_barrier = Error(Errc::unavailable, "no round of the majority in time");
@@ -629,7 +629,7 @@ TEST(MoveOrders, ABT_9_AnUnreadableOutcome_Is503AndRecordedAsUnknown) {
 }
 
 TEST(MoveOrders, AStart_IsRecorded) {
-  Recorded f;
+  AuditedMoves f;
   ASSERT_EQ(f.post("/v1/cluster/moves", R"({"topic":"orders","partition":1,"to":"n2"})").status,
             202);
   EXPECT_NE(f.last_line().find(R"("action":"cluster.move.start","target":"orders/1 to n2",)"
@@ -716,7 +716,7 @@ TEST(Throttle, Nonsense_IsRefusedAndChangesNothing) {
 }
 
 TEST(Throttle, OnlyAdmins_ChangeIt_AndThatIsRecorded) {
-  Recorded f;
+  AuditedMoves f;
   ASSERT_EQ(f.put("/v1/cluster/throttle", R"({"max_bytes_per_second":5000000})").status, 200);
   EXPECT_NE(f.last_line().find(R"("action":"cluster.throttle.set","target":"5000000 bytes/s",)"
                                R"("outcome":"done","status":200)"),
@@ -780,7 +780,7 @@ TEST(PauseMoves, WhatIsNotThereOrSenseless_IsRefused) {
 }
 
 TEST(PauseMoves, AreForAdminsAndRecorded) {
-  Recorded f;
+  AuditedMoves f;
   f.set_target("n2");
   ASSERT_EQ(f.post("/v1/cluster/moves/orders/1/pause").status, 200);
   EXPECT_NE(f.last_line().find(R"("action":"cluster.move.pause","target":"orders/1",)"
@@ -836,7 +836,7 @@ TEST(MoveAnswers, FitTheirSchemas) {
 }
 
 TEST(PromoteMove, OnlyAcceptLossWithoutDryRun_PromotesAndIsAuditedWithTheLoss) {
-  Recorded f;
+  AuditedMoves f;
   f.apply(
       metastore::RaiseFeatureLevel{wire::kPromoteFeatureLevel, f.broker.view()->versions.members});
   f.broker.promotion = {.source = "n1", .target = "n2", .move_id = RaftIndex(7)};

@@ -41,8 +41,8 @@ DrainOutcome accepted() {
 }
 
 // With an account of what was asked.
-struct Recorded : SecuredFixture {
-  Recorded() : SecuredFixture(with_file()) {
+struct AuditedOperations : SecuredFixture {
+  AuditedOperations() : SecuredFixture(with_file()) {
     NARAD_ASSERT(solo.run([this](Env&) { return security.audit().open(); }).has_value());
     as("admin");
     broker.calls.clear();
@@ -221,7 +221,7 @@ TEST(Decommission, DryRunUnderContract3_HasOnlyRefusalsAsReasons) {
 }
 
 TEST(Forget, Outcome_HasItsStatusAndIsAudited) {
-  Recorded f;
+  AuditedOperations f;
   constexpr const char* kForget = "/v1/cluster/members/n7/forget";
   f.broker.forgotten = ForgottenServer{"n7", true};
   EXPECT_EQ(f.post(cat(kForget, "?dry_run=true")).status, 400);
@@ -241,7 +241,7 @@ TEST(Forget, Outcome_HasItsStatusAndIsAudited) {
 // ---- the record -------------------------------------------------------------------------------
 
 TEST(Departures, AreRecorded_WithWhatWasGivenUpAndWhatWasOnlyAsked) {
-  Recorded f;
+  AuditedOperations f;
   f.broker.departure = accepted();
   f.broker.cancellation = ok();
   f.broker.verdict = waiting_n3();
@@ -268,7 +268,7 @@ TEST(Departures, AreRecorded_WithWhatWasGivenUpAndWhatWasOnlyAsked) {
 }
 
 TEST(Departures, WhatNobodyKnows_Is503AndRecordedAsUnknown) {
-  Recorded f;
+  AuditedOperations f;
   f.broker.departure = Error(Errc::unknown_outcome, "it may have happened: look");
   const auto response = f.post(kN3);
   EXPECT_EQ(response.status, 503);
@@ -277,7 +277,7 @@ TEST(Departures, WhatNobodyKnows_Is503AndRecordedAsUnknown) {
 }
 
 TEST(Departures, OnlyAdmins_OrderThem) {
-  Recorded f;
+  AuditedOperations f;
   f.add("svc", {{GrantAction::produce, {"*"}}});
   f.as("svc");
   f.broker.calls.clear();

@@ -14,22 +14,21 @@ constexpr std::string_view kMagic = "NRB1";
 constexpr std::size_t kRecordBytesMin = 4 + 4 + 1;
 constexpr std::string_view kLineSpace = " \t\r";
 
-Error bad(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
-Error too_large() {
+Error message_too_large() {
   return Error(Errc::too_large, cat("message over ", kMessageBytesMax, " bytes"));
 }
 
 // The rules that hold for a record however it was written.
 Result<void> check_record(std::string_view key, KeyRule rule, std::string_view value) {
-  if (key.size() > kKeyBytesMax) return bad(cat("key over ", kKeyBytesMax, " bytes"));
-  if (rule == KeyRule::text && !is_utf8(key)) return bad("key is not valid UTF-8");
-  if (value.empty()) return bad("message required");
-  if (value.size() > kMessageBytesMax) return too_large();
+  if (key.size() > kKeyBytesMax) return bad_input(cat("key over ", kKeyBytesMax, " bytes"));
+  if (rule == KeyRule::text && !is_utf8(key)) return bad_input("key is not valid UTF-8");
+  if (value.empty()) return bad_input("message required");
+  if (value.size() > kMessageBytesMax) return message_too_large();
   return ok();
 }
 
-Error too_many() { return bad(cat("a batch has at most ", kBatchRecordsMax, " records")); }
-Error none() { return bad("a batch has at least one record"); }
+Error too_many() { return bad_input(cat("a batch has at most ", kBatchRecordsMax, " records")); }
+Error none() { return bad_input("a batch has at least one record"); }
 
 // Rejects a line that is too large to hold a valid record before it is parsed, because the parse
 // tree can take forty times the size of the text. Whitespace is not counted, and one byte of a
@@ -50,22 +49,22 @@ Result<void> check_line_size(std::string_view line) {
   }
   const bool fits = structure <= kMessageBytesMax + kEnvelopeBytes &&
                     text <= 6 * (kMessageBytesMax + kKeyBytesMax) + kEnvelopeBytes;
-  return fits ? ok() : Result<void>(too_large());
+  return fits ? ok() : Result<void>(message_too_large());
 }
 
-Result<std::string> from_base64(std::string_view name, json::Value value) {
+Result<std::string> base64_field(std::string_view name, json::Value value) {
   std::optional<Bytes> bytes;
   if (value.is(json::Kind::string)) bytes = parse_base64(value.as_string());
-  if (!bytes) return bad(cat(name, " is not a string of padded base64"));
+  if (!bytes) return bad_input(cat(name, " is not a string of padded base64"));
   return to_text(*bytes);
 }
 
 Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   NARAD_TRY(check_line_size(line));
   auto document = json::Document::parse(std::string(line), json::kPayloadDepthMax);
-  if (!document) return bad(cat("invalid json: ", document.error().text()));
+  if (!document) return bad_input(cat("invalid json: ", document.error().text()));
   const json::Value object = document.value().root();
-  if (!object.is(json::Kind::object)) return bad("invalid json: expected an object");
+  if (!object.is(json::Kind::object)) return bad_input("invalid json: expected an object");
   std::optional<json::Value> key, key_base64, value, value_base64;
   for (std::size_t i = 0; i < object.size(); ++i) {
     const json::Member m = object.member(i);
@@ -78,31 +77,31 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
     } else if (http::equal_ignoring_case(m.name, "value_base64")) {
       value_base64 = m.value;
     } else {
-      return bad(cat("invalid json: unknown field ", json::quote(m.name)));
+      return bad_input(cat("invalid json: unknown field ", json::quote(m.name)));
     }
   }
   BatchRecord record;
   record.key_rule = key_base64 ? KeyRule::exact : rule;
-  if (key && key_base64) return bad("give key or key_base64, not both");
+  if (key && key_base64) return bad_input("give key or key_base64, not both");
   if (key_base64) {
-    NARAD_TRY(record.key, from_base64("key_base64", *key_base64));
+    NARAD_TRY(record.key, base64_field("key_base64", *key_base64));
   } else if (key && !key->is(json::Kind::null)) {
-    if (!key->is(json::Kind::string)) return bad("key is not a string");
+    if (!key->is(json::Kind::string)) return bad_input("key is not a string");
     record.key = key->as_string();
   }
   if (value.has_value() == value_base64.has_value())
-    return bad("give either value or value_base64");
+    return bad_input("give either value or value_base64");
   if (value) {
     record.value = value->is(json::Kind::string) ? value->as_string() : value->raw();
   } else {
-    NARAD_TRY(record.value, from_base64("value_base64", *value_base64));
+    NARAD_TRY(record.value, base64_field("value_base64", *value_base64));
   }
   NARAD_TRY(check_record(record.key, record.key_rule, record.value));
   return record;
 }
 
 Error array_instead_of_lines() {
-  return bad(
+  return bad_input(
       "the body is a JSON array, but NDJSON has one object on each line, without brackets or "
       "commas between them; jq -c '.[]' converts it");
 }
@@ -116,10 +115,10 @@ std::string record_name(BatchFormat format, std::size_t index, std::uint32_t lin
 }
 
 Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body, KeyRule rule) {
-  if (!body.starts_with(kMagic)) return bad("not a batch: it must begin with NRB1");
+  if (!body.starts_with(kMagic)) return bad_input("not a batch: it must begin with NRB1");
   ByteReader reader(as_bytes(body.substr(kMagic.size())));
   const std::uint32_t count = reader.u32();
-  if (!reader.ok()) return bad("not a batch: the record count is missing");
+  if (!reader.ok()) return bad_input("not a batch: the record count is missing");
   if (count == 0) return none();
   if (count > kBatchRecordsMax) return too_many();
   std::vector<BatchRecord> records;
@@ -131,12 +130,12 @@ Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body, KeyRu
     const ByteView key = reader.bytes(key_bytes);
     const ByteView value = reader.bytes(value_bytes);
     const Result<void> valid = reader.ok() ? check_record(as_chars(key), rule, as_chars(value))
-                                           : Result<void>(bad("the record is truncated"));
+                                           : Result<void>(bad_input("the record is truncated"));
     if (!valid) return valid.error().with_context(record_name(BatchFormat::binary, i));
     records.push_back({to_text(key), to_text(value), rule});
   }
   if (reader.remaining() != 0) {
-    return bad(cat(reader.remaining(), " bytes follow the last record"));
+    return bad_input(cat(reader.remaining(), " bytes follow the last record"));
   }
   return records;
 }

@@ -4,17 +4,13 @@
 
 #include <cstring>
 
+#include "internal/api/messages/batch_for_test.h"
 #include "internal/api/options.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {
 namespace {
 
-std::string u32(std::uint32_t n) {
-  std::string out(4, '\0');
-  std::memcpy(out.data(), &n, 4);
-  return out;
-}
 std::string record(std::string_view key, std::string_view value) {
   return cat(u32(static_cast<std::uint32_t>(key.size())),
              u32(static_cast<std::uint32_t>(value.size())), key, value);
@@ -115,8 +111,6 @@ TEST(NdjsonBatch, KeyBase64_IsExactUnderEitherRule) {
   EXPECT_EQ(problem(parse_ndjson_batch(R"({"key_base64":"a","value":1})")),
             "invalid_argument: record 1: line 1: key_base64 is not a string of padded base64");
 }
-
-std::string messages(std::string_view list) { return cat(R"({"messages":[)", list, "]}"); }
 
 TEST(JsonBatch, Payload_IsItsJsonTextByteForByte) {
   const std::string deep = std::string(1000, '[') + std::string(1000, ']');

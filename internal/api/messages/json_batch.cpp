@@ -18,8 +18,6 @@ constexpr std::size_t kNameBytesShown = 100;
 constexpr std::string_view kSpace = " \t\r\n";
 constexpr std::string_view kNull = "null";
 
-Error bad(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
-
 // Iterates over the elements of an array, or over the names and values of an object in turn.
 // REQUIRES: the text is a valid JSON array or object, without white space before it.
 class Items {
@@ -69,7 +67,8 @@ std::optional<std::string> string_of(std::string_view text) {
 }
 
 Error unknown_field(std::string_view name) {
-  return bad(cat("invalid json: unknown field ", json::quote(shortened(name, kNameBytesShown))));
+  return bad_input(
+      cat("invalid json: unknown field ", json::quote(shortened(name, kNameBytesShown))));
 }
 
 // The JSON text of each field of a message.
@@ -88,7 +87,7 @@ Result<Fields> split_message(std::string_view message) {
                                {"payload_encoding", &Fields::payload_encoding},
                                {"key_encoding", &Fields::key_encoding},
                                {"partition", &Fields::partition}};
-  if (message.front() != '{') return bad("invalid json: expected an object");
+  if (message.front() != '{') return bad_input("invalid json: expected an object");
   Fields fields;
   Items items(message);
   for (std::string_view quoted = items.next(); !quoted.empty(); quoted = items.next()) {
@@ -105,7 +104,7 @@ Result<Fields> split_message(std::string_view message) {
 Result<bool> is_base64(std::string_view name, std::string_view encoding) {
   const std::optional<std::string> text = string_of(encoding);
   if (text != "" && text != "base64") {
-    return bad(cat(name, "_encoding must be \"base64\" or absent"));
+    return bad_input(cat(name, "_encoding must be \"base64\" or absent"));
   }
   return text == "base64";
 }
@@ -113,7 +112,7 @@ Result<bool> is_base64(std::string_view name, std::string_view encoding) {
 Result<std::string> from_base64(std::string_view name, std::string_view value) {
   const std::optional<std::string> text = string_of(value);
   const std::optional<Bytes> bytes = text ? parse_base64(*text) : std::nullopt;
-  if (!bytes) return bad(cat(name, " is not a string of padded base64"));
+  if (!bytes) return bad_input(cat(name, " is not a string of padded base64"));
   return to_text(*bytes);
 }
 
@@ -121,7 +120,7 @@ Result<std::string> key_of(const Fields& fields) {
   NARAD_TRY(const bool base64, is_base64("key", fields.key_encoding));
   if (base64) return from_base64("key", fields.key);
   std::optional<std::string> key = string_of(fields.key);
-  if (!key) return bad("key is not a string");
+  if (!key) return bad_input("key is not a string");
   return std::move(*key);
 }
 
@@ -136,13 +135,13 @@ Result<BatchRecord> parse_message(std::string_view message) {
   BatchRecord record;
   record.key_rule = KeyRule::exact;
   NARAD_TRY(record.key, key_of(fields));
-  if (record.key.size() > kKeyBytesMax) return bad(cat("key over ", kKeyBytesMax, " bytes"));
+  if (record.key.size() > kKeyBytesMax) return bad_input(cat("key over ", kKeyBytesMax, " bytes"));
   NARAD_TRY(record.value, payload_of(fields));
-  if (record.value.empty()) return bad("message required");
+  if (record.value.empty()) return bad_input("message required");
   if (record.value.size() > kMessageBytesMax) return Error(Errc::too_large, "message too large");
   if (fields.partition != kNull) {
     record.partition = parse_number<std::uint64_t>(fields.partition);
-    if (!record.partition) return bad("invalid partition");
+    if (!record.partition) return bad_input("invalid partition");
   }
   return record;
 }
@@ -150,10 +149,10 @@ Result<BatchRecord> parse_message(std::string_view message) {
 // Returns the text of the body's `messages` array.
 Result<std::string_view> find_messages(std::string_view body) {
   body.remove_prefix(std::min(body.find_first_not_of(kSpace), body.size()));
-  if (body.empty()) return bad("messages required");
+  if (body.empty()) return bad_input("messages required");
   const auto valid = json::check(body, json::kPayloadDepthMax + kEnvelopeDepth);
-  if (!valid) return bad(cat("invalid json: ", valid.error().text()));
-  if (body.front() != '{') return bad(R"(invalid json: expected {"messages":[...]})");
+  if (!valid) return bad_input(cat("invalid json: ", valid.error().text()));
+  if (body.front() != '{') return bad_input(R"(invalid json: expected {"messages":[...]})");
   std::string_view list = kNull;
   Items items(body);
   for (std::string_view quoted = items.next(); !quoted.empty(); quoted = items.next()) {
@@ -161,8 +160,8 @@ Result<std::string_view> find_messages(std::string_view body) {
     if (!http::equal_ignoring_case(name, "messages")) return unknown_field(name);
     list = items.next();
   }
-  if (list == kNull) return bad("messages required");
-  if (list.front() != '[') return bad("invalid json: messages is not an array");
+  if (list == kNull) return bad_input("messages required");
+  if (list.front() != '[') return bad_input("invalid json: messages is not an array");
   return list;
 }
 
@@ -174,11 +173,11 @@ Result<std::vector<BatchRecord>> parse_json_batch(std::string_view body) {
   Items items(list);
   for (std::string_view message = items.next(); !message.empty(); message = items.next()) {
     if (messages.size() == kJsonBatchMessagesMax) {
-      return bad(cat("too many messages: a batch has at most ", kJsonBatchMessagesMax));
+      return bad_input(cat("too many messages: a batch has at most ", kJsonBatchMessagesMax));
     }
     messages.push_back(message);
   }
-  if (messages.empty()) return bad("messages required");
+  if (messages.empty()) return bad_input("messages required");
   std::vector<BatchRecord> records;
   records.reserve(messages.size());
   for (const std::string_view message : messages) {

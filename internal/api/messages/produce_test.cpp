@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "internal/api/messages/batch_for_test.h"
 #include "internal/api/routes.h"
 #include "internal/api/test_api.h"
 #include "pkg/http/compress_for_test.h"
@@ -122,11 +123,6 @@ TEST(Produce, RefusedByTheLog_CarriesItsReason) {
 
 // ---- batches
 
-std::string u32(std::uint32_t n) {
-  std::string out(4, '\0');
-  std::memcpy(out.data(), &n, 4);
-  return out;
-}
 std::string binary_batch(const std::vector<std::pair<std::string, std::string>>& records) {
   std::string out = "NRB1" + u32(static_cast<std::uint32_t>(records.size()));
   for (const auto& [key, value] : records) {
@@ -226,8 +222,6 @@ void allow_exact_keys(Fixture& f) {
       metastore::RaiseFeatureLevel{kClientsFeatureLevel, f.broker.view()->versions.members});
   ASSERT_TRUE(result.done()) << result.text;
 }
-
-std::string messages(std::string_view list) { return cat(R"({"messages":[)", list, "]}"); }
 
 TEST(JsonBatchRoute, Messages_AreAcceptedInOrder) {
   Fixture f;

@@ -15,14 +15,12 @@ constexpr std::int64_t kKeepForEver = -1;
 // A schema is one level down in the body, and may itself have the full depth.
 constexpr auto kDepthWithSchemaMax = json::kBodyDepthMax + 1;
 
-Error invalid(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
-
 // The delay has one name when a child is created, and another when it is attached.
 Result<void> refuse_other_delay_field(json::Value body, std::string_view other,
                                       std::string_view own) {
   if (!body.is(json::Kind::object) || !body.find(other)) return ok();
-  return invalid(cat("invalid json: unknown field \"", other, "\"; this request calls the delay \"",
-                     own, "\""));
+  return bad_input(cat("invalid json: unknown field \"", other,
+                       "\"; this request calls the delay \"", own, "\""));
 }
 
 void write_fields(json::Writer& w, const Topic& t) {
@@ -110,27 +108,27 @@ Result<std::int64_t> resolve_retention(std::optional<std::int64_t> given, const 
   if (!given || (*given == 0 && !contract_3)) return options.default_retention_ms;
   if (*given == 0 || *given == kKeepForEver) return std::int64_t{0};
   if (*given < kRetentionMillisMin) {
-    return invalid(cat("retention_ms must be at least ", kRetentionMillisMin,
-                       contract_3 ? " (0 or -1 to keep for ever)"
-                                  : " (0 for the server's default, -1 to keep for ever)"));
+    return bad_input(cat("retention_ms must be at least ", kRetentionMillisMin,
+                         contract_3 ? " (0 or -1 to keep for ever)"
+                                    : " (0 for the server's default, -1 to keep for ever)"));
   }
   return *given;
 }
 
 Result<std::int64_t> resolve(std::string_view field, std::int64_t given, std::int64_t fallback) {
-  if (given < 0) return invalid(cat(field, " must not be negative"));
+  if (given < 0) return bad_input(cat(field, " must not be negative"));
   return given == 0 ? fallback : given;
 }
 
 Error bad_partitions(const Options& options) {
-  return invalid(cat("partitions must be between 1 and ", options.max_partitions));
+  return bad_input(cat("partitions must be between 1 and ", options.max_partitions));
 }
 
 Result<metastore::LinkSpec> resolve_link(std::string parent, const std::string& child,
                                          std::int64_t delay_ms,
                                          const std::optional<std::string>& from) {
   if (auto valid = validate_topic_name(parent); !valid) return valid.error().with_context("parent");
-  if (parent == child) return invalid("a topic cannot be its own parent");
+  if (parent == child) return bad_input("a topic cannot be its own parent");
   NARAD_TRY(metastore::check_delay(delay_ms));
   metastore::LinkSpec link;
   link.parent = std::move(parent);
@@ -138,7 +136,7 @@ Result<metastore::LinkSpec> resolve_link(std::string parent, const std::string& 
   if (from == "earliest") {
     link.from = metastore::CopyFrom::earliest;
   } else if (from && from != "latest") {
-    return invalid(R"(from must be "latest" or "earliest")");
+    return bad_input(R"(from must be "latest" or "earliest")");
   }
   return link;
 }
@@ -147,12 +145,12 @@ Result<metastore::LinkSpec> resolve_link(std::string parent, const std::string& 
 Result<metastore::LinkSpec> resolve_link(const NewTopic& body) {
   const std::int64_t delay_ms = body.fanout_delay_ms.value_or(0);
   if (body.parent.empty()) {
-    if (delay_ms != 0) return invalid("fanout_delay_ms needs a parent");
-    if (body.from) return invalid("from needs a parent");
-    if (body.replica) return invalid("replica needs a parent");
+    if (delay_ms != 0) return bad_input("fanout_delay_ms needs a parent");
+    if (body.from) return bad_input("from needs a parent");
+    if (body.replica) return bad_input("replica needs a parent");
     return metastore::LinkSpec{};
   }
-  if (body.replica && delay_ms != 0) return invalid("a replica cannot have a delay");
+  if (body.replica && delay_ms != 0) return bad_input("a replica cannot have a delay");
   return resolve_link(body.parent, body.name, delay_ms, body.from);
 }
 
@@ -257,8 +255,8 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
                                             bool contract_3) {
   metastore::TopicSpec spec;
   if (contract_3 && body.name.size() > kNewNameBytesMax) {
-    return invalid(cat("invalid topic name: it has ", body.name.size(),
-                       " bytes, and may have at most ", kNewNameBytesMax));
+    return bad_input(cat("invalid topic name: it has ", body.name.size(),
+                         " bytes, and may have at most ", kNewNameBytesMax));
   }
   NARAD_TRY(validate_topic_name(body.name));
   NARAD_TRY(auto link, resolve_link(body));
@@ -292,7 +290,7 @@ Result<Attachment> parse_attach(std::string parent, std::string body) {
   json::Decoder d(document.root());
   d.field("child", out.child).field("delay_ms", delay_ms).field("from", from);
   NARAD_TRY(d.finish());
-  if (out.child.empty()) return invalid("child is required: name the topic to attach");
+  if (out.child.empty()) return bad_input("child is required: name the topic to attach");
   if (auto valid = validate_topic_name(out.child); !valid)
     return valid.error().with_context("child");
   NARAD_TRY(out.link, resolve_link(std::move(parent), out.child, delay_ms, from));
@@ -324,8 +322,8 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
   read_retry_fields(d, retries);
   NARAD_TRY(d.finish());
   if (change.schema_base_version && !change.schema)
-    return invalid("schema_base_version needs schema");
-  if (reset_retention && retention) return invalid("give either retention_ms or reset_retention");
+    return bad_input("schema_base_version needs schema");
+  if (reset_retention && retention) return bad_input("give either retention_ms or reset_retention");
 
   if (partitions < 0 || partitions > options.max_partitions) return bad_partitions(options);
   if (partitions > 0) change.growth.partitions = static_cast<std::uint32_t>(partitions);
@@ -347,7 +345,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
   }
   NARAD_TRY(change.settings.retries, resolve_retry_change(std::move(retries)));
   if (!change.has_settings() && !change.growth.partitions && !change.schema) {
-    return invalid(
+    return bad_input(
         "nothing to change: give partitions, retention_ms, visibility_timeout_ms, "
         "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
         "max_deliveries, dead_letter_topic or schema");

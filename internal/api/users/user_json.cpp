@@ -9,8 +9,6 @@
 namespace narad::api {
 namespace {
 
-Error invalid(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
-
 void write_user(json::Writer& w, const User& user) {
   w.begin_object().member("username", user.username);
   if (!user.grants.empty()) {
@@ -52,7 +50,7 @@ Result<std::vector<Grant>> to_grants(std::vector<RawGrant> raw) {
   for (RawGrant& r : raw) {
     const auto action = parse_grant_action(r.action);
     if (!action) {
-      return invalid(
+      return bad_input(
           cat("unknown action \"", r.action, "\": use produce, consume, create or admin"));
     }
     Grant grant{*action, std::move(r.patterns)};
@@ -63,13 +61,14 @@ Result<std::vector<Grant>> to_grants(std::vector<RawGrant> raw) {
 }
 
 Result<void> check_password(std::string_view field, std::string_view password) {
-  if (password.empty()) return invalid(cat(field, " must not be empty"));
+  if (password.empty()) return bad_input(cat(field, " must not be empty"));
   if (password.size() > security::kPasswordBytesMax) {
-    return invalid(cat(field, " has ", password.size(), " bytes, and may have at most ",
-                       security::kPasswordBytesMax));
+    return bad_input(cat(field, " has ", password.size(), " bytes, and may have at most ",
+                         security::kPasswordBytesMax));
   }
   if (!security::has_control(password)) return ok();
-  return invalid(cat(field, " must not contain control characters: HTTP Basic cannot carry them"));
+  return bad_input(
+      cat(field, " must not contain control characters: HTTP Basic cannot carry them"));
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ namespace {
 // changes the row first, the checks run again, for at most this many attempts.
 constexpr int kTries = 3;
 
-http::Response not_found() { return http::error_response(404, "user not found"); }
+http::Response user_not_found() { return http::error_response(404, "user not found"); }
 
 http::Response only_root(const security::Caller& caller) {
   return forbidden(cat("user ", security::name_of(caller),
@@ -58,7 +58,7 @@ Task<http::Response> list_users(Context& context, http::Request) {
 Task<http::Response> get_user(Context& context, http::Request request) {
   const metastore::ViewPtr view = context.security.view();
   const User* user = view->users.find(request.match.param("username"));
-  if (user == nullptr) co_return not_found();
+  if (user == nullptr) co_return user_not_found();
   co_return http::json_response(200, user_body(*user));
 }
 
@@ -69,7 +69,7 @@ Task<http::Response> delete_user(Context& context, http::Request request) {
     const auto found = co_await user_to_change(context, name);
     if (!found) co_return fail_write(context, call_of(request), "delete user", found.error());
     const metastore::UserPtr user = found.value();
-    if (user == nullptr) co_return not_found();
+    if (user == nullptr) co_return user_not_found();
     if (user->root) co_return forbidden("the root user cannot be deleted");
     if (security::name_of(caller) == name)
       co_return forbidden("users cannot delete their own account");
@@ -92,7 +92,7 @@ Task<http::Response> set_user_grants(Context& context, http::Request request) {
     const auto found = co_await user_to_change(context, name);
     if (!found) co_return fail_write(context, call_of(request), "set grants", found.error());
     const metastore::UserPtr user = found.value();
-    if (user == nullptr) co_return not_found();
+    if (user == nullptr) co_return user_not_found();
     if (user->root) co_return forbidden("the root user needs no grants");
     auto changed = co_await context.security.set_grants(user, grants.value());
     if (changed) co_return http::json_response(200, user_body(changed.value()));
@@ -110,7 +110,7 @@ Task<http::Response> set_user_password(Context& context, http::Request request) 
     const auto found = co_await user_to_change(context, name);
     if (!found) co_return fail_write(context, call_of(request), "set password", found.error());
     const metastore::UserPtr user = found.value();
-    if (user == nullptr) co_return not_found();
+    if (user == nullptr) co_return user_not_found();
     if (user->root && !security::is_root(caller)) {
       co_return forbidden("only root can change the root password");
     }

@@ -11,9 +11,11 @@
 namespace narad::metastore::commands {
 namespace {
 
-CommandResult conflict(std::string text) { return refuse(ResultCode::conflict, std::move(text)); }
+CommandResult plan_conflict(std::string text) {
+  return refuse(ResultCode::conflict, std::move(text));
+}
 CommandResult not_running(RaftIndex plan) {
-  return conflict(cat("plan ", plan, " is not running"));
+  return plan_conflict(cat("plan ", plan, " is not running"));
 }
 
 TopicPartition partition_of(const PlanEntry& entry) { return {entry.topic, entry.partition}; }
@@ -87,10 +89,11 @@ CommandResult run(State& state, RaftIndex index, const RecordPlanPart& c) {
     plan = *old;
   }
   if (c.part != plan.parts_recorded) {
-    return conflict("the earlier parts of the plan are not recorded: execute it again");
+    return plan_conflict("the earlier parts of the plan are not recorded: execute it again");
   }
   if (old == nullptr) {
-    if (auto full = no_room_for_plan(state, c.header.entries); !full.empty()) return conflict(full);
+    if (auto full = no_room_for_plan(state, c.header.entries); !full.empty())
+      return plan_conflict(full);
     displace_oldest_recording(state);
     plan.row_key = plan_key(index);
     plan.id = index;
@@ -114,7 +117,8 @@ CommandResult run(State& state, RaftIndex index, const QueuePlanPart& c) {
   if (old == nullptr || !old->running()) return not_running(c.plan);
   const auto part = state.plan_parts.get(plan_part_key(c.plan, c.part));
   if (old != plan_to_queue(state) || c.part != old->parts_queued || part == nullptr) {
-    return conflict(cat("part ", c.part, " of plan ", c.plan, " is not the next to be queued"));
+    return plan_conflict(
+        cat("part ", c.part, " of plan ", c.plan, " is not the next to be queued"));
   }
   PlanEdit edit(state, index, c.now);
   PlanRow& plan = *edit.running(c.plan);
@@ -132,13 +136,13 @@ CommandResult run(State& state, RaftIndex index, const StartPlanEntry& c) {
   const TopicPartition partition = partition_of(entry);
   const Assignment* before = AssignmentFinder(state).find(entry);
   if (before == nullptr || before->plan != c.plan) {
-    return conflict(cat(to_string(partition), " is no longer queued in plan ", c.plan));
+    return plan_conflict(cat(to_string(partition), " is no longer queued in plan ", c.plan));
   }
   if (!is_destination(entry, entry.to_node, c.target_disk)) {
     return invalid(cat("plan ", c.plan, " names another disk for ", to_string(partition)));
   }
   if (!before->target_node.empty() && source_is_lost(state, *before)) {
-    return conflict(cat(to_string(partition), " keeps its move, because its owner is dead"));
+    return plan_conflict(cat(to_string(partition), " keeps its move, because its owner is dead"));
   }
   CommandResult result =
       run(state, index,
@@ -192,7 +196,7 @@ CommandResult run(State& state, RaftIndex index, const CancelPlan& c) {
   }
   // Otherwise the plan would replace some entries of earlier plans and not others.
   if (old->parts_queued < old->parts()) {
-    return conflict(cat("plan ", c.plan, " is still being queued"));
+    return plan_conflict(cat("plan ", c.plan, " is still being queued"));
   }
   PlanEdit edit(state, index, c.now);
   for (const PlanMove& move : old->moves) {

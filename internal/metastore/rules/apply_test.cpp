@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/metastore/codec.h"
+#include "internal/metastore/commands_for_test.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -568,8 +569,6 @@ TEST(Member, RemovedId_IsRefusedWithTheWayOut) {
   EXPECT_FALSE(m.state.members.contains("a"));
 }
 
-constexpr const char* kHash = "$2b$10$abcdefghijklmnopqrstuvABCDEFGHIJKLMNOPQRSTUVWXYZ01234";
-
 CreateUser creation_of(std::string name, std::vector<Grant> grants = {}) {
   return {std::move(name), kHash, std::move(grants), false, UnixMillis(1000)};
 }
@@ -711,18 +710,6 @@ TEST(BootstrapCluster, SecondCluster_IsRefused) {
 }
 
 // ---- properties over random histories ------------------------------------------------------
-
-struct Numbers {
-  std::uint64_t state;
-  std::uint64_t next() {
-    state += 0x9E3779B97F4A7C15u;
-    std::uint64_t z = state;
-    z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9u;
-    z = (z ^ (z >> 27)) * 0x94D049BB133111EBu;
-    return z ^ (z >> 31);
-  }
-  std::uint64_t below(std::uint64_t n) { return next() % n; }
-};
 
 std::string random_name(Numbers& r) { return "t" + std::to_string(r.below(12)); }
 std::string random_node(Numbers& r) { return "n" + std::to_string(r.below(4)); }

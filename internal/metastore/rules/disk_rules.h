@@ -48,4 +48,8 @@ DiskLoads disk_loads(const State& state);
 // that is not draining.
 std::optional<std::string> why_not_drainable(const Member& member, std::string_view id);
 
+inline bool has_disk(const Member& member, const std::string& disk) {
+  return std::ranges::find(member.disks, disk) != member.disks.end();
+}
+
 }  // namespace narad::metastore

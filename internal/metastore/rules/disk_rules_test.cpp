@@ -2,14 +2,13 @@
 
 #include <gtest/gtest.h>
 
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/rules/features.h"
 #include "internal/metastore/rules/move_rules.h"
 
 namespace narad::metastore {
 namespace {
-
-constexpr Incarnation kIncarnation{7};
 
 // Member "n" with the disks "a" and "b", and the used partition orders/0 on "a".
 class DiskRules : public testing::Test {

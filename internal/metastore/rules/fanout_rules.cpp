@@ -12,7 +12,7 @@
 namespace narad::metastore {
 namespace {
 
-Error conflict(std::string text) { return {Errc::conflict, std::move(text)}; }
+Error link_conflict(std::string text) { return {Errc::conflict, std::move(text)}; }
 
 // Returns a text that is equal for two documents exactly when they are equal as JSON values, or
 // nothing if `text` is not JSON.
@@ -39,19 +39,20 @@ std::uint64_t schema_bytes(const TopicRow& row) {
 
 Result<void> check_roles(const Topic& parent, const Topic* child) {
   if (parent.role == TopicRole::child) {
-    return conflict(cat(parent.name, " is a child of ", parent.parent,
-                        ", and a child cannot have children: use ", parent.parent,
-                        " as the parent"));
+    return link_conflict(cat(parent.name, " is a child of ", parent.parent,
+                             ", and a child cannot have children: use ", parent.parent,
+                             " as the parent"));
   }
   if (child != nullptr && child->role == TopicRole::parent) {
-    return conflict(cat(child->name, " has children, so it cannot be a child: detach them first"));
+    return link_conflict(
+        cat(child->name, " has children, so it cannot be a child: detach them first"));
   }
   if (child != nullptr && child->role == TopicRole::child) {
-    return conflict(cat(child->name, " is already a child of ", child->parent,
-                        child->parent == parent.name ? "" : ": detach it first"));
+    return link_conflict(cat(child->name, " is already a child of ", child->parent,
+                             child->parent == parent.name ? "" : ": detach it first"));
   }
   if (parent.children.size() >= kChildrenMax) {
-    return conflict(
+    return link_conflict(
         cat(parent.name, " already has ", kChildrenMax, " children, which is the limit"));
   }
   return ok();
@@ -64,9 +65,9 @@ Result<void> check_same_schemas(const State& state, const TopicRow& parent, cons
                              ? jsonschema::Precision::exact
                              : jsonschema::Precision::floats;
   const auto differ = [&](std::string_view how) {
-    return conflict(cat("the schemas of ", parent.topic.name, " and ", child.topic.name,
-                        " differ (", how,
-                        "): a child must have no schema, or the same versions as its parent"));
+    return link_conflict(cat("the schemas of ", parent.topic.name, " and ", child.topic.name,
+                             " differ (", how,
+                             "): a child must have no schema, or the same versions as its parent"));
   };
   if (parent.schemas.empty()) return differ("the parent has none");
   if (parent.schemas.size() != child.schemas.size()) {
@@ -121,7 +122,7 @@ Result<void> check_delay(std::int64_t delay_ms) {
 Result<void> check_retention_covers(const Topic& parent, std::int64_t delay_ms) {
   const std::int64_t needed_ms = delay_ms + kRetentionMillisMin;
   if (delay_ms == 0 || parent.retention_ms == 0 || parent.retention_ms >= needed_ms) return ok();
-  return conflict(cat(
+  return link_conflict(cat(
       "a retention of ", parent.retention_ms, " ms is too short for ", parent.name,
       ": delayed messages wait in the parent, so a child with a delay of ",
       format_duration(std::chrono::milliseconds(delay_ms)), " needs a retention of at least ",
@@ -133,22 +134,23 @@ Result<void> check_schema_budget(const State& state, std::uint64_t bytes) {
   std::uint64_t total = bytes;
   state.topics.for_each([&](const TopicRowPtr& row) { total += schema_bytes(*row); });
   if (total <= kClusterSchemaBytesMax) return ok();
-  return conflict(cat("with the copies for children, the cluster's schemas would take ", total,
-                      " bytes, and the limit is ", kClusterSchemaBytesMax,
-                      ": delete topics with large schemas"));
+  return link_conflict(cat("with the copies for children, the cluster's schemas would take ", total,
+                           " bytes, and the limit is ", kClusterSchemaBytesMax,
+                           ": delete topics with large schemas"));
 }
 
 Result<void> check_schema_room(const State& state, const TopicRow* row, std::uint64_t bytes) {
   if (row == nullptr) return check_schema_budget(state, bytes);
   const std::string& name = row->topic.name;
   if (row->schemas.size() >= kSchemaVersionsMax) {
-    return conflict(cat(name, " has ", row->schemas.size(), " schema versions, and the limit is ",
-                        kSchemaVersionsMax, ": continue with a new topic"));
+    return link_conflict(cat(name, " has ", row->schemas.size(),
+                             " schema versions, and the limit is ", kSchemaVersionsMax,
+                             ": continue with a new topic"));
   }
   if (const std::uint64_t total = schema_bytes(*row) + bytes; total > kTopicSchemaBytesMax) {
-    return conflict(cat("the schema versions of ", name, " would take ", total,
-                        " bytes, and the limit is ", kTopicSchemaBytesMax,
-                        ": continue with a new topic"));
+    return link_conflict(cat("the schema versions of ", name, " would take ", total,
+                             " bytes, and the limit is ", kTopicSchemaBytesMax,
+                             ": continue with a new topic"));
   }
   return check_schema_budget(state, bytes * (row->topic.children.size() + 1));
 }

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "internal/metastore/codec.h"
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/rules/fanout_rules.h"
 #include "internal/metastore/rules/features.h"
@@ -17,9 +18,8 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 
 constexpr std::int64_t kHourMillis = 3'600'000;
-constexpr Incarnation kIncarnation(7);
 
-CreateTopic creation(std::string name, std::uint32_t partitions = 3) {
+CreateTopic new_topic(std::string name, std::uint32_t partitions = 3) {
   CreateTopic c;
   c.name = std::move(name);
   c.incarnation = kIncarnation;
@@ -43,7 +43,7 @@ struct Links {
     for (int n = 1; n <= members; ++n) {
       must(RegisterMember{cat("n", n), "h:1", "c:1", "boot", {"d"}, UnixMillis(1)});
     }
-    must(creation("orders"));
+    must(new_topic("orders"));
   }
   CommandResult run(const Command& command) {
     CommandResult result = apply(state, state.applied.next(), decode_command(encode(command)));
@@ -79,7 +79,7 @@ struct Links {
     return {std::move(child), kIncarnation, link(parent)};
   }
   CreateChild child(std::string name, std::int64_t delay_ms = 0) {
-    return {creation(std::move(name), topic("orders").partitions), link("orders", delay_ms)};
+    return {new_topic(std::move(name), topic("orders").partitions), link("orders", delay_ms)};
   }
   CreateChild replica(std::string name) {
     CreateChild c = child(std::move(name));
@@ -125,8 +125,8 @@ struct Links {
 
 TEST(Links, AttachAndDetach_ChangeBothTopics) {
   Links c;
-  c.must(creation("b", 5));
-  c.must(creation("a"));
+  c.must(new_topic("b", 5));
+  c.must(new_topic("a"));
   const TopicRow parent = c.row("orders");
   const TopicRow child = c.row("b");
   const AttachChild attach = c.attach("b");
@@ -152,7 +152,7 @@ TEST(Links, AttachAndDetach_ChangeBothTopics) {
 TEST(Links, RolesAndLimits_AreEnforced) {
   Links c;
   c.must(c.child("kid"));
-  c.must(creation("other"));
+  c.must(new_topic("other"));
   EXPECT_EQ(c.refusal(c.attach("orders")), "invalid: a topic cannot be its own parent");
   EXPECT_EQ(c.refusal(c.attach("nobody")), "not_found: child topic not found: nobody");
   EXPECT_EQ(c.refusal(c.attach("kid")), "conflict: kid is already a child of orders");
@@ -200,7 +200,7 @@ TEST(Links, Schemas_AreAdoptedAndThenFollowTheParent) {
   Links c;
   c.schema("orders", R"({"type":"object"})");
   c.schema("orders", "true");
-  c.must(creation("kid"));
+  c.must(new_topic("kid"));
   c.must(c.attach("kid"));
   EXPECT_EQ(c.state.versions.schemas, c.state.applied);
   EXPECT_EQ(c.row("kid").schemas.at(0)->text, R"({"type":"object"})");
@@ -214,7 +214,7 @@ TEST(Links, Schemas_AreAdoptedAndThenFollowTheParent) {
 
 TEST(Links, ChildWithSchemas_NeedsTheSameJsonValues) {
   Links c;
-  c.must(creation("same"));
+  c.must(new_topic("same"));
   c.schema("same", R"({ "minimum": 1.0, "type": "number" })");
   EXPECT_THAT(c.refusal(c.attach("same")), HasSubstr("differ (the parent has none)"));
   c.schema("orders", R"({"type":"number","minimum":1})");
@@ -251,7 +251,7 @@ TEST(Links, CreatedChildren_AreOnOtherNodesThanTheirParent) {
     for (int n = 0; n < members; ++n) {
       c.must(c.child(cat("kid", n)));
       EXPECT_TRUE(c.apart({"orders", cat("kid", n)})) << members << " members";
-      c.must(creation(cat("shifts-the-turn", n), 1));
+      c.must(new_topic(cat("shifts-the-turn", n), 1));
     }
   }
   Links alone(1);

@@ -5,7 +5,7 @@
 namespace narad::metastore {
 namespace {
 
-void put(State& state, MoveRecord record) {
+void put_record(State& state, MoveRecord record) {
   state.moves.put(std::make_shared<const MoveRecord>(std::move(record)));
 }
 
@@ -44,7 +44,7 @@ void begin_move_record(State& state, const Assignment& before, MoveStart start) 
   record.to_disk = std::move(start.to_disk);
   record.reason = std::move(start.reason);
   record.started = start.now;
-  put(state, std::move(record));
+  put_record(state, std::move(record));
   forget_oldest(state);
 }
 
@@ -57,7 +57,7 @@ void end_move_record(State& state, RaftIndex move_id, MoveEnd end) {
   record.ended = end.now;
   record.why = std::move(end.why);
   if (end.receipt.size() <= kReceiptBytesMax) record.receipt = std::move(end.receipt);
-  put(state, std::move(record));
+  put_record(state, std::move(record));
 }
 
 void end_move_records(State& state, const TopicRow& row, RaftIndex index) {

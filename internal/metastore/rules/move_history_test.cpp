@@ -4,14 +4,12 @@
 #include <gtest/gtest.h>
 
 #include "internal/metastore/codec.h"
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
 namespace {
-
-constexpr PartitionId kP{0};
-constexpr Incarnation kIncarnation{7};
 
 // Partition orders/0 on "s", used; members "s", "d", "e".
 class History : public testing::Test {

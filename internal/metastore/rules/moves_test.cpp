@@ -2,14 +2,12 @@
 // fail. The ids in test names are defined in testdata/requirements.txt.
 #include <gtest/gtest.h>
 
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
 namespace {
-
-constexpr PartitionId kP{0};
-constexpr Incarnation kIncarnation{7};
 
 // Partition orders/0 on "s", members "s", "d", "e".
 class Moves : public testing::Test {

@@ -18,10 +18,6 @@ constexpr std::uint32_t kBatchesMax = 8;
 // because it is measured between the wall clocks of two nodes.
 constexpr std::int64_t kRecordingAbandonedMs = 3'600'000;
 
-bool has_disk(const Member& member, const std::string& disk) {
-  return std::ranges::find(member.disks, disk) != member.disks.end();
-}
-
 // Returns why the entry's destination will not take the partition, even if the plan waits.
 Obstacle lasting_obstacle(const Member* target, const PlanEntry& entry) {
   if (target == nullptr) return Obstacle::no_such_member;

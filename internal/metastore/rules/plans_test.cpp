@@ -4,6 +4,7 @@
 #include <fstream>
 
 #include "internal/metastore/codec.h"
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/plan_rows.h"
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/rules/features.h"
@@ -18,7 +19,6 @@
 namespace narad::metastore {
 namespace {
 
-constexpr Incarnation kIncarnation{7};
 constexpr UnixMillis kNow{5000};
 
 // Members a, b and c, with two disks each. The six partitions of "orders" are on a, and used.

@@ -4,15 +4,12 @@
 #include <tuple>
 #include <utility>
 
+#include "internal/metastore/rules/disk_rules.h"
 #include "internal/metastore/rules/move_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
 namespace {
-
-bool has_disk(const Member& member, const std::string& disk) {
-  return std::ranges::find(member.disks, disk) != member.disks.end();
-}
 
 class Planner {
  public:

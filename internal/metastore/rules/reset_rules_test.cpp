@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "internal/metastore/codec.h"
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/rules/features.h"
 #include "pkg/base/text.h"
@@ -14,7 +15,6 @@ namespace {
 using testing::HasSubstr;
 using testing::Not;
 
-constexpr Incarnation kIncarnation{7};
 constexpr LogId kLog{0xabc};
 
 // Three members with one disk each. Member nI owns the partitions I - 1 and I + 2, which are used.

@@ -9,8 +9,6 @@
 namespace narad::metastore {
 namespace {
 
-Error invalid(std::string text) { return {Errc::invalid_argument, std::move(text)}; }
-
 // Searches the links that lead on from `from` for the topic named `to`. Returns the shortest path
 // as text, such as "a -> b -> c", or an empty string if there is none.
 std::string path_between(const State& state, const Topic& from, const std::string& to) {
@@ -48,10 +46,10 @@ Result<void> bind_target(const State& state, const std::string& name, Topic& top
   if (auto valid = validate_topic_name(name); !valid) {
     return valid.error().with_context("dead_letter_topic");
   }
-  if (name == topic.name) return invalid("a topic cannot be its own dead-letter topic");
+  if (name == topic.name) return bad_input("a topic cannot be its own dead-letter topic");
   const TopicRow* target = state.topics.find(name);
   if (target == nullptr) {
-    return invalid(cat("the dead-letter topic ", name, " does not exist: create it first"));
+    return bad_input(cat("the dead-letter topic ", name, " does not exist: create it first"));
   }
   if (target->topic.fanout_delay_ms != 0) {
     return Error(Errc::conflict,
@@ -66,19 +64,19 @@ Result<void> bind_target(const State& state, const std::string& name, Topic& top
 
 Result<void> check_settings(const Topic& t) {
   if (t.redelivery_backoff_ms < 0 || t.redelivery_backoff_ms > kRedeliveryBackoffMillisMax) {
-    return invalid(
+    return bad_input(
         cat("redelivery_backoff_ms must be between 0 and ", kRedeliveryBackoffMillisMax));
   }
   if (t.max_deliveries > kMaxDeliveriesMax) {
-    return invalid(cat("max_deliveries must be between 0 and ", kMaxDeliveriesMax));
+    return bad_input(cat("max_deliveries must be between 0 and ", kMaxDeliveriesMax));
   }
   if (t.max_deliveries != 0 && t.dead_letter_topic.empty()) {
-    return invalid(
+    return bad_input(
         "max_deliveries needs a dead_letter_topic, which receives the messages that have used up "
         "their deliveries: set both");
   }
   if (t.max_deliveries == 0 && !t.dead_letter_topic.empty()) {
-    return invalid(
+    return bad_input(
         "dead_letter_topic needs max_deliveries, the number of deliveries after which a message "
         "goes there: set both");
   }

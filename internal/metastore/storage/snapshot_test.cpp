@@ -6,26 +6,13 @@
 #include <fstream>
 #include <set>
 
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/outcome.h"
 #include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
 namespace {
-
-constexpr const char* kHash = "$2b$10$abcdefghijklmnopqrstuvABCDEFGHIJKLMNOPQRSTUVWXYZ01234";
-
-CreateTopic creation(std::string name, std::uint64_t incarnation) {
-  CreateTopic c;
-  c.name = std::move(name);
-  c.incarnation = Incarnation(incarnation);
-  c.partitions = 3;
-  c.visibility_timeout_ms = 30'000;
-  c.max_in_flight_per_partition = 1024;
-  c.max_acked_ahead_per_partition = 1024;
-  c.schema = "true";
-  return c;
-}
 
 // Something in every table. A table added to the state and forgotten here is caught below.
 State rich() {
@@ -37,9 +24,9 @@ State rich() {
   for (int i = 0; i < 3; ++i) {
     run(RegisterMember{cat("n", i), "h:1", "c:1", "b", {"d1"}, UnixMillis(1)});
   }
-  run(creation("orders", 7));
+  run(stored_topic("orders", 7));
   run(PutSchema{"orders", Incarnation(7), 2, "{}"});
-  run(creation("gone", 8));
+  run(stored_topic("gone", 8));
   run(DeleteTopic{"gone", Incarnation(8)});
   run(CreateUser{"admin", kHash, {}, true, UnixMillis(5)});
   state.tombstones.put(
@@ -138,7 +125,7 @@ TEST(Outcome, EveryRow_IsReadAsItWasWritten) {
   const RaftIndex at = state.applied.next();
   std::vector<CommandResult> results;
   State scratch = state;
-  results.push_back(apply(scratch, at, creation("other", 9)));  // a topic
+  results.push_back(apply(scratch, at, stored_topic("other", 9)));  // a topic
   scratch = state;
   results.push_back(
       apply(scratch, at,
@@ -150,7 +137,7 @@ TEST(Outcome, EveryRow_IsReadAsItWasWritten) {
   scratch = state;
   results.push_back(apply(scratch, at, CreateUser{"bob", kHash, {}, false, UnixMillis(1)}));
   scratch = state;
-  results.push_back(apply(scratch, at, creation("orders", 9)));  // refused
+  results.push_back(apply(scratch, at, stored_topic("orders", 9)));  // refused
   scratch = state;
   results.push_back(apply(scratch, at, Heartbeats{{"n1"}, UnixMillis(9)}));  // no row
   std::set<std::size_t> kinds;

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/storage/snapshot.h"
 #include "pkg/base/text.h"
@@ -14,13 +15,11 @@
 namespace narad::metastore {
 namespace {
 
-constexpr const char* kDirectory = "/data/metastore";
-
-Result<Storage> open(FileSystem& fs, bool alone = true, std::uint64_t replica = 77) {
+Result<Storage> open_files(FileSystem& fs, bool alone = true, std::uint64_t replica = 77) {
   return open_storage(fs, kDirectory, {"n1", raft::ReplicaId(replica), alone});
 }
 
-void copy_in(FileSystem& fs, const std::string& golden) {
+void copy_golden_in(FileSystem& fs, const std::string& golden) {
   ASSERT_TRUE(make_directories(fs, kDirectory));
   for (const auto& entry :
        std::filesystem::directory_iterator("testdata/golden/metastore/" + golden)) {
@@ -43,14 +42,14 @@ std::string files_named(FileSystem& fs, std::string_view part) {
 TEST(Storage, FirstStart_MakesAGroupOfOneOrWaits) {
   for (bool alone : {true, false}) {
     sim::SimFs fs;
-    auto s = open(fs, alone);
+    auto s = open_files(fs, alone);
     ASSERT_TRUE(s) << s.error().text();
     EXPECT_EQ(s.value().log->replica(), raft::ReplicaId(77));
     EXPECT_EQ(s.value().start.snapshot.configuration.empty(), !alone);
     EXPECT_EQ(s.value().state.applied, RaftIndex(0));
     ASSERT_TRUE(close_storage(s.value()));
     // The replica id is drawn once.
-    auto again = open(fs, alone, 78);
+    auto again = open_files(fs, alone, 78);
     ASSERT_TRUE(again) << again.error().text();
     EXPECT_EQ(again.value().log->replica(), raft::ReplicaId(77));
     EXPECT_EQ(again.value().start.snapshot.configuration.empty(), !alone);
@@ -62,10 +61,10 @@ TEST(Storage, FirstStartCutAtAnyPoint_StartsAgain) {
   for (std::uint64_t op = 1;; ++op) {
     sim::SimFs fs(op);
     fs.cut_power_at(op);
-    (void)open(fs).has_value();
+    (void)open_files(fs).has_value();
     const bool cut = fs.frozen();
     fs.power_cycle();
-    auto s = open(fs);
+    auto s = open_files(fs);
     ASSERT_TRUE(s) << "cut at " << op << ": " << s.error().text();
     EXPECT_EQ(s.value().start.snapshot.configuration.voter_count(), 1u);
     if (!cut) break;
@@ -77,8 +76,8 @@ TEST(Storage, FirstStartCutAtAnyPoint_StartsAgain) {
 TEST(Storage, DirectoryFromBeforeRaft_BecomesAGroupOfOneWithItsState) {
   for (const char* golden : {"v1", "v1_users"}) {
     sim::SimFs fs;
-    copy_in(fs, golden);
-    auto s = open(fs);
+    copy_golden_in(fs, golden);
+    auto s = open_files(fs);
     ASSERT_TRUE(s) << s.error().text();
     const RaftIndex applied = s.value().state.applied;
     EXPECT_GT(applied, RaftIndex(8));
@@ -92,7 +91,7 @@ TEST(Storage, DirectoryFromBeforeRaft_BecomesAGroupOfOneWithItsState) {
     ASSERT_TRUE(snapshot) << snapshot.error().text();
     EXPECT_EQ(digest(snapshot.value()), sum);
     ASSERT_TRUE(close_storage(s.value()));
-    auto again = open(fs);
+    auto again = open_files(fs);
     ASSERT_TRUE(again) << again.error().text();
     EXPECT_EQ(digest(again.value().state), sum);
     EXPECT_EQ(again.value().start.snapshot.index, applied);
@@ -104,13 +103,13 @@ TEST(Storage, MigrationCutAtAnyPoint_LosesNothing) {
   for (bool torn : {false, true}) {
     for (std::uint64_t op = 1;; ++op) {
       sim::SimFs fs(op);
-      copy_in(fs, "v1_users");
+      copy_golden_in(fs, "v1_users");
       const auto how = torn ? sim::SimFs::Cut::during_call : sim::SimFs::Cut::before_call;
       fs.cut_power_at(fs.ops() + op, {}, how);
-      (void)open(fs).has_value();
+      (void)open_files(fs).has_value();
       const bool cut = fs.frozen();
       fs.power_cycle();
-      auto s = open(fs);
+      auto s = open_files(fs);
       ASSERT_TRUE(s) << "cut at " << op << ": " << s.error().text();
       ASSERT_EQ(to_hex16(digest(s.value().state)), "729012ea5a97d30d") << "cut at " << op;
       ASSERT_EQ(s.value().start.snapshot.index, s.value().state.applied);
@@ -122,24 +121,20 @@ TEST(Storage, MigrationCutAtAnyPoint_LosesNothing) {
   EXPECT_GT(cuts, 100u);
 }
 
-RegisterMember member(std::string id) {
-  return {std::move(id), "127.0.0.1:7942", "127.0.0.1:7943", "boot", {"d1"}, UnixMillis(1000)};
-}
-
 // Five entries, of which a snapshot holds three, and which are all in the applied state.
-struct World {
+struct StoredFiles {
   sim::SimFs fs;
   State at_snapshot;
   State state;
 
   void make(bool with_snapshot = true) {
-    auto opened = open(fs);
+    auto opened = open_files(fs);
     ASSERT_TRUE(opened) << opened.error().text();
     Storage& s = opened.value();
     raft::Ready r;
     r.hard_state = raft::HardState{raft::Term(1), raft::ReplicaId(77), RaftIndex(5)};
     for (std::uint64_t i = 1; i <= 5; ++i) {
-      const Command c = member(cat("m", i));
+      const Command c = local_member(cat("m", i));
       apply(state, RaftIndex(i), c);
       r.entries.push_back(
           {RaftIndex(i), raft::Term(1), raft::EntryKind::command, raft::payload_of(encode(c))});
@@ -174,10 +169,10 @@ struct World {
 
 TEST(Storage, DamagedState_IsMadeAnewFromSnapshotAndLogAndQuarantined) {
   for (bool with_snapshot : {true, false}) {
-    World w;
+    StoredFiles w;
     w.make(with_snapshot);
     w.damage("state.");
-    auto s = open(w.fs);
+    auto s = open_files(w.fs);
     ASSERT_TRUE(s) << s.error().text();
     EXPECT_NE(s.value().repaired.find("damaged"), std::string::npos);
     EXPECT_EQ(digest(s.value().state), digest(with_snapshot ? w.at_snapshot : State{}));
@@ -189,7 +184,7 @@ TEST(Storage, DamagedState_IsMadeAnewFromSnapshotAndLogAndQuarantined) {
     EXPECT_EQ(digest(again), digest(w.state));
     EXPECT_NE(files_named(w.fs, ".damaged"), "");
     ASSERT_TRUE(close_storage(s.value()));
-    auto later = open(w.fs);
+    auto later = open_files(w.fs);
     ASSERT_TRUE(later) << later.error().text();
     EXPECT_EQ(later.value().repaired, "");
   }
@@ -197,7 +192,7 @@ TEST(Storage, DamagedState_IsMadeAnewFromSnapshotAndLogAndQuarantined) {
 
 // Reading a damaged snapshot as an empty state would make every topic look deleted.
 TEST(Storage, DamagedStateAndSnapshot_RefuseTheStartAndNameTheWayOut) {
-  World w;
+  StoredFiles w;
   w.make();
   w.damage("state.");
   std::string snapshot;
@@ -206,7 +201,7 @@ TEST(Storage, DamagedStateAndSnapshot_RefuseTheStartAndNameTheWayOut) {
     if (name.starts_with("snapshot.")) snapshot = join_path(kDirectory, name);
   }
   ASSERT_TRUE(w.fs.corrupt(snapshot, 20, std::byte{1}));
-  auto s = open(w.fs);
+  auto s = open_files(w.fs);
   ASSERT_FALSE(s);
   EXPECT_EQ(s.error().code(), Errc::data_loss);
   EXPECT_NE(s.error().text().find("narad fsck --quick /data."), std::string::npos);
@@ -214,10 +209,10 @@ TEST(Storage, DamagedStateAndSnapshot_RefuseTheStartAndNameTheWayOut) {
 }
 
 TEST(Storage, DamagedLog_RefusesTheStart) {
-  World w;
+  StoredFiles w;
   w.make();
   w.damage("raft.");
-  auto s = open(w.fs);
+  auto s = open_files(w.fs);
   ASSERT_FALSE(s);
   EXPECT_EQ(s.error().code(), Errc::data_loss);
   EXPECT_NE(s.error().text().find("raft."), std::string::npos) << s.error().text();
@@ -232,7 +227,7 @@ TEST(Storage, StateWithoutItsLog_RefusesTheStart) {
     auto shared = std::make_shared<sqlite::GenerationStore>(std::move(g.value()));
     ASSERT_TRUE(Store::create(shared, State{}));
   }
-  auto s = open(fs);
+  auto s = open_files(fs);
   ASSERT_FALSE(s);
   EXPECT_EQ(s.error().code(), Errc::data_loss);
   EXPECT_NE(s.error().text().find("not the Raft log"), std::string::npos) << s.error().text();
@@ -241,11 +236,11 @@ TEST(Storage, StateWithoutItsLog_RefusesTheStart) {
 TEST(Storage, WaitingStore_MayFoundLater) {
   sim::SimFs fs;
   {
-    auto s = open(fs, false);
+    auto s = open_files(fs, false);
     ASSERT_TRUE(s);
     ASSERT_TRUE(close_storage(s.value()));
   }
-  auto s = open(fs, true);
+  auto s = open_files(fs, true);
   ASSERT_TRUE(s);
   EXPECT_EQ(raft::describe(s.value().start.snapshot.configuration), "n1(77)");
 }

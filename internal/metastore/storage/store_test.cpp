@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "internal/metastore/commands_for_test.h"
 #include "internal/metastore/rules/apply.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/sim_fs.h"
@@ -12,24 +13,6 @@
 
 namespace narad::metastore {
 namespace {
-
-constexpr const char* kDirectory = "/data/metastore";
-constexpr const char* kHash = "$2b$10$abcdefghijklmnopqrstuvABCDEFGHIJKLMNOPQRSTUVWXYZ01234";
-
-RegisterMember member(std::string id) {
-  return {std::move(id), "127.0.0.1:7942", "127.0.0.1:7943", "boot", {"d1"}, UnixMillis(1000)};
-}
-CreateTopic creation(std::string name, std::uint64_t incarnation) {
-  CreateTopic c;
-  c.name = std::move(name);
-  c.incarnation = Incarnation(incarnation);
-  c.partitions = 3;
-  c.visibility_timeout_ms = 30'000;
-  c.max_in_flight_per_partition = 1024;
-  c.max_acked_ahead_per_partition = 1024;
-  c.schema = "true";
-  return c;
-}
 
 // A store with the state it is to hold.
 struct Fixture {
@@ -78,12 +61,12 @@ std::vector<Command> step_of_history(std::uint64_t n) {
   const std::string name = cat("topic-", n % 4);
   switch (n % 6) {
     case 0:
-      return {member(cat("n", n % 3)),
+      return {local_member(cat("n", n % 3)),
               CreateUser{"svc", kHash, {}, false, UnixMillis(static_cast<std::int64_t>(n))},
               CreateUser{cat("guest-", n), kHash, {{GrantAction::consume, {"*"}}}, false, {}}};
     case 1:
     case 2:
-      return {creation(name, n + 1)};
+      return {stored_topic(name, n + 1)};
     case 3: {
       UpdateTopic u;
       u.name = cat("topic-", (n - 1) % 4);
@@ -97,7 +80,7 @@ std::vector<Command> step_of_history(std::uint64_t n) {
     default:
       // Deleted and created again within one transaction: no row of the old incarnation may stay.
       return {DeleteTopic{cat("topic-", (n - 3) % 4), Incarnation(n - 2)},
-              creation(cat("topic-", (n - 3) % 4), 1000 + n)};
+              stored_topic(cat("topic-", (n - 3) % 4), 1000 + n)};
   }
 }
 
@@ -327,10 +310,10 @@ TEST(Store, RowsThatContradictEachOther_RefuseTheStartAndNameTheWayOut) {
     {
       auto f = Fixture::open(fs);
       ASSERT_TRUE(f);
-      CreateTopic orders = creation("orders", 7);
-      ASSERT_TRUE(
-          f.value().commit({member("n1"), orders, PutSchema{"orders", Incarnation(7), 2, "{}"},
-                            CreateUser{"svc", kHash, {{GrantAction::produce, {"*"}}}, false, {}}}));
+      CreateTopic orders = stored_topic("orders", 7);
+      ASSERT_TRUE(f.value().commit(
+          {local_member("n1"), orders, PutSchema{"orders", Incarnation(7), 2, "{}"},
+           CreateUser{"svc", kHash, {{GrantAction::produce, {"*"}}}, false, {}}}));
       ASSERT_TRUE(f.value().close());
     }
     tamper(fs, std::string(c.sql));
@@ -360,11 +343,11 @@ TEST(Store, DamagedPages_RefuseTheStart) {
 
 // A state with something in every field that this release can set.
 std::vector<Command> golden_history() {
-  CreateTopic orders = creation("orders", 0xfedcba9876543210u);
+  CreateTopic orders = stored_topic("orders", 0xfedcba9876543210u);
   orders.owner = "admin";
   orders.retention_ms = 604'800'000;
   orders.created_at_s = 1'783'615'000;
-  CreateTopic plain = creation("Plain.topic_1", 2);
+  CreateTopic plain = stored_topic("Plain.topic_1", 2);
   plain.schema.reset();
   return {BootstrapCluster{"00000000000000ab"},
           RegisterMember{"n1",

@@ -107,7 +107,7 @@ struct MoveNode {
   std::string asked_about;
 };
 
-class MoveCalls : public testing::Test {
+class MoveCalls : public ::testing::Test {
  protected:
   MoveCalls() {
     for (int i = 0; i < 2; ++i) {

@@ -19,7 +19,7 @@ namespace narad {
 namespace {
 
 using asio::ip::tcp;
-using Socket = asio::basic_stream_socket<tcp, LoopExecutor>;
+using AsioSocket = asio::basic_stream_socket<tcp, LoopExecutor>;
 using Acceptor = asio::basic_socket_acceptor<tcp, LoopExecutor>;
 
 Endpoint to_endpoint(const tcp::endpoint& from) {
@@ -30,7 +30,7 @@ Endpoint to_endpoint(const tcp::endpoint& from) {
 }
 
 // Takes a connected socket from Asio. Returns null after an error.
-std::unique_ptr<Stream> to_stream(Socket& socket, error_code& error) {
+std::unique_ptr<Stream> to_stream(AsioSocket& socket, error_code& error) {
   error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
   const auto address = socket.remote_endpoint(ignored);
@@ -54,7 +54,7 @@ class RealListener final : public Listener {
     auto executor = asio::get_associated_executor(handler);
     auto slot = asio::get_associated_cancellation_slot(handler);
     auto done = [handler = std::move(handler), kept = acceptor_](error_code ec,
-                                                                 Socket socket) mutable {
+                                                                 AsioSocket socket) mutable {
       std::unique_ptr<Stream> stream;
       if (!ec) stream = to_stream(socket, ec);
       std::move(handler)(ec, std::move(stream));
@@ -143,7 +143,7 @@ class Connecting : public std::enable_shared_from_this<Connecting> {
   void finish(error_code ec, std::unique_ptr<Stream> stream = nullptr) {
     if (!handler_) return;
     error_code ignored;
-    for (Socket& socket : sockets_) socket.close(ignored);
+    for (AsioSocket& socket : sockets_) socket.close(ignored);
     delay_.cancel();
     StreamHandler handler(std::move(*handler_));
     handler_.reset();
@@ -157,7 +157,7 @@ class Connecting : public std::enable_shared_from_this<Connecting> {
   asio::steady_timer delay_;
   std::optional<StreamHandler> handler_;
   std::vector<asio::ip::address> addresses_;
-  std::deque<Socket> sockets_;  // one for each address that has been tried
+  std::deque<AsioSocket> sockets_;  // one for each address that has been tried
   std::size_t failures_ = 0;
   error_code error_;
 };

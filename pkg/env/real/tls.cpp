@@ -93,7 +93,7 @@ struct Sealed {
 };
 
 // Returns the error of the last OpenSSL call on this thread, and clears the error queue.
-error_code last_error() {
+error_code last_tls_error() {
   const unsigned long code = ERR_get_error();
   ERR_clear_error();
   if (code == 0) return asio::error::connection_reset;
@@ -309,7 +309,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
         failure = asio::error::eof;
         return;
       default:
-        failure = last_error();
+        failure = last_tls_error();
         if (const long why = SSL_get_verify_result(ssl_); why != X509_V_OK) {
           failure = error_code(static_cast<int>(why), verify_category());
         }
