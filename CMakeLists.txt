@@ -125,7 +125,8 @@ foreach(dir
     internal/config internal/metrics internal/loadgen internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
     internal/wire internal/metastore/sim_test internal/peer internal/plans internal/cluster internal/datadir
     internal/fanout/cursors internal/transfer internal/moves
-    internal/dispatch internal/security internal/ui internal/api internal/storage internal/broker internal/moves/host
+    internal/dispatch internal/security internal/ui internal/broker/interface internal/api
+    internal/storage internal/broker internal/moves/host
     internal/fanout internal/deadletter internal/salvage internal/quarantine
     internal/backlog internal/restore internal/admin internal/monitor internal/node internal/nodetest
     internal/fsck internal/repair internal/recovery

@@ -10,8 +10,8 @@
 #include "internal/api/cluster/admin.h"
 #include "internal/cluster/operations.h"
 #include "internal/metastore/metastore.h"
-#include "internal/moves/host/ask_all.h"
 #include "internal/moves/host/move_reports.h"
+#include "internal/peer/ask_all.h"
 #include "internal/storage/partitions.h"
 
 namespace narad::quarantine {
@@ -85,7 +85,7 @@ class Admin final : public api::Admin {
   Resets resets_{env_, metastore_, partitions_, peers_};
   const std::function<Task<Result<wire::Promotion>>(wire::PromoteRequest)> promote_;
   moves::host::MoveReportCollector reports_;
-  moves::host::AskAll<wire::QuarantinedCopies> quarantine_;
+  peer::AskAll<wire::QuarantinedCopies> quarantine_;
 };
 
 }  // namespace narad::node

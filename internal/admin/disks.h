@@ -12,7 +12,7 @@
 #include "internal/api/cluster/disks.h"
 #include "internal/datadir/data_dir.h"
 #include "internal/metastore/metastore.h"
-#include "internal/moves/host/ask_all.h"
+#include "internal/peer/ask_all.h"
 #include "pkg/async/shield.h"
 #include "pkg/http/message.h"
 
@@ -63,7 +63,7 @@ class Disks final : public api::Disks {
   Mutex surveying_;  // a disk that hangs then occupies only one blocking job
   bool write_failed_ = false;
   Shield shield_;  // lets a change of node.json finish even if its caller is cancelled
-  moves::host::AskAll<wire::DiskReports> all_;
+  peer::AskAll<wire::DiskReports> all_;
 };
 
 }  // namespace narad::node

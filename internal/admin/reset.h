@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/model/reset.h"
-#include "internal/moves/host/ask_all.h"
+#include "internal/peer/ask_all.h"
 #include "internal/storage/partitions.h"
 #include "internal/wire/operation_messages.h"
 
@@ -48,7 +48,7 @@ class Resets {
   metastore::Proposer& metastore_;
   storage::Partitions& partitions_;
   peer::Caller* const peers_;
-  moves::host::AskAll<wire::QuarantinedCopies> copies_;
+  peer::AskAll<wire::QuarantinedCopies> copies_;
 };
 
 }  // namespace narad::node

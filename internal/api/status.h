@@ -1,17 +1,18 @@
 #pragma once
-// The only mapping from error codes to HTTP statuses, and the functions that build error responses.
+// The functions that build error responses.
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "internal/wire/status.h"
 #include "pkg/base/error.h"
 #include "pkg/env/log.h"
 #include "pkg/http/message.h"
 
 namespace narad::api {
 
-int status_of(Errc code);
+using wire::status_of;
 
 // Returns the response to a request that failed with `error` during `op` (such as "create topic").
 // For a 500, the text is "<op> failed" and the cause is logged. Every other status carries the

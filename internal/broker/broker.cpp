@@ -27,7 +27,7 @@ constexpr Nanos kOwnerRetryTimeout = 2s;
 constexpr Nanos kOwnerRetryInterval = 50ms;
 
 // Builds the call to another owner, without the fields that the feature level does not allow.
-wire::ConsumeCall consume_call(const api::ConsumeRequest& request, std::uint64_t feature_level) {
+wire::ConsumeCall consume_call(const ConsumeRequest& request, std::uint64_t feature_level) {
   return {request.topic, request.incarnation, request.partition, request.max,
           feature_level >= kClientsFeatureLevel ? request.bytes_max : 0};
 }
@@ -50,8 +50,7 @@ std::uint32_t owned_by(const metastore::TopicRow& row, const std::string& node) 
 
 }  // namespace
 
-Broker::Broker(Env& env, std::string node_id, Parts parts,
-               std::function<api::Readiness()> readiness)
+Broker::Broker(Env& env, std::string node_id, Parts parts, std::function<Readiness()> readiness)
     : env_(env),
       node_id_(std::move(node_id)),
       metastore_(parts.metastore),
@@ -80,7 +79,7 @@ Task<Result<void>> Broker::catch_up() {
   co_return ok();
 }
 
-api::Readiness Broker::readiness() const { return readiness_(); }
+Readiness Broker::readiness() const { return readiness_(); }
 
 Result<metastore::TopicRowPtr> Broker::row(const std::string& topic,
                                            Incarnation incarnation) const {
@@ -203,7 +202,7 @@ Task<Result<void>> Broker::produce_batch(std::vector<MessagePtr> messages) {
   co_return ok();
 }
 
-Task<Result<Broker::Messages>> Broker::consume(api::ConsumeRequest request) {
+Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
   const Deadline deadline = Deadline::after(env_, request.wait);
   // Registered before the first poll, so that a message that arrives meanwhile is not missed.
   delivery::Waiters::Ticket ticket(env_, partitions_.topic_waiters(request.topic));
@@ -254,7 +253,7 @@ void Broker::Unavailable::add(std::uint32_t count, const Error& error) {
 }
 
 // Also counts the partitions of dead owners, which were not polled.
-Result<void> Broker::check_available(const api::ConsumeRequest& request,
+Result<void> Broker::check_available(const ConsumeRequest& request,
                                      Unavailable& unavailable) const {
   const auto topic = view()->topics.get(request.topic);
   if (request.partition || !topic) return ok();
@@ -271,7 +270,7 @@ Result<void> Broker::check_available(const api::ConsumeRequest& request,
                cat("no partition of topic ", request.topic, " is available: ", unavailable.why));
 }
 
-Task<Result<Broker::Messages>> Broker::poll(const api::ConsumeRequest& request,
+Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
                                             delivery::Waiters::Ticket& ticket,
                                             Unavailable& unavailable) {
   if (request.partition) {
@@ -303,7 +302,7 @@ Task<Result<Broker::Messages>> Broker::poll(const api::ConsumeRequest& request,
   co_return Messages();
 }
 
-Task<Result<Broker::Messages>> Broker::poll_pinned(const api::ConsumeRequest& request) {
+Task<Result<Broker::Messages>> Broker::poll_pinned(const ConsumeRequest& request) {
   const Deadline until = retry_deadline();
   for (;;) {
     auto found = co_await poll_owner(request);
@@ -313,7 +312,7 @@ Task<Result<Broker::Messages>> Broker::poll_pinned(const api::ConsumeRequest& re
   }
 }
 
-Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const api::ConsumeRequest& request) {
+Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const ConsumeRequest& request) {
   using Answer = Routed<Messages>;
   auto topic = row(request.topic, request.incarnation);
   if (!topic) co_return Answer{topic.error()};
@@ -333,9 +332,8 @@ Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const api::ConsumeRequ
 
 // Polls the other owners in turn, starting with `first`, until one has messages. An owner that does
 // not respond does not block the messages of the others.
-Task<Broker::Messages> Broker::poll_remote_owners(const api::ConsumeRequest& request,
-                                                  std::string first, bool& all_answered,
-                                                  Unavailable& unavailable) {
+Task<Broker::Messages> Broker::poll_remote_owners(const ConsumeRequest& request, std::string first,
+                                                  bool& all_answered, Unavailable& unavailable) {
   auto topic = row(request.topic, request.incarnation);
   if (!topic) co_return Messages{};
   std::vector<std::string> owners = owners_elsewhere(*topic.value());
@@ -380,7 +378,7 @@ Task<void> Broker::probe_owner(std::string owner) {
   unresponsive_.erase(owner);
 }
 
-Task<Broker::Next> Broker::prepare_to_wait(const api::ConsumeRequest& request) {
+Task<Broker::Next> Broker::prepare_to_wait(const ConsumeRequest& request) {
   auto topic = row(request.topic, request.incarnation);
   if (!topic) co_return Next::poll_again;  // the poll reports the error
   std::vector<std::string> owners;
@@ -407,7 +405,7 @@ Task<Broker::Next> Broker::prepare_to_wait(const api::ConsumeRequest& request) {
   co_return next;
 }
 
-Task<Result<std::optional<StoredRecord>>> Broker::replay(api::ReplayRequest request) {
+Task<Result<std::optional<StoredRecord>>> Broker::replay(ReplayRequest request) {
   const Deadline until = retry_deadline();
   for (;;) {
     auto record = co_await replay_at_owner(request);
@@ -415,8 +413,7 @@ Task<Result<std::optional<StoredRecord>>> Broker::replay(api::ReplayRequest requ
   }
 }
 
-Task<Broker::Routed<std::optional<StoredRecord>>> Broker::replay_at_owner(
-    api::ReplayRequest request) {
+Task<Broker::Routed<std::optional<StoredRecord>>> Broker::replay_at_owner(ReplayRequest request) {
   using Answer = Routed<std::optional<StoredRecord>>;
   auto topic = row(request.topic, request.incarnation);
   if (!topic) co_return Answer{topic.error()};

@@ -1,5 +1,5 @@
 #pragma once
-// Routes requests to the node that owns a partition. It implements api::Broker for the HTTP
+// Routes requests to the node that owns a partition. It implements Interface for the HTTP
 // handlers and dispatch::CommitTarget for the dispatcher. It looks up the owner in the applied
 // metastore state, then calls LocalBroker or RemoteOwners. Owned by the node; runs on its event
 // loop. It has no durable state.
@@ -8,8 +8,8 @@
 #include <set>
 #include <string>
 
-#include "internal/api/broker.h"
 #include "internal/broker/drain.h"
+#include "internal/broker/interface/interface.h"
 #include "internal/broker/local_broker.h"
 #include "internal/broker/long_poll_notifier.h"
 #include "internal/broker/remote_owners.h"
@@ -28,7 +28,7 @@ namespace narad::broker {
 enum class ConsumeEnd : std::uint8_t { hit, no_wait, timeout, cancelled };
 using ConsumeObserver = std::function<void(const std::string& topic, ConsumeEnd end, Nanos took)>;
 
-class Broker final : public api::Broker, public dispatch::CommitTarget {
+class Broker final : public Interface, public dispatch::CommitTarget {
  public:
   // All of these must outlive the broker. `remote` and `notifier` are null on a node without peers.
   struct Parts {
@@ -47,9 +47,9 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
     // Asks the owners of a parent where a new child begins.
     metastore::RangeReader read_ranges = {};
   };
-  Broker(Env& env, std::string node_id, Parts parts, std::function<api::Readiness()> readiness);
+  Broker(Env& env, std::string node_id, Parts parts, std::function<Readiness()> readiness);
 
-  // ---- api::Broker
+  // ---- Interface
   metastore::ViewPtr view() const override;
   Task<Result<void>> catch_up() override;
   Task<Result<Topic>> create_topic(metastore::TopicSpec spec) override;
@@ -60,20 +60,20 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   Task<Result<Topic>> attach_child(std::string child, Incarnation incarnation,
                                    metastore::LinkSpec link) override;
   Task<Result<void>> detach_child(std::string parent, std::string child) override;
-  Task<Result<std::vector<api::PartitionStat>>> partition_stats(
+  Task<Result<std::vector<PartitionStat>>> partition_stats(
       std::string topic, std::optional<PartitionId> partition) override;
-  Task<Result<std::vector<api::PartitionStat>>> partial_partition_stats(
+  Task<Result<std::vector<PartitionStat>>> partial_partition_stats(
       std::string topic, std::optional<PartitionId> partition) override;
   Task<Result<void>> produce(MessagePtr message) override;
   Task<Result<void>> produce_batch(std::vector<MessagePtr> messages) override;
-  Task<Result<std::vector<api::LeasedMessage>>> consume(api::ConsumeRequest request) override;
-  Task<Result<std::optional<StoredRecord>>> replay(api::ReplayRequest request) override;
+  Task<Result<std::vector<LeasedMessage>>> consume(ConsumeRequest request) override;
+  Task<Result<std::optional<StoredRecord>>> replay(ReplayRequest request) override;
   Task<Result<void>> settle(std::string topic, Incarnation incarnation, ReceiptHandle handle,
                             Settlement how) override;
   Task<std::vector<Result<void>>> settle_batch(std::string topic, Incarnation incarnation,
                                                std::vector<ReceiptHandle> handles,
                                                Settlement how) override;
-  api::Readiness readiness() const override;
+  Readiness readiness() const override;
 
   // Ends all current and future long polls at once. Called when the node is stopping.
   void end_waits();
@@ -87,7 +87,7 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   Event& routing_changed() override;
 
  private:
-  using Messages = std::vector<api::LeasedMessage>;
+  using Messages = std::vector<LeasedMessage>;
   // Returns the row of that incarnation of the topic, or not_found.
   Result<metastore::TopicRowPtr> row(const std::string& topic, Incarnation incarnation) const;
   // Returns the id of the partition's owner, which may be this node. Errors: not_found (no such
@@ -118,25 +118,25 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
     // Counts an owner's error, unless it only means that partitions have changed their owner.
     void add(std::uint32_t count, const Error& error);
   };
-  Task<Result<Messages>> poll(const api::ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
+  Task<Result<Messages>> poll(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
                               Unavailable& unavailable);
   // Fails with unavailable if every partition that the request may read is unavailable.
-  Result<void> check_available(const api::ConsumeRequest& request, Unavailable& unavailable) const;
-  Task<Result<Messages>> poll_pinned(const api::ConsumeRequest& request);
-  Task<Routed<Messages>> poll_owner(const api::ConsumeRequest& request);
-  Task<Messages> poll_remote_owners(const api::ConsumeRequest& request, std::string first,
+  Result<void> check_available(const ConsumeRequest& request, Unavailable& unavailable) const;
+  Task<Result<Messages>> poll_pinned(const ConsumeRequest& request);
+  Task<Routed<Messages>> poll_owner(const ConsumeRequest& request);
+  Task<Messages> poll_remote_owners(const ConsumeRequest& request, std::string first,
                                     bool& all_answered, Unavailable& unavailable);
   Task<void> probe_owner(std::string owner);
   // What to do before waiting.
   enum class Next : std::uint8_t { wait, wait_briefly, poll_again, give_up };
-  Task<Next> prepare_to_wait(const api::ConsumeRequest& request);
-  using PartitionStats = std::vector<api::PartitionStat>;
+  Task<Next> prepare_to_wait(const ConsumeRequest& request);
+  using PartitionStats = std::vector<PartitionStat>;
   // These are in topic_stats.cpp. They return one entry for each partition, and wait for `timeout`
   // for the other nodes.
   Task<Result<PartitionStats>> gather_stats(std::string topic, std::optional<PartitionId> only,
                                             Nanos timeout);
   Task<Result<PartitionStats>> stats_at(std::string owner, wire::StatsCall call, Nanos timeout);
-  Task<Routed<std::optional<StoredRecord>>> replay_at_owner(api::ReplayRequest request);
+  Task<Routed<std::optional<StoredRecord>>> replay_at_owner(ReplayRequest request);
   // One outcome per handle.
   Task<std::vector<Routed<void>>> settle_some(std::string topic, Incarnation incarnation,
                                               std::vector<ReceiptHandle> handles, Settlement how);
@@ -154,7 +154,7 @@ class Broker final : public api::Broker, public dispatch::CommitTarget {
   LongPollNotifier* notifier_;
   Drain* drain_;
   const ConsumeObserver on_consume_end_;
-  std::function<api::Readiness()> readiness_;
+  std::function<Readiness()> readiness_;
   const std::function<std::string()> unfit_;
   const metastore::RangeReader read_ranges_;
   cluster::ReadIndexBatcher barriers_;  // of catch_up()

@@ -73,7 +73,7 @@ Result<void> LocalBroker::may_settle(const TopicPartition& id, Incarnation incar
 
 // ---- reading ---------------------------------------------------------------------------------
 
-Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
+Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     std::string name, Incarnation incarnation, std::optional<PartitionId> pinned, std::uint32_t max,
     std::uint32_t* unavailable, std::uint64_t bytes_max) {
   NARAD_CO_TRY(auto topic, row(name, incarnation));
@@ -93,7 +93,7 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
   }
   std::optional<Error> trouble;
   std::uint32_t failed = 0;
-  std::vector<api::LeasedMessage> messages;
+  std::vector<LeasedMessage> messages;
   Nanos first_lease{0};
   std::uint64_t bytes = 0;
   bytes_max = bytes_max == 0 ? kAnswerBytes : std::min(bytes_max, kAnswerBytes);
@@ -127,10 +127,10 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume(
   co_return *trouble;
 }
 
-Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(
+Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(
     TopicPartition id, metastore::TopicRowPtr row, delivery::ConsumeOptions options) {
   const Incarnation incarnation = row->topic.incarnation;
-  std::vector<api::LeasedMessage> messages;
+  std::vector<LeasedMessage> messages;
   if (auto may = may_lease(id, incarnation); !may) {
     if (may.error().code() == Errc::not_owner) co_return may.error();
     // Not a freeze: the node has not heard from a leader since it started, which may take long.
@@ -138,7 +138,7 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(
     co_return messages;  // waiting consumers are woken when leasing resumes
   }
   // A partition that was closed because it has just moved is not unavailable.
-  const auto unless_moved = [&](const Error& error) -> Result<std::vector<api::LeasedMessage>> {
+  const auto unless_moved = [&](const Error& error) -> Result<std::vector<LeasedMessage>> {
     const auto may = may_lease(id, incarnation);
     if (!may && may.error().code() == Errc::not_owner) return may.error();
     if (has_flipped(*metastore_.view(), *row, id.partition)) return messages;
@@ -161,7 +161,7 @@ Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::consume_from(
   if (!result) co_return unless_moved(result.error());
   messages.reserve(result.value().records.size());
   for (auto& leased : result.value().records) {
-    api::LeasedMessage message;
+    LeasedMessage message;
     message.handle = ReceiptHandle{id.partition, leased.record.offset, leased.nonce.value()};
     message.record = std::move(leased.record);
     message.delivery_count = leased.deliveries;
@@ -196,10 +196,11 @@ Task<Result<std::optional<StoredRecord>>> LocalBroker::replay(TopicPartition id,
   co_return Error(Errc::gone, cat("the record at offset ", offset, " is unreadable"));
 }
 
-Task<Result<std::vector<api::PartitionStat>>> LocalBroker::stats(
-    std::string name, Incarnation incarnation, std::vector<PartitionId> partitions) {
+Task<Result<std::vector<PartitionStat>>> LocalBroker::stats(std::string name,
+                                                            Incarnation incarnation,
+                                                            std::vector<PartitionId> partitions) {
   NARAD_CO_TRY(auto topic, row(name, incarnation));
-  std::vector<api::PartitionStat> stats;
+  std::vector<PartitionStat> stats;
   for (const PartitionId p : partitions) {
     if (p.value() >= topic->assignments.size()) {
       co_return Error(Errc::not_found, "no such partition");
@@ -210,9 +211,9 @@ Task<Result<std::vector<api::PartitionStat>>> LocalBroker::stats(
   co_return stats;
 }
 
-Task<Result<api::PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::TopicRowPtr row) {
+Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::TopicRowPtr row) {
   const Assignment& assignment = row->assignments[id.partition.value()];
-  api::PartitionStat stat;
+  PartitionStat stat;
   stat.index = id.partition;
   stat.owner_node = assignment.owner_node;
   stat.segments = 1;  // the API reports one segment even for an unused partition
@@ -295,10 +296,10 @@ std::vector<LocalBroker::Exhausted> LocalBroker::exhausted() {
   return found;
 }
 
-Task<Result<std::vector<api::LeasedMessage>>> LocalBroker::take_exhausted(TopicPartition id,
-                                                                          Incarnation incarnation,
-                                                                          std::uint32_t max,
-                                                                          Nanos hold) {
+Task<Result<std::vector<LeasedMessage>>> LocalBroker::take_exhausted(TopicPartition id,
+                                                                     Incarnation incarnation,
+                                                                     std::uint32_t max,
+                                                                     Nanos hold) {
   NARAD_CO_TRY(auto topic, row(id.topic, incarnation));
   if (id.partition.value() >= topic->assignments.size()) {
     co_return Error(Errc::not_found, "no such partition");

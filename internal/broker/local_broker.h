@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/broker.h"
+#include "internal/broker/interface/interface.h"
 #include "internal/broker/rotation.h"
 #include "internal/metastore/metastore.h"
 #include "internal/moves/source/source.h"
@@ -25,22 +25,22 @@ class LocalBroker {
   // rotating position. A partition that is frozen for a move returns no records. Errors: not_found,
   // not_owner (pinned only), unavailable, data_loss. If nothing was found and some partitions could
   // not be read, the error is that of one of them, and `unavailable` (which may be null) receives
-  // their number. `bytes_max` is that of api::ConsumeRequest.
-  Task<Result<std::vector<api::LeasedMessage>>> consume(std::string topic, Incarnation incarnation,
-                                                        std::optional<PartitionId> partition,
-                                                        std::uint32_t max,
-                                                        std::uint32_t* unavailable = nullptr,
-                                                        std::uint64_t bytes_max = 0);
-  // See api::Broker::replay().
+  // their number. `bytes_max` is that of ConsumeRequest.
+  Task<Result<std::vector<LeasedMessage>>> consume(std::string topic, Incarnation incarnation,
+                                                   std::optional<PartitionId> partition,
+                                                   std::uint32_t max,
+                                                   std::uint32_t* unavailable = nullptr,
+                                                   std::uint64_t bytes_max = 0);
+  // See Interface::replay().
   Task<Result<std::optional<StoredRecord>>> replay(TopicPartition id, Incarnation incarnation,
                                                    Offset offset);
-  // Returns one outcome per handle, in order. Errors: those of api::Broker::settle(), and
+  // Returns one outcome per handle, in order. Errors: those of Interface::settle(), and
   // not_owner.
   Task<std::vector<Result<void>>> settle(std::string topic, Incarnation incarnation,
                                          std::vector<ReceiptHandle> handles, Settlement how);
   // Returns statistics in the order of `partitions`. Errors: not_found, not_owner, unavailable.
-  Task<Result<std::vector<api::PartitionStat>>> stats(std::string topic, Incarnation incarnation,
-                                                      std::vector<PartitionId> partitions);
+  Task<Result<std::vector<PartitionStat>>> stats(std::string topic, Incarnation incarnation,
+                                                 std::vector<PartitionId> partitions);
   // See dispatch::CommitTarget::commit(). Fails with not_owner if another node owns the partition.
   Task<Result<CommitOutcome>> commit(TopicPartition id, CommitBatch batch);
   std::uint64_t feature_level() const { return metastore_.view()->feature_level; }
@@ -66,19 +66,19 @@ class LocalBroker {
   // `release` if that failed. If the hold ends, or the partition closes or moves, before the ack,
   // the ack fails and the records are offered again. A frozen partition returns no records.
   // Errors: as for consume().
-  Task<Result<std::vector<api::LeasedMessage>>> take_exhausted(TopicPartition id,
-                                                               Incarnation incarnation,
-                                                               std::uint32_t max, Nanos hold);
+  Task<Result<std::vector<LeasedMessage>>> take_exhausted(TopicPartition id,
+                                                          Incarnation incarnation,
+                                                          std::uint32_t max, Nanos hold);
 
  private:
   // Returns the row of that incarnation of the topic, or not_found.
   Result<metastore::TopicRowPtr> row(const std::string& topic, Incarnation incarnation) const;
   Result<void> may_lease(const TopicPartition& id, Incarnation incarnation) const;
   Result<void> may_settle(const TopicPartition& id, Incarnation incarnation) const;
-  Task<Result<std::vector<api::LeasedMessage>>> consume_from(TopicPartition id,
-                                                             metastore::TopicRowPtr row,
-                                                             delivery::ConsumeOptions options);
-  Task<Result<api::PartitionStat>> stat(TopicPartition id, metastore::TopicRowPtr row);
+  Task<Result<std::vector<LeasedMessage>>> consume_from(TopicPartition id,
+                                                        metastore::TopicRowPtr row,
+                                                        delivery::ConsumeOptions options);
+  Task<Result<PartitionStat>> stat(TopicPartition id, metastore::TopicRowPtr row);
 
   Env& env_;
   std::string node_id_;

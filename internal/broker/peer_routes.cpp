@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "internal/api/status.h"
 #include "internal/model/feature_level.h"
 #include "internal/wire/broker_messages.h"
+#include "internal/wire/status.h"
 
 namespace narad::broker {
 namespace {
@@ -16,7 +16,7 @@ http::Response answer(std::string body) {
   return response;
 }
 http::Response refuse(const Error& error, std::uint32_t unavailable_partitions = 0) {
-  return http::json_response(api::status_of(error.code()),
+  return http::json_response(wire::status_of(error.code()),
                              wire::encode_error(error, unavailable_partitions));
 }
 

@@ -41,7 +41,7 @@ Task<Result<std::string>> RemoteOwners::ask(std::string node, peer::Lane lane, s
     const bool not_sent = answer.error().code() == Errc::unavailable;
     co_return Error(Errc::unreachable,
                     cat("node ", node, " did not answer: ", answer.error().text()),
-                    not_sent ? api::kNotSentErrno : 0);
+                    not_sent ? kNotSentErrno : 0);
   }
   if (answer.value().status == 200) co_return std::move(answer.value().body);
   if (unavailable != nullptr) {
@@ -56,15 +56,15 @@ Task<Result<CommitOutcome>> RemoteOwners::commit(std::string node, wire::CommitC
   co_return wire::decode_commit_outcome(body);
 }
 
-Task<Result<std::vector<api::LeasedMessage>>> RemoteOwners::consume(std::string node,
-                                                                    wire::ConsumeCall call,
-                                                                    Nanos deadline,
-                                                                    std::uint32_t* unavailable) {
+Task<Result<std::vector<LeasedMessage>>> RemoteOwners::consume(std::string node,
+                                                               wire::ConsumeCall call,
+                                                               Nanos deadline,
+                                                               std::uint32_t* unavailable) {
   const auto lane = call.max <= kQuickRecords ? peer::Lane::quick : peer::Lane::data;
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), lane, "/peer/v1/consume",
                                        wire::encode(call), deadline, unavailable));
   NARAD_CO_TRY(auto records, wire::decode_leased(body));
-  std::vector<api::LeasedMessage> messages;
+  std::vector<LeasedMessage> messages;
   messages.reserve(records.size());
   for (auto& r : records) messages.push_back({std::move(r.record), r.handle, r.delivery_count});
   co_return messages;
@@ -91,13 +91,13 @@ Task<Result<std::optional<StoredRecord>>> RemoteOwners::replay(std::string node,
   co_return wire::decode_replayed(body);
 }
 
-Task<Result<std::vector<api::PartitionStat>>> RemoteOwners::stats(std::string node,
-                                                                  wire::StatsCall call) {
+Task<Result<std::vector<PartitionStat>>> RemoteOwners::stats(std::string node,
+                                                             wire::StatsCall call) {
   const std::string owner = node;
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/stats",
                                        wire::encode(call), kReadDeadline));
   NARAD_CO_TRY(auto answer, wire::decode_stats_answer(body));
-  std::vector<api::PartitionStat> stats;
+  std::vector<PartitionStat> stats;
   stats.reserve(answer.size());
   for (const wire::PartitionStat& s : answer) {
     stats.push_back({s.index, s.segments, s.oldest_offset, s.next_offset, s.high_watermark,

@@ -3,13 +3,13 @@
 // decodes the response or error. peer_routes.h is the server side. Runs on the node's event loop.
 //
 // Every call fails with `unreachable` if no complete response arrived in time; the other node may
-// or may not have acted, unless the errno is api::kNotSentErrno. Otherwise an error is the one that
+// or may not have acted, unless the errno is kNotSentErrno. Otherwise an error is the one that
 // the node returned.
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "internal/api/broker.h"
+#include "internal/broker/interface/interface.h"
 #include "internal/peer/peers.h"
 #include "internal/wire/broker_messages.h"
 
@@ -23,12 +23,12 @@ class RemoteOwners {
   Task<Result<CommitOutcome>> commit(std::string node, wire::CommitCall call);
   // On error, `unavailable` (which may be null) receives the number of partitions that the owner
   // could not read, if the owner reports it.
-  Task<Result<std::vector<api::LeasedMessage>>> consume(std::string node, wire::ConsumeCall call,
-                                                        Nanos deadline,
-                                                        std::uint32_t* unavailable = nullptr);
+  Task<Result<std::vector<LeasedMessage>>> consume(std::string node, wire::ConsumeCall call,
+                                                   Nanos deadline,
+                                                   std::uint32_t* unavailable = nullptr);
   Task<Result<std::vector<Result<void>>>> settle(std::string node, wire::SettleCall call);
   Task<Result<std::optional<StoredRecord>>> replay(std::string node, wire::ReplayCall call);
-  Task<Result<std::vector<api::PartitionStat>>> stats(std::string node, wire::StatsCall call);
+  Task<Result<std::vector<PartitionStat>>> stats(std::string node, wire::StatsCall call);
   Task<Result<void>> interest(std::string node, wire::InterestCall call);
   Task<Result<void>> wake(std::string node, wire::WakeCall call);
 

@@ -18,9 +18,9 @@ constexpr Nanos kCompleteTimeout = std::chrono::seconds(5);
 constexpr std::string_view kDead = "dead", kUnreachable = "unreachable", kUnknown = "unknown",
                            kUnassigned = "unassigned";
 
-api::PartitionStat unreported(PartitionId partition, const std::string& owner,
-                              std::string_view liveness) {
-  api::PartitionStat stat;
+PartitionStat unreported(PartitionId partition, const std::string& owner,
+                         std::string_view liveness) {
+  PartitionStat stat;
   stat.index = partition;
   stat.owner_node = owner;
   stat.owner_liveness = liveness;
@@ -35,13 +35,12 @@ std::string_view why_not_asked(const metastore::State& state, const std::string&
   return member->status == metastore::MemberStatus::dead ? kDead : std::string_view();
 }
 
-bool is_unassigned(const api::PartitionStat& stat) { return stat.owner_liveness == kUnassigned; }
+bool is_unassigned(const PartitionStat& stat) { return stat.owner_liveness == kUnassigned; }
 
 // Returns owner_down, naming each node, if an owner did not report.
-Result<void> require_all_owners(const std::string& topic,
-                                const std::vector<api::PartitionStat>& stats) {
+Result<void> require_all_owners(const std::string& topic, const std::vector<PartitionStat>& stats) {
   std::map<std::string, std::string> silent;
-  for (const api::PartitionStat& stat : stats) {
+  for (const PartitionStat& stat : stats) {
     if (stat.owner_liveness.empty() || is_unassigned(stat)) continue;
     silent.emplace(stat.owner_node, stat.owner_liveness);
   }
@@ -104,7 +103,7 @@ Task<Result<Broker::PartitionStats>> Broker::gather_stats(std::string topic,
       for (const auto& answer : answers) {
         std::ranges::move(answer->value().value(), std::back_inserter(stats));
       }
-      std::ranges::sort(stats, {}, &api::PartitionStat::index);
+      std::ranges::sort(stats, {}, &PartitionStat::index);
       co_return stats;
     }
     const Error error = (*failed)->value().error();

@@ -1,2 +1,2 @@
 narad_directory(DEPS pkg/base pkg/env pkg/async pkg/metrics internal/model internal/metastore
-    internal/dispatch internal/api internal/broker)
+    internal/dispatch internal/broker)

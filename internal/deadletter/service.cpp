@@ -144,14 +144,14 @@ Task<Result<bool>> Service::move_batch(Source source) {
   // Without a target, one record is taken all the same. That opens the partition, so that its
   // exhausted messages are counted as blocked.
   const std::uint32_t wanted = current_target(source) ? kBatchRecordsMax : 1;
-  NARAD_CO_TRY(std::vector<api::LeasedMessage> taken,
+  NARAD_CO_TRY(std::vector<broker::LeasedMessage> taken,
                co_await local_.take_exhausted(source.id, source.incarnation, wanted, kHold));
   // A node that is not caught up may refuse to lease, so finding nothing proves nothing there.
   if (taken.empty() && metastore_.caught_up()) co_return false;
   const Result<Target> target = current_target(source);
   if (!target) {
     std::vector<ReceiptHandle> handles;
-    for (const api::LeasedMessage& message : taken) handles.push_back(message.handle);
+    for (const broker::LeasedMessage& message : taken) handles.push_back(message.handle);
     (void)co_await local_.settle(source.id.topic, source.incarnation, std::move(handles),
                                  SettleMode::release);
     co_return target.error();
@@ -159,7 +159,7 @@ Task<Result<bool>> Service::move_batch(Source source) {
 
   auto commits = std::make_shared<Commits>(env_, std::move(source));
   std::vector<StoredRecord> records;
-  for (api::LeasedMessage& message : taken) {
+  for (broker::LeasedMessage& message : taken) {
     commits->handles.emplace(message.record.offset, message.handle);
     records.push_back(std::move(message.record));
   }

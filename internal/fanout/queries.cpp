@@ -39,8 +39,8 @@ Nanos Queries::deadline_of(Kind kind) {
 
 // ---- asking ------------------------------------------------------------------------------------
 
-Task<std::vector<api::ChildLag>> Queries::lag(metastore::ViewPtr view, std::string parent) {
-  std::vector<api::ChildLag> children;
+Task<std::vector<ChildLag>> Queries::lag(metastore::ViewPtr view, std::string parent) {
+  std::vector<ChildLag> children;
   const metastore::TopicRowPtr topic = view->topics.get(parent);
   if (!topic || topic->topic.children.empty()) co_return children;
   const Reports reports = co_await ask_owners(Kind::lag, topic);
@@ -56,7 +56,7 @@ Task<std::vector<api::ChildLag>> Queries::lag(metastore::ViewPtr view, std::stri
   for (const std::string& name : topic->topic.children) {
     const auto* row = view->topics.find(name);
     const auto epoch = row ? parse_hex16(row->topic.attach_epoch) : std::nullopt;
-    api::ChildLag& child = children.emplace_back();
+    ChildLag& child = children.emplace_back();
     child.child = name;
     child.partitions.resize(topic->assignments.size());
     for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {

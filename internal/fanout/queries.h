@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/topics/fanout.h"
 #include "internal/fanout/engine.h"
+#include "internal/model/child_lag.h"
 #include "internal/peer/peers.h"
 #include "internal/peer/server.h"
 
 namespace narad::fanout {
 
-class Queries final : public api::Fanout {
+class Queries final {
  public:
   // The referenced objects must outlive this one. `peers` is null on a node without peers.
   Queries(Env& env, std::string node_id, metastore::Proposer& metastore,
@@ -24,7 +24,8 @@ class Queries final : public api::Fanout {
   void add_routes(peer::Server& server);
   Task<void> stop() { return tasks_.stop(); }
 
-  Task<std::vector<api::ChildLag>> lag(metastore::ViewPtr view, std::string parent) override;
+  // See api::Fanout::lag().
+  Task<std::vector<ChildLag>> lag(metastore::ViewPtr view, std::string parent);
 
   // Implements metastore::RangeReader. Each owner first applies what this node has applied, so it
   // knows of every earlier detach before it names a watermark. Returns `unavailable` if an owner

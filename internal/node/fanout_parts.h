@@ -4,7 +4,10 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "internal/api/topics/fanout.h"
 #include "internal/config/config.h"
 #include "internal/fanout/queries.h"
 
@@ -12,7 +15,7 @@ namespace narad::node {
 
 class ClusterPlane;
 
-class FanoutParts {
+class FanoutParts final : public api::Fanout {
  public:
   // The referenced objects must outlive this one. `plane` is null on a node without peers, and must
   // not be listening yet.
@@ -30,7 +33,9 @@ class FanoutParts {
   Task<void> stop();
 
   void opened(const storage::OpenPartition& partition) { engine_.opened(partition); }
-  api::Fanout& lag() { return queries_; }
+  Task<std::vector<ChildLag>> lag(metastore::ViewPtr view, std::string parent) override {
+    return queries_.lag(std::move(view), std::move(parent));
+  }
   metastore::RangeReader range_reader();
 
  private:

@@ -151,7 +151,7 @@ api::Admin& Node::admin() { return *impl_->admin; }
 plans::Service& Node::plans() { return impl_->plans->service(); }
 api::Backlogs& Node::backlogs() { return impl_->monitor->backlogs(); }
 api::Disks& Node::disks() { return *impl_->disks; }
-api::Fanout& Node::fanout_lag() { return impl_->fanout->lag(); }
+api::Fanout& Node::fanout_lag() { return *impl_->fanout; }
 bool Node::has_disk(const std::string& id) const {
   const datadir::Disk* disk = impl_->data->disk(id);
   return disk != nullptr && disk->missing.empty();
@@ -584,7 +584,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
     NARAD_CO_TRY(metrics_listener->listen());
   }
   api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry, std::move(how));
-  api->set_fanout(fanout->lag());
+  api->set_fanout(*fanout);
   api->set_plans(plans->service());
   http::ServerOptions server_options = http_server_options(config, options);
   server_options.connections_allowed = [this] {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "internal/moves/host/ask_all.h"
 #include "internal/node/cluster_plane.h"
+#include "internal/peer/ask_all.h"
 #include "internal/plans/service.h"
 #include "internal/storage/partitions.h"
 
@@ -119,7 +119,7 @@ struct PlanParts::Impl {
 
   Env& env;
   const Parts parts;
-  moves::host::AskAll<NodeUsage> asking;
+  peer::AskAll<NodeUsage> asking;
   plans::Service service;
 };
 

@@ -12,7 +12,7 @@
 
 #include "internal/cluster/progress.h"
 #include "internal/ingress/ingress.h"
-#include "internal/moves/host/ask_all.h"
+#include "internal/peer/ask_all.h"
 #include "internal/peer/peers.h"
 #include "internal/peer/server.h"
 #include "internal/storage/partitions.h"
@@ -80,7 +80,7 @@ class RestoreWatch {
   metastore::Versions pruned_at_;
   std::map<std::string, Witness> witnesses_;
   cluster::WitnessedProgress witnessed_;
-  moves::host::AskAll<wire::Progress> recalls_;
+  peer::AskAll<wire::Progress> recalls_;
 };
 
 }  // namespace narad::node

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include "internal/tidy/tidy.h"
 #include "pkg/base/text.h"
@@ -61,6 +62,18 @@ std::string_view forbidden_pair(std::string_view path, std::string_view target) 
   bool real_sees_sim = path.starts_with("pkg/env/real/") && target.starts_with("pkg/sim/");
   if (sim_sees_real || real_sees_sim) return "pkg/sim and pkg/env/real meet only in cmd/ and tests";
   return {};
+}
+
+// Each entry of these lists stands for a directory and its subdirectories.
+constexpr std::string_view kBelowApi[] = {"internal/broker", "internal/deadletter",
+                                          "internal/fanout", "internal/moves"};
+constexpr std::string_view kUsersOfNode[] = {"cmd", "internal/node", "internal/nodetest",
+                                             "internal/simtest"};
+
+bool is_within(std::string_view directory, std::span<const std::string_view> roots) {
+  return std::ranges::any_of(roots, [&](std::string_view root) {
+    return directory == root || directory.starts_with(cat(root, "/"));
+  });
 }
 
 // A core may not include these, directly or through a header of the project.
@@ -148,6 +161,22 @@ Findings check_includes(const Tree& tree, const LinkGraph& graph) {
                        cat(include.target, ": ", own, " does not link ", to,
                            " (DEPS of its CMakeLists.txt)")});
       }
+    }
+  }
+  return out;
+}
+
+Findings check_layers(const LinkGraph& graph) {
+  Findings out;
+  for (const auto& [directory, links] : graph.directories) {
+    const Names linked = reachable(graph, links.deps);
+    if (linked.contains("internal/api") && is_within(directory, kBelowApi)) {
+      out.push_back({directory, 0, "layer",
+                     "its DEPS reach internal/api; move the shared types to a lower library"});
+    }
+    if (linked.contains("internal/node") && !is_within(directory, kUsersOfNode)) {
+      out.push_back({directory, 0, "layer",
+                     "its DEPS reach internal/node; let the node pass in the parts that it needs"});
     }
   }
   return out;

@@ -109,6 +109,30 @@ TEST(LinkGraph, LinesOfABuild_Parse) {
   EXPECT_THAT(kGraph.directories.at("internal/a").test_deps, ElementsAre("pkg/sim"));
 }
 
+std::vector<std::string> outside_their_layer(std::string_view link_graph) {
+  std::vector<std::string> directories;
+  for (const Finding& f : check_layers(parse_link_graph(link_graph))) directories.push_back(f.path);
+  return directories;
+}
+
+TEST(Layers, DataPathReachesTheApi_IsFoundAlsoThroughAnotherLibrary) {
+  EXPECT_THAT(outside_their_layer("internal/admin: internal/api | \n"
+                                  "internal/broker: internal/api | \n"
+                                  "internal/moves: pkg/base | internal/api\n"
+                                  "internal/moves/host: internal/admin | \n"),
+              ElementsAre("internal/broker", "internal/moves/host"));
+}
+
+TEST(Layers, LibraryReachesTheNode_IsFoundButProgramsAndTestsPass) {
+  EXPECT_THAT(outside_their_layer("cmd/narad: internal/node | \n"
+                                  "internal/fsck: internal/nodetest | \n"
+                                  "internal/monitor: internal/node | \n"
+                                  "internal/nodes: internal/node | \n"
+                                  "internal/nodetest: internal/node | \n"
+                                  "internal/repair: pkg/base | internal/nodetest\n"),
+              ElementsAre("internal/fsck", "internal/monitor", "internal/nodes"));
+}
+
 TEST(Includes, UndeclaredDirectory_IsFoundAndTransitiveOnePasses) {
   EXPECT_THAT(lines(includes("internal/a/x.cpp",
                              "#include \"internal/a/x.h\"\n#include \"pkg/base/ids.h\"\n"

@@ -73,6 +73,11 @@ LinkGraph parse_link_graph(std::string_view text);
 // pkg/env/real.
 Findings check_includes(const Tree& tree, const LinkGraph& graph);
 
+// Checks what each library reaches through its DEPS, directly or through other libraries. The data
+// path (moves, broker, fan-out and dead letters) may not reach internal/api. Only programs and the
+// tests of whole nodes may reach internal/node, the composition root. TEST_DEPS are not restricted.
+Findings check_layers(const LinkGraph& graph);
+
 // A core is pure decision logic. Neither it nor any project header that it includes may include
 // Asio, Beast, SQLite, or an Env interface that waits or stores data. `cores` has one path per
 // line; a trailing '*' makes it a prefix, and '#' starts a comment.

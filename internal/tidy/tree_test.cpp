@@ -75,6 +75,19 @@ TEST(Repository, Includes_FollowTheLinkGraph) {
   EXPECT_EQ(to_text(check_includes(tree(), graph)), "");
 }
 
+TEST(Repository, Libraries_KeepToTheirLayers) {
+  const char* build = std::getenv("NARAD_BUILD_DIR");
+  ASSERT_NE(build, nullptr) << "run through ctest";
+  LinkGraph graph = parse_link_graph(slurp(fs::path(build) / "link_graph.txt"));
+  // The rule would miss a directory that was renamed.
+  for (const char* named :
+       {"internal/api", "internal/node", "internal/moves", "internal/moves/host", "internal/broker",
+        "internal/fanout", "internal/deadletter"}) {
+    ASSERT_TRUE(graph.directories.contains(named)) << named;
+  }
+  EXPECT_EQ(to_text(check_layers(graph)), "");
+}
+
 TEST(Repository, Cores_NeitherWaitNorStore) {
   EXPECT_EQ(to_text(check_cores(tree(), slurp("internal/tidy/cores.txt"))), "");
 }

@@ -5,22 +5,24 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/cluster/admin.h"
-#include "internal/moves/host/ask_all.h"
+#include "internal/peer/ask_all.h"
 #include "internal/peer/peers.h"
+#include "internal/wire/move_messages.h"
 
 namespace narad::moves::host {
 
 class MoveReportCollector {
  public:
+  using Reports = peer::AskAll<wire::MoveReports>::Answers;
+
   // `own` returns the reports of node `self`; if it is empty, that node has none. Other nodes are
   // called through `peers`, which is null on a single node and must otherwise stay valid until
   // stop() returns.
   MoveReportCollector(Env& env, peer::Caller* peers, std::string self,
                       std::function<wire::MoveReports()> own);
 
-  // As AskAll::ask().
-  Task<api::ReportsByNode> ask(std::vector<std::string> nodes, Nanos deadline) {
+  // As peer::AskAll::ask().
+  Task<Reports> ask(std::vector<std::string> nodes, Nanos deadline) {
     return all_.ask(std::move(nodes), deadline);
   }
   Task<void> stop() { return all_.stop(); }
@@ -31,7 +33,7 @@ class MoveReportCollector {
   peer::Caller* const peers_;
   const std::string self_;
   const std::function<wire::MoveReports()> own_;
-  AskAll<wire::MoveReports> all_;
+  peer::AskAll<wire::MoveReports> all_;
 };
 
 }  // namespace narad::moves::host

@@ -57,7 +57,7 @@ struct World {
   ~World() {
     solo.run([this](Env&) { return handlers.stop(); });
   }
-  api::ReportsByNode ask(std::vector<std::string> who) {
+  MoveReportCollector::Reports ask(std::vector<std::string> who) {
     const Nanos began = solo.env().clock.mono();
     auto answers = solo.run([&](Env&) { return handlers.ask(std::move(who), 1500ms); });
     took = solo.env().clock.mono() - began;

@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
-#include "internal/api/status.h"
 #include "internal/wire/broker_messages.h"
+#include "internal/wire/status.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 
@@ -21,7 +21,7 @@ http::Response answer(std::string body, std::string_view type = "application/jso
   return response;
 }
 http::Response refuse(const Error& error) {
-  return http::json_response(api::status_of(error.code()), wire::encode_error(error));
+  return http::json_response(wire::status_of(error.code()), wire::encode_error(error));
 }
 
 // A whole number in the path or in the query, at most `max`.

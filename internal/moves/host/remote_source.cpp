@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "internal/api/status.h"
 #include "internal/wire/broker_messages.h"
+#include "internal/wire/status.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 
@@ -20,7 +20,7 @@ constexpr Nanos kLeaderDeadline = 5s;
 // code in its body.
 Errc code_of(int status, Errc said) {
   if (status == 503 || status == 403 || status == 429) return Errc::unavailable;
-  if (said != Errc::internal && api::status_of(said) == status) return said;
+  if (said != Errc::internal && wire::status_of(said) == status) return said;
   if (status == 400 || status == 413) return Errc::invalid_argument;
   if (status == 404) return Errc::not_found;
   if (status == 409) return Errc::conflict;

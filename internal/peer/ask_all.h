@@ -13,7 +13,7 @@
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
-namespace narad::moves::host {
+namespace narad::peer {
 
 template <class T>
 class AskAll {
@@ -66,4 +66,4 @@ class AskAll {
   TaskGroup tasks_;
 };
 
-}  // namespace narad::moves::host
+}  // namespace narad::peer
