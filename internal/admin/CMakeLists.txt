@@ -1,2 +1,4 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async internal/model internal/wire internal/peer internal/metastore
-    internal/cluster internal/datadir internal/storage internal/moves/host internal/quarantine internal/api)
+narad_directory(
+  DEPS pkg/base pkg/async pkg/seglog pkg/http internal/model internal/metastore internal/wire
+    internal/peer internal/plans internal/cluster internal/datadir internal/transfer internal/api
+    internal/storage internal/moves/host internal/quarantine)

@@ -6,7 +6,7 @@
 #include "internal/quarantine/service.h"
 #include "pkg/base/text.h"
 
-namespace narad::node {
+namespace narad::admin {
 
 Admin::Admin(Env& env, std::string node_id, Parts parts)
     : env_(env),
@@ -16,7 +16,6 @@ Admin::Admin(Env& env, std::string node_id, Parts parts)
       partitions_(parts.partitions),
       copies_(parts.copies),
       peers_(parts.peers),
-      cluster_info_(std::move(parts.cluster_info)),
       own_quarantine_(std::move(parts.own_quarantine)),
       promote_(std::move(parts.promote)),
       reports_(env, parts.peers, node_id_, std::move(parts.own_moves)),
@@ -145,11 +144,17 @@ Task<Result<>> Admin::raise_feature_level(metastore::RaiseFeatureLevel raise) {
 }
 
 api::ClusterInfo Admin::cluster_info() const {
-  if (cluster_info_) return cluster_info_();
-  api::ClusterInfo alone;
-  alone.leader = node_id_;
-  alone.roles[node_id_] = "leader";
-  return alone;
+  if (peers_ == nullptr) return {node_id_, {{node_id_, "leader"}}};
+  const raftnode::Status status = metastore_.raft_status();
+  api::ClusterInfo info;
+  info.leader = status.leader_node;
+  for (const raft::Member& member : status.configuration.members()) {
+    const bool leads = member.node == status.leader_node;
+    info.roles[member.node] = leads                                    ? "leader"
+                              : member.role == raft::MemberRole::voter ? "voter"
+                                                                       : "non-voter";
+  }
+  return info;
 }
 
-}  // namespace narad::node
+}  // namespace narad::admin

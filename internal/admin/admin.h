@@ -18,14 +18,14 @@ namespace narad::quarantine {
 class Service;
 }
 
-namespace narad::node {
+namespace narad::admin {
 
 class Admin final : public api::Admin {
  public:
   // The referenced objects must stay valid until stop() returns.
   struct Parts {
     cluster::Operations& operations;
-    metastore::Proposer& metastore;
+    metastore::Metastore& metastore;
     storage::Partitions& partitions;
     // The moves whose destination is this node.
     std::function<wire::MoveReports()> own_moves;
@@ -34,9 +34,7 @@ class Admin final : public api::Admin {
     narad::quarantine::Service* copies = nullptr;  // salvages and removes them; never null
     // Passes a promotion request to the destination of the move.
     std::function<Task<Result<wire::Promotion>>(wire::PromoteRequest)> promote = {};
-    // Both are unset on a node without peers.
-    peer::Caller* peers = nullptr;
-    std::function<api::ClusterInfo()> cluster_info = {};
+    peer::Caller* peers = nullptr;  // null on a node without peers
   };
   Admin(Env& env, std::string node_id, Parts parts);
 
@@ -76,11 +74,10 @@ class Admin final : public api::Admin {
   Env& env_;
   const std::string node_id_;
   cluster::Operations& operations_;
-  metastore::Proposer& metastore_;
+  metastore::Metastore& metastore_;
   storage::Partitions& partitions_;
   narad::quarantine::Service* const copies_;
   peer::Caller* const peers_;
-  const std::function<api::ClusterInfo()> cluster_info_;
   const std::function<Task<Result<wire::QuarantinedCopies>>()> own_quarantine_;
   Resets resets_{env_, metastore_, partitions_, peers_};
   const std::function<Task<Result<wire::Promotion>>(wire::PromoteRequest)> promote_;
@@ -88,4 +85,4 @@ class Admin final : public api::Admin {
   peer::AskAll<wire::QuarantinedCopies> quarantine_;
 };
 
-}  // namespace narad::node
+}  // namespace narad::admin

@@ -10,7 +10,7 @@
 #include "internal/storage/partitions.h"
 #include "pkg/base/text.h"
 
-namespace narad::node {
+namespace narad::admin {
 namespace {
 
 constexpr Nanos kCheckInterval = std::chrono::seconds(2);
@@ -216,4 +216,4 @@ Task<Result<>> Disks::update_expected(std::vector<std::string> ids) {
   co_return ok();
 }
 
-}  // namespace narad::node
+}  // namespace narad::admin

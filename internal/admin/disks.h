@@ -25,7 +25,7 @@ namespace narad::storage {
 class Partitions;
 }
 
-namespace narad::node {
+namespace narad::admin {
 
 // Returns the paths of the usable disks, as the node registers them (Member::disk_paths).
 std::vector<std::string> disk_paths(const datadir::DataDir& data);
@@ -66,4 +66,4 @@ class Disks final : public api::Disks {
   peer::AskAll<wire::DiskReports> all_;
 };
 
-}  // namespace narad::node
+}  // namespace narad::admin

@@ -11,7 +11,7 @@
 #include "internal/wire/data_missing.h"
 #include "pkg/seglog/names.h"
 
-namespace narad::node {
+namespace narad::admin {
 namespace {
 
 constexpr Nanos kAskDeadline = std::chrono::milliseconds(1500);
@@ -211,4 +211,4 @@ Task<Result<void>> Resets::carry_out(metastore::ResetPlan& plan) {
   co_return ok();
 }
 
-}  // namespace narad::node
+}  // namespace narad::admin

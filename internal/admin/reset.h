@@ -18,7 +18,7 @@ struct ResetFacts;
 struct ResetPlan;
 }  // namespace narad::metastore
 
-namespace narad::node {
+namespace narad::admin {
 
 // Lists the copies of partitions that this node holds and does not serve: the staged copies of its
 // running moves, its stale copies and its quarantined copies. Only the last have quarantine names.
@@ -51,4 +51,4 @@ class Resets {
   peer::AskAll<wire::QuarantinedCopies> copies_;
 };
 
-}  // namespace narad::node
+}  // namespace narad::admin

@@ -1,2 +1,3 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async internal/model internal/wire internal/peer internal/delivery
-    internal/storage internal/api)
+narad_directory(
+  DEPS pkg/base pkg/env pkg/async pkg/seglog internal/model internal/delivery internal/wire
+    internal/peer internal/api internal/storage)

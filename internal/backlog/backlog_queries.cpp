@@ -9,7 +9,7 @@
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
-namespace narad::node {
+namespace narad::backlog {
 namespace {
 
 constexpr Nanos kDeadline = std::chrono::milliseconds(1500);
@@ -159,4 +159,4 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
   return report;
 }
 
-}  // namespace narad::node
+}  // namespace narad::backlog

@@ -12,7 +12,7 @@
 #include "internal/wire/backlog_messages.h"
 #include "pkg/async/task_group.h"
 
-namespace narad::node {
+namespace narad::backlog {
 
 class BacklogQueries final : public api::Backlogs {
  public:
@@ -40,4 +40,4 @@ class BacklogQueries final : public api::Backlogs {
   TaskGroup tasks_;
 };
 
-}  // namespace narad::node
+}  // namespace narad::backlog

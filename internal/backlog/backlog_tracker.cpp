@@ -5,7 +5,7 @@
 
 #include "pkg/async/timeout.h"
 
-namespace narad::node {
+namespace narad::backlog {
 namespace {
 
 constexpr std::size_t kReadsPerJob = 64;
@@ -77,8 +77,9 @@ std::shared_ptr<storage::OpenPartition> BacklogTracker::find_open(const TopicPar
   return same ? open : nullptr;
 }
 
-std::optional<Backlog> BacklogTracker::find(const TopicPartition& id, const Assignment& row) const {
-  Backlog found;
+std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
+                                                     const Assignment& row) const {
+  PartitionBacklog found;
   if (!row.used) return found;
   const auto at = entries_.find(id);
   const Entry* entry =
@@ -244,4 +245,4 @@ Task<void> BacklogTracker::scan_closed() {
   }
 }
 
-}  // namespace narad::node
+}  // namespace narad::backlog

@@ -12,9 +12,9 @@
 #include "internal/backlog/stored_backlog.h"
 #include "internal/storage/partitions.h"
 
-namespace narad::node {
+namespace narad::backlog {
 
-struct Backlog {
+struct PartitionBacklog {
   BacklogFigures figures;
   std::uint64_t oldest_age_ms = 0;  // of the oldest unacked message; 0 if there is none
 };
@@ -29,7 +29,7 @@ class BacklogTracker {
   // Returns the backlog without any I/O. Returns nullopt for a closed partition whose files have
   // not been read yet or cannot be read. REQUIRES: `row` is the partition's assignment to this
   // node.
-  std::optional<Backlog> find(const TopicPartition& id, const Assignment& row) const;
+  std::optional<PartitionBacklog> find(const TopicPartition& id, const Assignment& row) const;
 
   // Reads what find() needs and does not have yet. Scans of closed segments that do not fit into
   // about a second are left to the next call. One call at a time.
@@ -75,4 +75,4 @@ class BacklogTracker {
   std::map<TopicPartition, Entry> entries_;
 };
 
-}  // namespace narad::node
+}  // namespace narad::backlog

@@ -10,7 +10,7 @@
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 
-namespace narad::node {
+namespace narad::backlog {
 namespace {
 
 constexpr std::size_t kScanWindowBytes = 256u << 10;
@@ -138,4 +138,4 @@ Result<std::optional<UnixMillis>> read_commit_time(FileSystem& fs, const std::st
   return time;
 }
 
-}  // namespace narad::node
+}  // namespace narad::backlog

@@ -9,7 +9,7 @@
 #include "internal/model/topic.h"
 #include "pkg/env/fs.h"
 
-namespace narad::node {
+namespace narad::backlog {
 
 struct BacklogFigures {
   std::uint64_t size_bytes = 0;
@@ -47,4 +47,4 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
 Result<std::optional<UnixMillis>> read_commit_time(FileSystem& fs, const std::string& directory,
                                                    Offset offset);
 
-}  // namespace narad::node
+}  // namespace narad::backlog

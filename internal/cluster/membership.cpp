@@ -172,4 +172,41 @@ std::vector<std::string> Membership::why_not_ready() const {
   return cluster::why_not_ready(standing());
 }
 
+Task<Result<wire::HeartbeatAgeAnswer>> Membership::confirmed_heartbeat_age(std::string node) {
+  constexpr Nanos kHeartbeatAgeRound = std::chrono::seconds(3);
+  const auto elsewhere = [this] {
+    return Error(Errc::not_leader, cat("this node is not the leader; last known leader: \"",
+                                       consensus_.leader_node(), "\""));
+  };
+  const RaftView before = consensus_.raft();
+  if (!before.leads) co_return elsewhere();
+  NARAD_CO_TRY(co_await consensus_.barrier(kHeartbeatAgeRound));
+  const RaftView after = consensus_.raft();
+  if (!after.leads || after.term != before.term) co_return elsewhere();
+  const auto silent = std::chrono::duration_cast<std::chrono::milliseconds>(heartbeat_age(node));
+  wire::HeartbeatAgeAnswer answer;
+  answer.silent_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(0, silent.count()));
+  answer.term = after.term;
+  co_return answer;
+}
+
+BalancerReport Membership::balance() const {
+  if (!consensus_.raft().leads) return {};
+  return balancer().report();
+}
+
+bool Membership::dead_mark_overdue() const {
+  const RaftView raft = consensus_.raft();
+  // Heartbeat ages are valid only once the controller has reset them for this term.
+  if (!raft.leads || leadership_.term != raft.term) return false;
+  // The margin is the time that a mark may take to be proposed and committed.
+  const Nanos limit = options_.liveness.dead_after + options_.liveness.dead_after / 6;
+  bool overdue = false;
+  consensus_.view()->members.for_each([&](const auto& member) {
+    overdue = overdue || (member->status == metastore::MemberStatus::alive &&
+                          heartbeat_age(member->id) > limit);
+  });
+  return overdue;
+}
+
 }  // namespace narad::cluster

@@ -16,6 +16,7 @@
 #include "internal/cluster/formation.h"
 #include "internal/cluster/heartbeater.h"
 #include "internal/cluster/membership_service.h"
+#include "internal/wire/move_messages.h"
 
 namespace narad::cluster {
 
@@ -65,6 +66,15 @@ class Membership {
   Nanos heartbeat_age(const std::string& node) const {
     return leadership_.liveness.heartbeat_age(node, env_.clock.mono());
   }
+  // Returns the leader's view of moves and decommissions; empty if this node is not the leader.
+  BalancerReport balance() const;
+  // Returns true if this node is the leader and a member is still alive in the metadata although
+  // its heartbeats timed out a while ago.
+  bool dead_mark_overdue() const;
+  // Returns the time since this leader last heard from `node`, for force-promotion. It first
+  // confirms its leadership with a quorum, so a deposed leader fails with not_leader. Fails with
+  // unavailable if the quorum does not respond in time.
+  Task<Result<wire::HeartbeatAgeAnswer>> confirmed_heartbeat_age(std::string node);
 
  private:
   Task<void> watch_leader();

@@ -1,4 +1,5 @@
-// Tests of the bookkeeping that detects restored nodes. internal/node has tests with whole nodes.
+// Tests of the bookkeeping that detects restored nodes. internal/nodetest has tests with whole
+// nodes.
 #include "internal/cluster/progress.h"
 
 #include <gtest/gtest.h>

@@ -14,7 +14,7 @@
 
 namespace narad::fanout {
 
-class Queries final {
+class Queries {
  public:
   // The referenced objects must outlive this one. `peers` is null on a node without peers.
   Queries(Env& env, std::string node_id, metastore::Proposer& metastore,

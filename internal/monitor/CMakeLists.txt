@@ -1,2 +1,4 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/metrics internal/metrics internal/backlog internal/broker
-    internal/cluster internal/node)
+narad_directory(
+  DEPS pkg/base pkg/async pkg/metrics internal/metrics internal/metastore internal/ingress
+    internal/wire internal/peer internal/cluster internal/datadir internal/dispatch
+    internal/security internal/storage internal/broker internal/moves/host internal/backlog)

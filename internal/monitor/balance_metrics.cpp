@@ -4,7 +4,7 @@
 #include <map>
 #include <string_view>
 
-namespace narad::node {
+namespace narad::monitor {
 namespace {
 
 // The values of metastore::blocks_of(). Their series start at 0, so that an alert sees them rise.
@@ -46,4 +46,4 @@ void BalanceMetrics::publish_drains(const cluster::BalancerReport& report) {
   }
 }
 
-}  // namespace narad::node
+}  // namespace narad::monitor

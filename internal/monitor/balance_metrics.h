@@ -9,7 +9,7 @@
 #include "internal/cluster/balancer.h"
 #include "pkg/metrics/registry.h"
 
-namespace narad::node {
+namespace narad::monitor {
 
 class BalanceMetrics {
  public:
@@ -28,4 +28,4 @@ class BalanceMetrics {
   std::set<std::pair<std::string, std::string>> drains_;  // node and reason of each series
 };
 
-}  // namespace narad::node
+}  // namespace narad::monitor

@@ -4,7 +4,7 @@
 
 #include "internal/metrics/narad_metrics.h"
 
-namespace narad::node {
+namespace narad::monitor {
 namespace {
 
 using cluster::BalancerReport;
@@ -91,4 +91,4 @@ TEST(BalanceMetrics, Contract3_NamesReasonsByCodeAndSkipsNormalSteps) {
 }
 
 }  // namespace
-}  // namespace narad::node
+}  // namespace narad::monitor

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace narad::node {
+namespace narad::monitor {
 namespace {
 
 std::string_view path_of(std::string_view target) {
@@ -50,4 +50,4 @@ void CallMetrics::Operation::ended(peer::CallOutcome outcome, Nanos took) {
   seconds_.observe(std::chrono::duration<double>(took).count());
 }
 
-}  // namespace narad::node
+}  // namespace narad::monitor

@@ -9,7 +9,7 @@
 #include "internal/peer/peers.h"
 #include "pkg/metrics/registry.h"
 
-namespace narad::node {
+namespace narad::monitor {
 
 // Returns the `op` label for a request target: its path below /peer/v1, without topic names, node
 // ids and numbers, and with underscores for slashes.
@@ -37,4 +37,4 @@ class CallMetrics {
   std::map<std::string, Operation, std::less<>> operations_;
 };
 
-}  // namespace narad::node
+}  // namespace narad::monitor

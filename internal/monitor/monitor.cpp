@@ -5,22 +5,23 @@
 #include <charconv>
 #include <utility>
 
+#include "internal/cluster/membership.h"
 #include "internal/datadir/disk_reserve.h"
 #include "internal/datadir/disk_space.h"
 #include "internal/datadir/quarantine.h"
 #include "internal/dispatch/dispatcher.h"
+#include "internal/ingress/ingress.h"
 #include "internal/metrics/narad_metrics.h"
 #include "internal/monitor/balance_metrics.h"
+#include "internal/monitor/gauge_values.h"
 #include "internal/monitor/node_metrics.h"
 #include "internal/moves/host/move_metrics.h"
-#include "internal/node/cluster_plane.h"
-#include "internal/node/move_parts.h"
 #include "internal/security/security.h"
 #include "internal/storage/clock_watch.h"
 #include "internal/storage/storage_watch.h"
 #include "pkg/async/timeout.h"
 
-namespace narad::node {
+namespace narad::monitor {
 namespace {
 
 // A gauge of a closed partition passes through two loops, which together must take under 5 s.
@@ -32,10 +33,6 @@ constexpr int kInventoryRestFactor = 50;
 constexpr Nanos kInventoryRestMax = std::chrono::minutes(1);
 // A node without HTTP is not scraped, and simulations run faster if it does less.
 constexpr Nanos kIntervalWithoutHttp = std::chrono::seconds(5);
-
-double d(std::uint64_t n) { return static_cast<double>(n); }
-double seconds(Nanos span) { return std::chrono::duration<double>(span).count(); }
-double seconds(UnixMillis time) { return static_cast<double>(time.value()) / 1000; }
 
 // Returns the size of the files at and below `path`, without temporary files and the reserve. Files
 // that vanish meanwhile or are not accessible (lost+found) count as 0.
@@ -156,26 +153,15 @@ std::string_view state_of(const raftnode::Status& status) {
 
 }  // namespace
 
-std::vector<std::string> expired_certificates(const NodeOptions& options, UnixMillis now) {
-  std::vector<std::string> words;
-  if (!options.cluster_certificates) return words;
-  const CertificateExpiry expiry = options.cluster_certificates();
-  const auto expired = [now](UnixMillis time) { return time != UnixMillis(0) && time < now; };
-  if (expired(expiry.leaf)) words.emplace_back("raft_tls_certificate_expired");
-  if (expired(expiry.ca)) words.emplace_back("raft_tls_ca_expired");
-  return words;
-}
-
-Monitor::Monitor(Env& env, Parts parts)
+Monitor::Monitor(Env& env, Parts parts, Options options)
     : env_(env),
       parts_(parts),
+      options_(std::move(options)),
       data_(parts.partitions.data()),
-      interval_(parts.options.serve_http ? kInterval : kIntervalWithoutHttp),
+      interval_(options_.scraped ? kInterval : kIntervalWithoutHttp),
       tracker_(env, parts.metastore, parts.partitions),
-      queries_(env, data_.identity().node_id, parts.metastore, tracker_,
-               parts.plane != nullptr ? &parts.plane->caller() : nullptr),
+      queries_(env, data_.identity().node_id, parts.metastore, tracker_, parts.peers),
       tasks_(env) {
-  if (parts.plane != nullptr) queries_.add_route(parts.plane->server());
   // Nothing increments this counter, but queries that name it expect the series.
   parts.registry.counter("narad_ack_rejected_total", {"cap"});
 }
@@ -185,9 +171,9 @@ void Monitor::start(Sources sources) {
   tasks_.spawn("metrics", vitals_loop());
   tasks_.spawn("disk space", space_loop());
   tasks_.spawn("inventory", inventory_loop());
-  if (!parts_.options.serve_http) return;
+  if (!options_.scraped) return;
   tasks_.spawn("backlog", backlog_loop());
-  tasks_.spawn("process metrics", process_loop(env_, parts_.registry, parts_.options.started_at));
+  tasks_.spawn("process metrics", process_loop(env_, parts_.registry, options_.started_at));
 }
 
 Task<void> Monitor::stop() {
@@ -222,14 +208,16 @@ void Monitor::polled(const char* loop) {
 // ---- from memory -------------------------------------------------------------------------------
 
 Task<void> Monitor::vitals_loop() {
-  moves::host::MoveMetrics moves(parts_.registry);
-  BalanceMetrics balance(parts_.registry, parts_.config.http.contract == 3);
+  moves::host::MoveMetrics move_metrics(parts_.registry);
+  BalanceMetrics balance(parts_.registry, options_.contract_3);
   for (;;) {
     {
       const metastore::ViewPtr view = parts_.metastore.view();
       parts_.publisher.publish(*view, parts_.partitions, tracker_);
-      moves.publish(sources_.moves->stats().runner, sources_.moves->reports(), view,
-                    data_.identity().node_id);
+      const moves::Runner* runner = sources_.moves;
+      move_metrics.publish(runner ? runner->stats() : moves::RunnerStats{},
+                           runner ? runner->reports() : std::vector<wire::MoveReport>{}, view,
+                           data_.identity().node_id);
     }
     balance.publish(sources_.balance());
     publish_ingress();
@@ -301,17 +289,17 @@ void Monitor::publish_membership() {
   });
   registry.gauge("narad_cluster_members", {"alive"}).set(d(alive));
   registry.gauge("narad_cluster_members", {"dead"}).set(d(dead));
-  if (parts_.plane == nullptr) return;
+  if (parts_.membership == nullptr) return;
 
-  const cluster::Heartbeater& heartbeats = parts_.plane->membership().heartbeats();
+  const cluster::Heartbeater& heartbeats = parts_.membership->heartbeats();
   set("narad_member_heartbeat_failures", d(heartbeats.failures()));
   if (const auto& last = heartbeats.last()) {
     set("narad_member_heartbeat_last_success_timestamp_seconds",
         seconds(env_.clock.wall_millis()) - seconds(env_.clock.boot() - last->sent_boot));
   }
-  set("narad_dead_marking_refused", parts_.plane->dead_mark_overdue() ? 1 : 0);
-  if (parts_.options.cluster_certificates) {
-    const CertificateExpiry expiry = parts_.options.cluster_certificates();
+  set("narad_dead_marking_refused", parts_.membership->dead_mark_overdue() ? 1 : 0);
+  if (options_.cluster_certificates) {
+    const CertificateExpiry expiry = options_.cluster_certificates();
     registry.gauge("narad_raft_tls_cert_not_after_seconds", {"leaf"}).set(seconds(expiry.leaf));
     registry.gauge("narad_raft_tls_cert_not_after_seconds", {"ca"}).set(seconds(expiry.ca));
   }
@@ -351,10 +339,10 @@ Task<void> Monitor::space_loop() {
 
 Task<void> Monitor::inventory_loop() {
   constexpr int kDepthMax = 8;
-  const bool scraped = parts_.options.serve_http;
+  const bool scraped = options_.scraped;
   for (;;) {
     auto walk = [&fs = env_.fs, disks = data_.disks(), root = data_.root(),
-                 metastore = data_.metastore_path(), reserve = parts_.options.reserve, scraped] {
+                 metastore = data_.metastore_path(), reserve = parts_.reserve, scraped] {
       Inventory found = count_copies(fs, disks);
       if (scraped) {
         found.data_bytes = bytes_below(fs, root, kDepthMax);
@@ -383,4 +371,4 @@ Task<void> Monitor::inventory_loop() {
   }
 }
 
-}  // namespace narad::node
+}  // namespace narad::monitor

@@ -8,19 +8,30 @@
 // - space reads the free space of the disks;
 // - inventory walks the directories, for file sizes and quarantined copies.
 #include <functional>
-#include <string>
-#include <vector>
+#include <string_view>
 
 #include "internal/backlog/backlog_queries.h"
 #include "internal/backlog/backlog_tracker.h"
-#include "internal/node/node.h"
+#include "internal/metastore/metastore.h"
+#include "internal/monitor/certificate_expiry.h"
 #include "internal/wire/move_messages.h"
+#include "pkg/metrics/registry.h"
 
 namespace narad::cluster {
 struct BalancerReport;
+class Membership;
+}  // namespace narad::cluster
+namespace narad::datadir {
+class DiskReserve;
 }
 namespace narad::dispatch {
 class Dispatcher;
+}
+namespace narad::ingress {
+class Ingress;
+}
+namespace narad::moves {
+class Runner;
 }
 namespace narad::security {
 class Security;
@@ -30,39 +41,43 @@ class ClockWatch;
 class StorageWatch;
 }  // namespace narad::storage
 
-namespace narad::node {
+namespace narad::monitor {
 
-class ClusterPlane;
-class MoveParts;
 class NodeMetrics;
-
-// Returns the words that /readyz lists under `degraded` for expired cluster certificates.
-std::vector<std::string> expired_certificates(const NodeOptions& options, UnixMillis now);
 
 class Monitor {
  public:
+  struct Options {
+    bool scraped = true;      // false on a node without HTTP, which then measures less
+    bool contract_3 = false;  // see BalanceMetrics
+    Nanos started_at{0};      // mono clock at process start
+    std::function<CertificateExpiry()> cluster_certificates;  // empty without cluster TLS
+  };
   // The referenced objects must stay valid until stop() has returned.
   struct Parts {
-    const Config& config;
-    const NodeOptions& options;
     metrics::Registry& registry;
     NodeMetrics& publisher;
     metastore::Metastore& metastore;
     const storage::Partitions& partitions;
-    ClusterPlane* plane;  // null on a node without peers; must not be listening yet
+    datadir::DiskReserve* reserve = nullptr;  // null if the node keeps none
+    // Both are null on a node without peers.
+    peer::Caller* peers = nullptr;
+    const cluster::Membership* membership = nullptr;
   };
   // The parts that are created after the monitor. They must stay valid as long as `Parts`.
   struct Sources {
     const ingress::Ingress* ingress = nullptr;
     const dispatch::Dispatcher* dispatcher = nullptr;
-    const MoveParts* moves = nullptr;
+    const moves::Runner* moves = nullptr;  // null on a node that cannot receive a move
     storage::ClockWatch* clock = nullptr;
     security::Security* security = nullptr;  // null on a node without HTTP
     std::function<cluster::BalancerReport()> balance;
     const storage::StorageWatch* storage = nullptr;
   };
 
-  Monitor(Env& env, Parts parts);
+  Monitor(Env& env, Parts parts, Options options);
+  // REQUIRES: `server` is not listening yet.
+  void add_route(peer::Server& server) { queries_.add_route(server); }
   void start(Sources sources);
   Task<void> stop();
 
@@ -88,13 +103,14 @@ class Monitor {
 
   Env& env_;
   const Parts parts_;
+  const Options options_;
   const datadir::DataDir& data_;
   const Nanos interval_;
   Sources sources_;
-  BacklogTracker tracker_;
-  BacklogQueries queries_;
+  backlog::BacklogTracker tracker_;
+  backlog::BacklogQueries queries_;
   wire::DiskUse disk_use_;
   TaskGroup tasks_;
 };
 
-}  // namespace narad::node
+}  // namespace narad::monitor

@@ -3,30 +3,32 @@
 #include <algorithm>
 
 #include "internal/backlog/backlog_tracker.h"
+#include "internal/monitor/gauge_values.h"
 #include "pkg/base/text.h"
 
-namespace narad::node {
+namespace narad::monitor {
 namespace {
 
-double d(std::uint64_t n) { return static_cast<double>(n); }
-double seconds(Nanos span) { return std::chrono::duration<double>(span).count(); }
+using backlog::PartitionBacklog;
 
 struct GaugeSeries {
   std::string_view name;
-  double (*value)(const Backlog&);
+  double (*value)(const PartitionBacklog&);
 };
 constexpr GaugeSeries kGauges[] = {
     GaugeSeries{"narad_partition_size_bytes",
-                [](const Backlog& b) { return d(b.figures.size_bytes); }},
-    GaugeSeries{"narad_segments", [](const Backlog& b) { return d(b.figures.segments); }},
-    GaugeSeries{"narad_consumer_lag_messages", [](const Backlog& b) { return d(b.figures.lag); }},
+                [](const PartitionBacklog& b) { return d(b.figures.size_bytes); }},
+    GaugeSeries{"narad_segments", [](const PartitionBacklog& b) { return d(b.figures.segments); }},
+    GaugeSeries{"narad_consumer_lag_messages",
+                [](const PartitionBacklog& b) { return d(b.figures.lag); }},
     GaugeSeries{"narad_consumer_dropped_messages",
-                [](const Backlog& b) { return d(b.figures.dropped); }},
-    GaugeSeries{"narad_inflight_size", [](const Backlog& b) { return d(b.figures.in_flight); }},
+                [](const PartitionBacklog& b) { return d(b.figures.dropped); }},
+    GaugeSeries{"narad_inflight_size",
+                [](const PartitionBacklog& b) { return d(b.figures.in_flight); }},
     GaugeSeries{"narad_acked_ahead_size",
-                [](const Backlog& b) { return d(b.figures.acked_ahead); }},
+                [](const PartitionBacklog& b) { return d(b.figures.acked_ahead); }},
     GaugeSeries{"narad_oldest_unconsumed_message_age_seconds",
-                [](const Backlog& b) { return d(b.oldest_age_ms) / 1000; }},
+                [](const PartitionBacklog& b) { return d(b.oldest_age_ms) / 1000; }},
 };
 
 // The statistics of an open partition.
@@ -111,8 +113,28 @@ void NodeMetrics::raft_stored(Nanos took) {
   registry_.histogram("narad_raft_append_duration_seconds").observe(seconds(took));
 }
 
+void NodeMetrics::became_ready(Nanos since_start) {
+  registry_.gauge("narad_boot_duration_seconds").set(seconds(since_start));
+}
+
+void NodeMetrics::idle_closed(std::size_t partitions) {
+  registry_.counter("narad_idle_logs_evicted_total").add(d(partitions));
+}
+
+void NodeMetrics::disks_missing(std::size_t disks) {
+  registry_.gauge("narad_disks_missing").set(d(disks));
+}
+
+void NodeMetrics::data_missing(std::size_t partitions) {
+  registry_.gauge("narad_partitions_data_missing").set(d(partitions));
+}
+
+void NodeMetrics::reserve_held(std::uint64_t bytes) {
+  registry_.gauge("narad_disk_reserve_bytes").set(d(bytes));
+}
+
 void NodeMetrics::publish(const metastore::State& state, const storage::Partitions& partitions,
-                          const BacklogTracker& backlog) {
+                          const backlog::BacklogTracker& backlog) {
   const std::string& self = partitions.data().identity().node_id;
   publish_totals(partitions);
   remove_departed(state, self);
@@ -124,7 +146,7 @@ void NodeMetrics::publish(const metastore::State& state, const storage::Partitio
     for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
       if (topic->assignments[p].owner_node != self) continue;
       const TopicPartition id{name, PartitionId(p)};
-      const std::optional<Backlog> found = backlog.find(id, topic->assignments[p]);
+      const std::optional<PartitionBacklog> found = backlog.find(id, topic->assignments[p]);
       publish_gauges(id, found);
       if (found) bytes = bytes.value_or(0) + found->figures.size_bytes;
     }
@@ -156,7 +178,8 @@ void NodeMetrics::publish_totals(const storage::Partitions& partitions) {
   totals_ = std::move(open);
 }
 
-void NodeMetrics::publish_gauges(const TopicPartition& id, const std::optional<Backlog>& backlog) {
+void NodeMetrics::publish_gauges(const TopicPartition& id,
+                                 const std::optional<PartitionBacklog>& backlog) {
   static_assert(std::size(kGauges) == Gauges().size());
   std::optional<Gauges> now;
   if (backlog) {
@@ -191,4 +214,4 @@ void NodeMetrics::remove_departed(const metastore::State& state, const std::stri
   });
 }
 
-}  // namespace narad::node
+}  // namespace narad::monitor

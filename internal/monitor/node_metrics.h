@@ -12,22 +12,29 @@
 #include "internal/storage/partitions.h"
 #include "pkg/metrics/registry.h"
 
-namespace narad::node {
-
+namespace narad::backlog {
 class BacklogTracker;
-struct Backlog;
+struct PartitionBacklog;
+}  // namespace narad::backlog
+
+namespace narad::monitor {
 
 class NodeMetrics {
  public:
   explicit NodeMetrics(metrics::Registry& registry) : registry_(registry) {}
   void publish(const metastore::State& state, const storage::Partitions& partitions,
-               const BacklogTracker& backlog);
+               const backlog::BacklogTracker& backlog);
 
   // ---- recorded as events occur
   void consumed(const std::string& topic, broker::ConsumeEnd end, Nanos took);
   void timed(const TopicPartition& id, DiskWork work, Nanos took);
   void retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome, Nanos took);
   void raft_stored(Nanos took);
+  void became_ready(Nanos since_start);
+  void idle_closed(std::size_t partitions);
+  void disks_missing(std::size_t disks);
+  void data_missing(std::size_t partitions);
+  void reserve_held(std::uint64_t bytes);
 
  private:
   // Null until first used. Removed together with the topic's series.
@@ -42,7 +49,8 @@ class NodeMetrics {
   metrics::LabelValues labels_of(const TopicPartition& id);
   // Each updates only the series whose values have changed.
   void publish_totals(const storage::Partitions& partitions);
-  void publish_gauges(const TopicPartition& id, const std::optional<Backlog>& backlog);
+  void publish_gauges(const TopicPartition& id,
+                      const std::optional<backlog::PartitionBacklog>& backlog);
   void remove_departed(const metastore::State& state, const std::string& self);
 
   metrics::Registry& registry_;
@@ -52,4 +60,4 @@ class NodeMetrics {
   std::map<std::uint64_t, Totals> totals_;  // by opening
 };
 
-}  // namespace narad::node
+}  // namespace narad::monitor

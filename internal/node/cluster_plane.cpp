@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/broker/partition_sizes.h"
 #include "internal/broker/peer_routes.h"
 #include "internal/cluster/addresses.h"
 #include "internal/metastore/rules/disk_rules.h"
-#include "internal/node/single_node.h"
-#include "pkg/async/timeout.h"
+#include "internal/node/cluster_options.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -39,7 +39,7 @@ cluster::BootstrapRules rules(const Config& config, const std::string& self) {
                            config.cluster.bootstrap);
 }
 
-peer::PeersOptions peers_options(const Config& config, CallMetrics& calls) {
+peer::PeersOptions peers_options(const Config& config, monitor::CallMetrics& calls) {
   peer::PeersOptions options;
   options.counter_of = [&calls](std::string_view target) { return calls.counter_of(target); };
   options.secret = config.cluster.secret;
@@ -52,18 +52,6 @@ peer::ServerOptions server_options(const Config& config, std::size_t body_bytes_
   options.secret = config.cluster.secret;
   options.insecure = !config.security.enabled;
   return options;
-}
-
-constexpr Nanos kHeartbeatAgeRound = std::chrono::seconds(3);
-constexpr Nanos kSizeDeadline = std::chrono::milliseconds(500);
-
-Task<http::Response> serve_proposal(metastore::Metastore* metastore, http::Request request) {
-  // The caller's own deadline, which the server enforces, may end the request earlier.
-  constexpr Nanos kDeadline = std::chrono::seconds(30);
-  http::Response response;
-  response.body = co_await metastore->serve_forwarded(std::move(request.body), kDeadline);
-  response.content_type = "application/octet-stream";
-  co_return response;
 }
 
 }  // namespace
@@ -92,29 +80,6 @@ Result<void> ClusterPlane::check_epoch(const datadir::DataDir& data,
                    "running, move that directory away, and this node rejoins it"));
 }
 
-namespace {
-
-// Derives every interval from three settings, in the same proportions as the defaults.
-cluster::MembershipOptions membership_options(const Config& config) {
-  const Config::Timing& timing = config.timing;
-  cluster::MembershipOptions options;
-  options.heartbeat.every = timing.heartbeat;
-  options.heartbeat.deadline = timing.heartbeat * 4 / 5;
-  options.heartbeat.retry = timing.heartbeat / 5;
-  options.service.round_deadline = timing.heartbeat * 3 / 5;
-  options.liveness.dead_after = timing.dead_after;
-  options.liveness.stamp_every = timing.dead_after / 3;
-  options.liveness.absent_after = timing.dead_after / 2;
-  options.controller.look = timing.dead_after / 30;
-  options.controller.balancer = balancer_options(config);
-  options.long_outage = timing.dead_after * 2;
-  options.formation.every = timing.join_retry;
-  options.formation.probe_deadline = timing.join_retry * 3 / 4;
-  return options;
-}
-
-}  // namespace
-
 ClusterPlane::ClusterPlane(Env& env, const Config& config, datadir::DataDir& data,
                            NodeRelease release, std::size_t body_bytes_max,
                            metrics::Registry& registry)
@@ -128,8 +93,8 @@ ClusterPlane::ClusterPlane(Env& env, const Config& config, datadir::DataDir& dat
       peers_(env, peers_options(config, call_metrics_), *this, *this),
       server_(env, server_options(config, body_bytes_max), *this),
       raft_lane_(env, peers_),
-      owners_(peers_),
-      options_(membership_options(config)) {}
+      forwarder_(peers_),
+      owners_(peers_) {}
 
 ClusterPlane::~ClusterPlane() = default;
 
@@ -140,7 +105,7 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
   // Membership asks this object for the node's identity, which needs the metastore.
   membership_.reset(new cluster::Membership(env_, *this, *consensus_, peers_,
                                             rules(config_, data_.identity().node_id), configured_,
-                                            std::move(drain), options_));
+                                            std::move(drain), membership_options(config_)));
   cluster::Operations::Parts parts{*consensus_, membership_->leadership(), data_.identity().node_id,
                                    &membership_->balancer(), &peers_};
   operations_ =
@@ -152,10 +117,8 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   NARAD_ASSERT(metastore_ != nullptr);
   membership_->add_routes(server_);
   operations_->add_routes(server_);
-  const cluster::AskSize ask = [this, &local](std::string owner, TopicPartition partition,
-                                              Incarnation incarnation) {
-    return size_of(this, &local, std::move(owner), std::move(partition), incarnation);
-  };
+  const cluster::AskSize ask =
+      broker::sizes_at_owners(env_, data_.identity().node_id, local, owners_);
   membership_->balancer().ask_sizes(ask);
   operations_->ask_sizes(ask);
   broker::add_broker_routes(server_, local, notifier);
@@ -163,14 +126,7 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   peer::RaftLane::add_route(server_, [this](raft::Message m, const std::string& from) {
     if (!membership_->changing_cluster()) metastore_->deliver(std::move(m), from);
   });
-  peer::RouteOptions proposals;
-  proposals.body_bytes_max = 8u << 20;
-  // A proposal may still be applied after its sender gives up, so the handler is not cancelled.
-  proposals.runs_to_its_end = true;
-  server_.route(
-      "POST /peer/v1/propose", peer::Lane::control,
-      [this](peer::Sender, http::Request r) { return serve_proposal(metastore_, std::move(r)); },
-      proposals);
+  cluster::ProposalForwarder::add_route(server_, *metastore_);
   NARAD_TRY(Endpoint at, parse_endpoint(config_.cluster.addr));
   if (config_.security.cluster_tls_cert_file.empty())
     NARAD_LOG_WARN(env_.log,
@@ -179,21 +135,6 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
                    "or restrict the network to trusted hosts",
                    {"cluster_addr", config_.cluster.addr});
   return server_.listen(at);
-}
-
-Task<std::optional<std::uint64_t>> ClusterPlane::size_of(ClusterPlane* self,
-                                                         broker::LocalBroker* local,
-                                                         std::string owner,
-                                                         TopicPartition partition,
-                                                         Incarnation incarnation) {
-  const std::vector<PartitionId> which{partition.partition};
-  Task<Result<std::vector<api::PartitionStat>>> asking =
-      owner == self->data_.identity().node_id
-          ? local->stats(partition.topic, incarnation, which)
-          : self->owners_.stats(std::move(owner), {partition.topic, incarnation, which});
-  auto answer = co_await with_timeout(self->env_, kSizeDeadline, std::move(asking));
-  if (!answer || !*answer || answer->value().empty()) co_return std::nullopt;
-  co_return answer->value().front().size_bytes;
 }
 
 Task<void> ClusterPlane::transfer_leadership() {
@@ -207,72 +148,8 @@ Task<void> ClusterPlane::stop(Nanos grace) {
   co_await peers_.stop();
 }
 
-// ---- Raft transport and forwarding -----------------------------------------------------------
-
 void ClusterPlane::send(const std::string& node, raft::Message message) {
   raft_lane_.send(node, std::move(message));
-}
-
-Task<Result<std::string>> ClusterPlane::forward(std::string leader, std::string body,
-                                                Nanos deadline) {
-  peer::Call call(http::Method::post, "/peer/v1/propose", std::move(body));
-  NARAD_CO_TRY(auto response, co_await peers_.call(std::move(leader), peer::Lane::control,
-                                                   std::move(call), deadline));
-  if (response.status == 200) co_return std::move(response.body);
-  // The peer server itself refused the call, or the deadline passed in the handler.
-  const Errc code = response.status >= 500 ? Errc::unknown_outcome : Errc::unavailable;
-  co_return Error(code,
-                  cat("the leader responded with status ", response.status, ": ", response.body));
-}
-
-Task<Result<wire::HeartbeatAgeAnswer>> ClusterPlane::heartbeat_age(std::string node) {
-  const auto elsewhere = [this] {
-    return Error(Errc::not_leader, cat("this node is not the leader; last known leader: \"",
-                                       metastore_->leader().node, "\""));
-  };
-  const cluster::RaftView before = consensus_->raft();
-  if (!before.leads) co_return elsewhere();
-  NARAD_CO_TRY(co_await metastore_->barrier(kHeartbeatAgeRound));
-  const cluster::RaftView after = consensus_->raft();
-  if (!after.leads || after.term != before.term) co_return elsewhere();
-  const auto silent =
-      std::chrono::duration_cast<std::chrono::milliseconds>(membership_->heartbeat_age(node));
-  wire::HeartbeatAgeAnswer answer;
-  answer.silent_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(0, silent.count()));
-  answer.term = after.term;
-  co_return answer;
-}
-
-cluster::BalancerReport ClusterPlane::balance() const {
-  if (!consensus_->raft().leads) return {};
-  return membership_->balancer().report();
-}
-
-bool ClusterPlane::dead_mark_overdue() const {
-  const cluster::RaftView raft = consensus_->raft();
-  // Heartbeat ages are valid only once the controller has reset them for this term.
-  if (!raft.leads || membership_->leadership().term != raft.term) return false;
-  // The margin is the time that a mark may take to be proposed and committed.
-  const Nanos limit = options_.liveness.dead_after + options_.liveness.dead_after / 6;
-  bool overdue = false;
-  metastore_->view()->members.for_each([&](const auto& member) {
-    overdue = overdue || (member->status == metastore::MemberStatus::alive &&
-                          membership_->heartbeat_age(member->id) > limit);
-  });
-  return overdue;
-}
-
-api::ClusterInfo ClusterPlane::cluster_info() const {
-  const raftnode::Status status = metastore_->raft_status();
-  api::ClusterInfo info;
-  info.leader = status.leader_node;
-  for (const raft::Member& member : status.configuration.members()) {
-    const bool leads = member.node == status.leader_node;
-    info.roles[member.node] = leads                                    ? "leader"
-                              : member.role == raft::MemberRole::voter ? "voter"
-                                                                       : "non-voter";
-  }
-  return info;
 }
 
 // ---- identities and addresses ----------------------------------------------------------------

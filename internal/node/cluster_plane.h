@@ -4,7 +4,7 @@
 // decisions of its own. Owned by Node; runs on its event loop.
 //
 //   ClusterPlane plane(env, config, data);
-//   metastore = open(..., {.transport = &plane, .forwarder = &plane});
+//   metastore = open(..., {.transport = &plane, .forwarder = &plane.forwarder()});
 //   plane.attach(metastore, drain);  // then create the partitions, local broker and notifier
 //   plane.listen(local, notifier, move_handlers);
 //   plane.form(...)  ->  plane.start()
@@ -16,12 +16,12 @@
 #include <string>
 #include <vector>
 
-#include "internal/api/cluster/admin.h"
 #include "internal/broker/local_broker.h"
 #include "internal/broker/long_poll_notifier.h"
 #include "internal/broker/remote_owners.h"
 #include "internal/cluster/membership.h"
 #include "internal/cluster/operations.h"
+#include "internal/cluster/proposal_forwarder.h"
 #include "internal/cluster/raft_consensus.h"
 #include "internal/config/config.h"
 #include "internal/datadir/data_dir.h"
@@ -32,12 +32,10 @@
 #include "internal/peer/raft_lane.h"
 #include "internal/peer/server.h"
 #include "internal/raftnode/transport.h"
-#include "internal/wire/move_messages.h"
 
 namespace narad::node {
 
 class ClusterPlane final : public raftnode::Transport,
-                           public metastore::Forwarder,
                            private peer::Self,
                            private peer::AddressBook,
                            private cluster::FormationHost {
@@ -57,6 +55,7 @@ class ClusterPlane final : public raftnode::Transport,
 
   // `metastore` must stay valid until stop(). `drain` returns the drain status for heartbeats.
   void attach(metastore::Metastore& metastore, std::function<wire::DrainStatus()> drain);
+  metastore::Forwarder& forwarder() { return forwarder_; }
   broker::RemoteOwners& owners() { return owners_; }
 
   // The peer server, for parts that add routes of their own before listen().
@@ -76,32 +75,13 @@ class ClusterPlane final : public raftnode::Transport,
   std::vector<std::string> why_not_ready() const { return membership_->why_not_ready(); }
   cluster::Membership& membership() { return *membership_; }
   cluster::Operations& operations() { return *operations_; }
-  // Returns the leader's view of moves and decommissions; empty if this node is not the leader.
-  cluster::BalancerReport balance() const;
-  // Returns true if this node is the leader and a member is still alive in the metadata although
-  // its heartbeats timed out a while ago.
-  bool dead_mark_overdue() const;
-  // Returns the time since this leader last heard from `node`, for force-promotion. It first
-  // confirms its leadership with a quorum, so a deposed leader fails with not_leader. Fails with
-  // unavailable if the quorum does not respond in time.
-  Task<Result<wire::HeartbeatAgeAnswer>> heartbeat_age(std::string node);
   // The peer client, for parts that are constructed elsewhere. Valid until stop().
   peer::Caller& caller() { return peers_; }
-  // Returns the leader and each member's role, according to the latest Raft configuration.
-  api::ClusterInfo cluster_info() const;
-  std::vector<Endpoint> endpoints() const { return server_.local(); }
-  // The connections to other nodes, which record why a node cannot be reached.
-  const peer::Peers& peers() const { return peers_; }
 
-  // ---- raftnode::Transport, metastore::Forwarder
+  // ---- raftnode::Transport
   void send(const std::string& node, raft::Message message) override;
-  Task<Result<std::string>> forward(std::string leader, std::string body, Nanos deadline) override;
 
  private:
-  // Returns the size of a partition at its owner, for the planner.
-  static Task<std::optional<std::uint64_t>> size_of(ClusterPlane* self, broker::LocalBroker* local,
-                                                    std::string owner, TopicPartition partition,
-                                                    Incarnation incarnation);
   // ---- peer::Self, peer::AddressBook
   peer::Sender identity() const override;
   std::optional<raft::ReplicaId> configured_replica(const std::string& node) const override;
@@ -124,12 +104,12 @@ class ClusterPlane final : public raftnode::Transport,
   metastore::Metastore* metastore_ = nullptr;
   std::unique_ptr<cluster::RaftConsensus> consensus_;  // from attach() on
   std::map<std::string, Endpoint> configured_;         // peer addresses from cluster.peers
-  CallMetrics call_metrics_;
+  monitor::CallMetrics call_metrics_;
   peer::Peers peers_;
   peer::Server server_;
   peer::RaftLane raft_lane_;
+  cluster::ProposalForwarder forwarder_;
   broker::RemoteOwners owners_;
-  const cluster::MembershipOptions options_;
   std::unique_ptr<cluster::Membership> membership_;  // from attach() on
   std::unique_ptr<cluster::Operations> operations_;  // likewise
 };

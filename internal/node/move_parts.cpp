@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "internal/datadir/quarantine.h"
-#include "internal/moves/destination/promotion_rules.h"
 #include "internal/moves/host/free_space.h"
 #include "internal/moves/host/move_timing.h"
 #include "internal/moves/host/own_source.h"
@@ -55,6 +54,7 @@ MoveParts::MoveParts(Env& env, const Config& config, const datadir::DataDir& dat
       source_metastore_(wrapped(hooks_.source_metastore, metastore)),
       runner_metastore_(wrapped(hooks_.runner_metastore, metastore)),
       parts_(std::make_unique<Parts>()),
+      sweep_loop_(env, node_id_, metastore),
       tasks_(env) {
   const moves::SourceTiming timing = moves::host::source_timing(config);
   source_ = std::make_unique<moves::Source>(
@@ -99,7 +99,9 @@ void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool(
     owners = p.owners.get();
     p.leader = std::make_unique<moves::host::RemoteLeader>(
         plane_->caller(), node_id_, [this] { return metastore_.leader().node; },
-        [this](std::string node) { return plane_->heartbeat_age(std::move(node)); });
+        [this](std::string node) {
+          return plane_->membership().confirmed_heartbeat_age(std::move(node));
+        });
   } else {
     p.leader = std::make_unique<moves::host::OwnLeader>();
   }
@@ -112,10 +114,7 @@ void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool(
                                              runner_metastore_ ? *runner_metastore_ : metastore_,
                                              *owners, *p.leader, *p.place, timing);
   p.sweep = std::make_unique<moves::Sweep>(env_, node_id_, metastore_, *owners, *p.stale_copies);
-  p.runner->on_tick([this] {
-    const bool leaves = has_unchecked_copies(emptied_under());
-    if (parts_->sweep->tick() || leaves) parts_->sweep->wake();
-  });
+  p.runner->on_tick([this] { sweep_loop_.tick(*parts_->sweep); });
   source_->on_stale_copy([this] { parts_->sweep->request(); });
   p.own_status = std::make_unique<moves::host::OwnStatus>(*source_, *p.sweep);
   moves::StatusCalls* status = p.own_status.get();
@@ -137,7 +136,7 @@ moves::host::MoveHandlers MoveParts::handlers() {
   handlers.source = parts_->own.get();
   handlers.status = parts_->own_status.get();
   handlers.heartbeat_age = [this](std::string node) {
-    return plane_->heartbeat_age(std::move(node));
+    return plane_->membership().confirmed_heartbeat_age(std::move(node));
   };
   handlers.quarantine = [this] { return datadir::list_quarantined(env_, data_.disks()); };
   return handlers;
@@ -147,59 +146,14 @@ void MoveParts::start(std::function<std::uint64_t()> accepted) {
   if (parts_->runner == nullptr) return;
   parts_->runner->yield_to(
       [this, accepted = std::move(accepted)] { return accepted() + source_->stats().commits; });
-  tasks_.spawn("sweep of moves", sweep_loop());
-  tasks_.spawn("room on disks", capacity_loop());
+  tasks_.spawn("sweep of moves", sweep_loop_.run(*parts_->sweep, *parts_->runner));
+  tasks_.spawn("room on disks",
+               moves::host::capacity_loop(env_, config_, data_, *parts_->runner, capacity_));
   parts_->runner->start();
 }
 
 void MoveParts::on_commit(Nanos took) {
   source_->commit_latency().on_commit(env_.clock.mono(), took);
-}
-
-Task<void> MoveParts::capacity_loop() {
-  for (;;) {
-    auto job = [&fs = env_.fs, disks = data_.disks()] { return datadir::free_space(fs, disks); };
-    const std::vector<datadir::FreeDisk> disks =
-        co_await blocking(env_, "room on disks", std::move(job));
-    capacity_ =
-        moves::host::capacity_of(disks, parts_->runner->promises(), config_.moves.max_disk_percent);
-    co_await sleep_for(env_, config_.timing.heartbeat);
-  }
-}
-
-// Runs in its own task, so that it blocks no move. Ticks that arrive during a sweep are skipped.
-Task<void> MoveParts::sweep_loop() {
-  for (;;) {
-    co_await parts_->sweep->until_due();
-    // The staging directory of an aborted move may also hold the only copy.
-    const RaftIndex emptied = parts_->runner->idle() ? emptied_under() : RaftIndex(0);
-    const auto left = co_await parts_->sweep->run();
-    if (!left) {
-      NARAD_LOG_WARN(env_.log, "cannot check for stale copies of partitions that other nodes own",
-                     {"error", left.error()});
-    } else if (left.value() == 0 && emptied != RaftIndex(0)) {
-      swept_under_ = emptied;
-    }
-  }
-}
-
-// Returns the id of this node's drain once the node neither owns nor receives a partition, and 0
-// otherwise. That state is stable, because a draining node is assigned nothing.
-RaftIndex MoveParts::emptied_under() const {
-  const metastore::ViewPtr view = metastore_.view();
-  const metastore::Member* self = view->members.find(node_id_);
-  if (self == nullptr || !self->draining) return RaftIndex(0);
-  bool has_some = false;
-  view->topics.for_each([&](const metastore::TopicRowPtr& row) {
-    for (const Assignment& a : row->assignments) {
-      has_some = has_some || a.owner_node == node_id_ || a.target_node == node_id_;
-    }
-  });
-  return has_some ? RaftIndex(0) : self->drain_id;
-}
-
-bool MoveParts::has_unchecked_copies(RaftIndex drain) const {
-  return drain != RaftIndex(0) && swept_under_ != drain;
 }
 
 Task<void> MoveParts::stop_working() {
@@ -210,25 +164,15 @@ Task<void> MoveParts::stop_working() {
 Task<void> MoveParts::stop() { co_await source_->stop(); }
 
 Task<Result<wire::Promotion>> MoveParts::promote(wire::PromoteRequest request) {
-  NARAD_CO_TRY(co_await metastore_.barrier(metastore::kOrderBarrier));
-  NARAD_CO_TRY(wire::Promotion plan, moves::check_promotable_move(*metastore_.view(), request));
-  if (plan.outcome == wire::PromoteOutcome::refused) co_return plan;
-  if (plane_ == nullptr) co_return Error(Errc::unavailable, "this node has no peers");
-  if (plan.target == node_id_) co_return co_await parts_->runner->promote(std::move(request));
-  co_return co_await moves::host::ask_to_promote(plane_->caller(), std::move(plan.target),
-                                                 std::move(request));
+  return moves::host::promote_at_destination(metastore_, node_id_, parts_->runner.get(),
+                                             plane_ != nullptr ? &plane_->caller() : nullptr,
+                                             std::move(request));
 }
 
 std::vector<wire::MoveReport> MoveParts::reports() const {
   return parts_->runner ? parts_->runner->reports() : std::vector<wire::MoveReport>{};
 }
 
-MoveStats MoveParts::stats() const {
-  MoveStats stats;
-  stats.source = source_->stats();
-  if (parts_->runner) stats.runner = parts_->runner->stats();
-  if (parts_->sweep) stats.sweep = parts_->sweep->stats();
-  return stats;
-}
+const moves::Runner* MoveParts::runner() const { return parts_->runner.get(); }
 
 }  // namespace narad::node

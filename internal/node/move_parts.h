@@ -20,6 +20,7 @@
 #include "internal/moves/destination/runner.h"
 #include "internal/moves/host/move_hooks.h"
 #include "internal/moves/host/move_routes.h"
+#include "internal/moves/host/sweep_loop.h"
 #include "internal/moves/source/source.h"
 #include "internal/moves/sweep/sweep.h"
 #include "internal/storage/partitions.h"
@@ -27,11 +28,6 @@
 namespace narad::node {
 
 class ClusterPlane;
-struct MoveStats {
-  moves::SourceStats source;
-  moves::RunnerStats runner;
-  moves::SweepStats sweep;
-};
 
 class MoveParts {
  public:
@@ -62,18 +58,17 @@ class MoveParts {
   Task<Result<wire::Promotion>> promote(wire::PromoteRequest request);
 
   std::vector<wire::MoveReport> reports() const;
-  MoveStats stats() const;
+  // Returns null on a node that cannot receive a move.
+  const moves::Runner* runner() const;
   // Returns the free space of this node's disks as last measured; no disks before start().
   const wire::MemberCapacity& capacity() const { return capacity_; }
-  // Returns wire::DrainStatus::unchecked_copies for that drain (0: none). The caller passes the
-  // drain because, after a restart, the node may know of it before its metastore does.
-  bool has_unchecked_copies(RaftIndex drain) const;
+  // See SweepLoop.
+  bool has_unchecked_copies(RaftIndex drain) const {
+    return sweep_loop_.has_unchecked_copies(drain);
+  }
 
  private:
   std::optional<moves::LeaseProof> lease_proof() const;
-  RaftIndex emptied_under() const;
-  Task<void> sweep_loop();
-  Task<void> capacity_loop();
   void open_runner(storage::Partitions& partitions, std::function<bool()> clock_trusted);
 
   Env& env_;
@@ -91,7 +86,7 @@ class MoveParts {
   std::unique_ptr<moves::Source> source_;
   std::unique_ptr<Parts> parts_;
   wire::MemberCapacity capacity_;  // of this node's disks, as last measured
-  RaftIndex swept_under_{0};       // the drain under which nothing was left for the sweep
+  moves::host::SweepLoop sweep_loop_;
   TaskGroup tasks_;
 };
 

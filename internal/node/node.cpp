@@ -6,30 +6,32 @@
 
 #include "internal/admin/admin.h"
 #include "internal/admin/disks.h"
+#include "internal/admin/usage.h"
 #include "internal/api/api.h"
 #include "internal/broker/broker.h"
 #include "internal/broker/drain.h"
-#include "internal/cluster/placement.h"
-#include "internal/datadir/disk_reserve.h"
+#include "internal/broker/partition_sizes.h"
+#include "internal/cluster/single_node.h"
 #include "internal/datadir/quarantine.h"
 #include "internal/deadletter/service.h"
 #include "internal/dispatch/source.h"
-#include "internal/metastore/rules/features.h"
 #include "internal/metrics/narad_metrics.h"
 #include "internal/monitor/monitor.h"
 #include "internal/monitor/node_metrics.h"
+#include "internal/node/cluster_options.h"
 #include "internal/node/cluster_plane.h"
 #include "internal/node/descriptor_budget.h"
 #include "internal/node/fanout_parts.h"
 #include "internal/node/http_options.h"
 #include "internal/node/metrics_listener.h"
 #include "internal/node/move_parts.h"
-#include "internal/node/plan_parts.h"
-#include "internal/node/single_node.h"
+#include "internal/plans/service.h"
 #include "internal/quarantine/service.h"
+#include "internal/restore/missing_wal.h"
 #include "internal/restore/restore_watch.h"
 #include "internal/security/security.h"
 #include "internal/storage/clock_watch.h"
+#include "internal/storage/disk_upkeep.h"
 #include "internal/storage/retention.h"
 #include "internal/storage/storage_watch.h"
 #include "internal/storage/topic_cleanup.h"
@@ -54,14 +56,15 @@ struct Node::Impl {
   }
 
   Task<Result<void>> start();
-  Task<Result<void>> check_wal_present(std::string directory);
   Task<Result<void>> open_data();
   Task<Result<void>> open_metastore();
   Task<Result<void>> bootstrap_alone();
-  Task<Result<void>> enter(metastore::Command command);
   Task<void> start_clock();
   Task<Result<void>> open_parts();
   Task<Result<void>> start_http(Endpoint at);
+  void open_monitor();
+  Task<void> start_upkeep();
+  void open_plans();
   void open_admin();
   void start_dispatching();
   void start_loops();
@@ -81,10 +84,10 @@ struct Node::Impl {
     }
     return r;
   }
-  Task<void> storage_loop();
-  Task<void> refill_reserve();
   std::string why_unfit() const;
   moves::host::MoveHandlers move_handlers();
+
+  peer::Caller* peers() const { return plane ? &plane->caller() : nullptr; }
 
   api::Readiness readiness() const;
   bool replaced() const { return broker && plane && plane->membership().heartbeats().replaced(); }
@@ -93,7 +96,7 @@ struct Node::Impl {
   Config config;
   NodeOptions options;
   metrics::Registry registry;
-  NodeMetrics publisher{registry};
+  monitor::NodeMetrics publisher{registry};
   const std::string& node_id() const { return data->identity().node_id; }
 
   bool ready = false;
@@ -106,30 +109,31 @@ struct Node::Impl {
   const DescriptorBudget descriptors{
       std::max(env.process.descriptor_limit(), DescriptorBudget::kLimitMin + io_descriptors) -
       io_descriptors};
-  bool reserve_in_use = false;
 
   std::unique_ptr<datadir::DataDir> data;
   std::unique_ptr<ClusterPlane> plane;  // null on a node without peers
   std::unique_ptr<metastore::Metastore> metastore;
   std::unique_ptr<storage::TopicCleanup> cleanup;
   std::unique_ptr<storage::ClockWatch> clock;
-  std::unique_ptr<SingleNode> alone;  // null on a node with peers: the plane has its operations
-  std::unique_ptr<MoveParts> moves;   // outlives the partitions, which use its gates
+  std::unique_ptr<cluster::SingleNode> alone;  // null on a node with peers
+  std::unique_ptr<MoveParts> moves;            // outlives the partitions, which use its gates
   std::unique_ptr<storage::Partitions> partitions;
   std::unique_ptr<storage::StorageWatch> storage;
-  std::unique_ptr<Monitor> monitor;
-  std::unique_ptr<Disks> disks;
+  std::unique_ptr<monitor::Monitor> monitor;
+  std::unique_ptr<admin::Disks> disks;
   std::unique_ptr<ingress::Ingress> ingress;
+  std::unique_ptr<storage::DiskUpkeep> upkeep;
   std::unique_ptr<quarantine::Service> copies;
-  std::unique_ptr<RestoreWatch> restore;  // null on a node without peers
+  std::unique_ptr<restore::RestoreWatch> restore;  // null on a node without peers
   std::unique_ptr<FanoutParts> fanout;
   std::unique_ptr<deadletter::Service> dead_letters;
   std::unique_ptr<broker::LocalBroker> local;
   std::unique_ptr<broker::LongPollNotifier> notifier;
   std::unique_ptr<broker::Drain> drain;
   std::unique_ptr<broker::Broker> broker;
-  std::unique_ptr<Admin> admin;
-  std::unique_ptr<PlanParts> plans;
+  std::unique_ptr<admin::Admin> admin;
+  std::unique_ptr<admin::UsageCollector> usage;
+  std::unique_ptr<plans::Service> plans;
   std::unique_ptr<dispatch::CommitTarget> wrapped_target;
   std::unique_ptr<Source> source;
   std::unique_ptr<dispatch::Dispatcher> dispatcher;
@@ -148,7 +152,7 @@ Task<Result<void>> Node::start() { return impl_->start(); }
 Task<void> Node::stop() { return impl_->stop(); }
 api::Broker& Node::broker() { return *impl_->broker; }
 api::Admin& Node::admin() { return *impl_->admin; }
-plans::Service& Node::plans() { return impl_->plans->service(); }
+plans::Service& Node::plans() { return *impl_->plans; }
 api::Backlogs& Node::backlogs() { return impl_->monitor->backlogs(); }
 api::Disks& Node::disks() { return *impl_->disks; }
 api::Fanout& Node::fanout_lag() { return *impl_->fanout; }
@@ -159,7 +163,6 @@ bool Node::has_disk(const std::string& id) const {
 const std::string& Node::node_id() const { return impl_->data->identity().node_id; }
 metrics::Registry& Node::metrics() { return impl_->registry; }
 storage::Partitions& Node::partitions() { return *impl_->partitions; }
-MoveStats Node::move_stats() const { return impl_->moves->stats(); }
 std::vector<wire::MoveReport> Node::move_reports() const { return impl_->moves->reports(); }
 metastore::Proposer& Node::metastore() { return *impl_->metastore; }
 const ingress::Ingress& Node::ingress() const { return *impl_->ingress; }
@@ -170,7 +173,6 @@ std::vector<Endpoint> Node::http_endpoints() const {
 
 namespace {
 
-constexpr std::uint64_t kChecksPerRefill = 5;
 constexpr Nanos kPeerGrace = std::chrono::seconds(2);  // for requests of other nodes
 constexpr Nanos kReadyAnyway = std::chrono::seconds(60);
 constexpr Nanos kMembershipPoll = std::chrono::seconds(1);
@@ -206,30 +208,6 @@ Task<Result<void>> Node::reload() {
   const std::shared_ptr<security::Security> security = impl_->security;
   if (security == nullptr) co_return ok();
   co_return co_await security->reload();
-}
-
-// Every record of a partition came through the WAL, and a WAL that was once opened always has a
-// file. If it is absent beside used partitions, its undispatched records are lost. Starting makes
-// nothing worse, so the node logs an error and continues.
-Task<Result<void>> Node::Impl::check_wal_present(std::string directory) {
-  bool used = false;
-  metastore->view()->topics.for_each([&](const auto& row) {
-    for (const Assignment& a : row->assignments) {
-      used = used || (a.used && a.owner_node == data->identity().node_id);
-    }
-  });
-  if (!used) co_return ok();
-  auto job = [&fs = env.fs, directory]() { return ingress::has_wal(fs, directory); };
-  auto there = co_await blocking(env, "look for the ingress WAL", std::move(job));
-  // A read error is reported when the WAL is opened.
-  if (there && !there.value()) {
-    NARAD_LOG_ERROR(
-        env.log,
-        "the ingress WAL is missing although partitions hold data: messages that were accepted but "
-        "not yet dispatched are lost; check that the right disk is mounted",
-        {"directory", directory});
-  }
-  co_return ok();
 }
 
 Task<Result<void>> Node::Impl::start() {
@@ -274,8 +252,7 @@ void Node::Impl::become_ready() {
   ready = true;
   moves->start([this] { return ingress->durable_end().value(); });
   if (alone) alone->start();
-  const Nanos took = env.clock.mono() - options.started_at;
-  registry.gauge("narad_boot_duration_seconds").set(std::chrono::duration<double>(took).count());
+  publisher.became_ready(env.clock.mono() - options.started_at);
   NARAD_LOG_INFO(env.log, "node ready", {"node", data->identity().node_id},
                  {"cluster", to_hex16(data->identity().cluster_id)}, {"data_dir", data->root()},
                  {"listen", server ? to_string(server->local().front()) : std::string("none")},
@@ -302,7 +279,7 @@ Task<Result<void>> Node::Impl::open_data() {
                       {"path", disk.path}, {"why", disk.missing});
     }
   }
-  registry.gauge("narad_disks_missing").set(static_cast<double>(data->disks_missing()));
+  publisher.disks_missing(data->disks_missing());
   co_return ok();
 }
 
@@ -324,7 +301,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
   how.raft.transport = plane.get();
   how.raft.promote_learners = false;  // the controller does, by its policy
   how.raft.stored = [this](Nanos took) { publisher.raft_stored(took); };
-  how.forwarder = plane.get();
+  how.forwarder = plane ? &plane->forwarder() : nullptr;
   NARAD_CO_TRY(metastore,
                co_await metastore::Metastore::open(env, data->metastore_path(), std::move(how)));
   NARAD_CO_TRY(ClusterPlane::check_epoch(*data, *metastore->view()));
@@ -369,41 +346,17 @@ Task<Result<void>> Node::Impl::bootstrap_alone() {
             cluster_id, ": the directory mixes files of two nodes. Run `narad fsck --repair ",
             shell_path(data->root()), "`, or restore both from the same backup."));
   }
-  if (stored.empty()) {
-    metastore::BootstrapCluster found;
-    found.cluster_id = cluster_id;
-    metastore::Command command = found;
-    NARAD_CO_TRY(co_await enter(std::move(command)));
-  }
-  if (metastore->view()->feature_level < options.release.feature_level) {
-    metastore::Command raise = metastore::RaiseFeatureLevel{options.release.feature_level,
-                                                            metastore->view()->versions.members};
-    NARAD_CO_TRY(co_await enter(std::move(raise)));
-  }
-  metastore::RegisterMember member;
-  metastore::set_release(member, *metastore->view(), options.release);
-  member.id = data->identity().node_id;
-  member.http_addr = config.http.addr;
-  member.cluster_addr = config.cluster.addr;
-  member.boot_id = to_hex16(env.random.next());
+  cluster::LoneMember self;
+  if (stored.empty()) self.new_cluster_id = cluster_id;
+  self.id = node_id();
+  self.release = options.release;
+  self.http_addr = config.http.addr;
+  self.cluster_addr = config.cluster.addr;
   for (const datadir::Disk& disk : data->disks()) {
-    if (disk.missing.empty()) member.disks.push_back(disk.id);
+    if (disk.missing.empty()) self.disks.push_back(disk.id);
   }
-  metastore::set_disk_paths(member, *metastore->view(), disk_paths(*data));
-  member.now = env.clock.wall_millis();
-  metastore::Command command = std::move(member);
-  NARAD_CO_TRY(co_await enter(std::move(command)));
-  // There is no controller, so reassign here the unused partitions whose disk is missing.
-  for (auto& assignment : cluster::assign_unassigned(*metastore->view(), SIZE_MAX)) {
-    command = std::move(assignment);
-    NARAD_CO_TRY(co_await enter(std::move(command)));
-  }
-  co_return ok();
-}
-
-Task<Result<void>> Node::Impl::enter(metastore::Command command) {
-  NARAD_CO_TRY(metastore::require_done(co_await metastore->propose(std::move(command))));
-  co_return ok();
+  self.disk_paths = admin::disk_paths(*data);
+  co_return co_await cluster::register_alone(env, *metastore, std::move(self));
 }
 
 Task<void> Node::Impl::start_clock() {
@@ -463,10 +416,8 @@ Task<Result<void>> Node::Impl::open_parts() {
   partitions =
       std::make_unique<storage::Partitions>(env, std::move(partition_options), *data, *metastore);
   storage = std::make_unique<storage::StorageWatch>(env, *data, *partitions, *metastore);
-  monitor = std::make_unique<Monitor>(env, Monitor::Parts{config, options, registry, publisher,
-                                                          *metastore, *partitions, plane.get()});
-  disks = std::make_unique<Disks>(env, *data, *metastore, *partitions,
-                                  plane ? &plane->caller() : nullptr);
+  open_monitor();
+  disks = std::make_unique<admin::Disks>(env, *data, *metastore, *partitions, peers());
   if (plane) disks->add_route(plane->server());
   // A stale copy that was written while the clock was behind may not be as old as it looks.
   moves->attach(
@@ -482,26 +433,22 @@ Task<Result<void>> Node::Impl::open_parts() {
   ingress_options.max_backlog_bytes = config.ingress.max_backlog_bytes;
   ingress_options.timed = [this](Nanos took) { moves->on_commit(took); };
   ingress_options.refusal_retry = config.timing.ingress_retry;
-  NARAD_CO_TRY(co_await check_wal_present(ingress_options.directory));
+  co_await restore::report_missing_wal(env, *metastore, node_id, ingress_options.directory);
   ingress = std::make_unique<ingress::Ingress>(env, std::move(ingress_options));
   NARAD_CO_TRY(co_await ingress->start());
-  co_await storage->check(ingress->is_open());
-  co_await refill_reserve();
+  co_await start_upkeep();
 
-  copies = std::make_unique<quarantine::Service>(env, *data, *metastore, moves->source(),
-                                                 plane ? &plane->caller() : nullptr);
+  copies = std::make_unique<quarantine::Service>(env, *data, *metastore, moves->source(), peers());
   fanout = std::make_unique<FanoutParts>(
       env, config, FanoutParts::Uses{*metastore, *partitions, registry, plane.get()},
       options.fanout, options.read_ahead_bytes);
-  plans = std::make_unique<PlanParts>(
-      env,
-      PlanParts::Parts{*metastore, *partitions, plane.get(), node_id, config.moves.max_in_flight,
-                       [this](auto spec) { return broker->create_child(std::move(spec)); }});
+  open_plans();
   local = std::make_unique<broker::LocalBroker>(env, node_id, *metastore, *partitions,
                                                 &moves->source());
   if (plane) {
-    restore = std::make_unique<RestoreWatch>(
-        env, RestoreWatch::Parts{*data, *metastore, *partitions, *ingress, plane->caller()});
+    restore = std::make_unique<restore::RestoreWatch>(
+        env,
+        restore::RestoreWatch::Parts{*data, *metastore, *partitions, *ingress, plane->caller()});
     restore->add_routes(plane->server());
     notifier = std::make_unique<broker::LongPollNotifier>(env, plane->owners(), *partitions);
     NARAD_CO_TRY(plane->listen(*local, *notifier, move_handlers()));
@@ -518,7 +465,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   if (plane) parts.remote = &plane->owners();
   parts.read_ranges = fanout->range_reader();
   parts.unfit = [this] { return why_unfit(); };
-  parts.on_consume_end = std::bind_front(&NodeMetrics::consumed, &publisher);
+  parts.on_consume_end = std::bind_front(&monitor::NodeMetrics::consumed, &publisher);
   broker = std::make_unique<broker::Broker>(env, node_id, std::move(parts),
                                             [this] { return readiness(); });
   open_admin();
@@ -530,32 +477,69 @@ Task<Result<void>> Node::Impl::open_parts() {
   co_return ok();
 }
 
+void Node::Impl::open_monitor() {
+  const monitor::Monitor::Parts parts{registry,
+                                      publisher,
+                                      *metastore,
+                                      *partitions,
+                                      options.reserve,
+                                      peers(),
+                                      plane ? &plane->membership() : nullptr};
+  monitor::Monitor::Options how;
+  how.scraped = options.serve_http;
+  how.contract_3 = config.http.contract == 3;
+  how.started_at = options.started_at;
+  how.cluster_certificates = options.cluster_certificates;
+  monitor = std::make_unique<monitor::Monitor>(env, parts, std::move(how));
+  if (plane) monitor->add_route(plane->server());
+}
+
+Task<void> Node::Impl::start_upkeep() {
+  storage::DiskUpkeep::Parts parts{
+      *partitions,
+      *storage,
+      options.reserve,
+      [this] { return ingress->is_open(); },
+      std::bind_front(&monitor::NodeMetrics::data_missing, &publisher),
+      std::bind_front(&monitor::NodeMetrics::reserve_held, &publisher)};
+  upkeep = std::make_unique<storage::DiskUpkeep>(env, std::move(parts));
+  return upkeep->start();
+}
+
+void Node::Impl::open_plans() {
+  usage = std::make_unique<admin::UsageCollector>(env, *metastore, *partitions, peers());
+  if (plane) usage->add_route(plane->server());
+  plans::Service::Parts parts{*metastore,
+                              [this](auto spec) { return broker->create_child(std::move(spec)); },
+                              [this] { return usage->ask_members(); }, config.moves.max_in_flight};
+  plans = std::make_unique<plans::Service>(env, std::move(parts));
+}
+
 moves::host::MoveHandlers Node::Impl::move_handlers() {
   moves::host::MoveHandlers handlers = moves->handlers();
   handlers.reports = [this] { return move_reports(); };
-  handlers.copies = [this] { return list_unserved_copies(env, *data, metastore->view()); };
+  handlers.copies = [this] { return admin::list_unserved_copies(env, *data, metastore->view()); };
   handlers.work_on_copy = std::bind_front(&quarantine::Service::run_here, copies.get());
   return handlers;
 }
 
 void Node::Impl::open_admin() {
   if (!plane) {
-    SingleNode::Status status{[this] { return drain->status(); },
-                              [this] { return moves->capacity(); }};
-    alone =
-        std::make_unique<SingleNode>(env, config, node_id(), *metastore, *local, std::move(status));
+    cluster::SingleNode::Parts parts{*metastore, broker::local_sizes(*local),
+                                     [this] { return drain->status(); },
+                                     [this] { return moves->capacity(); }};
+    const cluster::SingleNode::Options how{config.timing.heartbeat, balancer_options(config),
+                                           operations_options(config)};
+    alone = std::make_unique<cluster::SingleNode>(env, node_id(), std::move(parts), how);
   }
-  Admin::Parts parts{plane ? plane->operations() : alone->operations(), *metastore, *partitions,
-                     [this] { return move_reports(); },
-                     [this] { return datadir::list_quarantined(env, data->disks()); }};
-  if (plane) {
-    parts.peers = &plane->caller();
-    parts.cluster_info = [this] { return plane->cluster_info(); };
-  }
+  admin::Admin::Parts parts{plane ? plane->operations() : alone->operations(), *metastore,
+                            *partitions, [this] { return move_reports(); },
+                            [this] { return datadir::list_quarantined(env, data->disks()); }};
+  parts.peers = peers();
   copies->start(*broker);
   parts.copies = copies.get();
   parts.promote = std::bind_front(&MoveParts::promote, moves.get());
-  admin = std::make_unique<Admin>(env, node_id(), std::move(parts));
+  admin = std::make_unique<admin::Admin>(env, node_id(), std::move(parts));
 }
 
 void Node::Impl::start_dispatching() {
@@ -585,7 +569,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   }
   api = std::make_unique<api::Api>(env, *broker, *admin, *security, registry, std::move(how));
   api->set_fanout(*fanout);
-  api->set_plans(plans->service());
+  api->set_plans(*plans);
   http::ServerOptions server_options = http_server_options(config, options);
   server_options.connections_allowed = [this] {
     return descriptors.connections_max(partitions->open_count());
@@ -631,7 +615,7 @@ Task<std::optional<http::Response>> Node::Impl::refuse_large_body() const {
 
 void Node::Impl::start_loops() {
   tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
-  tasks.spawn("storage watch", storage_loop());
+  tasks.spawn("storage watch", upkeep->run());
   tasks.spawn("disk drains", disks->run());
   if (restore) tasks.spawn("restore watch", restore->run());
   storage::RetentionOptions retention;
@@ -640,13 +624,12 @@ void Node::Impl::start_loops() {
   retention.closed_interval = std::chrono::milliseconds(config.storage.cold_retention_walk_ms);
   tasks.spawn("retention", storage::retention_loop(env, *data, *partitions, *metastore, *clock,
                                                    std::move(retention)));
-  const auto count_closed = [this](std::size_t closed) {
-    registry.counter("narad_idle_logs_evicted_total").add(static_cast<double>(closed));
-  };
+  const auto count_closed = [this](std::size_t closed) { publisher.idle_closed(closed); };
   tasks.spawn("idle partitions",
               storage::idle_close_loop(env, *partitions, config.timing.idle_check, count_closed));
-  monitor->start({ingress.get(), dispatcher.get(), moves.get(), clock.get(), security.get(),
-                  [this] { return plane ? plane->balance() : alone->balance(); }, storage.get()});
+  monitor->start({ingress.get(), dispatcher.get(), moves->runner(), clock.get(), security.get(),
+                  [this] { return plane ? plane->membership().balance() : alone->balance(); },
+                  storage.get()});
 }
 
 // Makes the node ready once it is a member and has caught up with the metadata.
@@ -689,42 +672,15 @@ std::string Node::Impl::why_unfit() const {
   return storage ? storage->data_dir_lost() : std::string();
 }
 
-Task<void> Node::Impl::storage_loop() {
-  for (std::uint64_t round = 1;; ++round) {
-    registry.gauge("narad_partitions_data_missing")
-        .set(static_cast<double>(storage->missing().size()));
-    co_await sleep_for(env, storage::StorageWatch::kInterval);
-    co_await storage->check(ingress->is_open());
-    (void)co_await partitions->close_idle_to_fit(0);  // connections may have grown
-    if (round % kChecksPerRefill == 0) co_await refill_reserve();
-  }
-}
-
-Task<void> Node::Impl::refill_reserve() {
-  if (options.reserve == nullptr) co_return;
-  datadir::DiskReserve::Level sum;
-  for (const datadir::Disk& disk : data->disks()) {
-    if (!partitions->why_unusable(disk).empty()) continue;
-    auto job = [reserve = options.reserve, path = disk.path] { return reserve->refill(path); };
-    // Ignore errors: the writes that matter report a failing disk.
-    const auto level = co_await blocking(env, "disk reserve", std::move(job));
-    if (!level) continue;
-    sum.held += level.value().held;
-    sum.wanted += level.value().wanted;
-  }
-  registry.gauge("narad_disk_reserve_bytes").set(static_cast<double>(sum.held));
-  if (!std::exchange(reserve_in_use, sum.held < sum.wanted) && reserve_in_use) {
-    NARAD_LOG_WARN(env.log, "a disk is full and its reserve is in use: free some space",
-                   {"reserve_bytes", sum.held}, {"wanted_bytes", sum.wanted});
-  }
-}
-
 api::Readiness Node::Impl::readiness() const {
   api::Readiness r;
   const raftnode::Status replica = metastore ? metastore->raft_status() : raftnode::Status();
   r.ready = ready && !shutting_down && !replica.fault && why_unfit().empty();
   r.shutting_down = shutting_down;
-  r.degraded = expired_certificates(options, env.clock.wall_millis());
+  if (options.cluster_certificates) {
+    r.degraded =
+        monitor::expired_certificates(options.cluster_certificates(), env.clock.wall_millis());
+  }
   if (storage) r.data_lost = storage->data_dir_lost();
   // A failing replica has no leader or lags behind it however healthy the others are: report it
   // first.
@@ -804,7 +760,7 @@ Task<void> Node::Impl::close_parts() {
   if (fanout) co_await fanout->stop();
   if (broker) co_await broker->stop();
   if (admin) co_await admin->stop();
-  if (plans) co_await plans->stop();
+  if (usage) co_await usage->stop();
   if (restore) co_await restore->stop();
   if (notifier) co_await notifier->stop();
   if (drain) co_await drain->stop();
@@ -828,6 +784,7 @@ Task<void> Node::Impl::close_parts() {
   wrapped_target.reset();
   admin.reset();
   plans.reset();
+  usage.reset();
   dead_letters.reset();
   broker.reset();
   drain.reset();
@@ -836,6 +793,7 @@ Task<void> Node::Impl::close_parts() {
   fanout.reset();
   copies.reset();
   restore.reset();
+  upkeep.reset();
   ingress.reset();
   disks.reset();
   monitor.reset();

@@ -16,6 +16,7 @@
 #include "internal/dispatch/dispatcher.h"
 #include "internal/fanout/hooks.h"
 #include "internal/ingress/ingress.h"
+#include "internal/monitor/certificate_expiry.h"
 #include "internal/node/move_parts.h"
 #include "internal/storage/partitions.h"
 #include "pkg/metrics/registry.h"
@@ -42,11 +43,7 @@ class Service;
 
 namespace narad::node {
 
-// When the loaded certificates for connections between nodes expire.
-struct CertificateExpiry {
-  UnixMillis leaf{0};  // this node's own
-  UnixMillis ca{0};    // the first of the CAs and intermediate certificates
-};
+using monitor::CertificateExpiry;
 
 // Settings outside the configuration: sizes that tests and the simulator shrink, and host facts.
 struct NodeOptions {
@@ -120,7 +117,6 @@ class Node {
   storage::Partitions& partitions();
   const ingress::Ingress& ingress() const;
   metastore::Proposer& metastore();
-  MoveStats move_stats() const;
   std::vector<wire::MoveReport> move_reports() const;  // moves whose destination is this node
   dispatch::PlanStats dispatch_stats() const;
 

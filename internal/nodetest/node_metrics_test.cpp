@@ -3,7 +3,6 @@
 
 #include "internal/api/topics/backlog.h"
 #include "internal/metastore/topics.h"
-#include "internal/monitor/call_metrics.h"
 #include "internal/nodetest/traffic_for_test.h"
 #include "pkg/async/timeout.h"
 
@@ -285,16 +284,6 @@ TEST(ClusterBacklog, NodeThatIsDown_IsNamedAndTheRestIsAddedUp) {
   EXPECT_TRUE(publishes(c, 1, "narad_cluster_rpc_request_seconds_count{op=\"backlog\"} 4\n"));
   EXPECT_TRUE(
       publishes(c, 1, "narad_cluster_rpc_requests_total{op=\"backlog\",outcome=\"ok\"} 3\n"));
-}
-
-TEST(CallMetrics, OperationName_HasNoTopicNodeOrNumber) {
-  EXPECT_EQ(operation_of("/peer/v1/commit"), "commit");
-  EXPECT_EQ(operation_of("/peer/v1/fanout/lag"), "fanout_lag");
-  EXPECT_EQ(operation_of("/peer/v1/members/n1/silence"), "members_silence");
-  EXPECT_EQ(operation_of("/peer/v1/partitions/orders/3/segments/40?from=a/b"),
-            "partitions_segments");
-  EXPECT_EQ(operation_of("/peer/v1/partitions/7/3/segments/40/digests"),
-            "partitions_segments_digests");
 }
 
 TEST(RaftMetrics, HealthyClusterThenLostMajority_ShowInStateContactAndHeartbeats) {

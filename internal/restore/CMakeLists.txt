@@ -1,2 +1,3 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async internal/model internal/wire internal/peer internal/ingress
-    internal/cluster internal/storage internal/moves/host)
+narad_directory(
+  DEPS pkg/seglog internal/metastore internal/ingress internal/wire internal/peer internal/cluster
+    internal/storage)

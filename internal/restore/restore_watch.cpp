@@ -8,7 +8,7 @@
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 
-namespace narad::node {
+namespace narad::restore {
 namespace {
 
 constexpr std::string_view kPath = "/peer/v1/progress";
@@ -233,4 +233,4 @@ Task<http::Response> RestoreWatch::serve_recall(peer::Sender sender, http::Reque
   co_return http::json_response(200, wire::encode(known));
 }
 
-}  // namespace narad::node
+}  // namespace narad::restore

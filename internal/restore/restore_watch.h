@@ -17,7 +17,7 @@
 #include "internal/peer/server.h"
 #include "internal/storage/partitions.h"
 
-namespace narad::node {
+namespace narad::restore {
 
 class RestoreWatch {
  public:
@@ -83,4 +83,4 @@ class RestoreWatch {
   peer::AskAll<wire::Progress> recalls_;
 };
 
-}  // namespace narad::node
+}  // namespace narad::restore

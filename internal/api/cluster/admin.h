@@ -1,6 +1,6 @@
 #pragma once
 // Admin is the interface through which the HTTP handlers operate the cluster: partition moves,
-// members, rebalancing and the feature level. internal/node implements it. All calls are made on
+// members, rebalancing and the feature level. internal/admin implements it. All calls are made on
 // the node's event loop and take their arguments by value.
 //
 // The methods may be called on any node, not only on the leader. A change is committed to the

@@ -1,6 +1,6 @@
 #pragma once
 // Disks is the interface through which the HTTP handlers list and drain the disks of the cluster's
-// nodes. internal/node implements it. All calls are made on the node's event loop, on any node.
+// nodes. internal/admin implements it. All calls are made on the node's event loop, on any node.
 #include <map>
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
 #pragma once
 // Backlogs is the interface through which the HTTP handlers learn how many messages wait in each
-// topic. internal/node implements it. All calls are made on the node's event loop, on any node.
+// topic. internal/backlog implements it. All calls are made on the node's event loop, on any node.
 #include <cstdint>
 #include <map>
 #include <string>

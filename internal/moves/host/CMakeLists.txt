@@ -1,4 +1,5 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async internal/config pkg/metrics pkg/seglog internal/model
-    internal/wire internal/peer internal/metastore internal/partition internal/api internal/moves
-    internal/datadir internal/storage
-  TEST_DEPS pkg/sim internal/metrics internal/broker)
+narad_directory(
+  DEPS pkg/base pkg/json pkg/async pkg/seglog pkg/http pkg/metrics internal/config
+    internal/metastore internal/partition internal/wire internal/peer internal/datadir
+    internal/fanout/cursors internal/transfer internal/moves internal/storage
+  TEST_DEPS pkg/sim internal/metrics internal/delivery internal/broker)

@@ -18,4 +18,15 @@ wire::MemberCapacity capacity_of(const std::vector<datadir::FreeDisk>& disks,
   return capacity;
 }
 
+Task<void> capacity_loop(Env& env, const Config& config, const datadir::DataDir& data,
+                         const Runner& runner, wire::MemberCapacity& capacity) {
+  for (;;) {
+    auto job = [&fs = env.fs, disks = data.disks()] { return datadir::free_space(fs, disks); };
+    const std::vector<datadir::FreeDisk> disks =
+        co_await blocking(env, "room on disks", std::move(job));
+    capacity = capacity_of(disks, runner.promises(), config.moves.max_disk_percent);
+    co_await sleep_for(env, config.timing.heartbeat);
+  }
+}
+
 }  // namespace narad::moves::host

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "internal/config/config.h"
+#include "internal/datadir/data_dir.h"
 #include "internal/datadir/disk_space.h"
 #include "internal/moves/destination/runner.h"
 #include "internal/wire/member_messages.h"
@@ -14,5 +16,10 @@ namespace narad::moves::host {
 wire::MemberCapacity capacity_of(const std::vector<datadir::FreeDisk>& disks,
                                  const std::vector<Promise>& promises,
                                  std::uint32_t max_disk_percent);
+
+// Updates `capacity` once per heartbeat interval, until it is cancelled. The referenced objects
+// must outlive the task.
+Task<void> capacity_loop(Env& env, const Config& config, const datadir::DataDir& data,
+                         const Runner& runner, wire::MemberCapacity& capacity);
 
 }  // namespace narad::moves::host

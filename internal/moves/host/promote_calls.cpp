@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "internal/metastore/move_requests.h"
+#include "internal/moves/destination/promotion_rules.h"
 #include "internal/wire/broker_messages.h"
 #include "pkg/base/text.h"
 
@@ -51,6 +53,18 @@ Task<Result<wire::Promotion>> ask_to_promote(peer::Caller& caller, std::string n
   auto promotion = wire::decode_promotion(response.body);
   if (!promotion) co_return failed(true, promotion.error().text());
   co_return promotion;
+}
+
+Task<Result<wire::Promotion>> promote_at_destination(metastore::Proposer& metastore,
+                                                     std::string self, Runner* runner,
+                                                     peer::Caller* peers,
+                                                     wire::PromoteRequest request) {
+  NARAD_CO_TRY(co_await metastore.barrier(metastore::kOrderBarrier));
+  NARAD_CO_TRY(wire::Promotion plan, check_promotable_move(*metastore.view(), request));
+  if (plan.outcome == wire::PromoteOutcome::refused) co_return plan;
+  if (peers == nullptr) co_return Error(Errc::unavailable, "this node has no peers");
+  if (plan.target == self) co_return co_await runner->promote(std::move(request));
+  co_return co_await ask_to_promote(*peers, std::move(plan.target), std::move(request));
 }
 
 }  // namespace narad::moves::host

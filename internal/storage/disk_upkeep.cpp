@@ -1,0 +1,44 @@
+#include "internal/storage/disk_upkeep.h"
+
+namespace narad::storage {
+namespace {
+
+constexpr std::uint64_t kChecksPerRefill = 5;
+
+}  // namespace
+
+Task<void> DiskUpkeep::start() {
+  co_await parts_.watch.check(parts_.wal_open());
+  co_await refill_reserve();
+}
+
+Task<void> DiskUpkeep::run() {
+  for (std::uint64_t round = 1;; ++round) {
+    parts_.on_missing(parts_.watch.missing().size());
+    co_await sleep_for(env_, StorageWatch::kInterval);
+    co_await parts_.watch.check(parts_.wal_open());
+    (void)co_await parts_.partitions.close_idle_to_fit(0);  // connections may have grown
+    if (round % kChecksPerRefill == 0) co_await refill_reserve();
+  }
+}
+
+Task<void> DiskUpkeep::refill_reserve() {
+  if (parts_.reserve == nullptr) co_return;
+  datadir::DiskReserve::Level sum;
+  for (const datadir::Disk& disk : parts_.partitions.data().disks()) {
+    if (!parts_.partitions.why_unusable(disk).empty()) continue;
+    auto job = [reserve = parts_.reserve, path = disk.path] { return reserve->refill(path); };
+    // Ignore errors: the writes that matter report a failing disk.
+    const auto level = co_await blocking(env_, "disk reserve", std::move(job));
+    if (!level) continue;
+    sum.held += level.value().held;
+    sum.wanted += level.value().wanted;
+  }
+  parts_.on_refilled(sum.held);
+  if (!std::exchange(reserve_in_use_, sum.held < sum.wanted) && reserve_in_use_) {
+    NARAD_LOG_WARN(env_.log, "a disk is full and its reserve is in use: free some space",
+                   {"reserve_bytes", sum.held}, {"wanted_bytes", sum.wanted});
+  }
+}
+
+}  // namespace narad::storage
