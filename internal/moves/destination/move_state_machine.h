@@ -33,6 +33,7 @@
 #include <vector>
 
 #include "internal/metastore/state.h"
+#include "internal/moves/destination/promotion_rules.h"
 #include "internal/wire/move_messages.h"
 #include "pkg/base/text.h"
 
@@ -249,7 +250,7 @@ class MoveStateMachine {
   // May be called during any step. REQUIRES: promotion_wait() is zero.
   void on_loss_accepted(Nanos now);
   // While this is true, `verify` ends with one of the next two events, or with on_failed().
-  bool loss_accepted() const { return loss_accepted_; }
+  bool loss_accepted() const { return source_ == SourceState::loss_accepted; }
   // The copy was cut after its last intact record, at `end`.
   void on_copy_taken(Nanos now, Offset end);
   // The copy holds less than the operator was shown, so the acceptance no longer applies.
@@ -279,23 +280,26 @@ class MoveStateMachine {
   std::uint32_t passes() const { return passes_total_; }
   // Whether this is the first pass of an attempt, which copies the bulk of the data. False once
   // retention has overtaken a pass.
-  bool bulk() const { return !draining_ && round_passes_ == 0 && least_lack_ == UINT64_MAX; }
-  Nanos frozen_for(Nanos now) const;           // the freeze in force, or the last one
-  bool draining() const { return draining_; }  // traffic waits for the present pass
+  bool bulk() const {
+    return !draining() && round_passes_ == 0 && precopy_.least_lack == UINT64_MAX;
+  }
+  Nanos frozen_for(Nanos now) const;  // the freeze in force, or the last one
+  // Whether traffic waits for the present pass.
+  bool draining() const { return freeze_ && freeze_->use != Freeze::Use::none; }
   bool holds_freeze() const { return freeze_.has_value(); }
   bool forced() const { return forced_; }
   bool flipped() const { return flipped_; }
   bool ended() const { return flipped_ || over_; }
   // Whether the move is paused and the current step must be interrupted. A flip that may still
   // apply is resolved first, so this is false until then.
-  bool must_suspend() const { return paused_ && !ended() && !at_path_ && !proposal_; }
+  bool must_suspend() const { return paused_ && !ended() && staged() && !flip_; }
   bool suspended() const { return suspended_; }
-  bool source_dead() const { return dead_; }
+  bool source_dead() const { return source_ != SourceState::alive; }
   RaftIndex dead_mark() const { return dead_mark_; }
   // Whether the copy is known to be in the staging directory, or at the partition's path.
-  bool staged() const { return !at_path_; }
-  bool installed() const { return at_path_ && proposal_.has_value(); }
-  bool converged() const { return converged_; }
+  bool staged() const { return location_ == Location::staging; }
+  bool installed() const { return !staged() && flip_.has_value(); }
+  bool converged() const { return precopy_.converged; }
   bool uninstalled() const { return uninstalled_; }
   Offset copy_end() const { return copy_end_; }
   // Returns the counts and durations to store in the copy's marker.
@@ -305,14 +309,83 @@ class MoveStateMachine {
   std::vector<Note> take_notes();
 
  private:
+  // Where the copy is. Unless it is in `staging`, the move is not suspended and the `dispose` step
+  // does not start.
+  enum class Location : std::uint8_t {
+    // No check_installed step has completed yet. A copy found by the first one was installed by an
+    // earlier worker, which may have proposed its flip at any time. No state leads back here.
+    unchecked,
+    // This worker is not responsible for anything at the partition's path: no copy is there, or it
+    // was left to the sweep.
+    staging,
+    // The copy is, or may be, at the partition's path. next() sets this before an install starts.
+    path,
+  };
+  // The source in the last state seen.
+  enum class SourceState : std::uint8_t {
+    alive,
+    dead,  // marked dead, or not a member
+    // Dead, and an operator has accepted the loss under `dead_mark_`. Nothing more is copied.
+    loss_accepted,
+  };
+  // Why the copy makes no progress. Any progress resets it to `none`.
+  enum class Stall : std::uint8_t {
+    none,
+    pass_failed,
+    // A pass failed, and the last failure of any step was the source reporting that its files are
+    // gone.
+    data_missing,
+  };
+  // The verification failures that counted; see count_verify_failure().
+  enum class VerifyFailures : std::uint8_t {
+    none,
+    one,       // the copy is discarded and fetched again; back to `none` if start_over is refused
+    repeated,  // final: the move is blocked, and this worker never freezes the source again
+  };
+  // How the passes of one attempt went before its freeze.
+  struct Precopy {
+    // A pass after the first fetched at most `lag_bytes`.
+    bool converged = false;
+    // Consecutive passes that did not improve on `best_pass` or `least_lack`.
+    std::uint32_t stale_passes = 0;
+    // The fewest bytes that a pass fetched, ignoring the first pass.
+    std::optional<std::uint64_t> best_pass = {};
+    // The fewest bytes missing after a pass that retention overtook. UINT64_MAX if there was none.
+    std::uint64_t least_lack = UINT64_MAX;
+  };
+  // A freeze that this worker obtained.
   struct Freeze {
+    // What the freeze is held for. It starts as `drain`, and never returns to that.
+    enum class Use : std::uint8_t {
+      drain,  // the drain, and the steps from there to the flip
+      // Verification failed, and a fence only checks whether the freeze held meanwhile. The failure
+      // counts only if it did. The copy is never installed under this freeze.
+      confirm_failure,
+      // The move ended before the freeze of a failed install was released. next() drops the freeze.
+      none,
+    };
     std::uint64_t epoch = 0;  // the row's freeze_epoch; the flip names it
     bool token = true;        // false for an older source, which cannot be fenced
     // `since`: when it was first requested. `armed_at`: when the last successful renewal was sent.
     // `progress_at`: the last sign of progress.
     Nanos ttl{0}, since{0}, armed_at{0}, progress_at{0};
+    Use use = Use::drain;
+    // The high watermark that the previous drain pass listed, if that pass fetched nothing.
+    std::optional<Offset> quiet_hwm = {};
+    // These two are independent: a fence may be refused after the freeze was released.
     bool lost = false;  // the source refused to extend it
     bool hung = false;  // released for lack of progress
+  };
+  // The flip that may have been proposed for an installed copy.
+  struct Flip {
+    Proposal proposal;
+    // When the copy was installed or found installed. `propose_again_for` counts from here.
+    Nanos since{0};
+    // The last time that a proposal of it had an unknown outcome. An uninstall needs a barrier
+    // requested at least `quiet_before_undo` later.
+    std::optional<Nanos> last_unknown = {};
+    // It is not proposed again; its freeze is voided so that it can never apply.
+    bool stopped = false;
   };
   // A step, and whether it runs under a freeze.
   using StepKind = std::pair<Action, bool>;
@@ -332,7 +405,9 @@ class MoveStateMachine {
   void freeze_again(Nanos now, Nanos jitter, std::string why);
   void end_freeze(Nanos now);
   bool suspend_if_paused(Nanos now);
-  bool promotable(Nanos now) const;
+  // Whether the source has been dead for long enough. Without `silent`, its heartbeat age at the
+  // leader, only this node's clock is checked.
+  bool promotable(Nanos now, Nanos silent = Nanos::max()) const;
   void count_verify_failure(Nanos now);
   void start_copying();
   void classify_without_source(std::string problem, Offset end, std::optional<Offset> highest_hwm);
@@ -341,6 +416,9 @@ class MoveStateMachine {
   void undo(Nanos now, Nanos began);
   void note(Note n) { notes_.push_back(n); }
   bool freeze_gone() const { return !freeze_ || freeze_->lost || freeze_->hung; }
+  bool confirming_failure() const {
+    return freeze_ && freeze_->use == Freeze::Use::confirm_failure;
+  }
 
   const RunnerTiming timing_;
   const MoveKey key_;
@@ -356,22 +434,18 @@ class MoveStateMachine {
   // Meaningful only while `stage_` is `unfreeze`.
   Action after_unfreeze_ = Action::check_installed;
   Nanos resume_at_{0};
-  // No check_installed step has completed yet. A copy found by the first one was installed by an
-  // earlier worker, which may have proposed its flip at any time.
-  bool first_install_check_ = true;
+  Location location_ = Location::unchecked;
   // The last row seen does not name this move with this node as its target. Move ids are never
   // reused, so the move cannot come back.
   bool over_ = false;
   // The last state seen has a pause that covers this move.
   bool paused_ = false;
-  // The last call of next() returned `wait` because of a pause. No freeze is held then.
+  // The last call of next() returned `wait` because of a pause, which may have ended since. No
+  // freeze is held then.
   bool suspended_ = false;
-  // This node owns the partition through this move. Final: next() returns only `done`.
+  // This node owns the partition through this move. Final: next() returns only `done`. A later
+  // row may still set `over_`.
   bool flipped_ = false;
-  // A copy of this move is, or may be, at the partition's path. The constructor sets it, and so
-  // does next() before an install starts. While it is true, the move is not suspended and the
-  // `dispose` step does not start.
-  bool at_path_ = false;
   // This worker has uninstalled a copy, so the staging directory may hold records that the
   // partition's path lacks (see decide_disposal()). Never reset.
   bool uninstalled_ = false;
@@ -381,43 +455,20 @@ class MoveStateMachine {
   // Attempts that started copying, and passes that completed or were overtaken. Both only grow.
   std::uint32_t attempts_ = 0;
   std::uint32_t passes_total_ = 0;
-  // Passes run under a freeze. Implies that `freeze_` is set.
-  bool draining_ = false;
-  // In this attempt, a pass after the first fetched at most `lag_bytes`.
-  bool converged_ = false;
   // Completed passes of the current round. A round starts with each attempt and with each freeze.
   std::uint32_t round_passes_ = 0;
-  // Consecutive passes before the freeze that did not improve on `best_pass_` or `least_lack_`.
-  std::uint32_t stale_passes_ = 0;
-  // The fewest bytes that a pass of this attempt fetched before the freeze, ignoring the first
-  // pass.
-  std::optional<std::uint64_t> best_pass_;
-  // The fewest bytes missing after a pass of this attempt that retention overtook before the
-  // freeze. UINT64_MAX if there was no such pass.
-  std::uint64_t least_lack_ = UINT64_MAX;
-  // Whether the previous drain pass fetched nothing, and the high watermark that it listed. The
-  // drain ends after two consecutive such passes with the same high watermark.
-  bool last_pass_quiet_ = false;
-  Offset last_hwm_{0};
+  Precopy precopy_;
 
   // ---- Freeze and verification
 
-  // The freeze that this worker obtained, until end_freeze(). It may already be lost or hung; see
-  // freeze_gone().
+  // Set until end_freeze(). The freeze may already be lost or hung; see freeze_gone().
   std::optional<Freeze> freeze_;
   // Duration of the last freeze that ended. For reports only.
   Nanos last_frozen_{0};
   // Freezes that ended too early since the last fence that led to an install or flip. After the
   // first, the source is frozen again at once; later ones fail the attempt.
   std::uint32_t fences_refused_ = 0;
-  // Verification failed, and the next fence only checks whether the freeze held meanwhile. The
-  // failure counts only if it did.
-  bool confirming_freeze_ = false;
-  // Counted verification failures. The first discards the copy; the second blocks the move. Reset
-  // if start_over is refused.
-  std::uint32_t verify_failures_ = 0;
-  // Verification failed twice, and this worker never freezes the source again. Never reset.
-  bool blocked_unverifiable_ = false;
+  VerifyFailures verify_failures_ = VerifyFailures::none;
   // A staged file differs from the bytes received. True until the copy is discarded.
   bool copy_damaged_ = false;
   // The source lacks data that was copied from it. True until a pass completes or is overtaken.
@@ -427,26 +478,19 @@ class MoveStateMachine {
 
   // ---- The flip
 
-  // The flip that may have been proposed for the installed copy. Set when the copy is installed or
-  // found installed. Always set in the steps resolve, flip, promote and uninstall.
-  std::optional<Proposal> proposal_;
-  // When `proposal_` was set. `propose_again_for` counts from here.
-  Nanos first_proposal_{0};
-  // The last time that a proposal of this flip had an unknown outcome. An uninstall needs a barrier
-  // requested at least `quiet_before_undo` later.
-  std::optional<Nanos> last_unknown_;
-  // This flip is not proposed again; its freeze is voided so that it can never apply.
-  bool proposing_stopped_ = false;
-  // The last proposal was definitely refused, so the next one waits for `retry`.
+  // Set when the copy is installed or found installed. Always set in the steps resolve, flip,
+  // promote and uninstall.
+  std::optional<Flip> flip_;
+  // A proposal was definitely refused, so the next repeated one waits for `retry`, even if it is of
+  // a later flip.
   bool refused_ = false;
 
   // ---- Force-promote
 
-  // In the last state seen, the source is marked dead or is not a member.
-  bool dead_ = false;
-  // The source's dead mark in that state; 0 if it is not a member.
+  SourceState source_ = SourceState::alive;
+  // The source's dead mark in the last state seen; 0 if it is not a member.
   RaftIndex dead_mark_{0};
-  // When this worker first saw the source dead with that mark. Meaningful only while `dead_`.
+  // When this worker first saw the source dead with that mark. Meaningful only while it is dead.
   Nanos dead_since_{0};
   // The current attempt is a force-promote: it uses no freeze and no fence.
   bool forced_ = false;
@@ -456,22 +500,15 @@ class MoveStateMachine {
   // A force-promote was considered since the last failed attempt or pause, so the next attempt
   // tries the source first.
   bool forced_tried_ = false;
-  // Why the last force-promote was refused: the copy does not reach the source's highest high
-  // watermark, or it does but fails verification. At most one is true. Both are reset when the
-  // source is alive again.
-  bool behind_ = false;
-  bool unverifiable_without_source_ = false;
-  // An operator has accepted the loss under `dead_mark_`. Nothing more is copied. Implies `dead_`.
-  bool loss_accepted_ = false;
+  // The verdict of the last verification without the source, until the source is alive again. Any
+  // but `promotable` is reported as blocking the move.
+  std::optional<CopyVerdict> verdict_;
 
   // ---- Reports
 
-  // A pass failed, and there has been no progress since.
-  bool waits_for_source_ = false;
-  // The last failure was the source reporting that its files are gone.
-  bool data_missing_ = false;
+  Stall stall_ = Stall::none;
   // The dead mark for which a refused force-promote was noted, so that it is logged once per death.
-  std::optional<RaftIndex> behind_noted_;
+  std::optional<RaftIndex> refusal_noted_;
   // Note::prepare_refused was issued, and no prepare has succeeded since.
   bool prepare_noted_ = false;
   // The end offset of the copy at its last verification.

@@ -1,5 +1,6 @@
 #include "internal/moves/destination/promotion_rules.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -23,6 +24,17 @@ std::string resume_command(const metastore::State& state, const Assignment& move
 }
 
 }  // namespace
+
+Nanos remaining_wait(DeadFor dead_for, Nanos delay) {
+  const Nanos shortest = std::min(dead_for.here, dead_for.at_leader);
+  if (shortest > delay) return Nanos(0);
+  return delay - shortest + Nanos(1);
+}
+
+CopyVerdict check_force_promote(bool verified, Offset end, std::optional<Offset> highest_hwm) {
+  if (!highest_hwm || end < *highest_hwm) return CopyVerdict::behind;
+  return verified ? CopyVerdict::promotable : CopyVerdict::unverifiable;
+}
 
 wire::Promotion refused(wire::Promotion promotion, std::string_view rule, std::string detail) {
   promotion.outcome = wire::PromoteOutcome::refused;
