@@ -12,7 +12,7 @@ option(NARAD_FUZZ "Build the libFuzzer targets" OFF)
 option(NARAD_COVERAGE "Instrument for source coverage" OFF)
 option(NARAD_QUICK "Compile faster: no optimisation of the coroutine code in internal/, no fuzzer coverage" OFF)
 option(NARAD_PCH "Precompile headers" ON)
-set(NARAD_UNITY_BATCH 1 CACHE STRING "The most source files in one translation unit; 1 turns unity builds off")
+set(NARAD_UNITY_BATCH 12 CACHE STRING "The most source files in one translation unit; 1 turns unity builds off")
 set(NARAD_SANITIZE "" CACHE STRING "asan, tsan, ubsan or empty")
 
 # ---- compiler ------------------------------------------------------------------------------

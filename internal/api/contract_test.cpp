@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/schema_for_test.h"
-#include "internal/api/test_api.h"
 
 namespace narad::api {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <set>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/routes.h"
-#include "internal/api/test_api.h"
 #include "internal/api/topics/backlog.h"
 #include "internal/security/credentials.h"
 #include "pkg/json/document.h"

@@ -3,7 +3,7 @@
 
 #include <fstream>
 
-#include "internal/api/test_api.h"
+#include "internal/api/api_for_test.h"
 #include "pkg/json/document.h"
 
 namespace narad::api {

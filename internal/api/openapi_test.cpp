@@ -2,8 +2,8 @@
 
 #include <set>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/routes.h"
-#include "internal/api/test_api.h"
 #include "pkg/json/document.h"
 #include "pkg/jsonschema/schema.h"
 

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "internal/api/test_api.h"
+#include "internal/api/api_for_test.h"
 #include "pkg/async/event.h"
 #include "pkg/async/stream_io.h"
 #include "pkg/http/client.h"

@@ -5,7 +5,7 @@
 
 #include <set>
 
-#include "internal/api/test_api.h"
+#include "internal/api/api_for_test.h"
 #include "internal/ui/assets.h"
 
 namespace narad::api {

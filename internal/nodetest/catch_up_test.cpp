@@ -8,7 +8,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-Task<void> create(Running* r, std::string name, std::shared_ptr<bool> done) {
+Task<void> create_and_flag(Running* r, std::string name, std::shared_ptr<bool> done) {
   metastore::TopicSpec spec;
   spec.name = std::move(name);
   spec.partitions = 1;
@@ -38,7 +38,7 @@ TEST(CatchUp, TopicThatAnotherNodeHasAnswered_IsKnownAfterIt) {
     const std::string name = cat("t", n);
     const int maker = 1 + n % 3;
     auto made = std::make_shared<bool>(false);
-    c.running(maker).tasks.spawn("create", create(&c.running(maker), name, made));
+    c.running(maker).tasks.spawn("create", create_and_flag(&c.running(maker), name, made));
     ASSERT_TRUE(c.sim.run_until([&] { return *made; }, 10s));
     for (int i = 1; i <= 3; ++i) {
       if (c.broker(i).view()->topics.contains(name)) continue;
@@ -129,7 +129,7 @@ TEST(CaughtUp, NodeThatWasAway_SaysSoOnlyWithAllThatWasAnsweredMeanwhile) {
     c.sim.run_for(20s);
     const std::string name = cat("t", n);
     auto made = std::make_shared<bool>(false);
-    c.running(leader).tasks.spawn("create", create(&c.running(leader), name, made));
+    c.running(leader).tasks.spawn("create", create_and_flag(&c.running(leader), name, made));
     ASSERT_TRUE(c.sim.run_until([&] { return *made; }, 30s));
     c.net.heal();
     ASSERT_TRUE(c.sim.run_until(caught_up, 1min));
@@ -163,7 +163,7 @@ TEST(LeaderRead, FLP_7_LeaderThatIsCutOff_GivesNoneAndTheOthersReadWhatIsTrue) {
 
   ASSERT_TRUE(c.sim.run_until([&] { return leader_read(c, maker); }, 1min));
   auto made = std::make_shared<bool>(false);
-  c.running(maker).tasks.spawn("create", create(&c.running(maker), "orders", made));
+  c.running(maker).tasks.spawn("create", create_and_flag(&c.running(maker), "orders", made));
   ASSERT_TRUE(c.sim.run_until([&] { return *made; }, 30s));
   const auto row_at = [&](int i) {
     return c.broker(i).view()->assignment("orders", PartitionId(0));

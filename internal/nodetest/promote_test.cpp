@@ -12,7 +12,7 @@ using testing::HasSubstr;
 using wire::PromoteOutcome;
 using Kill = sim::Machine::Kill;
 
-constexpr std::uint64_t kRecords = 200;
+constexpr std::uint64_t kPromotedRecords = 200;
 // Somewhat longer than the wait for a force-promote, which is four times timing.dead_after.
 constexpr Nanos kWait = 14s;
 
@@ -31,7 +31,7 @@ struct Accident {
     NARAD_ASSERT(c.sim.run_until([&] { return c.all_ready(); }, 1min));
     topic = c.on(1, c.broker(1).create_topic(topic_spec("t", 1))).value();
     order_move(c, topic, from);
-    for (std::uint64_t i = 0; i < kRecords; ++i) {
+    for (std::uint64_t i = 0; i < kPromotedRecords; ++i) {
       const std::string payload = cat(i, std::string(3000, 'x'));
       EXPECT_TRUE(c.on(1, c.broker(1).produce(message_for(topic, PartitionId(0), payload))));
       sent.insert(payload);
@@ -82,7 +82,7 @@ TEST_F(Promote, PartlyCopied_KeepsTheWholeFramesAndTheReturningSourceIsQuarantin
   const Offset end = early.copy.end;
   EXPECT_GT(early.wait_ms, 6'000u);
   EXPECT_EQ(early.copy.records, end.value());
-  EXPECT_EQ(early.copy.missing, (std::vector<wire::OffsetRange>{{end, Offset(kRecords)}}));
+  EXPECT_EQ(early.copy.missing, (std::vector<wire::OffsetRange>{{end, Offset(kPromotedRecords)}}));
   EXPECT_EQ(ask(true).rule, "too_early");
   c.sim.run_for(2 * kWait);
   ASSERT_EQ(owner_of(c, topic), from) << "neither a refused request nor time promotes the copy";
@@ -108,7 +108,8 @@ TEST_F(Promote, PartlyCopied_KeepsTheWholeFramesAndTheReturningSourceIsQuarantin
   bring_source_back();
   const auto copies = c.on(1, c.admin(1).quarantine({"n2"}, 2s)).at("n2").value().copies;
   ASSERT_EQ(copies.size(), 1u);
-  EXPECT_THAT(copies[0].why, HasSubstr(cat("stranded above that: ", kRecords - end.value())));
+  EXPECT_THAT(copies[0].why,
+              HasSubstr(cat("stranded above that: ", kPromotedRecords - end.value())));
   EXPECT_FALSE(has_trouble(c, from, "restored"));
 }
 
@@ -118,7 +119,7 @@ TEST_F(Promote, ConsumersWereBeyondTheCopy_NewRecordsAreDelivered) {
   c.sim.run_for(kWait);
   const wire::Promotion done = ask(true);
   ASSERT_EQ(done.outcome, PromoteOutcome::promoted) << done.detail;
-  EXPECT_EQ(done.copy.acked_below, Offset(kRecords));
+  EXPECT_EQ(done.copy.acked_below, Offset(kPromotedRecords));
   const auto later = produce_some(c, topic, 0, 5);
   EXPECT_EQ(consume_all(c, 1, topic), later);
 }
@@ -131,7 +132,7 @@ TEST_F(Promote, DamageAndAMissingSegment_AreListedAndEveryOtherRecordIsDelivered
   const wire::Promotion done = ask(true);
   ASSERT_EQ(done.outcome, PromoteOutcome::promoted) << done.detail;
   EXPECT_EQ(done.copy.missing.size(), 3u);
-  EXPECT_EQ(done.copy.records + done.copy.missing_records, kRecords);
+  EXPECT_EQ(done.copy.records + done.copy.missing_records, kPromotedRecords);
   const auto delivered = consume_all(c, 1, topic);
   EXPECT_EQ(delivered.size(), done.copy.records);
   EXPECT_TRUE(std::ranges::includes(sent, delivered));

@@ -3,7 +3,7 @@
 #include <cstdlib>
 #include <new>
 
-#include "internal/peer/test_cluster.h"
+#include "internal/peer/cluster_for_test.h"
 
 namespace {
 

@@ -5,7 +5,7 @@
 // call ends by its deadline; and when the faults are over, every call succeeds.
 #include <set>
 
-#include "internal/peer/test_cluster.h"
+#include "internal/peer/cluster_for_test.h"
 
 namespace narad::peer {
 namespace {

@@ -1,5 +1,5 @@
 // Calls between nodes over the simulated network, with only the faults that each test injects.
-#include "internal/peer/test_cluster.h"
+#include "internal/peer/cluster_for_test.h"
 
 namespace narad::peer {
 namespace {

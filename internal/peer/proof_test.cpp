@@ -1,5 +1,5 @@
 // Authentication: which peers are accepted or refused, and that both sides report the reason.
-#include "internal/peer/test_cluster.h"
+#include "internal/peer/cluster_for_test.h"
 #include "internal/wire/preamble.h"
 
 namespace narad::peer {

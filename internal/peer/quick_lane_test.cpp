@@ -1,5 +1,5 @@
 // The lane on which one connection carries many calls at once, over the simulated network.
-#include "internal/peer/test_cluster.h"
+#include "internal/peer/cluster_for_test.h"
 #include "internal/wire/call_frame.h"
 
 namespace narad::peer {

@@ -1,6 +1,6 @@
 #include "internal/peer/raft_lane.h"
 
-#include "internal/peer/test_cluster.h"
+#include "internal/peer/cluster_for_test.h"
 #include "internal/wire/raft_message.h"
 
 namespace narad::peer {

@@ -4,6 +4,8 @@
 #   foo.cpp        is part of the static library <path_with_underscores>
 #   foo_test.cpp   is part of the test program <library>_test. Each case is a CTest test, which runs
 #                  in the source root with NARAD_BUILD_DIR in its environment.
+#   foo_for_test.cpp  is part of the library <library>_fixtures. The tests of this directory link it,
+#                  and so do those of each directory that names this one in DEPS or TEST_DEPS.
 #   foo_fuzz.cpp   is the libFuzzer target <path_with_underscores>_foo_fuzz (preset fuzz)
 #   foo_bench.cpp  is the program <path_with_underscores>_foo_bench, built by the target `benchmarks`
 #
@@ -28,7 +30,7 @@ function(narad_directory)
   string(REPLACE "/" "_" name ${dir})
   narad_find_sources(all groups)
   list(REMOVE_ITEM all "" ${D_EXCLUDE})
-  foreach(kind test fuzz bench)
+  foreach(kind test for_test fuzz bench)
     set(${kind}_sources ${all})
     list(FILTER ${kind}_sources INCLUDE REGEX "_${kind}\\.cpp$")
   endforeach()
@@ -130,9 +132,21 @@ endfunction()
 
 # Adds the directory's test program, and registers its cases with CTest.
 function(narad_add_tests)
+  set(fixtures ${links} ${test_links})
+  list(TRANSFORM fixtures REPLACE "(.+)" "$<TARGET_NAME_IF_EXISTS:\\1_fixtures>")
+  set(libraries ${fixtures} ${name} ${test_links} ext_gtest)
+  if(for_test_sources)
+    list(REMOVE_ITEM test_sources ${for_test_sources})
+    narad_unity_sources(units ${name}_fixtures ${for_test_sources})
+    add_library(${name}_fixtures STATIC ${units})
+    narad_compile_as(${name}_fixtures test)
+    target_link_libraries(${name}_fixtures PUBLIC ${libraries})
+    set(libraries ${name}_fixtures)
+  endif()
+
   narad_unity_sources(units ${name}_test ${test_sources})
   add_executable(${name}_test ${units})
-  target_link_libraries(${name}_test PRIVATE ${name} ${test_links} ext_gtest)
+  target_link_libraries(${name}_test PRIVATE ${libraries})
   if(D_OPTIMISED_TESTS)
     narad_compile_as(${name}_test library)
   else()

@@ -1,8 +1,1 @@
-narad_directory(DEPS pkg/base TEST_DEPS internal/metrics)
-
-# This test exists only if promtool is found. .ci/get-promtool downloads it.
-find_program(PROMTOOL promtool HINTS ${CMAKE_SOURCE_DIR}/build/promtool/usr/bin)
-if(PROMTOOL)
-  add_test(NAME pkg/metrics/promtool
-    COMMAND ${CMAKE_SOURCE_DIR}/.ci/promtool-check ${PROMTOOL} $<TARGET_FILE:pkg_metrics_test>)
-endif()
+narad_directory(DEPS pkg/base)

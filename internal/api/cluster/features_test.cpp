@@ -1,8 +1,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/routes.h"
-#include "internal/api/test_api.h"
 
 namespace narad::api {
 namespace {

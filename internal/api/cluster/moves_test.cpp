@@ -1,10 +1,10 @@
 // Tests of the move routes: listing running and ended moves, start, abort, pause and throttle.
 #include <gtest/gtest.h>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/cluster/move_json.h"
 #include "internal/api/routes.h"
 #include "internal/api/schema_for_test.h"
-#include "internal/api/test_api.h"
 
 namespace narad::api {
 namespace {

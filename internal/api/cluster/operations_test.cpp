@@ -2,10 +2,10 @@
 // here; internal/cluster/operations_test.cpp tests how they are made.
 #include <gtest/gtest.h>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/cluster/operation_json.h"
 #include "internal/api/routes.h"
 #include "internal/api/schema_for_test.h"
-#include "internal/api/test_api.h"
 
 namespace narad::api {
 namespace {

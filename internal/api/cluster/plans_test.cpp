@@ -1,8 +1,8 @@
 // Tests of the routes for plans, pins and the layout, and of the service behind them.
 #include <gtest/gtest.h>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/schema_for_test.h"
-#include "internal/api/test_api.h"
 #include "internal/metastore/rules/plan_rules.h"
 
 namespace narad::api {

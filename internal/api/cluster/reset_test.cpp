@@ -2,8 +2,8 @@
 // them.
 #include <gmock/gmock.h>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/schema_for_test.h"
-#include "internal/api/test_api.h"
 
 namespace narad::api {
 namespace {

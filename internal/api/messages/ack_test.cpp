@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "internal/api/test_api.h"
+#include "internal/api/api_for_test.h"
 
 namespace narad::api {
 namespace {

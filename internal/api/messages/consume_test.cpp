@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/messages/message_json.h"
-#include "internal/api/test_api.h"
 
 namespace narad::api {
 namespace {

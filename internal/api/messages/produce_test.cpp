@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/messages/batch_for_test.h"
 #include "internal/api/routes.h"
-#include "internal/api/test_api.h"
 #include "pkg/http/compress_for_test.h"
 
 namespace narad::api {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "internal/api/test_api.h"
+#include "internal/api/api_for_test.h"
 
 namespace narad::api {
 namespace {

@@ -1,8 +1,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "internal/api/api_for_test.h"
 #include "internal/api/schema_for_test.h"
-#include "internal/api/test_api.h"
 #include "internal/metastore/codec.h"
 #include "internal/metastore/rules/fanout_rules.h"
 #include "internal/metastore/rules/features.h"

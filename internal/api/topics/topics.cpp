@@ -12,7 +12,7 @@
 namespace narad::api {
 namespace {
 
-http::Response topic_not_found() { return http::error_response(404, "topic not found"); }
+http::Response topic_not_found_response() { return http::error_response(404, "topic not found"); }
 
 // Adds to the error of a topic change which of its earlier steps have been applied.
 http::Response with_applied_steps(http::Response failure, bool settings, bool growth) {
@@ -138,7 +138,7 @@ Task<http::Response> get_topic(Context& context, http::Request request) {
   if (!context.broker.view()->topics.contains(name)) (void)co_await context.broker.catch_up();
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRowPtr row = view->topics.get(name);
-  if (row == nullptr) co_return topic_not_found();
+  if (row == nullptr) co_return topic_not_found_response();
   if (auto denied = check_read(context.options, call_of(request).caller, row->topic)) {
     co_return std::move(*denied);
   }
@@ -180,7 +180,7 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   const metastore::ViewPtr before = context.broker.view();
   if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
   const metastore::TopicRow* old = before->topics.find(name);
-  if (old == nullptr) co_return topic_not_found();
+  if (old == nullptr) co_return topic_not_found_response();
   if (change.growth.partitions > old->topic.partitions) {
     const Result<void> allowed = metastore::check_a_member_stays(*before);
     if (!allowed) co_return fail(context.env.log, "alter topic", allowed.error());
@@ -213,7 +213,7 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   }
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRow* row = view->topics.find(name);
-  if (row == nullptr) co_return topic_not_found();
+  if (row == nullptr) co_return topic_not_found_response();
   co_return http::json_response(200, topic_body(row->topic));
 }
 

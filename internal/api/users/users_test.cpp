@@ -1,7 +1,7 @@
 // Tests of the user routes.
 #include <gtest/gtest.h>
 
-#include "internal/api/test_api.h"
+#include "internal/api/api_for_test.h"
 #include "internal/api/users/user_json.h"
 
 namespace narad::api {

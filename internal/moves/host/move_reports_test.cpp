@@ -48,13 +48,13 @@ struct SlowNodes final : peer::Caller {
   int calls = 0, open = 0, most_at_once = 0;
 };
 
-struct World {
+struct ReportingNodes {
   sim::Solo solo;
   SlowNodes nodes{solo.env()};
   MoveReportCollector handlers{solo.env(), &nodes, "n1", [] { return working_on(3); }};
   Nanos took{0};
 
-  ~World() {
+  ~ReportingNodes() {
     solo.run([this](Env&) { return handlers.stop(); });
   }
   MoveReportCollector::Reports ask(std::vector<std::string> who) {
@@ -66,7 +66,7 @@ struct World {
 };
 
 TEST(MoveReportCollector, OBS_3_AllAreAskedAtOnce_ThisNodeWithoutTheNetwork) {
-  World w;
+  ReportingNodes w;
   w.nodes.takes = {{"n2", 1000ms}, {"n3", 800ms}};
   const auto answers = w.ask({"n1", "n2", "n3"});
   ASSERT_EQ(answers.size(), 3u);
@@ -79,7 +79,7 @@ TEST(MoveReportCollector, OBS_3_AllAreAskedAtOnce_ThisNodeWithoutTheNetwork) {
 }
 
 TEST(MoveReportCollector, OneThatDoesNotAnswer_IsNamedAndHoldsUpNobodyBeyondTheDeadline) {
-  World w;
+  ReportingNodes w;
   w.nodes.takes = {{"n2", 10ms}};
   w.nodes.hangs = 1h;  // its call does not even keep its own deadline
   const auto answers = w.ask({"n2", "n9"});
@@ -91,7 +91,7 @@ TEST(MoveReportCollector, OneThatDoesNotAnswer_IsNamedAndHoldsUpNobodyBeyondTheD
 }
 
 TEST(MoveReportCollector, NobodyToAsk_IsAnsweredAtOnce) {
-  World w;
+  ReportingNodes w;
   EXPECT_TRUE(w.ask({}).empty());
   EXPECT_EQ(w.took, Nanos(0));
 }

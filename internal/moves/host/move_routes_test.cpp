@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/moves/host/remote_source.h"
-#include "internal/peer/test_cluster.h"
+#include "internal/peer/cluster_for_test.h"
 #include "internal/wire/broker_messages.h"
 #include "internal/wire/data_missing.h"
 

@@ -12,13 +12,13 @@
 namespace narad::moves::host {
 namespace {
 
-constexpr PartitionId kP{0};
-const TopicPartition kOrders{"orders", kP};
+constexpr PartitionId kInstalled{0};
+const TopicPartition kOrders{"orders", kInstalled};
 constexpr RaftIndex kMove{900};
 
 // A node "here"; partition orders/0 is "there" and on its way here.
-struct World {
-  explicit World(Env& env) : env(env) {}
+struct InstallerFixture {
+  explicit InstallerFixture(Env& env) : env(env) {}
   Env& env;
   std::unique_ptr<datadir::DataDir> data;
   std::unique_ptr<metastore::Metastore> store;
@@ -40,7 +40,7 @@ struct World {
     co_await partitions->close_all();
     co_await store->close();
   }
-  const Assignment& row() const { return *store->view()->assignment("orders", kP); }
+  const Assignment& row() const { return *store->view()->assignment("orders", kInstalled); }
   datadir::Disk disk() const { return data->disks()[0]; }
   std::string path() const { return datadir::partition_path(disk(), kOrders); }
   std::string staged() const {
@@ -49,7 +49,7 @@ struct World {
   Result<bool> there(const std::string& p) { return exists(env.fs, p); }
 };
 
-Task<void> World::open(std::string owner) {
+Task<void> InstallerFixture::open(std::string owner) {
   datadir::DataDirOptions where;
   where.data_dir = "/data";
   where.default_node_id = "here";
@@ -76,7 +76,7 @@ Task<void> World::open(std::string owner) {
   co_await propose(owner == "here" ? there : here);
 }
 
-Task<void> World::create() {
+Task<void> InstallerFixture::create() {
   metastore::TopicSpec spec;
   spec.name = "orders";
   spec.partitions = 1;
@@ -88,13 +88,13 @@ Task<void> World::create() {
   topic = created.value();
 }
 
-Task<void> World::remove_and_create_again() {
+Task<void> InstallerFixture::remove_and_create_again() {
   auto removed = co_await metastore::delete_topic(*store, "orders");
   EXPECT_TRUE(removed);
   co_await create();
 }
 
-Task<void> World::commit(std::string payload) {
+Task<void> InstallerFixture::commit(std::string payload) {
   auto message = std::make_shared<Message>();
   message->incarnation = topic.incarnation;
   message->topic = "orders";
@@ -107,22 +107,22 @@ Task<void> World::commit(std::string payload) {
   EXPECT_TRUE(done) << done.error().text();
 }
 
-Task<void> World::give_to(std::string node, std::string disk) {
+Task<void> InstallerFixture::give_to(std::string node, std::string disk) {
   const std::string owner = row().owner_node;
   metastore::Command target = metastore::SetTarget{
-      "orders", topic.incarnation, kP, owner, row().move_id, node, disk, "operator"};
+      "orders", topic.incarnation, kInstalled, owner, row().move_id, node, disk, "operator"};
   co_await propose(std::move(target));
   if (row().owner_node == node) co_return;
   metastore::Command arm =
-      metastore::ArmFreeze{"orders", topic.incarnation, kP, owner, row().move_id};
+      metastore::ArmFreeze{"orders", topic.incarnation, kInstalled, owner, row().move_id};
   co_await propose(std::move(arm));
-  metastore::Command complete = metastore::CompleteMove{"orders",      topic.incarnation, kP, owner,
-                                                        row().move_id, row().freeze_epoch};
+  metastore::Command complete = metastore::CompleteMove{
+      "orders", topic.incarnation, kInstalled, owner, row().move_id, row().freeze_epoch};
   co_await propose(std::move(complete));
 }
 
 // A finished copy of a source's log.
-Task<void> World::stage(RaftIndex move, std::uint64_t records) {
+Task<void> InstallerFixture::stage(RaftIndex move, std::uint64_t records) {
   moves::testing::SourceLog source;
   source.append(records);
   auto work = [&, this]() -> Result<void> {
@@ -145,13 +145,13 @@ Task<void> World::stage(RaftIndex move, std::uint64_t records) {
   EXPECT_TRUE(staged) << staged.error().text();
 }
 
-using Check = Task<void> (*)(World&);
+using Check = Task<void> (*)(InstallerFixture&);
 void run_owned_by(const char* owner, Check check) {
   sim::Solo solo;
   solo.run([&](Env& env) -> Task<void> {
     struct Run {
       static Task<void> run(Env& env, std::string owner, Check check) {
-        World world(env);
+        InstallerFixture world(env);
         co_await world.open(owner);
         co_await check(world);
         co_await world.close();
@@ -161,7 +161,7 @@ void run_owned_by(const char* owner, Check check) {
   });
 }
 
-Task<void> installs(World& w) {
+Task<void> installs(InstallerFixture& w) {
   co_await w.stage();
   auto prepared = co_await w.place->prepare(kOrders, w.topic.incarnation, w.disk().id);
   EXPECT_TRUE(prepared) << prepared.error().text();
@@ -187,7 +187,7 @@ TEST(PartitionInstaller, INS_1_FLP_15_MRK_1_CopyIsRenamedToItsPlace_AndBack) {
   run_owned_by("there", installs);
 }
 
-Task<void> sets_aside(World& w) {
+Task<void> sets_aside(InstallerFixture& w) {
   co_await w.commit("kept");
   const std::string there = "d2";
   co_await w.give_to("there", there);
@@ -202,14 +202,14 @@ Task<void> sets_aside(World& w) {
   EXPECT_EQ(inspect_staging(w.env.fs, w.path()).value().end, Offset(30));
   // It is no partition for anybody who looks for some.
   EXPECT_EQ(datadir::list_partition_directories(w.env.fs, w.disk(), "orders").value(),
-            std::vector<PartitionId>{kP});
+            std::vector<PartitionId>{kInstalled});
 }
 TEST(PartitionInstaller, INS_2_INS_3_QUA_3_CopyOfAnEarlierOwnership_IsQuarantined) {
   run_owned_by("here", sets_aside);
 }
 
 // Before the freeze: the install, for which traffic waits, then finds the path free.
-Task<void> prepares_the_path(World& w) {
+Task<void> prepares_the_path(InstallerFixture& w) {
   co_await w.commit("kept");
   auto owned = co_await w.place->prepare(kOrders, w.topic.incarnation, w.disk().id);
   EXPECT_FALSE(owned) << "it is this node's own";
@@ -230,7 +230,7 @@ TEST(PartitionInstaller, INS_2_PathIsMadeFree_BeforeTheInstall) {
   run_owned_by("here", prepares_the_path);
 }
 
-Task<void> replaces_empty(World& w) {
+Task<void> replaces_empty(InstallerFixture& w) {
   co_await w.stage(RaftIndex(1), 0);  // a log without a record
   auto prepared = co_await w.place->prepare(kOrders, w.topic.incarnation, w.disk().id);
   auto first = co_await w.place->install(kOrders, w.topic.incarnation, w.disk().id, w.staged());
@@ -247,7 +247,7 @@ TEST(PartitionInstaller, INS_2_EmptyCopyAtThePath_IsReplaced) {
 }
 
 // The only commit of the log at the path was cut off.
-Task<void> keeps_cut(World& w) {
+Task<void> keeps_cut(InstallerFixture& w) {
   co_await w.stage(RaftIndex(1), 0);
   auto prepared = co_await w.place->prepare(kOrders, w.topic.incarnation, w.disk().id);
   auto first = co_await w.place->install(kOrders, w.topic.incarnation, w.disk().id, w.staged());
@@ -263,7 +263,7 @@ TEST(PartitionInstaller, WhatRecoveryCutOff_OutlivesTheInstall) {
 }
 
 // The log of the earlier ownership, and its consumers, are open when the copy comes.
-Task<void> closes(World& w) {
+Task<void> closes(InstallerFixture& w) {
   co_await w.commit("one");
   {
     auto pin = co_await w.partitions->open(kOrders, w.topic.incarnation, storage::OpenFor::read);
@@ -287,7 +287,7 @@ TEST(PartitionInstaller, INS_4_CON_8_OpenLogAndConsumerState_AreClosedFirst) {
   run_owned_by("here", closes);
 }
 
-Task<void> another_life(World& w) {
+Task<void> another_life(InstallerFixture& w) {
   co_await w.stage();
   const Incarnation old = w.topic.incarnation;
   auto prepared = co_await w.place->prepare(kOrders, old, w.disk().id);
@@ -318,7 +318,7 @@ TEST(PartitionInstaller, INC_1_INC_2_INC_3_AnotherIncarnation_IsLeftUntouched) {
   run_owned_by("there", another_life);
 }
 
-Task<void> successor(World& w) {
+Task<void> successor(InstallerFixture& w) {
   co_await w.stage();
   const Incarnation old = w.topic.incarnation;
   auto prepared = co_await w.place->prepare(kOrders, old, w.disk().id);
@@ -339,7 +339,7 @@ TEST(PartitionInstaller, INC_6_INS_5_INS_8_RecordsOfASuccessor_AreNotTouchedByTh
   run_owned_by("there", successor);
 }
 
-Task<void> other_copy(World& w) {
+Task<void> other_copy(InstallerFixture& w) {
   co_await w.stage();
   auto prepared = co_await w.place->prepare(kOrders, w.topic.incarnation, w.disk().id);
   auto put = co_await w.place->install(kOrders, w.topic.incarnation, w.disk().id, w.staged());
@@ -360,7 +360,7 @@ TEST(PartitionInstaller, INS_6_OnlyTheVeryDirectoryOfTheInstall_IsRenamedBack) {
   run_owned_by("there", other_copy);
 }
 
-Task<void> no_disk(World& w) {
+Task<void> no_disk(InstallerFixture& w) {
   EXPECT_FALSE(w.place->disk("ffffffffffffffff").usable);
   EXPECT_TRUE(w.place->disk(w.disk().id).usable);
   auto prepared = co_await w.place->prepare(kOrders, w.topic.incarnation, "ffffffffffffffff");

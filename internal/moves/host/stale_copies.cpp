@@ -48,7 +48,8 @@ Error other_incarnation(const StaleCopy& copy) {
                                    " now belongs to a different incarnation"));
 }
 
-Result<void> check_incarnation(FileSystem& fs, const datadir::Disk& disk, const StaleCopy& copy) {
+Result<void> check_copy_incarnation(FileSystem& fs, const datadir::Disk& disk,
+                                    const StaleCopy& copy) {
   NARAD_TRY(auto on_disk,
             datadir::read_topic_incarnation(fs, datadir::topic_path(disk, copy.partition.topic)));
   if (on_disk != copy.incarnation) return other_incarnation(copy);
@@ -141,7 +142,7 @@ Task<Result<void>> StaleCopies::reclaim(StaleCopy copy, LocalCopy seen) {
   if (disk == nullptr) co_return Error(Errc::unavailable, "the copy's disk is missing");
   auto may = [this, copy] { return still_stale(copy); };
   auto work = [&log = env_.log, disk = *disk, copy, seen](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(check_incarnation(fs, disk, copy));
+    NARAD_TRY(check_copy_incarnation(fs, disk, copy));
     NARAD_TRY(LocalCopy now, read_local_copy(fs, copy.directory));
     if (now.end != seen.end || now.log != seen.log) {
       return Error(Errc::conflict, "the copy has changed since it was checked");
@@ -160,7 +161,7 @@ Task<Result<std::string>> StaleCopies::quarantine(StaleCopy copy, std::string wh
   if (disk == nullptr) co_return Error(Errc::unavailable, "the copy's disk is missing");
   auto may = [this, copy] { return still_stale(copy); };
   auto work = [disk = *disk, copy, why = std::move(why)](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(check_incarnation(fs, disk, copy));
+    NARAD_TRY(check_copy_incarnation(fs, disk, copy));
     return datadir::quarantine_partition(fs, disk, copy.partition, why);
   };
   co_return co_await partitions_.with_closed(copy.partition, std::move(may), std::move(work),

@@ -14,11 +14,11 @@
 namespace narad::moves::host {
 namespace {
 
-constexpr PartitionId kP{0};
+constexpr PartitionId kSwept{0};
 
 // A node "here"; partition orders/0 was written here and then moved to member "there".
-struct World {
-  explicit World(Env& env) : env(env) {}
+struct StaleCopyFixture {
+  explicit StaleCopyFixture(Env& env) : env(env) {}
   Env& env;
   std::unique_ptr<datadir::DataDir> data;
   std::unique_ptr<metastore::Metastore> store;
@@ -32,7 +32,7 @@ struct World {
   }
   Task<void> open();
   Task<void> create();
-  Task<void> commit(PartitionId partition = kP);
+  Task<void> commit(PartitionId partition = kSwept);
   Task<void> ack(std::uint32_t count);
   Task<void> set_target(std::string node);
   Task<void> flip();
@@ -40,12 +40,12 @@ struct World {
     co_await partitions->close_all();
     co_await store->close();
   }
-  const Assignment& row() const { return *store->view()->assignment("orders", kP); }
+  const Assignment& row() const { return *store->view()->assignment("orders", kSwept); }
   datadir::Disk disk() const { return data->disks()[0]; }
-  std::string directory() const { return datadir::partition_path(disk(), {"orders", kP}); }
+  std::string directory() const { return datadir::partition_path(disk(), {"orders", kSwept}); }
 };
 
-Task<void> World::open() {
+Task<void> StaleCopyFixture::open() {
   datadir::DataDirOptions where;
   where.data_dir = "/data";
   where.default_node_id = "here";
@@ -73,7 +73,7 @@ Task<void> World::open() {
   co_await propose(std::move(there));
 }
 
-Task<void> World::create() {
+Task<void> StaleCopyFixture::create() {
   metastore::TopicSpec spec;
   spec.name = "orders";
   spec.partitions = 1;
@@ -85,7 +85,7 @@ Task<void> World::create() {
   topic = created.value();
 }
 
-Task<void> World::commit(PartitionId partition) {
+Task<void> StaleCopyFixture::commit(PartitionId partition) {
   auto message = std::make_shared<Message>();
   message->incarnation = topic.incarnation;
   message->topic = "orders";
@@ -98,9 +98,9 @@ Task<void> World::commit(PartitionId partition) {
   EXPECT_TRUE(done) << done.error().text();
 }
 
-Task<void> World::ack(std::uint32_t count) {
+Task<void> StaleCopyFixture::ack(std::uint32_t count) {
   broker::LocalBroker broker(env, "here", *store, *partitions);
-  auto leased = co_await broker.consume("orders", topic.incarnation, kP, count);
+  auto leased = co_await broker.consume("orders", topic.incarnation, kSwept, count);
   EXPECT_TRUE(leased) << leased.error().text();
   std::vector<ReceiptHandle> handles;
   for (const auto& message : leased.value()) handles.push_back(message.handle);
@@ -110,26 +110,26 @@ Task<void> World::ack(std::uint32_t count) {
   for (const auto& outcome : settled) EXPECT_TRUE(outcome);
 }
 
-Task<void> World::set_target(std::string node) {
+Task<void> StaleCopyFixture::set_target(std::string node) {
   metastore::Command entry = metastore::SetTarget{
-      "orders", topic.incarnation, kP, row().owner_node, row().move_id, node, "d2", "operator"};
+      "orders", topic.incarnation, kSwept, row().owner_node, row().move_id, node, "d2", "operator"};
   co_await propose(std::move(entry));
 }
 
-Task<void> World::flip() {
+Task<void> StaleCopyFixture::flip() {
   co_await set_target("there");
   metastore::Command arm =
-      metastore::ArmFreeze{"orders", topic.incarnation, kP, "here", row().move_id};
+      metastore::ArmFreeze{"orders", topic.incarnation, kSwept, "here", row().move_id};
   co_await propose(std::move(arm));
   metastore::Command complete = metastore::CompleteMove{
-      "orders", topic.incarnation, kP, "here", row().move_id, row().freeze_epoch};
+      "orders", topic.incarnation, kSwept, "here", row().move_id, row().freeze_epoch};
   co_await propose(std::move(complete));
   EXPECT_EQ(row().owner_node, "there");
 }
 
 template <class Body>
 Task<void> with_world(Env& env, Body body) {
-  World world(env);
+  StaleCopyFixture world(env);
   co_await world.open();
   co_await body(world);
   co_await world.close();
@@ -140,7 +140,7 @@ void in_world(Body body) {
   solo.run([body](Env& env) { return with_world(env, body); });
 }
 
-Task<void> find(World& w) {
+Task<void> find(StaleCopyFixture& w) {
   co_await w.commit();
   auto none = co_await w.copies->stale_copies();
   EXPECT_TRUE(none.value().empty()) << "it is the owner";
@@ -155,7 +155,7 @@ Task<void> find(World& w) {
 TEST(StaleCopies, CopyOfAPartitionThatMoved_IsFoundAndRead) { in_world(find); }
 
 // It is open with a consumer state when the reclaim comes.
-Task<void> reclaim(World& w) {
+Task<void> reclaim(StaleCopyFixture& w) {
   co_await w.commit();
   co_await w.flip();
   EXPECT_EQ(w.partitions->open_now().size(), 1u);
@@ -174,7 +174,7 @@ TEST(StaleCopies, SWP_10_SWP_11_ReclaimClosesTheLogFirst) { in_world(reclaim); }
 
 constexpr const char* kCut = "00000000000000000000.cut";
 
-Task<void> reclaim_with(World& w, std::string name, std::string content, bool kept) {
+Task<void> reclaim_with(StaleCopyFixture& w, std::string name, std::string content, bool kept) {
   co_await w.commit();
   co_await w.flip();
   FileSystem& fs = w.env.fs;
@@ -193,11 +193,13 @@ Task<void> reclaim_with(World& w, std::string name, std::string content, bool ke
 }
 TEST(StaleCopies, WhatRecoveryCutOff_OutlivesTheReclaimWithoutTheLog) {
   for (const char* name : {kCut, "00000000000000000007.log.stray.1"}) {
-    in_world([name](World& w) { return reclaim_with(w, name, std::string(512, 0) + "x", true); });
+    in_world([name](StaleCopyFixture& w) {
+      return reclaim_with(w, name, std::string(512, 0) + "x", true);
+    });
   }
 }
 TEST(StaleCopies, CutOfNothingButZeros_GoesWithTheCopy) {
-  in_world([](World& w) { return reclaim_with(w, kCut, std::string(512, 0), false); });
+  in_world([](StaleCopyFixture& w) { return reclaim_with(w, kCut, std::string(512, 0), false); });
 }
 
 TEST(StaleCopies, WhatRecoveryCutOff_OutlivesAPowerCutAtEveryStepOfTheRemoval) {
@@ -205,7 +207,7 @@ TEST(StaleCopies, WhatRecoveryCutOff_OutlivesAPowerCutAtEveryStepOfTheRemoval) {
   solo.run([](Env& env) -> Task<void> {
     datadir::Disk disk;
     disk.path = "/data";
-    const std::string path = datadir::partition_path(disk, {"orders", kP});
+    const std::string path = datadir::partition_path(disk, {"orders", kSwept});
     bool done = false;
     for (std::uint64_t n = 1; !done; ++n) {
       sim::SimFs fs(n);
@@ -214,7 +216,7 @@ TEST(StaleCopies, WhatRecoveryCutOff_OutlivesAPowerCutAtEveryStepOfTheRemoval) {
         EXPECT_TRUE(replace_file(fs, join_path(path, name), as_bytes("bytes")));
       }
       fs.cut_power_at(fs.ops() + n, {}, sim::SimFs::Cut::during_call);
-      (void)datadir::delete_partition_data(fs, env.log, disk, {"orders", kP});
+      (void)datadir::delete_partition_data(fs, env.log, disk, {"orders", kSwept});
       done = !fs.frozen();
       fs.power_cycle();
       EXPECT_TRUE(fs.seen_bytes(join_path(path, kCut)) ||
@@ -225,7 +227,7 @@ TEST(StaleCopies, WhatRecoveryCutOff_OutlivesAPowerCutAtEveryStepOfTheRemoval) {
   });
 }
 
-Task<void> quarantine(World& w) {
+Task<void> quarantine(StaleCopyFixture& w) {
   co_await w.commit();
   co_await w.flip();
   auto found = co_await w.copies->stale_copies();
@@ -244,7 +246,7 @@ Task<void> quarantine(World& w) {
 TEST(StaleCopies, QUA_1_QUA_2_QuarantineKeepsEveryCopyUnderItsOwnName) { in_world(quarantine); }
 
 // This node was called dead and went on; "there" was promoted at the first record.
-Task<void> cut_off(World& w) {
+Task<void> cut_off(StaleCopyFixture& w) {
   for (int i = 0; i < 3; ++i) co_await w.commit();
   co_await w.ack(2);
   co_await w.set_target("there");
@@ -252,7 +254,7 @@ Task<void> cut_off(World& w) {
   metastore::Command dead = metastore::MarkDead{"here", member().stamp};
   co_await w.propose(std::move(dead));
   metastore::Command promote =
-      metastore::ForcePromote{"orders",        w.topic.incarnation, kP,           "here",
+      metastore::ForcePromote{"orders",        w.topic.incarnation, kSwept,       "here",
                               w.row().move_id, member().dead_mark,  "source dead"};
   co_await w.propose(std::move(promote));
   EXPECT_EQ(w.row().owner_node, "there");
@@ -287,7 +289,7 @@ TEST(StaleCopies, SRC_15_SRC_16_CopyOfACutOffSource_IsKeptWithWhatItTookAndItsAc
   in_world(cut_off);
 }
 
-Task<void> changed_copy(World& w) {
+Task<void> changed_copy(StaleCopyFixture& w) {
   co_await w.commit();
   co_await w.flip();
   auto found = co_await w.copies->stale_copies();
@@ -302,7 +304,7 @@ Task<void> changed_copy(World& w) {
 TEST(StaleCopies, CopyThatIsNotWhatWasChecked_Stays) { in_world(changed_copy); }
 
 // The topic was deleted and created again after the copy was found; this node serves its successor.
-Task<void> recreated(World& w) {
+Task<void> recreated(StaleCopyFixture& w) {
   co_await w.commit();
   co_await w.flip();
   auto found = co_await w.copies->stale_copies();
@@ -322,7 +324,7 @@ Task<void> recreated(World& w) {
 }
 TEST(StaleCopies, SWP_12_SWP_13_RecreatedTopicRefusesTheReclaim) { in_world(recreated); }
 
-Task<void> other_life(World& w) {
+Task<void> other_life(StaleCopyFixture& w) {
   co_await w.commit();
   co_await w.flip();
   auto found = co_await w.copies->stale_copies();
@@ -338,7 +340,7 @@ Task<void> other_life(World& w) {
 }
 TEST(StaleCopies, SWP_14_SWP_15_AnotherLifesDirectoryIsNotTouched) { in_world(other_life); }
 
-Task<void> damaged_life(World& w) {
+Task<void> damaged_life(StaleCopyFixture& w) {
   co_await w.commit();
   co_await w.flip();
   const std::string file = join_path(datadir::topic_path(w.disk(), "orders"), "topic.incarnation");
@@ -355,13 +357,14 @@ Task<void> damaged_life(World& w) {
 TEST(StaleCopies, UnderADamagedIncarnation_AreListedAndStay) { in_world(damaged_life); }
 
 // It is on its way back.
-Task<void> coming_back(World& w) {
+Task<void> coming_back(StaleCopyFixture& w) {
   co_await w.commit();
   co_await w.flip();
   auto found = co_await w.copies->stale_copies();
   auto copy = found.value().front();
-  metastore::Command back = metastore::SetTarget{
-      "orders", w.topic.incarnation, kP, "there", w.row().move_id, "here", w.disk().id, "operator"};
+  metastore::Command back =
+      metastore::SetTarget{"orders", w.topic.incarnation, kSwept,    "there", w.row().move_id,
+                           "here",   w.disk().id,         "operator"};
   co_await w.propose(std::move(back));
   auto none = co_await w.copies->stale_copies();
   EXPECT_TRUE(none.value().empty());
@@ -372,11 +375,12 @@ Task<void> coming_back(World& w) {
 TEST(StaleCopies, SWP_16_TargetBackHereIsSkipped) { in_world(coming_back); }
 
 // The directory may be the installed copy of the move, unless its worker says otherwise.
-Task<void> allowed_by_the_move(World& w) {
+Task<void> allowed_by_the_move(StaleCopyFixture& w) {
   co_await w.commit();
   co_await w.flip();
-  metastore::Command back = metastore::SetTarget{
-      "orders", w.topic.incarnation, kP, "there", w.row().move_id, "here", w.disk().id, "operator"};
+  metastore::Command back =
+      metastore::SetTarget{"orders", w.topic.incarnation, kSwept,    "there", w.row().move_id,
+                           "here",   w.disk().id,         "operator"};
   co_await w.propose(std::move(back));
   const RaftIndex move = w.row().move_id;
   w.copies->allow(move);
@@ -390,7 +394,8 @@ Task<void> allowed_by_the_move(World& w) {
   EXPECT_TRUE(!forbidden && forbidden.error().code() == Errc::conflict);
 
   w.copies->allow(move);
-  metastore::Command arm = metastore::ArmFreeze{"orders", w.topic.incarnation, kP, "there", move};
+  metastore::Command arm =
+      metastore::ArmFreeze{"orders", w.topic.incarnation, kSwept, "there", move};
   co_await w.propose(std::move(arm));
   auto frozen = co_await w.copies->reclaim(copy, seen.value());
   EXPECT_TRUE(!frozen && frozen.error().code() == Errc::conflict);
@@ -400,20 +405,20 @@ TEST(StaleCopies, InThePlaceOfAMove_IsRemovedOnlyWhileThatMoveAllowsIt) {
 }
 
 // It came back before the sweep, to another disk of this node.
-Task<void> other_disk(World& w) {
+Task<void> other_disk(StaleCopyFixture& w) {
   metastore::Command disks = metastore::RegisterMember{
       "here", "h:1", "c:1", "boot", {w.disk().id, "other"}, UnixMillis(1)};
   co_await w.propose(std::move(disks));
   co_await w.commit();
   co_await w.flip();
   metastore::Command back = metastore::SetTarget{
-      "orders", w.topic.incarnation, kP, "there", w.row().move_id, "here", "other", "operator"};
+      "orders", w.topic.incarnation, kSwept, "there", w.row().move_id, "here", "other", "operator"};
   co_await w.propose(std::move(back));
   metastore::Command arm =
-      metastore::ArmFreeze{"orders", w.topic.incarnation, kP, "there", w.row().move_id};
+      metastore::ArmFreeze{"orders", w.topic.incarnation, kSwept, "there", w.row().move_id};
   co_await w.propose(std::move(arm));
   metastore::Command complete = metastore::CompleteMove{
-      "orders", w.topic.incarnation, kP, "there", w.row().move_id, w.row().freeze_epoch};
+      "orders", w.topic.incarnation, kSwept, "there", w.row().move_id, w.row().freeze_epoch};
   co_await w.propose(std::move(complete));
   EXPECT_EQ(w.row().owner_disk, "other");
   auto found = co_await w.copies->stale_copies();
@@ -426,7 +431,7 @@ TEST(StaleCopies, CopyOnAnotherDiskOfTheOwner_IsFoundToo) { in_world(other_disk)
 
 // A first record made the directory, its MarkUsed came to nothing, and the partition was given
 // away.
-Task<void> never_used(World& w) {
+Task<void> never_used(StaleCopyFixture& w) {
   EXPECT_TRUE(datadir::make_topic_directory(w.env.fs, w.disk(), "orders", w.topic.incarnation));
   EXPECT_TRUE(make_directories(w.env.fs, w.directory()));
   co_await w.set_target("there");
@@ -450,7 +455,7 @@ TEST(StaleCopies, DirectoryOfAPartitionNeverUsed_GoesWithoutAskingTheOwner) {
 
 // ---- whole topics
 
-Task<void> unknown_topics(World& w) {
+Task<void> unknown_topics(StaleCopyFixture& w) {
   const datadir::Disk disk = w.disk();
   FileSystem& fs = w.env.fs;
   const auto is_there = [&](const char* topic) {
@@ -479,7 +484,7 @@ TEST(TopicDirectories, SWP_18_OnlyTheDeletionOfThatLife_RemovesOne) { in_world(u
 
 // A flipped bit in the file reads as another incarnation, and a missing file as none. With messages
 // beside it, that is damage and not a leftover.
-Task<void> damaged_file(World& w) {
+Task<void> damaged_file(StaleCopyFixture& w) {
   co_await w.commit();
   co_await w.partitions->close_all();
   const std::string file = join_path(datadir::topic_path(w.disk(), "orders"), "topic.incarnation");
@@ -494,7 +499,7 @@ Task<void> damaged_file(World& w) {
 TEST(TopicDirectories, DamagedIncarnationBesideMessages_MovesNothing) { in_world(damaged_file); }
 
 // Deleted, created again and served here before the sweep comes to it.
-Task<void> served_again(World& w) {
+Task<void> served_again(StaleCopyFixture& w) {
   const datadir::Disk disk = w.disk();
   const Incarnation old = w.topic.incarnation;
   EXPECT_TRUE(datadir::make_topic_directory(w.env.fs, disk, "orders", old));
@@ -518,7 +523,7 @@ TEST(TopicDirectories, SWP_19_TopicThatIsServedAgain_Survives) { in_world(served
 
 // The successor has fewer partitions, and is used before the deletion was carried out: one of the
 // former incarnation is still open, under a directory that the successor needs.
-Task<void> used_before_the_purge(World& w) {
+Task<void> used_before_the_purge(StaleCopyFixture& w) {
   metastore::Command drain = metastore::SetDraining{"there", true};
   co_await w.propose(std::move(drain));
   metastore::TopicPatch wider;
@@ -534,7 +539,7 @@ Task<void> used_before_the_purge(World& w) {
   EXPECT_EQ(open.size(), 1u);
   EXPECT_EQ(open.front()->incarnation, w.topic.incarnation);
   EXPECT_EQ(datadir::list_partition_directories(w.env.fs, w.disk(), "orders").value(),
-            std::vector<PartitionId>{kP});
+            std::vector<PartitionId>{kSwept});
   EXPECT_TRUE(w.env.fs.list("/data/.quarantine").value().empty()) << "its deletion is known";
 }
 TEST(TopicDirectories, SuccessorUsedBeforeThePurge_FindsNothingOfTheFormerLifeOpen) {
@@ -542,7 +547,7 @@ TEST(TopicDirectories, SuccessorUsedBeforeThePurge_FindsNothingOfTheFormerLifeOp
 }
 
 // The metastore does not know how the incarnation on the disk ended.
-Task<void> unknown_life(World& w) {
+Task<void> unknown_life(StaleCopyFixture& w) {
   EXPECT_TRUE(datadir::make_topic_directory(w.env.fs, w.disk(), "orders", Incarnation(0xaa)));
   co_await w.commit();
   EXPECT_TRUE(exists(w.env.fs, "/data/.quarantine/orders@00000000000000aa").value());
