@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/spec.h"
 #include "internal/config/config.h"
 #include "internal/metrics/narad_metrics.h"

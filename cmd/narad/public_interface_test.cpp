@@ -5,6 +5,7 @@
 #include <fstream>
 #include <set>
 
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/spec.h"
 #include "internal/api/routes.h"
 #include "internal/config/config.h"

@@ -62,9 +62,6 @@ struct CommandSpec {
 };
 
 const CommandSpec& root_command();
-// Returns the flags of every command that connects to a broker: --server, --user, --password,
-// --ctx, --cafile and --timeout.
-const std::vector<FlagSpec>& connection_flags();
 
 // Returns the subcommand with that name or alias, or null.
 const CommandSpec* find_child(const CommandSpec& group, std::string_view name);

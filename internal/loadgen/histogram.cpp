@@ -4,7 +4,7 @@
 #include <bit>
 #include <cmath>
 
-namespace narad::cli {
+namespace narad::loadgen {
 namespace {
 
 // Values below 128 have a bucket each; above, each power of two is cut into 128 buckets.
@@ -53,4 +53,4 @@ Histogram::Nanos Histogram::mean() const {
   return Nanos(static_cast<std::int64_t>(sum_ / static_cast<double>(count_)));
 }
 
-}  // namespace narad::cli
+}  // namespace narad::loadgen

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-namespace narad::cli {
+namespace narad::loadgen {
 
 class Histogram {
  public:
@@ -26,4 +26,4 @@ class Histogram {
   Nanos max_{0};
 };
 
-}  // namespace narad::cli
+}  // namespace narad::loadgen

@@ -3,7 +3,7 @@
 #include "pkg/base/ids.h"
 #include "pkg/base/text.h"
 
-namespace narad::cli {
+namespace narad::loadgen {
 namespace {
 
 // A payload with a larger index counts as damaged. This bounds the size of `entries_`.
@@ -69,4 +69,4 @@ Tally Ledger::tally() const {
   return t;
 }
 
-}  // namespace narad::cli
+}  // namespace narad::loadgen

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-namespace narad::cli {
+namespace narad::loadgen {
 
 enum class Sent : std::uint8_t {
   never,
@@ -55,4 +55,4 @@ class Ledger {
   std::uint64_t foreign_ = 0;
 };
 
-}  // namespace narad::cli
+}  // namespace narad::loadgen

@@ -4,7 +4,7 @@
 
 #include "internal/loadgen/histogram.h"
 
-namespace narad::cli {
+namespace narad::loadgen {
 namespace {
 
 TEST(Ledger, EveryFate_IsCounted) {
@@ -71,4 +71,4 @@ TEST(Histogram, EmptyAndExtremeValues_AreHarmless) {
 }
 
 }  // namespace
-}  // namespace narad::cli
+}  // namespace narad::loadgen

@@ -1,7 +1,8 @@
 #include <filesystem>
 
-#include "cmd/narad/commands.h"
+#include "cmd/narad/access/commands.h"
 #include "cmd/narad/common/contexts.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
@@ -26,8 +27,6 @@ int with_store(const Arguments& args, Terminal& terminal, const F& change) {
 Error unknown(const std::string& name) {
   return {Errc::not_found, cat("unknown context \"", name, "\"; narad ctx ls lists them")};
 }
-
-}  // namespace
 
 int ctx_add(const Arguments& args, Terminal& terminal) {
   return with_store(
@@ -87,6 +86,52 @@ int ctx_rm(const Arguments& args, Terminal& terminal) {
                       NARAD_TRY(save_contexts(path, store));
                       return std::string();
                     });
+}
+
+}  // namespace
+
+CommandSpec ctx_group() {
+  using enum FlagKind;
+  CommandSpec group = {.name = "ctx",
+                       .summary = "Manage saved connections (contexts)",
+                       .details =
+                           "A context stores a broker URL and a login under a name. Commands use "
+                           "the current context unless a flag or an environment variable overrides "
+                           "it. The saved password is sent only to the saved URL.\n\n"
+                           "Contexts are stored in contexts.json in $NARAD_CONFIG_DIR, "
+                           "$XDG_CONFIG_HOME/narad or ~/.config/narad, whichever is set first. The "
+                           "file holds passwords in plain text, and only its owner can read it."};
+  group.children = {
+      {.name = "add",
+       .operands = "NAME",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Save a connection as a context",
+       .details = "Replaces any context with the same name. If there is no current context, the "
+                  "new one becomes current.",
+       .flags = {{"server", 0, text, "", "URL", "URL of the broker (required)"},
+                 {"user", 0, text, "", "NAME", "username to log in with"},
+                 {"password", 0, text, "", "PASSWORD", "password to log in with"},
+                 kPasswordStdin,
+                 kPasswordFile,
+                 {"cafile", 0, text, "", "FILE",
+                  "PEM file of CA certificates that verify an https:// server"}},
+       .run = ctx_add},
+      {.name = "select",
+       .operands = "NAME",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Make a context the current one",
+       .run = ctx_select},
+      {.name = "ls", .summary = "List contexts and mark the current one", .run = ctx_ls},
+      {.name = "rm",
+       .operands = "NAME",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Delete a context",
+       .run = ctx_rm},
+  };
+  return group;
 }
 
 }  // namespace narad::cli

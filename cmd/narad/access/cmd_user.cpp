@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "cmd/narad/commands.h"
+#include "cmd/narad/access/commands.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
 #include "pkg/base/text.h"
@@ -106,11 +106,66 @@ Task<Result<int>> rm(Session& s) {
   return show(s, client::kNoContent, Method::delete_, user_path(s.args.operand(0)));
 }
 
-}  // namespace
-
 int user_add(const Arguments& a, Terminal& t) { return run_session(a, t, add); }
 int user_grant(const Arguments& a, Terminal& t) { return run_session(a, t, grant); }
 int user_ls(const Arguments& a, Terminal& t) { return run_session(a, t, ls); }
 int user_rm(const Arguments& a, Terminal& t) { return run_session(a, t, rm); }
+
+}  // namespace
+
+CommandSpec user_group() {
+  using enum FlagKind;
+  FlagSpec grant = {
+      "grant",
+      0,
+      list,
+      "",
+      "ACTION[:PATTERN,...]",
+      "allow produce, consume, create or admin on the matching topics; can be repeated"};
+  CommandSpec group = {.name = "user", .summary = "Manage users and their permissions"};
+  group.children = {
+      {.name = "add",
+       .operands = "USERNAME",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Create a user",
+       .details =
+           "A grant allows one action on the topics that match its patterns. A pattern is a topic "
+           "name, or a prefix followed by \"*\". The actions are:\n\n"
+           "- produce: send messages.\n"
+           "- consume: receive and ack messages.\n"
+           "- create: create topics, and change or delete those topics.\n"
+           "- admin: everything. It takes no patterns, and only the built-in admin user can grant "
+           "it.\n\n"
+           "For example:\n\n"
+           "  narad user add billing --user-password pw --grant 'produce:payments,refunds-*'",
+       .flags = {{"user-password", 0, text, "", "PASSWORD",
+                  "password of the new user; on a terminal, the default is to ask for it"},
+                 {"user-password-stdin", 0, boolean, "false", "",
+                  "read the password of the new user from a line of standard input"},
+                 grant},
+       .connects = true,
+       .run = user_add},
+      {.name = "grant",
+       .operands = "USERNAME",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Replace the grants of a user",
+       .details = "The grants that you give replace all existing ones. Without --grant, the user "
+                  "loses all grants. For the syntax, see narad help user add.",
+       .flags = {grant},
+       .connects = true,
+       .run = user_grant},
+      {.name = "ls", .summary = "List users as JSON", .connects = true, .run = user_ls},
+      {.name = "rm",
+       .operands = "USERNAME",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Delete a user",
+       .connects = true,
+       .run = user_rm},
+  };
+  return group;
+}
 
 }  // namespace narad::cli

@@ -1,10 +1,11 @@
 // `narad cluster disks` and `narad cluster disks drain`.
 #include <algorithm>
 
+#include "cmd/narad/cluster/commands.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
-#include "cmd/narad/spec_parts.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"

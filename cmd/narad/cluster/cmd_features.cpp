@@ -1,5 +1,6 @@
 // `narad cluster features`: shows and raises the cluster feature level.
-#include "cmd/narad/commands.h"
+#include "cmd/narad/cluster/commands.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
 #include "pkg/base/text.h"
@@ -46,11 +47,43 @@ Task<Result<int>> raise_level(Session& s) {
                cat("/v1/cluster/features/raise", s.args.flag("skip-dead") ? "?skip_dead=1" : ""));
 }
 
-}  // namespace
-
 int cluster_features(const Arguments& a, Terminal& t) { return run_session(a, t, show); }
 int cluster_features_raise(const Arguments& a, Terminal& t) {
   return run_session(a, t, raise_level);
+}
+
+}  // namespace
+
+CommandSpec features_group() {
+  using enum FlagKind;
+  CommandSpec group = {
+      .name = "features",
+      .summary = "Show the feature level and the version of each node",
+      .details =
+          "The feature level determines which features and formats the cluster may use. The leader "
+          "raises it once every member runs a release that supports the new level. Until then, a "
+          "node can still be rolled back to the older release.",
+      .flags = {kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_features};
+  group.children = {
+      {.name = "raise",
+       .summary = "Raise the feature level now",
+       .details =
+           "You need this only when a dead member keeps the leader from raising the level. It "
+           "cannot be undone: afterwards the cluster refuses nodes that run an older release.\n\n"
+           "Exit status:\n\n"
+           "- 0: the level was raised, or had already been reached.\n"
+           "- 1: some nodes must be upgraded first.\n"
+           "- 3: the result is unknown.",
+       .flags = {{"skip-dead", 0, boolean, "false", "",
+                  "do not wait for dead members; they must be upgraded before they can rejoin"},
+                 kOutput},
+       .connects = true,
+       .exit_style = ExitCodeStyle::operators,
+       .run = cluster_features_raise}};
+  return group;
 }
 
 }  // namespace narad::cli

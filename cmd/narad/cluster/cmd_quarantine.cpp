@@ -1,6 +1,8 @@
-// `narad cluster quarantine salvage` and `narad cluster quarantine rm`.
+// `narad cluster quarantine` and its subcommands `salvage` and `rm`.
+#include "cmd/narad/cluster/cluster_view.h"
+#include "cmd/narad/cluster/commands.h"
 #include "cmd/narad/cluster/quarantine_view.h"
-#include "cmd/narad/commands.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -114,13 +116,97 @@ Task<Result<int>> remove_session(Session& s) {
                            "narad cluster quarantine shows whether the copy is still there");
 }
 
-}  // namespace
+Task<Result<int>> list_quarantine(Session& s) {
+  std::string target = "/v1/cluster/quarantine";
+  if (const std::string node = s.args.text("node"); !node.empty()) {
+    target += cat("?node=", http::encode_component(node));
+  }
+  auto answer = co_await s.client.call(client::kOk, Method::get, std::move(target));
+  if (!answer) co_return with_member_hint(answer.error(), "");
+  NARAD_CO_TRY(const QuarantineView seen, read_quarantine(answer.value().body));
+  NARAD_CO_TRY(show_response(s, std::move(answer.value().body), read_quarantine, quarantine_page));
+  if (seen.unanswered.empty()) co_return 0;
+  complain(s.terminal,
+           "the list is incomplete: some nodes did not report their quarantined copies");
+  co_return kUnknown;
+}
+
+int cluster_quarantine(const Arguments& a, Terminal& t) {
+  return run_session(a, t, list_quarantine);
+}
 
 int cluster_quarantine_salvage(const Arguments& a, Terminal& t) {
   return run_session(a, t, salvage_session, {.signals = true});
 }
 int cluster_quarantine_rm(const Arguments& a, Terminal& t) {
   return run_session(a, t, remove_session, {.signals = true});
+}
+
+CommandSpec quarantine_salvage_command() {
+  using enum FlagKind;
+  return {
+      .name = "salvage",
+      .operands = "NODE PATH",
+      .operands_min = 2,
+      .operands_max = 2,
+      .summary = "Return the stranded records of a quarantined copy to their topic",
+      .details =
+          "NODE and PATH must be given as narad cluster quarantine lists them. The node compares "
+          "the copy with the partition's current owner, and appends the records that the owner "
+          "lacks to the partition, in order and with their keys. It leaves out records that the "
+          "copy shows as acked. The copy stays in place.\n\n"
+          "The progress is stored in the copy. After an interruption, run the command again to "
+          "continue. A second run of a completed salvage sends nothing.\n\n"
+          "Exits 1 if a part of the copy cannot be read. Needs an admin and cluster feature level "
+          "3.",
+      .flags = {{"dry-run", 0, boolean, "", "", "show what would be returned, and send nothing"},
+                kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_quarantine_salvage};
+}
+
+CommandSpec quarantine_rm_command() {
+  using enum FlagKind;
+  return {
+      .name = "rm",
+      .operands = "NODE PATH",
+      .operands_min = 2,
+      .operands_max = 2,
+      .summary = "Remove a quarantined copy",
+      .details =
+          "NODE and PATH must be given as narad cluster quarantine lists them. The command first "
+          "prints what the removal would lose. It removes the copy if a completed salvage is on "
+          "record, or if the partition's owner shows that it holds every record. In any other "
+          "case it refuses and exits 1, unless you pass --accept-loss.\n\n"
+          "Needs an admin and cluster feature level 3.",
+      .flags = {{"accept-loss", 0, boolean, "", "",
+                 "remove the copy even if it holds records found nowhere else"},
+                {"dry-run", 0, boolean, "", "", "show what would be lost, and remove nothing"},
+                kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_quarantine_rm};
+}
+
+}  // namespace
+
+CommandSpec quarantine_command() {
+  using enum FlagKind;
+  return {
+      .name = "quarantine",
+      .summary = "List the quarantined copies of data on each node",
+      .details =
+          "A node quarantines a copy of a partition or topic, instead of deleting it, when the "
+          "copy may hold data that exists nowhere else. Narad does not remove such a copy unless "
+          "you delete its topic. The list shows whether each copy has been salvaged, and the "
+          "command to run next.\n\n"
+          "Exits 3 if a node did not report its copies, because the list may then be incomplete.",
+      .flags = {{"node", 0, text, "", "NODE", "list only the copies on this node"}, kOutput},
+      .children = {quarantine_salvage_command(), quarantine_rm_command()},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_quarantine};
 }
 
 }  // namespace narad::cli

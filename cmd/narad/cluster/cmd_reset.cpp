@@ -4,10 +4,11 @@
 #include <algorithm>
 
 #include "cmd/narad/cluster/cluster_view.h"
+#include "cmd/narad/cluster/commands.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
-#include "cmd/narad/spec_parts.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"

@@ -20,6 +20,8 @@ bool wants_text(const Session& s);
 int usage(const Session& s, std::string_view text);
 // Returns whether a retry against the same server may succeed.
 bool is_retryable(const Error& error);
+// Adds a hint to the error: the members command for an unknown node, `on_conflict` for a conflict.
+Error with_member_hint(Error error, std::string_view on_conflict);
 // Returns PARTITION, the second operand. If it is not a number, prints a usage error and returns
 // nullopt.
 std::optional<std::uint32_t> partition_operand(const Session& s);

@@ -1,43 +1,24 @@
-#include <algorithm>
-#include <optional>
+// `narad bench`: the flags and reports of the load generator (internal/loadgen).
 #include <utility>
 
-#include "cmd/narad/commands.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/session.h"
-#include "internal/loadgen/histogram.h"
-#include "internal/loadgen/ledger.h"
-#include "pkg/async/task_group.h"
+#include "cmd/narad/messages/commands.h"
+#include "internal/loadgen/generator.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
 namespace narad::cli {
 namespace {
 
-using std::chrono::milliseconds;
-using std::chrono::seconds;
+using loadgen::Generator;
 
-constexpr Nanos kPoll = seconds(2);
-constexpr Nanos kProgressPeriod = milliseconds(500);
-// How long --verify waits for a missing message. This exceeds the default visibility timeout.
-constexpr Nanos kVerifyTimeout = seconds(45);
-constexpr int kEmptyPollsMax = 2;  // consecutive empty polls that end a worker without --verify
+constexpr std::int64_t kBenchWorkersMax = 4096;  // concurrent requests
+constexpr std::int64_t kSizeMax = 1 << 30;
 
-struct Settings {
-  std::string topic;
-  std::uint64_t count = 0;
-  std::size_t size = 0;
-  std::size_t workers = 0;
-  std::uint64_t batch = 0;
-  double rate = 0;  // messages a second; 0 = closed loop
-  Nanos duration{0};
-  bool consume = false;
-  bool verify = false;
-  bool json = false;
-};
-
-Settings read_settings(const Arguments& args) {
-  Settings s;
+loadgen::Settings read_settings(const Arguments& args) {
+  loadgen::Settings s;
   s.topic = args.operand(0);
   s.duration = args.duration("duration");
   // --duration without --count runs for the time alone.
@@ -49,251 +30,31 @@ Settings read_settings(const Arguments& args) {
   s.rate = static_cast<double>(args.integer("rate"));
   s.verify = args.flag("verify");
   s.consume = args.flag("consume") || s.verify;
-  s.json = args.text("output") == "json";
   return s;
 }
 
-struct Phase {
-  std::uint64_t ok = 0;      // messages
-  std::uint64_t failed = 0;  // messages
-  Nanos took{0};
-  Histogram latency;  // of requests
-  std::string first_error;
-  void note(const Error& error) {
-    if (first_error.empty()) first_error = error.text();
-  }
-};
-
-// One run. Lives in run_bench()'s frame, which waits for all workers.
-class Bench {
+// Shows the progress of a phase on one line of standard error.
+class ProgressLine final : public loadgen::ProgressListener {
  public:
-  Bench(Session& session, Settings settings)
-      : session_(session),
-        env_(session.env),
-        settings_(std::move(settings)),
-        ledger_(env_.random.next(), settings_.size),
-        done_(env_) {
-    payload_ = cat("{\"bench\":\"",
-                   std::string(std::max<std::size_t>(settings_.size, 13) - 12, 'x'), "\"}");
-  }
-
-  Task<void> produce() {
-    started_ = env_.clock.mono();
-    co_await run_workers("producing", &Bench::produce_worker, produced_);
-  }
-  Task<void> consume() {
-    last_delivery_ = env_.clock.mono();
-    co_await run_workers("consuming", &Bench::consume_worker, consumed_);
-    // Measure only up to the last message, so that the final empty polls do not lower the rate.
-    consumed_.took = std::max(last_delivery_ - phase_start_, Nanos(1));
-  }
-
-  // Nacks the messages of other producers. Errors are ignored: an expired lease is already
-  // released.
-  Task<void> nack_foreign() {
-    for (std::string& handle : foreign_)
-      (void)co_await session_.client.nack(settings_.topic, std::move(handle));
-  }
-
-  const Phase& produced() const { return produced_; }
-  const Phase& consumed() const { return consumed_; }
-  const Settings& settings() const { return settings_; }
-  Tally tally() const { return ledger_.tally(); }
-
- private:
-  struct Share {
-    std::uint64_t first = 0;
-    std::uint64_t count = 0;
-    Nanos due{0};
-  };
-
-  Task<void> run_workers(const char* name, Task<void> (Bench::*worker)(), Phase& phase) {
-    phase_start_ = env_.clock.mono();
-    running_ = settings_.workers;
-    TaskGroup group(env_);
-    for (std::size_t i = 0; i < settings_.workers; ++i) group.spawn(name, counted(worker));
-    bool watch = session_.terminal.err_is_terminal() && !settings_.json;
-    while (running_ > 0) {
-      co_await done_.wait_for(kProgressPeriod);
-      if (watch) show_progress(name, phase);
-    }
-    if (watch) session_.terminal.err("\r\x1b[K");
-    phase.took = env_.clock.mono() - phase_start_;
-    co_await group.stop();
-  }
-  Task<void> counted(Task<void> (Bench::*worker)()) {
-    co_await (this->*worker)();
-    if (--running_ == 0) done_.notify_all();
-  }
-
-  void show_progress(std::string_view name, const Phase& phase) {
-    Nanos took = env_.clock.mono() - phase_start_;
+  explicit ProgressLine(Terminal& terminal) : terminal_(terminal) {}
+  void update(std::string_view name, const loadgen::Phase& phase, Nanos elapsed) override {
     std::string text = cat("\r\x1b[K", name, ": ", phase.ok, " ok");
     if (phase.failed > 0) text += cat(", ", phase.failed, " failed");
-    text += cat(" in ", format_duration(std::chrono::round<seconds>(took)), " — ",
-                rate_text(phase.ok, took), " msg/s");
-    session_.terminal.err(text);
+    text += cat(" in ", format_duration(std::chrono::round<std::chrono::seconds>(elapsed)), " — ",
+                rate_text(phase.ok, elapsed), " msg/s");
+    terminal_.err(text);
   }
+  void end_phase() override { terminal_.err("\r\x1b[K"); }
 
-  // Returns the next batch to send, or nullopt once the run is over. In the open loop, every batch
-  // scheduled before the end is sent, however late; otherwise the slowest requests would go
-  // unmeasured.
-  std::optional<Share> next_share() {
-    if (next_ >= settings_.count) return std::nullopt;
-    Share share;
-    share.first = next_;
-    share.count = std::min(settings_.batch, settings_.count - next_);
-    share.due = env_.clock.mono();
-    if (settings_.rate > 0) {
-      double offset_ns = 1e9 * static_cast<double>(next_) / settings_.rate;
-      share.due = started_ + Nanos(static_cast<std::int64_t>(offset_ns));
-    }
-    if (settings_.duration > Nanos(0) && share.due - started_ >= settings_.duration) {
-      return std::nullopt;
-    }
-    next_ += share.count;
-    return share;
-  }
-
-  std::string payload(std::uint64_t index) const {
-    return settings_.verify ? ledger_.payload(index) : payload_;
-  }
-
-  Task<Result<void>> send(Share share) {
-    if (settings_.batch == 1)
-      co_return co_await session_.client.produce(settings_.topic, payload(share.first));
-    std::vector<client::BatchRecord> records(share.count);
-    for (std::uint64_t i = 0; i < share.count; ++i) records[i].value = payload(share.first + i);
-    auto sent = co_await session_.client.produce_batch(settings_.topic, std::move(records));
-    if (!sent) co_return sent.error();
-    co_return ok();
-  }
-
-  Task<void> produce_worker() {
-    while (auto share = next_share()) {
-      Nanos now = env_.clock.mono();
-      if (share->due > now) co_await sleep_for(env_, share->due - now);
-      // In the open loop a request counts from when it was due, however late it could be sent.
-      auto sent = co_await send(*share);
-      if (sent) {
-        produced_.latency.record(env_.clock.mono() - share->due);
-        produced_.ok += share->count;
-      } else {
-        produced_.failed += share->count;
-        produced_.note(sent.error());
-      }
-      for (std::uint64_t i = 0; settings_.verify && i < share->count; ++i) {
-        ledger_.sent(share->first + i, sent ? Sent::accepted : Sent::unknown);
-      }
-    }
-  }
-
-  // Records deliveries in the ledger, and removes other producers' messages from the list. Those
-  // are nacked at the end, because an ack would take them away from their intended consumers.
-  void keep_ours(std::vector<client::Received>& messages) {
-    std::erase_if(messages, [this](client::Received& m) {
-      bool foreign = !ledger_.record_delivery(m.payload);
-      if (foreign) foreign_.push_back(std::move(m.receipt_handle));
-      return foreign;
-    });
-  }
-
-  // Returns whether a consuming worker should stop after `empty` consecutive polls without a
-  // message from this run.
-  bool enough(int empty) const {
-    if (!settings_.verify) return empty >= kEmptyPollsMax;
-    if (ledger_.complete()) return empty >= 1;
-    return env_.clock.mono() - last_delivery_ > kVerifyTimeout;
-  }
-
-  // Acks with a request of its own.
-  Task<void> settle(std::vector<std::string> handles) {
-    const std::size_t count = handles.size();
-    std::uint64_t acked = 0;
-    if (count == 1) {
-      auto done = co_await session_.client.ack(settings_.topic, handles[0]);
-      if (done) ++acked;
-      if (!done) consumed_.note(done.error());
-    } else {
-      auto results = co_await session_.client.settle(settings_.topic, client::AckMode::ack,
-                                                     std::move(handles));
-      if (!results) consumed_.note(results.error());
-      for (std::size_t i = 0; results && i < results.value().size(); ++i) {
-        if (results.value()[i].status == 204) ++acked;
-      }
-    }
-    consumed_.ok += acked;
-    consumed_.failed += count - acked;
-    last_delivery_ = env_.clock.mono();
-  }
-
-  Task<void> consume_worker() {
-    client::ConsumeOptions options;
-    options.max = static_cast<std::uint32_t>(settings_.batch);
-    std::vector<std::string> unacked;
-    for (int empty = 0; !enough(empty);) {
-      Nanos begin = env_.clock.mono();
-      // A request with acks does not wait, so that the measured time ends with the last ack.
-      const bool polls = unacked.empty();
-      options.wait = polls ? kPoll : Nanos(0);
-      client::Consumed got = co_await session_.client.ack_and_consume(
-          settings_.topic, std::exchange(unacked, {}), options);
-      const Nanos came = env_.clock.mono();
-      std::vector<std::string> failed = got.failed_acks();
-      consumed_.ok += got.acks.size() - failed.size();
-      if (!polls) last_delivery_ = came;
-      if (!failed.empty()) co_await settle(std::move(failed));
-      auto& messages = got.messages;
-      // The server may limit the consumes that one user has in flight. This worker then waits for
-      // the others.
-      if (!messages && messages.error().code() == Errc::busy &&
-          begin - std::max(last_delivery_, phase_start_) < kVerifyTimeout) {
-        co_await sleep_for(env_, std::chrono::milliseconds(10));
-        continue;
-      }
-      if (!messages) {
-        consumed_.note(messages.error());
-        ++empty;
-        co_await sleep_for(env_, seconds(1));
-        continue;
-      }
-      std::vector<client::Received> ours = std::move(messages).value();
-      if (settings_.verify) keep_ours(ours);
-      // A poll with only other producers' messages counts as empty, so the run ends however many
-      // arrive.
-      if (ours.empty()) {
-        if (polls) ++empty;
-        continue;
-      }
-      empty = 0;
-      last_delivery_ = std::max(last_delivery_, came);
-      consumed_.latency.record(came - begin);
-      for (client::Received& m : ours) unacked.push_back(std::move(m.receipt_handle));
-    }
-    if (!unacked.empty()) co_await settle(std::move(unacked));
-  }
-
-  Session& session_;
-  Env& env_;
-  Settings settings_;
-  Ledger ledger_;
-  std::string payload_;
-  Phase produced_;
-  Phase consumed_;
-  std::vector<std::string> foreign_;  // leases
-  std::uint64_t next_ = 0;
-  Nanos started_{0};
-  Nanos phase_start_{0};
-  Nanos last_delivery_{0};
-  std::size_t running_ = 0;
-  Event done_;
+ private:
+  Terminal& terminal_;
 };
 
 std::string latency_text(Nanos d) {
   return format_duration(std::chrono::round<std::chrono::microseconds>(d));
 }
 
-std::string percentiles(const Histogram& h,
+std::string percentiles(const loadgen::Histogram& h,
                         std::initializer_list<std::pair<const char*, double>> ps) {
   std::string out;
   for (const auto& [name, p] : ps)
@@ -301,8 +62,8 @@ std::string percentiles(const Histogram& h,
   return out;
 }
 
-void print_text(Terminal& terminal, const Bench& bench) {
-  const Phase& p = bench.produced();
+void print_text(Terminal& terminal, const Generator& bench) {
+  const loadgen::Phase& p = bench.produced();
   std::string out = cat("produce: ", p.ok, " ok, ", p.failed, " failed in ", short_duration(p.took),
                         " — ", rate_text(p.ok, p.took), " msg/s; latency ",
                         percentiles(p.latency, {{"p50", 0.5}, {"p95", 0.95}, {"p99", 0.99}}), "\n");
@@ -314,7 +75,7 @@ void print_text(Terminal& terminal, const Bench& bench) {
           " max=", latency_text(p.latency.max()), "\n");
   if (!p.first_error.empty()) out += cat("produce: first error: ", p.first_error, "\n");
   if (bench.settings().consume) {
-    const Phase& c = bench.consumed();
+    const loadgen::Phase& c = bench.consumed();
     out += cat("consume: ", c.ok, " msgs in ", short_duration(c.took), " (",
                rate_text(c.ok, c.took), " msg/s)\n");
     out += cat("consume: latency ",
@@ -323,7 +84,7 @@ void print_text(Terminal& terminal, const Bench& bench) {
     if (!c.first_error.empty()) out += cat("consume: first error: ", c.first_error, "\n");
   }
   if (bench.settings().verify) {
-    Tally t = bench.tally();
+    loadgen::Tally t = bench.tally();
     out +=
         cat("verify: ", t.accepted, " accepted, ", t.delivered, " delivered, ", t.lost, " lost, ",
             t.duplicated, " duplicated, ", t.damaged, " damaged, ", t.foreign, " foreign; ",
@@ -332,7 +93,7 @@ void print_text(Terminal& terminal, const Bench& bench) {
   print_err(terminal, out);
 }
 
-void write_phase(json::Writer& w, std::string_view name, const Phase& p) {
+void write_phase(json::Writer& w, std::string_view name, const loadgen::Phase& p) {
   double s = std::chrono::duration<double>(p.took).count();
   w.key(name).begin_object().member("ok", p.ok).member("failed", p.failed);
   w.member("seconds", s).member("messages_per_second", s > 0 ? static_cast<double>(p.ok) / s : 0.0);
@@ -348,15 +109,15 @@ void write_phase(json::Writer& w, std::string_view name, const Phase& p) {
   w.end_object();
 }
 
-void print_json_report(Terminal& terminal, const Bench& bench) {
-  const Settings& s = bench.settings();
+void print_json_report(Terminal& terminal, const Generator& bench) {
+  const loadgen::Settings& s = bench.settings();
   json::Writer w;
   w.begin_object().member("version", 1).member("topic", s.topic).member("size", s.size);
   w.member("workers", s.workers).member("batch", s.batch).member("rate", s.rate);
   write_phase(w, "produce", bench.produced());
   if (s.consume) write_phase(w, "consume", bench.consumed());
   if (s.verify) {
-    Tally t = bench.tally();
+    loadgen::Tally t = bench.tally();
     w.key("verify").begin_object().member("accepted", t.accepted).member("unknown", t.unknown);
     w.member("delivered", t.delivered).member("unknown_delivered", t.unknown_delivered);
     w.member("lost", t.lost).member("duplicated", t.duplicated).member("damaged", t.damaged);
@@ -368,11 +129,10 @@ void print_json_report(Terminal& terminal, const Bench& bench) {
 
 // A consuming run takes every message in the topic. Warns if the topic already has messages, or
 // fails with --verify.
-Task<Result<void>> check_topic_empty(Session& s, const Settings& settings) {
-  auto there = co_await s.client.consume(settings.topic, {});
-  if (!there) co_return there.error();
-  if (there.value().empty()) co_return ok();
-  (void)co_await s.client.nack(settings.topic, there.value()[0].receipt_handle);
+Task<Result<void>> check_topic_empty(Session& s, Generator& bench) {
+  const loadgen::Settings& settings = bench.settings();
+  NARAD_CO_TRY(const bool has_messages, co_await bench.topic_has_messages());
+  if (!has_messages) co_return ok();
   if (settings.verify) {
     co_return Error(Errc::conflict,
                     cat("topic ", settings.topic,
@@ -386,7 +146,7 @@ Task<Result<void>> check_topic_empty(Session& s, const Settings& settings) {
 
 // Prints final warnings and returns the exit status. Without --verify the status is 0 even if
 // requests failed, because existing scripts rely on that.
-int exit_status(Session& s, const Bench& bench) {
+int bench_status(Session& s, const Generator& bench) {
   if (bench.produced().ok == 0) {
     const std::string& why = bench.produced().first_error;
     complain(s.terminal, cat("no message was accepted", why.empty() ? "" : ": ", why));
@@ -396,7 +156,7 @@ int exit_status(Session& s, const Bench& bench) {
     const std::string& why = bench.consumed().first_error;
     complain(s.terminal, cat("no message was consumed", why.empty() ? "" : ": ", why));
   }
-  Tally t = bench.tally();
+  loadgen::Tally t = bench.tally();
   if (t.foreign > 0) {
     complain(s.terminal,
              cat("warning: ", t.foreign,
@@ -406,25 +166,65 @@ int exit_status(Session& s, const Bench& bench) {
 }
 
 Task<Result<int>> run_bench(Session& s) {
-  Bench bench(s, read_settings(s.args));
+  const bool as_json = s.args.text("output") == "json";
+  ProgressLine progress(s.terminal);
+  const bool shows_progress = s.terminal.err_is_terminal() && !as_json;
+  Generator bench(s.env, s.client, read_settings(s.args), shows_progress ? &progress : nullptr);
   if (bench.settings().consume) {
-    NARAD_CO_TRY(co_await check_topic_empty(s, bench.settings()));
+    NARAD_CO_TRY(co_await check_topic_empty(s, bench));
   }
-  co_await bench.produce();
-  if (bench.settings().consume) co_await bench.consume();
-  co_await bench.nack_foreign();
-  if (bench.settings().json) {
+  co_await bench.run();
+  if (as_json) {
     print_json_report(s.terminal, bench);
   } else {
     print_text(s.terminal, bench);
   }
-  co_return exit_status(s, bench);
+  co_return bench_status(s, bench);
+}
+
+int bench(const Arguments& a, Terminal& t) {
+  return run_session(a, t, run_bench, {.connections = kBenchWorkersMax});
 }
 
 }  // namespace
 
-int bench(const Arguments& a, Terminal& t) {
-  return run_session(a, t, run_bench, {.connections = kBenchWorkersMax});
+CommandSpec bench_command() {
+  using enum FlagKind;
+  return {
+      .name = "bench",
+      .operands = "TOPIC",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "Measure produce and consume throughput and latency",
+      .details =
+          "Produces messages to an existing topic and, with --consume or --verify, then consumes "
+          "them. The text report goes to standard error, the JSON report to standard output.\n\n"
+          "By default each worker sends its next request when the previous one completes (closed "
+          "loop). With --rate, requests follow a fixed schedule and latency is measured from the "
+          "scheduled time, so a broker stall shows up in the results.\n\n"
+          "With --verify, each message carries a unique id, and the report counts lost, duplicated "
+          "and damaged messages. The topic must have no unconsumed messages.\n\n"
+          "Exit status:\n\n"
+          "- 0: the run finished. Without --verify, this includes runs in which requests failed.\n"
+          "- 1: the run could not start, or --verify found a lost or damaged message, or --verify "
+          "was given and no message was accepted.",
+      .flags = {{"count", 0, integer, "10000", "N", "number of messages to produce", 1, kCountMax},
+                {"size", 0, integer, "256", "BYTES", "size of each message", 1, kSizeMax},
+                {"workers", 0, integer, "8", "N", "number of concurrent requests", 1,
+                 kBenchWorkersMax},
+                {"consume", 0, boolean, "false", "",
+                 "after producing, consume and ack all messages in the topic"},
+                {"batch", 0, integer, "1", "N", "messages per request", 1, client::kConsumeMax},
+                {"duration", 0, duration, "0", "DURATION",
+                 "stop producing after this time, or at --count if you also give that; requests "
+                 "that --rate scheduled before the end are still sent"},
+                {"rate", 0, integer, "0", "N",
+                 "messages per second (0 = as fast as the broker responds)", 0, kRateMax},
+                {"verify", 0, boolean, "false", "",
+                 "check that every accepted message is delivered intact (implies --consume)"},
+                kTextOutput},
+      .connects = true,
+      .run = bench};
 }
 
 }  // namespace narad::cli

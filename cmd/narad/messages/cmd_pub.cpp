@@ -1,7 +1,8 @@
-#include "cmd/narad/commands.h"
 #include "cmd/narad/common/file.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/messages/commands.h"
 #include "cmd/narad/messages/pub_lines.h"
 #include "pkg/base/text.h"
 
@@ -52,8 +53,43 @@ Task<Result<int>> run(Session& s) {
   co_return 0;
 }
 
+int pub(const Arguments& a, Terminal& t) { return run_session(a, t, run); }
+
 }  // namespace
 
-int pub(const Arguments& a, Terminal& t) { return run_session(a, t, run); }
+CommandSpec pub_command() {
+  using enum FlagKind;
+  return {
+      .name = "pub",
+      .operands = "TOPIC [MESSAGE]",
+      .operands_min = 1,
+      .operands_max = 2,
+      .summary = "Produce a message, or one for each line of a file",
+      .details =
+          "Sends MESSAGE, or the contents of --file if that flag is given. If MESSAGE is "
+          "omitted or is \"-\", all of standard input is sent as one message.\n\n"
+          "When the command prints \"accepted\", the broker has synced the message to disk.\n\n"
+          "  narad pub orders --key customer-42 '{\"order\":1}'\n\n"
+          "With --lines, each line of a file or of standard input is one message, and MESSAGE "
+          "is the name of the file. Lines end with LF or CRLF and hold at most 1 MiB. Empty "
+          "lines and a UTF-8 byte order mark are skipped. Lines are sent in batches, as soon as "
+          "they can be read. The command stops at the first line that fails, and says which "
+          "lines were accepted.\n\n"
+          "  narad pub orders --lines --file orders.jsonl\n"
+          "  tail -f app.log | narad pub logs --lines",
+      .flags = {{"key", 'k', text, "", "KEY",
+                 "message key; messages with the same key go to the same partition and keep "
+                 "their order, unless that partition is unavailable"},
+                {"partition", 0, integer, "-1", "N", "produce to this partition", kNone,
+                 kPartitionMax},
+                {"file", 'f', text, "", "PATH", "read the message from this file"},
+                {"lines", 0, boolean, "false", "", "send each line of the input as a message"},
+                {"count", 0, integer, "1", "N", "send the message N times", 1, kCountMax},
+                {"rate", 0, integer, "0", "N",
+                 "with --count or --lines, send N messages per second (0 = no limit)", 0,
+                 kRateMax}},
+      .connects = true,
+      .run = pub};
+}
 
 }  // namespace narad::cli

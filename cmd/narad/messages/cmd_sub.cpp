@@ -3,9 +3,10 @@
 #include <map>
 #include <utility>
 
-#include "cmd/narad/commands.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/messages/commands.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -307,9 +308,75 @@ Task<Result<int>> run_replay(Session& s) {
   co_return 0;
 }
 
-}  // namespace
-
 int sub(const Arguments& a, Terminal& t) { return run_session(a, t, run_sub, {.signals = true}); }
 int replay(const Arguments& a, Terminal& t) { return run_session(a, t, run_replay); }
+
+constexpr FlagSpec kRaw = {
+    "raw",   0,  FlagKind::boolean,
+    "false", "", "print only the payloads; text that is not JSON is printed as a JSON string"};
+constexpr FlagSpec kMessageOutput = {
+    "output",
+    'o',
+    FlagKind::choice,
+    "text",
+    "text|jsonl",
+    "output format; jsonl prints each message as a line of JSON with the fields of the HTTP API, "
+    "and compacts a JSON payload of several lines"};
+
+}  // namespace
+
+CommandSpec sub_command() {
+  using enum FlagKind;
+  return {
+      .name = "sub",
+      .operands = "TOPIC",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "Consume and print messages until interrupted",
+      .details =
+          "Prints each message and then acks it, so other consumers do not receive it. Each line "
+          "shows the partition, offset, key, time and payload. A key that is not UTF-8 is shown in "
+          "hex and marked (binary).\n\n"
+          "With --peek, the command prints new messages as they arrive without leasing or acking "
+          "them, so consumers are not affected. It fails if the owner of a partition is down.",
+      .flags = {{"peek", 0, boolean, "false", "", "print messages without consuming them"},
+                {"partition", 0, integer, "-1", "N", "read only this partition", kNone,
+                 kPartitionMax},
+                {"from", 0, integer, "-1", "OFFSET",
+                 "start at this offset instead of the end (needs --peek and --partition)", kNone},
+                {"count", 0, integer, "0", "N",
+                 "exit after N messages (the default is to run until interrupted)", 1, kCountMax},
+                kRaw,
+                kMessageOutput,
+                {"no-ack", 0, boolean, "false", "",
+                 "do not ack; each message is delivered again after the visibility timeout, and -o "
+                 "jsonl shows its receipt handle"}},
+      .connects = true,
+      .run = sub};
+}
+
+CommandSpec replay_command() {
+  using enum FlagKind;
+  return {.name = "replay",
+          .operands = "TOPIC",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Print a range of messages from a partition",
+          .details =
+              "Reads stored messages by offset, whether or not they were acked. Consumers are not "
+              "affected. Offsets that retention has already deleted are skipped.\n\n"
+              "  narad replay orders --partition 0 --from 100 --to 200",
+          .flags = {{"partition", 0, integer, "-1", "N", "partition to read (required)", kNone,
+                     kPartitionMax},
+                    {"from", 0, integer, "-1", "OFFSET",
+                     "first offset to read (-1 or omitted = the oldest stored message)", kNone},
+                    {"to", 0, integer, "-1", "OFFSET",
+                     "stop before this offset (-1 or omitted = the current end of the partition)",
+                     kNone},
+                    kRaw,
+                    kMessageOutput},
+          .connects = true,
+          .run = replay};
+}
 
 }  // namespace narad::cli

@@ -1,9 +1,10 @@
 // `narad cluster moves` and `throttle`: lists and controls partition moves.
 #include <utility>
 
-#include "cmd/narad/commands.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/watch.h"
+#include "cmd/narad/moves/commands.h"
 #include "cmd/narad/moves/moves_view.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -14,6 +15,8 @@ namespace narad::cli {
 namespace {
 
 using http::Method;
+
+constexpr std::int64_t kMovesMax = 1000;  // per response
 
 // Adds to a conflict or not-found error the command that shows the current state.
 Error with_hint(Error error, std::string_view command) {
@@ -317,8 +320,6 @@ Task<Result<int>> throttle(Session& s) {
   co_return show_response(s, std::move(answer.body), read_throttle, throttle_text);
 }
 
-}  // namespace
-
 int cluster_moves_pause(const Arguments& a, Terminal& t) { return run_session(a, t, pause); }
 int cluster_moves_resume(const Arguments& a, Terminal& t) { return run_session(a, t, resume); }
 int cluster_throttle(const Arguments& a, Terminal& t) { return run_session(a, t, throttle); }
@@ -328,5 +329,180 @@ int cluster_moves(const Arguments& a, Terminal& t) {
 int cluster_moves_show(const Arguments& a, Terminal& t) { return run_session(a, t, show); }
 int cluster_moves_start(const Arguments& a, Terminal& t) { return run_session(a, t, start); }
 int cluster_moves_abort(const Arguments& a, Terminal& t) { return run_session(a, t, abort); }
+
+CommandSpec moves_start_command() {
+  using enum FlagKind;
+  return {.name = "start",
+          .operands = "TOPIC PARTITION",
+          .operands_min = 2,
+          .operands_max = 2,
+          .summary = "Move a partition to another node or disk",
+          .details =
+              "Returns once the move has started. The current owner serves the partition until the "
+              "move completes. If the partition is already moving to a different destination, the "
+              "new move replaces that one.\n\n"
+              "Exits 0 also if the partition is already on that node or moving to it.\n\n"
+              "  narad cluster moves start orders 3 --to n4\n"
+              "  narad cluster moves start orders 3 --disk /mnt/b",
+          .flags = {{"to", 0, text, "", "NODE",
+                     "destination node (default with --disk: the current owner)"},
+                    {"disk", 0, text, "", "DISK",
+                     "destination disk, by path or id (default: the node's emptiest disk)"},
+                    {"max-rate", 0, text, "", "RATE",
+                     "rate limit for this move, such as 5MB/s; the cluster throttle also applies"},
+                    kOutput},
+          .connects = true,
+          .exit_style = ExitCodeStyle::operators,
+          .run = cluster_moves_start};
+}
+
+CommandSpec moves_abort_command() {
+  using enum FlagKind;
+  return {
+      .name = "abort",
+      .operands = "[TOPIC PARTITION]",
+      .operands_max = 2,
+      .summary = "Abort one or more moves",
+      .details =
+          "The partition stays on its current owner.\n\n"
+          "Do not abort a move whose source is dead or has lost its disk, because the destination "
+          "may hold the only copy. Any other move is safe to abort at any stage.\n\n"
+          "With --all or --node, the command lists the moves in progress, asks for "
+          "confirmation, and aborts them one at a time. A move that has ended by then is "
+          "reported and is not undone.\n\n"
+          "Exit status:\n\n"
+          "- 0: every selected move was aborted, or --all or --node matched no moves.\n"
+          "- 1: a move was not aborted, or you did not confirm. The output shows where the "
+          "partition is and where it is moving.\n"
+          "- 3: the result of an abort is unknown.",
+      .flags = {{"target", 0, text, "", "NODE",
+                 "abort the move only if this node is its destination"},
+                {"all", 0, boolean, "false", "", "abort all moves in progress"},
+                {"node", 0, text, "", "NODE", "abort all moves from or to this node"},
+                {"yes", 'y', boolean, "false", "", "do not ask for confirmation"},
+                kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_moves_abort};
+}
+
+CommandSpec moves_pause_command() {
+  using enum FlagKind;
+  return {
+      .name = "pause",
+      .operands = "[TOPIC PARTITION]",
+      .operands_max = 2,
+      .summary = "Pause one or more moves",
+      .details =
+          "A paused move keeps the data that it has copied, and the current owner keeps serving "
+          "the partition. If the move has frozen the partition, the partition is unfrozen first. "
+          "An ownership change that is already being committed is not interrupted.\n\n"
+          "A pause with --node or --all also applies to moves that start later, until you resume "
+          "it.\n\n"
+          "If the pause was already set, the command reports that and exits 0.",
+      .flags = {{"all", 0, boolean, "false", "", "pause all moves"},
+                {"node", 0, text, "", "NODE", "pause all moves from or to this node"},
+                kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_moves_pause};
+}
+
+CommandSpec moves_resume_command() {
+  using enum FlagKind;
+  return {.name = "resume",
+          .operands = "[TOPIC PARTITION]",
+          .operands_max = 2,
+          .summary = "Resume paused moves",
+          .details =
+              "Removes the pause that was set with the same arguments. For example, --all does not "
+              "remove the pause of a single move or of a node. A move stays paused while another "
+              "pause applies to it. narad cluster moves shows the pauses of each move.",
+          .flags = {{"all", 0, boolean, "false", "", "remove the pause that was set with --all"},
+                    {"node", 0, text, "", "NODE", "remove the pause that was set for this node"},
+                    kOutput},
+          .connects = true,
+          .exit_style = ExitCodeStyle::operators,
+          .run = cluster_moves_resume};
+}
+
+}  // namespace
+
+CommandSpec moves_group() {
+  using enum FlagKind;
+  CommandSpec group = {
+      .name = "moves",
+      .summary = "List and control partition moves between nodes",
+      .details =
+          "A move copies a partition from its owner (the source) to another node (the "
+          "destination), which then becomes the owner. Near the end, the partition is briefly "
+          "frozen while the last records are copied.\n\n"
+          "Prints one line per move in progress. The columns include:\n\n"
+          "- COPIED and RATE: how much the destination has copied, and how fast.\n"
+          "- LEFT: the estimated time left, or \"stalled\" if no data has arrived for 30 seconds.\n"
+          "- FROZEN: how long the partition has been frozen.\n"
+          "- HELD UP BY: the problem or pause that blocks the move, or the node whose commit "
+          "latency slows it.\n\n"
+          "On a terminal, --watch redraws the list every second. Otherwise it prints a line for "
+          "each change, or with -o json the whole list whenever it changes. Interrupting --watch "
+          "exits 130 and does not affect the moves.",
+      .flags = {{"watch", 'w', boolean, "false", "", "keep updating until interrupted"},
+                {"detail", 0, boolean, "false", "", "show each destination's full progress report"},
+                {"history", 0, boolean, "false", "",
+                 "list the moves that have ended, newest first"},
+                {"limit", 0, integer, "20", "N", "with --history, list at most N moves", 1,
+                 kMovesMax},
+                {"node", 0, text, "", "NODE", "list only moves from or to this node"},
+                {"topic", 0, text, "", "TOPIC",
+                 "list only moves of this topic; exits 1 if it is unknown"},
+                kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_moves};
+  group.children = {
+      {.name = "show",
+       .operands = "ID",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Show the details of one move, in progress or ended",
+       .details = "ID is the number of the move, as printed by narad cluster moves with --detail "
+                  "or --history.",
+       .flags = {kOutput},
+       .connects = true,
+       .exit_style = ExitCodeStyle::operators,
+       .run = cluster_moves_show},
+      moves_start_command(),
+      moves_abort_command(),
+      moves_pause_command(),
+      moves_resume_command(),
+      moves_promote_command(),
+  };
+  return group;
+}
+
+CommandSpec throttle_command() {
+  return {.name = "throttle",
+          .operands = "[show | set RATE | clear]",
+          .operands_max = 2,
+          .summary = "Show or set the rate limit for moves",
+          .details =
+              "- show: print the current limit.\n"
+              "- set RATE: set the limit, such as 50MB/s or 8MiB, or off for no limit.\n"
+              "- set gentle: copy slowly, at about 10MB/s, to any node that clients write to.\n"
+              "- clear: remove the setting, so that each node uses its configured "
+              "moves.max_bytes_per_second again.\n\n"
+              "You can omit the words show and set.\n\n"
+              "RATE limits, per second, the total that each node receives for moves and, "
+              "separately, the total that it sends. It overrides moves.max_bytes_per_second on "
+              "every node and takes effect at once, also for moves in progress.\n\n"
+              "Without a throttle, a move runs at full speed and slows down only while commits on "
+              "its source or destination take longer than moves.commit_latency_target. With any "
+              "rate, including off, it never slows down for clients.\n\n"
+              "If the limit already had that value, the command reports that and exits 0.",
+          .flags = {kOutput},
+          .connects = true,
+          .exit_style = ExitCodeStyle::operators,
+          .run = cluster_throttle};
+}
 
 }  // namespace narad::cli

@@ -2,9 +2,10 @@
 // partition.
 #include <utility>
 
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
-#include "cmd/narad/spec_parts.h"
+#include "cmd/narad/moves/commands.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 

@@ -1,9 +1,10 @@
 // `narad fsck dump` and `narad fsck diff`.
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/interrupt.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/offline/commands.h"
 #include "cmd/narad/offline/salvage_view.h"
 #include "cmd/narad/parsing/parser.h"
-#include "cmd/narad/spec_parts.h"
 #include "internal/fsck/report.h"
 #include "internal/salvage/dump.h"
 #include "internal/salvage/selection.h"

@@ -1,7 +1,7 @@
 // `narad recover`: offline recovery of a node's data directory.
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/offline/commands.h"
 #include "cmd/narad/offline/offline.h"
-#include "cmd/narad/spec_parts.h"
 #include "internal/recovery/quorum.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/real_fs.h"

@@ -2,9 +2,10 @@
 #include <filesystem>
 
 #include "cmd/narad/common/contexts.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/interrupt.h"
+#include "cmd/narad/offline/commands.h"
 #include "cmd/narad/offline/salvage_produce.h"
-#include "cmd/narad/spec_parts.h"
 #include "internal/fsck/report.h"
 #include "internal/salvage/ndjson.h"
 #include "pkg/base/checksum.h"

@@ -1,8 +1,9 @@
 // Generates help texts and completion scripts from the command table.
 #include <algorithm>
 
-#include "cmd/narad/commands.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/terminal.h"
+#include "cmd/narad/parsing/commands.h"
 #include "cmd/narad/parsing/help_parts.h"
 #include "cmd/narad/parsing/parser.h"
 #include "cmd/narad/spec.h"
@@ -224,6 +225,8 @@ std::string completion_script(std::string_view shell) {
   return {};
 }
 
+namespace {
+
 int help(const Arguments& args, Terminal& terminal) {
   CommandPath path = root_path();
   for (const std::string& word : args.operands()) {
@@ -247,6 +250,28 @@ int completion(const Arguments& args, Terminal& terminal) {
   }
   terminal.out(script);
   return 0;
+}
+
+}  // namespace
+
+CommandSpec help_command() {
+  return {.name = "help",
+          .operands = "[COMMAND...]",
+          .operands_max = kAny,
+          .summary = "Show help for a command",
+          .run = help};
+}
+
+CommandSpec completion_command() {
+  return {.name = "completion",
+          .operands = "bash|zsh|fish",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Print a shell completion script",
+          .details =
+              "To enable completion in the current bash session:\n\n"
+              "  source <(narad completion bash)",
+          .run = completion};
 }
 
 }  // namespace narad::cli

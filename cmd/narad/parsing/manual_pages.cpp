@@ -4,8 +4,10 @@
 #include <fstream>
 #include <map>
 
-#include "cmd/narad/commands.h"
+#include "cmd/narad/cmd_version.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/terminal.h"
+#include "cmd/narad/parsing/commands.h"
 #include "cmd/narad/parsing/help_parts.h"
 #include "cmd/narad/parsing/parser.h"
 #include "internal/config/config.h"
@@ -171,6 +173,8 @@ std::string manual_page() {
   return out;
 }
 
+namespace {
+
 int man(const Arguments& args, Terminal& terminal) {
   const std::filesystem::path directory = args.text("dir");
   if (directory.empty()) {
@@ -188,6 +192,21 @@ int man(const Arguments& args, Terminal& terminal) {
     return 1;
   }
   return 0;
+}
+
+}  // namespace
+
+CommandSpec man_command() {
+  using enum FlagKind;
+  return {.name = "man",
+          .summary = "Print the manual page in roff format",
+          .details =
+              "To read it:\n\n"
+              "  narad man | man -l -",
+          .flags = {{"dir", 0, text, "", "DIR",
+                     "instead, write narad.1, one page for each command, and narad.json.5 into the "
+                     "subdirectories man1 and man5 of DIR"}},
+          .run = man};
 }
 
 }  // namespace narad::cli

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <list>
 
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/parsing/suggest.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"

@@ -1,29 +1,33 @@
 // The definitions of `narad cluster plan`, `pin` and `unpin`.
 #include <utility>
 
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/plans/cmd_plan.h"
-#include "cmd/narad/spec_parts.h"
+#include "cmd/narad/plans/commands.h"
 
 namespace narad::cli {
 namespace {
 
-using enum FlagKind;
-
 constexpr FlagSpec kMap = {
-    "map", 0,         list,
+    "map", 0,         FlagKind::list,
     "",    "ID=NODE", "the member that a Kafka broker id stands for; repeat it or use commas"};
 constexpr FlagSpec kMaxRate = {
-    "max-rate", 0,
-    text,       "",
-    "RATE",     "rate limit that the plan's moves share, such as 50MB/s; it ends with the plan"};
+    "max-rate",
+    0,
+    FlagKind::text,
+    "",
+    "RATE",
+    "rate limit that the plan's moves share, such as 50MB/s; it ends with the plan"};
 constexpr FlagSpec kChangeReplicas = {
-    "change-replicas", 0,  boolean,
+    "change-replicas", 0,  FlagKind::boolean,
     "false",           "", "give each topic as many copies as its entries name nodes"};
-constexpr FlagSpec kAllRows = {"all",   0,  boolean,
+constexpr FlagSpec kAllRows = {"all",   0,  FlagKind::boolean,
                                "false", "", "list every partition, not only the first 20"};
-constexpr FlagSpec kWait = {"wait", 0, boolean, "false", "", "wait until the plan has ended"};
+constexpr FlagSpec kWait = {"wait",  0,  FlagKind::boolean,
+                            "false", "", "wait until the plan has ended"};
 
-CommandSpec generate_command() {
+CommandSpec plan_generate_command() {
+  using enum FlagKind;
   return {
       .name = "generate",
       .summary = "Print a plan that spreads partitions evenly",
@@ -50,7 +54,7 @@ CommandSpec generate_command() {
       .run = cluster_plan_generate};
 }
 
-CommandSpec show_command() {
+CommandSpec plan_show_command() {
   return {.name = "show",
           .operands = "FILE",
           .summary = "Check a plan and show what it costs",
@@ -63,7 +67,7 @@ CommandSpec show_command() {
           .run = cluster_plan_show};
 }
 
-CommandSpec execute_command() {
+CommandSpec plan_execute_command() {
   return {.name = "execute",
           .operands = "FILE",
           .summary = "Start a plan",
@@ -80,7 +84,8 @@ CommandSpec execute_command() {
           .run = cluster_plan_execute};
 }
 
-CommandSpec verify_command() {
+CommandSpec plan_verify_command() {
+  using enum FlagKind;
   return {.name = "verify",
           .operands = "FILE|ID",
           .summary = "Show how far a plan has got",
@@ -95,7 +100,7 @@ CommandSpec verify_command() {
           .run = cluster_plan_verify};
 }
 
-CommandSpec cancel_command() {
+CommandSpec plan_cancel_command() {
   return {.name = "cancel",
           .operands = "FILE|ID",
           .summary = "Stop a plan, and keep what is done",
@@ -108,7 +113,7 @@ CommandSpec cancel_command() {
           .run = cluster_plan_cancel};
 }
 
-CommandSpec revert_command() {
+CommandSpec plan_revert_command() {
   return {.name = "revert",
           .operands = "FILE|ID",
           .summary = "Print a plan that moves the partitions back",
@@ -135,24 +140,26 @@ CommandSpec with_one_operand(CommandSpec command) {
 }  // namespace
 
 CommandSpec plan_group() {
-  return {.name = "plan",
-          .summary = "Move many partitions according to a plan file",
-          .details =
-              "A plan names a node for each of its partitions. FILE is a plan from generate, a "
-              "reassignment file for kafka-reassign-partitions.sh, or the pasted output of that "
-              "tool's --generate. A FILE of - is standard input. ID is a number from narad cluster "
-              "plan list; write ./12 for a file whose name is a number.\n\n"
-              "Broker id 4 names the member 4, or the only member whose id ends in that number. "
-              "Otherwise give --map 4=NODE.",
-          .children = {for_operators(generate_command()), with_one_operand(show_command()),
-                       with_one_operand(execute_command()), with_one_operand(verify_command()),
-                       with_one_operand(cancel_command()), with_one_operand(revert_command()),
-                       for_operators({.name = "list",
-                                      .alias = "ls",
-                                      .summary = "List running and recent plans, newest first",
-                                      .flags = {kOutput},
-                                      .run = cluster_plan_list})},
-          .exit_style = ExitCodeStyle::operators};
+  return {
+      .name = "plan",
+      .summary = "Move many partitions according to a plan file",
+      .details =
+          "A plan names a node for each of its partitions. FILE is a plan from generate, a "
+          "reassignment file for kafka-reassign-partitions.sh, or the pasted output of that "
+          "tool's --generate. A FILE of - is standard input. ID is a number from narad cluster "
+          "plan list; write ./12 for a file whose name is a number.\n\n"
+          "Broker id 4 names the member 4, or the only member whose id ends in that number. "
+          "Otherwise give --map 4=NODE.",
+      .children = {for_operators(plan_generate_command()), with_one_operand(plan_show_command()),
+                   with_one_operand(plan_execute_command()),
+                   with_one_operand(plan_verify_command()), with_one_operand(plan_cancel_command()),
+                   with_one_operand(plan_revert_command()),
+                   for_operators({.name = "list",
+                                  .alias = "ls",
+                                  .summary = "List running and recent plans, newest first",
+                                  .flags = {kOutput},
+                                  .run = cluster_plan_list})},
+      .exit_style = ExitCodeStyle::operators};
 }
 
 CommandSpec pin_command() {
@@ -169,6 +176,7 @@ CommandSpec pin_command() {
 }
 
 CommandSpec unpin_command() {
+  using enum FlagKind;
   return for_operators(
       {.name = "unpin",
        .operands = "[TOPIC [PARTITION]]",

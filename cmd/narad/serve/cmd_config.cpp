@@ -2,10 +2,11 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/common/view_parts.h"
+#include "cmd/narad/serve/commands.h"
 #include "cmd/narad/serve/node_settings.h"
-#include "cmd/narad/spec_parts.h"
 #include "internal/config/names.h"
 #include "internal/security/security.h"
 #include "pkg/base/quoting.h"

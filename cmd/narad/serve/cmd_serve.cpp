@@ -4,9 +4,11 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "cmd/narad/commands.h"
+#include "cmd/narad/cmd_version.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/serve/commands.h"
 #include "cmd/narad/serve/node_settings.h"
 #include "internal/config/config.h"
 #include "internal/config/names.h"
@@ -324,7 +326,7 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   return runtime.run(serve_until_stopped(serving));
 }
 
-}  // namespace
+constexpr std::int64_t kPortMax = 65'535;
 
 int serve(const Arguments& args, Terminal& terminal) {
   return run_node(sources_of(args), terminal,
@@ -357,6 +359,74 @@ int server_start(const Arguments& args, Terminal& terminal) {
         "--dev\n");
   }
   return status;
+}
+
+}  // namespace
+
+CommandSpec serve_command() {
+  using enum FlagKind;
+  return {
+      .name = "serve",
+      .operands_max = kAny,
+      .summary = "Run a broker node",
+      .details =
+          "Settings come from the defaults, the --config file, NARAD_* environment variables and "
+          "flags. Each source overrides the ones before it.\n\n"
+          "Signals:\n\n"
+          "- SIGTERM or SIGINT: shut down gracefully. A second signal exits immediately.\n"
+          "- SIGHUP: reload the log level and the TLS certificates, and reopen the audit log.\n\n"
+          "Exit status:\n\n"
+          "- 0: the node shut down gracefully.\n"
+          "- 1: the node failed, for example because a setting is invalid.\n"
+          "- 2: usage error.\n"
+          "- 74: syncing data to disk failed.\n"
+          "- 77: the node was removed from its cluster, or its cluster was recovered without it.\n"
+          "- 78: with --sysexits, the configuration is invalid.\n\n"
+          "Under systemd, the node reports when it is listening, and feeds the watchdog.",
+      .flags =
+          {{"config", 0, text, "", "PATH", "JSON configuration file"},
+           {"port", 0, integer, "0", "N", "HTTP port, on all interfaces (sets http.addr)", 0,
+            kPortMax},
+           {"addr", 0, text, "", "HOST:PORT",
+            "HTTP listen address; overrides --port (sets http.addr)"},
+           {"cluster-port", 0, integer, "0", "N",
+            "port for traffic between nodes, on all interfaces (sets cluster.addr)", 0, kPortMax},
+           {"node-id", 0, text, "", "ID",
+            "name of this node in the cluster (sets cluster.node_id)"},
+           {"data-dir", 0, text, "", "DIR", "directory to store data in (sets storage.data_dir)"},
+           {"log-level", 0, text, "", "LEVEL", "lowest level to log: debug, info, warn or error"},
+           {"log-format", 0, text, "", "FORMAT", "log format: json or text"},
+           {"bootstrap", 0, boolean, "false", "",
+            "create a new, separate cluster without waiting for unreachable peers; use it on one "
+            "node, and only if the disks of those peers are permanently lost"},
+           {"sysexits", 0, boolean, "false", "",
+            "exit with status 78 instead of 1 if the configuration is invalid, so that a service "
+            "manager does not restart the node"},
+           {"pprof-addr", 0, text, "", "ADDR", "ignored; accepted for compatibility"}},
+      .exit_style = ExitCodeStyle::operators,
+      .run = serve};
+}
+
+CommandSpec server_group() {
+  using enum FlagKind;
+  CommandSpec group = {.name = "server",
+                       .summary = "Start a development broker, or report on a running one"};
+  group.children = {
+      {.name = "start",
+       .summary = "Start a broker in the foreground",
+       .details = "With --dev, the broker listens only on 127.0.0.1, needs no login, and stores "
+                  "its data in ~/.narad/data unless you give --data-dir.\n\n"
+                  "Without --dev, it uses the same defaults and NARAD_* environment variables as "
+                  "narad serve.",
+       .flags = {{"dev", 0, boolean, "false", "",
+                  "development mode: loopback only, no authentication"},
+                 {"port", 0, integer, "7942", "N", "HTTP port to listen on; 0 picks a free port", 0,
+                  kPortMax},
+                 {"data-dir", 0, text, "", "DIR", "directory to store data in"}},
+       .run = server_start},
+      server_report_command(),
+  };
+  return group;
 }
 
 }  // namespace narad::cli

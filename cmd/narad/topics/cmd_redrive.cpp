@@ -8,10 +8,10 @@
 #include <set>
 #include <utility>
 
-#include "cmd/narad/commands.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/interrupt.h"
 #include "cmd/narad/common/operator.h"
+#include "cmd/narad/topics/commands.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/http/query.h"
@@ -306,8 +306,29 @@ Task<Result<int>> redrive(Session& s) {
   co_return co_await command.run();
 }
 
+int topic_redrive(const Arguments& a, Terminal& t) { return run_session(a, t, redrive); }
+
 }  // namespace
 
-int topic_redrive(const Arguments& a, Terminal& t) { return run_session(a, t, redrive); }
+CommandSpec topic_redrive_command() {
+  using enum FlagKind;
+  return {.name = "redrive",
+          .operands = "DLQ",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Move the messages of a dead-letter topic to another topic",
+          .details =
+              "Moves the unacked messages that the topic DLQ holds when the command starts, with "
+              "their keys and bytes. Each message is acked only after the target has accepted it, "
+              "so a failure can duplicate a message but cannot lose it.\n\n"
+              "  narad topic redrive orders-dlq --to orders\n\n"
+              "A message that the target refuses, for example because of its schema, is appended "
+              "to DLQ again so that it does not hold up the others. If you may not produce to DLQ, "
+              "it stays at its offset.\n\n"
+              "The exit status is 0 if all messages were moved, and 1 otherwise.",
+          .flags = {{"to", 0, text, "", "TOPIC", "topic that receives the messages (required)"}},
+          .connects = true,
+          .run = topic_redrive};
+}
 
 }  // namespace narad::cli

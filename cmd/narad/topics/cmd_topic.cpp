@@ -1,7 +1,8 @@
-#include "cmd/narad/commands.h"
 #include "cmd/narad/common/file.h"
+#include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
@@ -309,8 +310,6 @@ Task<Result<int>> children(Session& s) {
   return show(s, client::kOk, Method::get, topic_path(s.args.operand(0), "/children"));
 }
 
-}  // namespace
-
 int topic_add(const Arguments& a, Terminal& t) { return run_session(a, t, add); }
 int topic_ls(const Arguments& a, Terminal& t) { return run_session(a, t, ls); }
 int topic_info(const Arguments& a, Terminal& t) { return run_session(a, t, info); }
@@ -320,5 +319,222 @@ int topic_rm(const Arguments& a, Terminal& t) { return run_session(a, t, rm); }
 int topic_attach(const Arguments& a, Terminal& t) { return run_session(a, t, attach); }
 int topic_detach(const Arguments& a, Terminal& t) { return run_session(a, t, detach); }
 int topic_children(const Arguments& a, Terminal& t) { return run_session(a, t, children); }
+
+constexpr FlagSpec kRetention = {
+    "retention",        0,
+    FlagKind::duration, "0",
+    "DURATION|forever", "how long to keep messages, such as 168h (0 = the server's default)"};
+constexpr FlagSpec kStrictSchema = {"strict-schema",
+                                    0,
+                                    FlagKind::boolean,
+                                    "false",
+                                    "",
+                                    "with --schema, assert formats and check later changes at "
+                                    "every depth; a strict schema stays strict without this flag"};
+constexpr FlagSpec kSchema = {
+    "schema",
+    0,
+    FlagKind::text,
+    "",
+    "SCHEMA",
+    "JSON Schema that every message must match: the JSON text, @FILE, or - for standard input"};
+constexpr FlagSpec kMaxDeliveries = {
+    "max-deliveries",
+    0,
+    FlagKind::integer,
+    "0",
+    "N",
+    "move a message to the dead-letter topic after N deliveries without an ack (0 = never)"};
+constexpr FlagSpec kDeadLetterTopic = {
+    "dead-letter-topic",
+    0,
+    FlagKind::text,
+    "",
+    "TOPIC",
+    "existing topic that receives the messages that have used up --max-deliveries"};
+constexpr FlagSpec kRedeliveryBackoff = {
+    "redelivery-backoff",
+    0,
+    FlagKind::duration,
+    "0",
+    "DURATION",
+    "how long a message waits after a nack or an expired lease, up to 12h (0 = no wait)"};
+constexpr FlagSpec kVisibility = {"visibility",
+                                  0,
+                                  FlagKind::duration,
+                                  "0",
+                                  "DURATION",
+                                  "how long a consumer has to ack a message before it is delivered "
+                                  "again, such as 30s (0 = the server's default)"};
+constexpr FlagSpec kDelay = {
+    "delay",
+    0,
+    FlagKind::duration,
+    "0",
+    "DURATION",
+    "copy each message to the child this long after the parent committed it, up to 8760h"};
+constexpr FlagSpec kFrom = {
+    "from",
+    0,
+    FlagKind::choice,
+    "latest",
+    "latest|earliest",
+    "copy only new messages to the child, or also those that the parent still retains"};
+
+CommandSpec topic_add_command() {
+  using enum FlagKind;
+  return {
+      .name = "add",
+      .operands = "NAME",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "Create a topic",
+      .details =
+          "Prints the new topic as JSON. Settings that you omit take the server's defaults.\n\n"
+          "  narad topic add orders --partitions 6 --retention 168h\n\n"
+          "With --parent, the topic is a fan-out child: it gets a copy of every message that the "
+          "parent commits from now on. It has the parent's partition count unless you give "
+          "another, "
+          "and its partitions are placed on other nodes than the parent's.\n\n"
+          "  narad topic add orders-retry --parent orders --delay 10m\n"
+          "  narad topic add orders-copy --parent orders --replica --from earliest",
+      .flags =
+          {{"partitions", 0, integer, "0", "N", "number of partitions (0 = the server's default)",
+            0, kPartitionMax},
+           kRetention,
+           kVisibility,
+           kSchema,
+           kStrictSchema,
+           kMaxDeliveries,
+           kDeadLetterTopic,
+           kRedeliveryBackoff,
+           {"parent", 0, text, "", "TOPIC", "create the topic as a fan-out child of this topic"},
+           kDelay,
+           kFrom,
+           {"replica", 0, boolean, "false", "",
+            "make the child a second copy of its parent, partition by partition"},
+           {"max-in-flight", 0, integer, "0", "N",
+            "maximum number of delivered but unacked messages per partition (0 = the server's "
+            "default)"},
+           {"max-acked-ahead", 0, integer, "0", "N",
+            "maximum number of acks per partition that are ahead of the oldest unacked message (0 "
+            "= the server's default)"}},
+      .connects = true,
+      .run = topic_add};
+}
+
+CommandSpec topic_edit_command() {
+  using enum FlagKind;
+  return {
+      .name = "edit",
+      .operands = "NAME",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "Change the settings of a topic",
+      .details =
+          "Changes only the settings that you give, and prints the topic as JSON. Give at "
+          "least one.",
+      .flags =
+          {kRetention,
+           kVisibility,
+           {"partitions", 0, integer, "0", "N", "new number of partitions; it can only increase", 1,
+            kPartitionMax},
+           {"max-in-flight", 0, integer, "0", "N",
+            "maximum number of delivered but unacked messages per partition", 1},
+           {"max-acked-ahead", 0, integer, "0", "N",
+            "maximum number of acks per partition that are ahead of the oldest unacked message", 1},
+           kSchema,
+           kStrictSchema,
+           {"schema-base-version", 0, integer, "0", "N",
+            "with --schema, fail unless the topic's current schema is version N"},
+           kMaxDeliveries,
+           kDeadLetterTopic,
+           kRedeliveryBackoff},
+      .connects = true,
+      .run = topic_edit};
+}
+
+CommandSpec topic_schema_command() {
+  using enum FlagKind;
+  return {.name = "schema",
+          .operands = "NAME",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Show the versions of the schema of a topic as JSON",
+          .flags = {{"current", 0, boolean, "false", "",
+                     "print only the newest schema, or \"no schema\""}},
+          .connects = true,
+          .run = topic_schema};
+}
+
+}  // namespace
+
+CommandSpec topic_group() {
+  using enum FlagKind;
+  CommandSpec group = {
+      .name = "topic", .alias = "topics", .summary = "Create, list, change and delete topics"};
+  group.children = {
+      topic_add_command(),
+      {.name = "ls",
+       .summary = "List topics",
+       .flags = {{"json", 0, boolean, "false", "", "print the list as one line of JSON"}},
+       .connects = true,
+       .run = topic_ls},
+      {.name = "info",
+       .operands = "NAME",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Show the settings and partitions of a topic as JSON",
+       .details = "The settings include the schema version and any retry settings. A partition "
+                  "whose owner is down has the status owner_unavailable and zeros for its figures, "
+                  "and is also named on standard error.\n\n"
+                  "If the topic has replicas or is one, each partition lists its copies with their "
+                  "nodes and lag.",
+       .connects = true,
+       .run = topic_info},
+      topic_edit_command(),
+      topic_schema_command(),
+      topic_redrive_command(),
+      {.name = "rm",
+       .operands = "NAME",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "Delete a topic and all its messages",
+       .flags = {{"force", 'f', boolean, "false", "", "do not ask for confirmation"}},
+       .connects = true,
+       .run = topic_rm},
+      {.name = "attach",
+       .operands = "PARENT CHILD",
+       .operands_min = 2,
+       .operands_max = 2,
+       .summary = "Attach a fan-out child to a topic",
+       .details = "Every message that PARENT commits from now on is copied to the existing topic "
+                  "CHILD, at least once. Prints the parent as JSON.\n\n"
+                  "With --delay, the retention of PARENT must be at least an hour longer than the "
+                  "delay, and producers can no longer write to CHILD.",
+       .flags = {kDelay, kFrom},
+       .connects = true,
+       .run = topic_attach},
+      {.name = "detach",
+       .operands = "PARENT CHILD",
+       .operands_min = 2,
+       .operands_max = 2,
+       .summary = "Detach a fan-out child from a topic",
+       .details = "CHILD becomes a standalone topic and keeps its messages. Messages that have not "
+                  "been copied yet, including delayed ones that are not due, are not copied.",
+       .connects = true,
+       .run = topic_detach},
+      {.name = "children",
+       .operands = "PARENT",
+       .operands_min = 1,
+       .operands_max = 1,
+       .summary = "List the fan-out children of a topic with their lag",
+       .details = "Prints JSON. lag_messages counts the messages that have not been copied yet. "
+                  "lag_complete is false while a partition of PARENT has not reported.",
+       .connects = true,
+       .run = topic_children},
+  };
+  return group;
+}
 
 }  // namespace narad::cli

@@ -1,9 +1,9 @@
 // `narad server report`: messages and bytes of every topic.
 #include <set>
 
-#include "cmd/narad/commands.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/serve/commands.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {
@@ -86,8 +86,19 @@ Task<Result<int>> run(Session& s) {
   co_return 0;
 }
 
+int server_report(const Arguments& a, Terminal& t) { return run_session(a, t, run); }
+
 }  // namespace
 
-int server_report(const Arguments& a, Terminal& t) { return run_session(a, t, run); }
+CommandSpec server_report_command() {
+  return {.name = "report",
+          .summary = "Show the message count and size of each topic",
+          .details =
+              "MESSAGES counts every message ever written to the topic, including those that "
+              "were acked or have expired. Partitions whose owner is down are left out, and "
+              "the row says how many. At most 1000 topics are listed.",
+          .connects = true,
+          .run = server_report};
+}
 
 }  // namespace narad::cli
