@@ -37,10 +37,4 @@ std::optional<double> most_syncs_during(const std::vector<Broker*>& nodes,
                                         const std::function<void()>& work,
                                         const std::string& file = "/");
 
-struct Usage {
-  double rss_mib = 0;
-  double cpu_seconds = 0;
-};
-Usage usage(pid_t pid);
-
 }  // namespace narad::e2e

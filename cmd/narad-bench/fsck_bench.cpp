@@ -1,7 +1,7 @@
 // The speed of a full `narad fsck` from the page cache, against `xxhsum -H3` over the same files in
 // the same run, and its peak memory.
 //
-//   cmd_narad_e2e_fsck_bench [--check]
+//   fsck_bench [--check]
 //
 // --check: exit 1 if a target is missed.
 #include <fcntl.h>
@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 
 #include "cmd/narad/e2e/broker.h"
@@ -135,6 +136,7 @@ bool run_shape(Shape shape) {
 }  // namespace narad::e2e
 
 int main(int argc, char** argv) {
+  ::setenv("NARAD_BUILD_DIR", "build/release", 0);
   const bool check = argc > 1 && std::string_view(argv[1]) == "--check";
   std::printf("targets: ratio at least %.1f, peak below %.0f MiB\n", narad::e2e::kRatioMin,
               narad::e2e::kPeakMibMax);

@@ -16,7 +16,7 @@ constexpr std::size_t kConsumersPerTopic = 4;
 constexpr Nanos kRetryPause = milliseconds(20);
 constexpr Nanos kSteadyPause = milliseconds(40);  // of each producer, once all was sent once
 constexpr Nanos kPoll = seconds(1);
-constexpr Nanos kPatience = seconds(90);
+constexpr Nanos kQuietMax = seconds(90);
 constexpr std::size_t kAckTries = 5;
 
 client::ClientOptions pool() {
@@ -155,7 +155,7 @@ Task<void> Traffic::ack(std::string topic, std::string handle) {
 bool Traffic::finished() const {
   const Nanos quiet = env_.clock.mono() - last_delivery_;
   const bool all_delivered = book_.all_delivered() && replica_book_.all_delivered();
-  return (all_delivered && quiet > kLease + kPoll) || quiet > kPatience;
+  return (all_delivered && quiet > kLease + kPoll) || quiet > kQuietMax;
 }
 
 }  // namespace narad::demo

@@ -12,8 +12,6 @@ namespace {
 
 using http::Method;
 
-Error refuse(std::string text) { return {Errc::invalid_argument, std::move(text)}; }
-
 // Writes a grant such as "produce:orders-*,audit" as an element of a "grants" array.
 Result<void> write_grant(json::Writer& w, std::string_view grant) {
   constexpr std::string_view kActions[] = {"produce", "consume", "create", "admin"};
@@ -51,15 +49,6 @@ std::string user_path(std::string_view name, std::string_view rest = {}) {
   return cat("/v1/users/", http::encode_component(name), rest);
 }
 
-Task<Result<int>> show(Session& s, client::Success success, Method method, std::string target,
-                       std::string body = {}) {
-  std::string type = body.empty() ? "" : "application/json";
-  NARAD_CO_TRY(auto answer, co_await s.client.call(success, method, std::move(target),
-                                                   std::move(body), std::move(type)));
-  print_json(s.terminal, answer.body);
-  co_return 0;
-}
-
 Result<std::string> new_password(const Arguments& args, Terminal& terminal) {
   std::string password = args.text("user-password");
   const bool from_input = args.flag("user-password-stdin");
@@ -78,7 +67,7 @@ Result<std::string> new_password(const Arguments& args, Terminal& terminal) {
   return password;
 }
 
-Task<Result<int>> add(Session& s) {
+Task<Result<int>> add_user(Session& s) {
   NARAD_CO_TRY(const std::string password, new_password(s.args, s.terminal));
   json::Writer w;
   w.begin_object().member("username", s.args.operand(0)).member("password", password);
@@ -88,7 +77,8 @@ Task<Result<int>> add(Session& s) {
   }
   w.end_object();
   std::string body = w.take();
-  co_return co_await show(s, client::kCreated, Method::post, "/v1/users", std::move(body));
+  co_return co_await print_response(s, client::kCreated, Method::post, "/v1/users",
+                                    std::move(body));
 }
 
 Task<Result<int>> grant(Session& s) {
@@ -97,19 +87,21 @@ Task<Result<int>> grant(Session& s) {
   NARAD_CO_TRY(write_grants(w, s.args.list("grant")));
   w.end_object();
   std::string body = w.take();
-  co_return co_await show(s, client::kOk, Method::put, user_path(s.args.operand(0), "/grants"),
-                          std::move(body));
+  co_return co_await print_response(s, client::kOk, Method::put,
+                                    user_path(s.args.operand(0), "/grants"), std::move(body));
 }
 
-Task<Result<int>> ls(Session& s) { return show(s, client::kOk, Method::get, "/v1/users"); }
-Task<Result<int>> rm(Session& s) {
-  return show(s, client::kNoContent, Method::delete_, user_path(s.args.operand(0)));
+Task<Result<int>> list_users(Session& s) {
+  return print_response(s, client::kOk, Method::get, "/v1/users");
+}
+Task<Result<int>> remove_user(Session& s) {
+  return print_response(s, client::kNoContent, Method::delete_, user_path(s.args.operand(0)));
 }
 
-int user_add(const Arguments& a, Terminal& t) { return run_session(a, t, add); }
+int user_add(const Arguments& a, Terminal& t) { return run_session(a, t, add_user); }
 int user_grant(const Arguments& a, Terminal& t) { return run_session(a, t, grant); }
-int user_ls(const Arguments& a, Terminal& t) { return run_session(a, t, ls); }
-int user_rm(const Arguments& a, Terminal& t) { return run_session(a, t, rm); }
+int user_ls(const Arguments& a, Terminal& t) { return run_session(a, t, list_users); }
+int user_rm(const Arguments& a, Terminal& t) { return run_session(a, t, remove_user); }
 
 }  // namespace
 

@@ -17,8 +17,7 @@ namespace {
 
 using http::Method;
 
-constexpr Nanos kPollInterval = std::chrono::milliseconds(500);
-constexpr Nanos kRetryTimeout = std::chrono::seconds(60);
+constexpr Nanos kDiskPollInterval = std::chrono::milliseconds(500);
 
 struct DiskView {
   std::string node, id, path, state, problem;
@@ -155,7 +154,7 @@ std::string dry_run_text(const DisksView& view, const DiskView& d) {
   return out + "Nothing was changed.\n";
 }
 
-std::string outcome_text(const Session& s, const DisksView& view) {
+std::string drain_outcome_text(const Session& s, const DisksView& view) {
   const DiskView* d = view.find(view.subject);
   const std::string name = d != nullptr ? d->name() : cat("disk ", view.subject);
   if (s.args.flag("cancel")) {
@@ -173,9 +172,9 @@ std::string outcome_text(const Session& s, const DisksView& view) {
 // ---- drain --wait
 
 // Prints the drain's progress whenever it changes, until the disk is empty.
-class Wait {
+class DiskDrainWait {
  public:
-  Wait(Session& s, std::string disk) : s_(s), disk_(std::move(disk)) {}
+  DiskDrainWait(Session& s, std::string disk) : s_(s), disk_(std::move(disk)) {}
 
   // Starts with the response to the drain request. Returns the exit status, or an error that
   // retrying did not fix.
@@ -194,7 +193,7 @@ class Wait {
   Task<Result<std::string>> poll() {
     const Deadline end = Deadline::after(s_.env, kRetryTimeout);
     for (;;) {
-      co_await sleep_for(s_.env, kPollInterval);
+      co_await sleep_for(s_.env, kDiskPollInterval);
       std::string target =
           cat("/v1/cluster/disks?node=", http::encode_component(s_.args.operand(0)));
       auto answer = co_await s_.client.call(client::kOk, Method::get, std::move(target));
@@ -244,7 +243,7 @@ class Wait {
 
 Task<Result<int>> wait_until_drained(Session& s, std::string body) {
   NARAD_CO_TRY(const DisksView view, read_disks(body));
-  Wait wait(s, view.subject);
+  DiskDrainWait wait(s, view.subject);
   auto waiting = wait.run(std::move(body));
   auto interrupted = interruption(s);
   const auto ended = co_await result_before(std::move(waiting), std::move(interrupted));
@@ -256,7 +255,7 @@ Task<Result<int>> wait_until_drained(Session& s, std::string body) {
 
 // ---- commands
 
-Task<Result<int>> list(Session& s) {
+Task<Result<int>> list_disks(Session& s) {
   std::string target = "/v1/cluster/disks";
   if (const std::string node = s.args.text("node"); !node.empty()) {
     target += cat("?node=", http::encode_component(node));
@@ -285,11 +284,11 @@ Task<Result<int>> drain(Session& s) {
   const Method method = cancel ? Method::delete_ : Method::post;
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, method, std::move(target)));
   if (wait) co_return co_await wait_until_drained(s, std::move(answer.body));
-  const auto page = [&s](const DisksView& view) { return outcome_text(s, view); };
+  const auto page = [&s](const DisksView& view) { return drain_outcome_text(s, view); };
   co_return show_response(s, std::move(answer.body), read_disks, page);
 }
 
-int cluster_disks(const Arguments& a, Terminal& t) { return run_session(a, t, list); }
+int cluster_disks(const Arguments& a, Terminal& t) { return run_session(a, t, list_disks); }
 
 int cluster_disks_drain(const Arguments& a, Terminal& t) {
   return run_session(a, t, drain, {.signals = a.flag("wait")});

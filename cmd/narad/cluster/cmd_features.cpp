@@ -35,19 +35,22 @@ Result<std::string> features_page(std::string body) {
   return page;
 }
 
-Task<Result<int>> print(Session& s, http::Method method, std::string target) {
+Task<Result<int>> print_features(Session& s, http::Method method, std::string target) {
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, method, std::move(target)));
   co_return show_response(s, std::move(answer.body), features_page, std::identity());
 }
 
-Task<Result<int>> show(Session& s) { return print(s, http::Method::get, "/v1/cluster/features"); }
-
-Task<Result<int>> raise_level(Session& s) {
-  return print(s, http::Method::post,
-               cat("/v1/cluster/features/raise", s.args.flag("skip-dead") ? "?skip_dead=1" : ""));
+Task<Result<int>> show_features(Session& s) {
+  return print_features(s, http::Method::get, "/v1/cluster/features");
 }
 
-int cluster_features(const Arguments& a, Terminal& t) { return run_session(a, t, show); }
+Task<Result<int>> raise_level(Session& s) {
+  return print_features(
+      s, http::Method::post,
+      cat("/v1/cluster/features/raise", s.args.flag("skip-dead") ? "?skip_dead=1" : ""));
+}
+
+int cluster_features(const Arguments& a, Terminal& t) { return run_session(a, t, show_features); }
 int cluster_features_raise(const Arguments& a, Terminal& t) {
   return run_session(a, t, raise_level);
 }

@@ -17,14 +17,11 @@ namespace narad::cli {
 namespace {
 
 using http::Method;
-using std::chrono::minutes;
 using std::chrono::seconds;
 
 constexpr const char* kMembersInDetail = "/v1/cluster/members?detail=1";
 constexpr Nanos kPollInterval = seconds(1);
-constexpr Nanos kProgressEvery = seconds(5);
-constexpr Nanos kRetryTimeout = minutes(1);  // how long --wait retries a failing server
-constexpr Nanos kNotSeenMax = seconds(10);   // how long the server may take to show the drain
+constexpr Nanos kNotSeenMax = seconds(10);  // how long the server may take to show the drain
 
 // Returns warnings about the quarantined copies on the `leaving` members, or "" if there are none.
 Task<std::string> quarantined(Session& s, std::vector<std::string> leaving) {
@@ -112,9 +109,9 @@ Task<Result<int>> forget(Session& s) {
 // ---- decommission
 
 // Implements --wait: prints the drain's progress whenever it changes, until the node has left.
-class Wait {
+class DecommissionWait {
  public:
-  explicit Wait(Session& s) : s_(s), node_(s.args.operand(0)) {}
+  explicit DecommissionWait(Session& s) : s_(s), node_(s.args.operand(0)) {}
 
   // Returns the exit status, or an error that retrying cannot fix.
   Task<Result<int>> run() {
@@ -196,7 +193,7 @@ class Wait {
 };
 
 Task<Result<int>> wait_until_gone(Session& s) {
-  Wait wait(s);
+  DecommissionWait wait(s);
   auto waiting = wait.run();
   auto interrupted = interruption(s);
   const auto ended = co_await result_before(std::move(waiting), std::move(interrupted));
@@ -225,7 +222,7 @@ Task<Result<int>> show_verdict(Session& s, std::string target) {
 }
 
 // Returns the usage error for an invalid combination of arguments, or "" if they are valid.
-std::string flag_conflict(const Arguments& a) {
+std::string decommission_flag_conflict(const Arguments& a) {
   const bool wait = a.flag("wait");
   if (a.flag("cancel") && (wait || a.flag("dry-run") || a.flag("wal-lost"))) {
     return "--cancel cannot be combined with --wait, --dry-run or --wal-lost";
@@ -252,7 +249,8 @@ Task<Result<std::string>> already_leaving_note(Session& s, std::string node) {
 }
 
 Task<Result<int>> decommission(Session& s) {
-  if (const std::string wrong = flag_conflict(s.args); !wrong.empty()) co_return usage(s, wrong);
+  if (const std::string wrong = decommission_flag_conflict(s.args); !wrong.empty())
+    co_return usage(s, wrong);
   const std::string& node = s.args.operand(0);
   std::string target = cat("/v1/cluster/members/", http::encode_component(node), "/decommission");
   const bool cancel = s.args.flag("cancel");

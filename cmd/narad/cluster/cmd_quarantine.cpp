@@ -12,9 +12,7 @@ namespace narad::cli {
 namespace {
 
 constexpr client::Success kDoneOrContinuing{200, 202};
-constexpr Nanos kProgressEvery = std::chrono::seconds(5);
 constexpr Nanos kRetryPause = std::chrono::seconds(1);
-constexpr Nanos kRetryTimeout = std::chrono::minutes(1);
 
 struct Finished {
   std::string body;  // of the last response
@@ -121,7 +119,7 @@ Task<Result<int>> list_quarantine(Session& s) {
   if (const std::string node = s.args.text("node"); !node.empty()) {
     target += cat("?node=", http::encode_component(node));
   }
-  auto answer = co_await s.client.call(client::kOk, Method::get, std::move(target));
+  auto answer = co_await s.client.call(client::kOk, http::Method::get, std::move(target));
   if (!answer) co_return with_member_hint(answer.error(), "");
   NARAD_CO_TRY(const QuarantineView seen, read_quarantine(answer.value().body));
   NARAD_CO_TRY(show_response(s, std::move(answer.value().body), read_quarantine, quarantine_page));

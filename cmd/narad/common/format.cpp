@@ -149,4 +149,8 @@ std::int64_t local_utc_offset_s() {
   return local.tm_gmtoff;
 }
 
+std::string rate_of(std::uint64_t bytes_per_second) {
+  return cat(short_bytes(bytes_per_second), "/s");
+}
+
 }  // namespace narad::cli

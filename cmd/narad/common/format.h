@@ -39,6 +39,8 @@ std::string short_duration(std::chrono::nanoseconds d);
 std::string rate_text(std::uint64_t count, std::chrono::nanoseconds d);
 // Returns a size in binary units, such as "512B" or "1.5KiB".
 std::string short_bytes(std::uint64_t bytes);
+// The same for a rate, such as "1.5KiB/s".
+std::string rate_of(std::uint64_t bytes_per_second);
 
 // Returns the current offset of local time, in seconds east of UTC.
 std::int64_t local_utc_offset_s();

@@ -13,6 +13,9 @@ inline constexpr int kRefused = 1;
 inline constexpr int kUsage = 2;
 inline constexpr int kInterrupted = 130;
 
+// How long a command that waits for a result retries a failing server.
+inline constexpr Nanos kRetryTimeout = std::chrono::minutes(1);
+
 // Returns whether to print text instead of JSON: --output is "text", or it was omitted and standard
 // output is a terminal.
 bool wants_text(const Session& s);

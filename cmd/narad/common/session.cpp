@@ -127,4 +127,15 @@ void print_json(Terminal& terminal, std::string_view body) {
   print_out(terminal, pretty ? cat(*pretty, "\n") : std::string(body));
 }
 
+Task<Result<int>> print_response(Session& s, client::Success success, http::Method method,
+                                 std::string target, std::string body) {
+  std::string type = body.empty() ? "" : "application/json";
+  NARAD_CO_TRY(auto answer, co_await s.client.call(success, method, std::move(target),
+                                                   std::move(body), std::move(type)));
+  print_json(s.terminal, answer.body);
+  co_return 0;
+}
+
+Error refuse(std::string_view text) { return {Errc::invalid_argument, std::string(text)}; }
+
 }  // namespace narad::cli

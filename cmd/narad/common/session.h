@@ -10,6 +10,8 @@
 namespace narad::cli {
 
 inline constexpr int kUnknown = 3;  // exit status for "result unknown" (ExitCodeStyle::operators)
+// How often a long command prints a line of progress.
+inline constexpr Nanos kProgressEvery = std::chrono::seconds(5);
 
 struct Session {
   const Arguments& args;
@@ -43,5 +45,12 @@ int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style);
 // Prints `body` indented by two spaces, with a final newline. Prints a body that is not JSON
 // unchanged, and nothing for an empty body.
 void print_json(Terminal& terminal, std::string_view body);
+
+// Sends one request and prints the JSON response.
+Task<Result<int>> print_response(Session& s, client::Success success, http::Method method,
+                                 std::string target, std::string body = {});
+
+// Returns the error for arguments that a command does not accept.
+Error refuse(std::string_view text);
 
 }  // namespace narad::cli

@@ -65,42 +65,6 @@ void Broker::create_topic(const std::string& name, int partitions) {
   ASSERT_EQ(answer->status, 201) << answer->body;
 }
 
-std::vector<Record> read_all(std::uint16_t port, const std::string& topic) {
-  std::vector<Record> records;
-  Http http(port);
-  auto info = http.get("/v1/topics/" + topic);
-  EXPECT_TRUE(info && info->status == 200);
-  if (!info || info->status != 200) return records;
-  const json::value described = json::parse(info->body);
-  for (const auto& stat : described.as_object().at("partition_stats").as_array()) {
-    const auto& s = stat.as_object();
-    const std::int64_t partition = s.at("index").to_number<std::int64_t>();
-    const std::int64_t hwm = s.at("high_watermark").to_number<std::int64_t>();
-    for (std::int64_t offset = s.at("oldest_offset").to_number<std::int64_t>(); offset < hwm;
-         ++offset) {
-      auto answer =
-          http.get(cat("/v1/topics/", topic, "/consume?encoding=base64&partition=", partition,
-                       "&offset=", offset));
-      EXPECT_TRUE(answer && answer->status == 200)
-          << "partition " << partition << " offset " << offset << ": "
-          << (answer ? cat(answer->status, " ", answer->body) : "no answer");
-      if (!answer || answer->status != 200) return records;
-      const json::value body = json::parse(answer->body);
-      const auto& m = body.as_object();
-      Record record;
-      record.partition = static_cast<int>(partition);
-      record.offset = m.at("offset").to_number<std::int64_t>();
-      record.key = std::string(m.at("key").as_string());
-      auto payload = parse_base64(std::string_view(m.at("payload").as_string()));
-      EXPECT_TRUE(payload);
-      if (payload) record.payload = to_text(*payload);
-      EXPECT_EQ(record.offset, offset);
-      records.push_back(std::move(record));
-    }
-  }
-  return records;
-}
-
 std::map<int, std::int64_t> high_watermarks(std::uint16_t port, const std::string& topic) {
   std::map<int, std::int64_t> watermarks;
   Http http(port);

@@ -56,16 +56,6 @@ class Broker {
   std::string earlier_;  // the output of earlier processes
 };
 
-// One record as a replay read shows it.
-struct Record {
-  int partition = 0;
-  std::int64_t offset = 0;
-  std::string key;
-  std::string payload;
-};
-// Reads every record of a topic by replay, and checks that offsets have no gaps.
-std::vector<Record> read_all(std::uint16_t port, const std::string& topic);
-
 // Returns each partition's high watermark from the topic statistics.
 std::map<int, std::int64_t> high_watermarks(std::uint16_t port, const std::string& topic);
 

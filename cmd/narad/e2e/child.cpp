@@ -16,6 +16,7 @@
 #include <fstream>
 #include <iterator>
 #include <stdexcept>
+#include "pkg/base/text.h"
 
 namespace narad::e2e {
 namespace {
@@ -201,6 +202,23 @@ std::string read_text(const std::string& path) {
 void write_text(const std::string& path, const std::string& text) {
   std::ofstream out(path, std::ios::binary | std::ios::trunc);
   out << text;
+}
+
+Usage usage(pid_t pid) {
+  Usage u;
+  std::ifstream statm(cat("/proc/", pid, "/statm"));
+  double size = 0, resident = 0;
+  statm >> size >> resident;
+  u.rss_mib = resident * static_cast<double>(::sysconf(_SC_PAGESIZE)) / (1 << 20);
+  std::ifstream stat(cat("/proc/", pid, "/stat"));
+  std::string word;
+  double user = 0, system = 0;
+  for (int i = 1; i <= 15 && stat >> word; ++i) {
+    if (i == 14) user = std::atof(word.c_str());
+    if (i == 15) system = std::atof(word.c_str());
+  }
+  u.cpu_seconds = (user + system) / static_cast<double>(::sysconf(_SC_CLK_TCK));
+  return u;
 }
 
 }  // namespace narad::e2e

@@ -86,4 +86,11 @@ class TempDir {
 std::string read_text(const std::string& path);
 void write_text(const std::string& path, const std::string& text);
 
+struct Usage {
+  double rss_mib = 0;
+  double cpu_seconds = 0;
+};
+// Returns the resident memory of a running process, and the CPU time that it has used.
+Usage usage(pid_t pid);
+
 }  // namespace narad::e2e

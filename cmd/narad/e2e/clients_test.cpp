@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "cmd/narad/e2e/cluster.h"
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {

@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <deque>
 #include <random>
 
 #include "pkg/base/text.h"
@@ -178,58 +177,6 @@ std::string waiting_for(std::uint16_t port) {
   return text;
 }
 
-namespace {
-
-// The payloads and the handles of an answer of many messages.
-struct Leased {
-  std::vector<std::string> payloads;
-  json::array handles;
-};
-Leased leased_in(const std::string& body) {
-  Leased leased;
-  const json::value answer = json::parse(body);
-  for (const auto& message : answer.as_array()) {
-    leased.payloads.emplace_back(message.at("payload").as_string());
-    leased.handles.push_back(message.at("receipt_handle"));
-  }
-  return leased;
-}
-
-}  // namespace
-
-std::set<std::string> consume_all(Cluster& cluster, const std::string& topic,
-                                  std::set<std::string> payloads, Duration limit) {
-  auto until = Clock::now() + limit;
-  std::deque<Http> clients;
-  for (std::size_t i = 0; i < cluster.size(); ++i) {
-    clients.emplace_back(cluster.node(i).port(), cluster.node(i).host());
-  }
-  for (std::size_t turn = 0; !payloads.empty() && Clock::now() < until; ++turn) {
-    const std::size_t i = turn % cluster.size();
-    if (!cluster.node(i).child().running()) continue;
-    auto got = clients[i].get(cat("/v1/topics/", topic, "/consume?wait=200ms&max=50"));
-    if (!got || got->status != 200) continue;
-    Leased leased = leased_in(got->body);
-    const std::size_t before = payloads.size();
-    for (const std::string& payload : leased.payloads) payloads.erase(payload);
-    if (payloads.size() < before) until = Clock::now() + limit;
-    // What nobody acks comes again only when its lease has ended: a node that is gone acks nothing.
-    std::size_t other = (i + 1) % cluster.size();
-    while (other != i && !cluster.node(other).child().running())
-      other = (other + 1) % cluster.size();
-    const json::object ack{{"mode", "ack"}, {"handles", std::move(leased.handles)}};
-    auto acked = clients[other].post(cat("/v1/topics/", topic, "/ack:batch"), json::serialize(ack));
-    if (!acked || acked->status >= 500) continue;
-    EXPECT_EQ(acked->status, 200) << acked->body;
-    const json::value outcome = json::parse(acked->body);
-    for (const auto& result : outcome.at("results").as_array()) {
-      const auto status = result.at("status").to_number<int>();
-      EXPECT_TRUE(status == 204 || status == 410 || status >= 500) << status;
-    }
-  }
-  return payloads;
-}
-
 Prober::Prober(std::uint16_t port) : thread_([this, port] { run(port); }) {}
 
 Prober::~Prober() {
@@ -279,7 +226,7 @@ Duration Prober::longest_gap(Clock::time_point since, Duration watch) {
 }
 
 Producers::Producers(Cluster& cluster, std::string topic, std::size_t threads_per_node)
-    : cluster_(cluster), topic_(std::move(topic)), by_node_(cluster.size()) {
+    : topic_(std::move(topic)), by_node_(cluster.size()) {
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     // Before it begins: tests put other nodes in that place.
     const std::uint16_t port = cluster.node(i).port();
@@ -340,39 +287,5 @@ std::set<std::string> Producers::refusals_of(std::size_t node) {
 }
 
 std::set<std::string> Producers::accepted_payloads() { return accepted_; }
-
-Consumers::Consumers(Cluster& cluster, const std::string& topic) : by_node_(cluster.size()) {
-  for (std::size_t i = 0; i < cluster.size(); ++i) {
-    threads_.emplace_back(
-        [this, i, topic, port = cluster.node(i).port(), host = cluster.node(i).host()] {
-          Http http(port, host);
-          run(http, topic, by_node_[i]);
-        });
-  }
-}
-
-void Consumers::stop() {
-  stop_ = true;
-  for (auto& thread : std::exchange(threads_, {})) thread.join();
-}
-
-void Consumers::run(Http& http, const std::string& topic, OfNode& seen) {
-  while (!stop_) {
-    const auto got = http.get(cat("/v1/topics/", topic, "/consume?wait=200ms"));
-    std::this_thread::sleep_for(10ms);  // the work that a message is
-    if (!got || got->status == 204) continue;
-    if (got->status != 200) {
-      seen.refusals.insert(cat("consume: ", got->status, " ", got->body));
-      continue;
-    }
-    seen.payloads.insert(text_field(got->body, "payload"));
-    const auto acked =
-        http.post(cat("/v1/topics/", topic,
-                      "/ack?receipt_handle=", url_encode(text_field(got->body, "receipt_handle"))));
-    if (acked && acked->status != 204 && acked->status != 410) {
-      seen.refusals.insert(cat("ack: ", acked->status, " ", acked->body));
-    }
-  }
-}
 
 }  // namespace narad::e2e

@@ -81,12 +81,6 @@ bool knows_topic(Broker& node, const std::string& topic);
 // Returns the reasons in a /readyz response; empty if the node is ready or does not respond.
 std::string waiting_for(std::uint16_t port);
 
-// Consumes through the running nodes in turn until every payload has been seen, and acks each
-// message through another node. Returns the payloads that are still missing once none has arrived
-// for `limit`.
-std::set<std::string> consume_all(Cluster& cluster, const std::string& topic,
-                                  std::set<std::string> payloads, Duration limit);
-
 // A thread that repeatedly writes metadata through one node and records the successful writes.
 class Prober {
  public:
@@ -128,7 +122,6 @@ class Producers {
 
  private:
   void run(std::size_t node, std::size_t thread, std::uint16_t port, std::string host);
-  Cluster& cluster_;
   const std::string topic_;
   struct OfNode {
     std::atomic<int> broken{0};
@@ -141,27 +134,6 @@ class Producers {
   std::string first_refusal_;
   std::atomic<std::size_t> accepted_count_{0};
   std::atomic<int> refused_{0};
-  std::atomic<bool> stop_{false};
-  std::vector<std::thread> threads_;
-};
-
-// Threads that consume single messages through every node and ack them, more slowly than Producers
-// send: a partition has acked, leased and waiting messages at any time.
-class Consumers {
- public:
-  Consumers(Cluster& cluster, const std::string& topic);
-  ~Consumers() { stop(); }
-  void stop();
-
-  struct OfNode {
-    std::set<std::string> payloads;
-    std::set<std::string> refusals;  // distinct errors, excluding expired leases
-  };
-  const std::vector<OfNode>& by_node() const { return by_node_; }  // REQUIRES: stopped
-
- private:
-  void run(Http& http, const std::string& topic, OfNode& seen);
-  std::vector<OfNode> by_node_;
   std::atomic<bool> stop_{false};
   std::vector<std::thread> threads_;
 };

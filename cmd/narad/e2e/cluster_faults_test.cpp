@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "cmd/narad/e2e/cluster.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -26,7 +27,7 @@ Duration since(Clock::time_point begin) {
   return std::chrono::duration_cast<Duration>(Clock::now() - begin);
 }
 
-// How long the writes stop is measured by failover_bench.cpp.
+// How long the writes stop is measured by cmd/narad-bench/failover_bench.cpp.
 void replace_leaders(std::size_t rounds, bool killed) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.start()) << cluster.why();

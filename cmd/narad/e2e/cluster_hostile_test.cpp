@@ -14,8 +14,8 @@
 #include <random>
 #include <thread>
 
-#include "cmd/narad-bench/figures.h"
 #include "cmd/narad/e2e/cluster.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/test_certificates.h"
 

@@ -8,6 +8,7 @@
 
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/network.h"
+#include "cmd/narad/e2e/relay_for_test.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {

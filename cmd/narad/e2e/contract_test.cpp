@@ -47,7 +47,7 @@ Reply reply_of(const std::optional<Answer>& answer) {
   return {got, json::parse(got.body, not_json)};
 }
 
-std::pair<std::string, std::string> login(const std::string& user_and_password) {
+std::pair<std::string, std::string> login_header(const std::string& user_and_password) {
   return {"Authorization", "Basic " + to_base64(as_bytes(user_and_password))};
 }
 
@@ -100,7 +100,7 @@ class Rig {
   Reply admin(std::uint16_t port, const std::string& method, const std::string& target,
               const std::string& body = "") const {
     return send(port, method, target, body,
-                {login("admin:secret"), {"Content-Type", "application/json"}});
+                {login_header("admin:secret"), {"Content-Type", "application/json"}});
   }
   Reply call(const std::string& method, const std::string& target, const std::string& body = "") {
     return admin(port(), method, target, body);
@@ -310,13 +310,14 @@ std::vector<Row> access_rows() {
       {"reading topics and the cluster", by_setting("200 200", "403 403"),
        [](Rig& rig) {
          const auto as_guest = [&](const std::string& target) {
-           return rig.send(rig.port(), "GET", target, "", {login("guest:guest")}).status;
+           return rig.send(rig.port(), "GET", target, "", {login_header("guest:guest")}).status;
          };
          return cat(as_guest(rig.topic("private")), " ", as_guest("/v1/cluster/members"));
        }},
       {"content type", by_setting("202", "415"),
        [](Rig& rig) {
-         const Http::Headers headers = {login("admin:secret"), {"Content-Type", "text/plain"}};
+         const Http::Headers headers = {login_header("admin:secret"),
+                                        {"Content-Type", "text/plain"}};
          return cat(
              rig.send(rig.port(), "POST", rig.topic("form") + "/produce", "x", headers).status);
        }},
@@ -454,7 +455,7 @@ std::vector<Row> cluster_rows() {
   };
 }
 
-class Contracts : public testing::TestWithParam<Way> {};
+class Contracts : public ::testing::TestWithParam<Way> {};
 
 TEST_P(Contracts, EachDifference_IsAsDocumented) {
   Rig rig(GetParam());
@@ -471,7 +472,7 @@ TEST_P(Contracts, EachDifference_IsAsDocumented) {
 }
 
 INSTANTIATE_TEST_SUITE_P(All, Contracts,
-                         testing::Values(Way::contract_2, Way::header, Way::contract_3),
+                         ::testing::Values(Way::contract_2, Way::header, Way::contract_3),
                          [](const auto& info) {
                            return info.param == Way::contract_2 ? "Contract2"
                                   : info.param == Way::header   ? "Header"
@@ -490,9 +491,10 @@ TEST(Contract3, GeneratedPassword_IsInItsFileAndNotInTheLog) {
   std::string password = read_text(dir / "data/admin-password");
   ASSERT_EQ(password.size(), 33u);
   password.pop_back();
-  EXPECT_EQ(reply_of(broker.client().request("GET", "/v1/users", "", {login("admin:" + password)}))
-                .status,
-            200);
+  EXPECT_EQ(
+      reply_of(broker.client().request("GET", "/v1/users", "", {login_header("admin:" + password)}))
+          .status,
+      200);
   EXPECT_EQ(broker.log().find(password), std::string::npos);
   EXPECT_NE(broker.log().find(R"("setting":"cluster.raft_trailing_logs")"), std::string::npos);
 }

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "cmd/narad/e2e/cluster.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {

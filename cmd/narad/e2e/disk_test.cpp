@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "cmd/narad/e2e/cluster.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/tmpfs.h"
 #include "pkg/base/text.h"
 
@@ -37,7 +38,7 @@ TEST(FullDisk, Produce_IsRefusedCleanlyAndRecoversWithoutARestart) {
   }
   ASSERT_TRUE(refused) << "24 MiB never filled";
   EXPECT_EQ(refused->status, 503) << refused->body;
-  EXPECT_THAT(refused->body, testing::ContainsRegex("is nearly full|No space left"));
+  EXPECT_THAT(refused->body, ::testing::ContainsRegex("is nearly full|No space left"));
   EXPECT_TRUE(broker.child().running());
   EXPECT_NE(http.get("/readyz")->body.find("\"troubles\":["), std::string::npos);
   // Reads and acks go on.

@@ -4,15 +4,16 @@
 #include <filesystem>
 
 #include "cmd/narad/e2e/cluster.h"
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::ContainsRegex;
-using testing::HasSubstr;
+using ::testing::ContainsRegex;
+using ::testing::HasSubstr;
 
 Ran disks(const Broker& node, std::vector<std::string> words) {
   words.insert(words.begin(), {narad_binary(), "cluster", "disks"});
@@ -73,10 +74,10 @@ TEST(Disks, DrainedUnderLoadAndSwapped_NoMessageIsLost) {
   ASSERT_TRUE(cluster.node(1).start()) << cluster.why();
   EXPECT_TRUE(soon([&] {
     const Ran list = disks(asked, {"--node", "n1"});
-    return testing::Value(list.out, ContainsRegex("volume .* 0  active\n$"));
+    return ::testing::Value(list.out, ContainsRegex("volume .* 0  active\n$"));
   }));
   EXPECT_THAT(consume_all(cluster, "orders", producers.accepted_payloads(), 20s),
-              testing::IsEmpty());
+              ::testing::IsEmpty());
 }
 
 }  // namespace

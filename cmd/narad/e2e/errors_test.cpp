@@ -37,7 +37,7 @@ void expect_says(const Refusal& r, std::initializer_list<std::string> parts) {
     EXPECT_NE(r.text.find(part), std::string::npos) << "missing \"" << part << "\" in:\n" << r.text;
 }
 
-class Errors : public testing::Test {
+class Errors : public ::testing::Test {
  protected:
   std::vector<std::string> serve(std::vector<std::string> more = {}) {
     std::vector<std::string> args{"serve", "--addr", "127.0.0.1:0", "--data-dir", dir / "data"};

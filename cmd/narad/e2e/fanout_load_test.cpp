@@ -5,7 +5,7 @@
 #include <boost/json.hpp>
 #include <filesystem>
 
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 #include "cmd/narad/e2e/moves_for_test.h"
 #include "pkg/base/text.h"
 

@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "cmd/narad/e2e/broker.h"
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 
 namespace narad::e2e {
 namespace {

@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "cmd/narad/e2e/broker.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -14,7 +15,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-class Honest : public testing::Test {
+class Honest : public ::testing::Test {
  protected:
   // A topic of one partition with `records` records.
   void make(Broker& broker, int records) {

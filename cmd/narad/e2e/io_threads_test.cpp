@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "cmd/narad/e2e/cluster.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/runtime.h"
 #include "pkg/env/real/test_certificates.h"

@@ -5,7 +5,7 @@
 #include <ctime>
 
 #include "cmd/narad/e2e/broker.h"
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 #include "pkg/env/real/test_certificates.h"
 
 namespace narad::e2e {

@@ -21,8 +21,10 @@
 #include <memory>
 #include <stdexcept>
 
+#include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/moves_for_test.h"
 #include "cmd/narad/e2e/network.h"
+#include "cmd/narad/e2e/relay_for_test.h"
 #include "cmd/narad/e2e/tmpfs.h"
 #include "internal/config/config.h"
 #include "pkg/base/text.h"

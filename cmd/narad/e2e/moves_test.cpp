@@ -10,6 +10,7 @@
 #include <map>
 #include <set>
 
+#include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/moves_for_test.h"
 #include "cmd/narad/e2e/tmpfs.h"
 #include "pkg/base/text.h"
@@ -92,7 +93,7 @@ TEST(Moves, ThreeThousandPartitionsThatWereNeverUsed_LeaveANodeWithinAMinute) {
 }
 
 // The command as an operator gives it to the first node.
-Ran narad(Cluster& cluster, std::vector<std::string> words) {
+Ran run_moves_command(Cluster& cluster, std::vector<std::string> words) {
   words.insert(words.begin(), {narad_binary(), "cluster", "moves"});
   words.insert(words.end(), {"--server", cat("http://127.0.0.1:", cluster.node(0).port())});
   return run(std::move(words));
@@ -125,9 +126,10 @@ TEST(Moves, AbortOfOneMove_ExitsZeroAndLeavesTheOwner) {
   ASSERT_TRUE(accepted_more(load, 500));
   const std::int64_t p = two_elsewhere(cluster, Cluster::id(2)).at(0);
   const std::string owner = owners(cluster, 0).at(p);
-  ASSERT_EQ(narad(cluster, {"pause", "--all"}).exit.code, 0);
-  ASSERT_EQ(narad(cluster, {"start", "orders", cat(p), "--to", Cluster::id(2)}).exit.code, 0);
-  const Ran aborted = narad(cluster, {"abort", "orders", cat(p), "-o", "text"});
+  ASSERT_EQ(run_moves_command(cluster, {"pause", "--all"}).exit.code, 0);
+  ASSERT_EQ(
+      run_moves_command(cluster, {"start", "orders", cat(p), "--to", Cluster::id(2)}).exit.code, 0);
+  const Ran aborted = run_moves_command(cluster, {"abort", "orders", cat(p), "-o", "text"});
   EXPECT_EQ(aborted.exit.code, 0) << aborted.err;
   EXPECT_NE(aborted.out.find("the partition stays on " + owner), std::string::npos) << aborted.out;
   EXPECT_FALSE(moving(cluster).contains(p));
@@ -148,18 +150,18 @@ TEST(Moves, ABT_1_ABT_2_AllOfThem_AreAbortedOnceSomebodyAgrees) {
   for (const std::int64_t p : moved) {
     const std::vector<std::string> words{"start", "orders", cat(p), "--to", Cluster::id(2)};
     // It may have led: then another one has to be elected first.
-    ASSERT_TRUE(soon([&] { return narad(cluster, words).exit.code == 0; })) << p;
+    ASSERT_TRUE(soon([&] { return run_moves_command(cluster, words).exit.code == 0; })) << p;
   }
   const auto both = [&] {
     const auto now = moving(cluster);
     return now.contains(moved[0]) && now.contains(moved[1]);
   };
   ASSERT_TRUE(soon(both)) << describe(cluster, 0);
-  const Ran asked = narad(cluster, {"abort", "--all"});
+  const Ran asked = run_moves_command(cluster, {"abort", "--all"});
   EXPECT_EQ(asked.exit.code, 1);
   EXPECT_NE(asked.err.find("nothing was aborted"), std::string::npos) << asked.err;
   EXPECT_TRUE(both()) << describe(cluster, 0);
-  const Ran done = narad(cluster, {"abort", "--all", "--yes", "-o", "text"});
+  const Ran done = run_moves_command(cluster, {"abort", "--all", "--yes", "-o", "text"});
   EXPECT_EQ(done.exit.code, 0) << done.out << done.err;
   for (const std::int64_t p : moved) {
     EXPECT_NE(done.out.find(cat("orders/", p, ": move ")), std::string::npos) << done.out;

@@ -31,7 +31,7 @@ int select_from(const std::string& path) {
   return query(path, "SELECT count(*) FROM sqlite_master", count);
 }
 
-class SqliteReader : public testing::Test {
+class SqliteReader : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(broker.start()) << broker.why();

@@ -1,15 +1,13 @@
 #pragma once
 // Network: private network namespaces for a test, one for the test and one per node, joined by a
 // bridge and removed when the test ends. Faults are nftables rules in a node's namespace, or a
-// relay that adds delay. Needs root, iproute2, nftables and util-linux.
+// relay that adds delay (relay_for_test.h). Needs root, iproute2, nftables and util-linux.
 //
 // The constructing thread stays in the test's namespace, as do the threads and processes that it
 // starts, so construct a Network on a dedicated thread.
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "cmd/narad/e2e/child.h"
@@ -42,26 +40,6 @@ class Network {
  private:
   void rule(std::size_t node, const std::string& text);
   std::vector<std::unique_ptr<Child>> holders_;  // each keeps a namespace
-};
-
-// Forwards TCP on one port from relay_address(i) to address(i), delaying each chunk. Runs its own
-// threads, in the namespace of the constructing thread.
-class DelayingRelay {
- public:
-  DelayingRelay(std::size_t nodes, std::uint16_t port, Duration delay, Duration jitter);
-  ~DelayingRelay();
-  void set(Duration delay, Duration jitter);
-
- private:
-  void serve(int listener, std::string to);
-  void pump(int from, int to);
-
-  const std::uint16_t port_;
-  std::atomic<std::int64_t> delay_ms_;
-  std::atomic<std::int64_t> jitter_ms_;
-  std::atomic<bool> stop_{false};
-  std::vector<int> listeners_;
-  std::vector<std::thread> threads_;
 };
 
 }  // namespace narad::e2e

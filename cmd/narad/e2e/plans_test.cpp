@@ -3,7 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 #include "cmd/narad/e2e/moves_for_test.h"
 #include "pkg/base/text.h"
 

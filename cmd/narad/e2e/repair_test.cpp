@@ -6,15 +6,16 @@
 #include <filesystem>
 
 #include "cmd/narad/e2e/broker.h"
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 
 namespace narad::e2e {
 namespace {
 
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 // A stopped node with three records, of which the second is damaged in the WAL.
-class Repair : public testing::Test {
+class Repair : public ::testing::Test {
  protected:
   void SetUp() override {
     Broker broker(data);
@@ -65,7 +66,8 @@ TEST_F(Repair, RefusedNode_StartsAfterAConfirmedAndAuditedRepair) {
 
   const Ran repaired = fsck({"--repair", "--yes", "-o", "json", "--audit-file", dir / "audit"});
   EXPECT_EQ(repaired.exit.code, 1) << repaired.out << repaired.err;
-  EXPECT_THAT(repaired.out, testing::AllOf(testing::StartsWith("{"), HasSubstr("\"result\":1")));
+  EXPECT_THAT(repaired.out,
+              ::testing::AllOf(::testing::StartsWith("{"), HasSubstr("\"result\":1")));
   EXPECT_THAT(read_text(dir / "audit"), HasSubstr("\"action\":\"repair\""));
   EXPECT_EQ(read_text(data + "/audit/offline.log"), read_text(dir / "audit"));
 

@@ -1,7 +1,7 @@
 // Runs the commands of docs/operate/backup-and-restore.md on one member of a three-node cluster.
 #include <gmock/gmock.h>
 
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 
 namespace narad::e2e {
 namespace {

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 
 namespace narad::e2e {
 namespace {

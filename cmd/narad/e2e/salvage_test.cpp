@@ -5,7 +5,8 @@
 #include <filesystem>
 
 #include "cmd/narad/e2e/broker.h"
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {

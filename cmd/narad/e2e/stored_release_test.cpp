@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 
 std::string text_of(const json::value& value) { return std::string(value.as_string()); }
 
-class StoredRelease : public testing::TestWithParam<std::string> {
+class StoredRelease : public ::testing::TestWithParam<std::string> {
  protected:
   void SetUp() override {
     // With today's file times (-m), so that retention takes nothing however old the archive is.
@@ -110,7 +110,7 @@ class StoredRelease : public testing::TestWithParam<std::string> {
     }
     if (reset == nullptr) return;
     const json::value record = get(cat("/v1/cluster/moves/", reset->at("id").as_int64()));
-    EXPECT_THAT(json::serialize(record), testing::HasSubstr(R"("outcome":"reset")"));
+    EXPECT_THAT(json::serialize(record), ::testing::HasSubstr(R"("outcome":"reset")"));
     // The archive also holds the old log, which only the stored log id tells from the new one.
     EXPECT_TRUE(soon(
         [&] {
@@ -209,7 +209,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
 }
 
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
-                         testing::Values("bccbb52", "level2", "level3", "level4", "level5"),
+                         ::testing::Values("bccbb52", "level2", "level3", "level4", "level5"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace

@@ -76,7 +76,7 @@ Order order_of(const std::vector<Call>& calls, const std::string& request,
              : Order::not_synced;
 }
 
-class SyncOrder : public testing::Test {
+class SyncOrder : public ::testing::Test {
  protected:
   // Runs a broker under strace while `body` talks to it; the calls it made.
   template <class F>

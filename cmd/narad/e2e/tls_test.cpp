@@ -8,8 +8,8 @@
 #include <filesystem>
 #include <optional>
 
-#include "cmd/narad-bench/figures.h"
 #include "cmd/narad/e2e/cluster.h"
+#include "cmd/narad/e2e/consumers_for_test.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/runtime.h"
 #include "pkg/env/real/test_certificates.h"
@@ -22,7 +22,7 @@ namespace {
 using narad::testing::CertificateAuthority;
 using ::testing::HasSubstr;
 
-Task<int> ask(Env& env, std::uint16_t port, std::shared_ptr<std::string> out) {
+Task<int> get_health(Env& env, std::uint16_t port, std::shared_ptr<std::string> out) {
   http::Client client(env);
   http::ClientRequest request(http::Method::get, "/healthz");
   auto r = co_await client.request(Endpoint{"127.0.0.1", port}, std::move(request),
@@ -42,7 +42,7 @@ std::string healthz(std::uint16_t port, const TlsFiles& files) {
   TlsNet net(runtime.env().net, runtime.env().executor, context.value());
   Env env = with_net(runtime.env(), net);
   auto answer = std::make_shared<std::string>();
-  EXPECT_EQ(runtime.run(ask(env, port, answer)), 0);
+  EXPECT_EQ(runtime.run(get_health(env, port, answer)), 0);
   runtime.shutdown();
   return *answer;
 }

@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 #include <cstdlib>
 
+#include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/moves_for_test.h"
 #include "pkg/base/text.h"
 
@@ -14,14 +15,14 @@ namespace {
 
 namespace json = boost::json;
 using namespace std::chrono_literals;
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 std::string old_binary() {
   const char* path = std::getenv("NARAD_OLD_BINARY");
   return path == nullptr ? "" : path;
 }
 
-class Upgrade : public testing::Test {
+class Upgrade : public ::testing::Test {
  protected:
   static ClusterOptions options() {
     ClusterOptions o;

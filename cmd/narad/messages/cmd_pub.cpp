@@ -20,7 +20,7 @@ Result<std::string> read_message(const Session& s) {
   return s.terminal.read_all(kInputBytesMax);
 }
 
-Task<Result<int>> run(Session& s) {
+Task<Result<int>> run_pub(Session& s) {
   client::ProduceOptions options;
   options.key = s.args.text("key");
   if (std::int64_t p = s.args.integer("partition"); p >= 0) {
@@ -53,7 +53,7 @@ Task<Result<int>> run(Session& s) {
   co_return 0;
 }
 
-int pub(const Arguments& a, Terminal& t) { return run_session(a, t, run); }
+int pub(const Arguments& a, Terminal& t) { return run_session(a, t, run_pub); }
 
 }  // namespace
 

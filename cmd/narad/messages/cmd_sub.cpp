@@ -5,6 +5,7 @@
 
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
+#include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/messages/commands.h"
 #include "pkg/async/timeout.h"
@@ -23,8 +24,6 @@ constexpr Nanos kPeekPause = milliseconds(400);
 constexpr int kPeekPerSweep = 100;
 constexpr int kAckTries = 5;
 constexpr Nanos kAckAfterInterruptMax = seconds(3);
-
-Error refuse(std::string_view text) { return {Errc::invalid_argument, std::string(text)}; }
 
 // Prints messages in the format that the flags select, and counts them.
 class Printer {
@@ -66,13 +65,6 @@ Result<void> check_format(const Arguments& args) {
     return refuse("--raw and -o jsonl cannot be combined");
   }
   return ok();
-}
-
-// Returns whether a retry may help: the broker did not respond, is overloaded, or has no leader.
-// Any other error is permanent.
-bool is_retryable(const Error& error) {
-  return error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome ||
-         error.code() == Errc::busy;
 }
 
 // Prints an error and waits, with exponential backoff over consecutive errors.
@@ -234,12 +226,10 @@ Task<Result<void>> peek_forever(Session& s, Printer& printer, Positions position
   co_return ok();
 }
 
-Task<void> interrupted(Session& s) { co_await next_signal(s.env); }
-
-Task<Result<int>> until_interrupted(Session& s, Printer& printer, Unacked& unacked,
-                                    Task<Result<void>> reading) {
-  auto interruption = interrupted(s);
-  auto ended = co_await result_before(std::move(reading), std::move(interruption));
+Task<Result<int>> read_until_interrupted(Session& s, Printer& printer, Unacked& unacked,
+                                         Task<Result<void>> reading) {
+  auto interrupted = interruption(s);
+  auto ended = co_await result_before(std::move(reading), std::move(interrupted));
   if (!unacked.empty()) {
     auto flushing = flush(s, unacked);
     (void)co_await finishes_within(s.env, kAckAfterInterruptMax, std::move(flushing));
@@ -263,10 +253,10 @@ Task<Result<int>> run_sub(Session& s) {
   if (peek) {
     NARAD_CO_TRY(auto positions, co_await peek_start(s));
     auto reading = peek_forever(s, printer, std::move(positions));
-    co_return co_await until_interrupted(s, printer, unacked, std::move(reading));
+    co_return co_await read_until_interrupted(s, printer, unacked, std::move(reading));
   }
   auto reading = consume_forever(s, printer, unacked);
-  co_return co_await until_interrupted(s, printer, unacked, std::move(reading));
+  co_return co_await read_until_interrupted(s, printer, unacked, std::move(reading));
 }
 
 struct Range {

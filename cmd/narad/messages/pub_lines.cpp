@@ -29,7 +29,6 @@ constexpr std::int64_t kBatchesPerSecond = 10;  // with --rate
 constexpr Nanos kBusyPause = milliseconds(250);
 constexpr int kBusyTriesMax = 120;
 constexpr Nanos kProgressEveryOnTerminal = milliseconds(200);
-constexpr Nanos kProgressEvery = seconds(5);
 
 // Returns the next bytes of `fd`, "" at its end, or nullopt if none arrive within `wait_ms`.
 Result<std::optional<std::string>> read_some(int fd, int wait_ms) {

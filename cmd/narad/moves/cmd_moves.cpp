@@ -53,7 +53,7 @@ Task<Result<void>> check_topic(Session& s) {
                   cat("there is no topic \"", printable(topic, false), "\"; see narad topic ls"));
 }
 
-Task<Result<int>> list(Session& s) {
+Task<Result<int>> list_moves(Session& s) {
   const bool history = s.args.flag("history");
   // The text table shows phases and bytes, so it always needs the destinations' reports.
   const bool detail = s.args.flag("detail") || (wants_text(s) && !history);
@@ -117,7 +117,7 @@ class WatchedMoves final : public Watched {
 };
 
 Task<Result<int>> moves(Session& s) {
-  if (!s.args.flag("watch")) co_return co_await list(s);
+  if (!s.args.flag("watch")) co_return co_await list_moves(s);
   if (s.args.flag("history")) co_return usage(s, "--watch and --history cannot be combined");
   NARAD_CO_TRY(co_await check_topic(s));
   WatchedMoves what(s);
@@ -130,7 +130,7 @@ std::string see_moves_of(const std::string& topic) {
   return cat("narad cluster moves --topic ", topic);
 }
 
-Task<Result<int>> show(Session& s) {
+Task<Result<int>> show_move(Session& s) {
   if (!parse_number<std::uint64_t>(s.args.operand(0))) {
     co_return usage(s, cat("invalid move id \"", s.args.operand(0), "\": must be a number"));
   }
@@ -326,7 +326,7 @@ int cluster_throttle(const Arguments& a, Terminal& t) { return run_session(a, t,
 int cluster_moves(const Arguments& a, Terminal& t) {
   return run_session(a, t, moves, {.signals = a.flag("watch")});
 }
-int cluster_moves_show(const Arguments& a, Terminal& t) { return run_session(a, t, show); }
+int cluster_moves_show(const Arguments& a, Terminal& t) { return run_session(a, t, show_move); }
 int cluster_moves_start(const Arguments& a, Terminal& t) { return run_session(a, t, start); }
 int cluster_moves_abort(const Arguments& a, Terminal& t) { return run_session(a, t, abort); }
 

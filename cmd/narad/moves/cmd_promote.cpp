@@ -17,7 +17,7 @@ std::string offsets(const Fields& range) {
   return first == last ? cat("offset ", first) : cat("offsets ", first, " to ", last);
 }
 
-std::string name_of(const Fields& plan) {
+std::string partition_name(const Fields& plan) {
   return cat(plan.text("topic"), '/', plan.count("partition"));
 }
 
@@ -33,9 +33,9 @@ std::string missing_lines(const Fields& plan) {
   return out;
 }
 
-std::string loss_page(const Fields& plan) {
+std::string promotion_page(const Fields& plan) {
   const std::string source = plan.text("from");
-  std::string out = cat(name_of(plan), ": move ", plan.count("id"), " from ", source,
+  std::string out = cat(partition_name(plan), ": move ", plan.count("id"), " from ", source,
                         ", which is dead, to ", plan.text("to"), '\n');
   out += cat("  records kept:     ", plan.count("records"));
   if (plan.count("records") > 0) out += cat(", in ", offsets(plan));
@@ -74,7 +74,7 @@ Task<Result<int>> promote(Session& s) {
                co_await s.client.call(client::kOk, http::Method::post, route + "?dry_run=true"));
   NARAD_CO_TRY(const json::Document document, read_promotion(preview.body));
   const Fields plan(document.root());
-  if (wants_text(s)) print_out(s.terminal, loss_page(plan));
+  if (wants_text(s)) print_out(s.terminal, promotion_page(plan));
   if (dry_run || !s.args.flag("accept-loss")) {
     if (!wants_text(s)) print_json(s.terminal, preview.body);
     if (dry_run) co_return 0;
@@ -97,7 +97,7 @@ Task<Result<int>> promote(Session& s) {
     co_return kUnknown;
   }
   if (wants_text(s))
-    print_out(s.terminal, cat(name_of(plan), " is now on ", plan.text("to"), '\n'));
+    print_out(s.terminal, cat(partition_name(plan), " is now on ", plan.text("to"), '\n'));
   co_return 0;
 }
 

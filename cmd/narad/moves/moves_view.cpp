@@ -145,10 +145,6 @@ std::string seconds_text(std::uint64_t s) {
   return span_text(std::min(s, std::uint64_t{1} << 33) * 1000);
 }
 
-std::string rate_of(std::uint64_t bytes_per_second) {
-  return cat(short_bytes(bytes_per_second), "/s");
-}
-
 // Describes the limit on the rate at which each node receives moved data.
 std::string limit_text(std::uint64_t rate) {
   return rate == 0 ? "no limit" : cat("at most ", rate_of(rate), " into and out of each node");
@@ -287,7 +283,7 @@ std::string blocker_details(const std::vector<MoveView>& moves) {
 
 // ---- one move
 
-void add(std::string& page, std::string_view name, std::string_view value) {
+void add_field(std::string& page, std::string_view name, std::string_view value) {
   if (!value.empty() && value != "-") page += cat("  ", left(name, 12), value, "\n");
 }
 template <class Move>
@@ -299,10 +295,10 @@ std::string heading(const Move& m) {
              place(m.to, m.to_disk), "\n");
 }
 void add_phases(std::string& page, const ReceiptView& r) {
-  add(page, "phases",
-      cat("copy ", span_text(r.copy_ms), ", drain ", span_text(r.drain_ms), ", verify ",
-          span_text(r.verify_ms), ", install ", span_text(r.install_ms), ", flip ",
-          span_text(r.flip_ms)));
+  add_field(page, "phases",
+            cat("copy ", span_text(r.copy_ms), ", drain ", span_text(r.drain_ms), ", verify ",
+                span_text(r.verify_ms), ", install ", span_text(r.install_ms), ", flip ",
+                span_text(r.flip_ms)));
 }
 std::string outcome_text(const EndedMoveView& m) {
   if (m.outcome == "moved") return cat("moved to ", destination_of(m));
@@ -320,7 +316,7 @@ std::string outcome_text(const EndedMoveView& m) {
 
 // ---- changes
 
-const MoveView* find(const std::vector<MoveView>& moves, std::uint64_t id) {
+const MoveView* find_move(const std::vector<MoveView>& moves, std::uint64_t id) {
   const auto at =
       std::find_if(moves.begin(), moves.end(), [id](const MoveView& m) { return m.id == id; });
   return at == moves.end() ? nullptr : &*at;
@@ -373,7 +369,7 @@ std::string status_line(const MoveView& m, const MoveView* before) {
   return out;
 }
 
-std::string_view to_string(AbortEnd end) {
+std::string_view abort_outcome(AbortEnd end) {
   switch (end) {
     case AbortEnd::aborted:
       return "aborted";
@@ -575,7 +571,7 @@ std::string aborts_json(const std::vector<AbortedMove>& moves) {
   for (const AbortedMove& m : moves) {
     w.begin_object().member("topic", m.move.topic).member("partition", m.move.partition);
     w.member("id", m.move.id).member("from", m.move.from).member("to", m.move.to);
-    w.member("outcome", to_string(m.end));
+    w.member("outcome", abort_outcome(m.end));
     if (!m.why.empty()) w.member("why", m.why);
     w.end_object();
   }
@@ -645,52 +641,53 @@ std::string history_table(const std::vector<EndedMoveView>& moves) {
 
 std::string move_page(const MoveView& m) {
   std::string page = heading(m);
-  add(page, "state", m.report ? phase_of(m) : "in progress");
-  add(page, "trigger", m.reason);
-  add(page, "started", time_text(m.started_at));
-  add(page, "from", side(m.from, m.from_status.empty() ? "-" : m.from_status));
-  add(page, "to", side(m.to, m.to_status.empty() ? "-" : m.to_status));
-  if (m.rate != 0) add(page, "at most", rate_of(m.rate));
-  if (!m.blocked.empty() || !m.paused_by.empty()) add(page, "held up by", blockers(m));
-  for (const std::string& detail : m.blocked_details) add(page, "", detail);
-  add(page, "no report", m.report_error);
+  add_field(page, "state", m.report ? phase_of(m) : "in progress");
+  add_field(page, "trigger", m.reason);
+  add_field(page, "started", time_text(m.started_at));
+  add_field(page, "from", side(m.from, m.from_status.empty() ? "-" : m.from_status));
+  add_field(page, "to", side(m.to, m.to_status.empty() ? "-" : m.to_status));
+  if (m.rate != 0) add_field(page, "at most", rate_of(m.rate));
+  if (!m.blocked.empty() || !m.paused_by.empty()) add_field(page, "held up by", blockers(m));
+  for (const std::string& detail : m.blocked_details) add_field(page, "", detail);
+  add_field(page, "no report", m.report_error);
   if (m.report) {
     const MoveReportView& r = *m.report;
     if (r.bytes_total > 0) {
-      add(page, "copied", cat(copied(r), " (", percent(r.bytes_done, r.bytes_total), "%)"));
+      add_field(page, "copied", cat(copied(r), " (", percent(r.bytes_done, r.bytes_total), "%)"));
     }
-    add(page, "rate",
+    add_field(
+        page, "rate",
         cat(rate_of(r.bytes_per_second), "; producers write ", rate_of(r.write_bytes_per_second)));
-    if (!r.slowed_by.empty()) add(page, "slowed by", cat("commit latency on ", r.slowed_by));
-    add(page, "left", left_of(r));
-    add(page, "warning", too_slow(m));
-    add(page, "freeze", freeze_now(r));
-    add(page, "work", cat("pass ", r.passes, ", attempt ", r.attempts));
-    if (r.frozen_ms > 0) add(page, "frozen", span_text(r.frozen_ms));
-    add(page, "last error", r.last_error);
+    if (!r.slowed_by.empty()) add_field(page, "slowed by", cat("commit latency on ", r.slowed_by));
+    add_field(page, "left", left_of(r));
+    add_field(page, "warning", too_slow(m));
+    add_field(page, "freeze", freeze_now(r));
+    add_field(page, "work", cat("pass ", r.passes, ", attempt ", r.attempts));
+    if (r.frozen_ms > 0) add_field(page, "frozen", span_text(r.frozen_ms));
+    add_field(page, "last error", r.last_error);
   }
   return page;
 }
 
 std::string move_page(const EndedMoveView& m) {
   std::string page = heading(m);
-  add(page, "outcome", outcome_text(m));
-  add(page, "end reason", m.why);
-  add(page, "trigger", m.reason);
-  add(page, "started", time_text(m.started_at));
-  add(page, "ended", time_text(m.ended_at));
-  if (m.took_ms) add(page, "took", span_text(*m.took_ms));
+  add_field(page, "outcome", outcome_text(m));
+  add_field(page, "end reason", m.why);
+  add_field(page, "trigger", m.reason);
+  add_field(page, "started", time_text(m.started_at));
+  add_field(page, "ended", time_text(m.ended_at));
+  if (m.took_ms) add_field(page, "took", span_text(*m.took_ms));
   if (!m.receipt) return page;
   const ReceiptView& r = *m.receipt;
-  add(page, "records", cat(r.records, ", offsets ", r.first, " to ", r.end, " (exclusive)"));
-  add(page, "bytes", cat(short_bytes(r.bytes), ", digest ", r.digest));
-  add(page, "frozen", span_text(r.frozen_ms));
-  add(page, "work", cat("passes ", r.passes, ", retries ", r.retries));
+  add_field(page, "records", cat(r.records, ", offsets ", r.first, " to ", r.end, " (exclusive)"));
+  add_field(page, "bytes", cat(short_bytes(r.bytes), ", digest ", r.digest));
+  add_field(page, "frozen", span_text(r.frozen_ms));
+  add_field(page, "work", cat("passes ", r.passes, ", retries ", r.retries));
   add_phases(page, r);
   if (r.damaged_blocks > 0) {
-    add(page, "damage",
-        cat(r.damaged_blocks, " damaged blocks were found on ", m.from,
-            "; check its disk with narad fsck"));
+    add_field(page, "damage",
+              cat(r.damaged_blocks, " damaged blocks were found on ", m.from,
+                  "; check its disk with narad fsck"));
   }
   return page;
 }
@@ -734,7 +731,7 @@ std::vector<std::string> changes(const std::vector<MoveView>& before,
                                  const std::vector<MoveView>& now) {
   std::vector<std::string> lines;
   for (const MoveView& m : now) {
-    const MoveView* was = find(before, m.id);
+    const MoveView* was = find_move(before, m.id);
     if (was != nullptr && !changed(*was, m)) continue;
     std::string line = cat(name_of(m), ": ");
     if (was == nullptr) {
@@ -750,7 +747,7 @@ std::vector<std::string> changes(const std::vector<MoveView>& before,
 std::vector<MoveView> gone(const std::vector<MoveView>& before, const std::vector<MoveView>& now) {
   std::vector<MoveView> out;
   for (const MoveView& m : before) {
-    if (find(now, m.id) == nullptr) out.push_back(m);
+    if (find_move(now, m.id) == nullptr) out.push_back(m);
   }
   return out;
 }

@@ -16,7 +16,7 @@ namespace {
 
 namespace bits = narad::fsck;
 
-constexpr std::size_t kFlushBytes = 64u << 10;
+constexpr std::size_t kDumpFlushBytes = 64u << 10;
 
 int run_dump(const Arguments& args, Terminal& terminal) {
   salvage::DumpOptions options;
@@ -35,7 +35,7 @@ int run_dump(const Arguments& args, Terminal& terminal) {
   std::string buffer;
   options.emit = [&](const std::string& lines) {
     buffer += lines;
-    if (buffer.size() >= kFlushBytes) print_out(terminal, std::exchange(buffer, {}));
+    if (buffer.size() >= kDumpFlushBytes) print_out(terminal, std::exchange(buffer, {}));
     return !terminal.out_failed() && !interrupt_requested();
   };
   RealFs fs;

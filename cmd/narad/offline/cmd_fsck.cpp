@@ -172,7 +172,7 @@ fsck::CheckOptions check_options(const Arguments& args) {
   return options;
 }
 
-Result<fsck::Report> check(const Arguments& args, Terminal& terminal) {
+Result<fsck::Report> check_paths(const Arguments& args, Terminal& terminal) {
   const Clock::time_point start = Clock::now();
   const Nanos limit = args.duration("max-duration");
   RealFs fs;
@@ -204,7 +204,7 @@ Result<fsck::Report> check(const Arguments& args, Terminal& terminal) {
   return report;
 }
 
-int print(const fsck::Report& report, const Arguments& args, Terminal& terminal) {
+int print_report(const fsck::Report& report, const Arguments& args, Terminal& terminal) {
   print_out(terminal, args.text("output") == "json" ? cat(report.json(), "\n") : report.text());
   return report.result();
 }
@@ -213,13 +213,13 @@ int fsck(const Arguments& args, Terminal& terminal) {
   handle_interrupts();
   const RepairOutcome repair = repair_or_undo(args, terminal);
   if (repair.exit) return *repair.exit;
-  auto report = check(args, terminal);
+  auto report = check_paths(args, terminal);
   if (!report) {
     complain(terminal, report.error().text());
     return fsck::kUsage;
   }
   report.value().repaired = repair.repaired;
-  return print(report.value(), args, terminal);
+  return print_report(report.value(), args, terminal);
 }
 
 int fsck_wal(const Arguments& args, Terminal& terminal) {
@@ -227,7 +227,7 @@ int fsck_wal(const Arguments& args, Terminal& terminal) {
   RealFs fs;
   fsck::Report report;
   fsck::check_wal(fs, args.operand(0), report, check_options(args));
-  return print(report, args, terminal);
+  return print_report(report, args, terminal);
 }
 
 constexpr std::string_view kFsckDetails =

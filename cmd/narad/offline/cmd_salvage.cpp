@@ -22,7 +22,7 @@ namespace bits = narad::fsck;
 constexpr std::size_t kFlushBytes = 256u << 10;
 constexpr std::size_t kTopicsShownMax = 20;
 
-Error usage(std::string text) { return Error(Errc::conflict, std::move(text)); }
+Error misuse(std::string text) { return Error(Errc::conflict, std::move(text)); }
 // Errors with these codes mean that the command line must be changed.
 bool is_usage(const Error& error) {
   return error.code() == Errc::conflict || error.code() == Errc::exists;
@@ -30,19 +30,21 @@ bool is_usage(const Error& error) {
 
 Result<void> check_flags(const Arguments& args) {
   const bool produce = args.flag("produce");
-  if (produce == args.given("to")) return usage("give either --to FILE or --produce --topic TOPIC");
-  for (const char* name : {"to", "against", "topic", "from-topic", "progress"}) {
-    if (args.given(name) && args.text(name).empty()) return usage(cat("--", name, " is empty"));
+  if (produce == args.given("to")) {
+    return misuse("give either --to FILE or --produce --topic TOPIC");
   }
-  if (produce) return args.given("topic") ? Result<void>(ok()) : usage("--produce needs --topic");
+  for (const char* name : {"to", "against", "topic", "from-topic", "progress"}) {
+    if (args.given(name) && args.text(name).empty()) return misuse(cat("--", name, " is empty"));
+  }
+  if (produce) return args.given("topic") ? Result<void>(ok()) : misuse("--produce needs --topic");
   for (const char* name : {"partition", "progress", "skip-refused", "retry-for", "server"}) {
-    if (args.given(name)) return usage(cat("--", name, " needs --produce"));
+    if (args.given(name)) return misuse(cat("--", name, " needs --produce"));
   }
   return ok();
 }
 
 // Returns the absolute path without symbolic links. The file need not exist.
-Result<std::string> resolve(const std::string& path) {
+Result<std::string> resolve_path(const std::string& path) {
   std::error_code ec;
   std::filesystem::path resolved = std::filesystem::absolute(path, ec);
   if (!ec) resolved = std::filesystem::weakly_canonical(resolved, ec);
@@ -65,7 +67,7 @@ class Salvage {
     }
     const LogId hint = options.against ? options.against->log : LogId(0);
     NARAD_TRY(salvage::Source source, salvage::describe_source(fs_, args_.operand(0), hint));
-    NARAD_TRY(inputs_.emplace_back(), resolve(source.directory()));
+    NARAD_TRY(inputs_.emplace_back(), resolve_path(source.directory()));
     report_.wal = source.wal.has_value();
     NARAD_TRY(source.wal ? choose_topic(source, options) : check_copies(*source.copy, options));
     for (const std::string& remark : source.remarks()) say(remark);
@@ -122,7 +124,7 @@ class Salvage {
   Result<std::unique_ptr<salvage::Outbox>> open_outbox() {
     report_.destination = args_.text("topic");
     const auto url = client::parse_server_url(resolve_connection(args_).server);
-    if (!url) return usage(url.error().text());
+    if (!url) return misuse(url.error().text());
     const client::ServerUrl& server = url.value();
     const std::string destination =
         cat(server.endpoint.host, ":", server.endpoint.port, server.base, "\n", report_.destination,
@@ -158,15 +160,15 @@ class Salvage {
   void say(std::string_view text) { complain(terminal_, printable(text, false)); }
 
   Result<void> check_copies(const salvage::Copy& copy, const salvage::SelectionOptions& options) {
-    if (args_.given("from-topic")) return usage("--from-topic applies only to an ingress WAL");
-    if (args_.given("topic") && !args_.flag("produce")) return usage("--topic needs --produce");
+    if (args_.given("from-topic")) return misuse("--from-topic applies only to an ingress WAL");
+    if (args_.given("topic") && !args_.flag("produce")) return misuse("--topic needs --produce");
     if (options.unacked && !copy.acks) {
       say(cat(copy.directory, " has no consumer position, so every record counts as not acked"));
     }
     if (!options.against) return ok();
-    NARAD_TRY(inputs_.emplace_back(), resolve(options.against->directory));
+    NARAD_TRY(inputs_.emplace_back(), resolve_path(options.against->directory));
     if (inputs_.front() == inputs_.back()) {
-      return usage("--against names DIR itself; name the owner's copy of the partition");
+      return misuse("--against names DIR itself; name the owner's copy of the partition");
     }
     if (options.against->log != copy.log) {
       say(cat(options.against->directory, " is not a copy of the same log as ", copy.directory,
@@ -177,7 +179,7 @@ class Salvage {
 
   // A batch has no field for the topic, so only one topic of a WAL can be salvaged at a time.
   Result<void> choose_topic(const salvage::Source& source, salvage::SelectionOptions& options) {
-    if (options.against) return usage("--against applies only to a copy of a partition");
+    if (options.against) return misuse("--against applies only to a copy of a partition");
     const auto counts = salvage::count_topics(fs_, source, options);
     options.topic = args_.text(args_.given("from-topic") ? "from-topic" : "topic");
     const bool chosen = options.topic.empty() ? counts.size() == 1 : counts.contains(options.topic);
@@ -191,18 +193,18 @@ class Salvage {
       }
       list += cat(list.empty() ? "" : ", ", topic, " (", counted(count, "record"), ")");
     }
-    return usage(cat(source.directory(),
-                     options.topic.empty() ? " holds several topics"
-                                           : cat(" has nothing to salvage for ", options.topic),
-                     "; choose one of these with --from-topic: ", list));
+    return misuse(cat(source.directory(),
+                      options.topic.empty() ? " holds several topics"
+                                            : cat(" has nothing to salvage for ", options.topic),
+                      "; choose one of these with --from-topic: ", list));
   }
 
   Result<void> require_outside(std::string_view flag, const std::string& path) {
-    NARAD_TRY(const std::string resolved, resolve(path));
+    NARAD_TRY(const std::string resolved, resolve_path(path));
     for (const std::string& input : inputs_) {
       if (resolved.starts_with(input + "/")) {
-        return usage(cat(path, " is inside ", input, ", which must not be changed; give ", flag,
-                         " a path elsewhere"));
+        return misuse(cat(path, " is inside ", input, ", which must not be changed; give ", flag,
+                          " a path elsewhere"));
       }
     }
     return ok();
@@ -217,7 +219,7 @@ class Salvage {
       return path;
     }
     const auto no_default = [](const Error& error) {
-      return usage(cat(error.text(), "; name a progress file with --progress"));
+      return misuse(cat(error.text(), "; name a progress file with --progress"));
     };
     const auto contexts = context_path();
     if (!contexts) return no_default(contexts.error());

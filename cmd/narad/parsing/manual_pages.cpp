@@ -81,14 +81,14 @@ std::string page_name(const CommandPath& path) {
   return name;
 }
 
-std::string heading(std::string_view name, int section, std::string_view summary) {
+std::string page_heading(std::string_view name, int section, std::string_view summary) {
   return cat(".TH ", roff(name), " ", section, " \"\" \"Narad ", version_text(),
              "\"\n.ad l\n.SH NAME\n", roff(name), " \\- ", roff(summary), "\n");
 }
 
 std::string command_page(const CommandPath& path) {
   const CommandSpec& c = path.leaf();
-  std::string out = heading(page_name(path), 1, c.summary);
+  std::string out = page_heading(page_name(path), 1, c.summary);
   out += cat(".SH SYNOPSIS\n", roff(usage_line(path)), "\n.SH DESCRIPTION\n", roff(c.summary),
              ".\n", roff_details(c.details));
   if (!c.children.empty()) out += ".SH COMMANDS\n";
@@ -122,7 +122,7 @@ std::string configuration_page() {
       "The file holds no secrets. Name files for them in cluster.secret_file and "
       "security.admin_password_file, or set "
       "NARAD_CLUSTER_SECRET and NARAD_ADMIN_PASSWORD.";
-  return cat(heading("narad.json", 5, "configuration file of a Narad node"),
+  return cat(page_heading("narad.json", 5, "configuration file of a Narad node"),
              ".SH SYNOPSIS\n.I /etc/narad/narad.json\n.SH DESCRIPTION\n",
              roff_details(kDescription),
              ".SH SETTINGS\nEach entry gives the key, the environment variable, the default and "

@@ -112,7 +112,7 @@ std::string file_label(const std::string& path) {
 
 // Reads a file, or standard input for "-". Every failure is a refusal, whatever its errno.
 template <class T>
-Result<T> read_file(const Session& s, const std::string& path, Result<T> (*parse)(std::string)) {
+Result<T> read_input(const Session& s, const std::string& path, Result<T> (*parse)(std::string)) {
   std::error_code no_size;
   const bool too_large =
       path != "-" && std::filesystem::file_size(path, no_size) > plans::kFileBytesMax && !no_size;
@@ -139,10 +139,10 @@ struct Loaded {
   plans::Resolved resolved;
 };
 
-Task<Result<Loaded>> load(Session& s, const Options& options,
-                          Task<Result<Layout>> (*fetch_layout)(Session&)) {
+Task<Result<Loaded>> load_plan(Session& s, const Options& options,
+                               Task<Result<Layout>> (*fetch_layout)(Session&)) {
   Loaded plan;
-  NARAD_CO_TRY(plan.file, read_file(s, s.args.operand(0), plans::read_plan_file));
+  NARAD_CO_TRY(plan.file, read_input(s, s.args.operand(0), plans::read_plan_file));
   NARAD_CO_TRY(plan.layout, co_await fetch_layout(s));
   plan.resolved = plans::resolve(plan.file, plan.layout, options.resolve);
   plan.resolved.request.max_bytes_per_second = options.max_bytes_per_second;
@@ -155,7 +155,7 @@ void say_problems(const Session& s, const Loaded& plan) {
 
 // Prints the notices, has the server check the plan, and prints the problems of both sides.
 // Returns nullopt if there are any.
-Task<Result<std::optional<plans::PlanCheck>>> check(Session& s, Loaded& plan) {
+Task<Result<std::optional<plans::PlanCheck>>> check_plan(Session& s, Loaded& plan) {
   say(s, "notice", plan.resolved.notices);
   const plans::PlanRequest& request = plan.resolved.request;
   if (request.entries.size() > plans::kEntriesMax) {
@@ -220,7 +220,7 @@ Task<Result<PlanSummary>> wait_for_end(Session& s, std::uint64_t id) {
 // Runs a command that may wait. `watched` receives the id of the plan once the wait has begun.
 using WaitingCommand = Task<Result<int>> (*)(Session&, std::uint64_t& watched);
 
-Task<Result<int>> until_interrupted(Session& s, WaitingCommand command) {
+Task<Result<int>> wait_for_plan(Session& s, WaitingCommand command) {
   std::uint64_t watched = 0;
   auto running = command(s, watched);
   if (!s.args.flag("wait")) co_return co_await std::move(running);
@@ -267,7 +267,7 @@ Result<int> print_generated(Session& s, const Layout& layout, const plans::Broke
       .by = s.args.text("by") == "bytes" ? plans::Balance::bytes : plans::Balance::count,
       .move_pinned = s.args.flag("move-pinned")};
   if (s.args.given("topics-file")) {
-    NARAD_TRY(const auto file, read_file(s, s.args.text("topics-file"), plans::read_topics_file));
+    NARAD_TRY(const auto file, read_input(s, s.args.text("topics-file"), plans::read_topics_file));
     say(s, "notice", file.notices);
     options.topics.insert(options.topics.end(), file.topics.begin(), file.topics.end());
   }
@@ -298,11 +298,11 @@ Task<Result<int>> generate(Session& s) {
 
 // ---- show and execute
 
-Task<Result<int>> show(Session& s) {
+Task<Result<int>> show_plan(Session& s) {
   const auto options = read_options(s);
   if (!options) co_return kUsage;
-  NARAD_CO_TRY(Loaded plan, co_await load(s, *options, get_layout_with_sizes));
-  NARAD_CO_TRY(const auto checked, co_await check(s, plan));
+  NARAD_CO_TRY(Loaded plan, co_await load_plan(s, *options, get_layout_with_sizes));
+  NARAD_CO_TRY(const auto checked, co_await check_plan(s, plan));
   if (!checked) co_return kRefused;
   const plans::Cost cost = estimate_cost(plan.resolved.request, plan.layout);
   const PlanPreview preview{plan.layout, plan.resolved, *checked, cost};
@@ -329,8 +329,8 @@ Task<Result<plans::Executed>> submit(Session& s, plans::PlanRequest& request) {
 Task<Result<int>> execute_plan(Session& s, std::uint64_t& watched) {
   const auto options = read_options(s);
   if (!options) co_return kUsage;
-  NARAD_CO_TRY(Loaded plan, co_await load(s, *options, get_layout_with_sizes));
-  NARAD_CO_TRY(const auto checked, co_await check(s, plan));
+  NARAD_CO_TRY(Loaded plan, co_await load_plan(s, *options, get_layout_with_sizes));
+  NARAD_CO_TRY(const auto checked, co_await check_plan(s, plan));
   if (!checked) co_return kRefused;
   say(s, "warning", estimate_cost(plan.resolved.request, plan.layout).warnings);
   NARAD_CO_TRY(plans::Executed executed, co_await submit(s, plan.resolved.request));
@@ -372,7 +372,7 @@ int report_verification(Session& s, const plans::Verification& verification, std
 }
 
 Task<Result<int>> verify_file(Session& s, const Options& options, std::uint64_t& watched) {
-  NARAD_CO_TRY(Loaded plan, co_await load(s, options, get_layout));
+  NARAD_CO_TRY(Loaded plan, co_await load_plan(s, options, get_layout));
   plans::PlanRequest& request = plan.resolved.request;
   if (s.args.flag("wait")) {
     NARAD_CO_TRY(const auto recorded, co_await recorded_plan(s, request.digest));
@@ -441,7 +441,7 @@ Task<Result<int>> cancel(Session& s) {
     co_return report_cancelled(s, cancelled);
   }
   // A wrong entry does not keep the others from being cancelled.
-  NARAD_CO_TRY(const Loaded plan, co_await load(s, *options, get_layout));
+  NARAD_CO_TRY(const Loaded plan, co_await load_plan(s, *options, get_layout));
   plans::Cancelled cancelled;
   if (!plan.resolved.request.entries.empty()) {
     NARAD_CO_TRY(cancelled, co_await call<plans::Cancelled>(s, cat(kPlans, "/cancel"),
@@ -462,7 +462,7 @@ Task<Result<PlanFile>> way_back_of_plan(Session& s, std::uint64_t id) {
 // A file in Narad's form says where the partitions were. For Kafka's form, the cluster's record is
 // preferred to a pasted "current" assignment, which may describe another cluster.
 Task<Result<PlanFile>> way_back_of_file(Session& s) {
-  NARAD_CO_TRY(const PlanFile file, read_file(s, s.args.operand(0), plans::read_plan_file));
+  NARAD_CO_TRY(const PlanFile file, read_input(s, s.args.operand(0), plans::read_plan_file));
   std::optional<PlanFile> back = reversed(file);
   if (back && std::ranges::none_of(file.entries, &plans::FileEntry::lists_replicas))
     co_return std::move(*back);
@@ -493,7 +493,7 @@ Task<Result<int>> revert(Session& s) {
   co_return 0;
 }
 
-Task<Result<int>> list(Session& s) {
+Task<Result<int>> list_plans(Session& s) {
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, kPlans));
   co_return show_response(s, std::move(answer.body), plans::decode<std::vector<PlanSummary>>,
                           plans_table);
@@ -552,10 +552,10 @@ Task<Result<int>> unpin(Session& s) {
   co_return co_await change_pins(s, PinChange::unpin);
 }
 
-Task<Result<int>> execute(Session& s) { return until_interrupted(s, execute_plan); }
-Task<Result<int>> verify(Session& s) { return until_interrupted(s, verify_plan); }
+Task<Result<int>> execute(Session& s) { return wait_for_plan(s, execute_plan); }
+Task<Result<int>> verify(Session& s) { return wait_for_plan(s, verify_plan); }
 
-int run(const Arguments& a, Terminal& t, Task<Result<int>> (*body)(Session&)) {
+int run_plan_command(const Arguments& a, Terminal& t, Task<Result<int>> (*body)(Session&)) {
   return run_session(
       a, t, body,
       {.signals = a.given("wait") && a.flag("wait"), .response_bytes_max = kResponseBytesMax});
@@ -563,14 +563,20 @@ int run(const Arguments& a, Terminal& t, Task<Result<int>> (*body)(Session&)) {
 
 }  // namespace
 
-int cluster_plan_generate(const Arguments& a, Terminal& t) { return run(a, t, generate); }
-int cluster_plan_show(const Arguments& a, Terminal& t) { return run(a, t, show); }
-int cluster_plan_execute(const Arguments& a, Terminal& t) { return run(a, t, execute); }
-int cluster_plan_verify(const Arguments& a, Terminal& t) { return run(a, t, verify); }
-int cluster_plan_cancel(const Arguments& a, Terminal& t) { return run(a, t, cancel); }
-int cluster_plan_revert(const Arguments& a, Terminal& t) { return run(a, t, revert); }
-int cluster_plan_list(const Arguments& a, Terminal& t) { return run(a, t, list); }
-int cluster_pin(const Arguments& a, Terminal& t) { return run(a, t, pin); }
-int cluster_unpin(const Arguments& a, Terminal& t) { return run(a, t, unpin); }
+int cluster_plan_generate(const Arguments& a, Terminal& t) {
+  return run_plan_command(a, t, generate);
+}
+int cluster_plan_show(const Arguments& a, Terminal& t) { return run_plan_command(a, t, show_plan); }
+int cluster_plan_execute(const Arguments& a, Terminal& t) {
+  return run_plan_command(a, t, execute);
+}
+int cluster_plan_verify(const Arguments& a, Terminal& t) { return run_plan_command(a, t, verify); }
+int cluster_plan_cancel(const Arguments& a, Terminal& t) { return run_plan_command(a, t, cancel); }
+int cluster_plan_revert(const Arguments& a, Terminal& t) { return run_plan_command(a, t, revert); }
+int cluster_plan_list(const Arguments& a, Terminal& t) {
+  return run_plan_command(a, t, list_plans);
+}
+int cluster_pin(const Arguments& a, Terminal& t) { return run_plan_command(a, t, pin); }
+int cluster_unpin(const Arguments& a, Terminal& t) { return run_plan_command(a, t, unpin); }
 
 }  // namespace narad::cli

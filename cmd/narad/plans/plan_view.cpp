@@ -20,16 +20,12 @@ using plans::MoveKind;
 constexpr std::size_t kProblemsShown = 10;
 constexpr std::uint64_t kSecondsShownMax = std::uint64_t{1} << 33;  // 270 years
 
-std::string seconds_text(std::uint64_t seconds) {
+std::string estimate_text(std::uint64_t seconds) {
   return short_duration(std::chrono::seconds(std::min(seconds, kSecondsShownMax)));
 }
 
 std::string freeze_text(std::uint64_t ms) {
-  return ms < 10'000 ? short_duration(std::chrono::milliseconds(ms)) : seconds_text(ms / 1000);
-}
-
-std::string rate_of(std::uint64_t bytes_per_second) {
-  return cat(short_bytes(bytes_per_second), "/s");
+  return ms < 10'000 ? short_duration(std::chrono::milliseconds(ms)) : estimate_text(ms / 1000);
 }
 
 std::string table(const std::vector<Column>& columns, const std::vector<Row>& rows,
@@ -113,7 +109,7 @@ std::string time_line(const PlanPreview& p) {
   }
   const std::uint64_t freeze_ms =
       std::ranges::max(p.cost.moves, {}, &MoveCost::freeze_ms).freeze_ms;
-  return cat("time: about ", seconds_text(p.cost.seconds), ' ', basis, "\nlongest freeze: about ",
+  return cat("time: about ", estimate_text(p.cost.seconds), ' ', basis, "\nlongest freeze: about ",
              freeze_text(freeze_ms), '\n');
 }
 

@@ -18,8 +18,8 @@ namespace narad::cli {
 namespace {
 
 // Loads the settings, and prints the warnings and problems.
-std::optional<Config> load(const Arguments& args, Terminal& terminal,
-                           std::vector<SettingValue>* values) {
+std::optional<Config> load_config(const Arguments& args, Terminal& terminal,
+                                  std::vector<SettingValue>* values) {
   SettingSources sources;
   sources.config_path = args.text("config");
   for (const UnknownVariable& unknown : unknown_variables(sources.input.env)) {
@@ -89,8 +89,8 @@ std::vector<std::string> warnings_of(const Config& config) {
   return warnings;
 }
 
-int check(const Arguments& args, Terminal& terminal) {
-  const auto config = load(args, terminal, nullptr);
+int config_check(const Arguments& args, Terminal& terminal) {
+  const auto config = load_config(args, terminal, nullptr);
   if (!config) return 1;
   for (const std::string& warning : warnings_of(*config))
     complain(terminal, cat("warning: ", warning));
@@ -128,9 +128,9 @@ std::string as_table(const std::vector<SettingValue>& values) {
   return together(align({{"SETTING"}, {"SOURCE"}, {"VALUE"}}, rows));
 }
 
-int show(const Arguments& args, Terminal& terminal) {
+int config_show(const Arguments& args, Terminal& terminal) {
   std::vector<SettingValue> values;
-  if (!load(args, terminal, &values)) return 1;
+  if (!load_config(args, terminal, &values)) return 1;
   const bool one = args.operand_count() == 1;
   if (one) {
     const std::string key = lower_case(args.operand(0));
@@ -170,7 +170,7 @@ CommandSpec config_group() {
                   "into the data directory.",
        .flags = {file},
        .exit_style = ExitCodeStyle::operators,
-       .run = check},
+       .run = config_check},
       {.name = "show",
        .operands = "[SETTING]",
        .operands_max = 1,
@@ -179,7 +179,7 @@ CommandSpec config_group() {
            "Secrets are hidden. With SETTING, such as storage.data_dir, it prints only that value.",
        .flags = {file, kTextOutput},
        .exit_style = ExitCodeStyle::operators,
-       .run = show}};
+       .run = config_show}};
   return group;
 }
 

@@ -32,7 +32,7 @@ std::string with_note(std::string_view role, std::uint64_t unavailable, std::uin
              " partitions unavailable]");
 }
 
-std::string topic_row(const client::TopicInfo& topic, Totals& totals) {
+std::string report_row(const client::TopicInfo& topic, Totals& totals) {
   std::uint64_t messages = 0;
   std::uint64_t bytes = 0;
   std::uint64_t unavailable = 0;
@@ -54,7 +54,7 @@ std::string topic_row(const client::TopicInfo& topic, Totals& totals) {
              cat(owners.size()), with_note(topic.role, unavailable, topic.partitions));
 }
 
-Task<Result<int>> run(Session& s) {
+Task<Result<int>> run_report(Session& s) {
   // A page may be short or empty if the server hides the topics that the user may not read.
   NARAD_CO_TRY(auto topics, co_await s.client.all_topics());
   if (topics.size() > kTopicsMax) {
@@ -73,7 +73,7 @@ Task<Result<int>> run(Session& s) {
     totals.partitions += listed.partitions;
     auto topic = co_await s.client.topic(listed.name);
     if (topic) {
-      out += topic_row(topic.value(), totals);
+      out += report_row(topic.value(), totals);
     } else {
       totals.unavailable += listed.partitions;
       out += cat(left(listed.name, 28), " (stats unavailable: ", topic.error().text(), ")\n");
@@ -86,7 +86,7 @@ Task<Result<int>> run(Session& s) {
   co_return 0;
 }
 
-int server_report(const Arguments& a, Terminal& t) { return run_session(a, t, run); }
+int server_report(const Arguments& a, Terminal& t) { return run_session(a, t, run_report); }
 
 }  // namespace
 

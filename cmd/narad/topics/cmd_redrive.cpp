@@ -23,9 +23,8 @@ using client::Received;
 
 constexpr std::uint64_t kBatchMessagesMax = 100;
 constexpr int kTriesMax = 5;
-constexpr Nanos kRetryPause = std::chrono::milliseconds(200);  // times the number of failures
+constexpr Nanos kRetryPauseStep = std::chrono::milliseconds(200);  // times the number of failures
 constexpr std::uint64_t kRefusalsShownMax = 10;
-constexpr Nanos kProgressEvery = std::chrono::seconds(5);
 
 // Returns whether `error` is about the messages of a batch, so that others may still be accepted.
 bool is_refusal(const Error& error) {
@@ -85,7 +84,7 @@ class Redrive {
   // Waits before a call is repeated. Returns false if it should not be repeated.
   Task<bool> try_again(const Error& error, int failures) {
     if (failures == kTriesMax || !is_retryable(error) || interrupt_requested()) co_return false;
-    co_await sleep_for(s_.env, kRetryPause * failures);
+    co_await sleep_for(s_.env, kRetryPauseStep * failures);
     co_return true;
   }
 

@@ -24,18 +24,6 @@ std::int64_t millis(std::chrono::nanoseconds d) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(d).count();
 }
 
-Error refuse(std::string_view text) { return {Errc::invalid_argument, std::string(text)}; }
-
-// Sends one request and prints the JSON response.
-Task<Result<int>> show(Session& s, client::Success success, Method method, std::string target,
-                       std::string body = {}) {
-  std::string type = body.empty() ? "" : "application/json";
-  NARAD_CO_TRY(auto answer, co_await s.client.call(success, method, std::move(target),
-                                                   std::move(body), std::move(type)));
-  print_json(s.terminal, answer.body);
-  co_return 0;
-}
-
 // Returns --delay in milliseconds, rounded up so that no message is delivered early.
 std::int64_t delay_millis(const Arguments& args) {
   return std::chrono::ceil<std::chrono::milliseconds>(args.duration("delay")).count();
@@ -109,7 +97,7 @@ void write_partition_limits(json::Writer& w, const Arguments& args) {
     w.member("max_acked_ahead_per_partition", args.integer("max-acked-ahead"));
 }
 
-Task<Result<int>> add(Session& s) {
+Task<Result<int>> add_topic(Session& s) {
   NARAD_CO_TRY(check_schema_flags(s.args));
   NARAD_CO_TRY(const std::string schema, read_schema(s));
   json::Writer w;
@@ -175,7 +163,7 @@ std::string topics_json(const std::vector<client::TopicInfo>& topics) {
   return cat(w.take(), "\n");
 }
 
-Task<Result<int>> ls(Session& s) {
+Task<Result<int>> list_topics(Session& s) {
   NARAD_CO_TRY(auto topics, co_await s.client.all_topics());
   if (s.args.flag("json")) {
     print_out(s.terminal, topics_json(topics));
@@ -215,7 +203,8 @@ Task<Result<int>> info(Session& s) {
 
 Task<Result<int>> show_schema(Session& s) {
   if (!s.args.flag("current")) {
-    co_return co_await show(s, client::kOk, Method::get, topic_path(s.args.operand(0), "/schema"));
+    co_return co_await print_response(s, client::kOk, Method::get,
+                                      topic_path(s.args.operand(0), "/schema"));
   }
   NARAD_CO_TRY(const auto versions, co_await s.client.schema_history(s.args.operand(0)));
   print_json(s.terminal, versions.empty() ? "no schema\n" : versions.back().schema);
@@ -277,7 +266,7 @@ Task<Result<int>> edit(Session& s) {
   co_return co_await confirm_strict_schema(s);
 }
 
-Task<Result<int>> rm(Session& s) {
+Task<Result<int>> remove_topic(Session& s) {
   const std::string& name = s.args.operand(0);
   if (!s.args.flag("force")) {
     s.terminal.err(co_await children_note(s.client, name));
@@ -293,29 +282,29 @@ Task<Result<int>> rm(Session& s) {
 Task<Result<int>> attach(Session& s) {
   std::string body = client::encode_attach(
       s.args.operand(1), {delay_millis(s.args), s.args.text("from") == "earliest"});
-  return show(s, client::kOk, Method::post, topic_path(s.args.operand(0), "/children"),
-              std::move(body));
+  return print_response(s, client::kOk, Method::post, topic_path(s.args.operand(0), "/children"),
+                        std::move(body));
 }
 
 Task<Result<int>> detach(Session& s) {
   std::string child = http::encode_component(s.args.operand(1));
   std::string target = topic_path(s.args.operand(0), cat("/children/", child));
   const std::string note = co_await uncopied_note(s.client, s.args.operand(0), s.args.operand(1));
-  NARAD_CO_TRY(co_await show(s, client::kNoContent, Method::delete_, std::move(target)));
+  NARAD_CO_TRY(co_await print_response(s, client::kNoContent, Method::delete_, std::move(target)));
   s.terminal.err(note);
   co_return 0;
 }
 
 Task<Result<int>> children(Session& s) {
-  return show(s, client::kOk, Method::get, topic_path(s.args.operand(0), "/children"));
+  return print_response(s, client::kOk, Method::get, topic_path(s.args.operand(0), "/children"));
 }
 
-int topic_add(const Arguments& a, Terminal& t) { return run_session(a, t, add); }
-int topic_ls(const Arguments& a, Terminal& t) { return run_session(a, t, ls); }
+int topic_add(const Arguments& a, Terminal& t) { return run_session(a, t, add_topic); }
+int topic_ls(const Arguments& a, Terminal& t) { return run_session(a, t, list_topics); }
 int topic_info(const Arguments& a, Terminal& t) { return run_session(a, t, info); }
 int topic_schema(const Arguments& a, Terminal& t) { return run_session(a, t, show_schema); }
 int topic_edit(const Arguments& a, Terminal& t) { return run_session(a, t, edit); }
-int topic_rm(const Arguments& a, Terminal& t) { return run_session(a, t, rm); }
+int topic_rm(const Arguments& a, Terminal& t) { return run_session(a, t, remove_topic); }
 int topic_attach(const Arguments& a, Terminal& t) { return run_session(a, t, attach); }
 int topic_detach(const Arguments& a, Terminal& t) { return run_session(a, t, detach); }
 int topic_children(const Arguments& a, Terminal& t) { return run_session(a, t, children); }

@@ -1,4 +1,4 @@
-#include "cmd/narad/e2e/manual_page.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 
 #include <gtest/gtest.h>
 
