@@ -18,8 +18,8 @@ namespace narad::cli {
 namespace {
 
 // Loads the settings, and prints the warnings and problems.
-std::optional<Config> load_config(const Arguments& args, Terminal& terminal,
-                                  std::vector<SettingValue>* values) {
+std::optional<Config> checked_config(const Arguments& args, Terminal& terminal,
+                                     std::vector<SettingValue>* values) {
   SettingSources sources;
   sources.config_path = args.text("config");
   for (const UnknownVariable& unknown : unknown_variables(sources.input.env)) {
@@ -90,7 +90,7 @@ std::vector<std::string> warnings_of(const Config& config) {
 }
 
 int config_check(const Arguments& args, Terminal& terminal) {
-  const auto config = load_config(args, terminal, nullptr);
+  const auto config = checked_config(args, terminal, nullptr);
   if (!config) return 1;
   for (const std::string& warning : warnings_of(*config))
     complain(terminal, cat("warning: ", warning));
@@ -130,7 +130,7 @@ std::string as_table(const std::vector<SettingValue>& values) {
 
 int config_show(const Arguments& args, Terminal& terminal) {
   std::vector<SettingValue> values;
-  if (!load_config(args, terminal, &values)) return 1;
+  if (!checked_config(args, terminal, &values)) return 1;
   const bool one = args.operand_count() == 1;
   if (one) {
     const std::string key = lower_case(args.operand(0));
