@@ -5,13 +5,16 @@ if(NARAD_STATIC)
   target_link_libraries(narad-sim PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,${LIB_tcmalloc_minimal}>)
 endif()
 set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "cmd/narad-sim: internal/simtest |\n")
-# The fixed seeds of each scenario. A test fails if a required mark was never reached.
-foreach(pair Simulation:single-node ClusterSimulation:cluster MembersSimulation:members
-    RecoverySimulation:recovery FanoutSimulation:fanout RetriesSimulation:retries)
-  string(REPLACE ":" ";" pair ${pair})
-  list(GET pair 0 suite)
-  list(GET pair 1 scenario)
+# ./dev test runs the first seeds of each scenario. ./dev ci-extra runs all that .ci/seeds lists, and
+# fails if a required mark was never reached.
+foreach(row Simulation:single-node:20 ClusterSimulation:cluster:10 MembersSimulation:members:5
+    RecoverySimulation:recovery:5 FanoutSimulation:fanout:3 RetriesSimulation:retries:3)
+  string(REPLACE ":" ";" row ${row})
+  list(POP_FRONT row suite scenario sample)
+  set(test cmd/narad-sim/${suite}.FirstSeeds_Hold)
+  add_test(NAME ${test} COMMAND narad-sim --scenario ${scenario} --seeds ${sample})
+  set_tests_properties(${test} PROPERTIES LABELS sim TIMEOUT 600)
   set(test cmd/narad-sim/${suite}.ListedSeeds_HoldAndReachEveryMark)
   add_test(NAME ${test} COMMAND narad-sim --scenario ${scenario} --seed-list ${CMAKE_SOURCE_DIR}/.ci/seeds)
-  set_tests_properties(${test} PROPERTIES LABELS sim TIMEOUT 1700 RUN_SERIAL ON)
+  set_tests_properties(${test} PROPERTIES LABELS extra TIMEOUT 1700 RUN_SERIAL ON)
 endforeach()
