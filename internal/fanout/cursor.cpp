@@ -109,18 +109,18 @@ Task<Result<Offset>> Cursor::find_start() {
   const auto loaded = co_await parent_->load();
   if (!loaded) co_return loaded.error();
   NARAD_CO_TRY(const std::string directory, directory_of(shared_.partitions, spec_.parent));
-  path_ = join_path(directory, moves::cursor_file_name(spec_.child));
+  path_ = join_path(directory, cursor_file_name(spec_.child));
   auto job = [&fs = env_.fs, directory, parent = spec_.parent.ownership.incarnation,
-              child = spec_.child] { return moves::read_link(fs, directory, parent, child); };
+              child = spec_.child] { return read_link(fs, directory, parent, child); };
   auto turn = co_await shared_.file_jobs.take(1);
-  NARAD_CO_TRY(const moves::LinkRecords records,
+  NARAD_CO_TRY(const LinkRecords records,
                co_await blocking(env_, "fan-out: read a cursor", std::move(job)));
   turn.shrink_to(0);
   if (over()) co_return ended();
 
   const Topic child = shared_.metastore.view()->topics.find(spec_.child)->topic;
-  const moves::PartitionLink link = moves::partition_link(child, spec_.parent.id.partition);
-  const moves::FanoutCursor* stored = moves::cursor_of(records, link.id);
+  const PartitionLink link = partition_link(child, spec_.parent.id.partition);
+  const FanoutCursor* stored = cursor_of(records, link.id);
   // A position from an earlier process or owner cannot exceed the watermark that the log was opened
   // with, unless the log has lost records. Commits since then must not make it look valid.
   Offset limit = parent_->first_hwm();
@@ -128,7 +128,7 @@ Task<Result<Offset>> Cursor::find_start() {
   if (stored == nullptr && reported != shared_.reported.end()) {
     limit = std::min(std::max(limit, reported->second), parent_->hwm());
   }
-  const Offset start = moves::cursor_start(records, link, loaded.value().oldest, limit).next;
+  const Offset start = cursor_start(records, link, loaded.value().oldest, limit).next;
   if (stored != nullptr && stored->next == start) sequence_ = stored->sequence;
   co_return start;
 }
@@ -318,7 +318,7 @@ Task<Result<void>> Cursor::store(Offset next) {
   const auto turn = co_await shared_.file_jobs.take(1);
   NARAD_CO_TRY(check_file_is_ours());
   const std::optional<std::uint64_t> newest = std::exchange(sequence_, std::nullopt);
-  const moves::FanoutCursor cursor{newest.value_or(0) + 1, spec_.epoch, next, spec_.child};
+  const FanoutCursor cursor{newest.value_or(0) + 1, spec_.epoch, next, spec_.child};
   const Incarnation parent = spec_.parent.ownership.incarnation;
   if (newest) {
     auto open = [&fs = env_.fs, path = path_] { return fs.open(path, OpenMode::read_write); };

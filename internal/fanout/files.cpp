@@ -27,25 +27,25 @@ std::optional<metastore::OffsetRange> read_closed_range(FileSystem& fs,
   return std::nullopt;
 }
 
-Result<void> write_cursor_slot(File& file, const moves::FanoutCursor& cursor, Incarnation parent) {
-  const Bytes whole = moves::encode_cursor_file(cursor, parent);
+Result<void> write_cursor_slot(File& file, const FanoutCursor& cursor, Incarnation parent) {
+  const Bytes whole = encode_cursor_file(cursor, parent);
   const std::uint64_t at = two_slot::slot_offset(cursor.sequence);
   NARAD_TRY(write_all(file, ByteView(whole).subspan(at, two_slot::kSlotBytes), at));
   return file.datasync();
 }
 
 Result<void> write_temporary_cursor(FileSystem& fs, const std::string& path,
-                                    const moves::FanoutCursor& cursor, Incarnation parent) {
-  const std::string temporary = cat(path, moves::kCursorTemporarySuffix);
+                                    const FanoutCursor& cursor, Incarnation parent) {
+  const std::string temporary = cat(path, kCursorTemporarySuffix);
   // Proof: a temporary file that was left behind was never renamed, so nothing relies on it.
   if (auto r = fs.remove(temporary); !r && r.error().code() != Errc::not_found) return r;
   NARAD_TRY(auto file, fs.open(temporary, OpenMode::create_new));
-  NARAD_TRY(write_all(*file, moves::encode_cursor_file(cursor, parent), 0));
+  NARAD_TRY(write_all(*file, encode_cursor_file(cursor, parent), 0));
   return file->sync();
 }
 
 Result<void> install_temporary_cursor(FileSystem& fs, const std::string& path) {
-  NARAD_TRY(fs.rename(cat(path, moves::kCursorTemporarySuffix), path));
+  NARAD_TRY(fs.rename(cat(path, kCursorTemporarySuffix), path));
   return fs.sync_dir(parent_path(path));
 }
 

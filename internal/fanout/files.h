@@ -18,12 +18,12 @@ std::optional<metastore::OffsetRange> read_closed_range(FileSystem& fs,
 
 // Overwrites the older slot of an open cursor file, and syncs it. This needs no free space.
 // REQUIRES: cursor.sequence is one more than that of the file's newest slot.
-Result<void> write_cursor_slot(File& file, const moves::FanoutCursor& cursor, Incarnation parent);
+Result<void> write_cursor_slot(File& file, const FanoutCursor& cursor, Incarnation parent);
 
 // The two steps that replace the cursor file at `path`. The first writes and syncs a temporary
 // file. The second renames it and syncs the directory.
 Result<void> write_temporary_cursor(FileSystem& fs, const std::string& path,
-                                    const moves::FanoutCursor& cursor, Incarnation parent);
+                                    const FanoutCursor& cursor, Incarnation parent);
 Result<void> install_temporary_cursor(FileSystem& fs, const std::string& path);
 
 }  // namespace narad::fanout

@@ -13,14 +13,14 @@ std::vector<OwnedPartition> owned_partitions(const metastore::TopicRow& topic,
   for (std::uint32_t p = 0; p < topic.assignments.size(); ++p) {
     const Assignment& row = topic.assignments[p];
     if (!row.used || row.owner_node != node) continue;
-    owned.push_back({{topic.topic.name, PartitionId(p)}, moves::ownership_of(row), row.log});
+    owned.push_back({{topic.topic.name, PartitionId(p)}, ownership_of(row), row.log});
   }
   return owned;
 }
 
 bool is_current(const metastore::State& state, const OwnedPartition& partition) {
   const Assignment* row = state.assignment(partition.id.topic, partition.id.partition);
-  return row != nullptr && moves::ownership_of(*row) == partition.ownership;
+  return row != nullptr && ownership_of(*row) == partition.ownership;
 }
 
 std::vector<CursorSpec> cursors_to_run(const metastore::State& state, const std::string& node) {
@@ -62,12 +62,12 @@ Result<void> may_copy(const metastore::State& state, const CursorSpec& cursor, b
 }
 
 bool is_unlinked_file(const Topic& parent, std::string_view name) {
-  if (name.ends_with(moves::kCursorTemporarySuffix)) {
-    name.remove_suffix(moves::kCursorTemporarySuffix.size());
+  if (name.ends_with(kCursorTemporarySuffix)) {
+    name.remove_suffix(kCursorTemporarySuffix.size());
   }
-  return moves::is_cursor_file_name(name) &&
+  return is_cursor_file_name(name) &&
          std::ranges::none_of(parent.children, [&](const std::string& child) {
-           return moves::cursor_file_name(child) == name;
+           return cursor_file_name(child) == name;
          });
 }
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/metastore/state.h"
-#include "internal/moves/source/freeze_gate.h"
+#include "internal/model/ownership.h"
 
 namespace narad::fanout {
 
@@ -14,7 +14,7 @@ namespace narad::fanout {
 // a reset each end the period.
 struct OwnedPartition {
   TopicPartition id;
-  moves::Ownership ownership;
+  Ownership ownership;
   LogId log{0};  // Assignment::log
   friend bool operator==(const OwnedPartition&, const OwnedPartition&) = default;
 };

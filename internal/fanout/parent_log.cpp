@@ -41,7 +41,7 @@ Task<Result<metastore::OffsetRange>> read_range(Env& env, storage::Partitions& p
 }
 
 void ParentLog::opened(const storage::OpenPartition& partition) {
-  const moves::Ownership& ownership = partition_.ownership;
+  const Ownership& ownership = partition_.ownership;
   if (retired_ || partition.incarnation != ownership.incarnation ||
       partition.by_move != ownership.by_move || partition.disk != ownership.disk) {
     return;

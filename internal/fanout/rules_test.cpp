@@ -90,7 +90,7 @@ TEST(Links, OnlyCursorFilesOfOtherTopics_AreUnlinked) {
   for (const char* name : {"fanout-copy.offset", "fanout-copy.offset.tmp", "hwm", "hwm.tmp"}) {
     EXPECT_FALSE(is_unlinked_file(parent, name)) << name;
   }
-  EXPECT_FALSE(is_unlinked_file(parent, moves::cursor_file_name(parent.children.back())));
+  EXPECT_FALSE(is_unlinked_file(parent, cursor_file_name(parent.children.back())));
 }
 
 StoredRecord record(std::uint64_t offset, std::string key = "k", std::int64_t committed = 0) {
@@ -192,8 +192,8 @@ TEST(Budget, Shares_StayWithinTheCapacityAndAreReturned) {
 }
 
 TEST(Files, Cursor_SurvivesAPowerCutAtAnyPointOfAStore) {
-  const std::string path = join_path("/p", moves::cursor_file_name("copy"));
-  const auto at = [](std::uint64_t n) { return moves::FanoutCursor{n, 7, Offset(n * 10), "copy"}; };
+  const std::string path = join_path("/p", cursor_file_name("copy"));
+  const auto at = [](std::uint64_t n) { return FanoutCursor{n, 7, Offset(n * 10), "copy"}; };
   for (std::uint64_t cut = 0, stored = 0; stored < 3; ++cut) {
     sim::SimFs fs(cut);
     ASSERT_TRUE(make_directories(fs, "/p"));
@@ -208,7 +208,7 @@ TEST(Files, Cursor_SurvivesAPowerCutAtAnyPointOfAStore) {
     }
     fs.cancel_cut();
     fs.power_cycle();
-    const moves::LinkRecords found = moves::read_link(fs, "/p", kParent, "copy").value();
+    const LinkRecords found = read_link(fs, "/p", kParent, "copy").value();
     EXPECT_TRUE(found.damaged.empty()) << "cut " << cut;
     const std::uint64_t sequence = found.cursors.empty() ? 0 : found.cursors[0].sequence;
     EXPECT_TRUE(sequence == stored || sequence == stored + 1) << "cut " << cut;
@@ -218,11 +218,11 @@ TEST(Files, Cursor_SurvivesAPowerCutAtAnyPointOfAStore) {
 TEST(Files, CursorThatCannotBeRead_IsAnErrorAndNotALostCursor) {
   sim::SimFs fs;
   ASSERT_TRUE(make_directories(fs, "/p"));
-  const Bytes file = moves::encode_cursor_file({1, 7, Offset(5), "copy"}, kParent);
+  const Bytes file = encode_cursor_file({1, 7, Offset(5), "copy"}, kParent);
   ASSERT_TRUE(replace_file(fs, "/p/fanout-copy.offset", file));
   fs.fail_call(sim::FsCall::pread, 1);
-  EXPECT_FALSE(moves::read_link(fs, "/p", kParent, "copy"));
-  EXPECT_EQ(moves::read_link(fs, "/p", kParent, "copy").value().cursors.size(), 1u);
+  EXPECT_FALSE(read_link(fs, "/p", kParent, "copy"));
+  EXPECT_EQ(read_link(fs, "/p", kParent, "copy").value().cursors.size(), 1u);
 }
 
 TEST(Files, Range_IsKnownOnlyForTheExpectedLogAfterACleanClose) {

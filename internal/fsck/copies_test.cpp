@@ -326,9 +326,10 @@ TEST(Marker, Receipt_IsHeldAgainstTheBytes) {
 
 TEST(Cursor, DamagedOrAheadOfTheLog_IsAProblem) {
   auto fs = sound_store();
-  const std::string path = join_path(kPartition, moves::cursor_file_name("child"));
+  const std::string path = join_path(kPartition, fanout::cursor_file_name("child"));
   const auto with = [&](std::uint64_t next, Incarnation parent) {
-    must(replace_file(*fs, path, moves::encode_cursor_file({1, 1, Offset(next), "child"}, parent)));
+    must(
+        replace_file(*fs, path, fanout::encode_cursor_file({1, 1, Offset(next), "child"}, parent)));
     return codes(check_copies({{fs.get(), "/data"}}), Kind::problem);
   };
   EXPECT_THAT(with(60, kIncarnation), IsEmpty());

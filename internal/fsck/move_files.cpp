@@ -75,7 +75,7 @@ std::optional<moves::StagingRecord> read_staging_record(Context& in, Copy& copy)
 void check_cursors(Context& in, const Copy& copy, const std::vector<std::string>& names,
                    Offset hwm) {
   for (const std::string& name : names) {
-    if (!moves::is_cursor_file_name(name)) continue;
+    if (!fanout::is_cursor_file_name(name)) continue;
     const std::string path = join_path(copy.path, name);
     if (!copy.incarnation) {
       in.report
@@ -86,8 +86,8 @@ void check_cursors(Context& in, const Copy& copy, const std::vector<std::string>
     }
     const SmallFile file = small_file(in, path, wire::kSidecarBytesMax);
     if (!file.bytes) continue;
-    const auto cursor = moves::decode_cursor_file(*file.bytes, *copy.incarnation);
-    if (!cursor || moves::cursor_file_name(cursor->child) != name) {
+    const auto cursor = fanout::decode_cursor_file(*file.bytes, *copy.incarnation);
+    if (!cursor || fanout::cursor_file_name(cursor->child) != name) {
       in.report
           .problem(Code::cursor_damaged, path,
                    cursor ? cat("holds the cursor of another child topic, ", cursor->child)

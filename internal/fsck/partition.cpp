@@ -35,7 +35,7 @@ bool is_side_file(std::string_view name) {
          name == delivery::kJournalFileName || name == delivery::kHistoryFileName ||
          name == wire::kMoveMarkerFileName || name == moves::kStagingRecordName ||
          name == datadir::kQuarantineNoteName || name == datadir::kSalvageRecordName ||
-         moves::is_cursor_file_name(name);
+         fanout::is_cursor_file_name(name);
 }
 
 // Whether a slot of the `hwm` file was written and does not verify.

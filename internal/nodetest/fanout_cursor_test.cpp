@@ -149,7 +149,7 @@ TEST_F(FanoutCursor, CUR_6_FileAheadOfTheLog_SkipsNoneOfTheRecordsThatReuseItsOf
   start(1);
   const Topic child = create_child("copy");
   produce(5);
-  const Bytes ahead = moves::encode_cursor_file(
+  const Bytes ahead = fanout::encode_cursor_file(
       {9, *parse_hex16(child.attach_epoch), Offset(8), child.name}, parent.incarnation);
   ASSERT_TRUE(replace_file(disk(), cursor_path(1, child), ahead));
   // The cursor cannot start until the log has grown past the stored position.

@@ -133,7 +133,7 @@ double FanoutTest::counter(int node, std::string_view name, const Topic& child) 
 
 std::string FanoutTest::cursor_path(int node, const Topic& child) {
   for (const std::string& path : c.machine(node).disk().all_paths()) {
-    if (path.ends_with("/topics/orders/p00000/" + moves::cursor_file_name(child.name))) {
+    if (path.ends_with("/topics/orders/p00000/" + fanout::cursor_file_name(child.name))) {
       return path;
     }
   }
@@ -142,7 +142,7 @@ std::string FanoutTest::cursor_path(int node, const Topic& child) {
 
 Offset FanoutTest::stored_cursor(int node, const Topic& child) {
   const Bytes file = c.machine(node).disk().seen_bytes(cursor_path(node, child)).value();
-  return moves::decode_cursor_file(file, parent.incarnation).value().next;
+  return fanout::decode_cursor_file(file, parent.incarnation).value().next;
 }
 
 Task<bool> FanoutTest::stop(Node* node) {

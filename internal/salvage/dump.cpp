@@ -83,7 +83,7 @@ class Dumper {
   // for cursors.
   void small_file(const Copy& copy, const std::string& name) {
     std::uint64_t limit = 0;
-    if (name == seglog::kHwmName || moves::is_cursor_file_name(name)) limit = two_slot::kFileBytes;
+    if (name == seglog::kHwmName || fanout::is_cursor_file_name(name)) limit = two_slot::kFileBytes;
     if (name == wire::kMoveMarkerFileName) limit = wire::kMarkerFileBytesMax;
     if (name == moves::kStagingRecordName) limit = moves::kStagingRecordBytesMax;
     if (name == delivery::kSnapshotFileName || name == delivery::kJournalFileName) {
@@ -148,7 +148,7 @@ class Dumper {
       return unreadable(Error(Errc::not_found, cat(path, " cannot be verified, because no file ",
                                                    "reveals the topic's incarnation")));
     }
-    const auto found = moves::decode_cursor_file(bytes, *copy.incarnation);
+    const auto found = fanout::decode_cursor_file(bytes, *copy.incarnation);
     if (!found) {
       outcome_.damaged = true;
       return emit(line("remark").text("text", cat(path, " is damaged")));

@@ -132,9 +132,9 @@ void FanoutWatch::went_down(sim::Machine& machine) {
     if (parent == nullptr) continue;
     for (const std::string& child : parent->topic.children) {
       const auto file =
-          machine.disk().seen_bytes(join_path(followed.directory, moves::cursor_file_name(child)));
+          machine.disk().seen_bytes(join_path(followed.directory, fanout::cursor_file_name(child)));
       if (!file) continue;
-      if (const auto cursor = moves::decode_cursor_file(*file, followed.log.incarnation)) {
+      if (const auto cursor = fanout::decode_cursor_file(*file, followed.log.incarnation)) {
         oracle_.cursor_after_crash(followed.log, to_hex16(cursor->epoch), cursor->next);
       }
     }

@@ -207,14 +207,14 @@ Result<void> Staging::write_beside(const std::string& name, ByteView content) {
 // watermark.
 Result<void> Staging::write_cursors(Offset hwm) {
   for (const wire::Sidecar& sidecar : newest().listing.cursors) {
-    auto cursor = decode_cursor_file(as_bytes(sidecar.bytes), owner_.incarnation);
+    auto cursor = fanout::decode_cursor_file(as_bytes(sidecar.bytes), owner_.incarnation);
     if (!cursor || cursor->child != sidecar.child) {
       ++finishing_->out.cursors_dropped;
       continue;
     }
     cursor->next = std::min(cursor->next, hwm);
-    const Bytes file = encode_cursor_file(*cursor, owner_.incarnation);
-    NARAD_TRY(write_beside(cursor_file_name(sidecar.child), file));
+    const Bytes file = fanout::encode_cursor_file(*cursor, owner_.incarnation);
+    NARAD_TRY(write_beside(fanout::cursor_file_name(sidecar.child), file));
   }
   return ok();
 }
@@ -224,7 +224,7 @@ Result<void> Staging::write_cursors(Offset hwm) {
 Result<void> Staging::remove_stale_cursors(const std::vector<std::string>& written) {
   NARAD_TRY(std::vector<std::string> names, fs_.list(directory_));
   for (const std::string& name : names) {
-    if (!is_cursor_file_name(name)) continue;
+    if (!fanout::is_cursor_file_name(name)) continue;
     if (std::find(written.begin(), written.end(), name) != written.end()) continue;
     // Proof: an earlier finish() of this copy made it.
     NARAD_TRY(fs_.remove(join_path(directory_, name)));
@@ -315,7 +315,7 @@ Result<std::vector<std::string>> Staging::begin_finish(const FinishPlan& plan) {
   marker.force_promoted = plan.epoch == 0;
   marker.installed_at = plan.now;
   marker.durable_at = plan.now;  // true once end_finish() has returned; before that it is not there
-  marker.links = joined_links(newest().listing.links, plan.links);
+  marker.links = fanout::joined_links(newest().listing.links, plan.links);
   marker.receipt = receipt(plan);
   marker.accepted_loss = plan.accepted_loss;
   NARAD_TRY(write_beside(wire::kMoveMarkerFileName, as_bytes(wire::encode_marker_file(marker))));

@@ -575,7 +575,7 @@ TEST_F(StagingTest, CON_4_CON_5_CON_7_PositionsPastTheHwm_AreCapped) {
 TEST_F(StagingTest, CUR_2_CUR_5_CUR_6_CursorsThatVerify_AreLoweredToTheHwm) {
   source.append(20);
   const auto cursor = [](std::string child, std::uint64_t next) {
-    const Bytes file = encode_cursor_file({2, 0xab, Offset(next), child}, kIncarnation);
+    const Bytes file = fanout::encode_cursor_file({2, 0xab, Offset(next), child}, kIncarnation);
     return wire::Sidecar{child, to_text(file)};
   };
   source.cursors = {cursor("child-a", 5), cursor("child-b", 900), cursor("child-c", 3)};
@@ -583,7 +583,7 @@ TEST_F(StagingTest, CUR_2_CUR_5_CUR_6_CursorsThatVerify_AreLoweredToTheHwm) {
   reopen();
   ASSERT_TRUE(pass());
   const auto is_there = [&](const std::string& child) {
-    return disk.seen_bytes(join_path(staged_path(), cursor_file_name(child))).has_value();
+    return disk.seen_bytes(join_path(staged_path(), fanout::cursor_file_name(child))).has_value();
   };
   EXPECT_FALSE(is_there("child-a")) << "only at the very end";
   ASSERT_TRUE(drain());
@@ -591,8 +591,8 @@ TEST_F(StagingTest, CUR_2_CUR_5_CUR_6_CursorsThatVerify_AreLoweredToTheHwm) {
   ASSERT_TRUE(finished);
   EXPECT_EQ(finished.value().cursors_dropped, 1u);
   const auto next = [&](const std::string& child) {
-    auto file = disk.seen_bytes(join_path(staged_path(), cursor_file_name(child)));
-    return decode_cursor_file(*file, kIncarnation)->next;
+    auto file = disk.seen_bytes(join_path(staged_path(), fanout::cursor_file_name(child)));
+    return fanout::decode_cursor_file(*file, kIncarnation)->next;
   };
   EXPECT_EQ(next("child-a"), Offset(5));
   EXPECT_EQ(next("child-b"), Offset(20));
@@ -641,12 +641,12 @@ TEST_F(StagingTest, CUR_8_CUR_9_LinkThatAnOlderSourceDoesNotName_IsNamedByTheDes
   Staging::FinishPlan p = plan(6);
   p.links = {{"child-a", "00000000000000ab"}, {"child-b", "00000000000000cd"}};
   ASSERT_TRUE(staging->finish(p));
-  const LinkFiles copy = read_link_files(disk, staged_path(), kIncarnation).value();
+  const fanout::LinkFiles copy = fanout::read_link_files(disk, staged_path(), kIncarnation).value();
   ASSERT_EQ(copy.records.installed.size(), 2u);
   EXPECT_EQ(copy.records.installed, copy.marker->links);
   for (const wire::ChildLink& link : p.links) {
-    EXPECT_EQ(cursor_start(copy.records, {link}, Offset(4), Offset(10)),
-              (CursorStart{CursorStart::From::oldest, Offset(4)}));
+    EXPECT_EQ(fanout::cursor_start(copy.records, {link}, Offset(4), Offset(10)),
+              (fanout::CursorStart{fanout::CursorStart::From::oldest, Offset(4)}));
   }
 }
 

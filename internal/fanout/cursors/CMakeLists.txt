@@ -1,2 +1,1 @@
-narad_directory(DEPS pkg/base pkg/env pkg/json pkg/seglog internal/model internal/metastore internal/wire
-  TEST_DEPS pkg/sim)
+narad_directory(DEPS pkg/base pkg/env internal/model internal/metastore internal/wire)

@@ -6,7 +6,7 @@
 #include "pkg/base/text.h"
 #include "pkg/base/two_slot.h"
 
-namespace narad::moves {
+namespace narad::fanout {
 namespace {
 
 constexpr std::uint32_t kCursorMagic = 0x4344524e;  // "NRDC"
@@ -56,4 +56,4 @@ std::optional<FanoutCursor> decode_cursor_file(ByteView file, Incarnation parent
   return cursor;
 }
 
-}  // namespace narad::moves
+}  // namespace narad::fanout

@@ -10,7 +10,7 @@
 #include "internal/model/names.h"
 #include "pkg/base/bytes.h"
 
-namespace narad::moves {
+namespace narad::fanout {
 
 struct FanoutCursor {
   std::uint64_t sequence = 0;  // of the slot
@@ -31,4 +31,4 @@ Bytes encode_cursor_file(const FanoutCursor& cursor, Incarnation parent);
 // Returns the newest slot that verifies, if any.
 std::optional<FanoutCursor> decode_cursor_file(ByteView file, Incarnation parent);
 
-}  // namespace narad::moves
+}  // namespace narad::fanout

@@ -6,7 +6,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/two_slot.h"
 
-namespace narad::moves {
+namespace narad::fanout {
 namespace {
 
 constexpr std::uint32_t kMagic = 0x4344524e;  // "NRDC"
@@ -33,14 +33,14 @@ void check_slot(std::uint64_t sequence, ByteView value) {
 }
 
 }  // namespace
-}  // namespace narad::moves
+}  // namespace narad::fanout
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace narad;
   const ByteView bytes(reinterpret_cast<const std::byte*>(data), size);
-  moves::check_file(bytes);
+  fanout::check_file(bytes);
   ByteReader in(bytes);
   const std::uint64_t sequence = in.u64();
-  moves::check_slot(sequence, in.bytes(std::min(in.remaining(), two_slot::kValueBytesMax)));
+  fanout::check_slot(sequence, in.bytes(std::min(in.remaining(), two_slot::kValueBytesMax)));
   return 0;
 }

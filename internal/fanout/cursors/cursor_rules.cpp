@@ -4,7 +4,7 @@
 
 #include "pkg/base/text.h"
 
-namespace narad::moves {
+namespace narad::fanout {
 namespace {
 
 bool contains(const std::vector<wire::ChildLink>& links, const wire::ChildLink& link) {
@@ -90,4 +90,4 @@ std::vector<wire::Sidecar> with_anchors(std::vector<wire::Sidecar> shipped,
   return shipped;
 }
 
-}  // namespace narad::moves
+}  // namespace narad::fanout

@@ -11,7 +11,7 @@
 #include "internal/metastore/state.h"
 #include "internal/wire/move_messages.h"
 
-namespace narad::moves {
+namespace narad::fanout {
 
 // Returns the links of `parent`, in the order in which they were attached.
 std::vector<wire::ChildLink> links_of(const metastore::State& state, const std::string& parent);
@@ -67,4 +67,4 @@ std::vector<wire::Sidecar> with_anchors(std::vector<wire::Sidecar> shipped,
                                         const std::vector<PartitionLink>& links, Incarnation parent,
                                         Offset oldest, Offset hwm);
 
-}  // namespace narad::moves
+}  // namespace narad::fanout

@@ -4,7 +4,7 @@
 
 #include "pkg/base/text.h"
 
-namespace narad::moves {
+namespace narad::fanout {
 namespace {
 
 using From = CursorStart::From;
@@ -138,4 +138,4 @@ TEST(CursorRules, Links_AreJoinedByChildAndEpoch) {
 }
 
 }  // namespace
-}  // namespace narad::moves
+}  // namespace narad::fanout

@@ -4,7 +4,7 @@
 
 #include "pkg/base/text.h"
 
-namespace narad::moves {
+namespace narad::fanout {
 namespace {
 
 struct ReadCursor {
@@ -72,4 +72,4 @@ Result<LinkRecords> read_link(FileSystem& fs, const std::string& directory, Inca
   return std::move(out.records);
 }
 
-}  // namespace narad::moves
+}  // namespace narad::fanout

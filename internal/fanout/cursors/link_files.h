@@ -7,7 +7,7 @@
 #include "internal/fanout/cursors/cursor_rules.h"
 #include "pkg/env/fs.h"
 
-namespace narad::moves {
+namespace narad::fanout {
 
 struct LinkFiles {
   LinkRecords records;
@@ -26,4 +26,4 @@ Result<LinkFiles> read_link_files(FileSystem& fs, const std::string& directory, 
 Result<LinkRecords> read_link(FileSystem& fs, const std::string& directory, Incarnation parent,
                               const std::string& child);
 
-}  // namespace narad::moves
+}  // namespace narad::fanout

@@ -440,7 +440,7 @@ Task<void> Worker::finish(Step step) {
   plan.fresh_log = LogId(env_.random.next() | 1);
   plan.now = env_.clock.wall_millis();
   const metastore::ViewPtr view = context_.metastore.view();
-  plan.links = links_of(*view, key_.partition.topic);
+  plan.links = fanout::links_of(*view, key_.partition.topic);
   plan.receipt = machine_.receipt(now());
   plan.partial = taken_;
   if (taken_) plan.accepted_loss = acceptance_.loss;

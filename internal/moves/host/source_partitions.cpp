@@ -73,7 +73,7 @@ void leave_out_misdated(wire::Listing& listing, const storage::TrustedClock::Mis
 // The files that a listing needs, read in a single job because traffic waits for each job under a
 // freeze.
 struct OnDisk {
-  LinkFiles beside;
+  fanout::LinkFiles beside;
   Result<FileStat> active;
 };
 
@@ -103,16 +103,16 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quie
     NARAD_CO_TRY(co_await pin->log->quiesced_view());
   }
   const auto now = metastore_.view();
-  listing.links = links_of(*now, move.partition.topic);
+  listing.links = fanout::links_of(*now, move.partition.topic);
   const seglog::LogViewPtr earlier = pin->log->view();
   auto beside = [&fs = env_.fs, directory = pin->directory, incarnation = move.incarnation,
                  path = active_path(pin, *earlier)]() -> Result<OnDisk> {
-    NARAD_TRY(auto files, read_link_files(fs, directory, incarnation));
+    NARAD_TRY(auto files, fanout::read_link_files(fs, directory, incarnation));
     return OnDisk{std::move(files), fs.stat(path)};
   };
   auto read = co_await blocking(env_, "move: what lies beside the log", std::move(beside));
   if (!read) co_return as_unavailable(read.error());
-  LinkFiles found = std::move(read.value().beside);
+  fanout::LinkFiles found = std::move(read.value().beside);
   listing.cursors = std::move(found.cursors);
   listing.marker = std::move(found.marker);
 
@@ -125,9 +125,9 @@ Task<Result<wire::Listing>> SourcePartitions::list(wire::MoveRef move, bool quie
   set_segments(listing, *log);
   listing.bytes_per_second = pin->log->stats().bytes_per_second;
   if (move.move_id != RaftIndex(0)) {
-    listing.cursors = with_anchors(std::move(listing.cursors), found.records,
-                                   partition_links(*now, move.partition), move.incarnation,
-                                   log->oldest(), log->hwm);
+    listing.cursors = fanout::with_anchors(std::move(listing.cursors), found.records,
+                                           fanout::partition_links(*now, move.partition),
+                                           move.incarnation, log->oldest(), log->hwm);
     if (now->feature_level >= kClientsFeatureLevel) {
       const Assignment* moving = now->assignment(move.partition.topic, move.partition.partition);
       const bool frozen = moving != nullptr && moving->freeze_armed;

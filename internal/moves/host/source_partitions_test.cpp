@@ -403,11 +403,12 @@ TEST_F(MoveListing, CUR_1_CUR_4_CursorsThatVerifyAreSentAndOthersAreNot) {
   const auto text = [](const Bytes& b) {
     return std::string(reinterpret_cast<const char*>(b.data()), b.size());
   };
-  const Bytes good = encode_cursor_file({1, 9, Offset(3), "orders.copy"}, topic.incarnation);
-  Bytes torn = encode_cursor_file({1, 9, Offset(3), "orders.late"}, topic.incarnation);
+  const Bytes good =
+      fanout::encode_cursor_file({1, 9, Offset(3), "orders.copy"}, topic.incarnation);
+  Bytes torn = fanout::encode_cursor_file({1, 9, Offset(3), "orders.late"}, topic.incarnation);
   for (std::byte& b : torn) b ^= std::byte{1};
-  write_file(cursor_file_name("orders.copy"), text(good));
-  write_file(cursor_file_name("orders.late"), text(torn));
+  write_file(fanout::cursor_file_name("orders.copy"), text(good));
+  write_file(fanout::cursor_file_name("orders.late"), text(torn));
   const wire::Listing listed = list().value();
   ASSERT_EQ(listed.cursors.size(), 1u);
   EXPECT_EQ(listed.cursors.front(), (wire::Sidecar{"orders.copy", text(good)}));
@@ -439,9 +440,9 @@ TEST_F(MoveListing, CUR_7_EveryLinkIsShippedACursor) {
   const wire::ChildLink lost = attach("orders.lost", 10, Offset(2));
   const wire::ChildLink torn = attach("orders.torn", 11, Offset(4));
   const wire::ChildLink fresh = attach("orders.fresh", 12, Offset(6));
-  const Bytes file = encode_cursor_file({1, 9, Offset(3), kept.child}, topic.incarnation);
-  write_file(cursor_file_name(kept.child), as_chars(file));
-  write_file(cursor_file_name(torn.child), "torn");
+  const Bytes file = fanout::encode_cursor_file({1, 9, Offset(3), kept.child}, topic.incarnation);
+  write_file(fanout::cursor_file_name(kept.child), as_chars(file));
+  write_file(fanout::cursor_file_name(torn.child), "torn");
   wire::MoveMarker marker;
   marker.move_id = RaftIndex(3);
   marker.source = "away";
@@ -453,7 +454,7 @@ TEST_F(MoveListing, CUR_7_EveryLinkIsShippedACursor) {
   const auto next_of = [this](const wire::Listing& l, const wire::ChildLink& link) {
     std::optional<Offset> next;
     for (const wire::Sidecar& s : l.cursors) {
-      const auto cursor = decode_cursor_file(as_bytes(s.bytes), topic.incarnation);
+      const auto cursor = fanout::decode_cursor_file(as_bytes(s.bytes), topic.incarnation);
       if (s.child != link.child || !cursor) continue;
       EXPECT_EQ(to_hex16(cursor->epoch), link.epoch);
       next = cursor->next;

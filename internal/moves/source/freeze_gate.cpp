@@ -5,10 +5,6 @@
 
 namespace narad::moves {
 
-Ownership ownership_of(const Assignment& row) {
-  return {row.incarnation, row.owner_node, row.owner_disk, row.owned_by_move};
-}
-
 std::string_view to_string(GatePhase phase) {
   switch (phase) {
     case GatePhase::unsure:

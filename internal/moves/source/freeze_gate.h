@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 
+#include "internal/model/ownership.h"
 #include "internal/model/topic.h"
 #include "internal/wire/move_messages.h"
 #include "pkg/base/ids.h"
@@ -23,17 +24,6 @@
 namespace narad::moves {
 
 using Nanos = std::chrono::nanoseconds;
-
-// One period in which one (node, disk) owns a partition. The value never recurs: each flip has its
-// own move id, and a partition that was never moved was placed only once.
-struct Ownership {
-  Incarnation incarnation{0};
-  std::string node;
-  std::string disk;
-  RaftIndex by_move{0};  // Assignment::owned_by_move
-  friend bool operator==(const Ownership&, const Ownership&) = default;
-};
-Ownership ownership_of(const Assignment& row);
 
 enum class GatePhase : std::uint8_t {
   unsure,    // no barrier has been applied since the process started
