@@ -6,8 +6,8 @@
 #include "internal/datadir/quarantine.h"
 #include "internal/metastore/move_requests.h"
 #include "internal/metastore/rules/reset_rules.h"
+#include "internal/moves/destination/staging_directories.h"
 #include "internal/moves/host/remote_source.h"
-#include "internal/transfer/staging.h"
 #include "internal/wire/data_missing.h"
 #include "pkg/seglog/names.h"
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "internal/transfer/staging.h"
+#include "internal/moves/destination/staging_directories.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
 

@@ -88,7 +88,7 @@ void write_staging(sim::SimFs& fs, const std::string& directory) {
   const Bytes second = *fs.seen_bytes(segment_in(kPartition, 25));
   must(replace_file(fs, segment_in(directory, 0), first));
   must(replace_file(fs, segment_in(directory, 25), ByteView(second).first(second.size() - 10)));
-  moves::StagingRecord record;
+  transfer::StagingRecord record;
   record.partition = {"orders", PartitionId(0)};
   record.incarnation = kIncarnation;
   record.move_id = RaftIndex(9);
@@ -101,7 +101,8 @@ void write_staging(sim::SimFs& fs, const std::string& directory) {
   listing.log = testing::kLog;
   listing.hwm = Offset(4001);
   listing.segments = {{Offset(0), first.size(), true, {}}, {Offset(25), 1u << 20, false, {}}};
-  put(fs, join_path(directory, moves::kStagingRecordName), moves::encode_staging_record(record));
+  put(fs, join_path(directory, transfer::kStagingRecordName),
+      transfer::encode_staging_record(record));
 }
 
 // Node n1 owns orders/0, and a move to n2 has installed its copy there.

@@ -42,11 +42,11 @@ std::optional<wire::MoveMarker> read_move_marker(Context& in, Copy& copy) {
   return marker;
 }
 
-std::optional<moves::StagingRecord> read_staging_record(Context& in, Copy& copy) {
-  const std::string path = join_path(copy.path, moves::kStagingRecordName);
-  const SmallFile file = small_file(in, path, moves::kStagingRecordBytesMax);
+std::optional<transfer::StagingRecord> read_staging_record(Context& in, Copy& copy) {
+  const std::string path = join_path(copy.path, transfer::kStagingRecordName);
+  const SmallFile file = small_file(in, path, transfer::kStagingRecordBytesMax);
   if (!file.bytes) return std::nullopt;
-  auto record = moves::decode_staging_record(as_chars(*file.bytes));
+  auto record = transfer::decode_staging_record(as_chars(*file.bytes));
   if (!record) {
     in.report.problem(Code::staging_record_damaged, path, "is damaged").remedy =
         is_staged(copy.kind)

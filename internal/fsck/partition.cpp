@@ -33,7 +33,7 @@ constexpr const char* kNothingLost =
 bool is_side_file(std::string_view name) {
   return name == seglog::kHwmName || name == delivery::kSnapshotFileName ||
          name == delivery::kJournalFileName || name == delivery::kHistoryFileName ||
-         name == wire::kMoveMarkerFileName || name == moves::kStagingRecordName ||
+         name == wire::kMoveMarkerFileName || name == transfer::kStagingRecordName ||
          name == datadir::kQuarantineNoteName || name == datadir::kSalvageRecordName ||
          fanout::is_cursor_file_name(name);
 }

@@ -86,6 +86,6 @@ void check_cursors(Context& in, const Copy& copy, const std::vector<std::string>
                    Offset hwm);
 // Each reads a file of a move, reports damage, and adds what the file says to `copy`.
 std::optional<wire::MoveMarker> read_move_marker(Context& in, Copy& copy);
-std::optional<moves::StagingRecord> read_staging_record(Context& in, Copy& copy);
+std::optional<transfer::StagingRecord> read_staging_record(Context& in, Copy& copy);
 
 }  // namespace narad::fsck

@@ -60,6 +60,6 @@ class SegmentReader {
 
 // Checks the segments of a staging directory and adds their offsets and records to `copy`.
 void check_staged_segments(Context& in, Copy& copy, const std::vector<Segment>& segments,
-                           const moves::StagingRecord* record, SegmentReader& reader);
+                           const transfer::StagingRecord* record, SegmentReader& reader);
 
 }  // namespace narad::fsck

@@ -10,14 +10,14 @@
 namespace narad::fsck {
 namespace {
 
-std::uint64_t synced_bytes(const moves::StagingRecord* record, Offset base) {
+std::uint64_t synced_bytes(const transfer::StagingRecord* record, Offset base) {
   if (record == nullptr) return 0;
-  const auto found = std::ranges::find(record->synced, base, &moves::SyncedSegment::base);
+  const auto found = std::ranges::find(record->synced, base, &transfer::SyncedSegment::base);
   return found == record->synced.end() ? 0 : found->bytes;
 }
 
 std::optional<LogId> find_log_id(Context& in, const std::vector<Segment>& segments,
-                                 const moves::StagingRecord* record) {
+                                 const transfer::StagingRecord* record) {
   if (record != nullptr && record->newest && record->newest->listing.log != LogId(0)) {
     return record->newest->listing.log;
   }
@@ -53,7 +53,7 @@ void report_damage(Context& in, const Segment& segment, std::uint64_t synced,
 }  // namespace
 
 void check_staged_segments(Context& in, Copy& copy, const std::vector<Segment>& segments,
-                           const moves::StagingRecord* record, SegmentReader& reader) {
+                           const transfer::StagingRecord* record, SegmentReader& reader) {
   copy.read_whole = true;
   copy.log = find_log_id(in, segments, record);
   if (!copy.log) {

@@ -1,3 +1,3 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/seglog pkg/json internal/model internal/metastore
+narad_directory(DEPS pkg/base pkg/env pkg/async pkg/seglog internal/model internal/metastore
     internal/wire internal/partition internal/delivery internal/datadir internal/transfer internal/fanout/cursors
-  TEST_DEPS pkg/sim internal/raftnode)
+  TEST_DEPS pkg/sim)

@@ -1,8 +1,8 @@
 // An operator promotes the incomplete copy of a move whose source is dead, on whole nodes.
 #include <gmock/gmock.h>
 
+#include "internal/moves/destination/install.h"
 #include "internal/nodetest/traffic_for_test.h"
-#include "internal/transfer/staging.h"
 
 namespace narad::node {
 namespace {

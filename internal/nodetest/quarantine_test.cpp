@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "internal/moves/destination/staging_directories.h"
 #include "internal/node/node.h"
 #include "pkg/sim/solo.h"
 

@@ -1,3 +1,4 @@
 narad_directory(DEPS pkg/base pkg/env pkg/json pkg/seglog pkg/sqlite pkg/raft internal/model internal/wire
-  internal/raftnode internal/delivery internal/ingress internal/datadir internal/moves internal/api
+  internal/raftnode internal/delivery internal/ingress internal/datadir
+  internal/transfer internal/fanout/cursors internal/api
   TEST_DEPS pkg/sim)

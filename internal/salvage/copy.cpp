@@ -106,9 +106,10 @@ class Describer {
                state.unsupported ? "was written by a newer release" : "is damaged");
       }
     }
-    if (const auto bytes = small_file(moves::kStagingRecordName, moves::kStagingRecordBytesMax)) {
-      staging_ = moves::decode_staging_record(as_chars(*bytes));
-      if (!staging_) remark(path_of(moves::kStagingRecordName), "is damaged");
+    if (const auto bytes =
+            small_file(transfer::kStagingRecordName, transfer::kStagingRecordBytesMax)) {
+      staging_ = transfer::decode_staging_record(as_chars(*bytes));
+      if (!staging_) remark(path_of(transfer::kStagingRecordName), "is damaged");
     }
     if (const auto bytes = small_file(wire::kMoveMarkerFileName, wire::kMarkerFileBytesMax)) {
       marker_ = wire::decode_marker_file(as_chars(*bytes));
@@ -329,7 +330,7 @@ class Describer {
   std::vector<FrameFile> files_;  // by name
   bool read_failed_ = false;      // in the latest scan
   std::optional<seglog::HwmValue> hwm_;
-  std::optional<moves::StagingRecord> staging_;
+  std::optional<transfer::StagingRecord> staging_;
   std::optional<wire::MoveMarker> marker_;
 };
 
@@ -351,7 +352,7 @@ bool is_copy(const std::vector<std::string>& names) {
   return std::ranges::any_of(names, [](const std::string& name) {
     return seglog::parse_log_file_name(name, seglog::kSegmentSuffix) ||
            seglog::parse_log_file_name(name, seglog::kCutSuffix) || is_stray_name(name) ||
-           name == seglog::kHwmName || name == moves::kStagingRecordName;
+           name == seglog::kHwmName || name == transfer::kStagingRecordName;
   });
 }
 

@@ -85,7 +85,7 @@ class Dumper {
     std::uint64_t limit = 0;
     if (name == seglog::kHwmName || fanout::is_cursor_file_name(name)) limit = two_slot::kFileBytes;
     if (name == wire::kMoveMarkerFileName) limit = wire::kMarkerFileBytesMax;
-    if (name == moves::kStagingRecordName) limit = moves::kStagingRecordBytesMax;
+    if (name == transfer::kStagingRecordName) limit = transfer::kStagingRecordBytesMax;
     if (name == delivery::kSnapshotFileName || name == delivery::kJournalFileName) {
       limit = delivery::kConsumerFileBytesMax;
     }
@@ -103,8 +103,8 @@ class Dumper {
     } else if (name == wire::kMoveMarkerFileName) {
       if (!wire::decode_marker_file(as_chars(bytes))) return;
       emit(line("move_marker").raw("content", checked_json(as_chars(bytes))));
-    } else if (name == moves::kStagingRecordName) {
-      if (!moves::decode_staging_record(as_chars(bytes))) return;
+    } else if (name == transfer::kStagingRecordName) {
+      if (!transfer::decode_staging_record(as_chars(bytes))) return;
       emit(line("staging").raw("content", checked_json(as_chars(bytes))));
     } else if (name == delivery::kSnapshotFileName) {
       consumer_snapshot(delivery::decode_snapshot(bytes));

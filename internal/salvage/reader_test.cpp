@@ -159,9 +159,9 @@ TEST_F(CopyReader, CutAndStrayFiles_YieldDetachedRecordsAfterTheLog) {
 
 TEST_F(CopyReader, UnfinishedCopyOfAMove_EndsWithUncopiedGaps) {
   fill_copy(fs);
-  moves::StagingRecord staging{
+  transfer::StagingRecord staging{
       {"events", PartitionId(7)}, kIncarnation, RaftIndex(4), "n1", Offset(400), {}, {}};
-  put(fs, kCopy + "/staging.json", moves::encode_staging_record(staging));
+  put(fs, kCopy + "/staging.json", transfer::encode_staging_record(staging));
   must(fs.remove(kCopy + "/hwm"));
   cut(segment(20), frame_at(2) + 70);
   cut(segment(40), frame_at(1) + 70);

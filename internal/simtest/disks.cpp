@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "internal/ingress/wal.h"
+#include "internal/moves/destination/staging_directories.h"
 #include "internal/moves/sweep/local_copy.h"
 #include "internal/simtest/parts.h"
-#include "internal/transfer/staging.h"
 #include "pkg/base/assert.h"
 #include "pkg/seglog/frame.h"
 #include "pkg/seglog/names.h"
@@ -31,7 +31,7 @@ std::vector<std::string> sealed_segments(const sim::SimFs& disk) {
 // Returns every directory that may be a copy of the partition: installed, staged or quarantined.
 std::vector<std::string> copies_of(const sim::SimFs& disk, const TopicPartition& id) {
   const std::string placed = cat("/topics/", id.topic, "/", partition_directory_name(id.partition));
-  const std::string staged = cat("/.moves/", moves::staging_name(id));
+  const std::string staged = cat("/.moves/", transfer::staging_name(id));
   std::vector<std::string> found;
   for (const std::string& path : disk.all_paths()) {
     if (path.back() == '/' && (path.find(placed) != path.npos || path.find(staged) != path.npos))
@@ -42,10 +42,11 @@ std::vector<std::string> copies_of(const sim::SimFs& disk, const TopicPartition&
 
 // Leaves of a staged copy what its record calls synced.
 Result<void> cut_to_synced(FileSystem& image, const std::string& directory,
-                           const moves::StagingRecord& record) {
+                           const transfer::StagingRecord& record) {
   NARAD_TRY(const auto copy, moves::read_local_copy(image, directory));
   for (const auto& segment : copy.segments) {
-    const auto synced = std::ranges::find(record.synced, segment.base, &moves::SyncedSegment::base);
+    const auto synced =
+        std::ranges::find(record.synced, segment.base, &transfer::SyncedSegment::base);
     NARAD_TRY(auto file, image.open(join_path(directory, seglog::segment_name(segment.base)),
                                     OpenMode::read_write));
     NARAD_TRY(file->truncate(synced == record.synced.end() ? 0 : synced->bytes));

@@ -121,7 +121,7 @@ void FsckCheck::rotted(const Node& node, const sim::SimFs& before, const std::st
   const PartitionId partition(
       parse_number<std::uint32_t>(name.substr(1, name.find('.') - 1)).value());
   rotted_copies_.insert(cat("/", topic, "/", partition_directory_name(partition)));
-  rotted_copies_.insert(cat("/", moves::staging_name({topic, partition})));
+  rotted_copies_.insert(cat("/", transfer::staging_name({topic, partition})));
   const auto holds = [&](const Frame& f) { return f.at <= byte && byte < f.at + f.bytes; };
   if (!std::ranges::any_of(live_frames(before, path), holds)) return;
   rots_[{node.id, path}] = {byte, node.disk->seen_bytes(path).value()};

@@ -1,3 +1,2 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/seglog pkg/json internal/model internal/wire
-    internal/delivery internal/datadir internal/fanout/cursors
-  TEST_DEPS pkg/sim internal/partition)
+narad_directory(DEPS pkg/base pkg/env pkg/async pkg/seglog pkg/json internal/wire internal/partition
+  TEST_DEPS pkg/sim)

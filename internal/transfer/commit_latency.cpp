@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
 // A device may still be busy this long after a copy's call has returned.
@@ -45,4 +45,4 @@ CommitLatency::Nanos CommitLatency::threshold() {
   return threshold_;
 }
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

@@ -14,7 +14,7 @@
 #include <cstdint>
 #include <optional>
 
-namespace narad::moves {
+namespace narad::transfer {
 
 // Both counts start at 0 with the process.
 struct CommitCounts {
@@ -51,4 +51,4 @@ class CommitLatency {
   std::size_t threshold_seen_ = 0;  // quiet_seen_ when threshold_ was computed
 };
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

@@ -10,7 +10,7 @@
 
 #include "pkg/env/clock.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 
 class CopyPacer {
  public:
@@ -50,4 +50,4 @@ class CopyPacer {
   Nanos idle_until_{0};
 };
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

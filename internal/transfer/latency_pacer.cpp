@@ -6,7 +6,7 @@
 
 #include "pkg/base/assert.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
 struct Speed {
@@ -100,4 +100,4 @@ void LatencyPacer::check_invariants() const {
   NARAD_ASSERT(rate() == 0 || rate() >= kRateMin);
 }
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

@@ -13,7 +13,7 @@
 
 #include "internal/transfer/commit_latency.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 
 class LatencyPacer {
  public:
@@ -68,4 +68,4 @@ class LatencyPacer {
   Nanos free_time_{0};
 };
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

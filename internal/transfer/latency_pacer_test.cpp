@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <vector>
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
 using namespace std::chrono_literals;
@@ -218,4 +218,4 @@ TEST(CommitLatency, SlowCommitThatNoCopyOverlapped_DoesNotCount) {
 }
 
 }  // namespace
-}  // namespace narad::moves
+}  // namespace narad::transfer

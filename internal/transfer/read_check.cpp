@@ -4,10 +4,10 @@
 
 #include "pkg/base/text.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
-constexpr std::uint64_t kReadBytes = 256u << 10;
+constexpr std::uint64_t kCheckReadBytes = 256u << 10;
 
 }  // namespace
 
@@ -23,7 +23,7 @@ Result<void> ReadCheck::run(FileSystem& fs) {
   NARAD_TRY(auto file, fs.open(path, OpenMode::read));
   ReadProgress next = progress;
   next.mtime = stat.value().mtime;
-  Bytes chunk(static_cast<std::size_t>(std::min(kReadBytes, bytes - next.bytes)));
+  Bytes chunk(static_cast<std::size_t>(std::min(kCheckReadBytes, bytes - next.bytes)));
   while (next.bytes < bytes) {
     const std::uint64_t block = next.bytes / seglog::kBlockBytes;
     const std::uint64_t block_end = std::min((block + 1) * seglog::kBlockBytes, bytes);
@@ -44,4 +44,4 @@ Result<void> ReadCheck::run(FileSystem& fs) {
   return ok();
 }
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

@@ -12,7 +12,7 @@
 #include "pkg/env/fs.h"
 #include "pkg/seglog/digest.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 
 struct ReadProgress {
   std::uint64_t bytes = 0;                    // from the start of the file; all of them matched
@@ -34,4 +34,4 @@ struct ReadCheck {
   Result<void> run(FileSystem& fs);
 };
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

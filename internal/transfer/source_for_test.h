@@ -13,7 +13,7 @@
 #include "pkg/seglog/sums.h"
 #include "pkg/sim/sim_fs.h"
 
-namespace narad::moves::testing {
+namespace narad::transfer::testing {
 
 inline const TopicPartition kPartition{"orders", PartitionId(3)};
 inline constexpr Incarnation kIncarnation{7};
@@ -175,4 +175,4 @@ class SourceLog {
   std::vector<wire::Sidecar> cursors;
 };
 
-}  // namespace narad::moves::testing
+}  // namespace narad::transfer::testing

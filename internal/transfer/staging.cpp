@@ -12,7 +12,7 @@
 #include "pkg/seglog/format.h"
 #include "pkg/seglog/names.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
 constexpr std::uint64_t kReadBytes = 256u << 10;
@@ -477,4 +477,4 @@ Result<void> Staging::start_over() {
   return ok();
 }
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

@@ -1,7 +1,6 @@
 #pragma once
-// Staging manages the staging directory of an incoming move, `<disk>/.moves/<topic>-<p>/`, in which
-// the copy of a partition is built before it is renamed into place. The move's Worker owns it.
-// Blocking: every call runs in a job, one at a time.
+// Staging manages the directory in which the copy of a partition's log is built. A Copier
+// (copier.h) owns it. Blocking: every call runs in a job, one at a time.
 //
 // Guarantees:
 //  - A segment never gets more bytes than a listing named.
@@ -9,14 +8,15 @@
 //    fetched again.
 //  - A file whose sync failed is never used again.
 //  - A listing that is not of the staged log changes nothing.
-//  - After finish(), the directory is durable and SegmentedLog::open() accepts it as it is.
+//  - After end_finish(), the directory is durable and SegmentedLog::open() accepts it as it is.
 //
 // staging.cpp writes the copy, staging_check.cpp verifies it, staging_partial.cpp prepares an
-// incomplete copy for promotion, and staging_finish.cpp completes, removes or quarantines it.
+// incomplete copy for use, and staging_finish.cpp completes it.
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "internal/transfer/read_check.h"
@@ -26,7 +26,7 @@
 #include "pkg/seglog/digest.h"
 #include "pkg/seglog/scan.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 
 // A range of a segment.
 struct SegmentRange {
@@ -36,52 +36,13 @@ struct SegmentRange {
   friend bool operator==(const SegmentRange&, const SegmentRange&) = default;
 };
 
+// Identifies a copy. `move_id` is 0 outside of any move.
 struct StagingOwner {
   TopicPartition partition;
   Incarnation incarnation{0};
   RaftIndex move_id{0};
   std::string source;
 };
-
-// The contents of a directory that may be the staging directory of any move.
-struct StagingFound {
-  bool present = false;
-  std::optional<StagingRecord> record;  // nothing if it is unreadable or absent
-  bool holds_records = false;           // has an intact frame with records, or may have
-  LogId log{0};                         // of the segments; 0 if unknown
-  Offset end{0};                        // of the last intact frame, or the highest base
-  std::uint64_t bytes = 0;              // of segments
-};
-Result<StagingFound> inspect_staging(FileSystem& fs, const std::string& directory);
-
-// Returns the staging path of a partition on a disk. It is on the same volume as the topic's
-// directory, so that it can be renamed there (internal/datadir/work_directories.h). With
-// `left_behind`, an existing staging directory of the partition on any volume takes precedence.
-Result<std::string> locate_staging(FileSystem& fs, const std::string& disk,
-                                   const TopicPartition& partition, bool left_behind);
-
-// find_staging() returns every staging directory of a disk, except quarantined ones. It fails only
-// if a parent directory cannot be listed.
-struct StagingPlace {
-  std::string directory;
-  Result<StagingFound> found;
-};
-Result<std::vector<StagingPlace>> find_staging(FileSystem& fs, const std::string& disk);
-
-// Renames the directory to `<directory>.quarantine[.N]` and returns the new path. Deletes nothing.
-Result<std::string> quarantine_staging(FileSystem& fs, const std::string& directory);
-// REQUIRES (proof): the current owner, queried after the move had ended, listed the same log with a
-// high watermark at or above the end of the staged copy; or the directory holds no record; or this
-// incarnation of the topic was deleted.
-Result<void> remove_staging(FileSystem& fs, const std::string& directory);
-
-// Returns the marker of an installed copy at `directory`, or nothing if there is no valid one.
-Result<std::optional<wire::MoveMarker>> read_marker(FileSystem& fs, const std::string& directory);
-// Makes the rename of an install durable by syncing both parent directories. A process may have
-// ended between the rename and its sync.
-Result<void> sync_install(FileSystem& fs, const std::string& directory, const std::string& staged);
-// Removes staging.json from an installed copy after its flip.
-Result<void> tidy_install(FileSystem& fs, const std::string& directory);
 
 // Opens and syncs a file that is closed. The result is the only evidence of its durability.
 Result<void> sync_file(FileSystem& fs, const std::string& path);
@@ -96,8 +57,8 @@ struct PartialCopy {
 
 class Staging {
  public:
-  // Resumes this move's staging directory, or creates it. Returns `conflict` if it belongs to
-  // another move; dispose of it first.
+  // Resumes this owner's staging directory, or creates it. Returns `conflict` if it belongs to
+  // another owner; dispose of it first.
   static Result<std::unique_ptr<Staging>> open(FileSystem& fs, std::string directory,
                                                StagingOwner owner);
 
@@ -122,7 +83,7 @@ class Staging {
   std::vector<StagedSegment> segments_to_confirm(const wire::Listing& now) const;
 
   // Persists the high watermark of a listing that is not accepted yet and may never be, so that no
-  // copy that ends below it is force-promoted. Ignores a listing that accept() would refuse.
+  // copy that ends below it counts as complete. Ignores a listing that accept() would refuse.
   Result<void> record_hwm(const wire::Listing& listing);
   // Undoes record_hwm() after the listing turned out to be of a different history.
   Result<void> revert_hwm();
@@ -130,7 +91,7 @@ class Staging {
   // When accept() writes the listing to staging.json.
   enum class Recorded : std::uint8_t {
     now,
-    with_the_copy,  // by the next sync() or finish(); saves a sync under the freeze
+    with_the_copy,  // by the next sync() or end_finish(), which saves a sync
   };
   // Makes `listing` the newest listing. Drops segments that retention deleted at the source,
   // truncates those that are longer than listed, and creates a file for each empty one. Returns
@@ -182,8 +143,8 @@ class Staging {
   // Describes the first mismatch found; empty if there is none.
   std::string mismatch() const;
 
-  // Scans the intact frame headers of the last segment in advance, so that verify(), which runs
-  // under the freeze, can start from there.
+  // Scans the intact frame headers of the last segment in advance, so that verify(), for which
+  // traffic may be waiting, can start from there.
   Result<void> walk_ahead();
 
   // Truncates frames at or past the high watermark from the last segment. An older source lists
@@ -201,7 +162,7 @@ class Staging {
   // Returns the end offset that verify() would find, regardless of the listing.
   Result<Offset> end() const;
 
-  // ---- Promoting an incomplete copy. REQUIRES: reached_source().
+  // ---- Using an incomplete copy. REQUIRES: reached_source().
 
   // Reads the next segment and adds it to `copy`. Returns false once `copy` is complete. Changes
   // nothing.
@@ -211,35 +172,32 @@ class Staging {
   // offsets that `copy` lists as missing.
   Result<void> cut_after(const PartialCopy& copy);
 
+  // ---- Turning the copy into a durable log
+
+  // A file that the caller stores beside the log, such as consumer state.
+  struct SideFile {
+    std::string name;
+    Bytes content;
+  };
+  using IsSideFile = bool (*)(std::string_view name);
   struct FinishPlan {
-    std::string self;         // node id
-    std::uint64_t epoch = 0;  // of the flip; 0: a force-promote
-    LogId fresh_log{0};       // random id for the empty log, if the source has none
+    LogId fresh_log{0};  // random id for the empty log, if the source has none
     UnixMillis now{0};
-    std::vector<wire::ChildLink> links;  // from the local state; an older source lists none
-    wire::Receipt receipt;               // the state machine's part; finish() adds the rest
-    // Set after cut_after(): the partition ends where this copy does, not at the listed high
-    // watermark.
-    std::optional<wire::CopyContents> partial = {};
-    std::optional<wire::AcceptedLoss> accepted_loss = {};
+    // Set after cut_after(): the log ends here, not at the listed high watermark.
+    std::optional<Offset> partial_end = {};
+    std::vector<SideFile> side_files = {};  // written and renamed in this order
   };
-  struct Finished {
-    bool frontier_capped = false;  // the consumer frontier was past the high watermark
-    Offset frontier_listed{0};
-    std::uint32_t cursors_dropped = 0;  // cursor files that did not verify
-    wire::MoveMarker marker;
-  };
-  // Turns the copy into a durable partition. Sets the segments' modification times, writes the hwm
-  // file, consumer state, cursors and marker, and syncs the files and then the directory. A copy
-  // that is later uninstalled counts as fully synced after a restart. REQUIRES: verify() found no
-  // problem, or the plan is `partial`.
-  Result<Finished> finish(const FinishPlan& plan);
-  // finish() in two parts, for a caller that syncs files concurrently. begin_finish() writes
-  // everything and returns the files on which to call sync_file(). end_finish() takes the results
-  // in the same order and, if all succeeded, renames the files into place. No other method may be
-  // called in between.
+  // begin_finish() sets the segments' modification times, writes the hwm file and the side files,
+  // and returns the files on which to call sync_file(), which may be done concurrently. REQUIRES:
+  // verify() found no problem, or the plan has a `partial_end`.
   Result<std::vector<std::string>> begin_finish(const FinishPlan& plan);
-  Result<Finished> end_finish(const std::vector<Result<void>>& synced);
+  // end_finish() takes the results in the same order. If all succeeded, it renames the files into
+  // place, removes those that `is_side_file` accepts and that only an earlier finish wrote, and
+  // syncs the directory. The copy then counts as fully synced after a restart. No other method may
+  // be called between the two.
+  Result<void> end_finish(const std::vector<Result<void>>& synced, IsSideFile is_side_file);
+  // Returns a digest of all staged bytes. REQUIRES: all_read_back().
+  std::uint64_t digest() const;
 
   // Discards everything that was copied. REQUIRES (proof): the opening of the source's log from
   // which it was copied has just listed all of it again.
@@ -303,10 +261,8 @@ class Staging {
   Result<Offset> walk_last(std::optional<Offset> cut_at, std::uint64_t* at) const;
   Result<void> set_ages(UnixMillis now);
   Result<void> write_small_files(const FinishPlan& plan, Offset hwm);
-  Result<void> write_cursors(Offset hwm);
   Result<void> write_beside(const std::string& name, ByteView content);
-  Result<void> remove_stale_cursors(const std::vector<std::string>& written);
-  wire::Receipt receipt(const FinishPlan& plan) const;
+  Result<void> remove_stale_files(const std::vector<std::string>& written, IsSideFile is_side_file);
 
   FileSystem& fs_;
   const std::string directory_;
@@ -317,14 +273,13 @@ class Staging {
   std::uint64_t unrecorded_ = 0;  // bytes synced since the record was written
   bool record_stale_ = false;     // staging.json lacks the newest listing or high watermark
   struct Finishing {
-    Finished out;
     std::vector<Offset> segments;    // to be synced
     std::vector<std::string> names;  // files written with the suffix `.tmp`
   };
   std::unique_ptr<Finishing> finishing_;
   // The staging.json that the last finish replaced, kept open so that its blocks are not freed
-  // during the freeze.
+  // while traffic waits.
   std::unique_ptr<File> replaced_;
 };
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

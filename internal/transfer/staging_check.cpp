@@ -11,15 +11,10 @@
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/scan.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
 constexpr std::size_t kScanWindow = 256u << 10;
-
-std::uint64_t block_bytes(std::uint64_t segment_bytes, std::size_t block) {
-  const std::uint64_t begin = block * seglog::kBlockBytes;
-  return begin >= segment_bytes ? 0 : std::min(seglog::kBlockBytes, segment_bytes - begin);
-}
 
 // A file with one byte range replaced by other bytes.
 class OverlaidSource final : public seglog::ByteSource {
@@ -364,4 +359,4 @@ Result<Staging::Verdict> Staging::verify(bool digests) const {
   return verdict;
 }
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

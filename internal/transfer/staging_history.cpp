@@ -9,10 +9,10 @@
 #include "pkg/seglog/scan.h"
 #include "pkg/seglog/sums.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
-constexpr std::size_t kScanWindow = 256u << 10;
+constexpr std::size_t kBlockScanWindow = 256u << 10;
 
 // The local bytes and the owner's bytes of one block.
 struct Readings {
@@ -42,7 +42,7 @@ void extend(std::optional<seglog::LostRange>& range, const seglog::ScanItem& fra
 
 Result<BlockFrames> scan_block(File& file, const seglog::ScanOptions& options,
                                const Readings& readings) {
-  seglog::FileSource source(file, kScanWindow, options.bytes);
+  seglog::FileSource source(file, kBlockScanWindow, options.bytes);
   seglog::SegmentScanner scanner(source, options);
   BlockFrames found;
   found.intact = readings.staged.size() == readings.owner.size();
@@ -125,4 +125,4 @@ Result<std::vector<StagedSegment>> read_staged(FileSystem& fs, const std::string
   return out;
 }
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

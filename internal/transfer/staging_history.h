@@ -16,7 +16,7 @@
 #include "pkg/env/fs.h"
 #include "pkg/seglog/recovery.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 
 // Returns a description of where the histories diverge within a block, or an empty string if they
 // do not or it cannot be determined. `read` holds the owner's bytes of the block.
@@ -34,4 +34,4 @@ Result<std::optional<seglog::LostRange>> intact_only_here(FileSystem& fs,
 Result<std::vector<StagedSegment>> read_staged(FileSystem& fs, const std::string& directory,
                                                LogId log);
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

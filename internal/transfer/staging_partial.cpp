@@ -4,10 +4,10 @@
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/names.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
-constexpr std::size_t kScanWindow = 1u << 20;
+constexpr std::size_t kSurveyWindow = 1u << 20;
 
 // Records that the offsets from the copy's end so far up to `to` are missing.
 void add_gap(wire::CopyContents& copy, Offset to) {
@@ -41,7 +41,7 @@ Result<bool> Staging::survey_one(PartialCopy& copy) const {
   NARAD_TRY(seglog::ScanOptions options, scan_of(base, segment));
   options.verify_from = Offset(0);
   NARAD_TRY(auto file, fs_.open(path(base), OpenMode::read));
-  seglog::FileSource source(*file, kScanWindow, segment.bytes);
+  seglog::FileSource source(*file, kSurveyWindow, segment.bytes);
   seglog::SegmentScanner scanner(source, options);
   while (true) {
     NARAD_TRY(const bool more, scanner.next());
@@ -79,4 +79,4 @@ Result<void> Staging::cut_after(const PartialCopy& copy) {
   return ok();
 }
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

@@ -5,7 +5,7 @@
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
 constexpr std::size_t kNameBytesMax = 255;
@@ -83,4 +83,4 @@ std::optional<StagingRecord> decode_staging_record(std::string_view file) {
   return std::move(record.value());
 }
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

@@ -5,7 +5,7 @@
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
 std::string sealed(std::string_view text) {
@@ -21,11 +21,11 @@ void check_file(std::string_view file) {
 }
 
 }  // namespace
-}  // namespace narad::moves
+}  // namespace narad::transfer
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
-  narad::moves::check_file(text);
-  narad::moves::check_file(narad::moves::sealed(text));
+  narad::transfer::check_file(text);
+  narad::transfer::check_file(narad::transfer::sealed(text));
   return 0;
 }

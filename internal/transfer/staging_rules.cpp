@@ -6,10 +6,10 @@
 #include "pkg/base/text.h"
 #include "pkg/seglog/format.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
-constexpr std::size_t kNameBytesMax = 255;
+constexpr std::size_t kFileNameBytesMax = 255;
 constexpr std::size_t kSuffixRoom = 24;  // ".quarantine." and a number
 constexpr std::size_t kTopicBytesKept = 180;
 constexpr std::int64_t kHourMs = 3'600'000;
@@ -19,11 +19,6 @@ const wire::ListedSegment* find(const std::vector<wire::ListedSegment>& segments
       std::lower_bound(segments.begin(), segments.end(), base,
                        [](const wire::ListedSegment& s, Offset wanted) { return s.base < wanted; });
   return at != segments.end() && at->base == base ? &*at : nullptr;
-}
-
-std::uint64_t block_bytes(std::uint64_t segment_bytes, std::size_t block) {
-  const std::uint64_t begin = block * seglog::kBlockBytes;
-  return begin >= segment_bytes ? 0 : std::min(seglog::kBlockBytes, segment_bytes - begin);
 }
 
 std::string segments_went_back(const std::vector<wire::ListedSegment>& before,
@@ -55,7 +50,7 @@ std::string segments_went_back(const std::vector<wire::ListedSegment>& before,
 
 std::string staging_name(const TopicPartition& partition) {
   const std::string number = cat("-", partition.partition);
-  if (partition.topic.size() + number.size() + kSuffixRoom <= kNameBytesMax) {
+  if (partition.topic.size() + number.size() + kSuffixRoom <= kFileNameBytesMax) {
     return partition.topic + number;
   }
   return cat(partition.topic.substr(0, kTopicBytesKept), "~",
@@ -100,6 +95,11 @@ std::string lacks(const wire::Listing& now, const std::vector<StagedSegment>& st
   return {};
 }
 
+std::uint64_t block_bytes(std::uint64_t segment_bytes, std::size_t block) {
+  const std::uint64_t begin = block * seglog::kBlockBytes;
+  return begin >= segment_bytes ? 0 : std::min(seglog::kBlockBytes, segment_bytes - begin);
+}
+
 std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const wire::SegmentDigests& now) {
   std::vector<BlockInDoubt> out;
   for (std::size_t b = 0; b < staged.blocks.size() && b < now.blocks.size(); ++b) {
@@ -121,28 +121,4 @@ std::vector<BlockInDoubt> damaged_there(const StagedSegment& here,
   return out;
 }
 
-Disposal decide_disposal(const DisposalCase& c) {
-  if (!c.holds_records || c.topic_deleted) return Disposal::remove;
-  if (c.owned_here) {
-    return c.installed_from_source && !c.uninstalled ? Disposal::remove : Disposal::keep;
-  }
-  if (!c.row_exists || c.source_gone) return Disposal::quarantine;
-  if (!c.owner) return Disposal::ask_owner;
-  const bool same_log = c.log == LogId(0) || c.owner->log == LogId(0) || c.log == c.owner->log;
-  const bool has_all = same_log && c.owner->hwm >= c.end && c.owner->divergence.empty();
-  return has_all ? Disposal::remove : Disposal::quarantine;
-}
-
-CopiedPositions copied_positions(const wire::Listing& listing, Offset hwm) {
-  CopiedPositions out;
-  out.capped = listing.frontier > hwm;
-  out.positions.frontier = std::min(listing.frontier, hwm);
-  for (const wire::AckedRun& run : listing.acked_ahead) {
-    const Offset begin = std::max(run.begin, out.positions.frontier);
-    const Offset end = std::min(run.end, hwm);
-    if (begin < end) out.positions.acked_ahead.push_back({begin, end});
-  }
-  return out;
-}
-
-}  // namespace narad::moves
+}  // namespace narad::transfer

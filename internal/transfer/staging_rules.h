@@ -1,16 +1,14 @@
 #pragma once
-// The destination's rules about a staged copy: whether a listing continues the staged log, which
-// times and consumer positions the copy gets, and whether a staging directory is removed or
-// quarantined. Also declares the format of staging.json. Pure; Staging and Worker apply them.
+// Rules about a staged copy: whether a listing continues the staged log, which times the copy gets,
+// and which blocks must be compared with the owner. Also declares the format of staging.json. Pure.
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "internal/delivery/leases.h"
 #include "internal/wire/move_messages.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 
 // Returns the name of a partition's directory under `<disk>/.moves`, such as "orders-3". The
 // partition number follows the last dash. If the name plus a quarantine suffix would be too long
@@ -65,14 +63,10 @@ std::optional<UnixMillis> copied_mtime(const wire::ListedSegment& segment,
                                        std::optional<UnixMillis> listed_at, UnixMillis arrived_at,
                                        UnixMillis now);
 
-// The consumer positions that the copy starts with. No offset at or past `hwm` counts as acked.
-struct CopiedPositions {
-  delivery::ConsumerPositions positions;
-  bool capped = false;  // the listed frontier was past `hwm`
-};
-CopiedPositions copied_positions(const wire::Listing& listing, Offset hwm);
-
 // ---- whether an owner still has the history that is staged (staging_history.h)
+
+// Returns the size of a segment's digest block number `block`; 0 if the segment ends before it.
+std::uint64_t block_bytes(std::uint64_t segment_bytes, std::size_t block);
 
 // The block digests of a staged segment. An entry is empty if the block has no valid digest.
 struct StagedSegment {
@@ -100,34 +94,4 @@ std::vector<BlockInDoubt> in_doubt(const StagedSegment& staged, const wire::Segm
 // The blocks of a local segment for which the owner has no digest, because they are damaged there.
 std::vector<BlockInDoubt> damaged_there(const StagedSegment& here, const wire::SegmentDigests& now);
 
-// ---- disposal of a staging directory that no running move needs
-
-struct DisposalCase {
-  bool topic_deleted = false;  // the deletion of this incarnation is applied (behind a barrier)
-  bool row_exists = false;     // in this incarnation
-  bool holds_records = false;
-  LogId log{0};   // of the staged copy; 0 if unknown
-  Offset end{0};  // of the staged copy
-  bool owned_here = false;
-  // The partition's path holds a copy that a move from the same source installed. Unless this move
-  // has uninstalled a copy (the next field), the flip of an earlier attempt was applied after all.
-  bool installed_from_source = false;
-  bool uninstalled = false;
-  bool source_gone = false;  // the source is marked dead or is not a member
-  // The current owner's listing after the move had ended; empty until it has been queried.
-  struct Owner {
-    LogId log{0};
-    Offset hwm{0};
-    std::string divergence;  // how its history differs from the staged one; empty if it does not
-  };
-  std::optional<Owner> owner;
-};
-enum class Disposal : std::uint8_t {
-  remove,
-  quarantine,
-  keep,       // leave it in place for an operator
-  ask_owner,  // fill in DisposalCase::owner and decide again
-};
-Disposal decide_disposal(const DisposalCase& c);
-
-}  // namespace narad::moves
+}  // namespace narad::transfer

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
 // A wait may end this much too late without losing bandwidth.
@@ -56,4 +56,4 @@ void Throttle::take_now(std::uint64_t bytes) {
   free_at_ = std::max(env_.clock.mono(), free_at_) + cost_of(bytes, rate_);
 }
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

@@ -5,7 +5,7 @@
 #include "pkg/async/event.h"
 #include "pkg/async/task.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 
 class Throttle {
  public:
@@ -20,7 +20,7 @@ class Throttle {
   // Waits until `bytes` more may be requested, first come first served. A caller that is cancelled
   // while waiting is not charged.
   Task<void> take(std::uint64_t bytes);
-  // Charges `bytes` without waiting, for a frozen partition whose traffic is blocked. Other callers
+  // Charges `bytes` without waiting, for a copy that blocks client traffic. Other callers
   // wait correspondingly longer.
   void take_now(std::uint64_t bytes);
   // Returns `wanted`, limited to one second's worth or 64 KiB, whichever is more, so that one
@@ -36,4 +36,4 @@ class Throttle {
   Mutex turn_;
 };
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

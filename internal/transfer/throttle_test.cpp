@@ -5,7 +5,7 @@
 #include "pkg/async/task_group.h"
 #include "pkg/sim/solo.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
 using namespace std::chrono_literals;
@@ -132,4 +132,4 @@ TEST(Throttle, LimitSetLater_IsNotOwedForWhatWentBefore) {
 }
 
 }  // namespace
-}  // namespace narad::moves
+}  // namespace narad::transfer

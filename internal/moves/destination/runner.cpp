@@ -12,30 +12,26 @@
 
 namespace narad::moves {
 
-namespace {
-
-constexpr std::uint64_t kSpareBytesMax = 256u << 20;
-constexpr std::uint64_t kSpareShare = 20;
-
-}  // namespace
-
-std::uint64_t spare_of(const DiskSpace& space) {
-  return std::min(kSpareBytesMax, space.total / kSpareShare);
-}
-
 std::uint64_t spare_at_admission(const DiskSpace& space, std::uint32_t max_disk_percent) {
-  return std::max(spare_of(space), space.total / 100 * (100 - max_disk_percent));
+  return std::max(transfer::spare_of(space), space.total / 100 * (100 - max_disk_percent));
 }
 
 struct Runner::Impl {
   Impl(Env& e, std::string node_id, metastore::Proposer& m, SourceCalls& source,
        LeaderCalls& leader, Installer& place, RunnerTiming timing)
       : env(e),
-        context{e,      std::move(node_id),
-                m,      source,
-                leader, place,
-                timing, Throttle(e, timing.bytes_per_second),
-                {}},
+        context{e,
+                std::move(node_id),
+                m,
+                source,
+                leader,
+                place,
+                timing,
+                transfer::Throttle(e, timing.bytes_per_second),
+                {e,
+                 source,
+                 {timing.chunk_bytes, timing.chunks_in_flight, timing.sync_every_bytes,
+                  timing.piece_bytes_yielding, timing.tick}}},
         tasks(e) {}
 
   Env& env;
@@ -184,7 +180,8 @@ Task<bool> Runner::Impl::scan_staging_of(MoveDisk disk) {
 bool Runner::Impl::at_work(const MoveDisk& disk, const std::string& directory) const {
   return std::any_of(workers.begin(), workers.end(), [&](const auto& w) {
     const MoveKey& key = w.second->key();
-    return key.disk == disk.id && directory.ends_with(cat("/", staging_name(key.partition)));
+    return key.disk == disk.id &&
+           directory.ends_with(cat("/", transfer::staging_name(key.partition)));
   });
 }
 
@@ -321,12 +318,12 @@ std::vector<Promise> Runner::promises() const {
 }
 
 void Runner::yield_to(std::function<std::uint64_t()> written) {
-  impl_->context.pacer.follow(std::move(written));
+  impl_->context.copies.pacer.follow(std::move(written));
 }
 
-void Runner::pace_by(StatusCalls& status, CommitLatency& latency) {
+void Runner::pace_by(StatusCalls& status, transfer::CommitLatency& latency) {
   impl_->context.status = &status;
-  impl_->context.latency = &latency;
+  impl_->context.copies.latency = &latency;
 }
 
 void Runner::wait_for(Sweep& sweep) { impl_->context.sweep = &sweep; }

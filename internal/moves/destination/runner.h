@@ -2,7 +2,7 @@
 // Runner finds the moves whose destination is this node and runs one Worker (worker.h) for each,
 // until this node owns the partition or the move ends. At start it also finds the staging
 // directories that an earlier process left, and resumes or disposes of them. A node has one Runner,
-// on its loop. The decisions are in move_state_machine.h and the files in staging.h.
+// on its loop. The decisions are in move_state_machine.h, and the copying in internal/transfer.
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -12,13 +12,13 @@
 #include "internal/metastore/metastore.h"
 #include "internal/moves/calls.h"
 #include "internal/moves/destination/move_state_machine.h"
+#include "internal/transfer/commit_latency.h"
 #include "internal/wire/promote_messages.h"
 #include "pkg/async/task_group.h"
 #include "pkg/env/fs.h"
 
 namespace narad::moves {
 
-class CommitLatency;
 class Sweep;
 
 // A disk of this node that may receive a copy.
@@ -56,8 +56,6 @@ class Installer {
                                        RaftIndex move_id) = 0;
 };
 
-// Returns the bytes that moves leave free on a disk: 5% of it, but at most 256 MiB.
-std::uint64_t spare_of(const DiskSpace& space);
 // Returns the bytes that must remain free for a copy to start. This is at least spare_of(), and
 // usually more, so that a copy is not abandoned near its end because the partition grew a little.
 std::uint64_t spare_at_admission(const DiskSpace& space, std::uint32_t max_disk_percent);
@@ -107,7 +105,7 @@ class Runner {
   void yield_to(std::function<std::uint64_t()> written);
   // Lets moves follow the commit latency of both nodes, and report the current write rate. Without
   // this call they run at full speed. The references must outlive this object.
-  void pace_by(StatusCalls& status, CommitLatency& latency);
+  void pace_by(StatusCalls& status, transfer::CommitLatency& latency);
   // Lets moves wait for the sweep of their partition's previous move. `sweep` is this node's, and
   // must outlive this object. REQUIRES: pace_by() was called.
   void wait_for(Sweep& sweep);

@@ -6,9 +6,9 @@
 #include <algorithm>
 
 #include "internal/delivery/consumer_files.h"
+#include "internal/moves/destination/install.h"
 #include "internal/moves/destination/runner.h"
 #include "internal/moves/destination/world_for_test.h"
-#include "internal/transfer/staging.h"
 
 namespace narad::moves::testing {
 
@@ -22,41 +22,11 @@ class FilePlace final : public Installer {
   std::string partition_directory(const std::string&, const TopicPartition& p) const override {
     return join_path(cat("/data/topics/", p.topic), partition_directory_name(p.partition));
   }
-  Task<Result<std::string>> prepare(TopicPartition p, Incarnation i, std::string) override {
-    const metastore::ViewPtr view = metastore_.view();
-    const metastore::TopicRow* row = view->topics.find(p.topic);
-    if (row == nullptr || row->topic.incarnation != i)
-      co_return Error(Errc::conflict, "another incarnation");
-    auto make = [&fs = env_.fs, path = cat("/data/topics/", p.topic)]() -> Result<std::string> {
-      NARAD_TRY(make_directories(fs, path));
-      return std::string();
-    };
-    co_return co_await blocking(env_, "prepare", std::move(make));
-  }
+  Task<Result<std::string>> prepare(TopicPartition p, Incarnation i, std::string) override;
   Task<Result<std::string>> install(TopicPartition p, Incarnation, std::string disk,
-                                    std::string staged) override {
-    auto put = [&fs = env_.fs, path = partition_directory(disk, p),
-                staged]() -> Result<std::string> {
-      NARAD_TRY(bool there, exists(fs, path));
-      if (there) return Error(Errc::conflict, cat(path, " is taken"));
-      NARAD_TRY(fs.rename(staged, path));
-      NARAD_TRY(sync_install(fs, path, staged));
-      return std::string();
-    };
-    co_return co_await blocking(env_, "install", std::move(put));
-  }
+                                    std::string staged) override;
   Task<Result<void>> uninstall(TopicPartition p, Incarnation, std::string disk, std::string staged,
-                               RaftIndex move) override {
-    ++uninstalled;
-    auto take = [&fs = env_.fs, path = partition_directory(disk, p), staged,
-                 move]() -> Result<void> {
-      NARAD_TRY(auto marker, read_marker(fs, path));
-      if (!marker || marker->move_id != move) return Error(Errc::conflict, "not that install");
-      NARAD_TRY(fs.rename(path, staged));
-      return sync_install(fs, path, staged);
-    };
-    co_return co_await blocking(env_, "take off", std::move(take));
-  }
+                               RaftIndex move) override;
 
   std::uint64_t uninstalled = 0;
 
@@ -131,7 +101,7 @@ class RunnerTest : public ::testing::Test {
   void expect_whole_move() {
     EXPECT_EQ(arrived(), world.log.records());
     EXPECT_FALSE(exists(kStaged));
-    EXPECT_FALSE(world.machine.disk().seen_bytes(join_path(kPath, kStagingRecordName)));
+    EXPECT_FALSE(world.machine.disk().seen_bytes(join_path(kPath, transfer::kStagingRecordName)));
   }
 
   World world{make_file_site};

@@ -292,20 +292,21 @@ TEST_F(LastCopy, VER_2_SourceIsGoneAfterTheFence_NothingIsThrownAway) {
 
 // ---- the rules alone
 
-StagedSegment staged(std::uint64_t bytes, std::vector<std::optional<std::uint64_t>> blocks) {
+transfer::StagedSegment staged(std::uint64_t bytes,
+                               std::vector<std::optional<std::uint64_t>> blocks) {
   return {Offset(100), bytes, std::move(blocks)};
 }
 
 TEST(StagedHistory, BlocksWithAnotherDigestOrEnd_AreInDoubt) {
   constexpr std::uint64_t kMiB = 1u << 20;
-  const StagedSegment ours = staged(2 * kMiB + 10, {1, 2, 3});
-  EXPECT_TRUE(in_doubt(ours, {2 * kMiB + 10, {1, 2, 3}}).empty());
+  const transfer::StagedSegment ours = staged(2 * kMiB + 10, {1, 2, 3});
+  EXPECT_TRUE(transfer::in_doubt(ours, {2 * kMiB + 10, {1, 2, 3}}).empty());
   // It has grown: the last block can only be told by its bytes.
-  const std::vector<BlockInDoubt> grown{{Offset(100), 2 * kMiB, kMiB, 9}};
-  EXPECT_EQ(in_doubt(ours, {3 * kMiB + 1, {1, 2, 9, 4}}), grown);
-  const std::vector<BlockInDoubt> other{{Offset(100), kMiB, kMiB, 7}};
-  EXPECT_EQ(in_doubt(ours, {2 * kMiB + 10, {1, 7, 3}}), other);
-  EXPECT_TRUE(in_doubt(ours, {2 * kMiB + 10, {1, std::nullopt, 3}}).empty())
+  const std::vector<transfer::BlockInDoubt> grown{{Offset(100), 2 * kMiB, kMiB, 9}};
+  EXPECT_EQ(transfer::in_doubt(ours, {3 * kMiB + 1, {1, 2, 9, 4}}), grown);
+  const std::vector<transfer::BlockInDoubt> other{{Offset(100), kMiB, kMiB, 7}};
+  EXPECT_EQ(transfer::in_doubt(ours, {2 * kMiB + 10, {1, 7, 3}}), other);
+  EXPECT_TRUE(transfer::in_doubt(ours, {2 * kMiB + 10, {1, std::nullopt, 3}}).empty())
       << "what the owner cannot vouch for proves nothing";
 }
 

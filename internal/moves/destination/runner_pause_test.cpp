@@ -364,7 +364,7 @@ Nanos copy_beside(std::function<std::uint64_t()> durable) {
   return took;
 }
 
-TEST(CopyPacer, BulkOfACopy_LeavesTheDiskToClientsWhileTheyWrite) {
+TEST(transfer::CopyPacer, BulkOfACopy_LeavesTheDiskToClientsWhileTheyWrite) {
   std::uint64_t written = 0;
   const Nanos alone = copy_beside({});
   const Nanos quiet = copy_beside([] { return std::uint64_t{7}; });
@@ -445,24 +445,24 @@ TEST_F(GivingWay, Ends_OnceRetentionHasOvertakenTheCopy) {
   EXPECT_GT(largest, kPiece);
 }
 
-TEST(CopyPacer, ClientsWrite_UntilNothingMoreIsWrittenForAWhile) {
+TEST(transfer::CopyPacer, ClientsWrite_UntilNothingMoreIsWrittenForAWhile) {
   std::uint64_t durable = 5;
-  CopyPacer pacer;
+  transfer::CopyPacer pacer;
   EXPECT_FALSE(pacer.clients_write(1s)) << "nobody to follow";
   pacer.follow([&] { return durable; });
   EXPECT_TRUE(pacer.clients_write(2s)) << "since when is not known";
-  EXPECT_FALSE(pacer.clients_write(2s + CopyPacer::kBusyFor));
+  EXPECT_FALSE(pacer.clients_write(2s + transfer::CopyPacer::kBusyFor));
   ++durable;
   EXPECT_TRUE(pacer.clients_write(5s));
-  EXPECT_TRUE(pacer.clients_write(5s + CopyPacer::kBusyFor - 1ms));
-  EXPECT_FALSE(pacer.clients_write(5s + CopyPacer::kBusyFor));
+  EXPECT_TRUE(pacer.clients_write(5s + transfer::CopyPacer::kBusyFor - 1ms));
+  EXPECT_FALSE(pacer.clients_write(5s + transfer::CopyPacer::kBusyFor));
   EXPECT_LT(pacer.idle_until(), 1s);
   pacer.on_synced(5s, 5s + 3ms);
   EXPECT_EQ(pacer.idle_until(), 5s + 12ms);
   pacer.on_synced(6s, 6s + 100us);
   EXPECT_EQ(pacer.idle_until(), 6s + 2100us);
   pacer.on_synced(6s, 66s);
-  EXPECT_EQ(pacer.idle_until(), 66s + CopyPacer::kRestMax);
+  EXPECT_EQ(pacer.idle_until(), 66s + transfer::CopyPacer::kRestMax);
 }
 
 }  // namespace

@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "internal/delivery/consumer_files.h"
+#include "internal/moves/destination/install.h"
 #include "internal/moves/destination/runner_for_test.h"
-#include "internal/transfer/staging.h"
 
 namespace narad::moves {
 namespace {

@@ -27,10 +27,11 @@ Worker::Worker(WorkerContext& context, MoveKey key)
       env_(context.env),
       key_(std::move(key)),
       machine_(context.timing, key_, context.env.clock.mono()),
-      own_(context.env, 0),
-      from_(context.from_source(key_.source)),
       wake_(context.env),
-      tasks_(context.env) {}
+      tasks_(context.env),
+      copier_(context.copies, *this, tasks_,
+              {key_.partition, key_.incarnation, key_.move_id, key_.source},
+              {&context.from_source(key_.source), &context.throttle}) {}
 
 Worker::~Worker() = default;
 
@@ -67,7 +68,7 @@ void Worker::refuse_or_fail(const Error& error) {
 void Worker::refresh_assignment() {
   const AssignmentView seen = assignment_view(*context_.metastore.view(), key_);
   const bool ours = seen.row && seen.row->move_id == key_.move_id;
-  own_.set_rate(ours ? seen.row->move_rate : 0);
+  copier_.throttle().set_rate(ours ? seen.row->move_rate : 0);
   // Time spent paused does not count as a stall.
   if (machine_.suspended()) last_landed_ = now();
   machine_.on_view(now(), seen);
@@ -81,7 +82,7 @@ void Worker::poke() {
   wake_.notify_all();
 }
 
-Task<void> Worker::over() {
+Task<void> Worker::abandoned() {
   while (!machine_.ended() && !survey_due()) co_await wake_.wait();
 }
 
@@ -200,7 +201,7 @@ Task<void> Worker::check_installed() {
     fail(located.error());
     co_return;
   }
-  if (std::exchange(staged_path_, located.value()) != located.value()) staging_.reset();
+  if (std::exchange(staged_path_, located.value()) != located.value()) copier_.close();
   auto read = [&fs = env_.fs, path = path()] { return read_marker(fs, path); };
   auto marker = co_await blocking(env_, "move marker", std::move(read));
   if (!marker) {
@@ -258,7 +259,7 @@ Task<void> Worker::prepare() {
 
 Task<void> Worker::freeze() {
   // Read the copy back first, so that under the freeze only the bytes that arrive later are read.
-  if (auto checked = co_await check_copy(true); !checked) {
+  if (auto checked = co_await copier_.check_files(true); !checked) {
     end_pass(checked.error());
     co_return;
   }
@@ -267,7 +268,7 @@ Task<void> Worker::freeze() {
   wire::FreezeRequest request;
   request.move = ref();
   Task<Result<wire::FreezeAnswer>> call = context_.source.freeze(key_.source, std::move(request));
-  auto answer = co_await unless_over(std::move(call));
+  auto answer = co_await copier_.unless_abandoned(std::move(call));
   if (!answer) {
     refuse_or_fail(answer.error());
     co_return;
@@ -336,26 +337,26 @@ Task<void> Worker::verify() {
   const bool forced = machine_.forced();
   taken_.reset();
   if (forced && machine_.loss_accepted()) co_return co_await take_as_it_is();
-  if (!staging_) {
+  if (!copier_.is_open()) {
     if (auto opened = co_await open_staging(); !opened) {
       fail(opened.error());
       co_return;
     }
   }
-  if (!staging_->reached_source()) {
+  if (!staging().reached_source()) {
     machine_.on_verified(now(), jitter(), "the source was never reached", Offset(0), std::nullopt);
     co_return;
   }
-  if (auto checked = co_await check_copy(forced); !checked) {
+  if (auto checked = co_await copier_.check_files(forced); !checked) {
     fail(checked.error());
     co_return;
   }
   if (report_mismatch()) co_return;
-  auto check = [forced](Staging& staging) -> Result<Staging::Verdict> {
+  auto check = [forced](transfer::Staging& staging) -> Result<transfer::Staging::Verdict> {
     NARAD_TRY(staging.cut_to_hwm());
     return staging.verify(!forced);
   };
-  auto verdict = co_await job("verify copy", std::move(check));
+  auto verdict = co_await copier_.job("verify copy", std::move(check));
   if (!verdict) {
     fail(verdict.error());
     co_return;
@@ -365,7 +366,7 @@ Task<void> Worker::verify() {
     co_return;
   }
   machine_.on_verified(now(), jitter(), verdict.value().problem, verdict.value().end,
-                       staging_->highest_hwm());
+                       staging().highest_hwm());
 }
 
 Task<void> Worker::fence() {
@@ -373,7 +374,8 @@ Task<void> Worker::fence() {
   wire::FreezeRequest request;
   request.move = ref();
   request.token = token_;
-  request.expect_hwm = staging_ ? std::optional(staging_->newest().listing.hwm) : std::nullopt;
+  request.expect_hwm =
+      copier_.is_open() ? std::optional(staging().newest().listing.hwm) : std::nullopt;
   auto answer = co_await context_.source.freeze(key_.source, std::move(request));
   if (!answer) {
     refuse_or_fail(answer.error());
@@ -390,14 +392,14 @@ Task<void> Worker::start_over() {
     machine_.on_refused(now(), jitter(), listing.error().text());
     co_return;
   }
-  if (staging_->opened_anew(listing.value()) ||
-      !went_back(&staging_->newest(), staging_->highest_hwm(), listing.value()).empty()) {
+  if (staging().opened_anew(listing.value()) ||
+      !transfer::went_back(&staging().newest(), staging().highest_hwm(), listing.value()).empty()) {
     machine_.on_refused(now(), jitter(), "the source's log has changed since the verify");
     co_return;
   }
   // Proof: that listing shows all of the copy, and is of the opening from which it was copied.
-  auto work = [](Staging& staging) { return staging.start_over(); };
-  auto cleared = co_await job("start over", std::move(work));
+  auto work = [](transfer::Staging& staging) { return staging.start_over(); };
+  auto cleared = co_await copier_.job("start over", std::move(work));
   if (!cleared) {
     fail(cleared.error());
     co_return;
@@ -415,26 +417,31 @@ struct Worker::Syncs {
 
 Task<void> Worker::sync_one(Env& env, std::shared_ptr<Syncs> syncs, std::size_t i,
                             std::string path) {
-  auto work = [&fs = env.fs, path = std::move(path)] { return sync_file(fs, path); };
+  auto work = [&fs = env.fs, path = std::move(path)] { return transfer::sync_file(fs, path); };
   syncs->outcomes[i] = co_await blocking(env, "sync copy", std::move(work));
   if (--syncs->left == 0) syncs->ended.notify_all();
 }
 
 // Syncs all files concurrently: traffic is waiting, and the disk can merge concurrent syncs.
-Task<Result<Staging::Finished>> Worker::finish_copy(Staging::FinishPlan plan) {
-  auto write = [plan = std::move(plan)](Staging& staging) { return staging.begin_finish(plan); };
-  NARAD_CO_TRY(const auto files, co_await job("write what lies beside a copy", std::move(write)));
+Task<Result<Finished>> Worker::finish_copy(FinishPlan plan) {
+  auto write = [plan = std::move(plan)](transfer::Staging& staging) {
+    return begin_finish(staging, plan);
+  };
+  NARAD_CO_TRY(Finished finished,
+               co_await copier_.job("write what lies beside a copy", std::move(write)));
+  const std::vector<std::string>& files = finished.to_sync;
   auto syncs = std::make_shared<Syncs>(env_, files.size());
   for (std::size_t i = 0; i < files.size(); ++i) {
     tasks_.spawn("sync copy", sync_one(env_, syncs, i, files[i]));
   }
   while (syncs->left > 0) co_await syncs->ended.wait();
-  auto end = [syncs](Staging& staging) { return staging.end_finish(syncs->outcomes); };
-  co_return co_await job("finish copy", std::move(end));
+  auto end = [syncs](transfer::Staging& staging) { return end_finish(staging, syncs->outcomes); };
+  NARAD_CO_TRY(co_await copier_.job("finish copy", std::move(end)));
+  co_return finished;
 }
 
 Task<void> Worker::finish(Step step) {
-  Staging::FinishPlan plan;
+  FinishPlan plan;
   plan.self = key_.self;
   plan.epoch = step.epoch;
   plan.fresh_log = LogId(env_.random.next() | 1);
@@ -449,7 +456,7 @@ Task<void> Worker::finish(Step step) {
     fail(finished.error());
     co_return;
   }
-  const Staging::Finished& made = finished.value();
+  const Finished& made = finished.value();
   receipt_ = made.marker.receipt;
   accepted_loss_ = made.marker.accepted_loss;
   if (made.frontier_capped && !accepted_loss_) {
@@ -617,14 +624,16 @@ void Worker::log_notes() {
                         "move: the source is dead and this node's copy is behind its last high "
                         "watermark, so it cannot force-promote",
                         {"partition", partition}, {"source", key_.source},
-                        {"next_offset", machine_.copy_end()}, {"source_hwm", figures_.highest_hwm});
+                        {"next_offset", machine_.copy_end()},
+                        {"source_hwm", copier_.figures().highest_hwm});
         break;
       case Note::went_back:
         NARAD_LOG_ERROR(env_.log,
                         "move: the source no longer has data that was copied from it; the staged "
                         "copy is kept (is the right disk mounted on the source?)",
                         {"partition", partition}, {"source", key_.source},
-                        {"staged_hwm", figures_.highest_hwm}, {"why", machine_.last_error()});
+                        {"staged_hwm", copier_.figures().highest_hwm},
+                        {"why", machine_.last_error()});
         break;
       case Note::disk_full:
         NARAD_LOG_WARN(env_.log, "move: not enough free space on this node; abandoning the move",
@@ -654,7 +663,7 @@ void Worker::log_notes() {
   }
 }
 
-void Worker::count_landed(std::uint64_t bytes) {
+void Worker::on_written(std::uint64_t bytes) {
   last_landed_ = now();
   landed_.emplace_back(last_landed_, bytes);
   while (landed_.front().first + kRateWindow < last_landed_) landed_.pop_front();
@@ -688,10 +697,10 @@ wire::MoveReport Worker::report() const {
   r.move = ref();
   r.source = key_.source;
   r.phase = std::string(machine_.phase());
-  r.bytes_done = figures_.staged;
-  r.bytes_total = figures_.listed;
+  r.bytes_done = copier_.figures().staged;
+  r.bytes_total = copier_.figures().listed;
   r.bytes_per_second = bytes_per_second();
-  r.write_bytes_per_second = figures_.write_rate;
+  r.write_bytes_per_second = copier_.figures().write_rate;
   r.moved_ms_ago = millis(now() - last_landed_);
   r.passes = machine_.passes();
   r.attempts = machine_.attempts();

@@ -1,6 +1,6 @@
 // Worker: the end of a move, and the disposal of staging directories that no move needs.
 #include "internal/moves/destination/worker.h"
-#include "internal/moves/histories.h"
+#include "internal/transfer/histories.h"
 #include "internal/transfer/staging_history.h"
 #include "internal/wire/data_missing.h"
 #include "pkg/base/text.h"
@@ -30,7 +30,7 @@ Task<void> Worker::done() {
 }
 
 Task<void> Worker::dispose() {
-  staging_.reset();
+  copier_.close();
   auto disposed = co_await dispose_of(key_.source, key_.move_id, machine_.uninstalled());
   if (!disposed) {
     fail(disposed.error());
@@ -99,16 +99,16 @@ Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, wire::Move
     co_return owner;
   }
   auto read = [&fs = env_.fs, directory = staged_path(), log = found.log] {
-    return read_staged(fs, directory, log);
+    return transfer::read_staged(fs, directory, log);
   };
   NARAD_CO_TRY(auto staged, co_await blocking(env_, "read staging", std::move(read)));
-  owner.divergence = lacks(listing, staged);
+  owner.divergence = transfer::lacks(listing, staged);
   if (!owner.divergence.empty()) co_return owner;
-  CopyInQuestion copy{std::move(node), std::move(move),   staged_path(),
-                      found.log,       std::move(staged), true};
+  transfer::CopyInQuestion copy{std::move(node), std::move(move),   staged_path(),
+                                found.log,       std::move(staged), true};
   const auto go_on = [] { return true; };
   NARAD_CO_TRY(owner.divergence,
-               co_await compare_histories(env_, context_.source, std::move(copy), go_on));
+               co_await transfer::compare_histories(env_, context_.source, std::move(copy), go_on));
   co_return owner;
 }
 

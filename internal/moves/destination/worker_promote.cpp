@@ -20,7 +20,7 @@ Task<Result<wire::Promotion>> Worker::promote_as_it_is(wire::PromoteRequest requ
     (void)co_await progressed_.wait_for(until.left(env_));
   }
   const bool answered = !survey_wanted_;
-  const Result<PartialCopy> surveyed = surveyed_;
+  const Result<transfer::PartialCopy> surveyed = surveyed_;
   NARAD_CO_TRY(const Nanos silent, co_await source_silence());
 
   // The metadata may have changed meanwhile. Nothing suspends between here and the acceptance.
@@ -92,22 +92,22 @@ Task<void> Worker::answer_survey() {
   survey_wanted_ = false;
 }
 
-Task<Result<PartialCopy>> Worker::survey() {
+Task<Result<transfer::PartialCopy>> Worker::survey() {
   const RaftIndex dead_mark = machine_.dead_mark();
   NARAD_CO_TRY(co_await open_staging());
-  if (!staging_->reached_source()) co_return PartialCopy{};
-  if (survey_ && survey_->dead_mark == dead_mark && survey_->staged_bytes == staging_->bytes() &&
-      survey_->copy.contents.source_hwm == staging_->highest_hwm() &&
+  if (!staging().reached_source()) co_return transfer::PartialCopy{};
+  if (survey_ && survey_->dead_mark == dead_mark && survey_->staged_bytes == staging().bytes() &&
+      survey_->copy.contents.source_hwm == staging().highest_hwm() &&
       now() - survey_->ended < kSurveyLifetime) {
     co_return survey_->copy;
   }
-  auto copy = std::make_shared<PartialCopy>();
-  auto read = [copy](Staging& staging) { return staging.survey_one(*copy); };
+  auto copy = std::make_shared<transfer::PartialCopy>();
+  auto read = [copy](transfer::Staging& staging) { return staging.survey_one(*copy); };
   for (bool more = true; more;) {
     if (interrupted()) co_return Error(Errc::cancelled, "the move is over, or paused");
-    NARAD_CO_TRY(more, co_await job("survey copy", read));
+    NARAD_CO_TRY(more, co_await copier_.job("survey copy", read));
   }
-  survey_ = Survey{*copy, dead_mark, staging_->bytes(), now()};
+  survey_ = Survey{*copy, dead_mark, staging().bytes(), now()};
   co_return survey_->copy;
 }
 
@@ -117,16 +117,16 @@ Task<void> Worker::take_as_it_is() {
     fail(surveyed.error());
     co_return;
   }
-  const PartialCopy& copy = surveyed.value();
+  const transfer::PartialCopy& copy = surveyed.value();
   if (!machine_.loss_accepted() || !copy.last || copy.contents.records < acceptance_.records) {
     machine_.on_copy_shrunk(now(), jitter(),
                             "the copy or its source changed after the loss was accepted");
     co_return;
   }
   // Proof: the operator accepted a copy with no more records than this one.
-  auto cut = [copy](Staging& staging) { return staging.cut_after(copy); };
-  Result<void> done = co_await read_back();
-  if (done) done = co_await job("cut copy", std::move(cut));
+  auto cut = [copy](transfer::Staging& staging) { return staging.cut_after(copy); };
+  Result<void> done = co_await copier_.read_back();
+  if (done) done = co_await copier_.job("cut copy", std::move(cut));
   if (!done) {
     fail(done.error());
     co_return;

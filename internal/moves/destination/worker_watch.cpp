@@ -28,7 +28,7 @@ Task<void> Worker::await_sweep() {
     if (!co_await sweep_pending()) break;
     if (!std::exchange(awaiting_sweep_, true)) context_.sweep->request();
     co_await sleep_for(env_, delay);
-    delay = std::min(delay * 2, LatencyPacer::kInterval);
+    delay = std::min(delay * 2, transfer::LatencyPacer::kInterval);
   }
   if (std::exchange(awaiting_sweep_, false) && now() >= *sweep_wait_ends_) {
     NARAD_LOG_INFO(env_.log, "move: no longer waiting for the sweep of the previous move",
@@ -66,22 +66,22 @@ void Worker::forbid_sweep() {
 }
 
 Task<void> Worker::watch_load() {
-  std::optional<CommitCounts> source;
+  std::optional<transfer::CommitCounts> source;
   Nanos heard = now();
   for (;;) {
     const std::uint64_t write_rate =
-        source_status_ ? source_status_->write_bytes_per_second : figures_.write_rate;
-    latency_pacer_.on_sample(
-        {now(), copied_bytes_, write_rate, context_.latency->counts(), source});
+        source_status_ ? source_status_->write_bytes_per_second : copier_.figures().write_rate;
+    copier_.on_sample(
+        {now(), copied_bytes_, write_rate, context_.copies.latency->counts(), source});
     source.reset();
-    co_await sleep_for(env_, idle() ? kStatusDeadline / 2 : LatencyPacer::kInterval);
+    co_await sleep_for(env_, idle() ? kStatusDeadline / 2 : transfer::LatencyPacer::kInterval);
     if (machine_.ended()) co_return;
     if (!machine_.source_dead() && can_ask(key_.source)) {
       const auto status = co_await context_.status->source_status(key_.source, ref());
       if (status) {
         heard = now();
         source_status_ = status.value();
-        source = CommitCounts{status.value().commits, status.value().slow_commits};
+        source = transfer::CommitCounts{status.value().commits, status.value().slow_commits};
       }
     }
     // An old write rate is worse than none: it may be that of a burst.
@@ -101,8 +101,8 @@ void Worker::add_status(wire::MoveReport& report) const {
       report.bytes_total = std::max(report.bytes_total, source_status_->bytes);
     }
   }
-  if (backs_off()) {
-    const bool by_source = latency_pacer_.slowed_by() == LatencyPacer::Side::source;
+  if (const auto side = copier_.slowed_by(); side != transfer::LatencyPacer::Side::none) {
+    const bool by_source = side == transfer::LatencyPacer::Side::source;
     report.slowed_by = by_source ? key_.source : key_.self;
   }
 }

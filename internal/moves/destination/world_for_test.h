@@ -18,6 +18,12 @@
 namespace narad::moves::testing {
 
 using namespace std::chrono_literals;
+using transfer::testing::kIncarnation;
+using transfer::testing::kLog;
+using transfer::testing::kNow;
+using transfer::testing::kPartition;
+using transfer::testing::small_segments;
+using transfer::testing::SourceLog;
 
 inline constexpr const char* kSource = "s";
 inline constexpr const char* kSelf = "d";

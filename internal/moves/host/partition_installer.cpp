@@ -2,7 +2,8 @@
 
 #include <utility>
 
-#include "internal/transfer/staging.h"
+#include "internal/moves/destination/install.h"
+#include "internal/moves/destination/staging_directories.h"
 #include "pkg/base/text.h"
 
 namespace narad::moves::host {

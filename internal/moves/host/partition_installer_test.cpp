@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "internal/broker/local_broker.h"
+#include "internal/moves/destination/install.h"
+#include "internal/moves/destination/staging_directories.h"
 #include "internal/transfer/source_for_test.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/solo.h"
@@ -44,7 +46,7 @@ struct InstallerFixture {
   datadir::Disk disk() const { return data->disks()[0]; }
   std::string path() const { return datadir::partition_path(disk(), kOrders); }
   std::string staged() const {
-    return join_path(join_path(disk().path, ".moves"), staging_name(kOrders));
+    return join_path(join_path(disk().path, ".moves"), transfer::staging_name(kOrders));
   }
   Result<bool> there(const std::string& p) { return exists(env.fs, p); }
 };
@@ -123,11 +125,11 @@ Task<void> InstallerFixture::give_to(std::string node, std::string disk) {
 
 // A finished copy of a source's log.
 Task<void> InstallerFixture::stage(RaftIndex move, std::uint64_t records) {
-  moves::testing::SourceLog source;
+  transfer::testing::SourceLog source;
   source.append(records);
   auto work = [&, this]() -> Result<void> {
-    StagingOwner owner{kOrders, topic.incarnation, move, "there"};
-    NARAD_TRY(auto staging, Staging::open(env.fs, staged(), owner));
+    transfer::StagingOwner owner{kOrders, topic.incarnation, move, "there"};
+    NARAD_TRY(auto staging, transfer::Staging::open(env.fs, staged(), owner));
     wire::Listing listing = source.listing();
     listing.incarnation = topic.incarnation;
     NARAD_TRY(staging->accept(listing, UnixMillis(5)));
@@ -135,10 +137,10 @@ Task<void> InstallerFixture::stage(RaftIndex move, std::uint64_t records) {
       NARAD_TRY(auto bytes, source.chunk(r.base, r.from, r.bytes));
       NARAD_TRY(staging->append(r, bytes));
     }
-    Staging::FinishPlan plan;
+    FinishPlan plan;
     plan.self = "here";
     plan.epoch = 1;
-    NARAD_TRY(staging->finish(plan));
+    NARAD_TRY(finish(fs, *staging, plan));
     return ok();
   };
   auto staged = co_await blocking(env, "stage", std::move(work));

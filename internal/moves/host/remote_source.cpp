@@ -84,8 +84,8 @@ Result<wire::Listing> about(const std::string& node, const wire::MoveRef& move,
 
 Task<Result<wire::Listing>> RemoteSource::listing(std::string node, wire::MoveRef move) {
   if (node == self_) co_return co_await own_.listing(std::move(node), std::move(move));
-  co_return co_await ask_for_listing(caller_, std::move(node), std::move(move), kListingDeadline,
-                                     page_);
+  co_return co_await ask_for_listing(caller_, std::move(node), std::move(move),
+                                     transfer::kListingDeadline, page_);
 }
 
 namespace {
@@ -140,7 +140,7 @@ Task<Result<std::string>> RemoteSource::chunk(std::string node, wire::MoveRef mo
     co_return co_await own_.chunk(std::move(node), std::move(move), base, from, length);
   peer::Call call = get(cat(partition_path(move.partition), "/segments/", base, move_query(move),
                             "&from=", from, "&len=", length));
-  const Asked how{Lane::bulk, kChunkDeadline};
+  const Asked how{Lane::bulk, transfer::kChunkDeadline};
   NARAD_CO_TRY(auto body, co_await ask_node(caller_, node, how, std::move(call)));
   if (body.size() > length) co_return invalid_response(node, "more bytes than were asked for");
   co_return body;
@@ -151,7 +151,7 @@ Task<Result<wire::SegmentDigests>> RemoteSource::digests(std::string node, wire:
   if (node == self_) co_return co_await own_.digests(std::move(node), std::move(move), base);
   peer::Call call =
       get(cat(partition_path(move.partition), "/segments/", base, "/digests", move_query(move)));
-  const Asked how{Lane::data, kListingDeadline};
+  const Asked how{Lane::data, transfer::kListingDeadline};
   NARAD_CO_TRY(auto body, co_await ask_node(caller_, node, how, std::move(call)));
   co_return understood(node, wire::decode_segment_digests(body));
 }
@@ -169,7 +169,7 @@ Task<Result<wire::FreezeAnswer>> RemoteSource::freeze(std::string node,
   NARAD_CO_TRY(auto newest, about(node, request.move, std::move(*answer.value().listing)));
   NARAD_CO_TRY(answer.value().listing,
                co_await complete(caller_, std::move(node), std::move(request.move),
-                                 std::move(newest), page_, kListingDeadline));
+                                 std::move(newest), page_, transfer::kListingDeadline));
   co_return answer;
 }
 

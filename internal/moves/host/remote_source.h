@@ -75,7 +75,8 @@ class RemoteLeader final : public LeaderCalls {
 
 // Returns the listing of a partition that `node` owns (move_id 0: outside of any move).
 Task<Result<wire::Listing>> ask_for_listing(peer::Caller& caller, std::string node,
-                                            wire::MoveRef move, Nanos deadline = kListingDeadline,
+                                            wire::MoveRef move,
+                                            Nanos deadline = transfer::kListingDeadline,
                                             std::size_t page = wire::kSegmentsPerPage);
 
 // Returns the reports of the moves that `node` is receiving.

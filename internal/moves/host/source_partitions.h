@@ -41,10 +41,6 @@ class SourcePartitions final : public moves::SourcePartitions {
 
  private:
   Task<Result<storage::Pin>> open(wire::MoveRef move);
-  // Succeeds if the read error `why` means that this one sealed segment has vanished, which a move
-  // carries along as damage. Otherwise returns the error for the response.
-  Task<Result<void>> confirm_lost(const storage::Pin& pin, wire::MoveRef move, Offset base,
-                                  Error why);
 
   Env& env_;
   storage::Partitions& partitions_;

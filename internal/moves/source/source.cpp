@@ -108,7 +108,7 @@ struct Source::Impl {
   bool left_a_copy = false;  // one of those partitions may have been on this node
   Event moved_away;
   std::function<void()> stale_copy_listener = [] {};
-  CommitLatency latency{timing.commit_latency_target};
+  transfer::CommitLatency latency{timing.commit_latency_target};
   SourceStats counters;
   Shield shield;  // lets a freeze complete even if its caller is cancelled
   TaskGroup tasks;
@@ -556,7 +556,7 @@ void Source::on_stale_copy(std::function<void()> listener) {
   impl_->stale_copy_listener = std::move(listener);
 }
 
-CommitLatency& Source::commit_latency() { return impl_->latency; }
+transfer::CommitLatency& Source::commit_latency() { return impl_->latency; }
 
 SourceStats Source::stats() const {
   SourceStats stats = impl_->counters;

@@ -102,7 +102,7 @@ class Source {
   Task<Result<wire::SourceStatus>> status(wire::MoveRef move);
 
   // The latency of this node's commits, which paces the moves from it and to it.
-  CommitLatency& commit_latency();
+  transfer::CommitLatency& commit_latency();
   SourceStats stats() const;
 
  private:

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/moves/histories.h"
+#include "internal/transfer/histories.h"
 #include "internal/transfer/staging_history.h"
 #include "pkg/base/text.h"
 
@@ -21,8 +21,8 @@ Classification unreadable(const Error& why) {
 
 }  // namespace
 
-Sweep::Sweep(Env& env, std::string node_id, metastore::Proposer& metastore, SourceCalls& owners,
-             StaleCopyStore& place)
+Sweep::Sweep(Env& env, std::string node_id, metastore::Proposer& metastore,
+             transfer::ReadCalls& owners, StaleCopyStore& place)
     : env_(env),
       node_id_(std::move(node_id)),
       metastore_(metastore),
@@ -148,15 +148,15 @@ Task<Classification> Sweep::confirm_history(StaleCopy copy, const LocalCopy& see
                                             Classification decision) {
   if (!seen.log || !holds_wanted_records(seen, terms(copy))) co_return decision;
   auto read = [&fs = env_.fs, directory = copy.directory, log = *seen.log] {
-    return read_staged(fs, directory, log);
+    return transfer::read_staged(fs, directory, log);
   };
   auto segments = co_await blocking(env_, "read a stale copy", std::move(read));
   if (!segments) co_return unreadable(segments.error());
   const wire::MoveRef outside{copy.partition, copy.incarnation, RaftIndex(0)};
-  CopyInQuestion question{
+  transfer::CopyInQuestion question{
       copy.owner, outside, copy.directory, *seen.log, std::move(segments.value()), true};
   const auto go_on = [] { return true; };
-  auto divergence = co_await compare_histories(env_, owners_, std::move(question), go_on);
+  auto divergence = co_await transfer::compare_histories(env_, owners_, std::move(question), go_on);
   if (!divergence)
     co_return Classification{SweepVerdict::defer, std::string(divergence.error().text())};
   if (divergence.value().empty()) co_return decision;

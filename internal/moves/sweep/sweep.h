@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "internal/metastore/metastore.h"
-#include "internal/moves/calls.h"
 #include "internal/moves/sweep/sweep_rules.h"
+#include "internal/transfer/read_calls.h"
 #include "pkg/async/event.h"
 
 namespace narad::moves {
@@ -68,7 +68,7 @@ class Sweep {
   static constexpr std::uint64_t kTicks = 30;
 
   // References outlive this.
-  Sweep(Env& env, std::string node_id, metastore::Proposer& metastore, SourceCalls& owners,
+  Sweep(Env& env, std::string node_id, metastore::Proposer& metastore, transfer::ReadCalls& owners,
         StaleCopyStore& place);
 
   // Checks every stale copy once. Returns how many were left in place for now, or an error if the
@@ -104,7 +104,7 @@ class Sweep {
   Env& env_;
   const std::string node_id_;
   metastore::Proposer& metastore_;
-  SourceCalls& owners_;
+  transfer::ReadCalls& owners_;
   StaleCopyStore& place_;
   std::map<TopicPartition, std::string> logged_;  // the last logged reason for deferring
   SweepStats stats_;

@@ -124,7 +124,7 @@ class FakeMetastore final : public metastore::Proposer {
   Event changed_;
 };
 
-class FakeOwner final : public SourceCalls {
+class FakeOwner final : public transfer::ReadCalls {
  public:
   Task<Result<wire::Listing>> listing(std::string node, wire::MoveRef move) override {
     asked.push_back(node);
@@ -145,9 +145,6 @@ class FakeOwner final : public SourceCalls {
     wire::SegmentDigests out{bytes.size(), {blocks.begin(), blocks.end()}};
     if (damaged) out.blocks.front().reset();
     co_return out;
-  }
-  Task<Result<wire::FreezeAnswer>> freeze(std::string, wire::FreezeRequest) override {
-    co_return Error(Errc::internal, "not asked for here");
   }
   Bytes file(Offset base) const {
     return read_file(*fs, join_path(directory, seglog::segment_name(base)), 1 << 20).value();

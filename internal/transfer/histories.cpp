@@ -1,13 +1,13 @@
-#include "internal/moves/histories.h"
+#include "internal/transfer/histories.h"
 
 #include "internal/transfer/staging_history.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 namespace {
 
-Task<Result<std::string>> compare_block(Env& env, SourceCalls& owners, const CopyInQuestion& copy,
+Task<Result<std::string>> compare_block(Env& env, ReadCalls& owners, const CopyInQuestion& copy,
                                         BlockInDoubt block) {
   NARAD_CO_TRY(std::string read,
                co_await owners.chunk(copy.owner, copy.move, block.base, block.from, block.bytes));
@@ -22,7 +22,7 @@ Task<Result<std::string>> compare_block(Env& env, SourceCalls& owners, const Cop
 // moved with the partition, and is no reason to keep the copy.
 class DamageList {
  public:
-  Task<Result<void>> add(Env& env, SourceCalls& owners, const CopyInQuestion& copy,
+  Task<Result<void>> add(Env& env, ReadCalls& owners, const CopyInQuestion& copy,
                          BlockInDoubt block) {
     NARAD_CO_TRY(std::string read,
                  co_await owners.chunk(copy.owner, copy.move, block.base, block.from, block.bytes));
@@ -64,7 +64,7 @@ class DamageList {
 
 }  // namespace
 
-Task<Result<std::string>> compare_histories(Env& env, SourceCalls& owners, CopyInQuestion copy,
+Task<Result<std::string>> compare_histories(Env& env, ReadCalls& owners, CopyInQuestion copy,
                                             std::function<bool()> go_on) {
   DamageList damage;
   for (const StagedSegment& segment : copy.segments) {
@@ -88,4 +88,4 @@ Task<Result<std::string>> compare_histories(Env& env, SourceCalls& owners, CopyI
   co_return damage.text();
 }
 
-}  // namespace narad::moves
+}  // namespace narad::transfer

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "internal/moves/calls.h"
+#include "internal/transfer/read_calls.h"
 #include "internal/transfer/staging_rules.h"
 #include "pkg/env/env.h"
 
-namespace narad::moves {
+namespace narad::transfer {
 
 struct CopyInQuestion {
   std::string owner;      // node that is asked
@@ -24,7 +24,7 @@ struct CopyInQuestion {
 // Returns a description of the difference, or an empty string if the owner has all of the copy.
 // Calls `go_on` before each segment and returns `cancelled` if it returns false. Other errors come
 // from the owner or the disk.
-Task<Result<std::string>> compare_histories(Env& env, SourceCalls& owners, CopyInQuestion copy,
+Task<Result<std::string>> compare_histories(Env& env, ReadCalls& owners, CopyInQuestion copy,
                                             std::function<bool()> go_on);
 
-}  // namespace narad::moves
+}  // namespace narad::transfer
