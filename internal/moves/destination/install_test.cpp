@@ -10,32 +10,32 @@
 namespace narad::moves {
 namespace {
 
-namespace staged = transfer::testing;
+namespace fixture = transfer::testing;
 using sim::FsCall;
 
-class InstallTest : public staged::StagingTest {
+class InstallTest : public fixture::StagingTest {
  protected:
   static FinishPlan plan(std::uint64_t epoch = 3) {
     FinishPlan p;
     p.self = "d";
     p.epoch = epoch;
     p.fresh_log = LogId(77);
-    p.now = staged::kNow;
+    p.now = fixture::kNow;
     return p;
   }
   // Finishes, puts the copy to its place and opens it there.
   std::unique_ptr<seglog::SegmentedLog> install() {
     auto finished = finish(disk, *staging, plan());
     EXPECT_TRUE(finished) << finished.error().text();
-    EXPECT_TRUE(disk.rename(staged::staged_path(), kPlace));
-    EXPECT_TRUE(sync_install(disk, kPlace, staged::staged_path()));
+    EXPECT_TRUE(disk.rename(fixture::staged_path(), kPlace));
+    EXPECT_TRUE(sync_install(disk, kPlace, fixture::staged_path()));
     disk.power_cycle();
     return open_copy();
   }
   std::unique_ptr<seglog::SegmentedLog> open_copy() {
     seglog::SegmentedLog::OpenOptions o;
     o.directory = kPlace;
-    o.knobs = staged::small_segments();
+    o.knobs = fixture::small_segments();
     auto opened = seglog::SegmentedLog::open(disk, std::move(o));
     EXPECT_TRUE(opened) << opened.error().text();
     return opened ? std::move(opened.value()) : nullptr;
@@ -55,7 +55,7 @@ TEST_F(InstallTest, CPY_11_CPY_12_InstalledCopy_OpensAsTheSourceIs) {
   EXPECT_EQ(copy->hwm(), source.log->hwm());
   EXPECT_EQ(copy->id(), source.log->id());
   EXPECT_EQ(copy->origins().entries(), source.log->origins().entries());
-  EXPECT_EQ(staged::SourceLog::records(disk, kPlace, *copy->view()), source.records());
+  EXPECT_EQ(fixture::SourceLog::records(disk, kPlace, *copy->view()), source.records());
   for (const auto& s : source.listing().segments) {
     auto theirs = source.chunk(s.base, 0, s.bytes);
     auto ours = disk.seen_bytes(join_path(kPlace, seglog::segment_name(s.base)));
@@ -69,14 +69,14 @@ TEST_F(InstallTest, CPY_12_CMT_9_WhatTheSourceNeverCommitted_IsNotInTheCopy) {
   seglog::AppendBatch batch;
   batch.origin = OriginId(9);
   batch.records.push_back({Sequence(500), {"k", "never committed"}});
-  ASSERT_TRUE(source.log->stage({batch}, staged::kNow));  // written, not published
+  ASSERT_TRUE(source.log->stage({batch}, fixture::kNow));  // written, not published
   reopen();
   ASSERT_TRUE(drain());
   EXPECT_EQ(problem(), "");
   auto copy = install();
   ASSERT_NE(copy, nullptr);
   EXPECT_EQ(copy->hwm(), Offset(20));
-  const auto records = staged::SourceLog::records(disk, kPlace, *copy->view());
+  const auto records = fixture::SourceLog::records(disk, kPlace, *copy->view());
   EXPECT_EQ(records.size(), 20u);
   EXPECT_EQ(records.back().find("never"), std::string::npos);
 }
@@ -93,7 +93,7 @@ TEST_F(InstallTest, TinyChunks_GiveAnIdenticalCopy) {
   EXPECT_EQ(problem(), "");
   auto copy = install();
   ASSERT_NE(copy, nullptr);
-  EXPECT_EQ(staged::SourceLog::records(disk, kPlace, *copy->view()), source.records());
+  EXPECT_EQ(fixture::SourceLog::records(disk, kPlace, *copy->view()), source.records());
 }
 
 TEST_F(InstallTest, FileWhoseSyncFailed_IsUnlinkedAndFetchedAnew) {
@@ -108,7 +108,7 @@ TEST_F(InstallTest, FileWhoseSyncFailed_IsUnlinkedAndFetchedAnew) {
   EXPECT_EQ(problem(), "");
   auto copy = install();
   ASSERT_NE(copy, nullptr);
-  EXPECT_EQ(staged::SourceLog::records(disk, kPlace, *copy->view()), source.records());
+  EXPECT_EQ(fixture::SourceLog::records(disk, kPlace, *copy->view()), source.records());
 }
 
 TEST_F(InstallTest, CMT_6_SegmentListedShorterLater_IsCutBack) {
@@ -121,11 +121,11 @@ TEST_F(InstallTest, CMT_6_SegmentListedShorterLater_IsCutBack) {
   seglog::AppendBatch batch;
   batch.origin = OriginId(9);
   batch.records.push_back({Sequence(500), {"k", "fails"}});
-  ASSERT_TRUE(source.log->stage({batch}, staged::kNow));
+  ASSERT_TRUE(source.log->stage({batch}, fixture::kNow));
   longer.segments.back().bytes = source.disk.seen_bytes(source_file(Offset(0)))->size();
   ASSERT_GT(longer.segments.back().bytes, committed);
-  ASSERT_TRUE(staging->accept(longer, staged::kNow));
-  for (const transfer::SegmentRange& r : staged::pieces(*staging, 1000)) {
+  ASSERT_TRUE(staging->accept(longer, fixture::kNow));
+  for (const transfer::SegmentRange& r : fixture::pieces(*staging, 1000)) {
     ASSERT_TRUE(staging->append(r, source.chunk(r.base, r.from, r.bytes).value()));
   }
   source.log->abandon();
@@ -137,7 +137,7 @@ TEST_F(InstallTest, CMT_6_SegmentListedShorterLater_IsCutBack) {
   EXPECT_EQ(problem(), "");
   auto copy = install();
   ASSERT_NE(copy, nullptr);
-  EXPECT_EQ(staged::SourceLog::records(disk, kPlace, *copy->view()), source.records());
+  EXPECT_EQ(fixture::SourceLog::records(disk, kPlace, *copy->view()), source.records());
 }
 
 TEST_F(InstallTest, CMT_7_CMT_8_CopyPastTheHwm_IsCutBackBeforeTheVerify) {
@@ -149,8 +149,8 @@ TEST_F(InstallTest, CMT_7_CMT_8_CopyPastTheHwm_IsCutBackBeforeTheVerify) {
   source.append(5);  // uncommitted, as far as this listing goes
   older.segments.back().bytes = source.listing().segments.back().bytes;
   reopen();
-  ASSERT_TRUE(staging->accept(older, staged::kNow));
-  for (const transfer::SegmentRange& r : staged::pieces(*staging, 1000)) {
+  ASSERT_TRUE(staging->accept(older, fixture::kNow));
+  for (const transfer::SegmentRange& r : fixture::pieces(*staging, 1000)) {
     ASSERT_TRUE(staging->append(r, source.chunk(r.base, r.from, r.bytes).value()));
   }
   EXPECT_NE(problem(false).find("past the high watermark 10"), std::string::npos);
@@ -160,14 +160,14 @@ TEST_F(InstallTest, CMT_7_CMT_8_CopyPastTheHwm_IsCutBackBeforeTheVerify) {
   ASSERT_NE(copy, nullptr);
   EXPECT_TRUE(copy->open_report().clean);
   EXPECT_EQ(copy->hwm(), Offset(10));
-  EXPECT_EQ(copy->id(), staged::kLog) << "from the control frame";
+  EXPECT_EQ(copy->id(), fixture::kLog) << "from the control frame";
 }
 
 TEST_F(InstallTest, SegmentsThatRetentionTook_LeaveTheCopyToo) {
   source.append(200);
   reopen();
   ASSERT_TRUE(pass());
-  seglog::RetentionRule rule{UnixMillis(staged::kNow.value() + 1'000'000'000'000), 1, true};
+  seglog::RetentionRule rule{UnixMillis(fixture::kNow.value() + 1'000'000'000'000), 1, true};
   ASSERT_GT(source.log->retain(rule).value().segments, 0u);
   source.append(10);
   ASSERT_TRUE(drain());
@@ -176,14 +176,14 @@ TEST_F(InstallTest, SegmentsThatRetentionTook_LeaveTheCopyToo) {
   auto copy = install();
   ASSERT_NE(copy, nullptr);
   EXPECT_EQ(copy->view()->oldest(), source.log->view()->oldest());
-  EXPECT_EQ(staged::SourceLog::records(disk, kPlace, *copy->view()), source.records());
+  EXPECT_EQ(fixture::SourceLog::records(disk, kPlace, *copy->view()), source.records());
 }
 
 TEST_F(InstallTest, BlockThatArrivedOtherwise_IsFetchedOnceMore) {
   source.append(20);
   reopen();
   ASSERT_TRUE(list());
-  const transfer::SegmentRange r = staged::pieces(*staging, 1 << 20).front();
+  const transfer::SegmentRange r = fixture::pieces(*staging, 1 << 20).front();
   std::string bytes = source.chunk(r.base, r.from, r.bytes).value();
   bytes[bytes.size() / 2] = static_cast<char>(bytes[bytes.size() / 2] ^ 0x40);
   ASSERT_TRUE(staging->append(r, bytes));
@@ -195,7 +195,7 @@ TEST_F(InstallTest, BlockThatArrivedOtherwise_IsFetchedOnceMore) {
   EXPECT_EQ(staging->damaged_blocks(), 0u);
   EXPECT_EQ(problem(), "");
   auto copy = install();
-  EXPECT_EQ(staged::SourceLog::records(disk, kPlace, *copy->view()), source.records());
+  EXPECT_EQ(fixture::SourceLog::records(disk, kPlace, *copy->view()), source.records());
 }
 
 TEST_F(InstallTest, VER_8_RotAtTheSource_TravelsAsItIs) {
@@ -210,7 +210,7 @@ TEST_F(InstallTest, VER_8_RotAtTheSource_TravelsAsItIs) {
   EXPECT_EQ(problem(), "") << "a sealed segment is not proven";
   auto copy = install();
   ASSERT_NE(copy, nullptr);
-  EXPECT_EQ(staged::SourceLog::records(disk, kPlace, *copy->view()), theirs);
+  EXPECT_EQ(fixture::SourceLog::records(disk, kPlace, *copy->view()), theirs);
   EXPECT_EQ(read_marker(disk, kPlace).value()->receipt.damaged_blocks, 1u);
   EXPECT_FALSE(disk.seen_bytes(join_path(kPlace, seglog::log_file_name(Offset(0), ".sum"))))
       << "digests of rotten bytes would hide the rot from the next move";
@@ -218,15 +218,15 @@ TEST_F(InstallTest, VER_8_RotAtTheSource_TravelsAsItIs) {
 
 TEST_F(InstallTest, AGE_3_AGE_4_SegmentsAreAsOldHereAsTheyWereThere) {
   source.append(200);
-  source.listed_at = UnixMillis(staged::kNow.value() + 50'000'000);  // its clock is hours ahead
+  source.listed_at = UnixMillis(fixture::kNow.value() + 50'000'000);  // its clock is hours ahead
   wire::Listing l = source.listing();
   for (auto& s : l.segments) s.mtime = UnixMillis(source.listed_at.value() - 7'200'000);
   reopen();
   ASSERT_TRUE(drain());
-  ASSERT_TRUE(staging->accept(l, staged::kNow));
+  ASSERT_TRUE(staging->accept(l, fixture::kNow));
   ASSERT_TRUE(finish(disk, *staging, plan()));
   for (const auto& s : l.segments) {
-    EXPECT_EQ(disk.stat(file(s.base)).value().mtime, UnixMillis(staged::kNow.value() - 7'200'000));
+    EXPECT_EQ(disk.stat(file(s.base)).value().mtime, UnixMillis(fixture::kNow.value() - 7'200'000));
   }
 }
 
@@ -238,7 +238,7 @@ TEST_F(InstallTest, CON_4_CON_5_CON_7_PositionsPastTheHwm_AreCapped) {
   ASSERT_TRUE(drain());
   auto copy = install();
   auto opened =
-      delivery::ConsumerFiles::open(disk, kPlace, staged::kIncarnation.value(), copy->hwm());
+      delivery::ConsumerFiles::open(disk, kPlace, fixture::kIncarnation.value(), copy->hwm());
   ASSERT_TRUE(opened) << opened.error().text();
   EXPECT_FALSE(opened.value().report.clamped);
   EXPECT_TRUE(opened.value().report.unreadable.empty());
@@ -258,7 +258,7 @@ TEST_F(InstallTest, CUR_2_CUR_5_CUR_6_CursorsThatVerify_AreLoweredToTheHwm) {
   source.append(20);
   const auto cursor = [](std::string child, std::uint64_t next) {
     const Bytes file =
-        fanout::encode_cursor_file({2, 0xab, Offset(next), child}, staged::kIncarnation);
+        fanout::encode_cursor_file({2, 0xab, Offset(next), child}, fixture::kIncarnation);
     return wire::Sidecar{child, to_text(file)};
   };
   source.cursors = {cursor("child-a", 5), cursor("child-b", 900), cursor("child-c", 3)};
@@ -266,7 +266,7 @@ TEST_F(InstallTest, CUR_2_CUR_5_CUR_6_CursorsThatVerify_AreLoweredToTheHwm) {
   reopen();
   ASSERT_TRUE(pass());
   const auto is_there = [&](const std::string& child) {
-    return disk.seen_bytes(join_path(staged::staged_path(), fanout::cursor_file_name(child)))
+    return disk.seen_bytes(join_path(fixture::staged_path(), fanout::cursor_file_name(child)))
         .has_value();
   };
   EXPECT_FALSE(is_there("child-a")) << "only at the very end";
@@ -275,8 +275,8 @@ TEST_F(InstallTest, CUR_2_CUR_5_CUR_6_CursorsThatVerify_AreLoweredToTheHwm) {
   ASSERT_TRUE(finished);
   EXPECT_EQ(finished.value().cursors_dropped, 1u);
   const auto next = [&](const std::string& child) {
-    auto file = disk.seen_bytes(join_path(staged::staged_path(), fanout::cursor_file_name(child)));
-    return fanout::decode_cursor_file(*file, staged::kIncarnation)->next;
+    auto file = disk.seen_bytes(join_path(fixture::staged_path(), fanout::cursor_file_name(child)));
+    return fanout::decode_cursor_file(*file, fixture::kIncarnation)->next;
   };
   EXPECT_EQ(next("child-a"), Offset(5));
   EXPECT_EQ(next("child-b"), Offset(20));
@@ -290,7 +290,7 @@ TEST_F(InstallTest, MRK_2_MRK_3_MRK_5_MarkerSaysWhatWasPromotedFromWhom) {
   ASSERT_TRUE(drain());
   auto finished = finish(disk, *staging, plan(6));
   ASSERT_TRUE(finished);
-  const auto marker = read_marker(disk, staged::staged_path()).value();
+  const auto marker = read_marker(disk, fixture::staged_path()).value();
   ASSERT_TRUE(marker);
   EXPECT_EQ(*marker, finished.value().marker);
   EXPECT_EQ(marker->move_id, RaftIndex(40));
@@ -314,7 +314,7 @@ TEST_F(InstallTest, CUR_8_MarkerNamesTheLinksOfThatMoment) {
   source.links.push_back({"child-b", "00000000000000cd"});
   ASSERT_TRUE(list());
   ASSERT_TRUE(finish(disk, *staging, plan(8)));  // after a freeze that lapsed
-  EXPECT_EQ(read_marker(disk, staged::staged_path()).value()->links, source.links);
+  EXPECT_EQ(read_marker(disk, fixture::staged_path()).value()->links, source.links);
 }
 
 TEST_F(InstallTest, CUR_8_CUR_9_LinkThatAnOlderSourceDoesNotName_IsNamedByTheDestination) {
@@ -326,7 +326,7 @@ TEST_F(InstallTest, CUR_8_CUR_9_LinkThatAnOlderSourceDoesNotName_IsNamedByTheDes
   p.links = {{"child-a", "00000000000000ab"}, {"child-b", "00000000000000cd"}};
   ASSERT_TRUE(finish(disk, *staging, p));
   const fanout::LinkFiles copy =
-      fanout::read_link_files(disk, staged::staged_path(), staged::kIncarnation).value();
+      fanout::read_link_files(disk, fixture::staged_path(), fixture::kIncarnation).value();
   ASSERT_EQ(copy.records.installed.size(), 2u);
   EXPECT_EQ(copy.records.installed, copy.marker->links);
   for (const wire::ChildLink& link : p.links) {
@@ -338,10 +338,10 @@ TEST_F(InstallTest, CUR_8_CUR_9_LinkThatAnOlderSourceDoesNotName_IsNamedByTheDes
 TEST_F(InstallTest, AGE_7_PowerLossMayUndoTheAges_AndNothingElse) {
   source.append(100);
   wire::Listing l = source.listing();
-  for (auto& s : l.segments) s.mtime = UnixMillis(staged::kNow.value() - 9'000'000);
+  for (auto& s : l.segments) s.mtime = UnixMillis(fixture::kNow.value() - 9'000'000);
   reopen();
   ASSERT_TRUE(drain());
-  ASSERT_TRUE(staging->accept(l, staged::kNow));
+  ASSERT_TRUE(staging->accept(l, fixture::kNow));
   ASSERT_TRUE(finish(disk, *staging, plan()));
   for (std::uint64_t seed = 1; seed < 20; ++seed) {
     auto fs = disk.clone();
@@ -349,10 +349,10 @@ TEST_F(InstallTest, AGE_7_PowerLossMayUndoTheAges_AndNothingElse) {
     fs->power_cycle();
     for (const auto& s : l.segments) EXPECT_GE(fs->stat(file(s.base)).value().mtime, *s.mtime);
     seglog::SegmentedLog::OpenOptions o;
-    o.directory = staged::staged_path();
+    o.directory = fixture::staged_path();
     auto log = seglog::SegmentedLog::open(*fs, std::move(o));
     ASSERT_TRUE(log);
-    EXPECT_EQ(staged::SourceLog::records(*fs, staged::staged_path(), *log.value()->view()),
+    EXPECT_EQ(fixture::SourceLog::records(*fs, fixture::staged_path(), *log.value()->view()),
               source.records());
   }
 }
@@ -407,15 +407,15 @@ TEST_F(InstallTest, DUR_1_DUR_3_DUR_4_NoMarkerIsOnTheDiskBeforeTheCopyIs) {
   for (std::uint64_t n = 1;; ++n) {
     auto fs = disk.clone();
     fs->reseed(n);
-    auto reopened = transfer::Staging::open(*fs, staged::staged_path(), staged::owner());
+    auto reopened = transfer::Staging::open(*fs, fixture::staged_path(), fixture::owner());
     ASSERT_TRUE(reopened);
     while (reopened.value()->read_back_one().value()) {
     }
-    ASSERT_TRUE(reopened.value()->accept(source.listing(), staged::kNow));
+    ASSERT_TRUE(reopened.value()->accept(source.listing(), fixture::kNow));
     fs->cut_power_at(fs->ops() + n);
     const bool installed = finish(*fs, *reopened.value(), plan()) &&
-                           fs->rename(staged::staged_path(), kPlace) &&
-                           sync_install(*fs, kPlace, staged::staged_path());
+                           fs->rename(fixture::staged_path(), kPlace) &&
+                           sync_install(*fs, kPlace, fixture::staged_path());
     reopened.value().reset();
     fs->cancel_cut();
     if (installed) {  // nothing is left to luck
@@ -428,7 +428,7 @@ TEST_F(InstallTest, DUR_1_DUR_3_DUR_4_NoMarkerIsOnTheDiskBeforeTheCopyIs) {
     }
     fs->power_cycle();
     const std::string at =
-        exists(*fs, kPlace).value() ? std::string(kPlace) : staged::staged_path();
+        exists(*fs, kPlace).value() ? std::string(kPlace) : fixture::staged_path();
     const auto marker = read_marker(*fs, at);
     EXPECT_TRUE(!installed || marker.value());
     if (marker && marker.value()) {
@@ -439,7 +439,7 @@ TEST_F(InstallTest, DUR_1_DUR_3_DUR_4_NoMarkerIsOnTheDiskBeforeTheCopyIs) {
       auto log = seglog::SegmentedLog::open(*fs, std::move(o));
       ASSERT_TRUE(log) << "cut " << n << ": " << log.error().text();
       EXPECT_TRUE(log.value()->open_report().clean) << "cut " << n;
-      EXPECT_EQ(staged::SourceLog::records(*fs, at, *log.value()->view()), source.records());
+      EXPECT_EQ(fixture::SourceLog::records(*fs, at, *log.value()->view()), source.records());
     }
     if (installed) break;
     ++cuts;
@@ -450,10 +450,10 @@ TEST_F(InstallTest, DUR_1_DUR_3_DUR_4_NoMarkerIsOnTheDiskBeforeTheCopyIs) {
 
 TEST_F(InstallTest, NeverUsedPartition_BecomesAnEmptyLog) {
   wire::Listing nothing;
-  nothing.incarnation = staged::kIncarnation;
+  nothing.incarnation = fixture::kIncarnation;
   reopen();
-  ASSERT_TRUE(staging->accept(nothing, staged::kNow));
-  EXPECT_TRUE(staged::pieces(*staging, 1000).empty());
+  ASSERT_TRUE(staging->accept(nothing, fixture::kNow));
+  EXPECT_TRUE(fixture::pieces(*staging, 1000).empty());
   EXPECT_EQ(problem(), "");
   auto copy = install();
   ASSERT_NE(copy, nullptr);
@@ -462,17 +462,17 @@ TEST_F(InstallTest, NeverUsedPartition_BecomesAnEmptyLog) {
 
 TEST_F(InstallTest, NeverUsedPartition_ThatIsUsedAfterAll_IsCopied) {
   wire::Listing nothing;
-  nothing.incarnation = staged::kIncarnation;
+  nothing.incarnation = fixture::kIncarnation;
   reopen();
-  ASSERT_TRUE(staging->accept(nothing, staged::kNow));
+  ASSERT_TRUE(staging->accept(nothing, fixture::kNow));
   ASSERT_TRUE(finish(disk, *staging, plan()));  // the freeze lapses then
   source.append(12);
   ASSERT_TRUE(drain());
   EXPECT_EQ(problem(), "");
   auto copy = install();
   ASSERT_NE(copy, nullptr);
-  EXPECT_EQ(copy->id(), staged::kLog);
-  EXPECT_EQ(staged::SourceLog::records(disk, kPlace, *copy->view()), source.records());
+  EXPECT_EQ(copy->id(), fixture::kLog);
+  EXPECT_EQ(fixture::SourceLog::records(disk, kPlace, *copy->view()), source.records());
 }
 
 TEST_F(InstallTest, StartOver_KeepsThatTheSourceWasReached) {
@@ -495,16 +495,16 @@ TEST_F(InstallTest, StagingOfAnotherMove_IsNotTouched) {
   ASSERT_TRUE(pass());
   staging.reset();
   const std::uint64_t before = disk.digest();
-  auto other = transfer::Staging::open(disk, staged::staged_path(), staged::owner(RaftIndex(41)));
+  auto other = transfer::Staging::open(disk, fixture::staged_path(), fixture::owner(RaftIndex(41)));
   ASSERT_FALSE(other);
   EXPECT_EQ(other.error().code(), Errc::conflict);
   EXPECT_EQ(disk.digest(), before);
 
-  const StagingFound found = inspect_staging(disk, staged::staged_path()).value();
+  const StagingFound found = inspect_staging(disk, fixture::staged_path()).value();
   EXPECT_TRUE(found.present);
   EXPECT_TRUE(found.holds_records);
   EXPECT_EQ(found.end, Offset(50));
-  EXPECT_EQ(found.log, staged::kLog);
+  EXPECT_EQ(found.log, fixture::kLog);
   ASSERT_TRUE(found.record);
   EXPECT_EQ(found.record->move_id, RaftIndex(40));
 }
@@ -516,8 +516,8 @@ TEST_F(InstallTest, QuarantinesOfOneName_NeverOverwrite) {
     reopen();
     ASSERT_TRUE(pass());
     staging.reset();
-    EXPECT_EQ(quarantine_staging(disk, staged::staged_path()).value(),
-              join_path(staged::kMoves, name));
+    EXPECT_EQ(quarantine_staging(disk, fixture::staged_path()).value(),
+              join_path(fixture::kMoves, name));
   }
 }
 
@@ -528,12 +528,12 @@ TEST_F(InstallTest, PowerCutAtEveryDiskCall_ResumesToTheSameCopy) {
   for (const auto how : {sim::SimFs::Cut::before_call, sim::SimFs::Cut::during_call}) {
     for (std::uint64_t n = 1;; ++n) {
       sim::SimFs fs(n * 31);
-      ASSERT_TRUE(make_directories(fs, staged::kMoves));
+      ASSERT_TRUE(make_directories(fs, fixture::kMoves));
       fs.cut_power_at(fs.ops() + n, {}, how);
       bool whole = false;
       for (int boot = 0; boot < 2 && !whole; ++boot) {
         whole = [&]() -> bool {
-          auto opened = transfer::Staging::open(fs, staged::staged_path(), staged::owner());
+          auto opened = transfer::Staging::open(fs, fixture::staged_path(), fixture::owner());
           if (!opened) return false;
           transfer::Staging& s = *opened.value();
           while (true) {
@@ -541,8 +541,8 @@ TEST_F(InstallTest, PowerCutAtEveryDiskCall_ResumesToTheSameCopy) {
             if (!more) return false;
             if (!more.value()) break;
           }
-          if (!s.accept(source.listing(), staged::kNow)) return false;
-          for (const transfer::SegmentRange& r : staged::pieces(s, 1500)) {
+          if (!s.accept(source.listing(), fixture::kNow)) return false;
+          for (const transfer::SegmentRange& r : fixture::pieces(s, 1500)) {
             if (!s.append(r, source.chunk(r.base, r.from, r.bytes).value())) return false;
           }
           for (const Offset base : s.undigested(true)) {
@@ -563,10 +563,10 @@ TEST_F(InstallTest, PowerCutAtEveryDiskCall_ResumesToTheSameCopy) {
       const bool passed = !fs.frozen() && fs.stats.cuts == 0;
       fs.power_cycle();
       seglog::SegmentedLog::OpenOptions o;
-      o.directory = staged::staged_path();
+      o.directory = fixture::staged_path();
       auto log = seglog::SegmentedLog::open(fs, std::move(o));
       ASSERT_TRUE(log) << log.error().text();
-      EXPECT_EQ(staged::SourceLog::records(fs, staged::staged_path(), *log.value()->view()),
+      EXPECT_EQ(fixture::SourceLog::records(fs, fixture::staged_path(), *log.value()->view()),
                 source.records());
       if (passed) break;
     }

@@ -313,12 +313,12 @@ TEST(StagedHistory, BlocksWithAnotherDigestOrEnd_AreInDoubt) {
 TEST(StagedHistory, SegmentsThatAreShorterOrGone_AreLacking) {
   wire::Listing now;
   now.segments = {{Offset(100), 50, true, std::nullopt}, {Offset(200), 10, false, std::nullopt}};
-  EXPECT_EQ(lacks(now, {{Offset(100), 50, {}}, {Offset(200), 9, {}}}), "");
-  EXPECT_EQ(lacks(now, {{Offset(40), 50, {}}}), "") << "retention";
-  EXPECT_NE(lacks(now, {{Offset(200), 11, {}}}), "");
-  EXPECT_NE(lacks(now, {{Offset(150), 1, {}}}), "");
+  EXPECT_EQ(transfer::lacks(now, {{Offset(100), 50, {}}, {Offset(200), 9, {}}}), "");
+  EXPECT_EQ(transfer::lacks(now, {{Offset(40), 50, {}}}), "") << "retention";
+  EXPECT_NE(transfer::lacks(now, {{Offset(200), 11, {}}}), "");
+  EXPECT_NE(transfer::lacks(now, {{Offset(150), 1, {}}}), "");
   now.segments.clear();
-  EXPECT_NE(lacks(now, {{Offset(100), 50, {}}}), "");
+  EXPECT_NE(transfer::lacks(now, {{Offset(100), 50, {}}}), "");
 }
 
 }  // namespace

@@ -364,7 +364,7 @@ Nanos copy_beside(std::function<std::uint64_t()> durable) {
   return took;
 }
 
-TEST(transfer::CopyPacer, BulkOfACopy_LeavesTheDiskToClientsWhileTheyWrite) {
+TEST(CopyPacer, BulkOfACopy_LeavesTheDiskToClientsWhileTheyWrite) {
   std::uint64_t written = 0;
   const Nanos alone = copy_beside({});
   const Nanos quiet = copy_beside([] { return std::uint64_t{7}; });
@@ -445,7 +445,7 @@ TEST_F(GivingWay, Ends_OnceRetentionHasOvertakenTheCopy) {
   EXPECT_GT(largest, kPiece);
 }
 
-TEST(transfer::CopyPacer, ClientsWrite_UntilNothingMoreIsWrittenForAWhile) {
+TEST(CopyPacer, ClientsWrite_UntilNothingMoreIsWrittenForAWhile) {
   std::uint64_t durable = 5;
   transfer::CopyPacer pacer;
   EXPECT_FALSE(pacer.clients_write(1s)) << "nobody to follow";

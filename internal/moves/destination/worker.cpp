@@ -15,7 +15,7 @@ namespace {
 constexpr std::uint64_t kRateSeconds = 5;
 constexpr Nanos kRateWindow = std::chrono::seconds(kRateSeconds);
 
-std::uint64_t millis(Nanos d) {
+std::uint64_t report_millis(Nanos d) {
   return static_cast<std::uint64_t>(
       std::max<std::int64_t>(0, std::chrono::duration_cast<std::chrono::milliseconds>(d).count()));
 }
@@ -681,11 +681,11 @@ std::uint64_t Worker::bytes_per_second() const {
   for (const auto& [at, bytes] : landed_) {
     if (at + kRateWindow >= now()) recent += bytes;
   }
-  const std::uint64_t age = millis(now() - landing_since_);
-  if (landed_.size() < 2 || age >= millis(kRateWindow)) return recent / kRateSeconds;
+  const std::uint64_t age = report_millis(now() - landing_since_);
+  if (landed_.size() < 2 || age >= report_millis(kRateWindow)) return recent / kRateSeconds;
   // The window is not full yet. A throttle admits a chunk and waits afterwards, so the last chunk
   // counts only once the next is overdue.
-  const std::uint64_t to_last = millis(landed_.back().first - landing_since_);
+  const std::uint64_t to_last = report_millis(landed_.back().first - landing_since_);
   const auto rate = [](std::uint64_t bytes, std::uint64_t ms) {
     return bytes * 1000 / std::max<std::uint64_t>(ms, 1);
   };
@@ -701,10 +701,10 @@ wire::MoveReport Worker::report() const {
   r.bytes_total = copier_.figures().listed;
   r.bytes_per_second = bytes_per_second();
   r.write_bytes_per_second = copier_.figures().write_rate;
-  r.moved_ms_ago = millis(now() - last_landed_);
+  r.moved_ms_ago = report_millis(now() - last_landed_);
   r.passes = machine_.passes();
   r.attempts = machine_.attempts();
-  r.frozen_ms = millis(machine_.frozen_for(now()));
+  r.frozen_ms = report_millis(machine_.frozen_for(now()));
   r.blocked = std::string(machine_.blocked());
   r.last_error = machine_.last_error();
   add_status(r);

@@ -140,7 +140,7 @@ Task<void> InstallerFixture::stage(RaftIndex move, std::uint64_t records) {
     FinishPlan plan;
     plan.self = "here";
     plan.epoch = 1;
-    NARAD_TRY(finish(fs, *staging, plan));
+    NARAD_TRY(finish(env.fs, *staging, plan));
     return ok();
   };
   auto staged = co_await blocking(env, "stage", std::move(work));

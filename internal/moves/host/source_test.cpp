@@ -2,8 +2,8 @@
 // lease, restarts.
 #include "internal/moves/source/source.h"
 
+#include "internal/moves/destination/copy_rules.h"
 #include "internal/moves/host/move_world_for_test.h"
-#include "internal/transfer/staging_rules.h"
 
 namespace narad::moves::host {
 namespace {

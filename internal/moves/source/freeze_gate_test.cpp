@@ -15,7 +15,7 @@ using std::chrono::seconds;
 
 constexpr RaftIndex kMove{40};
 constexpr RaftIndex kOtherMove{41};
-constexpr Nanos kTtl = seconds(30);
+constexpr Nanos kGateTtl = seconds(30);
 constexpr const char* kNonce = "0123456789abcdef0123456789abcdef";
 
 Assignment row(RaftIndex move, std::uint64_t epoch, bool armed) {
@@ -55,18 +55,18 @@ struct World {
   // arm_freeze of the attempt is applied here, and answered.
   void armed(FreezeAttempt attempt) {
     show(row(kMove, present->freeze_epoch + 1, true));
-    gate.armed(attempt, {present->freeze_epoch, now + kTtl});
+    gate.armed(attempt, {present->freeze_epoch, now + kGateTtl});
     gate.check_invariants();
   }
   wire::FreezeToken report(FreezeAttempt attempt) {
-    auto token = gate.report(attempt, kNonce, now + kTtl);
+    auto token = gate.report(attempt, kNonce, now + kGateTtl);
     gate.check_invariants();
     EXPECT_TRUE(token);
     return token ? token.value() : wire::FreezeToken{};
   }
   Result<void> extend(const wire::FreezeToken& token) {
     see();
-    auto extended = gate.extend(token, now, now + kTtl);
+    auto extended = gate.extend(token, now, now + kGateTtl);
     gate.check_invariants();
     return extended;
   }
@@ -120,7 +120,7 @@ void to_rearming(At& at) {
 }
 void to_voiding(At& at) {
   to_shut(at);
-  at.w.pass(kTtl);
+  at.w.pass(kGateTtl);
   ASSERT_EQ(at.w.phase(), GatePhase::voiding);
 }
 void to_gone(At& at) {
@@ -242,7 +242,7 @@ TEST(FreezeGate, FRZ_7_ANewFreeze_KillsTheTokenOfTheOneItReplaces) {
   EXPECT_EQ(code(at.w.extend(first)), Errc::conflict);
   at.w.armed(again);
   EXPECT_EQ(code(at.w.extend(first)), Errc::conflict);
-  const auto second = at.w.gate.report(again, std::string(32, 'f'), at.w.now + kTtl);
+  const auto second = at.w.gate.report(again, std::string(32, 'f'), at.w.now + kGateTtl);
   ASSERT_TRUE(second);
   EXPECT_EQ(code(at.w.extend(first)), Errc::conflict);
   EXPECT_EQ(code(at.w.extend({second.value().epoch, kNonce})), Errc::conflict);
@@ -254,7 +254,7 @@ TEST(FreezeGate, AskedTwice_TheLaterAnswerCounts) {
   to_arming(at);
   const FreezeAttempt second = at.w.ask().value();
   at.w.show(row(kMove, 1, true));
-  at.w.gate.armed(at.attempt, {1, at.w.now + kTtl});
+  at.w.gate.armed(at.attempt, {1, at.w.now + kGateTtl});
   EXPECT_EQ(at.w.phase(), GatePhase::arming);
   EXPECT_EQ(code(at.w.gate.report(at.attempt, kNonce, at.w.now)), Errc::conflict);
   at.w.armed(second);
@@ -269,7 +269,7 @@ TEST(FreezeGate, AskedTwice_AppliedTheOtherWayRound_IsVoided) {
   to_arming(at);
   const FreezeAttempt second = at.w.ask().value();
   at.w.show(row(kMove, 2, true));
-  at.w.gate.armed(second, {1, at.w.now + kTtl});
+  at.w.gate.armed(second, {1, at.w.now + kGateTtl});
   EXPECT_EQ(at.w.phase(), GatePhase::voiding);
   EXPECT_EQ(at.w.gate.to_void(), 2u);
 }
@@ -280,7 +280,7 @@ TEST(FreezeGate, ArmDone_Settles) {
   in_each({kArming, kRearming}, [](At& at) {
     at.w.armed(at.attempt);
     EXPECT_EQ(at.w.phase(), GatePhase::settling);
-    EXPECT_EQ(at.w.gate.due(), at.w.now + kTtl);
+    EXPECT_EQ(at.w.gate.due(), at.w.now + kGateTtl);
   });
 }
 
@@ -288,7 +288,7 @@ TEST(FreezeGate, ArmDone_ButItsMoveHasEndedSince_Opens) {
   At at;
   to_arming(at);
   at.w.show(row(RaftIndex(0), 2, false));  // armed under 1, then cleared
-  at.w.gate.armed(at.attempt, {1, at.w.now + kTtl});
+  at.w.gate.armed(at.attempt, {1, at.w.now + kGateTtl});
   EXPECT_EQ(at.w.phase(), GatePhase::open);
 }
 
@@ -351,10 +351,10 @@ TEST(FreezeGate, ListingFailed_TheFreezeIsVoided) {
 TEST(FreezeGate, FRZ_8_ATokenExtendsTheFreezeItNamesAndArmsNone) {
   At at;
   to_shut(at);
-  at.w.pass(kTtl - milliseconds(1));
+  at.w.pass(kGateTtl - milliseconds(1));
   ASSERT_TRUE(at.w.extend(at.token));
-  EXPECT_EQ(at.w.gate.due(), at.w.now + kTtl);
-  at.w.pass(kTtl - milliseconds(1));
+  EXPECT_EQ(at.w.gate.due(), at.w.now + kGateTtl);
+  at.w.pass(kGateTtl - milliseconds(1));
   EXPECT_EQ(at.w.phase(), GatePhase::shut);
 }
 
@@ -367,7 +367,7 @@ TEST(FreezeGate, FRZ_9_FEN_3_ATokenOfNoFreezeInForce_IsAConflict) {
   });
   At late;
   to_shut(late);
-  late.w.now += kTtl;
+  late.w.now += kGateTtl;
   EXPECT_EQ(code(late.w.extend(late.token)), Errc::conflict);
   EXPECT_EQ(late.w.phase(), GatePhase::voiding);
 }
@@ -376,7 +376,7 @@ TEST(FreezeGate, FRZ_9_FEN_3_ATokenOfNoFreezeInForce_IsAConflict) {
 
 TEST(FreezeGate, FRZ_5_WhenItsTimeHasPassed_AFreezeIsVoidedAndStaysShutUntilTheRowShowsIt) {
   in_each({kSettling, kShut}, [](At& at) {
-    at.w.pass(kTtl);
+    at.w.pass(kGateTtl);
     EXPECT_EQ(at.w.phase(), GatePhase::voiding);
     EXPECT_EQ(at.w.gate.to_void(), 1u);
     at.w.pass(std::chrono::hours(24));

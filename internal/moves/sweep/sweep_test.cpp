@@ -13,8 +13,8 @@
 namespace narad::moves {
 namespace {
 
-constexpr LogId kLog{7};
-constexpr Incarnation kIncarnation{5};
+constexpr LogId kSweptLog{7};
+constexpr Incarnation kSweptIncarnation{5};
 
 // A log of `records` records, of which some lie in sealed segments.
 void write_log(FileSystem& fs, const std::string& directory, int records,
@@ -23,7 +23,7 @@ void write_log(FileSystem& fs, const std::string& directory, int records,
   seglog::SegmentedLog::OpenOptions options;
   options.directory = directory;
   options.create_if_missing = true;
-  options.fresh_id = kLog;
+  options.fresh_id = kSweptLog;
   options.knobs.segment_bytes = 2'000;
   auto log = seglog::SegmentedLog::open(fs, options);
   ASSERT_TRUE(log) << log.error().text();
@@ -44,7 +44,7 @@ TEST(LocalCopy, ReadsIdentitySegmentsAndEndWithoutChangingAnything) {
   const auto before = fs.list("/d/p").value();
   auto copy = read_local_copy(fs, "/d/p");
   ASSERT_TRUE(copy) << copy.error().text();
-  EXPECT_EQ(copy.value().log, kLog);
+  EXPECT_EQ(copy.value().log, kSweptLog);
   EXPECT_EQ(copy.value().end, Offset(50));
   EXPECT_GT(copy.value().segments.size(), 2u);
   EXPECT_FALSE(copy.value().segments.back().sealed);
@@ -55,7 +55,7 @@ TEST(LocalCopy, ReadsIdentitySegmentsAndEndWithoutChangingAnything) {
   auto unmarked = read_local_copy(fs, "/d/p");
   ASSERT_TRUE(unmarked);
   EXPECT_EQ(unmarked.value().end, Offset(50));
-  EXPECT_EQ(unmarked.value().log, kLog);
+  EXPECT_EQ(unmarked.value().log, kSweptLog);
 }
 
 // It came here by a move itself, and its marker has survived that the partition moved on.
@@ -66,7 +66,7 @@ TEST(LocalCopy, MRK_8_ItsOwnMarker_VouchesForNothing) {
   wire::MoveMarker marker;
   marker.source = "old";
   marker.self = "old";
-  marker.incarnation = kIncarnation;
+  marker.incarnation = kSweptIncarnation;
   marker.promoted_hwm = Offset(50);
   marker.durable_at = UnixMillis(1);
   const std::string text = wire::encode_marker_file(marker);
@@ -74,8 +74,8 @@ TEST(LocalCopy, MRK_8_ItsOwnMarker_VouchesForNothing) {
   auto copy = read_local_copy(fs, "/d/p");
   ASSERT_TRUE(copy) << copy.error().text();
   wire::Listing owner;
-  owner.incarnation = kIncarnation;
-  owner.log = kLog;
+  owner.incarnation = kSweptIncarnation;
+  owner.log = kSweptLog;
   owner.hwm = Offset(60);
   for (const LocalSegment& s : copy.value().segments) {
     owner.segments.push_back({s.base, s.bytes, s.sealed, s.mtime});
@@ -139,7 +139,7 @@ class FakeOwner final : public transfer::ReadCalls {
   }
   Task<Result<wire::SegmentDigests>> digests(std::string, wire::MoveRef, Offset base) override {
     const Bytes bytes = file(base);
-    seglog::BlockDigester digester(kLog);
+    seglog::BlockDigester digester(kSweptLog);
     digester.update(bytes);
     const auto blocks = digester.digests();
     wire::SegmentDigests out{bytes.size(), {blocks.begin(), blocks.end()}};
@@ -161,7 +161,7 @@ class FakePlace final : public StaleCopyStore {
  public:
   Task<Result<std::vector<StaleCopy>>> stale_copies() override {
     co_return std::vector<StaleCopy>{
-        {{"orders", PartitionId(3)}, kIncarnation, "disk", "/d/orders/3", "new", used}};
+        {{"orders", PartitionId(3)}, kSweptIncarnation, "disk", "/d/orders/3", "new", used}};
   }
   Task<Result<LocalCopy>> inspect(StaleCopy) override {
     events.emplace_back("inspect");
@@ -192,24 +192,24 @@ class FakePlace final : public StaleCopyStore {
   std::string why;
 };
 
-struct World {
+struct SweepWorld {
   sim::Solo solo;
   FakeMetastore metastore{solo.env()};
   FakeOwner owner;
   FakePlace place;
   Sweep sweep{solo.env(), "old", metastore, owner, place};
 
-  World() {
-    place.copy.log = kLog;
+  SweepWorld() {
+    place.copy.log = kSweptLog;
     place.copy.segments = {{Offset(0), 100, false, UnixMillis(1)}};
     place.copy.end = Offset(10);
-    owner.answer.incarnation = kIncarnation;
-    owner.answer.log = kLog;
+    owner.answer.incarnation = kSweptIncarnation;
+    owner.answer.log = kSweptLog;
     owner.answer.hwm = Offset(12);
     owner.answer.segments = {{Offset(0), 120, false, UnixMillis(1)}};
     wire::MoveMarker marker;
     marker.source = "old";
-    marker.incarnation = kIncarnation;
+    marker.incarnation = kSweptIncarnation;
     marker.promoted_hwm = Offset(10);
     marker.durable_at = UnixMillis(1);
     owner.answer.marker = marker;
@@ -224,19 +224,19 @@ struct World {
 };
 
 TEST(Sweep, SWP_2_the_owner_is_asked_before_the_copy_is_reclaimed) {
-  World world;
+  SweepWorld world;
   EXPECT_EQ(world.run(), 0u);
-  EXPECT_EQ(world.owner.asked, (World::Events{"new"}));
-  EXPECT_EQ(world.place.events, (World::Events{"inspect", "reclaim"}));
+  EXPECT_EQ(world.owner.asked, (SweepWorld::Events{"new"}));
+  EXPECT_EQ(world.place.events, (SweepWorld::Events{"inspect", "reclaim"}));
   EXPECT_EQ(world.metastore.barriers, 1) << "its answer was confirmed behind a barrier";
   EXPECT_EQ(world.sweep.stats().reclaimed, 1u);
 }
 
 TEST(Sweep, SWP_2_QUA_3_what_the_owner_cannot_vouch_for_is_set_aside) {
-  World world;
+  SweepWorld world;
   world.place.copy.end = Offset(11);
   world.run();
-  EXPECT_EQ(world.place.events, (World::Events{"inspect", "quarantine"}));
+  EXPECT_EQ(world.place.events, (SweepWorld::Events{"inspect", "quarantine"}));
   EXPECT_EQ(world.sweep.stats().quarantined, 1u);
 }
 
@@ -245,7 +245,7 @@ TEST(Sweep, SWP_2_QUA_3_what_the_owner_cannot_vouch_for_is_set_aside) {
 TEST(Sweep, CopyOfAnotherHistoryOrOfWhatIsDamagedThere_IsQuarantined) {
   enum : std::uint8_t { same, others, damaged };
   for (const auto there : {same, others, damaged}) {
-    World world;
+    SweepWorld world;
     FileSystem& fs = world.solo.machine.disk();
     write_log(fs, "/d/orders/3", 50);
     write_log(fs, "/owner", 50, there == others ? "others " : "record ");
@@ -262,24 +262,24 @@ TEST(Sweep, CopyOfAnotherHistoryOrOfWhatIsDamagedThere_IsQuarantined) {
     }
     world.run();
     EXPECT_EQ(world.place.events,
-              (World::Events{"inspect", there == same ? "reclaim" : "quarantine"}))
+              (SweepWorld::Events{"inspect", there == same ? "reclaim" : "quarantine"}))
         << world.place.why;
   }
 }
 
 TEST(Sweep, SWP_8_it_waits_while_it_cannot_know) {
-  World world;
+  SweepWorld world;
   world.owner.error = Error(Errc::unreachable, "no answer");
   EXPECT_EQ(world.run(), 1u);
   EXPECT_TRUE(world.place.events.empty());
   world.owner.error.reset();
   world.place.unreadable = Error(Errc::unavailable, "disk");
   world.run();
-  EXPECT_EQ(world.place.events, (World::Events{"inspect"}));
+  EXPECT_EQ(world.place.events, (SweepWorld::Events{"inspect"}));
   world.place.unreadable.reset();
   world.metastore.leader_there = false;
   world.run();
-  EXPECT_EQ(world.place.events, (World::Events{"inspect", "inspect"}));
+  EXPECT_EQ(world.place.events, (SweepWorld::Events{"inspect", "inspect"}));
   world.owner.answer.incarnation = Incarnation(6);
   world.run();
   EXPECT_EQ(world.sweep.stats().deferred, 4u);
@@ -287,11 +287,12 @@ TEST(Sweep, SWP_8_it_waits_while_it_cannot_know) {
 }
 
 TEST(Sweep, NeverUsedPartition_NeedsNoOwnerButABarrier) {
-  World world;
+  SweepWorld world;
   world.place.used = false;
   world.owner.error = Error(Errc::unreachable, "no answer");
   world.run();
-  EXPECT_EQ(world.place.events, (World::Events{"inspect", "quarantine"})) << "it holds records";
+  EXPECT_EQ(world.place.events, (SweepWorld::Events{"inspect", "quarantine"}))
+      << "it holds records";
   world.place.copy.end = Offset(0);
   world.metastore.leader_there = false;
   world.run();
@@ -303,7 +304,7 @@ TEST(Sweep, NeverUsedPartition_NeedsNoOwnerButABarrier) {
 }
 
 TEST(Sweep, RefusedAct_CountsAsDeferred) {
-  World world;
+  SweepWorld world;
   world.place.refuse = Error(Errc::conflict, "the topic was created again");
   world.run();
   EXPECT_EQ(world.sweep.stats().deferred, 1u);
@@ -311,7 +312,7 @@ TEST(Sweep, RefusedAct_CountsAsDeferred) {
 }
 
 TEST(Sweep, RUN_8_SWP_1_every_thirtieth_tick) {
-  World world;
+  SweepWorld world;
   int due = 0;
   for (int i = 1; i <= 90; ++i) {
     const bool now = world.sweep.tick();
@@ -322,7 +323,7 @@ TEST(Sweep, RUN_8_SWP_1_every_thirtieth_tick) {
 }
 
 TEST(Sweep, ThatCannotDecide_IsDueAgainSoon_AndThenLessOften) {
-  World world;
+  SweepWorld world;
   world.owner.error = Error(Errc::not_owner, "the flip is not applied yet");
   std::vector<Nanos> waits;
   for (int i = 0; i < 3; ++i) {
