@@ -155,8 +155,7 @@ CommandSpec quarantine_salvage_command() {
           "copy shows as acked. The copy stays in place.\n\n"
           "The progress is stored in the copy. After an interruption, run the command again to "
           "continue. A second run of a completed salvage sends nothing.\n\n"
-          "Exits 1 if a part of the copy cannot be read. Needs an admin and cluster feature level "
-          "3.",
+          "Exits 1 if a part of the copy cannot be read. Needs an admin.",
       .flags = {{"dry-run", 0, boolean, "", "", "show what would be returned, and send nothing"},
                 kOutput},
       .connects = true,
@@ -177,7 +176,7 @@ CommandSpec quarantine_rm_command() {
           "prints what the removal would lose. It removes the copy if a completed salvage is on "
           "record, or if the partition's owner shows that it holds every record. In any other "
           "case it refuses and exits 1, unless you pass --accept-loss.\n\n"
-          "Needs an admin and cluster feature level 3.",
+          "Needs an admin.",
       .flags = {{"accept-loss", 0, boolean, "", "",
                  "remove the copy even if it holds records found nowhere else"},
                 {"dry-run", 0, boolean, "", "", "show what would be lost, and remove nothing"},
