@@ -87,8 +87,6 @@ class FakeConsensus final : public Consensus {
   Event changed_;
 };
 
-void FakeRaftGroup::tell_all();
-
 class TestNode final : public FormationHost, public peer::Self, public peer::AddressBook {
  public:
   TestNode(Env& env, FakeRaftGroup& raft_group, NodeSetup& setup);

@@ -10,7 +10,7 @@
 namespace narad::metastore {
 struct State;
 }
-namespace narad::moves {
+namespace narad::transfer {
 struct StagingRecord;
 }
 namespace narad::wire {

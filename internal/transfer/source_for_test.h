@@ -7,6 +7,7 @@
 
 #include "internal/transfer/staging.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/text.h"
 #include "pkg/seglog/log.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/read.h"

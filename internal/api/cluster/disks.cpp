@@ -26,10 +26,6 @@ struct DiskRow {
   const wire::DiskReport* report = nullptr;
 };
 
-bool has_disk(const Member& member, const std::string& id) {
-  return std::ranges::find(member.disks, id) != member.disks.end();
-}
-
 // Returns the member's disks in configuration order. The missing ones follow: those that only an
 // assignment, a drain or the node's report still names.
 std::vector<DiskRow> rows_of(const Member& member, metastore::DiskLoads& loads,
