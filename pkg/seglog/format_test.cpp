@@ -17,12 +17,12 @@
 namespace narad::seglog {
 namespace {
 
-constexpr LogId kLog{0x1122334455667788};
+constexpr LogId kFramedLog{0x1122334455667788};
 
 Bytes make_frame(Offset base, const std::vector<RecordView>& records, Compression compression = {},
                  std::uint16_t flags = 0) {
   Bytes out;
-  FrameWriter writer(out, kLog, compression);
+  FrameWriter writer(out, kFramedLog, compression);
   writer.begin();
   for (const RecordView& r : records) writer.add(r);
   FrameHeader header;
@@ -40,14 +40,14 @@ TEST(Frame, RecordsOfAllShapes_WrittenAndRead_AreEqual) {
   const std::vector<RecordView> records = {{"k", "v"}, {"", ""}, {"key", big}, {big, "\0z"}};
   for (const Codec codec : {Codec::none, Codec::zstd}) {
     const Bytes frame = make_frame(Offset(5), records, Compression{codec, 3});
-    const HeaderCheck check = decode_header(frame, kLog);
+    const HeaderCheck check = decode_header(frame, kFramedLog);
     ASSERT_EQ(check.status, HeaderStatus::good);
     EXPECT_EQ(check.header.codec, codec);
     EXPECT_EQ(check.header.frame_bytes(), frame.size());
     EXPECT_EQ(check.header.end(), Offset(9));
     EXPECT_EQ(check.header.origin, OriginId(77));
     const ByteView stored = ByteView(frame).subspan(kHeaderBytes);
-    ASSERT_TRUE(payload_verifies(check.header, stored, kLog));
+    ASSERT_TRUE(payload_verifies(check.header, stored, kFramedLog));
     Bytes scratch;
     auto raw = raw_payload(check.header, stored, scratch);
     ASSERT_TRUE(raw);
@@ -72,7 +72,7 @@ TEST(Frame, IncompressiblePayload_WithZstd_IsStoredAsItIs) {
   std::string noise(4096, ' ');
   for (char& c : noise) c = static_cast<char>(rng.next());
   const Bytes frame = make_frame(Offset(0), {{"k", noise}}, Compression{Codec::zstd, 1});
-  EXPECT_EQ(decode_header(frame, kLog).header.codec, Codec::none);
+  EXPECT_EQ(decode_header(frame, kFramedLog).header.codec, Codec::none);
 }
 
 TEST(Frame, AnyByteOfHeaderOrPayloadChanged_Decoded_IsNotTrusted) {
@@ -81,12 +81,13 @@ TEST(Frame, AnyByteOfHeaderOrPayloadChanged_Decoded_IsNotTrusted) {
     for (int bit = 0; bit < 8; ++bit) {
       Bytes bad = good;
       bad[i] ^= static_cast<std::byte>(1 << bit);
-      const HeaderCheck check = decode_header(bad, kLog);
+      const HeaderCheck check = decode_header(bad, kFramedLog);
       if (i < kHeaderBytes) {
         EXPECT_EQ(check.status, HeaderStatus::damaged) << "byte " << i;
       } else {
         ASSERT_EQ(check.status, HeaderStatus::good);
-        EXPECT_FALSE(payload_verifies(check.header, ByteView(bad).subspan(kHeaderBytes), kLog));
+        EXPECT_FALSE(
+            payload_verifies(check.header, ByteView(bad).subspan(kHeaderBytes), kFramedLog));
       }
     }
   }
@@ -94,13 +95,13 @@ TEST(Frame, AnyByteOfHeaderOrPayloadChanged_Decoded_IsNotTrusted) {
 
 TEST(Frame, AnotherLogsId_Decoded_IsDamage) {
   const Bytes frame = make_frame(Offset(5), {{"key", "payload"}});
-  EXPECT_EQ(decode_header(frame, LogId(kLog.value() + 1)).status, HeaderStatus::damaged);
+  EXPECT_EQ(decode_header(frame, LogId(kFramedLog.value() + 1)).status, HeaderStatus::damaged);
 }
 
 // Rewrites the header checksum over changed fields, as a newer release (or a forger) would.
 Bytes reseal(Bytes frame) {
   store_le(frame.data() + 28, std::uint32_t{0});
-  store_le(frame.data() + 28, xxh3_low(ByteView(frame).first(kHeaderBytes), kLog.value()));
+  store_le(frame.data() + 28, xxh3_low(ByteView(frame).first(kHeaderBytes), kFramedLog.value()));
   return frame;
 }
 
@@ -108,8 +109,8 @@ TEST(Frame, UnknownVersionCodecOrFlagThatProvesItself_Decoded_IsUnsupported) {
   for (const std::size_t at : {std::size_t{4}, std::size_t{5}, std::size_t{7}}) {
     Bytes frame = make_frame(Offset(5), {{"key", "payload"}});
     frame[at] = std::byte{9};
-    EXPECT_EQ(decode_header(frame, kLog).status, HeaderStatus::damaged);
-    EXPECT_EQ(decode_header(reseal(frame), kLog).status, HeaderStatus::unsupported) << at;
+    EXPECT_EQ(decode_header(frame, kFramedLog).status, HeaderStatus::damaged);
+    EXPECT_EQ(decode_header(reseal(frame), kFramedLog).status, HeaderStatus::unsupported) << at;
   }
 }
 
@@ -122,12 +123,12 @@ TEST(Frame, LengthsThatMakeNoSenseUnderAValidChecksum_Decoded_AreDamage) {
                        Case{24, kFrameBytesMax}, Case{24, 3}, Case{20, 0xffffffff}}) {
     Bytes frame = make_frame(Offset(5), {{"key", "payload"}});
     store_le(frame.data() + c.at, c.value);
-    EXPECT_EQ(decode_header(reseal(frame), kLog).status, HeaderStatus::damaged)
+    EXPECT_EQ(decode_header(reseal(frame), kFramedLog).status, HeaderStatus::damaged)
         << c.at << " " << c.value;
   }
   Bytes frame = make_frame(Offset(5), {{"key", "payload"}});
   store_le(frame.data() + 8, ~std::uint64_t{0});  // base + records overflows
-  EXPECT_EQ(decode_header(reseal(frame), kLog).status, HeaderStatus::damaged);
+  EXPECT_EQ(decode_header(reseal(frame), kFramedLog).status, HeaderStatus::damaged);
 }
 
 TEST(RecordReader, ArbitraryBytes_Walked_EndOrFailAndNeverRunAway) {
@@ -155,7 +156,7 @@ TEST(RecordReader, RecordOfAnotherVersion_Read_IsUnavailableNotDamage) {
 TEST(Frame, PayloadThatUnpacksToAnotherLength_Unpacked_IsDataLoss) {
   const Bytes frame =
       make_frame(Offset(5), {{"key", std::string(1000, 'a')}}, Compression{Codec::zstd, 1});
-  FrameHeader header = decode_header(frame, kLog).header;
+  FrameHeader header = decode_header(frame, kFramedLog).header;
   header.raw_bytes += 1;
   Bytes scratch;
   auto raw = raw_payload(header, ByteView(frame).subspan(kHeaderBytes), scratch);
@@ -168,7 +169,7 @@ TEST(Frame, PayloadThatUnpacksToAnotherLength_Unpacked_IsDataLoss) {
 
 Control some_control() {
   Control c;
-  c.log = kLog;
+  c.log = kFramedLog;
   c.base = Offset(42);
   c.commit_time = UnixMillis(1'700'000'000'000);
   c.sync_head = true;
@@ -208,7 +209,7 @@ TEST(ControlPayload, DisorderCountOrLogWrong_Decoded_IsDataLoss) {
   Bytes frame;
   append_control_frame(frame, some_control());
   const Bytes payload(frame.begin() + kHeaderBytes, frame.end());
-  ASSERT_TRUE(decode_control_payload(payload, kLog));
+  ASSERT_TRUE(decode_control_payload(payload, kFramedLog));
   Bytes disorder = payload;
   store_le(disorder.data() + 12, std::uint64_t{9});
   Bytes count = payload;
@@ -216,7 +217,7 @@ TEST(ControlPayload, DisorderCountOrLogWrong_Decoded_IsDataLoss) {
   Bytes huge = payload;
   store_le(huge.data() + 8, ~std::uint32_t{0});
   for (const Bytes& bad : {disorder, count, huge}) {
-    auto r = decode_control_payload(bad, kLog);
+    auto r = decode_control_payload(bad, kFramedLog);
     ASSERT_FALSE(r);
     EXPECT_EQ(r.error().code(), Errc::data_loss);
   }
@@ -227,18 +228,18 @@ TEST(ControlPayload, DisorderCountOrLogWrong_Decoded_IsDataLoss) {
 // ---------------------------------------------------------------------------
 
 TEST(HwmFile, TornSlot_Decoded_FallsBackToTheOther) {
-  Bytes file = encode_hwm_file(7, {Offset(100), kLog, false});
-  const auto newer = encode_hwm_slot(8, {Offset(120), kLog, true});
+  Bytes file = encode_hwm_file(7, {Offset(100), kFramedLog, false});
+  const auto newer = encode_hwm_slot(8, {Offset(120), kFramedLog, true});
   std::copy(newer.begin(), newer.end(), file.begin());
   HwmState state = decode_hwm_file(file);
   EXPECT_EQ(state.sequence, 8u);
-  EXPECT_EQ(state.value, (HwmValue{Offset(120), kLog, true}));
+  EXPECT_EQ(state.value, (HwmValue{Offset(120), kFramedLog, true}));
   for (std::size_t i = 0; i < two_slot::kSlotBytes; ++i) {
     Bytes torn = file;
     torn[i] ^= std::byte{1};
     state = decode_hwm_file(torn);
     ASSERT_TRUE(state.value) << i;
-    EXPECT_EQ(*state.value, (HwmValue{Offset(100), kLog, false})) << i;
+    EXPECT_EQ(*state.value, (HwmValue{Offset(100), kFramedLog, false})) << i;
   }
   EXPECT_FALSE(decode_hwm_file({}).value);
   EXPECT_FALSE(decode_hwm_file(ByteView(file).first(100)).value);
@@ -266,7 +267,7 @@ TEST(BlockDigester, BytesInPiecesOfAnySize_Digested_EqualOneShotPerBlock) {
   Bytes data(2 * kBlockBytes + 12345);
   sim::Rng rng(5);
   for (std::byte& b : data) b = static_cast<std::byte>(rng.next());
-  BlockDigester d(kLog);
+  BlockDigester d(kFramedLog);
   ByteView left = data;
   while (!left.empty()) {
     const std::size_t n = std::min<std::size_t>(left.size(), 1 + rng.below(300'000));
@@ -277,14 +278,14 @@ TEST(BlockDigester, BytesInPiecesOfAnySize_Digested_EqualOneShotPerBlock) {
   for (std::size_t at = 0; at < data.size(); at += kBlockBytes) {
     expected.push_back(
         xxh3(ByteView(data).subspan(at, std::min<std::size_t>(kBlockBytes, data.size() - at)),
-             kLog.value()));
+             kFramedLog.value()));
   }
   EXPECT_EQ(d.digests(), expected);
   EXPECT_EQ(d.bytes(), data.size());
 }
 
 TEST(BlockDigester, RewoundPastABlockBoundary_Continued_ForgetsWhatCameBetween) {
-  BlockDigester a(kLog), b(kLog);
+  BlockDigester a(kFramedLog), b(kFramedLog);
   const Bytes first(kBlockBytes - 10, std::byte{1}), lost(100, std::byte{2}),
       next(50, std::byte{3});
   a.update(first);
@@ -300,15 +301,15 @@ TEST(BlockDigester, RewoundPastABlockBoundary_Continued_ForgetsWhatCameBetween) 
 
 TEST(SumFile, AnyByteChangedOrMissing_Decoded_IsNothing) {
   const Sum sum{kBlockBytes * 2 + 1, {1, 2, 3}};
-  const Bytes good = encode_sum(sum, kLog);
+  const Bytes good = encode_sum(sum, kFramedLog);
   EXPECT_EQ(good.size(), sum_file_bytes(sum.segment_bytes));
-  ASSERT_EQ(decode_sum(good, kLog), sum);
+  ASSERT_EQ(decode_sum(good, kFramedLog), sum);
   EXPECT_FALSE(decode_sum(good, LogId(1)));
   for (std::size_t i = 0; i < good.size(); ++i) {
     Bytes bad = good;
     bad[i] ^= std::byte{0x10};
-    EXPECT_FALSE(decode_sum(bad, kLog)) << i;
-    EXPECT_FALSE(decode_sum(ByteView(good).first(i), kLog)) << i;
+    EXPECT_FALSE(decode_sum(bad, kFramedLog)) << i;
+    EXPECT_FALSE(decode_sum(ByteView(good).first(i), kFramedLog)) << i;
   }
 }
 
