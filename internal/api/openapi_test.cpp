@@ -4,6 +4,7 @@
 
 #include "internal/api/api_for_test.h"
 #include "internal/api/routes.h"
+#include "internal/api/schema_for_test.h"
 #include "pkg/json/document.h"
 #include "pkg/jsonschema/schema.h"
 
@@ -134,10 +135,6 @@ jsonschema::Schema component(std::string_view name) {
                                       "\",\"components\":{\"schemas\":", components, "}}"));
   NARAD_ASSERT(schema.has_value(), schema.error().text());
   return schema.value();
-}
-void expect_fits(std::string_view name, const std::string& body) {
-  auto valid = component(name).validate(body);
-  EXPECT_TRUE(valid) << name << ": " << valid.error().text() << "\n" << body;
 }
 
 TEST(OpenApi, Answers_FitTheirSchemas) {

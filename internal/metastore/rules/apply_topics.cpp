@@ -34,7 +34,7 @@ struct Receiver {
   std::vector<std::string> disks;
 };
 
-std::vector<Receiver> receivers_of(const State& state) {
+std::vector<Receiver> members_that_receive(const State& state) {
   std::vector<Receiver> receivers;
   state.members.for_each([&](const std::shared_ptr<const Member>& m) {
     if (!m->receives()) return;
@@ -78,7 +78,7 @@ std::size_t sharing_cost(const std::vector<const TopicRow*>& copies, PartitionId
 // is no such member, they stay unassigned. A child's partition passes over the members that hold
 // another copy of it, unless `nodes` names its owner.
 void place(State& state, TopicRow& row, RaftIndex index, const std::vector<std::string>& nodes) {
-  const std::vector<Receiver> receivers = receivers_of(state);
+  const std::vector<Receiver> receivers = members_that_receive(state);
   const std::vector<const TopicRow*> copies = other_copies(state, row.topic);
   while (row.assignments.size() < row.topic.partitions) {
     const PartitionId p(static_cast<std::uint32_t>(row.assignments.size()));
