@@ -242,21 +242,23 @@ Result<Nanos> parse_duration(std::string_view text) {
       std::string_view name;
       std::uint64_t nanos;
     };
-    static constexpr std::array<Unit, 8> kUnits{{{"ns", 1},
-                                                 {"us", 1'000},
-                                                 {"\xC2\xB5s", 1'000},
-                                                 {"\xCE\xBCs", 1'000},
-                                                 {"ms", 1'000'000},
-                                                 {"s", 1'000'000'000},
-                                                 {"m", 60'000'000'000},
-                                                 {"h", 3'600'000'000'000}}};
+    static constexpr std::array<Unit, 10> kUnits{{{"ns", 1},
+                                                  {"us", 1'000},
+                                                  {"\xC2\xB5s", 1'000},
+                                                  {"\xCE\xBCs", 1'000},
+                                                  {"ms", 1'000'000},
+                                                  {"s", 1'000'000'000},
+                                                  {"m", 60'000'000'000},
+                                                  {"h", 3'600'000'000'000},
+                                                  {"d", 86'400'000'000'000},
+                                                  {"w", 604'800'000'000'000}}};
     std::string_view name = rest.substr(0, rest.find_first_of("0123456789."));
     std::uint64_t unit = 0;
     for (const Unit& u : kUnits) {
       if (u.name == name) unit = u.nanos;
     }
-    if (name.empty()) return bad("a unit is missing (ns, us, ms, s, m, h)");
-    if (unit == 0) return bad(cat("unknown unit \"", name, "\" (use ns, us, ms, s, m or h)"));
+    if (name.empty()) return bad("a unit is missing (ns, us, ms, s, m, h, d, w)");
+    if (unit == 0) return bad(cat("unknown unit \"", name, "\" (use ns, us, ms, s, m, h, d or w)"));
     rest.remove_prefix(name.size());
     if (whole > kMax / unit) return bad("out of range");
     std::uint64_t part = whole * unit;

@@ -64,8 +64,9 @@ std::optional<T> parse_number(std::string_view text) {
 using Nanos = std::chrono::nanoseconds;
 
 // Parses a duration like Go's time.ParseDuration: an optional sign, then one or more decimal
-// numbers with units ("1h30m", "1.5s", "-2us"). The units are ns, us, µs, ms, s, m and h; a plain
-// "0" needs none. Returns invalid_argument for any other input and on overflow.
+// numbers with units ("1h30m", "1.5s", "-2us"). The units are Go's ns, us, µs, ms, s, m and h,
+// and also d (24 hours) and w (7 days). A plain "0" needs none. Returns invalid_argument for any
+// other input and on overflow.
 Result<Nanos> parse_duration(std::string_view text);
 // Formats like Go's Duration.String: "168h0m0s", "1.5s", "0s".
 std::string format_duration(Nanos duration);

@@ -201,7 +201,8 @@ Values values_for(const FlagSpec& f) {
       return v;
     }
     case FlagKind::duration:
-      return {{"0", "1ms", "168h", "1h30m"}, {"", "x", "10", "-1s", "1us", "99999999h", "1d"}};
+      return {{"0", "1ms", "168h", "1h30m", "7d", "2w"},
+              {"", "x", "10", "-1s", "1us", "99999999h", "999999d"}};
     case FlagKind::choice:
       return {{std::string(f.value_name.substr(0, f.value_name.find('|')))}, {"x", "TEXT"}};
     default:
