@@ -4,6 +4,7 @@
 
 #include "internal/cluster/targets.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
@@ -123,10 +124,8 @@ class DrainCheck {
   }
 
   std::string reset_hint() const {
-    return cat(
-        "; if the disks are permanently lost, give up those messages with narad cluster "
-        "decommission ",
-        id(), " --reset-partitions");
+    return cat("; if the disks are permanently lost, give up those messages with ",
+               shell_command("narad cluster decommission", {id()}, "--reset-partitions"));
   }
 
   // Returns a suffix that names the pause or abort that delays the member's moves, or "". Paused
@@ -137,7 +136,7 @@ class DrainCheck {
     }
     if (member_.moves_paused) {
       return cat("; its moves are paused: resume them with narad cluster moves resume --node ",
-                 id());
+                 shell_quote(id()));
     }
     if (paused_ > 0) {
       return cat("; ", paused_, " of these moves ", paused_ == 1 ? "is" : "are",

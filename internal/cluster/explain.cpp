@@ -10,6 +10,7 @@
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/metastore/rules/plan_rules.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {
@@ -125,12 +126,13 @@ std::string colocation_text(const State& state, const MovePlan& plan, const Expl
   if (free == plan.shares.end()) {
     return cat(fact, ", and no node without a copy can receive partitions. Add a node");
   }
-  return cat(fact,
-             planned
-                 ? ", because the other nodes have their share of partitions or too little space"
-                 : ", and the planner moves no partition only to separate copies",
-             ". To separate them, run narad cluster moves start ", e.partition.topic, " ",
-             e.partition.partition, " --to ", free->node);
+  return cat(
+      fact,
+      planned ? ", because the other nodes have their share of partitions or too little space"
+              : ", and the planner moves no partition only to separate copies",
+      ". To separate them, run ",
+      shell_command("narad cluster moves start", {e.partition.topic, cat(e.partition.partition)},
+                    cat("--to ", shell_quote(free->node))));
 }
 
 // Adds the entry of a running plan that has not started to move the partition yet.

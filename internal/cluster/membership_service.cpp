@@ -5,6 +5,7 @@
 #include "internal/cluster/reasons.h"
 #include "internal/metastore/rules/features.h"
 #include "internal/peer/server.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {
@@ -214,8 +215,8 @@ Task<Result<>> MembershipService::admit(const wire::MemberInfo& info) {
                     cat(info.id,
                         " is being decommissioned, and the ingress WAL on its former disk may "
                         "still hold messages: start it with that disk, or give up those messages "
-                        "with: narad cluster decommission ",
-                        info.id, " --wal-lost"));
+                        "with: ",
+                        shell_command("narad cluster decommission", {info.id}, "--wal-lost")));
   }
   raft::ConfigurationChange change;
   change.kind = raft::ConfigurationChange::Kind::add_learner;

@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
 namespace narad::deadletter {
@@ -16,8 +17,9 @@ Result<Target> target_of(const metastore::State& state, const std::string& sourc
   const std::string& name = row->topic.dead_letter_topic;
   const metastore::TopicRow* target = state.topics.find(name);
   if (target == nullptr || target->topic.incarnation != row->topic.dead_letter_incarnation) {
-    return Error(Errc::gone, cat("the dead-letter topic ", name, " was deleted: set a new one ",
-                                 "with narad topic edit ", source, " --dead-letter-topic NAME"));
+    return Error(Errc::gone,
+                 cat("the dead-letter topic ", name, " was deleted: set a new one with ",
+                     shell_command("narad topic edit", {source}, "--dead-letter-topic NAME")));
   }
   return Target{name, target->topic.incarnation, target->topic.partitions};
 }

@@ -78,8 +78,7 @@ class CopyJudge {
   // A running node accepts a copy's path only as it lists it.
   std::string online_command(std::string_view verb) const {
     if (copy_.node.empty() || !unit_.quarantined.starts_with('/')) return {};
-    return cat("narad cluster quarantine ", verb, " ", shell_quote(copy_.node), " ",
-               shell_path(unit_.quarantined));
+    return shell_command(cat("narad cluster quarantine ", verb), {copy_.node, unit_.quarantined});
   }
 
   std::string salvage_remedy() const {

@@ -259,9 +259,9 @@ class Cluster {
                    cat("names node ", row.*role, " as the ", owner ? "owner" : "move target",
                        " of ", name, ", but that node ",
                        latest().tombstones.contains(row.*role) ? "was removed" : "is not a member"))
-          .remedy = owner
-                        ? cat("keep any copy of the partition, and ", reset_advice(partition))
-                        : cat("end the move with narad cluster moves abort ", operands(partition));
+          .remedy =
+          owner ? cat("keep any copy of the partition, and ", reset_advice(partition))
+                : cat("end the move with ", command_for("narad cluster moves abort", partition));
     }
     for (NodeData* node : nodes_) {
       const bool missing = unchanged([&](const State& state, const Assignment& then) {
@@ -275,11 +275,12 @@ class Cluster {
     }
   }
 
-  static std::string operands(const TopicPartition& partition) {
-    return cat(shell_quote(partition.topic), " ", partition.partition);
+  static std::string command_for(std::string_view command, const TopicPartition& partition) {
+    return shell_command(command, {partition.topic, cat(partition.partition)});
   }
   static std::string reset_advice(const TopicPartition& partition) {
-    return cat("give the partition up with narad cluster reset-partition ", operands(partition));
+    return cat("give the partition up with ",
+               command_for("narad cluster reset-partition", partition));
   }
 
   void report_missing(NodeData& node, const TopicPartition& partition, const Assignment& row) {

@@ -101,9 +101,9 @@ Error PartScan::owner_failed(const Error& error) const {
   }
   return Error(Errc::conflict,
                cat("node ", order_.to.owner, " cannot find the files of ", to_string(partition),
-                   ": restore its disk, or give the partition up with narad cluster "
-                   "reset-partition ",
-                   shell_quote(partition.topic), " ", partition.partition));
+                   ": restore its disk, or give the partition up with ",
+                   shell_command("narad cluster reset-partition",
+                                 {partition.topic, cat(partition.partition)})));
 }
 
 Result<void> PartScan::do_without_owner(const Error& why) {

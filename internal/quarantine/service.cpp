@@ -80,9 +80,9 @@ struct Job {
       to.obstacle = cat(to_string(to.partition), " has no owner yet: try again later");
     } else if (owner->status != metastore::MemberStatus::alive) {
       to.obstacle = cat("node ", to.owner, ", the owner of ", to_string(to.partition),
-                        ", is dead: restart it, or give the partition up with narad cluster "
-                        "reset-partition ",
-                        shell_quote(to.partition.topic), " ", to.partition.partition);
+                        ", is dead: restart it, or give the partition up with ",
+                        shell_command("narad cluster reset-partition",
+                                      {to.partition.topic, cat(to.partition.partition)}));
     }
     return to;
   }

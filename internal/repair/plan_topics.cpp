@@ -107,8 +107,10 @@ class TopicPlanner {
     plan_.obstacles.push_back(
         {cat(directory(partition), " ", why),
          cat("restore the directory from a backup. Otherwise start the node and give up the "
-             "partition with `narad cluster reset-partition ",
-             shell_quote(topic_.name), " ", partition.id, " --accept-loss`")});
+             "partition with `",
+             shell_command("narad cluster reset-partition", {topic_.name, cat(partition.id)},
+                           "--accept-loss"),
+             "`")});
     return false;
   }
 

@@ -9,6 +9,7 @@
 #include "internal/storage/record_source.h"
 #include "internal/wire/data_missing.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
 namespace narad::storage {
@@ -78,10 +79,8 @@ Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadi
 Error with_reset_advice(const Error& missing, const TopicPartition& id) {
   const std::string_view text = missing.text();
   return Error(missing.code(),
-               cat(text, text.ends_with('.') ? "" : ".",
-                   " If the files are lost for good, see "
-                   "narad cluster reset-partition ",
-                   id.topic, ' ', id.partition),
+               cat(text, text.ends_with('.') ? "" : ".", " If the files are lost for good, see ",
+                   shell_command("narad cluster reset-partition", {id.topic, cat(id.partition)})),
                missing.os_errno());
 }
 

@@ -207,5 +207,26 @@ TEST(Quoting, ShellWord_IsQuotedOnlyIfNecessaryAndStaysPrintable) {
   EXPECT_EQ(shell_path("-rf"), "./-rf");
 }
 
+TEST(Quoting, Command_KeepsEachOperandOneWordThatIsNoFlag) {
+  EXPECT_EQ(shell_command("ls", {"a", "3"}), "ls a 3");
+  EXPECT_EQ(shell_command("ls", {"rack 1;n3"}, "--all"), "ls 'rack 1;n3' --all");
+  EXPECT_EQ(shell_command("ls", {"-a", "3"}, "--all"), "ls --all -- -a 3");
+}
+
+TEST(Duration, DaysAndWeeks_HaveAFixedLengthAndDoNotOverflow) {
+  using namespace std::chrono_literals;
+  EXPECT_EQ(parse_duration("7d").value(), 168h);
+  EXPECT_EQ(parse_duration("2w").value(), 336h);
+  EXPECT_EQ(parse_duration("1w1.5d30m").value(), 204h + 30min);
+  EXPECT_EQ(parse_duration("0.1d").value(), 144min);
+  EXPECT_EQ(parse_duration("106751d").value(), 106751 * 24h);
+  for (std::string_view large : {"106752d", "15251w", "15250.9w", "15250w2d", "-106752d"}) {
+    const auto parsed = parse_duration(large);
+    ASSERT_FALSE(parsed) << large;
+    EXPECT_NE(parsed.error().text().find("out of range"), std::string::npos) << large;
+  }
+  for (std::string_view bad : {"d", "1D", "1day", "1y", "1mo"}) EXPECT_FALSE(parse_duration(bad));
+}
+
 }  // namespace
 }  // namespace narad

@@ -44,4 +44,17 @@ std::string shell_path(std::string_view path) {
   return shell_quote(path.starts_with('-') ? cat("./", path) : std::string(path));
 }
 
+std::string shell_command(std::string_view command,
+                          std::initializer_list<std::string_view> operands,
+                          std::string_view flags) {
+  std::string words;
+  bool like_a_flag = false;
+  for (const std::string_view operand : operands) {
+    words += cat(' ', shell_quote(operand));
+    like_a_flag = like_a_flag || operand.starts_with('-');
+  }
+  const std::string options = flags.empty() ? "" : cat(' ', flags);
+  return like_a_flag ? cat(command, options, " --", words) : cat(command, words, options);
+}
+
 }  // namespace narad

@@ -1,5 +1,6 @@
 #pragma once
 // Makes untrusted text safe to print on a terminal or to paste into a shell. Pure.
+#include <initializer_list>
 #include <string>
 #include <string_view>
 
@@ -15,5 +16,10 @@ std::string printable(std::string_view text, bool keep_lines);
 std::string shell_quote(std::string_view text);
 // Like shell_quote(), and puts "./" before a path that would otherwise be taken for a flag.
 std::string shell_path(std::string_view path);
+// Returns a command to suggest: `command`, the quoted `operands`, and `flags`, whose values the
+// caller has quoted. If an operand would be taken for a flag, the operands come last, after "--".
+std::string shell_command(std::string_view command,
+                          std::initializer_list<std::string_view> operands,
+                          std::string_view flags = {});
 
 }  // namespace narad

@@ -8,6 +8,7 @@
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/moves/moves_view.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
@@ -166,8 +167,8 @@ std::string member_line(const MemberView& m) {
 
 std::string held_text(const std::string& node, std::int64_t until) {
   return cat(" is held for a stop until ", time_text(until),
-             " or until it restarts; to end the hold, run narad cluster safe-to-stop ", node,
-             " --release\n");
+             " or until it restarts; to end the hold, run ",
+             shell_command("narad cluster safe-to-stop", {node}, "--release"), "\n");
 }
 
 std::string copy_name(const QuarantinedCopyView& c) {
@@ -469,7 +470,7 @@ QuarantineSummaryView quarantined_by(const std::string& node, const QuarantineVi
 }
 
 std::string quarantine_lines(const std::string& node, const QuarantineSummaryView& kept) {
-  const std::string see = cat("narad cluster quarantine --node ", node);
+  const std::string see = cat("narad cluster quarantine --node ", shell_quote(node));
   if (!kept.error.empty()) {
     return cat("cannot list the quarantined copies that would leave with ", node, ": ", kept.error,
                "\n    if its disks survive, run narad fsck on them before you discard them\n");

@@ -132,9 +132,9 @@ std::string progress_text(const DiskView& d) {
              more.empty() ? "" : ", ", more);
 }
 
-std::string drain_command_for(const Session& s) {
-  return cat("narad cluster disks drain ", shell_quote(s.args.operand(0)), ' ',
-             shell_path(s.args.operand(1)));
+std::string drain_wait_command(const Session& s) {
+  return shell_command("narad cluster disks drain", {s.args.operand(0), s.args.operand(1)},
+                       "--wait");
 }
 
 std::string quarantine_advice(const DiskView& d) {
@@ -165,8 +165,7 @@ std::string drain_outcome_text(const Session& s, const DisksView& view) {
   if (d == nullptr) return cat(name, " is no longer part of its node\n");
   if (s.args.flag("dry-run")) return dry_run_text(view, *d);
   if (d->state == "drained") return drained_text(*d);
-  return cat(progress_text(*d), "\nTo wait until it is empty, run ", drain_command_for(s),
-             " --wait\n");
+  return cat(progress_text(*d), "\nTo wait until it is empty, run ", drain_wait_command(s), "\n");
 }
 
 // ---- drain --wait
@@ -249,7 +248,7 @@ Task<Result<int>> wait_until_drained(Session& s, std::string body) {
   const auto ended = co_await result_before(std::move(waiting), std::move(interrupted));
   if (ended) co_return *ended;
   complain(s.terminal, cat("stopped waiting; the drain continues. To wait again, run ",
-                           drain_command_for(s), " --wait; to stop it, use --cancel"));
+                           drain_wait_command(s), "; to stop it, use --cancel"));
   co_return kInterrupted;
 }
 

@@ -9,6 +9,7 @@
 #include "cmd/narad/common/watch.h"
 #include "cmd/narad/moves/moves_view.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 #include "pkg/json/text.h"
@@ -198,10 +199,9 @@ Task<Result<int>> wait_until_gone(Session& s) {
   auto interrupted = interruption(s);
   const auto ended = co_await result_before(std::move(waiting), std::move(interrupted));
   if (!ended) {
-    s.terminal.err(
-        cat("narad: stopped waiting; the decommission continues. To wait again, run narad cluster "
-            "decommission ",
-            s.args.operand(0), " --wait; to stop it, use --cancel\n"));
+    s.terminal.err(cat("narad: stopped waiting; the decommission continues. To wait again, run ",
+                       shell_command("narad cluster decommission", {s.args.operand(0)}, "--wait"),
+                       "; to stop it, use --cancel\n"));
     co_return kInterrupted;
   }
   co_return *ended;
@@ -269,7 +269,7 @@ Task<Result<int>> decommission(Session& s) {
   auto answer = co_await s.client.call(client::kNoContent, cancel ? Method::delete_ : Method::post,
                                        std::move(target));
   if (!answer) {
-    const std::string next = cat("narad cluster decommission ", node, " --dry-run");
+    const std::string next = shell_command("narad cluster decommission", {node}, "--dry-run");
     co_return with_member_hint(answer.error(),
                                cancel ? std::string_view() : std::string_view(next));
   }

@@ -48,8 +48,8 @@ std::string copy_lines(const Fields& copy) {
   std::string out = cat("  copy:      ", node, " has a ", state, " copy of ",
                         short_bytes(copy.count("bytes")), " at ", copy.text("path"), "\n");
   if (state == "quarantined") {
-    out += cat("             after the reset, run narad cluster quarantine salvage ",
-               shell_quote(node), ' ', shell_quote(copy.text("path")), "\n");
+    out += cat("             after the reset, run ",
+               shell_command("narad cluster quarantine salvage", {node, copy.text("path")}), "\n");
   } else if (state == "stale") {
     out +=
         "             a reset quarantines it; then recover it with narad cluster quarantine "

@@ -126,7 +126,7 @@ Result<CopyReportView> read_copy_report(std::string body) {
 
 std::string quarantine_command_line(std::string_view verb, std::string_view node,
                                     std::string_view path) {
-  return cat("narad cluster quarantine ", verb, " ", shell_quote(node), " ", shell_path(path));
+  return shell_command(cat("narad cluster quarantine ", verb), {node, path});
 }
 
 std::string salvage_page(const CopyReportView& report, std::uint64_t sent) {

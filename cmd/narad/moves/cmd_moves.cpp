@@ -127,7 +127,7 @@ Task<Result<int>> moves(Session& s) {
 // ---- show, start and abort
 
 std::string see_moves_of(const std::string& topic) {
-  return cat("narad cluster moves --topic ", topic);
+  return cat("narad cluster moves --topic ", shell_quote(topic));
 }
 
 Task<Result<int>> show_move(Session& s) {

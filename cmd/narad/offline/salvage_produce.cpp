@@ -39,9 +39,8 @@ class Attempts {
     pause_ = Nanos(0);
     if (reaction == Reaction::smaller) return true;
     if (reaction == Reaction::fail && error.code() == Errc::not_found) {
-      return stop(bits::kUnchecked,
-                  cat(error.text(), ": check --topic, or create it with narad topic add ",
-                      shell_quote(report_.destination)));
+      return stop(bits::kUnchecked, cat(error.text(), ": check --topic, or create it with ",
+                                        shell_command("narad topic add", {report_.destination})));
     }
     if (reaction == Reaction::fail) return stop(bits::kUnchecked, error.text());
     const std::string what =

@@ -44,10 +44,8 @@ Refusal refused_removal(const std::string& node, const std::string& path,
   Refusal refusal;
   if (only_here > 0 && unconfirmed.empty()) {
     refusal.reasons.push_back(
-        {"not_salvaged", cat(only_here,
-                             " of its records are stored nowhere else: run narad cluster "
-                             "quarantine salvage ",
-                             shell_quote(node), " ", shell_path(path))});
+        {"not_salvaged", cat(only_here, " of its records are stored nowhere else: run ",
+                             shell_command("narad cluster quarantine salvage", {node, path}))});
   } else if (only_here > 0) {
     refusal.reasons.push_back({"unconfirmed", cat(only_here,
                                                   " of its records may be stored nowhere "

@@ -81,8 +81,8 @@ std::optional<std::string> why_not_drainable(const Member& member, std::string_v
   if (std::ranges::any_of(member.disks, remains)) return std::nullopt;
   return cat("disk ", describe_disk(member, id), " is the only disk of node ", member.id,
              " that takes partitions. Add a disk to storage.data_dirs first, or empty the whole "
-             "node with narad cluster decommission ",
-             member.id);
+             "node with ",
+             shell_command("narad cluster decommission", {member.id}));
 }
 
 }  // namespace narad::metastore

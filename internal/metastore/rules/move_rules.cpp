@@ -5,6 +5,7 @@
 
 #include "internal/metastore/rules/disk_rules.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -135,13 +136,15 @@ std::optional<MoveRefusal> check_receiver(const Member& m, const std::string& di
   }
   if (m.draining) {
     return conflict("target_draining",
-                    cat("node ", m.id, " is draining: cancel the drain with narad cluster ",
-                        "decommission ", m.id, " --cancel, or choose another node"));
+                    cat("node ", m.id, " is draining: cancel the drain with ",
+                        shell_command("narad cluster decommission", {m.id}, "--cancel"),
+                        ", or choose another node"));
   }
   if (m.held()) {
     return conflict("target_held",
-                    cat("node ", m.id, " is held for a stop: release it with narad cluster ",
-                        "safe-to-stop ", m.id, " --release, or choose another node"));
+                    cat("node ", m.id, " is held for a stop: release it with ",
+                        shell_command("narad cluster safe-to-stop", {m.id}, "--release"),
+                        ", or choose another node"));
   }
   if (disk.empty() && m.all_disks_drain()) {
     return conflict("disk_draining", cat("every disk of node ", m.id, " is draining"));
@@ -153,8 +156,9 @@ std::optional<MoveRefusal> check_receiver(const Member& m, const std::string& di
   if (!m.is_draining(disk)) return std::nullopt;
   return conflict("disk_draining",
                   cat("disk ", describe_disk(m, disk), " of node ", m.id,
-                      " is draining: cancel the drain with narad cluster disks drain ", m.id, ' ',
-                      disk, " --cancel, or choose another disk"));
+                      " is draining: cancel the drain with ",
+                      shell_command("narad cluster disks drain", {m.id, disk}, "--cancel"),
+                      ", or choose another disk"));
 }
 
 StartVerdict decide_start(const State& state, const MoveRequest& asked) {

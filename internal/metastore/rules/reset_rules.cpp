@@ -6,6 +6,7 @@
 
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/metastore/rules/move_rules.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -42,8 +43,9 @@ class Planner {
     r.refusal = std::move(code);
     r.refusal_text = cat(to_string(r.partition), " cannot be reset: ", text);
   }
-  static std::string operands(const PartitionReset& r) {
-    return cat(r.partition.topic, ' ', r.partition.partition);
+  static std::string command_for(std::string_view command, const PartitionReset& r,
+                                 std::string_view flags = {}) {
+    return shell_command(command, {r.partition.topic, cat(r.partition.partition)}, flags);
   }
   void count(const std::string& node, const std::string& disk) {
     ++on_node_[node];
@@ -54,8 +56,8 @@ class Planner {
     const Member* owner = state_.members.find(r.owner);
     if (!row.used) {
       refuse(r, "unused",
-             cat("it holds no messages. To give it to another node, use narad cluster moves start ",
-                 operands(r), " --to NODE"));
+             cat("it holds no messages. To give it to another node, use ",
+                 command_for("narad cluster moves start", r, "--to NODE")));
     } else if (owner == nullptr) {
       r.cause = "owner_not_member";
       r.cause_text = cat(r.owner, " is not a member of the cluster");
@@ -83,16 +85,15 @@ class Planner {
   void check_move(PartitionReset& r, const Assignment& row) const {
     const std::string& target = row.target_node;
     if (target.empty()) return;
-    const std::string abort = cat("narad cluster moves abort ", operands(r));
+    const std::string abort = command_for("narad cluster moves abort", r);
     const bool has_copy = std::ranges::any_of(r.copies, [&](const UnservedCopy& copy) {
       return copy.node == target && copy.state != "quarantined";
     });
     const Member* member = state_.members.find(target);
     if (has_copy) {
       refuse(r, "staged_copy",
-             cat(target, " holds a copy of it for move ", row.move_id,
-                 ". Keep that copy with narad cluster moves promote ", operands(r),
-                 ", or quarantine it with ", abort));
+             cat(target, " holds a copy of it for move ", row.move_id, ". Keep that copy with ",
+                 command_for("narad cluster moves promote", r), ", or quarantine it with ", abort));
     } else if (member == nullptr || member->status == MemberStatus::dead ||
                std::ranges::find(r.unanswered, target) != r.unanswered.end()) {
       refuse(r, "target_unconfirmed",

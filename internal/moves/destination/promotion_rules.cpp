@@ -4,23 +4,24 @@
 #include <chrono>
 #include <utility>
 
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
 namespace narad::moves {
 namespace {
 
-std::string operands(const TopicPartition& partition) {
-  return cat(partition.topic, ' ', partition.partition);
+std::string command_for(std::string_view command, const TopicPartition& partition) {
+  return shell_command(command, {partition.topic, cat(partition.partition)});
 }
 
 std::string resume_command(const metastore::State& state, const Assignment& move,
                            const TopicPartition& partition) {
-  const std::string_view resume = "narad cluster moves resume ";
-  if (move.paused) return cat(resume, operands(partition));
-  if (state.moves_paused) return cat(resume, "--all");
+  const std::string_view resume = "narad cluster moves resume";
+  if (move.paused) return command_for(resume, partition);
+  if (state.moves_paused) return cat(resume, " --all");
   const metastore::Member* source = state.members.find(move.owner_node);
   const bool at_source = source != nullptr && source->moves_paused;
-  return cat(resume, "--node ", at_source ? move.owner_node : move.target_node);
+  return cat(resume, " --node ", shell_quote(at_source ? move.owner_node : move.target_node));
 }
 
 }  // namespace
@@ -95,12 +96,11 @@ Result<wire::Promotion> check_promotable_move(const metastore::State& state,
 wire::Promotion check_promotable_copy(wire::Promotion plan, bool usable,
                                       const wire::PromoteRequest& request) {
   if (!usable || (plan.copy.records == 0 && plan.copy.missing_records > 0)) {
-    const std::string partition = operands(request.partition);
     return refused(plan, "nothing_staged",
                    cat(plan.target, " has no intact record of ", to_string(request.partition),
-                       ". If the disk of ", plan.source,
-                       " is lost, give the partition up: run narad cluster moves abort ", partition,
-                       " and then narad cluster reset-partition ", partition));
+                       ". If the disk of ", plan.source, " is lost, give the partition up: run ",
+                       command_for("narad cluster moves abort", request.partition), " and then ",
+                       command_for("narad cluster reset-partition", request.partition)));
   }
   if (plan.copy.records < request.records.value_or(0)) {
     return refused(plan, "copy_changed",

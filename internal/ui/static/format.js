@@ -18,7 +18,7 @@ export function printable(text) {
  * Returns `text` as one word of a shell command, quoted only if necessary.
  * @param {string} text
  */
-export function shellQuote(text) {
+function shellQuote(text) {
   if (/^[\w@%+:,./-]+$/.test(text)) return text;
   if (printable(text) === text) return `'${text.replace(/'/g, '\'\\\'\'')}'`;
   const escaped = Array.from(new TextEncoder().encode(text), byte => {
@@ -26,6 +26,16 @@ export function shellQuote(text) {
     return /[\w./-]/.test(c) ? c : `\\x${byte.toString(16).padStart(2, '0')}`;
   });
   return `$'${escaped.join('')}'`;
+}
+
+/**
+ * Returns a command line. If an operand would be taken for a flag, the operands come last, after "--".
+ * @param {string} command @param {string[]} operands @param {string[]} flags
+ */
+export function shellCommand(command, operands, flags = []) {
+  const words = operands.map(shellQuote);
+  const likeAFlag = operands.some(operand => operand.startsWith('-'));
+  return [command, ...(likeAFlag ? [...flags, '--', ...words] : [...words, ...flags])].join(' ');
 }
 
 /** @param {number} n */

@@ -1,6 +1,6 @@
 // The quarantined copies, each with the command for its next step.
 import {h} from './dom.js';
-import {bytes, counted, shellQuote, time} from './format.js';
+import {bytes, counted, shellCommand, time} from './format.js';
 import {badge, button, empty, muted, note, section, table, unanswered, unknown} from './widgets.js';
 
 /**
@@ -8,10 +8,9 @@ import {badge, button, empty, muted, note, section, table, unanswered, unknown} 
  * @param {QuarantinedCopy} copy
  */
 function nextCommand({node, path, salvage}) {
-  const where = `${shellQuote(node)} ${shellQuote(path.startsWith('-') ? `./${path}` : path)}`;
-  if (salvage === 'complete') return `narad cluster quarantine rm ${where}`;
-  if (salvage === 'partial') return `narad cluster quarantine rm ${where} --dry-run`;
-  return `narad cluster quarantine salvage ${where}`;
+  if (salvage === 'complete') return shellCommand('narad cluster quarantine rm', [node, path]);
+  if (salvage === 'partial') return shellCommand('narad cluster quarantine rm', [node, path], ['--dry-run']);
+  return shellCommand('narad cluster quarantine salvage', [node, path]);
 }
 
 /** @param {QuarantinedCopy} copy */
