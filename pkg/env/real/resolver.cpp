@@ -16,6 +16,7 @@
 #include <list>
 #include <memory>
 #include <optional>
+#include <type_traits>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -96,6 +97,13 @@ struct Reply {
     Reply& reply = **held;
     reply.arrived = SteadyClock::now();
     reply.status = status == ARES_SUCCESS ? reply.parse(packet, size) : status;
+    if (status == ARES_ENODATA && is_referral(packet, size)) reply.status = ARES_EREFUSED;
+  }
+
+  // An empty reply says nothing about the name if the server is neither authoritative nor recursive
+  // (the flags AA and RA in RFC 1035, section 4.1.1).
+  static bool is_referral(const unsigned char* packet, int size) {
+    return size >= NS_HFIXEDSZ && (packet[2] & 0x04) == 0 && (packet[3] & 0x80) == 0;
   }
 
   int parse(const unsigned char* packet, int size) {
@@ -127,36 +135,46 @@ Addresses interleaved(const Addresses& v4, const Addresses& v6) {
   return all;
 }
 
-// One lookup's walk through the search domains. c-ares has its own, but in version 1.18 it fails
-// on the domain ".", ends at a SERVFAIL, and waits for both address families.
+// One lookup's walk through the search domains, on one name server. c-ares has its own, but in
+// version 1.18 it fails on the domain ".", ends at a SERVFAIL, and waits for both address families.
 class Search {
  public:
-  Search(std::string name, std::deque<std::string> names, Resolver::Answer answer)
-      : name_(std::move(name)), names_(std::move(names)), answer_(std::move(answer)) {}
+  Search(ares_channel server, std::deque<std::string> names)
+      : server_(server), names_(std::move(names)) {}
 
-  // Acts on the replies so far. Returns true once the answer has been given.
-  bool advance(ares_channel channel) {
-    for (;;) {
+  // Acts on the replies so far.
+  void advance() {
+    while (!status_) {
       if (v4_) {
-        if (const auto until = deadline()) return finish_with_addresses(*until);
+        if (const auto until = deadline()) {
+          if ((v4_->status && v6_->status) || SteadyClock::now() >= *until) status_ = ARES_SUCCESS;
+          return;
+        }
         // If the name does not exist, it has no AAAA record either.
-        if (!v4_->status || (!v6_->status && v4_->status != ARES_ENOTFOUND)) return false;
+        if (!v4_->status || (!v6_->status && v4_->status != ARES_ENOTFOUND)) return;
         for (const int status : {*v4_->status, v6_->status.value_or(ARES_ENOTFOUND)}) {
           if (!is_absent(status)) failure_ = status;
         }
-        // The name servers are down, so the other domains would time out too.
+        // The name server is down, so the other domains would time out too.
         if (v4_->status == ARES_ETIMEOUT) names_.clear();
       }
       if (names_.empty()) {
-        answer_(lookup_error(name_, failure_));
-        return true;
+        status_ = failure_;
+        return;
       }
-      v4_ = Reply::query(channel, names_.front(), AF_INET);
-      v6_ = Reply::query(channel, names_.front(), AF_INET6);
+      asked_ = SteadyClock::now();
+      v4_ = Reply::query(server_, names_.front(), AF_INET);
+      v6_ = Reply::query(server_, names_.front(), AF_INET6);
       names_.pop_front();
     }
   }
 
+  // Returns the outcome, once the search has ended.
+  std::optional<int> status() const { return status_; }
+  // The remaining functions require that advance() has been called.
+  Addresses addresses() const { return interleaved(v4_->addresses, v6_->addresses); }
+  // Returns when the server was asked for the current name.
+  SteadyClock::time_point asked() const { return asked_; }
   // Returns the time until which to wait for the other family, if one family has addresses.
   std::optional<SteadyClock::time_point> deadline() const {
     if (!v4_->addresses.empty()) return v4_->arrived + kWaitForIpv6;
@@ -165,17 +183,70 @@ class Search {
   }
 
  private:
-  bool finish_with_addresses(SteadyClock::time_point until) {
-    if ((!v4_->status || !v6_->status) && SteadyClock::now() < until) return false;
-    answer_(interleaved(v4_->addresses, v6_->addresses));
+  ares_channel server_;
+  std::deque<std::string> names_;  // not queried yet
+  std::shared_ptr<Reply> v4_, v6_;
+  SteadyClock::time_point asked_;
+  int failure_ = ARES_ENOTFOUND;
+  std::optional<int> status_;
+};
+
+// One lookup, as a Search on each name server that it needs. Addresses are accepted from any
+// server. "No such name" is accepted only when the servers before that one have failed, because a
+// slow first server may know private names that the second does not.
+class ServerRace {
+ public:
+  ServerRace(std::string name, std::deque<Search> searches, std::chrono::milliseconds patience,
+             Resolver::Answer answer)
+      : name_(std::move(name)),
+        searches_(std::move(searches)),
+        patience_(patience),
+        answer_(std::move(answer)) {}
+
+  // Acts on the replies so far. Returns true once the answer has been given.
+  bool advance() {
+    bool earlier_runs = false;
+    for (std::size_t i = 0; i < started_; ++i) {
+      Search& search = searches_[i];
+      search.advance();
+      const std::optional<int> status = search.status();
+      if (status == ARES_SUCCESS) return finish(search.addresses());
+      const bool conclusive = status && (is_absent(*status) || i + 1 == searches_.size());
+      if (conclusive && !earlier_runs) return finish(lookup_error(name_, *status));
+      earlier_runs = earlier_runs || !status;
+      if (i + 1 < started_) continue;
+      if (const auto next = next_start(); next && SteadyClock::now() >= *next) ++started_;
+    }
+    return false;
+  }
+
+  // Returns when advance() must be called even if no reply arrives.
+  SteadyClock::time_point wake_at() const {
+    auto at = next_start().value_or(SteadyClock::time_point::max());
+    for (std::size_t i = 0; i < started_; ++i)
+      at = std::min(at, searches_[i].deadline().value_or(at));
+    return at;
+  }
+
+ private:
+  // Returns when to ask the next server, or nullopt if there is none or it is not needed.
+  std::optional<SteadyClock::time_point> next_start() const {
+    const Search& last = searches_[started_ - 1];
+    const std::optional<int> status = last.status();
+    if (started_ == searches_.size() || (status && is_absent(*status))) return std::nullopt;
+    return status ? last.asked() : last.asked() + patience_;
+  }
+
+  bool finish(Result<Addresses> result) {
+    answer_(std::move(result));
     return true;
   }
 
   std::string name_;
-  std::deque<std::string> names_;  // not queried yet
+  std::deque<Search> searches_;  // one for each server, in order; not empty
+  std::size_t started_ = 1;
+  std::chrono::milliseconds patience_;
   Resolver::Answer answer_;
-  std::shared_ptr<Reply> v4_, v6_;
-  int failure_ = ARES_ENOTFOUND;
 };
 
 // REQUIRES: the channel looks only in the hosts file, so that the callback runs before this
@@ -201,95 +272,124 @@ Addresses from_hosts_file(ares_channel channel, const std::string& name) {
   return addresses;
 }
 
+struct DestroyChannel {
+  void operator()(ares_channel channel) const { ares_destroy(channel); }  // ends every query
+};
+using AresChannel = std::unique_ptr<std::remove_pointer_t<ares_channel>, DestroyChannel>;
+
+// Opens a channel with all the configured name servers. Returns a c-ares status.
+int open_ares_channel(const ResolverOptions& options, AresChannel& out) {
+  ares_options o{};
+  o.timeout = options.timeout_ms;
+  o.tries = options.tries;
+  std::string lookups = "f";  // for from_hosts_file(); ares_query() ignores it
+  o.lookups = lookups.data();
+  std::string resolv_conf = options.resolv_conf;
+  o.resolvconf_path = resolv_conf.data();
+  ares_channel channel = nullptr;
+  const int status = ares_init_options(
+      &channel, &o, ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_LOOKUPS | ARES_OPT_RESOLVCONF);
+  if (status != ARES_SUCCESS) return status;
+  out.reset(channel);
+  return options.servers.empty() ? status
+                                 : ares_set_servers_ports_csv(channel, options.servers.c_str());
+}
+
+// Appends the sockets on which `channel` waits.
+void add_sockets(ares_channel channel, std::vector<pollfd>& fds) {
+  std::array<ares_socket_t, ARES_GETSOCK_MAXNUM> sockets{};
+  const int bits = ares_getsock(channel, sockets.data(), static_cast<int>(sockets.size()));
+  for (unsigned i = 0; i < sockets.size(); ++i) {
+    short events = 0;
+    if (ARES_GETSOCK_READABLE(bits, i)) events |= POLLIN;
+    if (ARES_GETSOCK_WRITABLE(bits, i)) events |= POLLOUT;
+    if (events != 0) fds.push_back(pollfd{sockets[i], events, 0});
+  }
+}
+
 }  // namespace
 
-// One c-ares channel and the lookups on it.
-struct Resolver::Channel {
-  explicit Channel(const ResolverOptions& options) : read_hosts_file(options.read_hosts_file) {
-    ares_options o{};
-    o.timeout = options.timeout_ms;
-    o.tries = options.tries;
-    std::string lookups = "f";  // for from_hosts_file(); ares_query() ignores it
-    o.lookups = lookups.data();
-    std::string resolv_conf = options.resolv_conf;
-    o.resolvconf_path = resolv_conf.data();
-    status = ares_init_options(
-        &channel, &o, ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_LOOKUPS | ARES_OPT_RESOLVCONF);
-    if (status == ARES_SUCCESS && !options.servers.empty())
-      status = ares_set_servers_ports_csv(channel, options.servers.c_str());
-    if (status != ARES_SUCCESS) return;
+// The lookups that overlap in time, and the configuration that was read for them. Each name server
+// has its own c-ares channel, because a channel asks only one server at a time.
+struct Resolver::Burst {
+  explicit Burst(const ResolverOptions& given) : options(given) { status = configure(); }
+
+  int configure() {
+    AresChannel all;
+    if (const int opened = open_ares_channel(options, all); opened != ARES_SUCCESS) return opened;
     ares_options read{};
     int mask = 0;
-    status = ares_save_options(channel, &read, &mask);
-    if (status == ARES_SUCCESS) {
+    int result = ares_save_options(all.get(), &read, &mask);
+    if (result == ARES_SUCCESS) {
       domains.assign(read.domains, read.domains + read.ndomains);
       ndots = read.ndots;
     }
     ares_destroy_options(&read);
-  }
-  Channel(const Channel&) = delete;
-  ~Channel() {
-    if (channel != nullptr) ares_destroy(channel);  // ends every query
+    ares_addr_port_node* listed = nullptr;
+    if (result == ARES_SUCCESS) result = ares_get_servers_ports(all.get(), &listed);
+    for (const auto* node = listed; node != nullptr && result == ARES_SUCCESS; node = node->next) {
+      ares_addr_port_node only = *node;
+      only.next = nullptr;
+      result = open_ares_channel(options, servers.emplace_back());
+      if (result == ARES_SUCCESS) result = ares_set_servers_ports(servers.back().get(), &only);
+    }
+    ares_free_data(listed);
+    return result == ARES_SUCCESS && servers.empty() ? ARES_ENOTINITIALIZED : result;
   }
 
   void start(Lookup lookup) {
     if (status != ARES_SUCCESS) return lookup.answer(lookup_error(lookup.name, status));
-    if (read_hosts_file) {
-      Addresses listed = from_hosts_file(channel, lookup.name);
+    if (options.read_hosts_file) {
+      Addresses listed = from_hosts_file(servers.front().get(), lookup.name);
       if (!listed.empty()) return lookup.answer(std::move(listed));
     }
-    searches.emplace_back(lookup.name, names_to_query(lookup.name, domains, ndots),
-                          std::move(lookup.answer));
+    const std::deque<std::string> names = names_to_query(lookup.name, domains, ndots);
+    std::deque<Search> searches;
+    for (const AresChannel& server : servers) searches.emplace_back(server.get(), names);
+    races.emplace_back(std::move(lookup.name), std::move(searches),
+                       std::chrono::milliseconds(options.next_server_ms), std::move(lookup.answer));
   }
 
   void advance() {
-    searches.remove_if([this](Search& search) { return search.advance(channel); });
+    races.remove_if([](ServerRace& race) { return race.advance(); });
   }
 
   // Waits for the network, a time-out of a query, or wake_fd.
   void poll_once(int wake_fd) {
-    std::array<ares_socket_t, ARES_GETSOCK_MAXNUM> sockets{};
-    const int bits = ares_getsock(channel, sockets.data(), static_cast<int>(sockets.size()));
-    std::array<pollfd, ARES_GETSOCK_MAXNUM + 1> fds{};
-    nfds_t count = 0;
-    fds[count++] = pollfd{wake_fd, POLLIN, 0};
-    for (unsigned i = 0; i < sockets.size(); ++i) {
-      short events = 0;
-      if (ARES_GETSOCK_READABLE(bits, i)) events |= POLLIN;
-      if (ARES_GETSOCK_WRITABLE(bits, i)) events |= POLLOUT;
-      if (events != 0) fds[count++] = pollfd{sockets[i], events, 0};
+    const auto now = SteadyClock::now();
+    auto until = now + std::chrono::seconds(1);
+    std::vector<pollfd> fds{pollfd{wake_fd, POLLIN, 0}};
+    std::vector<ares_channel> owners{nullptr};  // of each of `fds`
+    for (const AresChannel& server : servers) {
+      add_sockets(server.get(), fds);
+      owners.resize(fds.size(), server.get());
+      if (timeval wait{}; ares_timeout(server.get(), nullptr, &wait) != nullptr) {
+        until = std::min(until, now + std::chrono::seconds(wait.tv_sec) +
+                                    std::chrono::microseconds(wait.tv_usec + 1));
+      }
     }
-    timeval limit{1, 0};
-    timeval wait{};
-    const timeval* next = ares_timeout(channel, &limit, &wait);
-    std::int64_t wait_ms = next->tv_sec * 1000 + next->tv_usec / 1000 + 1;
-    for (const Search& search : searches) {
-      const auto until = search.deadline();
-      if (!until) continue;
-      const auto left = std::chrono::ceil<std::chrono::milliseconds>(*until - SteadyClock::now());
-      wait_ms = std::clamp<std::int64_t>(left.count(), 0, wait_ms);
-    }
-    const int ready = ::poll(fds.data(), count, static_cast<int>(wait_ms));
-    if (ready <= 0) {
-      ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD);  // time-outs
-      return;
-    }
-    for (nfds_t i = 1; i < count; ++i) {
+    for (const ServerRace& race : races) until = std::min(until, race.wake_at());
+    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(std::max(until, now) - now);
+    ::poll(fds.data(), fds.size(), static_cast<int>(wait.count()));
+    for (std::size_t i = 1; i < fds.size(); ++i) {
       const auto got = fds[i].revents;
       if (got == 0) continue;
       const bool readable = (got & (POLLIN | POLLERR | POLLHUP)) != 0;
       const bool writable = (got & POLLOUT) != 0;
-      ares_process_fd(channel, readable ? fds[i].fd : ARES_SOCKET_BAD,
+      ares_process_fd(owners[i], readable ? fds[i].fd : ARES_SOCKET_BAD,
                       writable ? fds[i].fd : ARES_SOCKET_BAD);
+    }
+    for (const AresChannel& server : servers) {
+      ares_process_fd(server.get(), ARES_SOCKET_BAD, ARES_SOCKET_BAD);  // time-outs
     }
   }
 
-  ares_channel channel = nullptr;
+  const ResolverOptions& options;
   int status = ARES_SUCCESS;
-  bool read_hosts_file;
+  std::vector<AresChannel> servers;
   std::vector<std::string> domains;  // the search list
   int ndots = 1;
-  std::list<Search> searches;
+  std::list<ServerRace> races;
 };
 
 Resolver::Resolver(ResolverOptions options) : options_(std::move(options)) {
@@ -324,7 +424,7 @@ void Resolver::stop() {
 
 void Resolver::work() {
   prepare_thread("narad-dns");
-  std::unique_ptr<Channel> channel;
+  std::unique_ptr<Burst> burst;
   for (;;) {
     std::deque<Lookup> fresh;
     {
@@ -332,12 +432,12 @@ void Resolver::work() {
       if (stopping_) break;
       fresh.swap(waiting_);
     }
-    if (!fresh.empty() && !channel) channel = std::make_unique<Channel>(options_);
-    for (auto& lookup : fresh) channel->start(std::move(lookup));
-    if (channel) channel->advance();
-    if (channel && channel->searches.empty()) channel.reset();
-    if (channel) {
-      channel->poll_once(wake_fd_);
+    if (!fresh.empty() && !burst) burst = std::make_unique<Burst>(options_);
+    for (auto& lookup : fresh) burst->start(std::move(lookup));
+    if (burst) burst->advance();
+    if (burst && burst->races.empty()) burst.reset();
+    if (burst) {
+      burst->poll_once(wake_fd_);
     } else {
       pollfd idle{wake_fd_, POLLIN, 0};
       ::poll(&idle, 1, -1);

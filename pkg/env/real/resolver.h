@@ -6,6 +6,10 @@
 // The thread starts with the first lookup. /etc/resolv.conf and /etc/hosts are read again for each
 // burst of lookups. A search domain for which the server fails is skipped, and an unanswered AAAA
 // query does not hold back the IPv4 addresses.
+//
+// The name servers are asked in order. If one fails, or is slow, the next is asked alongside it,
+// and the first addresses win. Callers' deadlines are shorter than a query's timeout, so a lookup
+// cannot wait for that timeout before it asks the next server.
 #include <condition_variable>
 #include <deque>
 #include <functional>
@@ -22,6 +26,7 @@ struct ResolverOptions {
   std::string servers;    // "127.0.0.1:5353,…"; empty: the system's
   int timeout_ms = 2000;  // per attempt
   int tries = 2;
+  int next_server_ms = 150;  // how long a server may be silent before the next is asked too
   bool read_hosts_file = true;
   std::string resolv_conf = "/etc/resolv.conf";
 };
@@ -42,7 +47,7 @@ class Resolver {
 
  private:
   struct Lookup;
-  struct Channel;
+  struct Burst;
   void work();
 
   const ResolverOptions options_;

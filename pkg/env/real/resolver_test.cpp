@@ -30,7 +30,18 @@ namespace {
 // queries. It fails for names in the domain "broken", and ignores those that start with "silent".
 class NameServer {
  public:
-  NameServer() {
+  enum class Fault : std::uint8_t {
+    none,
+    silent,
+    closed,         // the kernel reports that the port is unreachable
+    refuses,        // REFUSED
+    refers,         // an empty reply from a server that does not recurse
+    knows_nothing,  // NXDOMAIN
+    only_ipv6,      // ignores A queries
+    held,           // answers only after release()
+  };
+
+  explicit NameServer(Fault fault = Fault::none) : fault_(fault) {
     fd_ = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     sockaddr_in at{};
     at.sin_family = AF_INET;
@@ -39,6 +50,9 @@ class NameServer {
     socklen_t n = sizeof at;
     ::getsockname(fd_, reinterpret_cast<sockaddr*>(&at), &n);
     port_ = ntohs(at.sin_port);
+    // A connected socket keeps its port, but receives nothing from other sockets.
+    if (fault == Fault::closed && ::connect(fd_, reinterpret_cast<sockaddr*>(&at), n) != 0)
+      std::abort();
     thread_ = std::thread([this] { serve(); });
   }
   ~NameServer() {
@@ -47,35 +61,41 @@ class NameServer {
     ::close(fd_);
   }
   std::string address() const { return cat("127.0.0.1:", port_); }
+  void release() { fault_ = Fault::none; }
+  int replies() const { return replies_; }
 
  private:
   void serve() {
     while (!stop_) {
       pollfd p{fd_, POLLIN, 0};
-      if (::poll(&p, 1, 10) <= 0) continue;
+      const Fault fault = fault_;
+      if (::poll(&p, fault == Fault::held ? 0 : 1, 10) <= 0) continue;
       std::array<unsigned char, 512> packet{};
       sockaddr_in from{};
       socklen_t from_size = sizeof from;
       auto n = ::recvfrom(fd_, packet.data(), packet.size(), 0, reinterpret_cast<sockaddr*>(&from),
                           &from_size);
-      if (n < 17) continue;
+      if (n < 17 || fault == Fault::silent) continue;
       auto size = static_cast<std::size_t>(n);
       const bool node = std::memcmp(&packet[12], "\x04node\x04test", 10) == 0;
       const bool loop = std::memcmp(&packet[12], "\x04loop\x04test", 10) == 0;
       const bool mute = std::memcmp(&packet[12], "\x04mute\x04test", 10) == 0;
       const bool broken = std::memcmp(&packet[13 + packet[12]], "\006broken", 7) == 0;
       const bool bare = std::memcmp(&packet[12], "\004bare", 6) == 0;
-      const bool known = node || loop || mute || bare;
+      const bool known =
+          (node || loop || mute || bare) && (fault == Fault::none || fault == Fault::only_ipv6);
       if (std::memcmp(&packet[12], "\x06silent", 7) == 0) continue;
       std::size_t question_end = 12;
       while (packet[question_end] != 0) question_end += packet[question_end] + 1u;
       question_end += 5;
       const bool wants_a = packet[question_end - 3] == 1;
       packet[2] = 0x81;
-      if (mute && !wants_a) continue;
+      if (wants_a ? fault == Fault::only_ipv6 : mute) continue;
       packet[3] = known ? 0x80 : 0x83;
       if (broken) packet[3] = 0x82;  // SERVFAIL
-      packet[11] = 0;                // no additional records
+      if (fault == Fault::refuses) packet[3] = 0x85;
+      if (fault == Fault::refers) packet[3] = 0;
+      packet[11] = 0;  // no additional records
       size = question_end;
       if (known && wants_a) {
         packet[7] = 1;
@@ -86,8 +106,11 @@ class NameServer {
         size += sizeof answer;
       }
       ::sendto(fd_, packet.data(), size, 0, reinterpret_cast<sockaddr*>(&from), from_size);
+      ++replies_;
     }
   }
+  std::atomic<Fault> fault_;
+  std::atomic<int> replies_{0};
   int fd_;
   std::uint16_t port_ = 0;
   std::atomic<bool> stop_{false};
@@ -138,9 +161,12 @@ TEST(Resolver, SilentServer_IsUnavailableAfterTheTimeouts) {
 }
 
 Result<std::vector<std::string>> look_up_with(const std::string& resolv_conf,
-                                              const std::string& name) {
+                                              const std::string& name,
+                                              const std::string& servers_before = {}) {
   const NameServer server;
   ResolverOptions options = using_server(server);
+  options.servers = servers_before + options.servers;
+  options.next_server_ms = 1;
   options.resolv_conf = std::filesystem::temp_directory_path() / cat("narad-resolv-", ::getpid());
   // A lookup that waits for an unanswered query outlasts the test.
   options.timeout_ms = 1'000'000;
@@ -170,6 +196,53 @@ TEST(Resolver, SearchList_IsWalkedLikeTheSystemResolverDoes) {
 TEST(Resolver, NameMissingWhileOneDomainFails_IsUnavailable) {
   EXPECT_EQ(look_up_with("search broken test\n", "other").error().code(), Errc::unavailable);
   EXPECT_EQ(look_up_with("search . test\n", "other").error().code(), Errc::not_found);
+}
+
+TEST(Resolver, FirstServersAreFaulty_TheLastAnswersWithoutAnyTimeout) {
+  using enum NameServer::Fault;
+  for (const auto fault : {silent, closed, refuses, refers, only_ipv6}) {
+    const NameServer first(fault), second(fault);
+    const std::string before = cat(first.address(), ",", second.address(), ",");
+    for (const char* name : {"node.test.", "node", "mute"}) {
+      const auto found = look_up_with("search broken other test\n", name, before);
+      ASSERT_TRUE(found) << static_cast<int>(fault) << found.error().text();
+      EXPECT_EQ(found.value(), std::vector<std::string>{"10.1.2.3"});
+    }
+  }
+}
+
+ResolverOptions using_servers(const NameServer& first, const NameServer& second) {
+  ResolverOptions options = using_server(first);
+  options.servers += cat(",", second.address());
+  return options;
+}
+
+TEST(Resolver, FirstServerAnswers_TheSecondIsNotAsked) {
+  const NameServer first(NameServer::Fault::knows_nothing), second;
+  ResolverOptions options = using_servers(first, second);
+  options.timeout_ms = options.next_server_ms = 1'000'000;
+  Resolver resolver(options);
+  EXPECT_EQ(look_up(resolver, "node.test").error().code(), Errc::not_found);
+  EXPECT_EQ(second.replies(), 0);
+}
+
+TEST(Resolver, SlowFirstServerKnowsAPrivateName_TheSecondsDenialIsNotBelieved) {
+  NameServer first(NameServer::Fault::held);
+  const NameServer second(NameServer::Fault::knows_nothing);
+  ResolverOptions options = using_servers(first, second);
+  options.timeout_ms = 1'000'000;
+  options.next_server_ms = 1;
+  Resolver resolver(options);
+  auto found = std::async(std::launch::async, [&] { return look_up(resolver, "node.test."); });
+  while (second.replies() < 2) std::this_thread::yield();
+  first.release();
+  EXPECT_TRUE(found.get());
+}
+
+TEST(Resolver, EveryServerIsSilent_IsUnavailable) {
+  const NameServer first(NameServer::Fault::silent), second(NameServer::Fault::silent);
+  Resolver resolver(using_servers(first, second));
+  EXPECT_EQ(look_up(resolver, "node.test").error().code(), Errc::unavailable);
 }
 
 TEST(Resolver, NameFromTheHostsFile_NeedsNoServer) {
