@@ -10,6 +10,7 @@
 #include "internal/node/cluster_options.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad::node {
 namespace {
@@ -146,6 +147,18 @@ Task<void> ClusterPlane::stop(Nanos grace) {
   co_await server_.stop(grace);
   co_await raft_lane_.stop();
   co_await peers_.stop();
+}
+
+// A different secret or different TLS settings come first, because they cause the other reasons.
+std::vector<std::string> ClusterPlane::why_not_ready() const {
+  std::vector<std::string> reasons = membership_->why_not_ready();
+  const std::string said = joined(reasons);
+  auto place = reasons.begin();
+  for (const std::string& mismatch : peers_.mismatches()) {
+    if (said.find(mismatch) == said.npos)
+      place = reasons.insert(place, cat("peer: ", mismatch)) + 1;
+  }
+  return reasons;
 }
 
 void ClusterPlane::send(const std::string& node, raft::Message message) {

@@ -72,7 +72,7 @@ class ClusterPlane final : public raftnode::Transport,
   Task<void> transfer_leadership();
   Task<void> stop(Nanos grace);
 
-  std::vector<std::string> why_not_ready() const { return membership_->why_not_ready(); }
+  std::vector<std::string> why_not_ready() const;
   cluster::Membership& membership() { return *membership_; }
   cluster::Operations& operations() { return *operations_; }
   // The peer client, for parts that are constructed elsewhere. Valid until stop().

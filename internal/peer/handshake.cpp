@@ -4,6 +4,7 @@
 #include <boost/asio/this_coro.hpp>
 #include <boost/system/system_error.hpp>
 
+#include "internal/peer/mismatches.h"
 #include "pkg/async/stream_io.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -35,7 +36,10 @@ Task<void> note_lost(error_code ec, Out out) {
   if (state.cancelled() != asio::cancellation_type::none)
     throw boost::system::system_error(asio::error::operation_aborted);
   if (ec != asio::error::eof) out->lost_by = ec.message();
-  out->lost_by_tls = std::string_view(ec.category().name()) == "asio.ssl";
+  if (auto why = explain_tls_failure(ec); why && out->end == End::lost) {
+    out->lost_by_tls = true;
+    out->why = std::move(*why);
+  }
 }
 
 Task<bool> send(StreamHolder stream, Bytes bytes, Out out) {
@@ -91,7 +95,14 @@ Task<void> refuse_foreign(StreamHolder stream, Bytes first, std::string why, Out
 Task<std::optional<Frame>> receive(StreamHolder stream, PreambleKind due, Out out) {
   Frame frame;
   frame.bytes.resize(wire::kPreambleHeaderBytes);
-  if (!co_await read_into(stream, asio::buffer(frame.bytes), out)) co_return std::nullopt;
+  const bool whole = co_await read_into(stream, asio::buffer(frame.bytes), out);
+  // An alert is shorter than the header, so it is checked for after a failed read too.
+  if (looks_like_tls_alert(frame.bytes)) {
+    out->lost_by_tls = true;
+    out->why = kOnlyPeerHasTls;
+    co_return std::nullopt;
+  }
+  if (!whole) co_return std::nullopt;
   auto header = wire::decode_preamble_header(frame.bytes);
   if (!header) {
     co_await refuse_foreign(stream, frame.bytes, header.error().text(), out);

@@ -23,9 +23,9 @@ struct Handshake {
   End end = End::lost;
   std::string step = "before its greeting";  // where it was lost, for the error message
   std::string lost_by;                       // the stream's error, if any
-  bool lost_by_tls = false;   // that error is from TLS, for example a rejected certificate
-  Sender self;                // the identity that this node presented
-  std::optional<Sender> who;  // the peer's; authenticated only if `end` is proven
+  bool lost_by_tls = false;                  // TLS failed, or only one side uses it; `why` explains
+  Sender self;                               // the identity that this node presented
+  std::optional<Sender> who;                 // the peer's; authenticated only if `end` is proven
   Lane lane = Lane::control;
   // Why the handshake failed: the refusal, or what was malformed. A peer's refusal text is
   // untrusted; it is only guaranteed to be printable.

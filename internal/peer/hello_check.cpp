@@ -116,7 +116,7 @@ std::string guess_protocol(ByteView first_bytes) {
   const std::string_view text = as_chars(first_bytes);
   if (text.starts_with("HTTP/1.")) return " (it speaks HTTP: is it an http.addr?)";
   if (looks_like_http_request(first_bytes)) return " (it looks like an HTTP client)";
-  if (text.starts_with("\x16\x03")) return " (it looks like TLS)";
+  if (text.starts_with("\x16\x03")) return cat(" (it looks like TLS): ", kOnlyPeerHasTls);
   return "";
 }
 

@@ -39,6 +39,11 @@ std::optional<wire::Refusal> check_hello(const Sender& self, const wire::Hello& 
                                          std::optional<ReplicaId> configured,
                                          std::string_view meant);
 
+// In this text, "it" is the peer.
+inline constexpr const char* kOnlyPeerHasTls =
+    "it uses TLS between nodes, and this node does not: set security.cluster_tls_cert_file, "
+    "_key_file and _ca_file on all nodes or on none, and restart those that you change";
+
 wire::Refusal other_version(std::uint16_t version);
 wire::Refusal wrong_proof(const Sender& self, const Sender& other);
 

@@ -8,6 +8,7 @@
 #include "internal/peer/channel.h"
 #include "internal/peer/handshake.h"
 #include "internal/peer/headers.h"
+#include "internal/peer/mismatches.h"
 #include "internal/peer/slots.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task_group.h"
@@ -125,6 +126,7 @@ std::string why_not(const Dialled& d, bool in_time) {
     case Handshake::End::foreign:
       return h.why;
     case Handshake::End::lost:
+      if (h.lost_by_tls) return h.why;
       if (!in_time) return cat("the handshake timed out ", h.step);
       return cat("the connection ended ", h.step, h.lost_by.empty() ? "" : ": ", h.lost_by);
     case Handshake::End::proven:
@@ -186,6 +188,7 @@ struct Peers::State {
   std::map<std::pair<std::string, Lane>, std::shared_ptr<Pool>> pools;
   std::shared_ptr<Registry> registry = std::make_shared<Registry>();
   std::array<PeersStats, kLanes> stats;
+  Mismatches mismatches;
   bool stopping = false;
   std::size_t calls = 0;  // in flight
   Event changed;          // a connection became idle, or the last call ended
@@ -355,12 +358,20 @@ Task<ConnectionPtr> Peers::State::dial(std::shared_ptr<State> s, Endpoint at, La
   }
   auto dialled = std::make_shared<Dialled>();
   auto reason = std::make_shared<std::string>();
+  const bool by_address = meant.empty();
   auto dialling = try_dial(s, at, lane, std::move(meant), dialled, reason);
   auto stopping = wait_stopped(s);
   if (!co_await finishes_before(std::move(dialling), std::move(stopping)))
     *reason = "this node is shutting down";
   const Handshake& h = *dialled->handshake;
   if (refused) *refused = refusal_of(h);
+  if (!h.lost_by_tls && h.code != wire::RefusalCode::proof) {
+    s->mismatches.forget(at);
+  } else if (s->mismatches.note(at, *reason, s->env.clock.mono()) && by_address) {
+    // note_failure() logs the failures of the other calls.
+    NARAD_LOG_WARN(s->env.log, "cannot connect to a node", {"addr", to_string(at)},
+                   {"error", *reason});
+  }
   if (h.end != Handshake::End::proven || s->stopping) {
     why = std::move(*reason);
     co_return nullptr;
@@ -692,6 +703,10 @@ std::vector<LaneStatus> Peers::status() const {
     all.push_back(std::move(lane));
   }
   return all;
+}
+
+std::vector<std::string> Peers::mismatches() const {
+  return state_->mismatches.recent(state_->env.clock.mono());
 }
 
 std::string Peers::trouble_with(const std::string& node) const {

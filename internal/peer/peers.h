@@ -154,6 +154,9 @@ class Peers final : public Caller {
   // Returns why `node` cannot be reached on the control lane; empty if the last connection attempt
   // succeeded or none was made.
   std::string trouble_with(const std::string& node) const;
+  // Returns a text for each peer whose cluster secret or TLS settings have just kept this node from
+  // connecting.
+  std::vector<std::string> mismatches() const;
 
  private:
   struct State;

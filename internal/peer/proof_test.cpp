@@ -166,6 +166,28 @@ TEST(PeerProof, OtherCluster_IsRefusedByEitherSideWithBothNames) {
   c.stop_all();
 }
 
+TEST(PeerProof, OtherSecret_IsAMismatchUntilItIsCorrectedOrNoLongerTried) {
+  for (const bool corrected : {false, true}) {
+    TestCluster c(2);
+    const std::string secret = std::exchange(c.setup(1).server.secret, "something else");
+    c.boot_all();
+    EXPECT_FALSE(c.echo(0, 1));
+    const std::vector<std::string> texts = c.node(0).peers.mismatches();
+    ASSERT_EQ(texts.size(), 1u);
+    EXPECT_TRUE(contains(texts[0], "do not have the same cluster secret"));
+    if (corrected) {
+      c.machine(1).kill(sim::Machine::Kill::process_exit);
+      c.setup(1).server.secret = secret;
+      c.boot(1);
+      EXPECT_TRUE(c.echo(0, 1, Lane::data));
+    } else {
+      c.sim.run_for(seconds(20));
+    }
+    EXPECT_TRUE(c.node(0).peers.mismatches().empty());
+    c.stop_all();
+  }
+}
+
 TEST(PeerProof, OwnNodeId_IsRefused) {
   TestCluster c(2);
   c.boot_all();

@@ -1,8 +1,10 @@
 // Peer calls over real sockets: one small test that the Linux Env implementation behaves like the
 // simulated one.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <map>
+#include <optional>
 
 #include "internal/peer/peers.h"
 #include "internal/peer/server.h"
@@ -182,6 +184,49 @@ TEST(PeerReal, CallsWithMutualTls_AreAnsweredAndOtherAuthoritiesRefused) {
   auto world = std::make_shared<TlsWorld>(runtime.env());
   EXPECT_EQ(runtime.run(check_tls(world)), 0);
   runtime.shutdown();
+}
+
+// Calls a node by its address. Each side has TLS if it has files.
+Task<int> expect_mismatch(Env& env, TlsFiles caller, TlsFiles called, std::string text) {
+  std::optional<TlsNet> caller_net, called_net;
+  if (!caller.cert_file.empty()) caller_net.emplace(env.net, env.executor, load(caller));
+  if (!called.cert_file.empty()) called_net.emplace(env.net, env.executor, load(called));
+  Env caller_env = with_net(env, caller_net ? *caller_net : env.net);
+  Env called_env = with_net(env, called_net ? *called_net : env.net);
+  const Party n0(Sender{"a-node-with-a-rather-long-id", ReplicaId(1), 7});
+  const Party n1(Sender{"n1", ReplicaId(2), 7});
+  Peers peers(caller_env, calling("s"), n0, n0);
+  Server server(called_env, listening("s"), n1);
+  EXPECT_TRUE(server.listen(Endpoint{"127.0.0.1", 0}));
+  const Endpoint at = server.local().front();
+  Call call(http::Method::get, "/peer/v1/who");
+  const auto answer =
+      co_await peers.call_address(at, Lane::control, call, std::chrono::seconds(20));
+  // Only `forbidden` keeps --bootstrap from creating a second cluster beside that node.
+  EXPECT_TRUE(!answer && answer.error().code() == Errc::forbidden) << text;
+  EXPECT_THAT(peers.mismatches(), ::testing::ElementsAre(::testing::HasSubstr(text)));
+  co_await peers.stop();
+  co_await server.stop(std::chrono::seconds(1));
+  co_return 0;
+}
+
+TEST(PeerReal, TlsSettingsDiffer_TheCallerSaysHow) {
+  ::narad::testing::CertificateAuthority ca("peers"), other("others");
+  const TlsFiles good = ca.issue("good");
+  TlsFiles foreign = other.issue("foreign");
+  foreign.ca_file = ca.ca_file();
+  const auto expect = [](const TlsFiles& caller, const TlsFiles& called, const char* text) {
+    RuntimeOptions options;
+    options.log.level = LogLevel::error;
+    Runtime runtime(options);
+    EXPECT_EQ(runtime.run(expect_mismatch(runtime.env(), caller, called, text)), 0);
+    runtime.shutdown();
+  };
+  expect({}, good, "it uses TLS between nodes, and this node does not");
+  expect(good, {}, "this node uses TLS between nodes, and it does not");
+  expect(good, foreign, "this node rejected its TLS certificate");
+  expect(foreign, good, "it rejected this node's TLS certificate");
+  expect(ca.issue("expired", -60), good, "certificate expired");
 }
 
 }  // namespace

@@ -173,7 +173,8 @@ Task<void> Server::State::greet(std::shared_ptr<State> s, std::shared_ptr<Greeti
     }
     case Handshake::End::lost:
       if (!in_time) ++s->stats.timed_out;
-      co_return;
+      if (!handshake->lost_by_tls) co_return;
+      [[fallthrough]];
     case Handshake::End::refused_by_us:
     case Handshake::End::refused_by_them:
     case Handshake::End::foreign:
@@ -186,7 +187,7 @@ Task<void> Server::State::greet(std::shared_ptr<State> s, std::shared_ptr<Greeti
 // Logs at most once per kLogPause for each kind and host, with the number of suppressed refusals.
 void Server::State::log_refusal(const Handshake& h, const Endpoint& from) {
   const bool foreign = h.end == Handshake::End::foreign;
-  const std::string_view kind = foreign ? "foreign" : to_string(h.code);
+  const std::string_view kind = h.lost_by_tls ? "tls" : foreign ? "foreign" : to_string(h.code);
   const Nanos now = env.clock.mono();
   constexpr std::size_t kKeysMax = 1'000;
   const std::string key = quiet.size() < kKeysMax ? cat(kind, ' ', from.host) : std::string(kind);

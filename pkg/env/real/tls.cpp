@@ -6,6 +6,7 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <array>
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/bind_executor.hpp>
 #include <boost/asio/error.hpp>
@@ -287,6 +288,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
       wants_read = true;
     } else if (!established()) {
       check_result(SSL_do_handshake(ssl_), wants_read, failure);
+      if (failure) alert_plain_node();
     }
     if (!failure && established()) {
       if (writer_ && sealed_ == 0 && !to_seal_.empty()) seal(wants_read, failure);
@@ -295,6 +297,17 @@ class Engine : public std::enable_shared_from_this<Engine> {
     flush();  // also sends the TLS alert after an error
     if (failure) return fail(failure);
     if (wants_read) fetch();
+  }
+
+  // OpenSSL sends no alert to a client that does not speak TLS. A listener for mutual TLS sends one
+  // anyway, so that a node without TLS can tell its operator why it was refused.
+  void alert_plain_node() {
+    constexpr std::array<char, 7> kAlert = {SSL3_RT_ALERT,          3, 3, 0, 2, SSL3_AL_FATAL,
+                                            SSL_AD_PROTOCOL_VERSION};
+    if (SSL_is_server(ssl_) == 1 && SSL_get_verify_mode(ssl_) != SSL_VERIFY_NONE &&
+        BIO_number_written(SSL_get_wbio(ssl_)) == 0) {
+      wire_.leaving.assign(kAlert.begin(), kAlert.end());
+    }
   }
 
   // Interprets the return value of an OpenSSL call.
