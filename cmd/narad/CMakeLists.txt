@@ -2,6 +2,7 @@ narad_directory(
   DEPS pkg/base pkg/env pkg/async pkg/env/real pkg/http pkg/json pkg/client
     internal/config internal/node internal/salvage internal/fsck internal/recovery internal/repair
     internal/datadir internal/security internal/plans internal/metastore internal/loadgen
+    internal/monitor
   EXT asio openssl
   TEST_DEPS internal/api internal/metrics
   ALONE cmd_version.cpp

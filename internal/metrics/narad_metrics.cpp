@@ -180,6 +180,10 @@ std::vector<Family> narad_families() {
       "Time since this node last heard from a leader, or since it started; 0 on the leader.");
   add("narad_raft_fsm_pending", gauge,
       "Committed Raft entries that this node has not applied yet.");
+  add("narad_http_tls_cert_not_after_seconds", gauge,
+      "Unix time at which the loaded HTTPS certificates expire. The kind is leaf for this node's "
+      "certificate, or ca for the first of the other certificates in its chain to expire.",
+      {"kind"});
   add("narad_raft_tls_cert_not_after_seconds", gauge,
       "Unix time at which the loaded cluster certificates expire. The kind is leaf for this node's "
       "certificate, or ca for the first CA or intermediate certificate to expire.",

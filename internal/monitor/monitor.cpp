@@ -210,6 +210,7 @@ void Monitor::polled(const char* loop) {
 Task<void> Monitor::vitals_loop() {
   moves::host::MoveMetrics move_metrics(parts_.registry);
   BalanceMetrics balance(parts_.registry, options_.contract_3);
+  CertificateExpiry expiry(env_, parts_.registry);
   for (;;) {
     {
       const metastore::ViewPtr view = parts_.metastore.view();
@@ -223,6 +224,7 @@ Task<void> Monitor::vitals_loop() {
     publish_ingress();
     publish_raft();
     publish_membership();
+    if (options_.certificates) expiry.publish(options_.certificates());
     set("narad_clock_trusted", sources_.clock->trusted() ? 1 : 0);
     if (sources_.security != nullptr) {
       set("narad_auth_verify_queued", d(sources_.security->authenticator().queued()));
@@ -298,11 +300,6 @@ void Monitor::publish_membership() {
         seconds(env_.clock.wall_millis()) - seconds(env_.clock.boot() - last->sent_boot));
   }
   set("narad_dead_marking_refused", parts_.membership->dead_mark_overdue() ? 1 : 0);
-  if (options_.cluster_certificates) {
-    const CertificateExpiry expiry = options_.cluster_certificates();
-    registry.gauge("narad_raft_tls_cert_not_after_seconds", {"leaf"}).set(seconds(expiry.leaf));
-    registry.gauge("narad_raft_tls_cert_not_after_seconds", {"ca"}).set(seconds(expiry.ca));
-  }
 }
 
 // ---- from the disks ----------------------------------------------------------------------------

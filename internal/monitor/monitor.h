@@ -51,7 +51,7 @@ class Monitor {
     bool scraped = true;      // false on a node without HTTP, which then measures less
     bool contract_3 = false;  // see BalanceMetrics
     Nanos started_at{0};      // mono clock at process start
-    std::function<CertificateExpiry()> cluster_certificates;  // empty without cluster TLS
+    CertificateSource certificates;
   };
   // The referenced objects must stay valid until stop() has returned.
   struct Parts {

@@ -489,7 +489,7 @@ void Node::Impl::open_monitor() {
   how.scraped = options.serve_http;
   how.contract_3 = config.http.contract == 3;
   how.started_at = options.started_at;
-  how.cluster_certificates = options.cluster_certificates;
+  how.certificates = options.certificates;
   monitor = std::make_unique<monitor::Monitor>(env, parts, std::move(how));
   if (plane) monitor->add_route(plane->server());
 }
@@ -677,10 +677,6 @@ api::Readiness Node::Impl::readiness() const {
   const raftnode::Status replica = metastore ? metastore->raft_status() : raftnode::Status();
   r.ready = ready && !shutting_down && !replica.fault && why_unfit().empty();
   r.shutting_down = shutting_down;
-  if (options.cluster_certificates) {
-    r.degraded =
-        monitor::expired_certificates(options.cluster_certificates(), env.clock.wall_millis());
-  }
   if (storage) r.data_lost = storage->data_dir_lost();
   // A failing replica has no leader or lags behind it however healthy the others are: report it
   // first.
@@ -712,6 +708,12 @@ api::Readiness Node::Impl::readiness() const {
             cat("partition ", to_string(partition->id), ": ", partition->log->latched_text()));
       }
     }
+  }
+  if (options.certificates) {
+    const UnixMillis now = env.clock.wall_millis();
+    r.degraded = monitor::expired_certificates(options.certificates(), now);
+    for (auto& text : monitor::https_troubles(options.certificates(), now))
+      r.waiting_for.push_back(text);
   }
   if (restore && !restore->trouble().empty()) r.waiting_for.push_back(restore->trouble());
   if (dispatcher) {

@@ -43,8 +43,6 @@ class Service;
 
 namespace narad::node {
 
-using monitor::CertificateExpiry;
-
 // Settings outside the configuration: sizes that tests and the simulator shrink, and host facts.
 struct NodeOptions {
   NodeRelease release{"dev", kSupportedFeatureLevel};
@@ -73,7 +71,7 @@ struct NodeOptions {
   Env* cluster_env = nullptr;
   // The loops for client connections. They must outlive the node. Null: the node's own loop.
   IoLoops* io_loops = nullptr;
-  std::function<CertificateExpiry()> cluster_certificates;  // empty without cluster TLS
+  monitor::CertificateSource certificates;
   // The Env's file system if it keeps a space reserve, which the node then refills; otherwise null.
   datadir::DiskReserve* reserve = nullptr;
   Nanos started_at{0};  // mono clock at process start, for narad_boot_duration_seconds

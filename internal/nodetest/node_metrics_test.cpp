@@ -289,8 +289,9 @@ TEST(ClusterBacklog, NodeThatIsDown_IsNamedAndTheRestIsAddedUp) {
 TEST(RaftMetrics, HealthyClusterThenLostMajority_ShowInStateContactAndHeartbeats) {
   Cluster c(6);
   NodeOptions options = scraped();
-  options.cluster_certificates = [] {
-    return CertificateExpiry{UnixMillis(5000), UnixMillis(9'000'000'000'000)};
+  options.certificates = []() -> const monitor::CertificatesInUse& {
+    static const monitor::CertificatesInUse kInUse{{}, {{"CN=n", UnixMillis(5000)}}};
+    return kInUse;
   };
   ASSERT_TRUE(start_three(c, options));
   c.sim.run_for(2min);

@@ -216,6 +216,13 @@ groups:
         annotations:
           summary: "The {{ $labels.kind }} certificate that {{ $labels.instance }} uses for cluster traffic has expired or expires within 14 days."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradcertificateexpiring
+      - alert: NaradHttpsCertificateExpiring
+        expr: narad_http_tls_cert_not_after_seconds - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.kind }} certificate that {{ $labels.instance }} uses for HTTPS has expired or expires within 14 days."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradhttpscertificateexpiring
 
   - name: narad-moves
     rules:

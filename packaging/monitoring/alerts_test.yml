@@ -287,6 +287,15 @@ tests:
         eval_time: 1m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradCertificateExpiring",alertstate="firing",severity="warning",job="narad",instance="n1",kind="leaf"}', value: 1}
+  - name: NaradHttpsCertificateExpiring
+    interval: 1m
+    input_series:
+      - {series: 'narad_http_tls_cert_not_after_seconds{job="narad",instance="n1",kind="leaf"}', values: 864000x2}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradHttpsCertificateExpiring",alertstate="firing",severity="warning",job="narad",instance="n1",kind="leaf"}', value: 1}
   - name: NaradMoveBlocked
     interval: 1m
     input_series:
@@ -420,6 +429,7 @@ tests:
       - {series: 'narad_metastore_apply_stalled{job="narad",instance="n1"}', values: 0x90}
       - {series: 'narad_metastore_fsm_bytes{job="narad",instance="n1"}', values: 1000000x90}
       - {series: 'narad_raft_tls_cert_not_after_seconds{job="narad",instance="n1",kind="leaf"}', values: 8640000x90}
+      - {series: 'narad_http_tls_cert_not_after_seconds{job="narad",instance="n1",kind="leaf"}', values: 8640000x90}
       - {series: 'narad_moves_blocked{job="narad",instance="n1",reason="source_dead"}', values: 0x90}
       - {series: 'narad_moves_inflight{job="narad",instance="n1"}', values: 1x90}
       - {series: 'narad_moves_bytes_total{job="narad",instance="n1"}', values: 0+500x90}

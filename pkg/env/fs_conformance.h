@@ -20,7 +20,7 @@
 namespace narad {
 
 template <class World>
-class FsConformance : public testing::Test {
+class FsConformance : public ::testing::Test {
  protected:
   FileSystem& fs() { return world_.fs(); }
   std::string path(const std::string& name) { return join_path(world_.root(), name); }

@@ -6,7 +6,6 @@
 
 #include "cmd/narad/e2e/broker.h"
 #include "cmd/narad/e2e/manual_page_for_test.h"
-#include "pkg/env/real/test_certificates.h"
 
 namespace narad::e2e {
 namespace {
@@ -37,19 +36,6 @@ TEST(ProcessMetrics, RunningNode_ReportsItsMemoryDescriptorsAndStart) {
   EXPECT_GT(value("process_resident_memory_bytes"), 1e6);
   EXPECT_GT(value("process_virtual_memory_bytes"), value("process_resident_memory_bytes"));
   EXPECT_GE(value("process_start_time_seconds"), before - 1);
-}
-
-TEST(CertificateExpiry, LeafAndCa_AreReadFromTheLoadedFiles) {
-  constexpr long kDay = 86'400;
-  const std::int64_t before = std::time(nullptr);
-  narad::testing::CertificateAuthority ca("expiry");  // valid for an hour
-  const auto context = TlsContext::load(ca.issue("node", kDay)).value();
-  const std::int64_t after = std::time(nullptr);
-  const auto between = [&](std::int64_t seconds) {
-    return ::testing::AllOf(::testing::Ge(before + seconds), ::testing::Le(after + seconds));
-  };
-  EXPECT_THAT(context->certificate_expiry().value() / 1000, between(kDay));
-  EXPECT_THAT(context->ca_expiry().value() / 1000, between(3600));
 }
 
 }  // namespace

@@ -86,6 +86,43 @@ TEST(TlsOfClients, CertificateRenewedOnSighup_IsShownToThoseWhoComeThen) {
   EXPECT_EQ(broker.terminate()->code, 0);
 }
 
+// A certificate that loads, but that no peer accepts, does not prevent the start, and never
+// replaces one that works.
+TEST(TlsOfClients, UnusableCertificate_IsReportedAtTheStartAndRefusedOnSighup) {
+  CertificateAuthority ca("expired"), foreign("foreign");
+  const TlsFiles expired = ca.issue("old", -60), good = ca.issue("new");
+  TempDir directory;
+  const std::string cert = directory / "cert.pem", key = directory / "key.pem";
+  const auto install = [&](const TlsFiles& files) {
+    replace(files.cert_file, cert);
+    replace(files.key_file, key);
+  };
+  install(expired);
+  BrokerOptions options;
+  options.env["NARAD_HTTP_TLS_CERT_FILE"] = options.env["NARAD_CLUSTER_TLS_CERT_FILE"] = cert;
+  options.env["NARAD_HTTP_TLS_KEY_FILE"] = options.env["NARAD_CLUSTER_TLS_KEY_FILE"] = key;
+  options.env["NARAD_CLUSTER_TLS_CA_FILE"] = ca.ca_file();
+  Broker broker(directory / "data", options);
+  ASSERT_TRUE(broker.start()) << broker.why();
+  EXPECT_THAT(broker.log(), HasSubstr("starting with a TLS certificate that peers will reject"));
+
+  install(good);
+  broker.child().signal(SIGHUP);
+  ASSERT_TRUE(broker.child().line_with("settings reloaded", std::chrono::seconds(10)));
+  for (const TlsFiles& files : {expired, foreign.issue("new")}) {
+    install(files);
+    broker.child().signal(SIGHUP);
+    for (const char* use : {"cluster", "http"}) {
+      const auto line =
+          broker.child().line_with("keeping the current ones", std::chrono::seconds(10));
+      ASSERT_TRUE(line);
+      EXPECT_THAT(*line, ::testing::AllOf(HasSubstr(use), HasSubstr(cert)));
+    }
+    EXPECT_EQ(healthz(broker.port(), good), "status 200");
+  }
+  EXPECT_EQ(broker.terminate()->code, 0);
+}
+
 // The commands speak to such a broker, and believe it only if its certificate is for the address
 // that they were given.
 TEST(TlsOfClients, Commands_TalkToAnHttpsServerThatTheAuthorityVouchesFor) {

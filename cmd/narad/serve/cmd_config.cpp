@@ -5,13 +5,14 @@
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/common/view_parts.h"
+#include "cmd/narad/serve/certificates.h"
 #include "cmd/narad/serve/commands.h"
 #include "cmd/narad/serve/node_settings.h"
 #include "internal/config/names.h"
 #include "internal/security/security.h"
 #include "pkg/base/quoting.h"
-#include "pkg/env/real/certificate_check.h"
 #include "pkg/env/real/real_net.h"
+#include "pkg/env/real/system.h"
 #include "pkg/json/writer.h"
 
 namespace narad::cli {
@@ -50,9 +51,6 @@ std::vector<std::string> start_up_problems(const Config& config) {
   if (!config.cluster.peers.empty()) check_listener("cluster.addr", config.cluster.addr);
   for (const ClusterPeer& peer : config.cluster.peers)
     check("cluster.peers", parse_endpoint(peer.addr));
-  if (!config.http.tls_cert_file.empty()) check("http", check_certificate(http_files(config)));
-  if (!config.security.cluster_tls_cert_file.empty())
-    check("security", check_certificate(cluster_files(config)));
   if (const std::string& password = config.security.admin_password; !password.empty()) {
     check("the admin password", security::check_admin_password(password));
   }
@@ -92,9 +90,12 @@ std::vector<std::string> warnings_of(const Config& config) {
 int config_check(const Arguments& args, Terminal& terminal) {
   const auto config = checked_config(args, terminal, nullptr);
   if (!config) return 1;
-  for (const std::string& warning : warnings_of(*config))
-    complain(terminal, cat("warning: ", warning));
-  const std::vector<std::string> problems = start_up_problems(*config);
+  const CertificateFindings tls = inspect_certificates(*config, RealClock().wall_millis());
+  for (const auto& warnings : {warnings_of(*config), tls.warnings}) {
+    for (const std::string& warning : warnings) complain(terminal, cat("warning: ", warning));
+  }
+  std::vector<std::string> problems = start_up_problems(*config);
+  problems.insert(problems.end(), tls.problems.begin(), tls.problems.end());
   for (const std::string& problem : problems) print_err(terminal, cat("config: ", problem, "\n"));
   if (!problems.empty()) return 1;
   const std::string file = args.text("config");
@@ -165,8 +166,8 @@ CommandSpec config_group() {
   group.children = {
       {.name = "check",
        .summary = "Check the settings, and the secrets and TLS files that they name",
-       .details = "Lists the problems, including certificates that have expired or that the CA "
-                  "does not verify. It opens no port and does not look "
+       .details = "Lists the problems, including certificates that peers would reject, and warns "
+                  "of certificates that expire within 14 days. It opens no port and does not look "
                   "into the data directory.",
        .flags = {file},
        .exit_style = ExitCodeStyle::operators,

@@ -4,10 +4,13 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <functional>
+
 #include "cmd/narad/cmd_version.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/serve/certificates.h"
 #include "cmd/narad/serve/commands.h"
 #include "cmd/narad/serve/node_settings.h"
 #include "internal/config/config.h"
@@ -20,7 +23,6 @@
 #include "pkg/env/real/real_fs.h"
 #include "pkg/env/real/runtime.h"
 #include "pkg/env/real/service_manager.h"
-#include "pkg/env/real/tls.h"
 
 namespace narad::cli {
 namespace {
@@ -84,41 +86,6 @@ std::string host_name() {
   if (::gethostname(name, sizeof name - 1) != 0 || name[0] == '\0') return "narad";
   return name;
 }
-
-// Owns a TLS network and an Env that uses it, if certificates are configured.
-class TlsEnv {
- public:
-  // Reads the files (blocks).
-  Result<void> open(Env& env, const TlsFiles& files) {
-    if (files.cert_file.empty()) return ok();
-    NARAD_TRY(auto context, TlsContext::load(files));
-    net_ = std::make_unique<TlsNet>(env.net, env.executor, std::move(context));
-    env_.emplace(with_net(env, *net_));
-    return ok();
-  }
-  // REQUIRES: env() is not null.
-  node::CertificateExpiry expiry() const {
-    return {net_->context().certificate_expiry(), net_->context().ca_expiry()};
-  }
-  // Null without certificates.
-  Env* env() { return env_ ? &*env_ : nullptr; }
-  // Loads renewed certificates for future connections. A reload cannot turn TLS on or off.
-  static Task<Result<void>> renew(Env& env, TlsEnv* tls, TlsFiles files) {
-    if (!tls->net_ || files.cert_file.empty()) co_return ok();
-    auto job = [files = std::move(files)] { return TlsContext::load(files); };
-    NARAD_CO_TRY(auto context, co_await blocking(env, "tls files", std::move(job)));
-    tls->net_->replace(std::move(context));
-    co_return ok();
-  }
-
- private:
-  std::unique_ptr<TlsNet> net_;
-  std::optional<Env> env_;
-};
-
-struct Certificates {
-  TlsEnv http, cluster;
-};
 
 // A node that listens on all interfaces is reachable as localhost.
 std::string status_page_url(Endpoint at, bool tls) {
@@ -196,14 +163,7 @@ Task<void> reload(Serving& s) {
     co_return;
   }
   s.runtime.set_log_level(level_of(fresh.value().log.level));
-  auto http = co_await TlsEnv::renew(s.env, &s.certificates.http, http_files(fresh.value()));
-  auto cluster =
-      co_await TlsEnv::renew(s.env, &s.certificates.cluster, cluster_files(fresh.value()));
-  for (const auto& renewed : {http, cluster}) {
-    if (!renewed)
-      NARAD_LOG_ERROR(s.env.log, "cannot reload the TLS certificates; keeping the current ones",
-                      {"error", renewed.error()});
-  }
+  co_await s.certificates.reload(fresh.value());
   if (auto reloaded = co_await s.node.reload(); !reloaded) {
     NARAD_LOG_ERROR(s.env.log, "reload is incomplete", {"error", reloaded.error()});
   }
@@ -237,7 +197,7 @@ Task<int> serve_until_stopped(Serving& s) {
     const Endpoint at = s.node.http_endpoints().front();
     s.greeting.print(at);
     NARAD_LOG_INFO(s.env.log, "status page",
-                   {"url", status_page_url(at, s.certificates.http.env() != nullptr)});
+                   {"url", status_page_url(at, s.certificates.http_env() != nullptr)});
     // "Ready" means listening. A member becomes ready for clients only when its peers run too.
     s.listening = true;
     if (!s.stopping) notify(s, cat("READY=1\nSTATUS=Listening on ", to_string(at)));
@@ -308,18 +268,14 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   node_options.io_loops = runtime.io_loops();
   node_options.reserve = &reserve;
   node_options.password_keeper = &password_file;
-  Certificates certificates;
-  for (auto opened : {certificates.http.open(env, http_files(config.value())),
-                      certificates.cluster.open(env, cluster_files(config.value()))}) {
-    if (opened) continue;
+  Certificates certificates(env);
+  if (const auto opened = certificates.open(config.value()); !opened) {
     terminal.err(cat("narad: ", opened.error().text(), "\n"));
     return bad_config_status;
   }
-  node_options.http_env = certificates.http.env();
-  node_options.cluster_env = certificates.cluster.env();
-  if (node_options.cluster_env != nullptr) {
-    node_options.cluster_certificates = [&certificates] { return certificates.cluster.expiry(); };
-  }
+  node_options.http_env = certificates.http_env();
+  node_options.cluster_env = certificates.cluster_env();
+  node_options.certificates = std::bind_front(&Certificates::in_use, &certificates);
   Serving serving(runtime, env, certificates, std::move(sources), std::move(greeting),
                   config.value(), std::move(node_options));
   serving.bad_config_status = bad_config_status;

@@ -39,12 +39,4 @@ Result<Config> SettingSources::load(std::vector<SettingValue>* values) const {
   return load_config(all, values);
 }
 
-TlsFiles http_files(const Config& config) {
-  return TlsFiles{config.http.tls_cert_file, config.http.tls_key_file, ""};
-}
-TlsFiles cluster_files(const Config& config) {
-  const auto& s = config.security;
-  return TlsFiles{s.cluster_tls_cert_file, s.cluster_tls_key_file, s.cluster_tls_ca_file};
-}
-
 }  // namespace narad::cli

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "internal/config/config.h"
-#include "pkg/env/real/tls.h"
 
 namespace narad::cli {
 
@@ -17,8 +16,5 @@ struct SettingSources {
   std::string config_path;  // empty: no file
   ConfigInput input;
 };
-
-TlsFiles http_files(const Config& config);
-TlsFiles cluster_files(const Config& config);
 
 }  // namespace narad::cli

@@ -321,7 +321,7 @@ struct Hosts {
   std::string connect_to;
 };
 void PrintTo(const Hosts& hosts, std::ostream* out) { *out << hosts.name; }
-class RealNetListening : public testing::TestWithParam<Hosts> {};
+class RealNetListening : public ::testing::TestWithParam<Hosts> {};
 
 TEST_P(RealNetListening, ConnectWriteHalfCloseRead_Works) {
   Runtime runtime(quiet());
@@ -337,12 +337,12 @@ TEST_P(RealNetListening, ConnectWriteHalfCloseRead_Works) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Hosts, RealNetListening,
-                         testing::Values(Hosts{"V4", "127.0.0.1", "127.0.0.1"},
-                                         Hosts{"Empty", "", "127.0.0.1"},
-                                         Hosts{"AnyV4", "0.0.0.0", "localhost"},
-                                         Hosts{"Localhost", "localhost", "localhost"},
-                                         Hosts{"V6", "::1", "::1"},
-                                         Hosts{"AnyV6", "::", "127.0.0.1"}),
+                         ::testing::Values(Hosts{"V4", "127.0.0.1", "127.0.0.1"},
+                                           Hosts{"Empty", "", "127.0.0.1"},
+                                           Hosts{"AnyV4", "0.0.0.0", "localhost"},
+                                           Hosts{"Localhost", "localhost", "localhost"},
+                                           Hosts{"V6", "::1", "::1"},
+                                           Hosts{"AnyV6", "::", "127.0.0.1"}),
                          [](const auto& info) { return info.param.name; });
 
 TEST(RealNet, ListenOnATakenPort_NamesTheAddress) {
@@ -491,7 +491,7 @@ TEST(RealSignals, TerminateAndHangup_ArriveInTheLoop) {
 }
 
 TEST(RealProcessDeathTest, Exit_LogsWhyAndEndsWithTheCode) {
-  testing::FLAGS_gtest_death_test_style = "threadsafe";
+  ::testing::FLAGS_gtest_death_test_style = "threadsafe";
   EXPECT_EXIT(
       {
         RuntimeOptions options;
@@ -499,7 +499,8 @@ TEST(RealProcessDeathTest, Exit_LogsWhyAndEndsWithTheCode) {
         Runtime runtime(options);
         runtime.env().process.exit(kExitSyncFailed, "the disk said no");
       },
-      testing::ExitedWithCode(74), "\"level\":\"ERROR\".*\"code\":74,\"why\":\"the disk said no\"");
+      ::testing::ExitedWithCode(74),
+      "\"level\":\"ERROR\".*\"code\":74,\"why\":\"the disk said no\"");
 }
 
 TEST(RealProcess, Describe_NamesThePid) {

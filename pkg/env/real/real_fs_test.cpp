@@ -15,7 +15,7 @@ namespace {
 class TempDir {
  public:
   TempDir() {
-    std::string pattern = testing::TempDir() + "narad-fs-XXXXXX";
+    std::string pattern = ::testing::TempDir() + "narad-fs-XXXXXX";
     if (::mkdtemp(pattern.data()) == nullptr) std::abort();
     path_ = pattern;
   }

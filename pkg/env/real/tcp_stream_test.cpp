@@ -89,7 +89,7 @@ class Connection {
   std::string buffer_;
 };
 
-class TcpStream : public testing::Test {
+class TcpStream : public ::testing::Test {
  protected:
   LoopContext context;
   Connection c{context};

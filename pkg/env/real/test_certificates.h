@@ -14,18 +14,26 @@
 
 namespace narad::testing {
 
+// The unusual properties of a certificate.
+struct CertificateTraits {
+  std::string usage = {};  // the extended key usage, such as "serverAuth"
+  long valid_in_seconds = -7200;
+  const char* curve = "P-256";
+};
+
 class CertificateAuthority {
  public:
   // Files are written to a temporary directory, which the destructor removes.
-  // With `root`, this is an intermediate CA.
-  explicit CertificateAuthority(const std::string& name, CertificateAuthority* root = nullptr)
+  // With `root`, this is an intermediate CA. Its own certificate expires in `seconds`.
+  explicit CertificateAuthority(const std::string& name, CertificateAuthority* root = nullptr,
+                                long seconds = 3600)
       : dir_(std::filesystem::temp_directory_path() /
              ("narad-ca-" + name + "-" + std::to_string(::getpid()))) {
     std::filesystem::create_directories(dir_);
     key_ = EVP_EC_gen("P-256");
     certificate_ =
         (root != nullptr ? root : this)
-            ->sign(name, key_, root != nullptr ? root->certificate_ : nullptr, 3600, {}, true);
+            ->sign(name, key_, root != nullptr ? root->certificate_ : nullptr, seconds, {}, true);
     write_certificate(path("ca"), certificate_);
   }
   ~CertificateAuthority() {
@@ -38,9 +46,10 @@ class CertificateAuthority {
   std::string ca_file() const { return path("ca"); }
   // Issues a certificate and key that expire in `seconds`. `of` lists the subject alternative
   // names, such as "IP:127.0.0.1,DNS:localhost".
-  TlsFiles issue(const std::string& name, long seconds = 3600, const std::string& of = {}) {
-    EVP_PKEY* key = EVP_EC_gen("P-256");
-    X509* certificate = sign(name, key, certificate_, seconds, of);
+  TlsFiles issue(const std::string& name, long seconds = 3600, const std::string& of = {},
+                 const CertificateTraits& traits = {}) {
+    EVP_PKEY* key = EVP_EC_gen(traits.curve);
+    X509* certificate = sign(name, key, certificate_, seconds, of, false, traits);
     write_certificate(path(name), certificate);
     std::FILE* out = std::fopen(path(name + ".key").c_str(), "w");
     EXPECT_EQ(PEM_write_PrivateKey(out, key, nullptr, nullptr, 0, nullptr, nullptr), 1);
@@ -53,27 +62,25 @@ class CertificateAuthority {
  private:
   std::string path(const std::string& name) const { return (dir_ / (name + ".pem")).string(); }
   X509* sign(const std::string& name, EVP_PKEY* key, X509* issuer, long seconds,
-             const std::string& of = {}, bool is_ca = false) {
+             const std::string& of = {}, bool is_ca = false, const CertificateTraits& traits = {}) {
     X509* x = X509_new();
     X509_set_version(x, 2);
     ASN1_INTEGER_set(X509_get_serialNumber(x), ++serial_);
-    X509_gmtime_adj(X509_getm_notBefore(x), -7200);
+    X509_gmtime_adj(X509_getm_notBefore(x), traits.valid_in_seconds);
     X509_gmtime_adj(X509_getm_notAfter(x), seconds);
     X509_set_pubkey(x, key);
     X509_NAME_add_entry_by_txt(X509_get_subject_name(x), "CN", MBSTRING_UTF8,
                                reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
     X509_set_issuer_name(x, X509_get_subject_name(issuer == nullptr ? x : issuer));
-    if (is_ca) {
-      X509_EXTENSION* e =
-          X509V3_EXT_conf_nid(nullptr, nullptr, NID_basic_constraints, "critical,CA:TRUE");
+    const auto extend = [x](int nid, const std::string& value) {
+      if (value.empty()) return;
+      X509_EXTENSION* e = X509V3_EXT_conf_nid(nullptr, nullptr, nid, value.c_str());
       X509_add_ext(x, e, -1);
       X509_EXTENSION_free(e);
-    }
-    if (!of.empty()) {
-      X509_EXTENSION* e = X509V3_EXT_conf_nid(nullptr, nullptr, NID_subject_alt_name, of.c_str());
-      X509_add_ext(x, e, -1);
-      X509_EXTENSION_free(e);
-    }
+    };
+    extend(NID_basic_constraints, is_ca ? "critical,CA:TRUE" : "");
+    extend(NID_subject_alt_name, of);
+    extend(NID_ext_key_usage, traits.usage);
     EXPECT_GT(X509_sign(x, key_, EVP_sha256()), 0);
     return x;
   }

@@ -16,7 +16,6 @@
 #include <string>
 #include <string_view>
 
-#include "pkg/base/ids.h"
 #include "pkg/env/net.h"
 
 namespace narad {
@@ -52,12 +51,6 @@ class TlsContext {
   // Creates a context for a client without a certificate. The minimum is TLS 1.2. Blocks and fails
   // like load().
   static Result<std::shared_ptr<const TlsContext>> trust(const TlsTrust& trust);
-
-  // Returns when this side's own certificate expires. REQUIRES: created by load().
-  UnixMillis certificate_expiry() const;
-  // Returns when the first of the CAs in ca_file and of the intermediate certificates expires, or 0
-  // if there are none.
-  UnixMillis ca_expiry() const;
 
   void* native() const { return context_; }  // SSL_CTX
   // Returns the name to send as the Server Name Indication (SNI), or an empty string for none.

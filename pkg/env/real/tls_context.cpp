@@ -3,15 +3,11 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-#include <algorithm>
 #include <array>
 #include <cstdlib>
-#include <ctime>
-#include <vector>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
-#include "pkg/env/real/certificate_check.h"
 #include "pkg/env/real/real_fs.h"
 #include "pkg/env/real/tls.h"
 
@@ -68,12 +64,6 @@ Error unusable(std::string_view what, const std::string& file, std::string_view 
 Result<void> load_ca(SSL_CTX* ssl, const std::string& file) {
   if (SSL_CTX_load_verify_file(ssl, file.c_str()) == 1) return ok();
   return unusable("the CA", file, cause_of_failure(file, "CERTIFICATE"));
-}
-
-UnixMillis expiry_of(const X509* certificate) {
-  std::tm time{};
-  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &time) != 1) return UnixMillis(0);
-  return UnixMillis(std::int64_t{timegm(&time)} * 1000);
 }
 
 }  // namespace
@@ -138,57 +128,6 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files
   NARAD_TRY(load_ca(ssl, files.ca_file));
   SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return context;
-}
-
-UnixMillis TlsContext::certificate_expiry() const {
-  return expiry_of(SSL_CTX_get0_certificate(static_cast<SSL_CTX*>(context_)));
-}
-
-UnixMillis TlsContext::ca_expiry() const {
-  auto* ssl = static_cast<SSL_CTX*>(context_);
-  std::vector<UnixMillis> times;
-  const auto collect = [&](const STACK_OF(X509) * certificates) {
-    for (int i = 0; i < sk_X509_num(certificates); ++i) {
-      times.push_back(expiry_of(sk_X509_value(certificates, i)));
-    }
-  };
-  STACK_OF(X509)* intermediates = nullptr;
-  SSL_CTX_get0_chain_certs(ssl, &intermediates);
-  collect(intermediates);
-  STACK_OF(X509)* trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ssl));
-  collect(trusted);
-  sk_X509_pop_free(trusted, X509_free);
-  return times.empty() ? UnixMillis(0) : std::ranges::min(times);
-}
-
-Result<void> check_certificate(const TlsFiles& files) {
-  NARAD_TRY(const auto context, TlsContext::load(files));
-  auto* ssl = static_cast<SSL_CTX*>(context->native());
-  X509* certificate = SSL_CTX_get0_certificate(ssl);
-  const auto bad = [&](std::string_view cause) {
-    return unusable("the certificate", files.cert_file, cause);
-  };
-  if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) return bad("it has expired");
-  if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0)
-    return bad("it is not valid yet");
-  if (files.ca_file.empty()) return ok();
-  STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(ssl, &chain);
-  for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
-    const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(
-        X509_STORE_CTX_new(), &X509_STORE_CTX_free);
-    const bool ready = check && X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(ssl),
-                                                    certificate, chain) == 1;
-    NARAD_ASSERT(ready, "out of memory for TLS");
-    X509_STORE_CTX_set_purpose(check.get(), purpose);
-    X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_PARTIAL_CHAIN);
-    if (X509_verify_cert(check.get()) == 1) continue;
-    ERR_clear_error();
-    return bad(cat("it does not verify against ", files.ca_file, " for ",
-                   purpose == X509_PURPOSE_SSL_SERVER ? "server" : "client",
-                   " use: ", X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()))));
-  }
-  return ok();
 }
 
 }  // namespace narad

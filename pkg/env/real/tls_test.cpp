@@ -10,7 +10,6 @@
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
-#include "pkg/env/real/certificate_check.h"
 #include "pkg/env/real/runtime.h"
 #include "pkg/env/real/test_certificates.h"
 
@@ -264,16 +263,6 @@ TEST(Tls, RejectedCertificate_NamesTheCause) {
               HasSubstr("has expired"));
   EXPECT_THAT(exchange(server_of(ca), trusting("other.test"), "hello").client.message(),
               HasSubstr("hostname mismatch"));
-}
-
-TEST(Tls, CheckCertificate_FindsWhatPeersWouldReject) {
-  CertificateAuthority ca("one");
-  const CertificateAuthority other("other");
-  TlsFiles files = ca.issue("n1");
-  EXPECT_TRUE(check_certificate(files));
-  files.ca_file = other.ca_file();
-  EXPECT_THAT(check_certificate(files).error().text(), HasSubstr("does not verify against"));
-  EXPECT_THAT(check_certificate(ca.issue("n2", -60)).error().text(), HasSubstr("it has expired"));
 }
 
 TEST(Tls, SystemCas_AreFoundWhereOtherDistributionsKeepThem) {
