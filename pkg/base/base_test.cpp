@@ -18,6 +18,18 @@ TEST(Shortened, LongText_IsCutBetweenCharactersAndMarked) {
   EXPECT_EQ(shortened("€", 2), "");
 }
 
+TEST(Abridged, LongText_KeepsBothEndsAndWholeCharacters) {
+  EXPECT_EQ(abridged("abcdef", 6), "abcdef");
+  EXPECT_EQ(abridged("abcdefg", 6), "abc...efg");
+  EXPECT_EQ(abridged("a€€€z", 6), "a...z");
+}
+
+TEST(Error, HugeText_IsAbridged) {
+  const Error e = bad_input(cat("field ", std::string(1 << 20, 'a'), " is unknown"));
+  EXPECT_LT(e.text().size(), 17'000u);
+  EXPECT_TRUE(e.text().starts_with("field a") && e.text().ends_with("a is unknown"));
+}
+
 TEST(Error, SystemErrno_MapsToTheCodeACallerActsOn) {
   EXPECT_EQ(Error::system(2, "open /x").code(), Errc::not_found);
   EXPECT_EQ(Error::system(28, "write /x").code(), Errc::unavailable);

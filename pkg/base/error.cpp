@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "pkg/base/assert.h"
+#include "pkg/base/shorten.h"
 
 namespace narad {
 
@@ -51,6 +52,15 @@ std::string_view to_string(Errc code) {
 }
 
 namespace {
+// An error is copied into logs, responses and messages to other nodes, so input that it quotes must
+// not determine its size.
+constexpr std::size_t kErrorTextBytesMax = 16 << 10;
+
+std::string within_error_limit(std::string text) {
+  if (text.size() > kErrorTextBytesMax) return abridged(text, kErrorTextBytesMax);
+  return text;
+}
+
 Errc code_of(int os_errno) {
   switch (os_errno) {
     case ENOENT:
@@ -91,7 +101,9 @@ Errc code_of(int os_errno) {
 }  // namespace
 
 Error::Error(Errc code, std::string text, int os_errno)
-    : code_(code), detail_(std::make_shared<const Detail>(Detail{std::move(text), os_errno})) {}
+    : code_(code),
+      detail_(
+          std::make_shared<const Detail>(Detail{within_error_limit(std::move(text)), os_errno})) {}
 
 Error Error::system(int os_errno, std::string_view what) {
   return Error(code_of(os_errno),

@@ -15,4 +15,13 @@ inline std::string shortened(std::string_view text, std::size_t bytes_max,
   return std::string(text.substr(0, end)).append(mark);
 }
 
+// Like shortened(), but replaces the middle with "...". This suits a message that quotes long
+// input, because the reason and the advice usually follow the quotation.
+inline std::string abridged(std::string_view text, std::size_t bytes_max) {
+  if (text.size() <= bytes_max) return std::string(text);
+  std::size_t tail = text.size() - bytes_max / 2;
+  while (tail < text.size() && (static_cast<unsigned char>(text[tail]) & 0xc0) == 0x80) ++tail;
+  return shortened(text, bytes_max / 2, "...").append(text.substr(tail));
+}
+
 }  // namespace narad

@@ -7,10 +7,17 @@
 #include <iterator>
 
 #include "pkg/base/assert.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/http/ascii.h"
 
 namespace narad::http {
+namespace {
+
+// An error may quote the request, and waits in memory until the client reads it.
+constexpr std::size_t kErrorMessageBytesMax = 2000;
+
+}  // namespace
 
 void Headers::add(std::string_view name, std::string_view value) {
   Field field;
@@ -91,7 +98,7 @@ Response empty_response(int status) {
 
 Response error_response(int status, std::string_view message) {
   std::string body = "{\"error\":";
-  append_json_string(body, message);
+  append_json_string(body, abridged(message, kErrorMessageBytesMax));
   body += "}\n";
   return json_response(status, std::move(body));
 }
@@ -99,7 +106,7 @@ Response error_response(int status, std::string_view message) {
 Response text_response(int status, std::string_view message) {
   Response response;
   response.status = status;
-  response.body = cat(message, '\n');
+  response.body = cat(abridged(message, kErrorMessageBytesMax), '\n');
   response.content_type = "text/plain; charset=utf-8";
   response.headers.add("X-Content-Type-Options", "nosniff");
   return response;

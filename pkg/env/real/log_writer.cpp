@@ -7,11 +7,15 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/thread.h"
 
 namespace narad {
 namespace {
+
+// A field may hold text that a client or a peer has sent.
+constexpr std::size_t kFieldBytesMax = 4096;
 
 std::string_view name_of(LogLevel level) {
   switch (level) {
@@ -72,7 +76,7 @@ std::string format_json(const LogRecord& record, const std::string& time) {
     if (is_plain(field))
       out += field.value;
     else
-      append_json_string(out, field.value);
+      append_json_string(out, abridged(field.value, kFieldBytesMax));
   }
   out += "}\n";
   return out;
@@ -87,7 +91,7 @@ std::string format_text(const LogRecord& record, const std::string& time) {
     out += ' ';
     append_text_value(out, field.key);
     out += '=';
-    append_text_value(out, field.value);
+    append_text_value(out, abridged(field.value, kFieldBytesMax));
   }
   out += '\n';
   return out;

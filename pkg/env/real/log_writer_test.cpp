@@ -35,6 +35,12 @@ TEST(LogLine, Text_QuotesWhatNeedsIt) {
             "topic=orders empty=\"\" eq=\"a=b\" n=-3\n");
 }
 
+TEST(LogLine, HugeField_IsAbridged) {
+  const auto r = record(LogLevel::info, "m", {{"name", std::string(1 << 20, 'a')}});
+  EXPECT_LT(format_log_line(r, Format::json, kTime).size(), 4400u);
+  EXPECT_LT(format_log_line(r, Format::text, kTime).size(), 4400u);
+}
+
 TEST(LogLine, NumbersThatJsonLacks_AreQuoted) {
   const auto r = record(LogLevel::info, "m",
                         {{"nan", std::numeric_limits<double>::quiet_NaN()},
