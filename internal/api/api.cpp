@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "internal/api/browser_guard.h"
-#include "internal/api/dry_run.h"
 #include "internal/api/query_fields.h"
+#include "internal/api/request_check.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
 #include "pkg/env/net.h"
@@ -39,13 +39,19 @@ bool needs_catch_up(const RouteSpec& spec, const http::Request& request,
 // Runs the remaining checks and then the handler. Authorization comes first, so that an
 // unauthorized caller learns nothing else. An oversized body gets 413 instead of reaching the
 // handler, except on the produce routes.
-Task<http::Response> call_handler(const RouteSpec& spec, Context& context, http::Request request) {
+Task<http::Response> call_handler(const RouteSpec& spec, const RequestCheck& check,
+                                  Context& context, http::Request request) {
   const security::Caller& caller = call_of(request).caller;
   auto denied = check_right(spec.right, request, caller, *context.broker.view());
   if (denied) co_return std::move(*denied);
+  auto ignored = check.run(request);
+  if (!ignored) {
+    http::Response refusal = fail(context.env.log, "check request", ignored.error());
+    refusal.no_store = true;
+    co_return refusal;
+  }
+  call_of(request).ignored_parameters = std::move(ignored.value());
   if (!spec.audit.empty()) {
-    const auto checked = check_dry_run(request, spec.has_dry_run);
-    if (!checked) co_return fail(context.env.log, spec.audit, checked.error());
     if (const std::string why = context.broker.readiness().data_lost; !why.empty()) {
       co_return http::error_response(503, cat(why, ": nothing was changed; use another node"));
     }
@@ -146,6 +152,7 @@ Api::Api(Env& env, Broker& broker, Admin& admin, security::Security& security,
   for (std::size_t i = 0; i < routes_.size(); ++i) {
     routes_[i].right = right_under(context_->options, routes_[i].pattern, routes_[i].right);
     router_.add(routes_[i].pattern, static_cast<int>(i), routes_[i].options);
+    checks_.emplace_back(routes_[i].pattern, !routes_[i].audit.empty());
   }
 }
 
@@ -178,7 +185,8 @@ http::Handler Api::handler() {
 
 // Runs an administrative write and records it in the audit log. The line is written even if the
 // request is interrupted, because the write may have been applied.
-Task<http::Response> Api::recorded(const RouteSpec& spec, http::Request request) {
+Task<http::Response> Api::recorded(const RouteSpec& spec, const RequestCheck& check,
+                                   http::Request request) {
   security::AuditEvent event;
   const auto call = std::static_pointer_cast<const Call>(request.context);
   event.user = security::name_of(call->caller);
@@ -188,7 +196,7 @@ Task<http::Response> Api::recorded(const RouteSpec& spec, http::Request request)
   http::Response response;
   std::exception_ptr cut_off;
   try {
-    response = co_await call_handler(spec, *context_, std::move(request));
+    response = co_await call_handler(spec, check, *context_, std::move(request));
   } catch (...) {
     cut_off = std::current_exception();
   }
@@ -226,13 +234,14 @@ std::optional<http::Response> Api::refuse_browser(const http::Request& request) 
 // Deliberately not a coroutine: an extra coroutine costs as much per request as some handlers do.
 Task<http::Response> Api::dispatch(const http::Route& route, http::Request& request) {
   const RouteSpec& spec = routes_[static_cast<std::size_t>(route.id)];
+  const RequestCheck& check = checks_[static_cast<std::size_t>(route.id)];
   if (!spec.audit.empty() && context_->security.audit().enabled()) {
-    return recorded(spec, std::move(request));
+    return recorded(spec, check, std::move(request));
   }
-  if (goes_straight_through(spec, *context_, request)) {
+  if (check.is_plain(request) && goes_straight_through(spec, *context_, request)) {
     return spec.handler(*context_, std::move(request));
   }
-  return call_handler(spec, *context_, std::move(request));
+  return call_handler(spec, check, *context_, std::move(request));
 }
 
 Task<http::Response> Api::handle(http::Request&& request) {
@@ -268,6 +277,9 @@ Task<http::Response> Api::handle(http::Request&& request) {
     // The response to a write is never withheld, because the write has already happened.
     if (is_read(method) && !context_->responses.charge(response)) {
       response = ResponseBudget::refusal();
+    }
+    if (!call->ignored_parameters.empty()) {
+      response.headers.add(kIgnoredParametersHeader, call->ignored_parameters);
     }
   }
   const Nanos now = context_->env.clock.mono();

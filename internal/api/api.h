@@ -25,6 +25,7 @@ namespace narad::api {
 
 class Fanout;
 struct Context;
+class RequestCheck;
 struct RouteSpec;
 
 class Api {
@@ -58,11 +59,13 @@ class Api {
  private:
   std::optional<http::Response> refuse_browser(const http::Request& request) const;
   Task<http::Response> dispatch(const http::Route& route, http::Request& request);
-  Task<http::Response> recorded(const RouteSpec& spec, http::Request request);
+  Task<http::Response> recorded(const RouteSpec& spec, const RequestCheck& check,
+                                http::Request request);
 
   std::unique_ptr<Context> context_;
   http::Router router_;
-  std::vector<RouteSpec> routes_;  // by route id
+  std::vector<RouteSpec> routes_;     // by route id
+  std::vector<RequestCheck> checks_;  // by route id
 };
 
 }  // namespace narad::api

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "pkg/base/shorten.h"
 #include "pkg/http/ascii.h"
 
 namespace narad::api {
@@ -51,7 +52,7 @@ std::optional<std::string> check_origin(const http::Headers& headers, const Opti
   };
   if (origin && std::ranges::any_of(options.trusted_origins, is_origin)) return std::nullopt;
   return cat("a browser sent this request for a page of another origin",
-             origin ? cat(" (", origin->substr(0, kShownBytesMax), ")") : "",
+             origin ? cat(" (", shortened(*origin, kShownBytesMax), ")") : "",
              "; to allow that origin, add it to http.trusted_origins");
 }
 
@@ -62,7 +63,7 @@ std::optional<std::string> check_host(const http::Headers& headers, const Option
     return std::nullopt;
   }
   return cat("a development broker accepts requests only for localhost or an IP address, not for ",
-             host.substr(0, kShownBytesMax),
+             shortened(host, kShownBytesMax),
              "; to allow that name, add its origin to http.trusted_origins");
 }
 

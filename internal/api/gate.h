@@ -36,6 +36,7 @@ struct Call {
   mutable std::string target;  // audit target, if the path does not name it
   // True if the client was told that the write may or may not have been applied.
   mutable bool outcome_unknown = false;
+  mutable std::string ignored_parameters;  // for the response header that names them
 };
 // Attaches a new Call to the request. If `needs_login`, it decodes the request's credentials. May
 // be called on an I/O thread.

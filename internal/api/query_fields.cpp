@@ -22,7 +22,7 @@ std::optional<std::uint64_t> parse_index(std::string_view text) {
   return n;
 }
 
-// Returns the parameter's first value. An empty value counts as absent. Bad escapes are ignored.
+// Returns the parameter's first value. An empty value counts as absent.
 std::optional<std::string> given(const http::Query& query, std::string_view name) {
   auto value = query.first(name);
   if (value && value->empty()) value.reset();
@@ -60,17 +60,20 @@ std::optional<std::string> only_value(const http::Query& query, std::string_view
   return http::decode_query(raw.substr(name.size()));
 }
 
-Result<void> check_names(const http::Query& query) {
-  if (query.has_bad_name()) return bad_input("invalid query: bad escape in a parameter name");
-  return ok();
-}
-
 // Returns a parameter of a cluster operation. Ignoring a malformed value could run an unintended
 // operation, so duplicates and bad escapes are errors. An empty value counts as absent.
 Result<std::optional<std::string>> strict_param(const http::Query& query, std::string_view name) {
-  NARAD_TRY(check_names(query));
   NARAD_TRY(auto text, single(query, name));
   if (text && text->empty()) text.reset();
+  return text;
+}
+
+// Returns a parameter that narrows a cluster operation. An empty value, as from an unset shell
+// variable, is an error, because the operation would lose its condition.
+Result<std::optional<std::string>> narrowing_param(const http::Query& query, std::string_view name,
+                                                   std::string_view if_absent) {
+  NARAD_TRY(auto text, single(query, name));
+  if (text == "") return bad_input(cat(name, " must not be empty: omit it to ", if_absent));
   return text;
 }
 
@@ -109,7 +112,6 @@ Result<ProduceQuery> parse_produce_query(http::Query query) {
     out.key = std::move(*key);
     return out;
   }
-  NARAD_TRY(check_names(query));
   NARAD_TRY(auto key, single(query, "key"));
   NARAD_TRY(out.partition, produce_partition(query));
   if (key) out.key = std::move(*key);
@@ -117,14 +119,12 @@ Result<ProduceQuery> parse_produce_query(http::Query query) {
 }
 
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query) {
-  NARAD_TRY(check_names(query));
   if (query.count("key") > 0)
     return bad_input("key is not allowed in the query of a batch: set it on each record");
   return produce_partition(query);
 }
 
 Result<void> check_json_batch_query(http::Query query) {
-  NARAD_TRY(check_names(query));
   for (const std::string_view name : {"key", "partition"}) {
     if (query.count(name) == 0) continue;
     return bad_input(cat(name, " is not allowed in the query of a batch: set it on each message"));
@@ -162,7 +162,7 @@ Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& optio
     out.wait = std::clamp(wait.value(), Nanos(0), ceiling);
     out.wait_clamped = wait.value() > ceiling;
   }
-  out.local_only = given(query, "local_only") == "1";
+  NARAD_TRY(out.local_only, parse_switch(query, "local_only"));
   if (auto text = given(query, "encoding")) {
     if (*text != "base64") return bad_input("encoding must be base64");
     out.base64 = true;
@@ -241,7 +241,7 @@ Result<ResetQuery> parse_reset_query(http::Query query) {
   ResetQuery out;
   NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
   NARAD_TRY(out.accept_loss, parse_strict_switch(query, "accept_loss"));
-  NARAD_TRY(const auto to, strict_param(query, "to"));
+  NARAD_TRY(const auto to, narrowing_param(query, "to", "allow any member"));
   out.to = to.value_or("");
   return out;
 }
@@ -270,7 +270,7 @@ Result<bool> parse_rebalance_query(http::Query query) {
 }
 
 Result<std::optional<std::string>> parse_abort_query(http::Query query) {
-  return strict_param(query, "target");
+  return narrowing_param(query, "target", "allow any destination");
 }
 
 Result<PromoteQuery> parse_promote_query(http::Query query) {
@@ -293,12 +293,8 @@ Result<PromoteQuery> parse_promote_query(http::Query query) {
 }
 
 Result<std::string> parse_pause_query(http::Query query) {
-  NARAD_TRY(auto node, strict_param(query, "node"));
-  if (node) return std::move(*node);
-  // Only an absent `node` selects all moves; an empty one is an error.
-  if (query.count("node") > 0)
-    return bad_input("node must not be empty: omit it to select all moves");
-  return std::string();
+  NARAD_TRY(const auto node, narrowing_param(query, "node", "select all moves"));
+  return node.value_or("");
 }
 
 Result<std::optional<std::string>> parse_quarantine_query(http::Query query) {

@@ -7,7 +7,6 @@ namespace narad::api {
 namespace {
 
 constexpr std::uint64_t kJsonBodyMax = kMessageBytesMax;
-constexpr bool kHasDryRun = true;
 
 http::RouteOptions body_of(std::uint64_t bytes_max) {
   http::RouteOptions options;
@@ -29,7 +28,7 @@ http::RouteOptions long_poll_with_acks() {
 
 // A route that reads plans or the layout, and changes nothing.
 RouteSpec plan_query(std::string_view pattern, RouteHandler handler, http::RouteOptions options) {
-  return {pattern, handler, options, Right::any_user, {}, !kHasDryRun, kPlansFeatureLevel};
+  return {pattern, handler, options, Right::any_user, {}, kPlansFeatureLevel};
 }
 
 }  // namespace
@@ -68,7 +67,7 @@ std::vector<RouteSpec> route_table(const Options& options) {
        "set_password"},
       {"GET /v1/cluster/members", list_members, json, Right::any_user},
       {"POST /v1/cluster/members/{id}/decommission", decommission, json, Right::admin,
-       "cluster.decommission", kHasDryRun},
+       "cluster.decommission"},
       {"DELETE /v1/cluster/members/{id}/decommission", cancel_decommission, json, Right::admin,
        "cluster.decommission.cancel"},
       {"POST /v1/cluster/members/{id}/forget", forget_server, json, Right::admin,
@@ -78,8 +77,7 @@ std::vector<RouteSpec> route_table(const Options& options) {
        "cluster.member.hold"},
       {"DELETE /v1/cluster/members/{id}/safe-to-stop", release_member, json, Right::admin,
        "cluster.member.release"},
-      {"POST /v1/cluster/rebalance", rebalance, json, Right::admin, "cluster.rebalance",
-       kHasDryRun},
+      {"POST /v1/cluster/rebalance", rebalance, json, Right::admin, "cluster.rebalance"},
       {"GET /v1/cluster/explain/{topic}/{partition}", explain, json, Right::any_user},
       {"GET /v1/cluster/moves", list_moves, json, Right::any_user},
       {"GET /v1/cluster/moves/{id}", get_move, json, Right::any_user},
@@ -87,7 +85,7 @@ std::vector<RouteSpec> route_table(const Options& options) {
       {"POST /v1/cluster/moves/{topic}/{partition}/abort", abort_move, json, Right::admin,
        "cluster.move.abort"},
       {"POST /v1/cluster/moves/{topic}/{partition}/promote", promote_move, json, Right::admin,
-       "cluster.move.promote", kHasDryRun, wire::kPromoteFeatureLevel},
+       "cluster.move.promote", wire::kPromoteFeatureLevel},
       {"POST /v1/cluster/moves/{topic}/{partition}/pause", pause_move, json, Right::admin,
        "cluster.move.pause"},
       {"POST /v1/cluster/moves/{topic}/{partition}/resume", resume_move, json, Right::admin,
@@ -97,37 +95,36 @@ std::vector<RouteSpec> route_table(const Options& options) {
       plan_query("GET /v1/cluster/layout", get_layout, json),
       plan_query("GET /v1/cluster/plans", list_plans, json),
       {"POST /v1/cluster/plans", execute_plan, plan, Right::admin, "cluster.plan.execute",
-       !kHasDryRun, kPlansFeatureLevel},
+       kPlansFeatureLevel},
       plan_query("POST /v1/cluster/plans/check", check_plan, plan),
       plan_query("POST /v1/cluster/plans/verify", verify_plan_entries, plan),
       {"POST /v1/cluster/plans/cancel", cancel_plan_entries, plan, Right::admin,
-       "cluster.plan.cancel", !kHasDryRun, kPlansFeatureLevel},
+       "cluster.plan.cancel", kPlansFeatureLevel},
       plan_query("GET /v1/cluster/plans/{id}", get_plan, json),
       plan_query("GET /v1/cluster/plans/{id}/verify", verify_plan, json),
       plan_query("GET /v1/cluster/plans/{id}/revert", revert_plan, json),
       {"POST /v1/cluster/plans/{id}/cancel", cancel_plan, json, Right::admin, "cluster.plan.cancel",
-       !kHasDryRun, kPlansFeatureLevel},
-      {"POST /v1/cluster/pins", add_pins, json, Right::admin, "cluster.pin", !kHasDryRun,
        kPlansFeatureLevel},
+      {"POST /v1/cluster/pins", add_pins, json, Right::admin, "cluster.pin", kPlansFeatureLevel},
       {"POST /v1/cluster/pins/remove", remove_pins, json, Right::admin, "cluster.unpin",
-       !kHasDryRun, kPlansFeatureLevel},
+       kPlansFeatureLevel},
       {"GET /v1/cluster/throttle", get_throttle, json, Right::any_user},
       {"PUT /v1/cluster/throttle", set_throttle, json, Right::admin, "cluster.throttle.set"},
       {"DELETE /v1/cluster/throttle", clear_throttle, json, Right::admin, "cluster.throttle.clear"},
       {"GET /v1/cluster/disks", list_disks, json, Right::any_user},
       {"POST /v1/cluster/members/{id}/disks/drain", drain_disk, json, Right::admin,
-       "cluster.disk.drain", kHasDryRun, kPlansFeatureLevel},
+       "cluster.disk.drain", kPlansFeatureLevel},
       {"DELETE /v1/cluster/members/{id}/disks/drain", cancel_disk_drain, json, Right::admin,
-       "cluster.disk.drain.cancel", false, kPlansFeatureLevel},
+       "cluster.disk.drain.cancel", kPlansFeatureLevel},
       {"GET /v1/cluster/quarantine", list_quarantine, json, Right::any_user},
       {"POST /v1/cluster/members/{id}/quarantine/salvage", salvage_quarantined, json, Right::admin,
-       "cluster.quarantine.salvage", kHasDryRun, kRecoveryFeatureLevel},
+       "cluster.quarantine.salvage", kRecoveryFeatureLevel},
       {"POST /v1/cluster/members/{id}/quarantine/remove", remove_quarantined, json, Right::admin,
-       "cluster.quarantine.remove", kHasDryRun, kRecoveryFeatureLevel},
+       "cluster.quarantine.remove", kRecoveryFeatureLevel},
       {"POST /v1/cluster/partitions/{topic}/{partition}/reset", reset_partition, json, Right::admin,
-       "cluster.partition.reset", kHasDryRun, kRecoveryFeatureLevel},
+       "cluster.partition.reset", kRecoveryFeatureLevel},
       {"POST /v1/cluster/members/{id}/reset-partitions", reset_member_partitions, json,
-       Right::admin, "cluster.member.reset_partitions", kHasDryRun, kRecoveryFeatureLevel},
+       Right::admin, "cluster.member.reset_partitions", kRecoveryFeatureLevel},
       {"GET /v1/cluster/features", get_features, json, Right::any_user},
       {"POST /v1/cluster/features/raise", raise_features, json, Right::admin,
        "cluster.features.raise"},

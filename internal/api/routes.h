@@ -11,6 +11,7 @@
 #include "internal/api/options.h"
 #include "internal/api/request_body.h"
 #include "internal/api/response_budget.h"
+#include "internal/api/route_inputs.h"
 #include "internal/api/topics/fanout.h"
 #include "internal/api/topics/schemas.h"
 #include "pkg/http/message.h"
@@ -70,7 +71,6 @@ struct RouteSpec {
   http::RouteOptions options;
   Right right = Right::unset;
   std::string_view audit{};  // audit log action of an administrative write; otherwise empty
-  bool has_dry_run = false;  // the route supports ?dry_run=
   // Below this cluster feature level, the route responds with 409 and names the nodes to upgrade.
   std::uint64_t feature_level = kBaseFeatureLevel;
 };
@@ -178,9 +178,6 @@ Task<http::Response> healthz(Context& context, http::Request request);
 Task<http::Response> readyz(Context& context, http::Request request);
 Task<http::Response> metrics_text(Context& context, http::Request request);
 Task<http::Response> openapi(Context& context, http::Request request);
-
-// Returns the OpenAPI 3.1 document (openapi.json, embedded by the build).
-std::string_view openapi_document();
 
 // Like fail(), for metadata writes. Prefixes `unavailable` and `unknown_outcome` errors with
 // "control plane temporarily unavailable", a text that is part of the API. An unknown outcome is

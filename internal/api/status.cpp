@@ -1,5 +1,6 @@
 #include "internal/api/status.h"
 
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
@@ -23,12 +24,16 @@ http::Response fail(LogSink& log, std::string_view op, const Error& error) {
 }
 
 http::Response refuse(const Refusal& refusal) {
+  constexpr std::size_t kTextBytesMax = 2000;  // a text may quote the request
   json::Writer w;
-  w.begin_object().member("error", refusal.text).member("code", refusal.code);
+  w.begin_object()
+      .member("error", abridged(refusal.text, kTextBytesMax))
+      .member("code", refusal.code);
   w.key("reasons").begin_array();
   for (const Reason& reason : refusal.reasons) {
-    w.begin_object().member("rule", reason.rule).member("detail", reason.detail);
-    if (!reason.code.empty()) w.member("code", reason.code).member("message", reason.detail);
+    const std::string detail = abridged(reason.detail, kTextBytesMax);
+    w.begin_object().member("rule", reason.rule).member("detail", detail);
+    if (!reason.code.empty()) w.member("code", reason.code).member("message", detail);
     w.end_object();
   }
   w.end_array();

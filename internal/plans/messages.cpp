@@ -79,6 +79,7 @@ class In {
   template <class T>
   static std::string read_object(json::Value object, bool strict, T& out) {
     if (!object.is(json::Kind::object)) return " must be an object";
+    if (strict && object.unique_size() != object.size()) return " has a field more than once";
     In in(object, strict);
     describe(out, in);
     // A misspelled field is also missing, and its spelling is the more useful news.

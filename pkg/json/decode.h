@@ -3,7 +3,8 @@
 // route:
 //
 //  - The body is exactly one value, and unknown fields are rejected.
-//  - Field names are matched without regard to ASCII case. If a name repeats, the last one wins.
+//  - Field names are matched without regard to ASCII case. A name may repeat only with the same
+//    value.
 //  - Integers must be in range and have no fraction, exponent or quotes.
 //  - null leaves a field unchanged (an optional becomes empty). A null body acts as an empty
 //  object.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
 
@@ -9,6 +10,7 @@ namespace narad::json {
 namespace {
 
 constexpr std::size_t kValueBytesShown = 40;
+constexpr std::size_t kNameBytesShown = 100;
 
 bool equal_in_any_case(std::string_view a, std::string_view b) {
   const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
@@ -30,11 +32,15 @@ Fields::Fields(std::optional<Value> object, const Dialect& dialect, std::string 
 template <class Take>
 void Fields::each_named(std::string_view name, Take take) {
   if (!object_) return;
+  std::optional<Value> earlier;
   for (std::size_t i = 0; i < object_->size() && (dialect_->like_go || !known_.empty()); ++i) {
     const Member m = object_->member(i);
     if (dialect_->like_go ? !equal_in_any_case(m.name, name) : m.name != name) continue;
     if (!known_.empty()) known_[i] = true;
-    if (dialect_->like_go) take(m.value);
+    if (!dialect_->like_go) continue;
+    take(m.value);
+    if (earlier && earlier->raw() != m.value.raw()) fail(name, "is given more than once");
+    earlier = m.value;
   }
   if (dialect_->like_go) return;
   if (const auto last = object_->find(name)) take(*last);
@@ -177,7 +183,7 @@ void Fields::report(std::string_view text, std::string_view name, std::optional<
     if (word == "{where}" && !where_.empty()) out += cat(where_, ": ");
     if (word == "{wanted}") out += describe(wanted);
     if (word == "{found}" && found) out += describe(found->kind());
-    if (word == "{value}" && found) out += found->raw().substr(0, kValueBytesShown);
+    if (word == "{value}" && found) out += shortened(found->raw(), kValueBytesShown);
   }
   fail(cat(out, text));
 }
@@ -194,7 +200,9 @@ Fields& Fields::fail(std::string_view name, std::string_view problem) {
 std::string Fields::problem() const { return error_ ? error_->text() : std::string(); }
 
 Result<void> Fields::finish() {
-  if (const auto name = first_unknown()) report("unknown field {field}", *name);
+  if (const auto name = first_unknown()) {
+    report("unknown field {field}", shortened(*name, kNameBytesShown, "..."));
+  }
   if (error_) return *error_;
   return narad::ok();
 }

@@ -258,12 +258,12 @@ TEST(JsonDecode, NullBodyAndNullFields_LeaveDefaults) {
   EXPECT_EQ(r.schema, "null");
 }
 
-TEST(JsonDecode, NamesIgnoreCase_LastDuplicateWins) {
-  const Request r =
-      decode(R"({"NAME":"a","Name":"b","retention_ms":1,"Retention_MS":null})").value();
-  EXPECT_EQ(r.name, "b");
-  EXPECT_FALSE(r.retention_ms);
-  EXPECT_EQ(decode(R"({"partitions":4,"partitions":6})").value().partitions, 6);
+TEST(JsonDecode, NamesIgnoreCase_AndRepeatOnlyWithTheSameValue) {
+  EXPECT_EQ(decode(R"({"NAME":"b","Name":"b"})").value().name, "b");
+  EXPECT_EQ(problem(R"({"partitions":4,"Partitions":6})"),
+            "invalid json: field \"partitions\" is given more than once");
+  EXPECT_EQ(problem(R"({"retention_ms":1,"Retention_MS":null})"),
+            "invalid json: field \"retention_ms\" is given more than once");
 }
 
 TEST(JsonDecode, UnknownFields_AreNamedWithTheirPlace) {

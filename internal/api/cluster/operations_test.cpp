@@ -622,7 +622,10 @@ TEST(DryRun, Unsupported_Is400OnEveryRouteThatChangesTheCluster) {
   f.broker.calls.clear();
   int routes = 0;
   for (const RouteSpec& route : route_table({})) {
-    if (route.audit.empty() || route.has_dry_run) continue;
+    const auto& query = inputs_of(route.pattern).query;
+    const bool has_dry_run =
+        std::ranges::count(query, "dry_run", &RouteInputs::Parameter::name) > 0;
+    if (route.audit.empty() || has_dry_run) continue;
     const std::string pattern(route.pattern);
     const std::string method = pattern.substr(0, pattern.find(' '));
     std::string path = pattern.substr(pattern.find(' ') + 1);

@@ -8,6 +8,7 @@
 #include "internal/api/request_body.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/writer.h"
@@ -18,6 +19,8 @@ namespace {
 // Limits of the `receipt_handles` form of the ack route.
 constexpr std::size_t kListHandlesMax = 100;
 constexpr std::size_t kListBytesMax = 64 * 1024;
+// A result repeats its handle up to this length, which exceeds that of any handle a node gives out.
+constexpr std::size_t kHandleBytesShown = 100;
 
 std::string_view op_of(SettleMode mode) {
   switch (mode) {
@@ -74,29 +77,6 @@ Result<SettleBatch> parse_handle_list(const http::Query& query, std::string body
                  cat("receipt_handles must contain 1 to ", kListHandlesMax, " receipt handles"));
   }
   return batch;
-}
-
-// A single ack ignores its body and unknown parameters. Returns an error if they ask for a nack or
-// an extension, because the message would be acked instead and never delivered again.
-Result<void> check_ack_is_meant(const http::Request& request) {
-  bool misplaced = request.query().find("nack") != std::string_view::npos &&
-                   http::Query(request.query()).count("nack") > 0;
-  if (request.body.size() > 2 && request.body.size() <= kListBytesMax) {
-    const auto document = json::parse_body(request.body);
-    if (document && document.value().root().is(json::Kind::object)) {
-      const json::Value root = document.value().root();
-      const auto differs = [&root](std::string_view field, std::string_view for_an_ack) {
-        const auto value = root.find(field);
-        return value && value->raw() != for_an_ack && !value->is(json::Kind::null);
-      };
-      misplaced = misplaced || differs("extend", "false") || differs("nack", "false") ||
-                  differs("mode", R"("ack")");
-    }
-  }
-  if (!misplaced) return ok();
-  return Error(Errc::invalid_argument,
-               "this request would ack the message: put extend=0 in the query to nack it, or "
-               "extend=true to extend its lease");
 }
 
 // Returns the `code` of a 410.
@@ -223,7 +203,8 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
   for (std::size_t i = 0; i < batch.handles.size(); ++i) {
     const Result<void>& outcome = outcomes.at(i);
     w.begin_object();
-    if (form == Form::batch) w.member("handle", batch.handles[i]);
+    if (form == Form::batch)
+      w.member("handle", shortened(batch.handles[i], kHandleBytesShown, "..."));
     if (outcome) {
       w.member("status", 204);
     } else {
@@ -282,9 +263,6 @@ Task<http::Response> ack(Context& context, http::Request request) {
   auto query = parse_settle_query(http::Query(request.query()));
   if (!query) co_return fail(log, "ack", query.error());
   const Settlement how(query.value().mode, query.value().delay);
-  if (how.mode == SettleMode::ack) {
-    if (auto meant = check_ack_is_meant(request); !meant) co_return fail(log, "ack", meant.error());
-  }
   if (needs_higher_level(context, how)) {
     auto refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
     if (refusal) co_return std::move(*refusal);
@@ -301,9 +279,6 @@ Task<http::Response> ack(Context& context, http::Request request) {
 
 Task<http::Response> ack_batch(Context& context, http::Request request) {
   if (auto refusal = check_json_type(request)) co_return std::move(*refusal);
-  if (http::Query(request.query()).count("delay") > 0) {
-    co_return http::error_response(400, "on this route, delay belongs in the request body");
-  }
   co_return co_await settle_each(context, request, Form::batch);
 }
 

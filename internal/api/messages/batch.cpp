@@ -2,6 +2,7 @@
 
 #include "internal/api/options.h"
 #include "pkg/base/bytes.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/http/ascii.h"
 #include "pkg/json/document.h"
@@ -68,17 +69,15 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   std::optional<json::Value> key, key_base64, value, value_base64;
   for (std::size_t i = 0; i < object.size(); ++i) {
     const json::Member m = object.member(i);
-    if (http::equal_ignoring_case(m.name, "key")) {
-      key = m.value;
-    } else if (http::equal_ignoring_case(m.name, "value")) {
-      value = m.value;
-    } else if (http::equal_ignoring_case(m.name, "key_base64")) {
-      key_base64 = m.value;
-    } else if (http::equal_ignoring_case(m.name, "value_base64")) {
-      value_base64 = m.value;
-    } else {
-      return bad_input(cat("invalid json: unknown field ", json::quote(m.name)));
-    }
+    const auto is = [&m](std::string_view name) { return http::equal_ignoring_case(m.name, name); };
+    std::optional<json::Value>* const field = is("key")            ? &key
+                                              : is("value")        ? &value
+                                              : is("key_base64")   ? &key_base64
+                                              : is("value_base64") ? &value_base64
+                                                                   : nullptr;
+    if (field == nullptr) return unknown_field(m.name);
+    if (*field && (*field)->raw() != m.value.raw()) return repeated_field(m.name);
+    *field = m.value;
   }
   BatchRecord record;
   record.key_rule = key_base64 ? KeyRule::exact : rule;
@@ -107,6 +106,16 @@ Error array_instead_of_lines() {
 }
 
 }  // namespace
+
+Error unknown_field(std::string_view name) {
+  constexpr std::size_t kNameBytesShown = 100;
+  return bad_input(
+      cat("invalid json: unknown field ", json::quote(shortened(name, kNameBytesShown, "..."))));
+}
+
+Error repeated_field(std::string_view name) {
+  return bad_input(cat("invalid json: field ", json::quote(name), " is given more than once"));
+}
 
 std::string record_name(BatchFormat format, std::size_t index, std::uint32_t line) {
   if (format == BatchFormat::json) return cat("message ", index);

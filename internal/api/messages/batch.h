@@ -56,4 +56,8 @@ Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body,
                                                     KeyRule rule = KeyRule::text);
 Result<std::vector<BatchRecord>> parse_json_batch(std::string_view body);
 
+// The errors of both JSON formats for a field that is not known, and for one with two values.
+Error unknown_field(std::string_view name);
+Error repeated_field(std::string_view name);
+
 }  // namespace narad::api

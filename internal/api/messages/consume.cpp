@@ -151,17 +151,8 @@ http::Response nothing_response(std::uint32_t unavailable) {
   return response;
 }
 
-// Returns the handles in the body of a POST. Other unknown parameters are ignored, but not those
-// that suggest that the client expects something other than an ack of the handles in the body.
+// Returns the handles in the body of a POST.
 Result<HandleList> take_acks(http::Request& request) {
-  for (const std::string_view name :
-       {"ack", "nack", "extend", "mode", "delay", "handles", "receipt_handle", "receipt_handles"}) {
-    if (request.query().find(name) == std::string_view::npos) continue;
-    if (http::Query(request.query()).count(name) == 0) continue;
-    return Error(Errc::invalid_argument,
-                 cat("a consume has no ", name, R"( parameter: send {"ack":["HANDLE"]} as the )",
-                     "body to ack, and use the ack route to nack or extend"));
-  }
   if (request.body.empty()) return HandleList();
   return parse_ack_list(std::exchange(request.body, {}));
 }

@@ -1,10 +1,10 @@
 // The parser for the body of `produce/batch`, which batch.h declares. It validates the text and
 // then splits it, because a parse tree of a large body could take forty times its size.
 #include <algorithm>
+#include <utility>
 
 #include "internal/api/messages/batch.h"
 #include "internal/api/options.h"
-#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/http/ascii.h"
 #include "pkg/json/document.h"
@@ -14,7 +14,6 @@ namespace narad::api {
 namespace {
 
 constexpr std::size_t kEnvelopeDepth = 3;  // the body, the list and the message
-constexpr std::size_t kNameBytesShown = 100;
 constexpr std::string_view kSpace = " \t\r\n";
 constexpr std::string_view kNull = "null";
 
@@ -66,11 +65,6 @@ std::optional<std::string> string_of(std::string_view text) {
   return std::string(document.value().root().as_string());
 }
 
-Error unknown_field(std::string_view name) {
-  return bad_input(
-      cat("invalid json: unknown field ", json::quote(shortened(name, kNameBytesShown))));
-}
-
 // The JSON text of each field of a message.
 struct Fields {
   std::string_view payload;  // empty if absent, because null is a valid payload
@@ -95,7 +89,9 @@ Result<Fields> split_message(std::string_view message) {
     const auto field = std::ranges::find_if(
         kFields, [&name](const Field& f) { return http::equal_ignoring_case(f.first, name); });
     if (field == std::end(kFields)) return unknown_field(name);
-    fields.*(field->second) = items.next();
+    std::string_view& text = fields.*(field->second);
+    const std::string_view earlier = std::exchange(text, items.next());
+    if (!earlier.empty() && earlier != kNull && earlier != text) return repeated_field(name);
   }
   return fields;
 }
@@ -158,7 +154,8 @@ Result<std::string_view> find_messages(std::string_view body) {
   for (std::string_view quoted = items.next(); !quoted.empty(); quoted = items.next()) {
     const std::string name = string_of(quoted).value_or("");
     if (!http::equal_ignoring_case(name, "messages")) return unknown_field(name);
-    list = items.next();
+    const std::string_view earlier = std::exchange(list, items.next());
+    if (earlier != kNull && earlier != list) return repeated_field(name);
   }
   if (list == kNull) return bad_input("messages required");
   if (list.front() != '[') return bad_input("invalid json: messages is not an array");

@@ -2,6 +2,7 @@
 
 #include "internal/security/credentials.h"
 #include "internal/security/password.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/writer.h"
@@ -50,8 +51,8 @@ Result<std::vector<Grant>> to_grants(std::vector<RawGrant> raw) {
   for (RawGrant& r : raw) {
     const auto action = parse_grant_action(r.action);
     if (!action) {
-      return bad_input(
-          cat("unknown action \"", r.action, "\": use produce, consume, create or admin"));
+      return bad_input(cat("unknown action \"", shortened(r.action, 100, "..."),
+                           "\": use produce, consume, create or admin"));
     }
     Grant grant{*action, std::move(r.patterns)};
     NARAD_TRY(validate_grant(grant));
