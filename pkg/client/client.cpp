@@ -50,6 +50,7 @@ Errc code_of(int status) {
     case 429:
       return Errc::busy;
     case 502:
+    case 504:
       return Errc::unknown_outcome;
     case 503:
       return Errc::unavailable;
@@ -210,6 +211,7 @@ Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout
     co_return Error(Errc::invalid_argument, cat("a name is empty in ", what));
   }
   const bool binary_allowed = request.headers.get("Accept").value_or("").starts_with(kBinaryBatch);
+  const bool changes_state = request.method != Method::get;
   request.target = base_ + request.target;
   if (!authorization_.empty()) request.headers.add("Authorization", authorization_);
   Deadline deadline = Deadline::after(env_, timeout);
@@ -220,6 +222,7 @@ Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout
   if (r.status >= 400) {
     std::string text = cat("http ", r.status, ": ", client::error_text(r.body));
     if (is_unrouted(r.status, r.body)) text += cat("; this server does not offer ", what);
+    if (r.status == 504 && changes_state) text += "; the request may have been carried out";
     error = Error(code_of(r.status), std::move(text));
   } else {
     error = not_a_success(r, what, success, binary_allowed);
@@ -415,7 +418,7 @@ Task<Result<void>> Client::ack_separately(std::string topic, std::vector<client:
     const auto answer = co_await exchange(std::move(request), options_.timeout, kNoContent, &head);
     const int status = head.status;
     const bool about_the_handle = status == 400 || status == 410 || status == 421 ||
-                                  status == 500 || status == 502 || status == 503;
+                                  status == 500 || status == 502 || status == 503 || status == 504;
     if (!answer && !about_the_handle) co_return answer.error();
     acks[0].status = status;
     if (!answer) acks[0].code = client::gone_code(answer.error());

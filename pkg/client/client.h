@@ -16,6 +16,9 @@
 //  - A response with status 400 or above gives the text "http CODE: <the server's message>" and the
 //  matching Errc. If the server does not know the route, the text ends with "this server does not
 //  offer POST /v1/...".
+//  - 502 and 504 give Errc::unknown_outcome, and 503 gives Errc::unavailable, whether the broker or
+//  a proxy sent them. A write may have taken effect after each; see
+//  client::may_have_taken_effect().
 //  - If there is no response, the text is "transport: ...". The code is Errc::unavailable if
 //  nothing was sent, so the call is safe to retry, or Errc::unknown_outcome if it may have taken
 //  effect.

@@ -427,5 +427,24 @@ TEST(Client, AckAndConsumeOnAnOlderServer_UsesSeparateCallsFromThenOn) {
   });
 }
 
+TEST(Client, ErrorPageOfAProxy_IsTemporaryAndLeavesAWriteInDoubt) {
+  run([](Client& client, Script& script) -> Task<void> {
+    for (const int status : {502, 503, 504}) {
+      script.answer = http::text_response(status, "<html>\r\n<title>No\nluck</title><p>x</p>");
+      script.seen.clear();
+      const auto sent = co_await client.produce("t", "m");
+      EXPECT_FALSE(sent);
+      if (sent) co_return;
+      EXPECT_EQ(script.seen.size(), 1u) << "a produce is not safe to repeat";
+      EXPECT_EQ(sent.error().code(), status == 503 ? Errc::unavailable : Errc::unknown_outcome);
+      EXPECT_THAT(std::string(sent.error().text()), StartsWith(cat("http ", status, ": No luck")));
+      EXPECT_TRUE(client::may_have_taken_effect(sent.error()));
+      const std::vector<std::string> handles = {"a"};
+      const auto got = co_await client.ack_and_consume("t", handles);
+      EXPECT_EQ(got.acks_to_retry(), handles);
+    }
+  });
+}
+
 }  // namespace
 }  // namespace narad

@@ -41,7 +41,7 @@ std::vector<std::string> handles_with(const std::vector<AckResult>& acks, bool (
 
 std::vector<std::string> Consumed::acks_to_retry() const {
   return handles_with(acks, [](int status) {
-    return status == 0 || status == 421 || status == 502 || status == 503;
+    return status == 0 || status == 421 || status == 502 || status == 503 || status == 504;
   });
 }
 

@@ -16,7 +16,7 @@ struct Consumed {
   std::vector<AckResult> acks;
   Result<std::vector<Received>> messages = std::vector<Received>();
 
-  // Returns the handles whose ack should be sent again: those with status 0, 421, 502 or 503.
+  // Returns the handles whose ack should be sent again: those with status 0, 421 or 502 to 504.
   std::vector<std::string> acks_to_retry() const;
   // Returns the handles whose status is not 204.
   std::vector<std::string> failed_acks() const;

@@ -1,5 +1,6 @@
 #include "pkg/client/types.h"
 
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/fields.h"
 #include "pkg/json/text.h"
@@ -126,6 +127,31 @@ void put_u32(std::string& out, std::size_t n) {
   std::byte bytes[4];
   store_le(bytes, static_cast<std::uint32_t>(n));
   out += as_chars(bytes);
+}
+
+// Returns one short line for a body that is not the broker's JSON, such as a proxy's error page.
+std::string summary_of(std::string_view body) {
+  constexpr std::size_t kBytesMax = 1000;
+  constexpr std::string_view kTitle = "<title>";
+  const bool html = body.starts_with('<');
+  if (const std::size_t title = body.find(kTitle); html && title != body.npos) {
+    body.remove_prefix(title + kTitle.size());
+    body = body.substr(0, body.find('<'));
+  }
+  std::string line;
+  bool in_tag = false, gap = false;
+  for (const char c : body) {
+    in_tag = in_tag || (html && c == '<');
+    if (in_tag || static_cast<unsigned char>(c) <= ' ') {
+      in_tag = in_tag && c != '>';
+      gap = !line.empty();
+      continue;
+    }
+    if (std::exchange(gap, false)) line += ' ';
+    line += c;
+    if (line.size() > kBytesMax) break;
+  }
+  return line.empty() ? "<empty body>" : shortened(line, kBytesMax, "...");
 }
 
 }  // namespace
@@ -349,7 +375,12 @@ std::string error_text(std::string_view body) {
       return code == kAlreadyAcked || code == kLeaseLost ? cat(text, " (", code, ')') : text;
     }
   }
-  return std::string(body);
+  return summary_of(body);
+}
+
+bool may_have_taken_effect(const Error& error) {
+  if (error.text().starts_with("transport")) return error.code() != Errc::unavailable;
+  return error.text().starts_with("http 5") || error.code() == Errc::data_loss;
 }
 
 std::string_view gone_code(const Error& error) {

@@ -194,9 +194,12 @@ Result<Received> decode_received(std::string text);
 Result<std::vector<Received>> decode_received_list(std::string text);
 Result<std::vector<AckResult>> decode_ack_results(std::string text);
 Result<std::vector<MemberInfo>> decode_members(std::string text);
-// Returns the message of an error response: its `error` member, or the trimmed body, or "<empty
-// body>". A `hint`, and the `code` of a 410, are appended as ": HINT (CODE)".
+// Returns the message of an error response: its `error` member, or the body as one short line, or
+// "<empty body>". A `hint`, and the `code` of a 410, are appended as ": HINT (CODE)".
 std::string error_text(std::string_view body);
+// Returns whether a write that failed with `error` may have been carried out all the same. Sending
+// a produce again can then store its messages twice.
+bool may_have_taken_effect(const Error& error);
 
 // Returns kAlreadyAcked or kLeaseLost for the error of an ack, extend or nack that got a 410.
 // Returns "" for any other error, and if the server does not say which.

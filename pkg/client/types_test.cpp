@@ -96,6 +96,12 @@ TEST(ErrorText, ErrorMemberThenBodyThenPlaceholder_IsChosen) {
   EXPECT_EQ(error_text(" \n"), "<empty body>");
 }
 
+TEST(ErrorText, PageOfAProxy_BecomesOneShortLine) {
+  EXPECT_EQ(error_text("<html><body><h1>504</h1>\nTry later.</body></html>"), "504 Try later.");
+  EXPECT_EQ(error_text("<html></html>"), "<empty body>");
+  EXPECT_EQ(error_text(std::string(100'000, 'x')), std::string(1000, 'x') + "...");
+}
+
 TEST(Fanout, Requests_NameOnlyWhatIsSet) {
   EXPECT_EQ(encode_attach("kid", {}), R"({"child":"kid"})");
   EXPECT_EQ(encode_attach("kid", {5, true}), R"({"child":"kid","delay_ms":5,"from":"earliest"})");

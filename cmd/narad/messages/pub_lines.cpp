@@ -43,12 +43,6 @@ Result<std::optional<std::string>> read_some(int fd, int wait_ms) {
   return std::optional(std::move(bytes));
 }
 
-// Returns whether a batch that failed with `error` may have been stored all the same.
-bool may_be_stored(const Error& error) {
-  if (error.text().starts_with("transport")) return error.code() != Errc::unavailable;
-  return error.text().starts_with("http 5") || error.code() == Errc::data_loss;
-}
-
 std::string range_text(std::uint64_t first, std::uint64_t last) {
   return first == last ? cat("line ", first) : cat("lines ", first, " to ", last);
 }
@@ -155,7 +149,7 @@ class LineSender {
       } else if (error.code() == Errc::busy && ++busy < kBusyTriesMax && !interrupt_requested()) {
         co_await sleep_for(s_.env, kBusyPause);
       } else {
-        if (may_be_stored(error)) last_in_doubt_ = batch_[count - 1].number;
+        if (client::may_have_taken_effect(error)) last_in_doubt_ = batch_[count - 1].number;
         co_return error;
       }
     }

@@ -145,7 +145,7 @@ class Redrive {
       const auto sent = co_await s_.client.produce_batch(topic, std::move(records), partition,
                                                          client::Keys::exact);
       if (sent) co_return ok();
-      if (sent.error().code() == Errc::unknown_outcome) duplicates_possible_ = true;
+      if (client::may_have_taken_effect(sent.error())) duplicates_possible_ = true;
       if (!co_await try_again(sent.error(), failures)) co_return sent.error();
     }
   }
