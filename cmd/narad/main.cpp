@@ -7,6 +7,7 @@
 #include "cmd/narad/common/terminal.h"
 #include "cmd/narad/parsing/go_flags.h"
 #include "cmd/narad/parsing/parser.h"
+#include "internal/fsck/report.h"
 #include "pkg/base/text.h"
 
 int main(int argc, char** argv) {
@@ -18,10 +19,14 @@ int main(int argc, char** argv) {
   Terminal terminal;
   Parsed parsed = parse(words);
   if (parsed.arguments) {
-    int status = parsed.arguments->command().run(*parsed.arguments, terminal);
-    return status == 0 && terminal.out_failed() ? 1 : status;
+    const CommandSpec& command = parsed.arguments->command();
+    const int status = command.run(*parsed.arguments, terminal);
+    if (!terminal.out_failed()) return status;
+    // To fsck, 1 means that something was repaired.
+    if (command.exit_style == ExitCodeStyle::fsck) return status | narad::fsck::kUnchecked;
+    return status == 0 ? 1 : status;
   }
   terminal.out(parsed.out);
   if (!parsed.err.empty()) terminal.err(narad::cat("narad: ", parsed.err, "\n"));
-  return parsed.status;
+  return terminal.out_failed() ? 1 : parsed.status;
 }

@@ -1,6 +1,9 @@
 #include "cmd/narad/common/terminal.h"
 
+#include <fcntl.h>
+#include <poll.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -17,6 +20,11 @@ bool write_whole(int fd, std::string_view text) {
   while (!text.empty()) {
     ssize_t n = ::write(fd, text.data(), text.size());
     if (n < 0 && errno == EINTR) continue;
+    if (n < 0 && errno == EAGAIN) {  // the parent process made the descriptor non-blocking
+      pollfd request{fd, POLLOUT, 0};
+      ::poll(&request, 1, -1);
+      continue;
+    }
     if (n <= 0) return false;
     text.remove_prefix(static_cast<std::size_t>(n));
   }
@@ -28,7 +36,32 @@ bool write_whole(int fd, std::string_view text) {
 Terminal::Terminal()
     : out_is_terminal_(::isatty(STDOUT_FILENO) == 1),
       err_is_terminal_(::isatty(STDERR_FILENO) == 1),
-      styled_(out_is_terminal_ && environment("NO_COLOR").empty()) {}
+      styled_(out_is_terminal_ && environment("NO_COLOR").empty()) {
+  for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    // open() returns the lowest free number, which is `fd`.
+    if (::fcntl(fd, F_GETFD) < 0) ::open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+  }
+  struct stat st{};
+  out_is_pipe_ = ::fstat(STDOUT_FILENO, &st) == 0 && S_ISFIFO(st.st_mode);
+  out_read_only_ = (::fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) == O_RDONLY;
+}
+
+bool Terminal::out_closed() const {
+  if (out_failed_ || out_read_only_) return true;
+  pollfd request{STDOUT_FILENO, 0, 0};  // errors and hang-ups are always reported
+  return ::poll(&request, 1, 0) > 0;
+}
+
+bool Terminal::check_out_closed() {
+  if (out_read_only_ && !out_failed_) err("narad: standard output is not open for writing\n");
+  out_failed_ = out_closed();
+  return out_failed_;
+}
+
+bool Terminal::out_unread() const {
+  int bytes = 0;
+  return out_is_pipe_ && ::ioctl(STDOUT_FILENO, FIONREAD, &bytes) == 0 && bytes > 0;
+}
 
 void Terminal::out(std::string_view text) {
   if (write_whole(STDOUT_FILENO, text) || std::exchange(out_failed_, true)) return;

@@ -14,11 +14,20 @@ struct ScreenSize {
 
 class Terminal {
  public:
+  // Occupies each standard descriptor that is closed, so that no file or socket takes its number.
+  // Reading or writing it still fails.
   Terminal();
   // Write all of `text`, unbuffered. A failed write to standard output sets out_failed().
   void out(std::string_view text);
   void err(std::string_view text);
   bool out_failed() const { return out_failed_; }
+  // Returns whether a write to standard output has failed or is certain to, because nobody can read
+  // it any more. It writes nothing.
+  bool out_closed() const;
+  // Like out_closed(), for a caller that has more to write: a closed output sets out_failed().
+  bool check_out_closed();
+  // Returns whether standard output is a pipe that holds bytes that its reader has not taken.
+  bool out_unread() const;
 
   bool out_is_terminal() const { return out_is_terminal_; }
   bool err_is_terminal() const { return err_is_terminal_; }
@@ -35,6 +44,8 @@ class Terminal {
   std::string read_line() const;
 
  private:
+  bool out_is_pipe_ = false;
+  bool out_read_only_ = false;
   bool out_is_terminal_;
   bool err_is_terminal_;
   bool styled_;

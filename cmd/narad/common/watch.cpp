@@ -26,7 +26,7 @@ class Watch {
   // Runs until standard output is closed (ok), or until an error that retrying cannot fix.
   Task<Result<void>> run() {
     Nanos pause = kWatchEvery;
-    for (bool first = true; !s_.terminal.out_failed(); first = false) {
+    for (bool first = true; !s_.terminal.check_out_closed(); first = false) {
       auto answer = co_await s_.client.call(client::kOk, http::Method::get, what_.target());
       if (!answer && (first || !is_retryable(answer.error()))) co_return answer.error();
       if (!answer) {

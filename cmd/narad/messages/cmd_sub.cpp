@@ -8,6 +8,7 @@
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/messages/commands.h"
+#include "cmd/narad/messages/pipe_reader.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -23,6 +24,8 @@ constexpr Nanos kErrorPauseMax = seconds(10);
 constexpr Nanos kPeekPause = milliseconds(400);
 constexpr int kPeekPerSweep = 100;
 constexpr int kAckTries = 5;
+constexpr int kReplayTries = 5;
+constexpr Nanos kReadAfterInterrupt = milliseconds(100);
 constexpr Nanos kAckAfterInterruptMax = seconds(3);
 
 // Prints messages in the format that the flags select, and counts them.
@@ -36,19 +39,23 @@ class Printer {
         with_handle_(s.args.given("no-ack") && s.args.flag("no-ack")),
         count_max_(count_max),
         utc_offset_s_(local_utc_offset_s()) {}
-  void print(const client::Received& m) {
+  // Returns whether the whole message was written.
+  bool print(const client::Received& m) {
     bool escape = terminal_.out_is_terminal();
     if (json_) {
       print_out(terminal_, json_line(m, with_handle_));
     } else {
       terminal_.out(raw_ ? raw_line(m, escape) : message_line(m, utc_offset_s_, escape));
     }
-    if (!closed()) ++count_;
+    if (terminal_.out_failed()) return false;
+    ++count_;
+    return true;
   }
+  // Takes the last message out of the count, because nobody read it.
+  void uncount() { --count_; }
   std::uint64_t count() const { return count_; }
-  // Returns true once standard output has failed, for example because its pipe was closed.
-  bool closed() const { return terminal_.out_failed(); }
-  bool done() const { return closed() || (count_max_ != 0 && count_ >= count_max_); }
+  // Returns true once enough messages are printed, or standard output is closed.
+  bool done() { return (count_max_ != 0 && count_ >= count_max_) || terminal_.check_out_closed(); }
 
  private:
   Terminal& terminal_;
@@ -99,18 +106,75 @@ Task<void> ack(Session& s, std::string handle) {
   }
 }
 
-// The receipt handles of printed messages whose acks are not confirmed yet.
-using Unacked = std::vector<std::string>;
+// The receipt handles of the leases that the command holds.
+struct Leases {
+  std::vector<std::string> unacked;  // printed and read, but the ack is not confirmed yet
+  std::string unread;                // printed, but perhaps still in the pipe
+  std::string unwanted;              // nobody got the message, so it must be given back
+  bool empty() const { return unacked.empty() && unread.empty() && unwanted.empty(); }
+};
+
+// Decides whether the message that was printed last is acked or given back.
+void conclude(const Session& s, Printer& printer, Leases& leases, bool read) {
+  std::string handle = std::exchange(leases.unread, {});
+  if (!read) {
+    printer.uncount();
+    leases.unwanted = std::move(handle);
+  } else if (!s.args.flag("no-ack")) {
+    leases.unacked.push_back(std::move(handle));
+  }
+}
+
+// Nacks without the topic's backoff, because no consumer has tried the message.
+Task<void> give_back(Session& s, std::string handle) {
+  for (int attempt = 1;; ++attempt) {
+    auto done = co_await s.client.nack(s.args.operand(0), handle, Nanos(0));
+    // A cluster below feature level 5 refuses a delay.
+    if (!done && done.error().code() == Errc::conflict) {
+      done = co_await s.client.nack(s.args.operand(0), handle);
+    }
+    if (done || done.error().code() == Errc::gone) co_return;
+    if (attempt == kAckTries || !is_retryable(done.error())) {
+      complain(s.terminal, cat("nack ", handle, ": ", done.error().text()));
+      co_return;
+    }
+    co_await sleep_for(s.env, milliseconds(200) * attempt);
+  }
+}
 
 // Acks with separate requests, whose errors have the text to report. If the task is cancelled,
 // `unacked` keeps the handles that are not finished.
-Task<void> flush(Session& s, Unacked& unacked) {
+Task<void> flush(Session& s, std::vector<std::string>& unacked) {
   for (; !unacked.empty(); unacked.pop_back()) co_await ack(s, unacked.back());
+}
+
+// Ends all leases. If the task is cancelled, `leases` keeps those that are not finished.
+Task<void> finish(Session& s, Printer& printer, Leases& leases) {
+  if (!leases.unread.empty()) {
+    co_await sleep_for(s.env, kReadAfterInterrupt);
+    conclude(s, printer, leases, !s.terminal.out_unread());
+  }
+  if (!leases.unwanted.empty()) co_await give_back(s, leases.unwanted);
+  leases.unwanted.clear();
+  co_await flush(s, leases.unacked);
+}
+
+// Sends the acks and leases the next message. Returns nullopt if standard output is closed while
+// the request waits, because the message that it waits for could not be printed.
+Task<std::optional<client::Consumed>> next_message(Session& s, std::vector<std::string> acks,
+                                                   client::ConsumeOptions options) {
+  // A request with an ack does not wait, so that the ack's outcome is known at once.
+  const bool waits = acks.empty();
+  options.wait = waits ? kPoll : Nanos(0);
+  auto consuming = s.client.ack_and_consume(s.args.operand(0), std::move(acks), options);
+  if (!waits) co_return co_await std::move(consuming);
+  auto closed = output_closed(s);
+  co_return co_await result_before(std::move(consuming), std::move(closed));
 }
 
 // Runs until the printer is done (ok), or until an error that retrying cannot fix. It leases one
 // message at a time, so it never takes a message that --count would not let it print.
-Task<Result<void>> consume_forever(Session& s, Printer& printer, Unacked& unacked) {
+Task<Result<void>> consume_forever(Session& s, Printer& printer, Leases& leases) {
   client::ConsumeOptions options;
   if (std::int64_t p = s.args.integer("partition"); p >= 0) {
     options.partition = PartitionId(static_cast<std::uint32_t>(p));
@@ -118,15 +182,17 @@ Task<Result<void>> consume_forever(Session& s, Printer& printer, Unacked& unacke
   std::uint32_t unavailable = 0;
   options.unavailable_partitions = &unavailable;
   RetryBackoff backoff(s);
-  while (!printer.done()) {
+  PipeReader reader(s);
+  while (!printer.done() && leases.unwanted.empty()) {
     const std::uint32_t reported = unavailable;
-    // A request with an ack does not wait, so that the ack's outcome is known at once.
-    options.wait = unacked.empty() ? kPoll : Nanos(0);
-    const client::Consumed got =
-        co_await s.client.ack_and_consume(s.args.operand(0), unacked, options);
-    unacked = got.failed_acks();
-    if (!unacked.empty()) co_await flush(s, unacked);
-    const auto& messages = got.messages;
+    const auto got = co_await next_message(s, leases.unacked, options);
+    if (!got) continue;
+    const auto& messages = got->messages;
+    const bool leased = messages && !messages.value().empty();
+    // An interruption before the message is printed gives it back.
+    if (leased) leases.unwanted = messages.value().front().receipt_handle;
+    leases.unacked = got->failed_acks();
+    if (!leases.unacked.empty()) co_await flush(s, leases.unacked);
     if (unavailable > 0 && unavailable != reported) {
       complain(s.terminal,
                cat(unavailable,
@@ -139,12 +205,14 @@ Task<Result<void>> consume_forever(Session& s, Printer& printer, Unacked& unacke
       continue;
     }
     backoff.reset();
-    for (const client::Received& m : messages.value()) {
-      printer.print(m);
-      if (!s.args.flag("no-ack") && !printer.closed()) unacked.push_back(m.receipt_handle);
-    }
+    if (!leased) continue;
+    reader.before_write();
+    if (!printer.print(messages.value().front())) break;
+    leases.unread = std::exchange(leases.unwanted, {});
+    const bool read = co_await reader.takes(leases.unread);
+    conclude(s, printer, leases, read);
   }
-  co_await flush(s, unacked);
+  co_await finish(s, printer, leases);
   co_return ok();
 }
 
@@ -226,15 +294,18 @@ Task<Result<void>> peek_forever(Session& s, Printer& printer, Positions position
   co_return ok();
 }
 
-Task<Result<int>> read_until_interrupted(Session& s, Printer& printer, Unacked& unacked,
+Task<Result<int>> read_until_interrupted(Session& s, Printer& printer, Leases& leases,
                                          Task<Result<void>> reading) {
   auto interrupted = interruption(s);
   auto ended = co_await result_before(std::move(reading), std::move(interrupted));
-  if (!unacked.empty()) {
-    auto flushing = flush(s, unacked);
+  if (!leases.empty()) {
+    auto flushing = finish(s, printer, leases);
     (void)co_await finishes_within(s.env, kAckAfterInterruptMax, std::move(flushing));
   }
-  for (const std::string& handle : unacked) {
+  if (!leases.unwanted.empty()) {
+    complain(s.terminal, cat("nack ", leases.unwanted, ": no response; the lease will expire"));
+  }
+  for (const std::string& handle : leases.unacked) {
     complain(s.terminal, cat("ack ", handle, ": no response; the message may be delivered again"));
   }
   s.terminal.err(cat(printer.count(), " message(s)\n"));
@@ -249,14 +320,14 @@ Task<Result<int>> run_sub(Session& s) {
   if (from && s.args.integer("partition") < 0) co_return refuse("--from needs --partition");
   NARAD_CO_TRY(check_format(s.args));
   Printer printer(s, static_cast<std::uint64_t>(s.args.integer("count")));
-  Unacked unacked;
+  Leases leases;
   if (peek) {
     NARAD_CO_TRY(auto positions, co_await peek_start(s));
     auto reading = peek_forever(s, printer, std::move(positions));
-    co_return co_await read_until_interrupted(s, printer, unacked, std::move(reading));
+    co_return co_await read_until_interrupted(s, printer, leases, std::move(reading));
   }
-  auto reading = consume_forever(s, printer, unacked);
-  co_return co_await read_until_interrupted(s, printer, unacked, std::move(reading));
+  auto reading = consume_forever(s, printer, leases);
+  co_return co_await read_until_interrupted(s, printer, leases, std::move(reading));
 }
 
 struct Range {
@@ -280,16 +351,31 @@ Task<Result<Range>> replay_range(Session& s, PartitionId partition) {
                   cat("topic ", s.args.operand(0), " has no partition ", partition));
 }
 
+// Retries a few times, so that one temporary failure does not end a long replay.
+Task<Result<std::optional<client::Received>>> replay_one(Session& s, PartitionId partition,
+                                                         Offset offset) {
+  for (int attempt = 1;; ++attempt) {
+    auto message = co_await s.client.replay(s.args.operand(0), partition, offset);
+    if (message || message.error().code() == Errc::gone) co_return message;
+    Error error = co_await explain_read_error(s, partition, message.error());
+    if (attempt == kReplayTries || !is_retryable(error)) co_return error;
+    co_await sleep_for(s.env, milliseconds(200) * attempt);
+  }
+}
+
 Task<Result<int>> run_replay(Session& s) {
   if (s.args.integer("partition") < 0) co_return refuse("--partition is required");
   PartitionId partition(static_cast<std::uint32_t>(s.args.integer("partition")));
   NARAD_CO_TRY(check_format(s.args));
+  if (s.args.integer("to") >= 0 && s.args.integer("to") < s.args.integer("from")) {
+    co_return refuse("--to must not be less than --from");
+  }
   NARAD_CO_TRY(auto range, co_await replay_range(s, partition));
   Printer printer(s, 0);
-  for (Offset at = range.from; at < range.to && !printer.closed(); at = at.next()) {
-    auto message = co_await s.client.replay(s.args.operand(0), partition, at);
+  for (Offset at = range.from; at < range.to && !printer.done(); at = at.next()) {
+    auto message = co_await replay_one(s, partition, at);
     if (!message && message.error().code() == Errc::gone) continue;
-    if (!message) co_return co_await explain_read_error(s, partition, message.error());
+    if (!message) co_return message.error();
     if (!message.value()) break;
     printer.print(*message.value());
   }
@@ -327,6 +413,9 @@ CommandSpec sub_command() {
           "Prints each message and then acks it, so other consumers do not receive it. Each line "
           "shows the partition, offset, key, time and payload. A key that is not UTF-8 is shown in "
           "hex and marked (binary).\n\n"
+          "A message that cannot be written, or that is still in a pipe when its reader exits, is "
+          "nacked, and the command exits 1. The command waits up to 5 seconds for the reader to "
+          "take a message. It then acks without waiting until the reader has caught up.\n\n"
           "With --peek, the command prints new messages as they arrive without leasing or acking "
           "them, so consumers are not affected. It fails if the owner of a partition is down.",
       .flags = {{"peek", 0, boolean, "false", "", "print messages without consuming them"},
