@@ -156,7 +156,7 @@ std::vector<std::string> validate(Config& c) {
   require(c.http.max_consume_wait >= zero, "http.max_consume_wait: must not be negative");
   require(c.http.max_header_bytes >= 1024, "http.max_header_bytes: must be at least 1024");
   require(c.http.max_batch_bytes >= 1u << 20 && c.http.max_batch_bytes <= 1u << 30,
-          "http.max_batch_bytes: must be from 1 MiB to 1 GiB");
+          "http.max_batch_bytes: must be from 1048576 to 1073741824 (1 MiB to 1 GiB)");
   require(c.http.tls_cert_file.empty() == c.http.tls_key_file.empty(),
           "http.tls_cert_file and http.tls_key_file: give both or none");
   require(!blank(c.cluster.addr), "cluster.addr: must not be blank");
@@ -182,7 +182,8 @@ std::vector<std::string> validate(Config& c) {
       c.storage.cold_retention_walk_ms == 0 || (c.storage.cold_retention_walk_ms >= 60'000 &&
                                                 c.storage.cold_retention_walk_ms <= kYearMillis),
       "storage.cold_retention_walk_ms: use 0 (off), or from 60000 to 31536000000 (a year)");
-  require(c.ingress.max_backlog_bytes >= 64u << 20, "ingress.max_backlog_bytes: at least 64 MiB");
+  require(c.ingress.max_backlog_bytes >= 64u << 20,
+          "ingress.max_backlog_bytes: must be at least 67108864 (64 MiB)");
   require(c.topic.max_partitions > 0, "topic.max_partitions: must be above 0");
   require(c.topic.default_partitions >= 1 && c.topic.default_partitions <= c.topic.max_partitions,
           "topic.default_partitions: must be from 1 to topic.max_partitions");

@@ -3,7 +3,9 @@
 #include "cmd/narad/access/commands.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/http/query.h"
 #include "pkg/json/writer.h"
 
@@ -94,8 +96,23 @@ Task<Result<int>> grant(Session& s) {
 Task<Result<int>> list_users(Session& s) {
   return print_response(s, client::kOk, Method::get, "/v1/users");
 }
+
 Task<Result<int>> remove_user(Session& s) {
-  return print_response(s, client::kNoContent, Method::delete_, user_path(s.args.operand(0)));
+  constexpr std::size_t kListBytesMax = 500;
+  const std::string& user = s.args.operand(0);
+  // The list is read first, because the caller may be deleting its own login.
+  const auto topics = co_await s.client.all_topics();
+  NARAD_CO_TRY(co_await print_response(s, client::kNoContent, Method::delete_, user_path(user)));
+  if (!topics) co_return 0;
+  std::vector<std::string> owned;
+  for (const client::TopicInfo& t : topics.value()) {
+    if (t.owner == user) owned.push_back(t.name);
+  }
+  if (owned.empty()) co_return 0;
+  print_err(s.terminal, cat("note: only an admin can now change or delete the ",
+                            counted(owned.size(), "topic"), " that ", user,
+                            " created: ", shortened(joined(owned), kListBytesMax, "..."), "\n"));
+  co_return 0;
 }
 
 int user_add(const Arguments& a, Terminal& t) { return run_session(a, t, add_user); }

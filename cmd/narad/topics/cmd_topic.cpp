@@ -4,6 +4,7 @@
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
+#include "internal/model/topic.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 #include "pkg/json/text.h"
@@ -83,9 +84,22 @@ Task<Result<int>> confirm_strict_schema(Session& s) {
       "already had this schema as a lenient version");
 }
 
-Result<void> check_schema_flags(const Arguments& args) {
+// The server checks the durations too, but its errors suggest numbers of milliseconds, which the
+// flags do not take.
+Result<void> check_setting_flags(const Arguments& args) {
   if (args.flag("strict-schema") && !args.given("schema"))
     return refuse("--strict-schema needs --schema");
+  if (const std::int64_t ms = retention_millis(args); ms > 0 && ms < kRetentionMillisMin) {
+    return refuse("--retention must be at least 1h, or forever, or 0 for the server's default");
+  }
+  if (millis(args.duration("redelivery-backoff")) > kRedeliveryBackoffMillisMax) {
+    return refuse("--redelivery-backoff must be at most 12h");
+  }
+  return ok();
+}
+
+Result<void> check_delay_flag(const Arguments& args) {
+  if (delay_millis(args) > kFanoutDelayMillisMax) return refuse("--delay must be at most 365d");
   return ok();
 }
 
@@ -98,7 +112,8 @@ void write_partition_limits(json::Writer& w, const Arguments& args) {
 }
 
 Task<Result<int>> add_topic(Session& s) {
-  NARAD_CO_TRY(check_schema_flags(s.args));
+  NARAD_CO_TRY(check_delay_flag(s.args));
+  NARAD_CO_TRY(check_setting_flags(s.args));
   NARAD_CO_TRY(const std::string schema, read_schema(s));
   json::Writer w;
   w.begin_object().member("name", s.args.operand(0));
@@ -196,7 +211,8 @@ Task<Result<int>> info(Session& s) {
     complain(s.terminal,
              cat("the dead-letter topic ", topic.dead_letter_topic,
                  " was deleted, so messages that have used up their deliveries stay in ",
-                 topic.name, "; set one with narad topic edit --dead-letter-topic"));
+                 topic.name, "; set one with ",
+                 shell_command("narad topic edit", {topic.name}, "--dead-letter-topic NAME")));
   }
   co_return 0;
 }
@@ -242,7 +258,7 @@ Task<Result<int>> edit(Session& s) {
   if (s.args.given("schema-base-version") && !s.args.given("schema")) {
     co_return refuse("--schema-base-version needs --schema");
   }
-  NARAD_CO_TRY(check_schema_flags(s.args));
+  NARAD_CO_TRY(check_setting_flags(s.args));
   NARAD_CO_TRY(const std::string schema, read_schema(s));
   std::string body = edit_body(s.args, schema, DefaultRetention::by_reset);
   if (body == "{}")
@@ -268,6 +284,7 @@ Task<Result<int>> edit(Session& s) {
 
 Task<Result<int>> remove_topic(Session& s) {
   const std::string& name = s.args.operand(0);
+  s.terminal.err(co_await dependants_note(s.client, name));
   if (!s.args.flag("force")) {
     s.terminal.err(co_await children_note(s.client, name));
     s.terminal.out(cat("delete topic ", name, " and all its messages? [y/N] "));
@@ -280,10 +297,11 @@ Task<Result<int>> remove_topic(Session& s) {
 }
 
 Task<Result<int>> attach(Session& s) {
+  NARAD_CO_TRY(check_delay_flag(s.args));
   std::string body = client::encode_attach(
       s.args.operand(1), {delay_millis(s.args), s.args.text("from") == "earliest"});
-  return print_response(s, client::kOk, Method::post, topic_path(s.args.operand(0), "/children"),
-                        std::move(body));
+  co_return co_await print_response(s, client::kOk, Method::post,
+                                    topic_path(s.args.operand(0), "/children"), std::move(body));
 }
 
 Task<Result<int>> detach(Session& s) {
@@ -312,7 +330,7 @@ int topic_children(const Arguments& a, Terminal& t) { return run_session(a, t, c
 constexpr FlagSpec kRetention = {
     "retention",        0,
     FlagKind::duration, "0",
-    "DURATION|forever", "how long to keep messages, such as 168h (0 = the server's default)"};
+    "DURATION|forever", "how long to keep messages, such as 12h or 7d (0 = the server's default)"};
 constexpr FlagSpec kStrictSchema = {"strict-schema",
                                     0,
                                     FlagKind::boolean,
@@ -361,7 +379,7 @@ constexpr FlagSpec kDelay = {
     FlagKind::duration,
     "0",
     "DURATION",
-    "copy each message to the child this long after the parent committed it, up to 8760h"};
+    "copy each message to the child this long after the parent committed it, up to 365d"};
 constexpr FlagSpec kFrom = {
     "from",
     0,
@@ -380,7 +398,7 @@ CommandSpec topic_add_command() {
       .summary = "Create a topic",
       .details =
           "Prints the new topic as JSON. Settings that you omit take the server's defaults.\n\n"
-          "  narad topic add orders --partitions 6 --retention 168h\n\n"
+          "  narad topic add orders --partitions 6 --retention 7d\n\n"
           "With --parent, the topic is a fan-out child: it gets a copy of every message that the "
           "parent commits from now on. It has the parent's partition count unless you give "
           "another, "
@@ -489,6 +507,8 @@ CommandSpec topic_group() {
        .operands_min = 1,
        .operands_max = 1,
        .summary = "Delete a topic and all its messages",
+       .details = "Before it asks, the command names the topic's children, the topic of which it "
+                  "is a replica, and the topics that send their dead letters to it.",
        .flags = {{"force", 'f', boolean, "false", "", "do not ask for confirmation"}},
        .connects = true,
        .run = topic_rm},

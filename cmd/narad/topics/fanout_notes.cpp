@@ -63,6 +63,27 @@ Task<std::string> children_note(Client& client, std::string parent) {
   co_return note;
 }
 
+Task<std::string> dependants_note(Client& client, std::string topic) {
+  const auto topics = co_await client.all_topics();
+  if (!topics) co_return "";
+  std::string note;
+  for (const client::TopicInfo& t : topics.value()) {
+    if (t.name == topic && t.replica) {
+      note += cat("note: it is a replica, so ", printable(t.parent, false),
+                  " loses this second copy\n");
+    }
+    if (t.dead_letter_topic != topic) continue;
+    // The setting may refer to an earlier topic of this name, which the list does not show.
+    const auto source = co_await client.topic(t.name);
+    if (source && source.value().dead_letter_topic_deleted) continue;
+    note += cat("note: ", printable(t.name, false),
+                " sends its dead letters to this topic. Without it, they stay where they are until "
+                "you run ",
+                shell_command("narad topic edit", {t.name}, "--dead-letter-topic NAME"), "\n");
+  }
+  co_return note;
+}
+
 Task<std::string> uncopied_note(Client& client, std::string parent, std::string child) {
   const auto children = co_await client.children(std::move(parent));
   if (!children) co_return "";

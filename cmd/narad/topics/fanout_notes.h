@@ -1,5 +1,5 @@
 #pragma once
-// Notes for standard error about what a topic command means for the topic's children. Each function
+// Notes for standard error about what a topic command means for other topics. Each function
 // returns whole lines, or nothing. A note is optional, so a request that fails is not an error.
 #include <string>
 
@@ -15,6 +15,8 @@ std::string late_replica_note(std::string replica_json);
 Task<std::string> shorter_replicas_note(Client& client, std::string topic_json);
 // Says what deleting `parent` does to its children.
 Task<std::string> children_note(Client& client, std::string parent);
+// Names the topics that send their dead letters to `topic`, and the one of which it is a replica.
+Task<std::string> dependants_note(Client& client, std::string topic);
 // Says how many messages `child` will never get if it is detached now.
 Task<std::string> uncopied_note(Client& client, std::string parent, std::string child);
 
