@@ -7,6 +7,7 @@
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
 #include "pkg/base/text.h"
+#include "pkg/client/server_url.h"
 
 namespace narad::cli {
 namespace {
@@ -36,6 +37,9 @@ int ctx_add(const Arguments& args, Terminal& terminal) {
         const std::string& name = args.operand(0);
         // Store an absolute path: later commands may run in another directory.
         std::string ca_file = args.text("cafile");
+        const auto url = client::parse_server_url(args.text("server"));
+        if (url && !url.value().tls && !ca_file.empty())
+          return refuse("--cafile needs an https:// server");
         if (!ca_file.empty()) ca_file = std::filesystem::absolute(ca_file).string();
         NARAD_TRY(auto password, password_from_flags(args, terminal));
         if (!password && args.given("user") && can_prompt(terminal)) {
@@ -82,8 +86,14 @@ int ctx_rm(const Arguments& args, Terminal& terminal) {
                     [&](const std::string& path, ContextStore& store) -> Result<std::string> {
                       const std::string& name = args.operand(0);
                       if (store.contexts.erase(name) == 0) return unknown(name);
-                      if (store.current == name) store.current.clear();
+                      const bool was_current = store.current == name;
+                      if (was_current) store.current.clear();
                       NARAD_TRY(save_contexts(path, store));
+                      if (was_current) {
+                        terminal.err(
+                            "note: no context is current now, so commands go to NARAD_ADDR or to "
+                            "this machine; choose one with narad ctx select NAME\n");
+                      }
                       return std::string();
                     });
 }

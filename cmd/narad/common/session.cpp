@@ -27,6 +27,9 @@ Result<void> complete_login(Connection& connection, const Arguments& args, Termi
     NARAD_TRY(password, read_password(terminal, cat("Password of ", connection.user, ": ")));
   }
   if (password) connection = resolve_connection(args, *password);
+  if (connection.user.empty() && password) {
+    complain(terminal, "warning: the password is not used, because no user is set; give --user");
+  }
   return ok();
 }
 

@@ -170,6 +170,68 @@ TEST_F(Commands, Sub_CarriesItsAcksAndSendsTheLastOneBeforeItExits) {
   EXPECT_THAT(good("narad topic info t"), HasSubstr(R"("committed_offset": 4)"));
 }
 
+TEST_F(Commands, SubWhoseOutputEnds_LeavesWhatNobodyReadToOthers) {
+  good("narad topic add t --partitions 1 --visibility 1h --redelivery-backoff 1h");
+  good("seq 4 | narad pub t --lines");
+  ASSERT_TRUE(holds("t", 4));
+  for (const char* output : {">/dev/full", "--no-ack >/dev/full", ">&-", "| sleep 0.3"}) {
+    EXPECT_EQ(sh(cat("set -o pipefail; narad sub t ", output)).exit.code, 1) << output;
+  }
+  EXPECT_EQ(good("narad sub t --raw | head -1"), "1\n");
+  EXPECT_EQ(good("set -o pipefail; narad sub t --raw --count 2 | head -2"), "2\n3\n");
+  // No further message arrives, so the command must notice by itself that its reader has gone.
+  EXPECT_EQ(good("narad sub t --raw | head -1"), "4\n");
+  EXPECT_THAT(good("narad topic info t"), HasSubstr(R"("committed_offset": 4)"));
+}
+
+TEST_F(Commands, OutputThatCannotBeWritten_IsNeverASuccess) {
+  EXPECT_EQ(sh("narad pub --help >/dev/full").exit.code, 1);
+  EXPECT_EQ(sh("narad topic ls >&-").exit.code, 1);
+  EXPECT_EQ(sh("narad cluster members --watch | head -1").exit.code, 0) << "the watch must end";
+  ASSERT_TRUE(broker_.terminate());
+  EXPECT_EQ(sh("narad fsck data >/dev/full").exit.code, 8);
+}
+
+TEST_F(Commands, RefusedDuration_SuggestsOneThatIsAccepted) {
+  const std::string hint = sh("narad topic add t --retention 30m").err;
+  EXPECT_THAT(hint, HasSubstr("at least 1h, or forever"));
+  good("narad topic add t --retention 1h");
+  EXPECT_THAT(good("narad topic edit t --retention -1"), HasSubstr(R"("retention_ms": 0,)"));
+  EXPECT_THAT(sh("narad topic edit t --redelivery-backoff 1d").err, HasSubstr("at most 12h"));
+  good("narad topic edit t --redelivery-backoff 12h");
+  EXPECT_THAT(sh("narad topic add c --parent t --delay 53w").err, HasSubstr("at most 365d"));
+  good("narad topic add c --parent t --delay 365d");
+}
+
+TEST_F(Commands, Removal_NamesWhatDependsOnIt) {
+  good(
+      "narad topic add dead; narad topic add invoices --max-deliveries 3 --dead-letter-topic dead");
+  const auto named = HasSubstr("invoices sends its dead letters");
+  EXPECT_THAT(sh("narad topic rm dead").err, named);
+  EXPECT_THAT(sh("narad topic rm dead --force").err, named);
+  EXPECT_THAT(sh("narad topic add dead; narad topic rm dead").err, Not(named));
+  EXPECT_THAT(sh("narad topic add copy --parent invoices --replica; narad topic rm copy").err,
+              HasSubstr("invoices loses this second copy"));
+  EXPECT_THAT(sh("narad ctx add c --server $NARAD_ADDR; narad ctx rm c").err,
+              HasSubstr("no context is current"));
+}
+
+TEST_F(Commands, FlagThatWouldBeIgnored_IsRefused) {
+  good("narad topic add t; echo m >m");
+  for (const auto& [line, why] :
+       {std::pair{"pub t text --file m", "either MESSAGE or --file"},
+        {"pub t text --rate 5", "--rate needs --count"},
+        {"replay t --partition 0 --from 5 --to 2", "--to must not be less"},
+        {"ctx add c --server $NARAD_ADDR --cafile m", "--cafile needs an https"},
+        {"fsck --undo --quick absent", "--quick cannot be used with --undo"},
+        {"fsck salvage absent --to out --ctx c", "--ctx needs --produce"}}) {
+    const Ran ran = sh(cat("narad ", line));
+    EXPECT_NE(ran.exit.code, 0) << line;
+    EXPECT_THAT(ran.err, HasSubstr(why));
+  }
+  EXPECT_THAT(sh("narad topic ls --password p").err, HasSubstr("the password is not used"));
+}
+
 TEST_F(Commands, StrictSchema_StaysStrictThroughAnEdit) {
   good(R"(narad topic add t --strict-schema --schema '{"type":"string","format":"date"}')");
   good(R"(narad topic edit t --schema '{"format":"date"}')");

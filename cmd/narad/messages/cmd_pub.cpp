@@ -14,6 +14,7 @@ constexpr std::size_t kInputBytesMax = std::size_t{64} << 20;
 
 Result<std::string> read_message(const Session& s) {
   if (std::string path = s.args.text("file"); !path.empty()) {
+    if (s.args.operand_count() > 1) return refuse("give either MESSAGE or --file, not both");
     return read_whole(path, kInputBytesMax);
   }
   if (s.args.operand_count() > 1 && s.args.operand(1) != "-") return s.args.operand(1);
@@ -27,6 +28,9 @@ Task<Result<int>> run_pub(Session& s) {
     options.partition = PartitionId(static_cast<std::uint32_t>(p));
   }
   if (s.args.flag("lines")) co_return co_await pub_lines(s, std::move(options));
+  if (s.args.integer("rate") > 0 && !s.args.given("count")) {
+    co_return refuse("--rate needs --count or --lines");
+  }
   NARAD_CO_TRY(auto message, read_message(s));
   std::int64_t count = s.args.integer("count");
   const std::string& topic = s.args.operand(0);
@@ -66,7 +70,7 @@ CommandSpec pub_command() {
       .operands_max = 2,
       .summary = "Produce a message, or one for each line of a file",
       .details =
-          "Sends MESSAGE, or the contents of --file if that flag is given. If MESSAGE is "
+          "Sends MESSAGE, or the contents of --file. If MESSAGE is "
           "omitted or is \"-\", all of standard input is sent as one message.\n\n"
           "When the command prints \"accepted\", the broker has synced the message to disk.\n\n"
           "  narad pub orders --key customer-42 '{\"order\":1}'\n\n"

@@ -60,6 +60,10 @@ std::string flag_conflict(const Arguments& args) {
   for (const char* flag : {"allow-live", "resume", "max-duration"}) {
     if (args.given(flag)) return cat("--", flag, " cannot be used with --repair or --undo");
   }
+  for (const char* flag : {"quick", "state-file"}) {
+    if (args.flag("undo") && args.given(flag))
+      return cat("--", flag, " cannot be used with --undo, which runs no check");
+  }
   return {};
 }
 

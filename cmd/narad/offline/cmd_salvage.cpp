@@ -37,9 +37,13 @@ Result<void> check_flags(const Arguments& args) {
     if (args.given(name) && args.text(name).empty()) return misuse(cat("--", name, " is empty"));
   }
   if (produce) return args.given("topic") ? Result<void>(ok()) : misuse("--produce needs --topic");
-  for (const char* name : {"partition", "progress", "skip-refused", "retry-for", "server"}) {
+  for (const char* name : {"partition", "progress", "skip-refused", "retry-for"}) {
     if (args.given(name)) return misuse(cat("--", name, " needs --produce"));
   }
+  for (const FlagSpec& flag : connection_flags()) {
+    if (args.given(flag.name)) return misuse(cat("--", flag.name, " needs --produce"));
+  }
+  if (args.given("topic") && args.given("from-topic")) return misuse("--topic needs --produce");
   return ok();
 }
 

@@ -20,12 +20,22 @@ std::vector<std::string> go_flag_words(const std::vector<std::string>& words) {
   if (!words.empty()) out.push_back(words[0]);
   for (std::size_t i = 1; i < words.size(); ++i) {
     const std::string& word = words[i];
-    if (word.size() < 2 || word[0] != '-' || word == "--") break;
+    if (word.empty()) continue;  // an unset variable in a unit file
+    if (word.size() < 2 || word[0] != '-' || word == "--") {
+      out.insert(out.end(), words.begin() + static_cast<std::ptrdiff_t>(i), words.end());
+      break;
+    }
     std::string name = word.substr(word[1] == '-' ? 2 : 1);
     if (name == "h") name = "help";
     std::string& flag = out.emplace_back("--" + name);
     bool takes_value = !is_switch(name) && name.find('=') == std::string::npos;
-    if (takes_value && i + 1 < words.size()) flag += "=" + words[++i];
+    if (!takes_value || i + 1 == words.size()) continue;
+    // The parser decides whether a word that begins like a flag can be a value.
+    if (words[++i].starts_with("--")) {
+      out.push_back(words[i]);
+    } else {
+      flag += "=" + words[i];
+    }
   }
   return out;
 }

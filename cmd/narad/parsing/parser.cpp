@@ -7,6 +7,7 @@
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/parsing/suggest.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {
@@ -80,11 +81,31 @@ bool is_whole_number(std::string_view text) {
   return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
 }
 
-Result<void> check_value(const FlagSpec& flag, const std::string& value) {
+// CLI11 takes a word such as "[1,2]" for a list, and drops its brackets. Such a word gets this
+// prefix while CLI11 handles it. No command line can hold the character.
+constexpr char kShield = '\0';
+
+std::string shielded(const std::string& word) {
+  return word.starts_with('[') ? kShield + word : word;
+}
+
+std::string unshielded(const std::string& word) {
+  return word.starts_with(kShield) ? word.substr(1) : word;
+}
+
+// Returns the value as the commands read it, or an error if the flag does not take it.
+Result<std::string> checked_value(const FlagSpec& flag, std::string value) {
   auto refuse = [&](std::string_view why) {
     return Error(Errc::invalid_argument,
                  cat("invalid value \"", value, "\" for --", flag.name, ": ", why));
   };
+  if (flag.kind == FlagKind::boolean) {
+    bool on = false;
+    if (!CLI::detail::lexical_cast(value, on)) return refuse("must be true or false");
+    return std::string(on ? "true" : "false");
+  }
+  // The HTTP API and its errors write "forever" as -1.
+  if (value == "-1" && flag.value_name.ends_with("|forever")) value = "forever";
   if (flag.kind == FlagKind::integer) {
     if (!is_whole_number(value)) return refuse("not a whole number");
     auto n = parse_number<std::int64_t>(value);
@@ -102,11 +123,11 @@ Result<void> check_value(const FlagSpec& flag, const std::string& value) {
   }
   if (flag.kind == FlagKind::choice && !value.empty()) {
     std::string choices = cat('|', flag.value_name, '|');
-    if (choices.find(cat('|', value, '|')) == std::string::npos) {
+    if (value.find('|') != value.npos || choices.find(cat('|', value, '|')) == choices.npos) {
       return refuse(cat("must be one of ", flag.value_name));
     }
   }
-  return ok();
+  return value;
 }
 
 }  // namespace
@@ -156,39 +177,62 @@ class Parser {
       if (f->kind != FlagKind::boolean) option->allow_extra_args(false);
       options.emplace_back(f, option);
     }
-    drop_empty_values();
-    join_short_values();
+    NARAD_TRY(const std::vector<std::string> words, words_for_cli11());
     try {
-      std::vector<std::string> reversed(rest_.rbegin(), rest_.rend());
+      std::vector<std::string> reversed(words.rbegin(), words.rend());
       app.parse(reversed);
     } catch (const CLI::ParseError& e) {
       return Error(Errc::invalid_argument, unknown_flag().value_or(e.what()));
     }
+    for (std::string& operand : arguments_.operands_) operand = unshielded(operand);
     for (const auto& [flag, option] : options) {
-      if (option->count() == 0) continue;
-      for (const std::string& value : option->results()) {
-        NARAD_TRY(check_value(*flag, value));
-        arguments_.values_[std::string(flag->name)].push_back(value);
+      for (const std::string& word : option->results()) {
+        NARAD_TRY(std::string value, checked_value(*flag, unshielded(word)));
+        if (flag->kind == FlagKind::choice && value.empty()) continue;  // selects the default
+        arguments_.values_[std::string(flag->name)].push_back(std::move(value));
       }
     }
     return ok();
   }
 
-  // "--key=" means the same as not giving it; CLI11 would take the next word for its value.
-  void drop_empty_values() {
-    auto end = std::find(rest_.begin(), rest_.end(), "--");
-    auto kept = std::remove_if(rest_.begin(), end, [](const std::string& word) {
-      return word.size() > 3 && word.starts_with("--") && word.find('=') == word.size() - 1;
-    });
-    rest_.erase(kept, end);
+  // Returns the command's flag that is spelled `name`, such as "--key" or "-k", or null.
+  const FlagSpec* flag_named(std::string_view name) const {
+    for (const FlagSpec* f : flags_of(arguments_.command())) {
+      if (name == cat("--", f->name) || (f->short_name != 0 && name == cat('-', f->short_name)))
+        return f;
+    }
+    return nullptr;
   }
 
-  // "-k=v" is "-kv" to CLI11.
-  void join_short_values() {
-    for (std::string& word : rest_) {
-      if (word == "--") break;
-      if (word.size() > 2 && word[0] == '-' && word[1] != '-' && word[2] == '=') word.erase(2, 1);
+  // Makes each flag's value a word of its own, because CLI11 misreads "--key=" and "-k=v".
+  Result<std::vector<std::string>> words_for_cli11() const {
+    std::vector<std::string> words;
+    bool flags_ended = false;
+    for (std::size_t i = 0; i < rest_.size(); ++i) {
+      const std::string& word = rest_[i];
+      flags_ended = flags_ended || word == "--";
+      const std::size_t equals = word.find('=');
+      const std::string name = word.substr(0, equals);
+      const FlagSpec* flag = flags_ended || !word.starts_with('-') ? nullptr : flag_named(name);
+      const bool takes_value = flag != nullptr && flag->kind != FlagKind::boolean;
+      if (flag != nullptr && !takes_value && equals + 1 == word.size()) {
+        return Error(Errc::invalid_argument, cat(name, "= needs true or false"));
+      }
+      words.push_back(takes_value ? name : shielded(word));
+      if (takes_value && equals != word.npos) {
+        words.push_back(shielded(word.substr(equals + 1)));
+      } else if (takes_value && ++i < rest_.size()) {
+        // In "--user $UNSET --dry-run", the second flag must not become the value of the first.
+        const std::string& value = rest_[i];
+        if (value.starts_with("--") && flag_named(value.substr(0, value.find('='))) != nullptr) {
+          return Error(Errc::invalid_argument,
+                       cat(name, " needs a value before ", value, "; if that is the value, write ",
+                           shell_quote(cat("--", flag->name, '=', value))));
+        }
+        words.push_back(shielded(value));
+      }
     }
+    return words;
   }
 
   // Returns a clearer message than CLI11's for an unknown flag.

@@ -265,10 +265,9 @@ TEST(CommandTable, WrongWords_AreUsageErrors) {
 }
 
 TEST(ServeWords, GoSyntax_IsNormalised) {
-  EXPECT_THAT(go_flag_words({"serve", "-port", "80", "--addr=:1", "-h", "-log-level=info", "rest",
-                             "-port", "9"}),
+  EXPECT_THAT(go_flag_words({"serve", "-port", "80", "--addr=:1", "-h", "-log-level=info"}),
               ElementsAre("serve", "--port=80", "--addr=:1", "--help", "--log-level=info"));
-  EXPECT_THAT(go_flag_words({"serve", "--", "-port"}), ElementsAre("serve"));
+  EXPECT_THAT(go_flag_words({"serve", "", "-port", "80"}), ElementsAre("serve", "--port=80"));
   EXPECT_THAT(go_flag_words({"serve", "-bootstrap", "--sysexits", "-port", "80"}),
               ElementsAre("serve", "--bootstrap", "--sysexits", "--port=80"));
   Parsed p = parse(go_flag_words({"serve", "-node-id=n1", "--config=", "-port", "81"}));
@@ -357,6 +356,41 @@ TEST(Parser, MistypedCommand_IsAUsageErrorThatSuggestsTheWord) {
   }
   EXPECT_THAT(parse_line("cluster zzzzzz").err, ::testing::Not(HasSubstr("did you mean")));
   EXPECT_EQ(parse_line("cluster").status, 0) << "a group alone still prints its help";
+}
+
+TEST(Parser, WordInBrackets_IsKeptAsItIs) {
+  for (const char* word : {"[1]", "[1,2]", "[]", "[[\"a\"], {}]"}) {
+    const Parsed p = parse({"pub", "t", word, "--key", word, cat("--file=", word)});
+    ASSERT_TRUE(p.arguments) << p.err;
+    EXPECT_THAT(p.arguments->operands(), ElementsAre("t", word));
+    EXPECT_EQ(p.arguments->text("key"), word);
+    EXPECT_EQ(p.arguments->text("file"), word);
+  }
+}
+
+TEST(Parser, SwitchWithAValue_IsOnOffOrRefused) {
+  const auto with = [](std::string_view value) {
+    return parse_line(cat("cluster decommission n1 --dry-run=", value));
+  };
+  for (const char* on : {"true", "1", "TRUE", "yes", "on"}) {
+    EXPECT_TRUE(with(on).arguments.value().flag("dry-run")) << on;
+  }
+  for (const char* off : {"false", "0", "no"}) {
+    EXPECT_FALSE(with(off).arguments.value().flag("dry-run")) << off;
+  }
+  for (const char* bad : {"", "maybe"}) EXPECT_EQ(with(bad).status, 2) << bad;
+}
+
+TEST(Parser, MissingValue_IsNeitherDroppedNorTakenFromTheNextFlag) {
+  EXPECT_THAT(parse_line("cluster decommission n1 --user --dry-run").err,
+              StartsWith("--user needs a value before --dry-run"));
+  EXPECT_EQ(parse_line("pub t m --key=--lines").arguments.value().text("key"), "--lines");
+  EXPECT_EQ(parse_line("pub t --key --a= m").arguments.value().text("key"), "--a=");
+  EXPECT_TRUE(parse_line("topic rm t --ctx=").arguments.value().given("ctx"));
+  EXPECT_THAT(parse_line("topic add t --retention=").err, HasSubstr("--retention"));
+  EXPECT_THAT(parse_line("topic ls --bogus=").err, StartsWith("unknown flag"));
+  EXPECT_EQ(parse_line("fsck dump d --show=").arguments.value().text("show"), "all");
+  EXPECT_EQ(parse_line("fsck dump d --show all|markers").status, 16);
 }
 
 }  // namespace
