@@ -14,6 +14,18 @@ namespace {
 // All connections over the limit go to this loop, so that it can replace the oldest of them.
 constexpr std::size_t kLoopOverLimit = 0;
 
+// Returns the options for an I/O loop, which passes its refusals to the server's own loop. They
+// arrive there before the loop's report that it has stopped.
+ServerOptions options_for_io_loop(const ServerState& home) {
+  ServerOptions options = home.options;
+  if (!options.on_refusal) return options;
+  options.on_refusal = [loop = home.env.executor,
+                        report = home.options.on_refusal](const Refusal& refusal) {
+    asio::post(loop, [report, refusal] { report(refusal); });
+  };
+  return options;
+}
+
 }  // namespace
 
 IoServers::IoServers(const std::shared_ptr<ServerState>& home)
@@ -25,8 +37,8 @@ IoServers::IoServers(const std::shared_ptr<ServerState>& home)
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     Env& loop = loops_.env(i);
     RequestBridge::Entrance entrance = bridge_.connect(loop);
-    states_.push_back(std::make_shared<ServerState>(loop, home->options, home->counters,
-                                                    std::move(entrance.admit),
+    states_.push_back(std::make_shared<ServerState>(loop, options_for_io_loop(*home),
+                                                    home->counters, std::move(entrance.admit),
                                                     std::move(entrance.handler)));
     asio::post(loop.executor, [state = states_.back()] { state->start(); });
   }

@@ -15,9 +15,11 @@
 //   501  the transfer coding is not supported
 //   503  there are too many connections or buffered bytes
 //
-// After such a rejection, the server reads and discards further input so that the client can read
-// the response. It stops after 64 MiB, two seconds without data, or the read timeout. A client that
-// sends more than that before it reads gets a reset.
+// Closing: input that reaches a closed socket causes a reset, which destroys the part of the
+// response that is still in transit. After the last response of a connection, the server therefore
+// ends only its own direction, and discards input until the client closes. It waits one second for
+// every 128 KiB that it has recently sent, up to the write timeout. After that it stops at two
+// seconds without data, or at the read timeout. It always stops after 64 MiB of input.
 //
 // Timeouts: except for a late body, a timeout closes the connection without a response. Timeouts
 // are detected at most two ticks late. A tick is an eighth of the shortest timeout, and at most one
@@ -60,6 +62,15 @@ class IoLoops;
 
 namespace narad::http {
 
+// A response that the server made by itself: one of those listed above, or the 500 for a handler
+// that threw.
+struct Refusal {
+  const Route* route = nullptr;  // as `admit` has set it; null if the headers were not parsed
+  Method method = Method::other;
+  int status = 0;
+  std::size_t body_bytes = 0;
+};
+
 struct ServerOptions {
   Nanos read_timeout = std::chrono::seconds(10);   // a whole request, from its first byte
   Nanos write_timeout = std::chrono::seconds(30);  // a whole response
@@ -83,6 +94,8 @@ struct ServerOptions {
   bool groups_writes = false;
   // The loops that serve accepted connections. They must outlive the server. Null: its own loop.
   IoLoops* io_loops = nullptr;
+  // Called on the server's own loop for each Refusal, and never after stop() has ended. Optional.
+  std::function<void(const Refusal&)> on_refusal = {};
 };
 
 // The admission callback's decision, made once the headers have been parsed.

@@ -249,8 +249,10 @@ TEST(ServerLoops, TwoStopsAtOnce_BothWaitForTheLastRequest) {
   EXPECT_EQ(stops.size(), 2u);
   t.release.notify_all();
   t.world.poll();
-  EXPECT_EQ(stops.size(), 0u);
   EXPECT_EQ(status_of(peer.take()), 200);
+  peer.shutdown();
+  t.world.poll();
+  EXPECT_EQ(stops.size(), 0u);
   expect_nothing_in_use(t);
 }
 

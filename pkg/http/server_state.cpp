@@ -104,7 +104,7 @@ void ServerState::serve(std::unique_ptr<Stream> stream, ConnectionSlot slot,
   session->set_over_limit();
   session->set_task(tasks.spawn_one("http refusal", options.served_when_full
                                                         ? Session::run(session)
-                                                        : Session::turn_away(session)));
+                                                        : Session::turn_away(session, {})));
 }
 
 std::optional<Nanos> ServerState::evictable_since() const {
@@ -125,7 +125,7 @@ Task<void> ServerState::stop(std::shared_ptr<ServerState> self, Nanos grace) {
   self->listeners.clear();
   // Sessions end later, each in its own task: the list does not change here.
   for (Session* session : self->sessions) {
-    if (session->waits_for_a_request()) session->cut_off();
+    if (session->waits_for_a_request()) session->end_idle();
   }
   while (!self->sessions.empty()) {
     const Nanos left = deadline - self->env.clock.mono();

@@ -15,10 +15,13 @@ namespace narad::http {
 namespace {
 
 constexpr Nanos kNever = Nanos::max();
-// After a rejection: how long to wait for more unwanted input, and how much of it to discard.
+// After the last response: how long to wait for more unwanted input, and how much of it to discard.
 constexpr Nanos kLingerTimeout = std::chrono::seconds(2);
 constexpr std::size_t kLingerBytes = 64u << 20;
 constexpr std::size_t kLingerStep = 64 * 1024;
+// A slow client is assumed to receive 128 KiB per second, and a small response at once.
+constexpr Nanos kSlowClientTimePerByte = Nanos(std::chrono::seconds(1)) / (128 * 1024);
+constexpr std::size_t kSmallResponse = 16 * 1024;
 constexpr std::size_t kChunkBufferMax = 16 * 1024;
 constexpr std::size_t kFirstBodyStep = 16 * 1024;
 constexpr std::size_t kHeadKept = 256;
@@ -129,7 +132,7 @@ void Session::enter(Phase phase) {
       deadline_ = in(server_->options.write_timeout);
       break;
     case Phase::closing:
-      deadline_ = std::min(in(kLingerTimeout), linger_end_);
+      deadline_ = std::min(std::max(in(Nanos(0)), received_by_) + kLingerTimeout, linger_end_);
       break;
   }
 }
@@ -166,7 +169,10 @@ Task<void> Session::run(std::shared_ptr<Session> self) {
   const Closer closer(s.wire_->stream());
   for (;;) {
     if (s.buffer_.empty()) {
-      if (s.server_->draining) co_return;
+      if (s.server_->draining) {
+        if (s.phase_ == Phase::writing) co_await s.linger_after_request(false);
+        co_return;
+      }
       if (s.phase_ != Phase::first) s.enter(Phase::idle);
       if (s.wire_->reading()) {
         if (co_await s.wire_->fill()) co_return;
@@ -177,6 +183,7 @@ Task<void> Session::run(std::shared_ptr<Session> self) {
         s.buffer_.commit(n);
       }
     }
+    if (s.phase_ == Phase::closing) co_return co_await s.discard_input();  // see end_idle()
     if (!co_await serve_request(self)) co_return;
   }
 }
@@ -192,14 +199,14 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   s.request_bytes_ += parser.content_bytes();
 
   Request& request = parser.request();
-  if (s.over_limit_ && !s.server_->options.served_when_full(request.path())) {
-    co_await turn_away(self);
-    co_return false;
-  }
   request.peer = s.peer_;
   request.context = s.context_;
-  const bool head_only = request.method == Method::head;
   const Admission admission = s.server_->admit(request);
+  const Refusal about{request.match.route, request.method};
+  if (s.over_limit_ && !s.server_->options.served_when_full(request.path())) {
+    co_await turn_away(self, about);
+    co_return false;
+  }
   if (admission.before_large_body && may_be_large(parser)) {
     if (auto refusal = co_await admission.before_large_body(request)) {
       co_await s.refuse(std::move(*refusal));
@@ -217,7 +224,9 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
     s.charge(0);
     if (!request.body_too_large || !admission.handler_refuses_large) {
       auto refusal = refusal_of(body, parser);
-      if (refusal) co_await s.refuse(std::move(*refusal));
+      if (!refusal) co_return false;
+      s.report(about, *refusal);
+      co_await s.refuse(std::move(*refusal));
       co_return false;
     }
   }
@@ -237,6 +246,7 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   }
   if (error) {
     response = co_await after_failure(s.server_, error);
+    s.report(about, response);
   } else if (s.wire_->error() && !s.server_->tasks.stopping()) {
     // The handler finished although watch() cancelled it. A client that has only half-closed the
     // connection still reads the response.
@@ -244,15 +254,14 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   }
   if (!must_close && !parser.is_http11()) response.headers.add("Connection", "keep-alive");
   const bool close = must_close || response.close || s.server_->draining;
-  ConstBuffers answer = s.compose(response, head_only, close);
+  ConstBuffers answer = s.compose(response, about.method == Method::head, close);
   if (s.server_->options.groups_writes && s.server_->sessions.size() > 1 &&
       !s.server_->tasks.stopping()) {
     co_await yield(s.server_->env);
   }
   if (!write_at_once(s.wire_->stream(), answer) && !co_await s.write(answer)) co_return false;
   s.answered();
-  if (close && (body == Body::too_large || !s.buffer_.empty()))
-    co_await s.linger(s.server_->options.read_timeout);
+  if (close) co_await s.linger_after_request(body == Body::too_large);
   co_return !close;
 }
 
@@ -284,6 +293,7 @@ Task<bool> Session::finish_head(RequestParser& parser, Head head) {
   }
   if (head == Head::complete) co_return true;
   auto refusal = parser.refusal();
+  report({}, refusal);
   co_await refuse(std::move(refusal));
   co_return false;
 }
@@ -462,13 +472,25 @@ ConstBuffers Session::compose(const Response& response, bool head_only, bool clo
   if (!server_->date.empty()) append_field(head_, "Date", server_->date);
   if (close) head_ += "Connection: close\r\n";
   head_ += "\r\n";
-  return buffers_of(head_, has_body && !head_only ? response.body : std::string_view());
+  const std::string_view body = has_body && !head_only ? response.body : std::string_view();
+  if (body.size() > kSmallResponse) {
+    const Nanos transfer = kSlowClientTimePerByte * static_cast<Nanos::rep>(body.size());
+    received_by_ = std::min(std::max(received_by_, server_->now) + transfer,
+                            server_->now + server_->options.write_timeout);
+  }
+  return buffers_of(head_, body);
 }
 
 // Returns false if the connection failed or was closed.
 Task<bool> Session::write(ConstBuffers answer) {
   const error_code ec = co_await write_all(wire_->stream(), answer);
   co_return !ec;
+}
+
+void Session::report(Refusal about, const Response& response) const {
+  about.status = response.status;
+  about.body_bytes = response.body.size();
+  if (server_->options.on_refusal) server_->options.on_refusal(about);
 }
 
 // Sends one of the server's own error responses, then ends the connection.
@@ -478,13 +500,42 @@ Task<void> Session::refuse(Response response) {
   if (co_await write(answer)) co_await linger(server_->options.read_timeout);
 }
 
-// Closes gracefully. Closing with unread input sends a reset, which may overtake the response. So
-// further input, such as from a client that sends everything before it reads, is discarded: up to
-// kLingerBytes, while data keeps arriving, and for no longer than `at_most`.
+// Closes gracefully, as server.h describes. Waits no longer than `at_most` after the time by which
+// a slow client has received the responses.
 Task<void> Session::linger(Nanos at_most) {
-  linger_end_ = server_->now + server_->tick + at_most;
+  begin_closing(std::max(server_->now + server_->tick, received_by_) + at_most);
+  return discard_input();
+}
+
+// Lingers after a handler's response. Even if no input is known, some may follow: a pipelined
+// request, or the closing alert of TLS. That is a precaution, so the connection counts as idle and
+// can be replaced at the connection limit. It is the first to go if its responses were small.
+Task<void> Session::linger_after_request(bool body_unread) {
+  const bool input_known = body_unread || !buffer_.empty();
+  Task<void> lingering = linger(server_->options.read_timeout);
+  if (input_known || over_limit_) return lingering;
+  if (received_by_ > server_->now) {
+    idle_.since = server_->now + server_->tick;
+    server_->idle.push_back(idle_);
+  } else {
+    idle_.since = -kNever / 2;
+    server_->idle.push_front(idle_);
+  }
+  return lingering;
+}
+
+void Session::end_idle() {
+  if (received_by_ <= server_->now) return cut_off();
+  begin_closing(std::min(received_by_, server_->now + kLingerTimeout));
+}
+
+void Session::begin_closing(Nanos end) {
+  linger_end_ = end;
   enter(Phase::closing);
   wire_->stream().shutdown_write();
+}
+
+Task<void> Session::discard_input() {
   std::size_t discarded = 0;
   while (discarded < kLingerBytes) {
     if (!buffer_.empty()) buffer_.consume(buffer_.data().size());
@@ -495,9 +546,10 @@ Task<void> Session::linger(Nanos at_most) {
   }
 }
 
-Task<void> Session::turn_away(std::shared_ptr<Session> self) {
+Task<void> Session::turn_away(std::shared_ptr<Session> self, Refusal about) {
   const Closer closer(self->wire_->stream());
   auto refusal = error_response(503, "too many connections, retry later");
+  self->report(about, refusal);
   const ConstBuffers answer = self->compose(refusal, false, true);
   if (co_await self->write(answer)) co_await self->linger(kLingerTimeout);
 }

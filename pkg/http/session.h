@@ -25,7 +25,7 @@ class Session {
   // Allows two seconds for one request, which is rejected unless its path is served_when_full.
   void set_over_limit();
   // Responds with 503 and closes a connection that is over the limit.
-  static Task<void> turn_away(std::shared_ptr<Session> self);
+  static Task<void> turn_away(std::shared_ptr<Session> self, Refusal about);
 
   // The following methods are called by the sweeper and by Server::stop().
   bool overdue() const { return server_->now >= deadline_; }
@@ -37,6 +37,9 @@ class Session {
     idle_.unlink();
     wire_->stream().close();
   }
+  // Closes the connection, after at most two seconds if a large response may still be in transit.
+  // REQUIRES: waits_for_a_request().
+  void end_idle();
   bool waits_for_a_request() const { return phase_ == Phase::first || phase_ == Phase::idle; }
 
  private:
@@ -63,8 +66,12 @@ class Session {
   void answered();
   ConstBuffers compose(const Response& response, bool head_only, bool close);
   Task<bool> write(ConstBuffers answer);
+  void report(Refusal about, const Response& response) const;
   Task<void> refuse(Response response);
   Task<void> linger(Nanos at_most);
+  Task<void> linger_after_request(bool body_unread);
+  void begin_closing(Nanos end);
+  Task<void> discard_input();
   bool charge(std::size_t body_bytes);
 
   const std::shared_ptr<ServerState> server_;
@@ -79,6 +86,7 @@ class Session {
   bool over_limit_ = false;
   Nanos deadline_;
   Nanos linger_end_{0};
+  Nanos received_by_{0};  // when a slow client will have received all responses so far
   std::weak_ptr<asio::cancellation_signal> task_;
   std::uint64_t request_ = 0;      // sequence number of the request being handled
   std::size_t request_bytes_ = 0;  // head plus Content-Length of the latest request
