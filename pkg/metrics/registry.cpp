@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "pkg/base/assert.h"
+#include "pkg/base/text.h"
 
 namespace narad::metrics {
 namespace {
@@ -15,6 +16,22 @@ bool valid_name(std::string_view name) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
            c == ':';
   });
+}
+
+// Prometheus discards a whole scrape for one label value that is not UTF-8. A single replacement
+// character would give two series the same labels, so each invalid byte is written in hexadecimal.
+std::string with_invalid_bytes_in_hex(std::string_view text) {
+  constexpr std::size_t kSequenceBytesMax = 4;
+  std::string out;
+  while (!text.empty()) {
+    std::size_t bytes = 1;
+    while (bytes <= kSequenceBytesMax && !is_utf8(text.substr(0, bytes))) ++bytes;
+    const bool valid = bytes <= kSequenceBytesMax;
+    const std::string_view first = text.substr(0, valid ? bytes : 1);
+    out += valid ? std::string(first) : "\\x" + to_hex(as_bytes(first));
+    text.remove_prefix(first.size());
+  }
+  return out;
 }
 
 std::string escape(std::string_view text, bool quotes) {
@@ -63,7 +80,8 @@ std::string label_text(const std::vector<std::string>& names, const LabelValues&
     if (out.size() > 1) out += ',';
     out += names[i];
     out += "=\"";
-    out += escape(values[i], true);
+    const std::string& value = values[i];
+    out += is_utf8(value) ? escape(value, true) : escape(with_invalid_bytes_in_hex(value), true);
     out += '"';
   }
   if (!extra_name.empty()) {
@@ -171,9 +189,9 @@ void Registry::remove_series(std::string_view label, std::string_view value) {
 }
 
 void Registry::remove_leading(const std::vector<std::string_view>& labels,
-                              const LabelValues& values) {
+                              const LabelValues& values, std::string_view except) {
   for (auto& [name, family] : families_) {
-    if (family.labels.size() >= labels.size() &&
+    if (name != except && family.labels.size() >= labels.size() &&
         std::equal(labels.begin(), labels.end(), family.labels.begin())) {
       remove(name, values);
     }
@@ -189,6 +207,14 @@ void Registry::remove(std::string_view name, const LabelValues& leading_values) 
   while (it != series.end() &&
          std::equal(leading_values.begin(), leading_values.end(), it->first.begin())) {
     it = series.erase(it);
+  }
+}
+
+void Registry::remove_unless(std::string_view label,
+                             const std::function<bool(const std::string&)>& keep) {
+  for (auto& [name, family] : families_) {
+    if (family.labels.empty() || family.labels.front() != label) continue;
+    std::erase_if(family.series, [&](const auto& item) { return !keep(item.first.front()); });
   }
 }
 

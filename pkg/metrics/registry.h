@@ -6,6 +6,7 @@
 // and kept: a hot path increments through a pointer, without a look-up. A cell lives until its
 // series is removed or the registry goes; with series that can be removed, look up again.
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -91,15 +92,19 @@ class Registry {
 
   // Removes every series in which label `label` has that value, in all families.
   void remove_series(std::string_view label, std::string_view value);
-  // Removes the series whose first labels are `labels` and have `values`, in all families. The cost
-  // does not depend on the number of other series.
-  void remove_leading(const std::vector<std::string_view>& labels, const LabelValues& values);
+  // Removes the series whose first labels are `labels` and have `values`, in all families but
+  // `except`. The cost does not depend on the number of other series.
+  void remove_leading(const std::vector<std::string_view>& labels, const LabelValues& values,
+                      std::string_view except = {});
   // Like remove_leading(), for one family.
   void remove(std::string_view name, const LabelValues& leading_values);
+  // Removes the series whose first label is `label` and has a value that `keep` rejects.
+  void remove_unless(std::string_view label, const std::function<bool(const std::string&)>& keep);
   // Removes all series of one family (gauges that are set anew as a whole).
   void clear(std::string_view name);
 
-  // The exposition, families and series in byte order.
+  // The exposition, families and series in byte order. It is always UTF-8: a byte of a label value
+  // that is not appears as the four characters \xHH.
   std::string expose() const;
 
  private:

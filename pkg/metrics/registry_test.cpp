@@ -101,5 +101,19 @@ TEST(RegistryDeathTest, Misuse_Asserts) {
   EXPECT_DEATH(r.declare({"h", Type::histogram, "H.", {"le"}, {1}}), "le");
 }
 
+TEST(Registry, LabelValuesThatAreNotUtf8_AreExposedAsDistinctUtf8) {
+  Registry r;
+  r.declare({"free", Type::gauge, "h", {"path"}, {}});
+  for (const char* path : {"/\xe9", "/\xe8", "/\xc3\xa9\xed\xa0\x80\"\xf0\x9f\x98\x80\xc3"}) {
+    r.gauge("free", {path}).set(1);
+  }
+  EXPECT_EQ(r.expose(), R"(# HELP free h
+# TYPE free gauge
+free{path="/é\\xed\\xa0\\x80\"😀\\xc3"} 1
+free{path="/\\xe8"} 1
+free{path="/\\xe9"} 1
+)");
+}
+
 }  // namespace
 }  // namespace narad::metrics
