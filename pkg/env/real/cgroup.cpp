@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <fstream>
+#include <iterator>
+#include <sstream>
 #include <thread>
 #include <vector>
 
@@ -20,8 +22,38 @@ struct Group {
   bool version_2 = false;
 };
 
-// Returns the process's groups for `controller`, and their ancestors. In a container, a group's
-// directory may be missing, and the top of the mount is then the container's own group.
+bool lists(std::string_view commas, std::string_view name) {
+  return cat(",", commas, ",").find(cat(",", name, ",")) != std::string::npos;
+}
+
+// A mounted hierarchy. A container may see only its own group, and the groups below it.
+struct CgroupMount {
+  std::string directory;
+  std::string top;  // the path of the group in `directory`; empty for the root group
+};
+
+// Returns the mounts of version 2, or those of version 1 that have `controller`. The usual place is
+// always among them, because /proc/self/mountinfo may be unreadable.
+std::vector<CgroupMount> mounts_of(const std::string& root, std::string_view controller,
+                                   bool version_2) {
+  std::vector<CgroupMount> found{
+      {cat("/sys/fs/cgroup", version_2 ? "" : cat("/", controller)), ""}};
+  std::ifstream mounts(root + "/proc/self/mountinfo");
+  // Each line is "id parent device top directory ... - type source options"; see proc(5).
+  for (std::string line; std::getline(mounts, line);) {
+    std::istringstream in(line);
+    const std::vector<std::string> words{std::istream_iterator<std::string>(in), {}};
+    if (words.size() < 10) continue;
+    const std::string& type = words[words.size() - 3];
+    if (version_2 ? type == "cgroup2" : type == "cgroup" && lists(words.back(), controller)) {
+      found.push_back({words[4], words[3] == "/" ? "" : words[3]});
+    }
+  }
+  return found;
+}
+
+// Returns the process's groups for `controller`, and their ancestors. Some of their directories may
+// not exist.
 std::vector<Group> groups_of(const std::string& root, std::string_view controller) {
   std::vector<Group> found;
   std::ifstream groups(root + "/proc/self/cgroup");
@@ -32,15 +64,16 @@ std::vector<Group> groups_of(const std::string& root, std::string_view controlle
     if (second == std::string::npos) continue;
     const std::string controllers = line.substr(first + 1, second - first - 1);
     const bool version_2 = controllers.empty();
-    const bool named =
-        cat(",", controllers, ",").find(cat(",", controller, ",")) != std::string::npos;
-    if (!version_2 && !named) continue;
-    const std::string mount = cat(root, "/sys/fs/cgroup", version_2 ? "" : cat("/", controller));
-    for (std::string path = line.substr(second + 1);;) {
-      found.push_back({mount + path, version_2});
-      const std::size_t slash = path.rfind('/');
-      if (slash == std::string::npos) break;
-      path.resize(slash);
+    if (!version_2 && !lists(controllers, controller)) continue;
+    const std::string own = line.substr(second + 1);
+    for (const CgroupMount& mount : mounts_of(root, controller, version_2)) {
+      if (!cat(own, "/").starts_with(mount.top + "/")) continue;
+      for (std::string path = own.substr(mount.top.size());;) {
+        found.push_back({cat(root, mount.directory, path), version_2});
+        const std::size_t slash = path.rfind('/');
+        if (slash == std::string::npos) break;
+        path.resize(slash);
+      }
     }
   }
   return found;
@@ -56,6 +89,17 @@ std::uint64_t number_in(const Group& group, std::string_view file, int index = 0
   return std::min(parse_number<std::uint64_t>(word).value_or(kUnlimited), kUnlimited);
 }
 
+// Returns the lowest memory limit of a group of version 1 and its ancestors, including those that a
+// container cannot see.
+std::uint64_t inherited_memory_limit(const Group& group) {
+  std::ifstream in(group.directory + "/memory.stat");
+  for (std::string name, value; in >> name >> value;) {
+    if (name != "hierarchical_memory_limit") continue;
+    return parse_number<std::uint64_t>(value).value_or(kUnlimited);
+  }
+  return kUnlimited;
+}
+
 std::optional<std::uint64_t> if_limited(std::uint64_t limit) {
   return limit < kUnlimited ? std::optional(limit) : std::nullopt;
 }
@@ -68,7 +112,8 @@ std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
     if (group.version_2) {
       limit = std::min({limit, number_in(group, "memory.max"), number_in(group, "memory.high")});
     } else {
-      limit = std::min(limit, number_in(group, "memory.limit_in_bytes"));
+      limit = std::min(
+          {limit, number_in(group, "memory.limit_in_bytes"), inherited_memory_limit(group)});
     }
   }
   return if_limited(limit);

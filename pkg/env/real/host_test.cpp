@@ -21,7 +21,7 @@ std::optional<std::uint64_t> limit_with(const std::string& cgroup,
   std::filesystem::create_directories(root / "proc/self");
   std::ofstream(root / "proc/self/cgroup") << cgroup;
   for (const auto& [name, content] : files) {
-    const auto path = root / "sys/fs/cgroup" / name;
+    const auto path = name.starts_with('/') ? root / name.substr(1) : root / "sys/fs/cgroup" / name;
     std::filesystem::create_directories(path.parent_path());
     std::ofstream(path) << content << "\n";
   }
@@ -43,6 +43,27 @@ TEST(MemoryLimit, Version1_IsFoundInAContainerToo) {
   EXPECT_EQ(limit_with(groups, {{"memory/docker/1/memory.limit_in_bytes", "9223372036854771712"}}),
             std::nullopt);
   EXPECT_EQ(limit_with("nonsense\n", {}), std::nullopt);
+}
+
+TEST(MemoryLimit, GroupBelowTheTopOfAMount_IsFoundWhereverThatIsMounted) {
+  const std::string mounts =
+      "40 36 0:36 /docker/1 /sys/fs/cgroup/memory rw shared:7 - cgroup cgroup rw,memory\n"
+      "41 36 0:37 / /groups rw - cgroup2 cgroup2 rw\n"
+      "42 36 0:37 /other /elsewhere rw - cgroup2 cgroup2 rw";
+  const std::map<std::string, std::string> files{{"/proc/self/mountinfo", mounts},
+                                                 {"memory/memory.limit_in_bytes", "600"},
+                                                 {"memory/unit/memory.limit_in_bytes", "500"},
+                                                 {"/groups/a/memory.max", "400"},
+                                                 {"/elsewhere/memory.max", "300"}};
+  EXPECT_EQ(limit_with("4:memory:/docker/1/unit\n", files), 500U);
+  EXPECT_EQ(limit_with("0::/a/b\n", files), 400U);
+}
+
+TEST(MemoryLimit, Version1_IncludesAncestorsOutsideTheContainer) {
+  EXPECT_EQ(limit_with("4:memory:/pod/1\n",
+                       {{"memory/memory.limit_in_bytes", "9223372036854771712"},
+                        {"memory/memory.stat", "cache 1\nhierarchical_memory_limit 700"}}),
+            700U);
 }
 
 std::optional<std::uint64_t> cores_with(const std::string& cgroup,
