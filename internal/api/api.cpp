@@ -87,6 +87,12 @@ bool goes_straight_through(const RouteSpec& spec, const Context& context,
   return !check_right(spec.right, request, call_of(request).caller, *view);
 }
 
+// A request that is refused before its handler counts as unmatched, unless the node is at fault:
+// the alert on server errors selects by route.
+const http::Route* route_in_metrics(const http::Route* route, const http::Response& refusal) {
+  return refusal.status >= 500 ? route : nullptr;
+}
+
 // Returns the error response if authentication fails, and records it in the metrics as
 // Api::handle() would.
 Task<std::optional<http::Response>> refuse_unauthenticated(Context& context,
@@ -94,7 +100,8 @@ Task<std::optional<http::Response>> refuse_unauthenticated(Context& context,
   const Nanos began = context.env.clock.mono();
   auto refusal = co_await check_login(context.security, request);
   if (refusal) {
-    context.http_metrics.served(nullptr, request.method, 0, refusal->status, refusal->body.size(),
+    context.http_metrics.served(route_in_metrics(request.match.route, *refusal), request.method, 0,
+                                refusal->status, refusal->body.size(),
                                 context.env.clock.mono() - began);
   }
   co_return refusal;
@@ -268,7 +275,7 @@ Task<http::Response> Api::handle(http::Request&& request) {
   }
   if (!refusal) refusal = check_needs_preflight(context_->options, request);
   if (refusal) {
-    route = nullptr;  // none was reached
+    route = route_in_metrics(route, *refusal);
     response = std::move(*refusal);
   } else if (route == nullptr) {
     response = router_.refuse(method, request.target);

@@ -7,6 +7,7 @@
 #include "internal/api/routes.h"
 #include "internal/api/topics/backlog.h"
 #include "internal/security/credentials.h"
+#include "pkg/async/task_group.h"
 #include "pkg/json/document.h"
 
 namespace narad::api {
@@ -123,6 +124,26 @@ TEST(Login, SixthWrongPassword_Is429WithoutRetryAfter) {
             "too many failed logins for this user: one attempt is allowed every 12 seconds");
   f.as("nobody", "w5");
   EXPECT_EQ(f.get("/v1/topics").status, 401);
+}
+
+Task<void> try_login(security::Security& security, std::string user) {
+  std::string header = security::basic_header(user, "pw");
+  (void)co_await security.authenticator().identify(std::move(header), "10.0.0.1");
+}
+
+TEST(Login, TooManyWaitingChecks_CountAsAServerErrorOfTheRoute) {
+  Secured f;
+  constexpr std::size_t kUsers = security::Authenticator::kWaitingMax;
+  for (std::size_t i = 0; i <= kUsers; ++i) f.add(cat("user-", i), {});
+  TaskGroup logins(f.solo.env());
+  for (std::size_t i = 0; i < kUsers; ++i) {
+    logins.spawn("login", try_login(f.security, cat("user-", i)));
+  }
+  f.as(cat("user-", kUsers));
+  EXPECT_EQ(f.get("/v1/topics").status, 503);
+  EXPECT_EQ(
+      f.registry.counter("narad_http_requests_total", {"GET /v1/topics", "GET", "503"}).value(), 1);
+  f.solo.run([&](Env&) { return logins.stop(); });
 }
 
 TEST(Login, Refusals_CountAsUnmatched) {

@@ -13,17 +13,13 @@ namespace {
 // A body is decompressed on the loop only if both its sizes are within these limits.
 constexpr std::size_t kInlineInputBytesMax = 8 << 10;
 constexpr std::uint64_t kInlineOutputBytesMax = 64 << 10;
-// The memory for decompressed bodies, unless four batches of the largest size need more.
-constexpr std::uint64_t kHeldBytesMax = std::uint64_t{256} << 20;
 
 // Counts the request's body as held until the request is destroyed. As with bodies that arrive
 // uncompressed, it must leave its own size free, so that large bodies cannot starve small ones.
 bool hold_body(Context& context, http::Request& request) {
   const auto& held = context.decompression.bytes_held;
   const std::uint64_t bytes = request.body.size();
-  if (*held + 2 * bytes > std::max(kHeldBytesMax, 4 * context.options.max_batch_bytes)) {
-    return false;
-  }
+  if (*held + 2 * bytes > context.options.decompressed_bytes_max) return false;
   *held += bytes;
   request.charge = {nullptr, [held, bytes](const void*) { *held -= bytes; }};
   return true;

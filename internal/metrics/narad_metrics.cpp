@@ -63,7 +63,8 @@ std::vector<Family> narad_families() {
   add("narad_disk_reserve_bytes", gauge, "Space reserved for use when a disk is full.");
   add("narad_cluster_feature_level", gauge,
       "The cluster feature level that this node has applied.");
-  add("narad_disks_missing", gauge, "Disks of this node that were missing when it started.");
+  add("narad_disks_missing", gauge,
+      "Disks of this node that were missing when it started, or have vanished since.");
   add("narad_topic_bytes", gauge, "Total size of the topic's partitions on this node.", {"topic"});
   add("narad_partition_size_bytes", gauge, "Size of the partition's segments.", tp);
   add("narad_segments", gauge, "Segment files of the partition.", tp);
@@ -71,7 +72,19 @@ std::vector<Family> narad_families() {
       "Records from the partition's oldest unacked message to its end. This includes those that "
       "are acked ahead.",
       tp);
-  add("narad_consumer_dropped_messages", gauge, "Unacked records that retention deleted.", tp);
+  add("narad_consumer_dropped_messages", gauge,
+      "Unacked records that retention deleted, and that no consumer has skipped yet.", tp);
+  add("narad_consumer_expired_messages_total", counter,
+      "Unacked records that retention deleted, counted when a consumer skips them.", {"topic"});
+  add("narad_data_loss_events_total", counter,
+      "Times that this node found stored data to be lost. The kind is partition_log (committed "
+      "records were damaged or missing when a log was opened), ingress_wal (the WAL was missing at "
+      "the start) or restore (the node has less than it told the other members).",
+      {"kind"});
+  add("narad_event_loop_longest_pause_seconds", gauge,
+      "Longest time in the last two minutes that an event loop was late. The loop is broker, or io "
+      "for the slowest I/O thread.",
+      {"loop"});
   add("narad_oldest_unconsumed_message_age_seconds", gauge,
       "Time since the oldest unacked message was committed; 0 if there is none.", tp);
   families.back().merge = Family::Merge::max;
@@ -141,6 +154,8 @@ std::vector<Family> narad_families() {
       {"component", "kind"});
   add("narad_boot_duration_seconds", gauge, "Time from process start until the node was ready.");
   add("narad_ingress_backlog_bytes", gauge, "Bytes of ingress WAL segments on disk.");
+  add("narad_ingress_append_duration_seconds", histogram,
+      "Time to write and sync a group of records to the ingress WAL.", {}, kDiskSeconds);
   add("narad_ingress_refused_total", counter, "Records that the ingress WAL refused.");
   add("narad_dispatch_unsettled_records", gauge,
       "Records in the ingress WAL that are not yet committed to their partitions.");
@@ -228,8 +243,8 @@ std::vector<Family> narad_families() {
       "Accepted records that are not yet committed to their partitions, including those that the "
       "dispatcher has not read yet.");
   add("narad_poller_last_success_timestamp_seconds", gauge,
-      "Unix time at which a loop that updates gauges last finished a round. The loop is vitals "
-      "(memory), backlog (partition files) or inventory (directories).",
+      "Unix time at which a loop that updates gauges started or last finished a round. The loop is "
+      "vitals (memory), backlog (partition files), space (free space) or inventory (directories).",
       {"loop"});
   add("narad_auth_verify_queued", gauge, "Password checks of logins that are running or waiting.");
   add("narad_schema_rejections_total", counter,

@@ -164,14 +164,21 @@ Monitor::Monitor(Env& env, Parts parts, Options options)
       tasks_(env) {
   // Nothing increments this counter, but queries that name it expect the series.
   parts.registry.counter("narad_ack_rejected_total", {"cap"});
+  // These exist from the start, so that their first increase shows in a rate.
+  for (const DataLoss kind : {DataLoss::partition_log, DataLoss::ingress_wal, DataLoss::restore}) {
+    parts.publisher.losses(kind);
+  }
 }
 
 void Monitor::start(Sources sources) {
   sources_ = std::move(sources);
+  // A loop that hangs in its first round must have a timestamp too, or no alert could see it.
+  for (const char* loop : {"vitals", "space", "inventory"}) polled(loop);
   tasks_.spawn("metrics", vitals_loop());
   tasks_.spawn("disk space", space_loop());
   tasks_.spawn("inventory", inventory_loop());
   if (!options_.scraped) return;
+  polled("backlog");
   tasks_.spawn("backlog", backlog_loop());
   tasks_.spawn("process metrics", process_loop(env_, parts_.registry, options_.started_at));
 }
@@ -179,6 +186,11 @@ void Monitor::start(Sources sources) {
 Task<void> Monitor::stop() {
   co_await tasks_.stop();
   co_await queries_.stop();
+}
+
+void Monitor::opened(const storage::OpenPartition& partition) {
+  tracker_.opened(partition);
+  if (partition.log->stats().lost_at_open) parts_.publisher.losses(DataLoss::partition_log).add();
 }
 
 void Monitor::retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome,
@@ -222,6 +234,7 @@ Task<void> Monitor::vitals_loop() {
     }
     balance.publish(sources_.balance());
     publish_ingress();
+    publish_losses();
     publish_raft();
     publish_membership();
     if (options_.certificates) expiry.publish(options_.certificates());
@@ -247,6 +260,17 @@ void Monitor::publish_ingress() {
   set("narad_dispatch_unsettled_records", d(plan.undispatched));
   registry.counter("narad_dispatch_rerouted_total").set_total(d(plan.rerouted));
   registry.counter("narad_dispatch_discarded_total").set_total(d(plan.discarded));
+}
+
+void Monitor::publish_losses() {
+  std::size_t missing = 0;
+  for (const datadir::Disk& disk : data_.disks()) {
+    if (!parts_.partitions.why_unusable(disk).empty()) ++missing;
+  }
+  // The data directory may be one of those disks, or hold only the WAL and the metastore.
+  if (missing == 0 && !sources_.storage->data_dir_lost().empty()) missing = 1;
+  parts_.publisher.disks_missing(missing);
+  if (sources_.restored()) parts_.publisher.losses(DataLoss::restore).set_total(1);
 }
 
 void Monitor::publish_raft() {
@@ -330,6 +354,7 @@ Task<void> Monitor::space_loop() {
       disk_use_.available = disk.space.available;
       disk_use_.total = disk.space.total;
     }
+    polled("space");
     co_await sleep_for(env_, interval_);
   }
 }

@@ -73,6 +73,7 @@ class Monitor {
     security::Security* security = nullptr;  // null on a node without HTTP
     std::function<cluster::BalancerReport()> balance;
     const storage::StorageWatch* storage = nullptr;
+    std::function<bool()> restored;  // whether the node has found that it was restored
   };
 
   Monitor(Env& env, Parts parts, Options options);
@@ -86,7 +87,7 @@ class Monitor {
   const wire::DiskUse& disk_use() const { return disk_use_; }
 
   // The callbacks of storage::PartitionsOptions with the same names.
-  void opened(const storage::OpenPartition& partition) { tracker_.opened(partition); }
+  void opened(const storage::OpenPartition& partition);
   void retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome, Nanos took);
   void retention_failed(const TopicPartition& id);
 
@@ -96,6 +97,7 @@ class Monitor {
   Task<void> space_loop();
   Task<void> inventory_loop();
   void publish_ingress();
+  void publish_losses();
   void publish_raft();
   void publish_membership();
   void polled(const char* loop);

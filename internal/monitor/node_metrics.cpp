@@ -1,6 +1,7 @@
 #include "internal/monitor/node_metrics.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "internal/backlog/backlog_tracker.h"
 #include "internal/monitor/gauge_values.h"
@@ -55,6 +56,8 @@ constexpr CounterSeries kCounters[] = {
                   [](const Counted& c) { return c.consumers.delivered_bytes_total; }},
     CounterSeries{"narad_consumer_corrupt_skipped_total", By::partition,
                   [](const Counted& c) { return c.consumers.corrupt_skipped_total; }},
+    CounterSeries{"narad_consumer_expired_messages_total", By::topic,
+                  [](const Counted& c) { return c.consumers.dropped_total; }},
     CounterSeries{"narad_consume_state_unreadable_total", By::partition,
                   [](const Counted& c) { return c.consumers.state_unreadable_total; }},
     CounterSeries{"narad_origin_dropped_total", By::partition,
@@ -70,6 +73,21 @@ constexpr CounterSeries kCounters[] = {
 metrics::LabelValues NodeMetrics::labels_of(const TopicPartition& id) {
   if (partitions_.try_emplace(id).second) topics_.try_emplace(id.topic);
   return {id.topic, to_string(id.partition)};
+}
+
+void NodeMetrics::closed(const storage::OpenPartition& partition) {
+  add_totals(partition);
+  totals_.erase(partition.opening);
+}
+
+metrics::Counter& NodeMetrics::losses(DataLoss kind) {
+  static constexpr std::array kKinds{"partition_log", "ingress_wal", "restore"};
+  return registry_.counter("narad_data_loss_events_total",
+                           {kKinds[static_cast<std::size_t>(kind)]});
+}
+
+void NodeMetrics::wal_written(Nanos took) {
+  registry_.histogram("narad_ingress_append_duration_seconds").observe(seconds(took));
 }
 
 void NodeMetrics::consumed(const std::string& topic, broker::ConsumeEnd end, Nanos took) {
@@ -141,7 +159,6 @@ void NodeMetrics::publish(const metastore::State& state, const storage::Partitio
   registry_.clear("narad_topic_bytes");
   state.topics.for_each([&](const metastore::TopicRowPtr& topic) {
     const std::string& name = topic->topic.name;
-    topics_.try_emplace(name);  // other parts of the node add series for topics too
     std::optional<std::uint64_t> bytes;
     for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
       if (topic->assignments[p].owner_node != self) continue;
@@ -156,26 +173,32 @@ void NodeMetrics::publish(const metastore::State& state, const storage::Partitio
 }
 
 void NodeMetrics::publish_totals(const storage::Partitions& partitions) {
-  static_assert(std::size(kCounters) == Totals().size());
-  std::map<std::uint64_t, Totals> open;
+  const auto open = partitions.open_now();
   std::uint64_t latched = 0;
-  for (const auto& partition : partitions.open_now()) {
+  for (const auto& partition : open) {
     if (partition->log->latched()) ++latched;
-    const Counted counted{partition->log->stats().log, partition->delivery->stats()};
-    const Totals& last = totals_[partition->opening];
-    Totals& now = open[partition->opening];
-    for (std::size_t i = 0; i < now.size(); ++i) {
-      now[i] = kCounters[i].value(counted);
-      if (now[i] <= last[i]) continue;
-      metrics::LabelValues labels = labels_of(partition->id);
-      if (kCounters[i].labels == By::topic) labels.pop_back();
-      registry_.counter(kCounters[i].name, labels).add(d(now[i] - last[i]));
-    }
+    add_totals(*partition);
   }
   registry_.gauge("narad_partitions_total").set(d(open.size()));
   registry_.gauge("narad_open_partition_logs").set(d(open.size()));
   registry_.gauge("narad_partitions_latched").set(d(latched));
-  totals_ = std::move(open);
+}
+
+void NodeMetrics::add_totals(const storage::OpenPartition& partition) {
+  static_assert(std::size(kCounters) == Totals().size());
+  const Counted counted{partition.log->stats().log, partition.delivery->stats()};
+  Totals& totals = totals_[partition.opening];
+  for (std::size_t i = 0; i < totals.size(); ++i) {
+    const std::uint64_t now = kCounters[i].value(counted);
+    const std::uint64_t last = std::exchange(totals[i], now);
+    if (now <= last) continue;
+    if (kCounters[i].labels == By::topic) {
+      topics_.try_emplace(partition.id.topic);
+      registry_.counter(kCounters[i].name, {partition.id.topic}).add(d(now - last));
+    } else {
+      registry_.counter(kCounters[i].name, labels_of(partition.id)).add(d(now - last));
+    }
+  }
 }
 
 void NodeMetrics::publish_gauges(const TopicPartition& id,
@@ -204,7 +227,9 @@ void NodeMetrics::remove_departed(const metastore::State& state, const std::stri
     const TopicPartition& id = item.first;
     const Assignment* row = state.assignment(id.topic, id.partition);
     if (row != nullptr && row->owner_node == self) return false;
-    registry_.remove_leading({"topic", "partition"}, {id.topic, to_string(id.partition)});
+    // A count of lost messages stays until its topic is deleted, so that a scrape can find it.
+    registry_.remove_leading({"topic", "partition"}, {id.topic, to_string(id.partition)},
+                             "narad_consumer_corrupt_skipped_total");
     return true;
   });
   std::erase_if(topics_, [&](const auto& item) {
@@ -212,6 +237,9 @@ void NodeMetrics::remove_departed(const metastore::State& state, const std::stri
     registry_.remove_leading({"topic"}, {item.first});
     return true;
   });
+  // Other parts of the node add series too, even for a topic that lived between two calls.
+  if (std::exchange(swept_topics_, state.versions.topics) == state.versions.topics) return;
+  registry_.remove_unless("topic", [&](const auto& name) { return state.topics.contains(name); });
 }
 
 }  // namespace narad::monitor

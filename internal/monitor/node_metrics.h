@@ -1,8 +1,8 @@
 #pragma once
 // Publishes the metrics of a node's topics and partitions: gauges for each partition that the node
 // owns, totals that continue when a partition is closed and reopened, and the durations of events.
-// It removes the series of a partition that has moved away, and those of a deleted topic. Owned by
-// Node; runs on its event loop.
+// It removes the series of a partition that has moved away, except for counts of lost
+// messages, and all those of a deleted topic. Owned by Node; runs on its event loop.
 #include <array>
 #include <map>
 #include <optional>
@@ -19,6 +19,9 @@ struct PartitionBacklog;
 
 namespace narad::monitor {
 
+// How a node found that it has lost data; the label of narad_data_loss_events_total.
+enum class DataLoss : std::uint8_t { partition_log, ingress_wal, restore };
+
 class NodeMetrics {
  public:
   explicit NodeMetrics(metrics::Registry& registry) : registry_(registry) {}
@@ -26,6 +29,11 @@ class NodeMetrics {
                const backlog::BacklogTracker& backlog);
 
   // ---- recorded as events occur
+  // Adds what the partition has counted since the last publish().
+  void closed(const storage::OpenPartition& partition);
+  // Returns the counter for that kind of loss. Its series exists from the first call.
+  metrics::Counter& losses(DataLoss kind);
+  void wal_written(Nanos took);
   void consumed(const std::string& topic, broker::ConsumeEnd end, Nanos took);
   void timed(const TopicPartition& id, DiskWork work, Nanos took);
   void retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome, Nanos took);
@@ -43,12 +51,13 @@ class NodeMetrics {
     metrics::Counter* empty = nullptr;
   };
   using Gauges = std::array<double, 7>;          // a partition's values, one per family
-  using Totals = std::array<std::uint64_t, 10>;  // likewise, since it was opened
+  using Totals = std::array<std::uint64_t, 11>;  // likewise, since it was opened
 
   // Also notes that the partition has series.
   metrics::LabelValues labels_of(const TopicPartition& id);
   // Each updates only the series whose values have changed.
   void publish_totals(const storage::Partitions& partitions);
+  void add_totals(const storage::OpenPartition& partition);
   void publish_gauges(const TopicPartition& id,
                       const std::optional<backlog::PartitionBacklog>& backlog);
   void remove_departed(const metastore::State& state, const std::string& self);
@@ -58,6 +67,7 @@ class NodeMetrics {
   // The partitions that have series, with the values of their gauges if they have those.
   std::map<TopicPartition, std::optional<Gauges>> partitions_;
   std::map<std::uint64_t, Totals> totals_;  // by opening
+  RaftIndex swept_topics_{0};               // Versions::topics at the last search for stray series
 };
 
 }  // namespace narad::monitor

@@ -1,4 +1,5 @@
 #include "internal/node/descriptor_budget.h"
+#include "internal/node/http_options.h"
 #include "internal/node/node.h"
 
 #include <gtest/gtest.h>
@@ -22,17 +23,17 @@ TEST(DescriptorBudget, ConnectionsAndPartitions_NeverExceedTheLimitTogether) {
 std::uint64_t budget_mib(std::uint64_t limit_mib) {
   NodeOptions o;
   fit_to_memory(o, limit_mib << 20U);
-  return (o.cache_bytes + o.read_ahead_bytes + o.ingress.memory_bytes_max +
+  return (o.cache_bytes + 2 * o.read_ahead_bytes + o.ingress.memory_bytes_max +
           o.dispatch.plan.loaded_bytes_max + o.request_body_bytes + o.response_bytes +
-          o.peer_body_bytes) >>
+          o.peer_body_bytes + api_options(Config(), o).decompressed_bytes_max) >>
          20U;
 }
 
 TEST(MemoryBudgets, UnderALimit_TakeHalfOfItBetweenTheirMinimumAndTheirDefault) {
-  EXPECT_EQ(budget_mib(65'536), 1344U);
+  EXPECT_EQ(budget_mib(65'536), 1664U);
   EXPECT_NEAR(static_cast<double>(budget_mib(1024)), 511.5, 0.5);
-  EXPECT_EQ(budget_mib(100), 204U);
-  EXPECT_EQ(budget_mib(0), 204U);
+  EXPECT_EQ(budget_mib(100), 276U);
+  EXPECT_EQ(budget_mib(0), 276U);
 }
 
 }  // namespace

@@ -2,10 +2,21 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 
+#include "internal/api/http_metrics.h"
 #include "internal/node/node.h"
 
 namespace narad::node {
+
+namespace {
+
+// Three batches of the largest size always fit at once (see pkg/http/server.h).
+std::size_t body_budget(const Config& config, const NodeOptions& node) {
+  return std::max<std::size_t>(node.request_body_bytes, 4 * config.http.max_batch_bytes);
+}
+
+}  // namespace
 
 bool is_always_served(std::string_view path) {
   return path == "/healthz" || path == "/readyz" || path == "/metrics";
@@ -14,6 +25,7 @@ bool is_always_served(std::string_view path) {
 api::Options api_options(const Config& config, const NodeOptions& node) {
   api::Options options;
   options.response_bytes_max = node.response_bytes;
+  options.decompressed_bytes_max = body_budget(config, node);
   options.default_partitions = config.topic.default_partitions;
   options.max_partitions = config.topic.max_partitions;
   options.default_retention_ms = config.topic.default_retention_age_ms;
@@ -44,6 +56,12 @@ security::Options security_options(const Config& config, const NodeOptions& node
   return options;
 }
 
+RefusalCounter refusal_counter(metrics::Registry& registry) {
+  return [metrics = std::make_shared<api::HttpMetrics>(registry)](const http::Refusal& refusal) {
+    metrics->served(refusal.route, refusal.method, 0, refusal.status, refusal.body_bytes, Nanos(0));
+  };
+}
+
 http::ServerOptions http_server_options(const Config& config, const NodeOptions& node) {
   http::ServerOptions options;
   options.read_timeout = config.http.read_timeout;
@@ -54,10 +72,7 @@ http::ServerOptions http_server_options(const Config& config, const NodeOptions&
   options.groups_writes = true;
   options.io_loops = node.io_loops;
   options.served_when_full = is_always_served;
-  // Three batches of the largest size always fit at once (see pkg/http/server.h).
-  options.buffered_bytes_max =
-      std::max<std::size_t>(node.request_body_bytes,
-                            std::size_t{4} * static_cast<std::size_t>(config.http.max_batch_bytes));
+  options.buffered_bytes_max = body_budget(config, node);
   options.header_bytes_max = static_cast<std::size_t>(config.http.max_header_bytes);
   return options;
 }

@@ -1,11 +1,13 @@
 #pragma once
 // Derives the options of the HTTP server, the API and security from a node's configuration. Pure.
+#include <functional>
 #include <string_view>
 
 #include "internal/api/options.h"
 #include "internal/config/config.h"
 #include "internal/security/security.h"
 #include "pkg/http/server.h"
+#include "pkg/metrics/registry.h"
 
 namespace narad::node {
 
@@ -17,6 +19,9 @@ bool is_always_served(std::string_view path);
 api::Options api_options(const Config& config, const NodeOptions& node);
 security::Options security_options(const Config& config, const NodeOptions& node);
 // The caller adds the limits that follow from the limit on open files.
+// Returns a callback that adds a response to the HTTP metrics, for one that the Api did not make.
+using RefusalCounter = std::function<void(const http::Refusal&)>;
+RefusalCounter refusal_counter(metrics::Registry& registry);
 http::ServerOptions http_server_options(const Config& config, const NodeOptions& node);
 
 }  // namespace narad::node

@@ -11,13 +11,14 @@ void fit_to_memory(NodeOptions& options, std::uint64_t limit_bytes) {
   struct Budget {
     std::uint64_t* bytes;
     std::uint64_t minimum;
+    std::uint64_t copies = 1;  // the number of budgets that have this size
   };
   const std::array<Budget, 7> budgets = {{
       {&options.cache_bytes, 4 * kMiB},
-      {&options.read_ahead_bytes, 8 * kMiB},
+      {&options.read_ahead_bytes, 8 * kMiB, 2},  // for consumers, and for fan-out
       {&options.ingress.memory_bytes_max, 16 * kMiB},
       {&options.dispatch.plan.loaded_bytes_max, 16 * kMiB},
-      {&options.request_body_bytes, 64 * kMiB},
+      {&options.request_body_bytes, 64 * kMiB, 2},  // as sent, and decompressed
       {&options.response_bytes, 32 * kMiB},
       {&options.peer_body_bytes, 64 * kMiB},
   }};
@@ -26,8 +27,8 @@ void fit_to_memory(NodeOptions& options, std::uint64_t limit_bytes) {
   std::uint64_t flexible = 0;
   for (const Budget& budget : budgets) {
     const std::uint64_t fixed = std::min(budget.minimum, *budget.bytes);
-    available -= std::min(available, fixed);
-    flexible += *budget.bytes - fixed;
+    available -= std::min(available, budget.copies * fixed);
+    flexible += budget.copies * (*budget.bytes - fixed);
   }
   if (flexible <= available) return;
   for (const Budget& budget : budgets) {

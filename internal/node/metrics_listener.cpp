@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t kConnectionsMax = 12;
 constexpr std::size_t kTurnedAwayMax = 4;
 
-http::ServerOptions listener_options(const Config& config) {
+http::ServerOptions listener_options(const Config& config, metrics::Registry& registry) {
   http::ServerOptions options;
   options.read_timeout = config.http.read_timeout;
   options.write_timeout = config.http.write_timeout;
@@ -19,11 +19,15 @@ http::ServerOptions listener_options(const Config& config) {
   options.connections_max = kConnectionsMax;
   options.turned_away_max = kTurnedAwayMax;
   options.served_when_full = is_always_served;
+  options.on_refusal = refusal_counter(registry);
   return options;
 }
 
-Task<http::Response> not_served() {
-  co_return http::error_response(404, "this port serves only /metrics, /healthz and /readyz");
+Task<http::Response> not_served(http::Method method, RefusalCounter count) {
+  http::Response response =
+      http::error_response(404, "this port serves only /metrics, /healthz and /readyz");
+  count({nullptr, method, response.status, response.body.size()});
+  co_return response;
 }
 
 http::Admit admit_small(const api::Api& api) {
@@ -34,9 +38,10 @@ http::Admit admit_small(const api::Api& api) {
   };
 }
 
-http::Handler monitoring_routes_of(api::Api& api) {
-  return [&api](http::Request&& request) {
-    return is_always_served(request.path()) ? api.handle(std::move(request)) : not_served();
+http::Handler monitoring_routes_of(api::Api& api, metrics::Registry& registry) {
+  return [&api, count = refusal_counter(registry)](http::Request&& request) {
+    return is_always_served(request.path()) ? api.handle(std::move(request))
+                                            : not_served(request.method, count);
   };
 }
 
@@ -48,11 +53,13 @@ api::Options MetricsListener::opened(api::Options options) {
   return options;
 }
 
-MetricsListener::MetricsListener(Env& env, const Config& config, std::unique_ptr<api::Api> api)
+MetricsListener::MetricsListener(Env& env, const Config& config, metrics::Registry& registry,
+                                 std::unique_ptr<api::Api> api)
     : env_(env),
       address_(config.http.metrics_addr),
       api_(std::move(api)),
-      server_(env, listener_options(config), admit_small(*api_), monitoring_routes_of(*api_)) {}
+      server_(env, listener_options(config, registry), admit_small(*api_),
+              monitoring_routes_of(*api_, registry)) {}
 
 Result<void> MetricsListener::listen() {
   const auto at = parse_endpoint(address_);

@@ -13,7 +13,8 @@ class MetricsListener {
   // Returns `options` with /metrics open to anybody. The Api of this listener must use them.
   static api::Options opened(api::Options options);
 
-  MetricsListener(Env& env, const Config& config, std::unique_ptr<api::Api> api);
+  MetricsListener(Env& env, const Config& config, metrics::Registry& registry,
+                  std::unique_ptr<api::Api> api);
 
   Result<void> listen();
   // REQUIRES: stop() has ended before the listener is destroyed.

@@ -71,8 +71,8 @@ struct Node::Impl {
   Task<void> become_member();
   Task<void> serve_anyway();
   void become_ready();
-  Task<http::Response> not_ready() const;
-  Task<std::optional<http::Response>> refuse_large_body() const;
+  Task<http::Response> not_ready(const http::Request& request) const;
+  Task<std::optional<http::Response>> refuse_large_body(const http::Request& request) const;
   Task<void> stop();
   Task<void> close_parts();
 
@@ -140,6 +140,7 @@ struct Node::Impl {
   std::shared_ptr<security::Security> security;
   std::unique_ptr<MetricsListener> metrics_listener;  // null without http.metrics_addr
   std::unique_ptr<api::Api> api;
+  RefusalCounter count_refusal;
   std::unique_ptr<http::Server> server;
   TaskGroup tasks;
 };
@@ -403,6 +404,7 @@ Task<Result<void>> Node::Impl::open_parts() {
     if (fanout) fanout->opened(partition);
     monitor->opened(partition);
   };
+  partition_options.closed = [this](const auto& partition) { publisher.closed(partition); };
   partition_options.timed = [this](const TopicPartition& id, DiskWork work, Nanos took) {
     publisher.timed(id, work, took);
     if (work == DiskWork::sync) moves->on_commit(took);
@@ -431,9 +433,14 @@ Task<Result<void>> Node::Impl::open_parts() {
   ingress::Options ingress_options = options.ingress;
   ingress_options.directory = data->ingress_path();
   ingress_options.max_backlog_bytes = config.ingress.max_backlog_bytes;
-  ingress_options.timed = [this](Nanos took) { moves->on_commit(took); };
+  ingress_options.timed = [this](Nanos took) {
+    publisher.wal_written(took);
+    moves->on_commit(took);
+  };
   ingress_options.refusal_retry = config.timing.ingress_retry;
-  co_await restore::report_missing_wal(env, *metastore, node_id, ingress_options.directory);
+  if (co_await restore::report_missing_wal(env, *metastore, node_id, ingress_options.directory)) {
+    publisher.losses(monitor::DataLoss::ingress_wal).add();
+  }
   ingress = std::make_unique<ingress::Ingress>(env, std::move(ingress_options));
   NARAD_CO_TRY(co_await ingress->start());
   co_await start_upkeep();
@@ -562,7 +569,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   how.backlogs = &monitor->backlogs();
   if (!config.http.metrics_addr.empty()) {
     metrics_listener = std::make_unique<MetricsListener>(
-        env, config,
+        env, config, registry,
         std::make_unique<api::Api>(env, *broker, *admin, *security, registry,
                                    MetricsListener::opened(how)));
     NARAD_CO_TRY(metrics_listener->listen());
@@ -574,6 +581,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   server_options.connections_allowed = [this] {
     return descriptors.connections_max(partitions->open_count());
   };
+  server_options.on_refusal = count_refusal = refusal_counter(registry);
   server_options.turned_away_max = descriptors.turned_away_max();
   if (const std::uint64_t most = descriptors.connections_max(0);
       most < server_options.connections_max) {
@@ -584,7 +592,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   // Until this node has caught up with the metadata, "no such topic" could be wrong.
   auto handler = [this, inner = api->handler()](http::Request&& request) {
     if (ready || is_always_served(request.path())) return inner(std::move(request));
-    return not_ready();
+    return not_ready(request);
   };
   // So could "no such user", which a request with a large body gets before any handler runs.
   // `admit` may run on an I/O thread, so only the check that it returns may read `ready`.
@@ -593,7 +601,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
     if (admission.before_large_body) {
       admission.before_large_body =
           [this, check = std::move(admission.before_large_body)](const http::Request& head) {
-            return ready ? check(head) : refuse_large_body();
+            return ready ? check(head) : refuse_large_body(head);
           };
     }
     return admission;
@@ -604,13 +612,16 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   co_return server->listen(at);
 }
 
-Task<http::Response> Node::Impl::not_ready() const {
-  co_return http::error_response(
+Task<http::Response> Node::Impl::not_ready(const http::Request& request) const {
+  http::Response response = http::error_response(
       503, cat("this node is not ready: ", joined(readiness().waiting_for, "; ")));
+  count_refusal({request.match.route, request.method, response.status, response.body.size()});
+  co_return response;
 }
 
-Task<std::optional<http::Response>> Node::Impl::refuse_large_body() const {
-  co_return co_await not_ready();
+Task<std::optional<http::Response>> Node::Impl::refuse_large_body(
+    const http::Request& request) const {
+  co_return co_await not_ready(request);
 }
 
 void Node::Impl::start_loops() {
@@ -629,7 +640,7 @@ void Node::Impl::start_loops() {
               storage::idle_close_loop(env, *partitions, config.timing.idle_check, count_closed));
   monitor->start({ingress.get(), dispatcher.get(), moves->runner(), clock.get(), security.get(),
                   [this] { return plane ? plane->membership().balance() : alone->balance(); },
-                  storage.get()});
+                  storage.get(), [this] { return restore && !restore->trouble().empty(); }});
 }
 
 // Makes the node ready once it is a member and has caught up with the metadata.

@@ -71,6 +71,8 @@ TEST_F(Restore, NewCommitsFillTheGapAtOnce_TheLostOffsetsAreStillReportedUntilAR
   EXPECT_TRUE(c.broker(node).readiness().ready);
   EXPECT_THAT(troubles(), Contains(HasSubstr(lost_offsets())));
   EXPECT_EQ(c.machine(node).log().count("a partition has lost committed records"), 1u);
+  metrics::Registry& registry = c.running(node).node.metrics();
+  EXPECT_EQ(registry.counter("narad_data_loss_events_total", {"restore"}).value(), 1);
   restart();
   EXPECT_TRUE(c.ready(node));
   EXPECT_EQ(alarms(), 1u);

@@ -40,7 +40,8 @@ std::size_t size_of(const CommitBatch& batch) {
   return bytes;
 }
 
-void log_open_report(Env& env, const PartitionOptions& options, const seglog::SegmentedLog& log) {
+// Returns whether the report shows that committed records are lost.
+bool log_open_report(Env& env, const PartitionOptions& options, const seglog::SegmentedLog& log) {
   const seglog::OpenReport& report = log.open_report();
   const std::string name = to_string(options.name);
   if (report.created) {
@@ -51,8 +52,8 @@ void log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
     NARAD_LOG_WARN(env.log, "partition has no readable high watermark file; it was rebuilt",
                    {"partition", name}, {"hwm", log.hwm()});
   }
+  bool dispatched = false;
   if (report.cut_bytes > 0) {
-    bool dispatched = false;
     for (const seglog::OriginMark& mark : report.cut_origins) {
       dispatched |= options.dispatched && options.dispatched(mark.origin, mark.last);
     }
@@ -89,6 +90,7 @@ void log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
                     {"partition", name}, {"from", lost.from}, {"to", lost.to},
                     {"directory", options.directory});
   }
+  return dispatched || report.ended_below || !report.lost.empty();
 }
 
 }  // namespace
@@ -141,9 +143,10 @@ Task<Result<std::shared_ptr<Partition>>> Partition::open(Env& env, PartitionOpti
     const std::string context = cat("opening partition ", to_string(options.name));
     co_return log.error().with_context(context);
   }
-  log_open_report(env, options, *log.value());
+  const bool lost = log_open_report(env, options, *log.value());
   std::shared_ptr<Partition> partition(
       new Partition(env, std::move(options), std::move(log.value())));
+  partition->stats_.lost_at_open = lost;
   // A log that was opened on a full disk refuses commits, so no commit would start its repair.
   if (partition->latched()) partition->wake_worker();
   co_return partition;

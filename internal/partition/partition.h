@@ -74,6 +74,7 @@ struct PartitionOptions {
 struct PartitionStats {
   seglog::LogStats log;
   seglog::OpenReport open;
+  bool lost_at_open = false;   // recovery found that committed records are missing or damaged
   std::uint64_t batches = 0;   // committed successfully
   std::uint64_t groups = 0;    // group commits that carried them
   std::uint64_t appended = 0;  // records

@@ -138,6 +138,7 @@ TEST_F(PartitionTest, LastCommitDamagedThoughHandedOver_IsAnErrorInTheLog) {
         "recovery truncated damaged records that the ingress WAL had already dispatched; they are "
         "lost unless they went to another partition (bytes kept in the .cut file)");
     EXPECT_EQ(errors, dispatched ? 1u : 0u);
+    EXPECT_EQ(partition->stats().lost_at_open, dispatched);
   }
 }
 

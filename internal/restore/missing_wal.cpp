@@ -6,7 +6,7 @@
 
 namespace narad::restore {
 
-Task<void> report_missing_wal(Env& env, const metastore::Proposer& metastore, std::string node_id,
+Task<bool> report_missing_wal(Env& env, const metastore::Proposer& metastore, std::string node_id,
                               std::string directory) {
   bool used = false;
   metastore.view()->topics.for_each([&](const auto& row) {
@@ -14,17 +14,19 @@ Task<void> report_missing_wal(Env& env, const metastore::Proposer& metastore, st
       used = used || (a.used && a.owner_node == node_id);
     }
   });
-  if (!used) co_return;
+  if (!used) co_return false;
   auto job = [&fs = env.fs, directory]() { return ingress::has_wal(fs, directory); };
   auto there = co_await blocking(env, "look for the ingress WAL", std::move(job));
   // A read error is reported when the WAL is opened.
-  if (there && !there.value()) {
+  const bool lost = there && !there.value();
+  if (lost) {
     NARAD_LOG_ERROR(
         env.log,
         "the ingress WAL is missing although partitions hold data: messages that were accepted but "
         "not yet dispatched are lost; check that the right disk is mounted",
         {"directory", directory});
   }
+  co_return lost;
 }
 
 }  // namespace narad::restore

@@ -421,6 +421,7 @@ Task<void> Partitions::close(std::shared_ptr<OpenPartition> partition) {
                    {"partition", to_string(partition->id)}, {"error", closed.error()});
   }
   co_await partition->log->close();
+  if (options_.closed) options_.closed(*partition);
 }
 
 Task<void> Partitions::close_incarnations(const std::string& topic,

@@ -78,6 +78,8 @@ struct PartitionsOptions {
   DiskTimer timed;                                   // PartitionOptions::timed
   // Called when the files of a partition have been opened, before any commit. May be empty.
   std::function<void(const OpenPartition&)> opened;
+  // Called once for each call of `opened`, when the partition has been closed. May be empty.
+  std::function<void(const OpenPartition&)> closed;
   // Called after retention has run on a partition, with the outcome and duration. May be empty.
   std::function<void(const TopicPartition&, const seglog::RetentionOutcome&, Nanos)> retained;
   // Called after retention has failed on a partition. May be empty.

@@ -1,6 +1,9 @@
 # Prometheus alert rules for Narad. They work with either value of metrics.per_partition.
 # Scrape each cluster as a job of its own, with a name that starts with "narad".
 # The thresholds are starting points. See docs/operate/monitoring.md.
+#
+# A rule for single events has three parts, because increase() needs an earlier, lower sample: the counter
+# rose, its series is new, or it is above zero in a process that has just started.
 groups:
   - name: narad-nodes
     rules:
@@ -31,6 +34,13 @@ groups:
         annotations:
           summary: "More than 5% of the API requests to {{ $labels.instance }} fail."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradservererrors
+      - alert: NaradEventLoopStalled
+        expr: max_over_time(narad_event_loop_longest_pause_seconds[5m]) > 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.loop }} loop of {{ $labels.instance }} did not run for {{ $value | humanizeDuration }}."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradeventloopstalled
 
   - name: narad-messages
     rules:
@@ -43,7 +53,11 @@ groups:
           summary: "A message of {{ $labels.topic }} has been unacked for {{ $value | humanizeDuration }}."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradconsumersbehind
       - alert: NaradMessagesExpiredUnacked
-        expr: sum by (job, topic) (narad_consumer_dropped_messages) > 0
+        expr: |
+          sum by (job, topic) (narad_consumer_dropped_messages) > 0
+          or ceil(sum by (job, topic) (increase(narad_consumer_expired_messages_total[10m]) > 0
+          or (narad_consumer_expired_messages_total > 0 unless narad_consumer_expired_messages_total offset 10m)
+          or (narad_consumer_expired_messages_total > 0 and on (job, instance) changes(process_start_time_seconds[10m]) > 0)))
         labels:
           severity: critical
         annotations:
@@ -52,12 +66,23 @@ groups:
       - alert: NaradRecordsUnreadable
         expr: |
           sum by (job, instance, topic) (increase(narad_consumer_corrupt_skipped_total[10m]) > 0
-          or (narad_consumer_corrupt_skipped_total > 0 unless narad_consumer_corrupt_skipped_total offset 10m))
+          or (narad_consumer_corrupt_skipped_total > 0 unless narad_consumer_corrupt_skipped_total offset 10m)
+          or (narad_consumer_corrupt_skipped_total > 0 and on (job, instance) changes(process_start_time_seconds[10m]) > 0))
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} skipped damaged records of {{ $labels.topic }}."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradrecordsunreadable
+      - alert: NaradDataLost
+        expr: |
+          increase(narad_data_loss_events_total[10m]) > 0
+          or (narad_data_loss_events_total > 0 unless narad_data_loss_events_total offset 10m)
+          or (narad_data_loss_events_total > 0 and on (job, instance) changes(process_start_time_seconds[10m]) > 0)
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} found that it has lost stored data ({{ $labels.kind }})."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naraddatalost
       - alert: NaradDeadLettersBlocked
         expr: narad_dead_letter_blocked_messages > 0
         for: 5m
@@ -75,9 +100,10 @@ groups:
           summary: "{{ $labels.instance }} cannot write its ingress WAL and refuses messages."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradingresswalfailed
       - alert: NaradDispatchBehind
+        # resets() counts the times that the backlog fell.
         expr: |
           narad_ingress_dispatch_backlog_records > 0
-          and (min_over_time(narad_ingress_dispatch_backlog_records[5m]) > 10000 or changes(narad_ingress_dispatch_backlog_records[5m]) == 0)
+          and (min_over_time(narad_ingress_dispatch_backlog_records[5m]) > 10000 or resets(narad_ingress_dispatch_backlog_records[5m]) == 0)
         for: 10m
         labels:
           severity: warning
@@ -85,7 +111,10 @@ groups:
           summary: "Messages that {{ $labels.instance }} accepted are not reaching their partitions."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naraddispatchbehind
       - alert: NaradMessagesRerouted
-        expr: increase(narad_dispatch_rerouted_total[10m]) > 0
+        expr: |
+          increase(narad_dispatch_rerouted_total[10m]) > 0
+          or (narad_dispatch_rerouted_total > 0 unless narad_dispatch_rerouted_total offset 10m)
+          or (narad_dispatch_rerouted_total > 0 and on (job, instance) changes(process_start_time_seconds[10m]) > 0)
         labels:
           severity: warning
         annotations:
@@ -105,6 +134,8 @@ groups:
       - alert: NaradDiskSlow
         expr: |
           histogram_quantile(0.99, sum by (job, instance, le) (rate(narad_storage_fsync_duration_seconds_bucket[5m]))) > 0.5
+          or histogram_quantile(0.99, sum by (job, instance, le) (rate(narad_ingress_append_duration_seconds_bucket[5m]))) > 0.5
+          or histogram_quantile(0.99, sum by (job, instance, le) (rate(narad_raft_append_duration_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels:
           severity: warning
@@ -245,7 +276,8 @@ groups:
       - alert: NaradPartitionForcePromoted
         expr: |
           sum by (job, instance) (increase(narad_moves_total{outcome="force_promoted"}[10m]) > 0
-          or (narad_moves_total{outcome="force_promoted"} > 0 unless narad_moves_total{outcome="force_promoted"} offset 10m))
+          or (narad_moves_total{outcome="force_promoted"} > 0 unless narad_moves_total{outcome="force_promoted"} offset 10m)
+          or (narad_moves_total{outcome="force_promoted"} > 0 and on (job, instance) changes(process_start_time_seconds[10m]) > 0))
         labels:
           severity: critical
         annotations:
@@ -287,7 +319,8 @@ groups:
       - alert: NaradFanoutDroppedRecords
         expr: |
           sum by (job, parent, child) (increase(narad_fanout_child_dropped_messages[10m]) > 0
-          or (narad_fanout_child_dropped_messages > 0 unless narad_fanout_child_dropped_messages offset 10m))
+          or (narad_fanout_child_dropped_messages > 0 unless narad_fanout_child_dropped_messages offset 10m)
+          or (narad_fanout_child_dropped_messages > 0 and on (job, instance) changes(process_start_time_seconds[10m]) > 0))
         labels:
           severity: critical
         annotations:

@@ -395,6 +395,123 @@ tests:
         eval_time: 17m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradFanoutDroppedRecords",alertstate="firing",severity="critical",job="narad",parent="orders",child="audit"}', value: 1}
+  - name: NaradEventLoopStalled
+    interval: 1m
+    input_series:
+      - {series: 'narad_event_loop_longest_pause_seconds{job="narad",instance="n1",loop="io"}', values: 0 3 3 0 0}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradEventLoopStalled",alertstate="firing",severity="warning",job="narad",instance="n1",loop="io"}', value: 1}
+  - name: NaradMessagesExpiredUnacked under a running consumer
+    interval: 1m
+    input_series:
+      - {series: 'narad_consumer_dropped_messages{job="narad",instance="n1",topic="orders"}', values: 0x25}
+      - {series: 'narad_consumer_expired_messages_total{job="narad",instance="n1",topic="orders"}', values: 5x20 45x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 23m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMessagesExpiredUnacked",alertstate="firing",severity="critical",job="narad",topic="orders"}', value: 1}
+  - name: NaradMessagesExpiredUnacked in a new series
+    interval: 1m
+    input_series:
+      - {series: 'narad_consumer_expired_messages_total{job="narad",instance="n1",topic="orders"}', values: _ _ 40 40}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMessagesExpiredUnacked",alertstate="firing",severity="critical",job="narad",topic="orders"}', value: 1}
+  - name: NaradDataLost
+    interval: 1m
+    input_series:
+      - {series: 'narad_data_loss_events_total{job="narad",instance="n1",kind="restore"}', values: 0x20 1x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 23m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDataLost",alertstate="firing",severity="critical",job="narad",instance="n1",kind="restore"}', value: 1}
+  - name: NaradDataLost again after a restart
+    interval: 1m
+    input_series:
+      - {series: 'narad_data_loss_events_total{job="narad",instance="n1",kind="ingress_wal"}', values: 1x25}
+      - {series: 'process_start_time_seconds{job="narad",instance="n1"}', values: 1x20 1260x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 23m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDataLost",alertstate="firing",severity="critical",job="narad",instance="n1",kind="ingress_wal"}', value: 1}
+  - name: NaradRecordsUnreadable again after a restart
+    interval: 1m
+    input_series:
+      - {series: 'narad_consumer_corrupt_skipped_total{job="narad",instance="n1",topic="orders"}', values: 1x25}
+      - {series: 'process_start_time_seconds{job="narad",instance="n1"}', values: 1x20 1260x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 23m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradRecordsUnreadable",alertstate="firing",severity="critical",job="narad",instance="n1",topic="orders"}', value: 1}
+  - name: NaradPartitionForcePromoted again after a restart
+    interval: 1m
+    input_series:
+      - {series: 'narad_moves_total{job="narad",instance="n1",outcome="force_promoted"}', values: 1x25}
+      - {series: 'process_start_time_seconds{job="narad",instance="n1"}', values: 1x20 1260x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 23m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradPartitionForcePromoted",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
+  - name: NaradFanoutDroppedRecords again after a restart
+    interval: 1m
+    input_series:
+      - {series: 'narad_fanout_child_dropped_messages{job="narad",instance="n1",parent="orders",child="audit"}', values: 1x25}
+      - {series: 'process_start_time_seconds{job="narad",instance="n1"}', values: 1x20 1260x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 23m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradFanoutDroppedRecords",alertstate="firing",severity="critical",job="narad",parent="orders",child="audit"}', value: 1}
+  - name: NaradMessagesRerouted before the first scrape
+    interval: 1m
+    input_series:
+      - {series: 'narad_dispatch_rerouted_total{job="narad",instance="n1"}', values: _ _ 5 5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMessagesRerouted",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradDispatchBehind while messages trickle in
+    interval: 1m
+    input_series:
+      - {series: 'narad_ingress_dispatch_backlog_records{job="narad",instance="n1"}', values: 5+1x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDispatchBehind",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradDiskSlow for the ingress WAL
+    interval: 1m
+    input_series:
+      - {series: 'narad_ingress_append_duration_seconds_bucket{job="narad",instance="n1",le="0.5"}', values: 0+50x20}
+      - {series: 'narad_ingress_append_duration_seconds_bucket{job="narad",instance="n1",le="1"}', values: 0+100x20}
+      - {series: 'narad_ingress_append_duration_seconds_bucket{job="narad",instance="n1",le="+Inf"}', values: 0+100x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDiskSlow",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradDiskSlow for the Raft log
+    interval: 1m
+    input_series:
+      - {series: 'narad_raft_append_duration_seconds_bucket{job="narad",instance="n1",le="0.5"}', values: 0+50x20}
+      - {series: 'narad_raft_append_duration_seconds_bucket{job="narad",instance="n1",le="1"}', values: 0+100x20}
+      - {series: 'narad_raft_append_duration_seconds_bucket{job="narad",instance="n1",le="+Inf"}', values: 0+100x20}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDiskSlow",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
   - name: a healthy cluster
     interval: 1m
     input_series:
@@ -407,7 +524,11 @@ tests:
       - {series: 'narad_consumer_corrupt_skipped_total{job="narad",instance="n1",topic="orders",partition="0"}', values: 3x90}
       - {series: 'narad_dead_letter_blocked_messages{job="narad",instance="n1",topic="orders"}', values: 0x90}
       - {series: 'narad_ingress_wal_failed{job="narad",instance="n1"}', values: 0x90}
-      - {series: 'narad_ingress_dispatch_backlog_records{job="narad",instance="n1"}', values: 5+1x90}
+      - {series: 'narad_ingress_dispatch_backlog_records{job="narad",instance="n1"}', values: 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2 5+1x2}
+      - {series: 'process_start_time_seconds{job="narad",instance="n1"}', values: 1x90}
+      - {series: 'narad_event_loop_longest_pause_seconds{job="narad",instance="n1",loop="broker"}', values: 0.2x90}
+      - {series: 'narad_consumer_expired_messages_total{job="narad",instance="n1",topic="orders"}', values: 40x90}
+      - {series: 'narad_data_loss_events_total{job="narad",instance="n1",kind="restore"}', values: 1x90}
       - {series: 'narad_dispatch_rerouted_total{job="narad",instance="n1"}', values: 5x90}
       - {series: 'narad_disk_available_bytes{job="narad",instance="n1",path="/var/lib/narad"}', values: 50x90}
       - {series: 'narad_disk_total_bytes{job="narad",instance="n1",path="/var/lib/narad"}', values: 100x90}

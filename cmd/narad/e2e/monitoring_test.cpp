@@ -36,6 +36,7 @@ TEST(ProcessMetrics, RunningNode_ReportsItsMemoryDescriptorsAndStart) {
   EXPECT_GT(value("process_resident_memory_bytes"), 1e6);
   EXPECT_GT(value("process_virtual_memory_bytes"), value("process_resident_memory_bytes"));
   EXPECT_GE(value("process_start_time_seconds"), before - 1);
+  EXPECT_THAT(text, HasSubstr("\nnarad_event_loop_longest_pause_seconds{loop=\"broker\"} "));
 }
 
 }  // namespace

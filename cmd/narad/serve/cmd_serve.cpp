@@ -16,9 +16,11 @@
 #include "internal/config/config.h"
 #include "internal/config/names.h"
 #include "internal/datadir/disk_reserve.h"
+#include "internal/monitor/loop_watch.h"
 #include "internal/node/node.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"
+#include "pkg/env/io_loops.h"
 #include "pkg/env/real/cgroup.h"
 #include "pkg/env/real/real_fs.h"
 #include "pkg/env/real/runtime.h"
@@ -104,6 +106,14 @@ struct Greeting {
   }
 };
 
+std::vector<LoopExecutor> executors_of(IoLoops* loops) {
+  std::vector<LoopExecutor> executors;
+  for (std::size_t i = 0; loops != nullptr && i < loops->size(); ++i) {
+    executors.push_back(loops->env(i).executor);
+  }
+  return executors;
+}
+
 // One run of a node. Lives in serve_until_stopped()'s frame, which waits for its tasks.
 struct Serving {
   Serving(Runtime& r, Env& e, Certificates& c, SettingSources l, Greeting g, Config config,
@@ -114,6 +124,7 @@ struct Serving {
         sources(std::move(l)),
         greeting(std::move(g)),
         node(env, std::move(config), std::move(options)),
+        loops(env, node.metrics(), executors_of(runtime.io_loops())),
         ended(env),
         tasks(env) {}
   Runtime& runtime;
@@ -122,6 +133,7 @@ struct Serving {
   SettingSources sources;
   Greeting greeting;
   node::Node node;
+  monitor::LoopWatch loops;
   const ServiceManager manager{
       {environment("NOTIFY_SOCKET"), environment("WATCHDOG_USEC"), environment("WATCHDOG_PID")}};
   int bad_config_status = kExitFailure;
@@ -137,14 +149,6 @@ void notify(Serving& s, std::string_view state) {
   const auto sent = s.manager.notify(state);
   if (!sent && !std::exchange(s.notify_failed, true)) {
     NARAD_LOG_WARN(s.env.log, "cannot notify the service manager", {"error", sent.error()});
-  }
-}
-
-// Runs on the event loop, so the service manager notices when the loop hangs.
-Task<void> feed_watchdog(Serving& s, Nanos interval) {
-  for (;;) {
-    notify(s, "WATCHDOG=1");
-    co_await sleep_for(s.env, interval);
   }
 }
 
@@ -201,8 +205,10 @@ Task<int> serve_until_stopped(Serving& s) {
     // "Ready" means listening. A member becomes ready for clients only when its peers run too.
     s.listening = true;
     if (!s.stopping) notify(s, cat("READY=1\nSTATUS=Listening on ", to_string(at)));
+    s.tasks.spawn("loop watch", s.loops.run());
     if (const auto interval = s.manager.watchdog_interval()) {
-      s.tasks.spawn("watchdog", feed_watchdog(s, *interval));
+      s.tasks.spawn("watchdog",
+                    s.loops.feed_watchdog(*interval, [&s] { notify(s, "WATCHDOG=1"); }));
     }
   }
   if (started || s.stopping) {

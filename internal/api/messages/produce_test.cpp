@@ -370,8 +370,9 @@ TEST(CompressedBody, OfABatch_IsDecodedWithinTheBatchLimit) {
 
 TEST(CompressedBody, WhileOthersHoldTheMemory_Is503) {
   Fixture f;
-  Context context(f.solo.env(), f.broker, f.broker, f.security, f.registry, Options());
-  *context.decompression.bytes_held = (256 << 20) - 2500;
+  Options options;
+  options.decompressed_bytes_max = 2500;
+  Context context(f.solo.env(), f.broker, f.broker, f.security, f.registry, options);
   const auto decode = [&](http::Request& request) {
     request.context = std::make_shared<Call>();
     request.headers.add("Content-Encoding", "gzip");
