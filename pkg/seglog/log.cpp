@@ -332,6 +332,8 @@ Result<void> SegmentedLog::repair() {
   NARAD_ASSERT(!staged_);
   if (!latched_) return ok();
   if (closed_) return Error(Errc::unavailable, "the log is closed");
+  // Recovery has not saved the bytes that it cuts off, so a copy would lose them.
+  if (open_report_.read_only) return *latched_;
   const std::string name = path(active_.base, kSegmentSuffix);
   NARAD_TRY(FileStat stat, fs_.stat(name));
   NARAD_TRY(BlockDigester digester,
@@ -408,6 +410,7 @@ Result<void> SegmentedLog::close() {
   NARAD_ASSERT(!staged_);
   if (closed_) return ok();
   closed_ = true;
+  if (open_report_.read_only) return ok();
   if (latched_) {
     (void)write_hwm(false);  // helps the next open to classify damage; it copies anyway
     return *latched_;

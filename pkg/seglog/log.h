@@ -66,7 +66,10 @@ struct AppendOutcome {
 // The findings and actions of open().
 struct OpenReport {
   bool created = false;
-  bool clean = false;           // closed cleanly, so no copy was needed
+  bool clean = false;  // closed cleanly, so no copy was needed
+  // The file system is read-only, so nothing was changed. The log stays latched until it is opened
+  // again.
+  bool read_only = false;
   bool sealed = false;          // the former active segment was damaged and is sealed
   std::vector<LostRange> lost;  // in the former active segment
   std::uint64_t cut_bytes = 0;  // taken for an unacknowledged commit; moved to the .cut file
@@ -122,7 +125,8 @@ class SegmentedLog {
     Offset durable_below{0};
     const Clock* clock = nullptr;  // times commits; outlives the log. May be null.
   };
-  // Opens the log, recovering it if necessary. Errors:
+  // Opens the log, recovering it if necessary. On a read-only file system it opens latched
+  // (OpenReport::read_only). Errors:
   //   not_found    there is no log and create_if_missing is false
   //   unavailable  the disk is full or failing (try again), or a newer release wrote the log
   //   data_loss    the files do not identify one log; nothing was changed

@@ -40,6 +40,26 @@ class SegmentedLog::Opener {
     return std::move(log_);
   }
 
+  // Opens the log as recovery would leave it, but changes no file. `why` is the error of run().
+  Result<std::unique_ptr<SegmentedLog>> run_read_only(const Error& why) {
+    read_only_ = true;
+    NARAD_TRY(list());
+    NARAD_TRY(read_hwm());
+    if (segments_.empty()) return why;
+    NARAD_TRY(identify());
+    NARAD_TRY(quarantine_strays());
+    NARAD_TRY(recover());
+    if (log_->active_.bytes == 0) return why;  // the segment would have to begin again
+    log_->open_report_.read_only = true;
+    log_->hwm_on_disk_ = log_->hwm_;
+    log_->latched_ =
+        Error(Errc::unavailable,
+              cat("commits are refused while its disk is read-only: ", why.text()), EROFS);
+    log_->remake_view();
+    log_->check_invariants();
+    return std::move(log_);
+  }
+
  private:
   std::string path_of(Offset base, std::string_view suffix = kSegmentSuffix) const {
     return log_->path(base, suffix);
@@ -153,10 +173,12 @@ class SegmentedLog::Opener {
         continue;
       }
       const std::string path = path_of(segments_[i].base);
-      NARAD_TRY(std::string quarantined, free_name(cat(path, kStraySuffix)));
-      NARAD_TRY(fs_.rename(path, quarantined));
-      NARAD_TRY(fs_.sync_dir(log_->directory_));
-      log_->open_report_.strays.push_back(quarantined);
+      if (!read_only_) {
+        NARAD_TRY(std::string quarantined, free_name(cat(path, kStraySuffix)));
+        NARAD_TRY(fs_.rename(path, quarantined));
+        NARAD_TRY(fs_.sync_dir(log_->directory_));
+        log_->open_report_.strays.push_back(quarantined);
+      }
       segments_.erase(segments_.begin() + static_cast<std::ptrdiff_t>(i));
       segments_[i - 1].end = i < segments_.size() ? segments_[i].base : Offset(0);
     }
@@ -270,7 +292,8 @@ class SegmentedLog::Opener {
     persisted_ = std::max(hwm_ ? hwm_->hwm : Offset(0), active.base);
     const Offset known = persisted_;
     persisted_ = std::max(persisted_, options_.durable_below);
-    NARAD_TRY(log_->file_, fs_.open(path_of(active.base), OpenMode::read_write));
+    const OpenMode mode = read_only_ ? OpenMode::read : OpenMode::read_write;
+    NARAD_TRY(log_->file_, fs_.open(path_of(active.base), mode));
     NARAD_TRY(bool trusted, recover_clean());
     if (!trusted) {
       NARAD_TRY(recover_unclean());
@@ -317,6 +340,11 @@ class SegmentedLog::Opener {
     adopt(plan);
     OpenReport& report = log_->open_report_;
     report.lost = plan.holes;
+    if (read_only_) {
+      active.bytes = plan.keep_bytes;
+      activate(active, plan);
+      return ok();
+    }
     const std::string fresh = path_of(active.base, kFreshSuffix);
     if (plan.cut_at) {
       report.cut_at = *plan.cut_at;
@@ -386,13 +414,16 @@ class SegmentedLog::Opener {
   std::vector<std::string> leftovers_;
   std::vector<std::pair<Offset, std::string>> attached_;  // .sum and .cut
   std::optional<HwmValue> hwm_;
+  bool read_only_ = false;
   bool hwm_file_ = false;
   Offset persisted_{0};
   Offset end_{0};  // of the last intact frame that is kept
 };
 
 Result<std::unique_ptr<SegmentedLog>> SegmentedLog::open(FileSystem& fs, OpenOptions options) {
-  return Opener(fs, std::move(options)).run();
+  auto log = Opener(fs, options).run();
+  if (log || log.error().os_errno() != EROFS) return log;
+  return Opener(fs, std::move(options)).run_read_only(log.error());
 }
 
 }  // namespace narad::seglog

@@ -122,5 +122,34 @@ TEST(Open, DamagedActiveSegmentThatFollowsItsPredecessor_IsNoStray) {
   EXPECT_TRUE(log->open_report().strays.empty());
 }
 
+TEST(Open, ReadOnlyFileSystem_ServesTheRecordsAndLeavesRecoveryToTheNextOpen) {
+  for (const bool clean : {true, false}) {
+    auto fs = new_disk();
+    auto log = open_log(*fs);
+    ASSERT_TRUE(append(*log, recs(4, 1, 5)));
+    const std::uint64_t end = log->view()->active.bytes;
+    if (clean) {
+      ASSERT_TRUE(log->close());
+    } else {
+      const auto file = fs->open(file_path(Offset(0)), OpenMode::read_write);
+      ASSERT_TRUE(write_all(*file.value(), as_bytes("a torn commit"), end));
+    }
+    log.reset();
+    fs->process_restart();
+    fs->faults.read_only = true;
+    log = open_log(*fs);
+    EXPECT_TRUE(log->open_report().read_only);
+    EXPECT_EQ(read_all(*fs, *log->view(), Offset(0)).value().records.size(), 5u);
+
+    fs->faults.read_only = false;
+    EXPECT_FALSE(log->repair());
+    EXPECT_FALSE(append(*log, recs(4, 6, 6)));
+    ASSERT_TRUE(log->close());
+    log = open_log(*fs);
+    EXPECT_EQ(log->open_report().cut_bytes > 0, !clean);
+    EXPECT_EQ(append(*log, recs(4, 6, 6)).value().first, Offset(5));
+  }
+}
+
 }  // namespace
 }  // namespace narad::seglog

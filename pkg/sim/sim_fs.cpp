@@ -264,6 +264,11 @@ int SimFs::enter(FsCall call, const std::string& path) {
   return result;
 }
 
+bool SimFs::is_read_only(const std::string& path) const {
+  return faults.read_only ||
+         (!faults.read_only_below.empty() && path.starts_with(faults.read_only_below));
+}
+
 int SimFs::enter_mutating(FsCall call, const std::string& path, bool* torn) {
   *torn = false;
   if (frozen_) return EIO;
@@ -271,12 +276,12 @@ int SimFs::enter_mutating(FsCall call, const std::string& path, bool* torn) {
   if (watch_) watch_(call, path);
   if (ops_ >= cut_at_) {
     frozen_ = true;
-    *torn = cut_how_ == Cut::during_call && !faults.read_only;
+    *torn = cut_how_ == Cut::during_call && !is_read_only(path);
     if (on_cut_) on_cut_();
     return EIO;
   }
   if (int e = enter(call, path)) return e;
-  return faults.read_only && call != FsCall::sync && call != FsCall::sync_dir ? EROFS : 0;
+  return is_read_only(path) && call != FsCall::sync && call != FsCall::sync_dir ? EROFS : 0;
 }
 
 void SimFs::cut_power_at(std::uint64_t op, UniqueFunction then, Cut how) {
@@ -510,11 +515,11 @@ Result<std::unique_ptr<File>> SimFs::open(const std::string& path, OpenMode mode
   if (place.id != 0) {
     if (mode == OpenMode::create_new) return failed("open", path, EEXIST);
     if (image_->at(place.id).directory) return failed("open", path, EISDIR);
-    if (writable && faults.read_only) return failed("open", path, EROFS);
+    if (writable && is_read_only(path)) return failed("open", path, EROFS);
     return std::unique_ptr<File>(new SimFile(*this, place.id, path, writable));
   }
   if (!creates) return failed("open", path, ENOENT);
-  if (faults.read_only) return failed("open", path, EROFS);
+  if (is_read_only(path)) return failed("open", path, EROFS);
   bool torn = false;
   ++ops_;
   if (watch_) watch_(FsCall::open, path);

@@ -42,8 +42,9 @@ struct FsFaults {
   Ppm short_write = 0;  // still writes at least one byte
   std::uint64_t capacity_bytes = std::uint64_t{1} << 40;  // then ENOSPC
   std::uint64_t file_bytes_max = std::uint64_t{1} << 36;  // then EFBIG
-  bool read_only = false;  // EROFS for everything that changes names,
-                           // sizes or bytes
+  bool read_only = false;       // EROFS for everything that changes names,
+                                // sizes or bytes
+  std::string read_only_below;  // if not empty: the same for the paths that begin with it
   // If true, any successful sync makes all earlier directory operations durable, as on ext4.
   bool sync_covers_names = false;
   // Relative weights of the outcomes that a power cut can have for each unsynced write.
@@ -215,6 +216,7 @@ class SimFs final : public FileSystem {
   // Returns 0, or the errno with which the call must fail before it has any effect.
   int enter(FsCall call, const std::string& path);
   // Like enter(), for mutating calls. Sets *torn if the power is cut during the call.
+  bool is_read_only(const std::string& path) const;
   int enter_mutating(FsCall call, const std::string& path, bool* torn);
   Result<FileStat> describe(const std::string& path, bool follow_link);
   UnixMillis now() const;
