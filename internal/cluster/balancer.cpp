@@ -13,12 +13,13 @@ namespace narad::cluster {
 namespace {
 
 // Returns true if the planner could start no move: an operator's plan rules out moves for balance,
-// and no member or disk is draining, held or full. A running plan causes a pass after each of its
-// moves, so those passes should not scan every partition for nothing.
+// and no member or disk is draining, held, faulty or full. A running plan causes a pass after each
+// of its moves, so those passes should not scan every partition for nothing.
 bool planner_is_idle(const metastore::State& state, const Capacities& capacities) {
   bool idle = metastore::any_plan_runs(state);
   state.members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
-    idle = idle && !m->draining && !m->held() && m->draining_disks.empty();
+    idle =
+        idle && !m->draining && !m->held() && m->draining_disks.empty() && m->disk_faults.empty();
   });
   for (const auto& [node, capacity] : capacities) {
     for (const wire::DiskCapacity& disk : capacity.disks) idle = idle && disk.capacity > 0;

@@ -61,8 +61,7 @@ class DrainCheck {
     ++verdict_.partitions;
     if (!a.used) ++verdict_.unused;
     if (!a.target_node.empty()) ++outbound_;
-    const auto& disks = member_.disks;
-    if (a.used && std::find(disks.begin(), disks.end(), a.owner_disk) == disks.end()) {
+    if (a.used && !member_.can_read(a.owner_disk)) {
       if (stranded_++ == 0)
         first_stranded_ = to_string(TopicPartition{row.topic.name, PartitionId(p)});
     }

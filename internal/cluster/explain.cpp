@@ -8,6 +8,7 @@
 #include "internal/cluster/replicas.h"
 #include "internal/cluster/targets.h"
 #include "internal/metastore/rules/disk_rules.h"
+#include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/plan_rules.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
@@ -36,6 +37,7 @@ std::string standing_for_receiving(const Member& m) {
   if (m.status == metastore::MemberStatus::dead) return "dead";
   if (m.leaving) return "leaving";
   if (m.draining || m.all_disks_drain()) return "draining";
+  if (m.faulty()) return "faulty";
   return m.held() ? "held" : "";
 }
 
@@ -48,6 +50,7 @@ std::string cause_of(const State& state, const MovePlan& plan, const Explained& 
     if (member->draining) return cat(a.owner_node, " is being decommissioned");
     if (member->is_draining(a.owner_disk)) return cat(disk, " is being drained");
     if (member->held()) return cat(a.owner_node, " is held for a stop");
+    if (std::string why = metastore::why_faulty(*member, a.owner_disk); !why.empty()) return why;
     if (e.reason == kDiskFull) return cat(disk, " is above moves.max_disk_percent");
   }
   const Share owner = share_of(plan, a.owner_node);
@@ -85,8 +88,8 @@ std::string decision_text(const State& state, const MovePlan& plan, const Explai
                  ", so it cannot be copied: mount that disk and start ", a.owner_node, " again");
     case Verdict::no_receiver:
       return cat(why,
-                 ", but no member can take the partition: all are dead, draining, leaving or held "
-                 "for a stop");
+                 ", but no member can take the partition: all are dead, draining, leaving, faulty "
+                 "or held for a stop");
     case Verdict::no_room:
       return cat(why,
                  ", but no eligible member has enough free space for the partition. Free some disk "

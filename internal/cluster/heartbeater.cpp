@@ -27,6 +27,11 @@ Heartbeater::Heartbeater(Env& env, Consensus& consensus, peer::Caller& caller,
 
 void Heartbeater::start() { tasks_.spawn("heartbeats", run()); }
 
+void Heartbeater::send_soon() {
+  due_ = true;
+  consensus_.changed().notify_all();  // run() waits for it
+}
+
 bool Heartbeater::hold_changed() const {
   const wire::DrainStatus now = drain_();
   return now.hold_id != reported_.hold_id;
@@ -36,11 +41,12 @@ bool Heartbeater::hold_changed() const {
 Task<void> Heartbeater::run() {
   for (;;) {
     const std::string leader = consensus_.leader_node();
+    due_ = false;
     const bool answered = co_await beat(leader);
     const bool awaited = reported_.hold_id.value() != 0 && !reported_.nothing_left();
     const Nanos pause = answered && !awaited ? options_.every : options_.retry;
     const Deadline next = Deadline::after(env_, pause);
-    while (!next.passed(env_) && consensus_.leader_node() == leader && !hold_changed()) {
+    while (!next.passed(env_) && consensus_.leader_node() == leader && !hold_changed() && !due_) {
       (void)co_await consensus_.changed().wait_for(next.left(env_));
     }
   }

@@ -49,6 +49,8 @@ class Heartbeater {
   // Sets the source of the wall time in heartbeats. None is reported until then, or if it returns
   // 0.
   void report_time(std::function<UnixMillis()> time) { time_ = std::move(time); }
+  // Makes the next heartbeat due at once, because the member's description has changed.
+  void send_soon();
   void start();
   Task<void> stop() { return tasks_.stop(); }
 
@@ -92,6 +94,7 @@ class Heartbeater {
   wire::DrainStatus reported_;  // as sent in the last heartbeat
   std::string trouble_;
   std::uint64_t failures_ = 0;
+  bool due_ = false;
   bool unknown_ = false;
   bool replaced_ = false;
   std::string hint_;  // the leader according to another node

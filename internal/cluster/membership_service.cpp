@@ -37,7 +37,10 @@ bool needs_update(const metastore::State& state, const metastore::Member& m,
   metastore::RegisterMember stored;
   metastore::set_release(stored, state, info.release);
   metastore::set_disk_paths(stored, state, info.disk_paths);
-  if (m.disk_paths != stored.disk_paths) return true;
+  stored.id = info.id;
+  stored.disks = info.disks;
+  metastore::set_disk_faults(stored, state, info.disk_faults);
+  if (m.disk_paths != stored.disk_paths || m.disk_faults != stored.disk_faults) return true;
   if (m.version != stored.version || m.feature_level != stored.feature_level) return true;
   return m.status == metastore::MemberStatus::dead || m.http_addr != info.http_addr ||
          m.cluster_addr != info.cluster_addr || m.boot_id != info.boot_id || m.disks != info.disks;
@@ -132,6 +135,7 @@ Task<Result<metastore::Member>> MembershipService::registered(const wire::Member
   entry.now = env_.clock.wall_millis();
   metastore::set_release(entry, *consensus_.view(), info.release);
   metastore::set_disk_paths(entry, *consensus_.view(), info.disk_paths);
+  metastore::set_disk_faults(entry, *consensus_.view(), info.disk_faults);
   metastore::Command command = std::move(entry);
   NARAD_CO_TRY(auto result,
                metastore::require_done(co_await consensus_.propose(std::move(command))));

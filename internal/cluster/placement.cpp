@@ -4,31 +4,19 @@
 #include <utility>
 
 #include "internal/cluster/replicas.h"
+#include "internal/metastore/rules/fault_rules.h"
 
 namespace narad::cluster {
 namespace {
 
-struct Candidate {
-  const metastore::Member* member = nullptr;
-  std::vector<std::string> disks;  // those that are not draining; never empty
-};
-
-std::vector<Candidate> receivers_of(const metastore::State& state) {
-  std::vector<Candidate> receivers;
-  state.members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
-    Candidate r{m.get(), m->disks};
-    for (const std::string& disk : m->draining_disks) std::erase(r.disks, disk);
-    if (m->receives() && !r.disks.empty()) receivers.push_back(std::move(r));
-  });
-  return receivers;
-}
+using metastore::NewHome;
 
 // Returns the first receiver, from `turn` on, among those with the lowest cost.
-const Candidate& next_apart(const std::vector<Candidate>& receivers, std::uint64_t turn,
-                            const RelatedNodes& related) {
-  const Candidate* best = &receivers[turn % receivers.size()];
+const NewHome& next_apart(const std::vector<NewHome>& receivers, std::uint64_t turn,
+                          const RelatedNodes& related) {
+  const NewHome* best = &receivers[turn % receivers.size()];
   for (std::size_t i = 1; i < receivers.size() && related.cost_of(best->member->id) > 0; ++i) {
-    const Candidate& r = receivers[(turn + i) % receivers.size()];
+    const NewHome& r = receivers[(turn + i) % receivers.size()];
     if (related.cost_of(r.member->id) < related.cost_of(best->member->id)) best = &r;
   }
   return *best;
@@ -38,7 +26,7 @@ const Candidate& next_apart(const std::vector<Candidate>& receivers, std::uint64
 
 std::vector<metastore::AssignPartition> assign_unassigned(const metastore::State& state,
                                                           std::size_t max) {
-  const std::vector<Candidate> receivers = receivers_of(state);
+  const std::vector<NewHome> receivers = metastore::new_homes(state);
   std::vector<metastore::AssignPartition> out;
   if (receivers.empty()) return out;
   std::map<const Assignment*, std::string_view> assigned;  // only looked up, never iterated
@@ -55,7 +43,7 @@ std::vector<metastore::AssignPartition> assign_unassigned(const metastore::State
         }
       }
       const std::uint64_t turn = state.placed + out.size();
-      const Candidate& r = next_apart(receivers, turn, related);
+      const NewHome& r = next_apart(receivers, turn, related);
       const std::string& disk = r.disks[turn / receivers.size() % r.disks.size()];
       assigned[&row->assignments[p]] = r.member->id;
       out.push_back({row->topic.name, row->topic.incarnation, PartitionId(p), r.member->id, disk});

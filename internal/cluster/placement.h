@@ -2,7 +2,8 @@
 // Round-robin placement of partitions that need an owner (State::needs_home). Pure. The metastore's
 // apply() places the partitions of a new topic itself. If no member was eligible then, the
 // controller assigns them later with this function, which continues the same round robin. It
-// passes over draining disks, and over the nodes of related partitions (replicas.h) if it can.
+// passes over draining and faulty disks, and over the nodes of related partitions (replicas.h) if
+// it can.
 #include <vector>
 
 #include "internal/metastore/command.h"

@@ -43,6 +43,18 @@ bool lost(const State& state, const std::string& node) {
   return m == nullptr || m->status == MemberStatus::dead;
 }
 
+// Returns whether the move is to be planned again because its target disk has a fault. An
+// operator's move waits for the disk instead, and a destination abandons a move to a full disk
+// itself. If the source cannot be read, the destination may have the last copy.
+bool gives_way_to_fault(const State& state, const Member& target, const Assignment& a) {
+  const std::string_view fault = target.fault_of(a.target_disk);
+  if (!disk_fault::refuses(fault) || fault == disk_fault::kFull) return false;
+  if (lost(state, a.owner_node)) return false;
+  if (!state.members.find(a.owner_node)->can_read(a.owner_disk)) return false;
+  const metastore::MoveRecord* move = state.moves.find(metastore::move_key(a.move_id));
+  return move == nullptr || move->reason != metastore::kByOperator;
+}
+
 // Returns why the move must be cancelled, or "". These codes are stored in the move history.
 std::string_view why_clear(const State& state, const raft::Configuration& configuration,
                            const HeartbeatAge& heartbeat_age, const TargetRules& rules,
@@ -55,6 +67,7 @@ std::string_view why_clear(const State& state, const raft::Configuration& config
   if (target->is_draining(a.target_disk) && !lost(state, a.owner_node)) {
     return "target_disk_draining";
   }
+  if (gives_way_to_fault(state, *target, a)) return "target_disk_faulty";
   const bool dead = target->status == MemberStatus::dead;
   // If both ends are dead, the destination may be the one that comes back, with a complete copy.
   const bool long_dead = dead && heartbeat_age(target->id) > rules.dead_target_abort_after;

@@ -30,6 +30,9 @@ inline constexpr const char* kReserveName = ".reserve";
 // Holds one directory for each repair, with the files that it replaced.
 inline constexpr const char* kUndoName = ".undo";
 
+// In `topics/`, for a moment: the file with which a node tests whether it can write there.
+inline constexpr const char* kProbeName = "@probe";
+
 // In the directory of each topic.
 inline constexpr const char* kIncarnationName = "topic.incarnation";
 

@@ -121,6 +121,7 @@ void describe(C& m, F& f) {
   f.later("feature_level", m.feature_level);
   f.later("draining_disks", m.draining_disks);
   f.later("disk_paths", m.disk_paths);
+  f.later("disk_faults", m.disk_faults);
   f("changed_at", m.changed_at);
 }
 

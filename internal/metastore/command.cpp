@@ -333,6 +333,7 @@ void describe(C& c, F& f) {
   f.later("version", c.version);
   f.later("feature_level", c.feature_level);
   f.later("disk_paths", c.disk_paths);
+  f.later("disk_faults", c.disk_faults);
 }
 
 template <Described<SetDiskDraining> C, class F>

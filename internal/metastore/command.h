@@ -164,6 +164,8 @@ struct RegisterMember {
   std::uint64_t feature_level = 0;
   // The path of each disk, or none. Needs feature level 4; see set_disk_paths() in features.h.
   std::vector<std::string> disk_paths = {};
+  // The fault of each disk, or none. Needs feature level 6; see set_disk_faults() in features.h.
+  std::vector<std::string> disk_faults = {};
 };
 
 // Records a heartbeat for each live member in `ids`. Dead and unknown members are ignored.

@@ -67,6 +67,27 @@ bool State::paused(const Assignment& move) const {
   return false;
 }
 
+std::string_view Member::fault_of(std::string_view disk) const {
+  const auto index = static_cast<std::size_t>(std::ranges::find(disks, disk) - disks.begin());
+  return index < disk_faults.size() ? std::string_view(disk_faults[index]) : std::string_view();
+}
+
+bool Member::receives_on(std::string_view disk) const {
+  return std::ranges::find(disks, disk) != disks.end() && !is_draining(disk) &&
+         !disk_fault::refuses(fault_of(disk));
+}
+
+bool Member::can_read(std::string_view disk) const {
+  const std::string_view fault = fault_of(disk);
+  return std::ranges::find(disks, disk) != disks.end() && fault != disk_fault::kUnavailable &&
+         fault != disk_fault::kDataMissing;
+}
+
+bool Member::faulty() const {
+  return std::ranges::any_of(disk_faults, disk_fault::refuses) &&
+         std::ranges::none_of(disks, [this](const std::string& d) { return receives_on(d); });
+}
+
 bool State::needs_home(const Assignment& a) const {
   if (a.owner_node.empty()) return true;
   if (a.used || !a.target_node.empty()) return false;
@@ -177,6 +198,7 @@ void check_topic(const State& state, const TopicRow& row) {
 void check_member(const State& state, const Member& m) {
   NARAD_ASSERT(!m.id.empty());
   NARAD_ASSERT(!m.disks.empty(), m.id);
+  NARAD_ASSERT(m.disk_faults.empty() || m.disk_faults.size() == m.disks.size(), m.id);
   NARAD_ASSERT(m.stamp.value() > 0, m.id);
   NARAD_ASSERT(m.stamp <= state.applied, m.id);
   NARAD_ASSERT(m.changed_at <= state.versions.members, m.id);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "internal/metastore/row_map.h"
+#include "internal/model/disk_fault.h"
 #include "internal/model/feature_level.h"
 #include "internal/model/topic.h"
 #include "internal/model/user.h"
@@ -72,6 +73,9 @@ struct Member {
   // The path of each of `disks`, in the same order; stored from feature level 4 on, and empty
   // before.
   std::vector<std::string> disk_paths = {};
+  // The fault of each of `disks` (model/disk_fault.h), in the same order, or empty if none has one.
+  // Stored from feature level 6 on.
+  std::vector<std::string> disk_faults = {};
 
   std::string_view key() const { return id; }
   bool held() const { return hold_id.value() != 0; }
@@ -79,10 +83,14 @@ struct Member {
   bool is_draining(std::string_view disk) const {
     return std::find(draining_disks.begin(), draining_disks.end(), disk) != draining_disks.end();
   }
-  // Whether the member has this disk, and the disk is not draining.
-  bool receives_on(std::string_view disk) const {
-    return std::find(disks.begin(), disks.end(), disk) != disks.end() && !is_draining(disk);
-  }
+  // Returns an empty string if the disk is healthy or unknown.
+  std::string_view fault_of(std::string_view disk) const;
+  // Whether the member has this disk, and the disk is neither draining nor refuses partitions.
+  bool receives_on(std::string_view disk) const;
+  // Whether the member has this disk, and its partitions can be copied from it.
+  bool can_read(std::string_view disk) const;
+  // Whether faults leave the member without a disk that receives partitions.
+  bool faulty() const;
   // True only if the member has lost a disk since its other disks began to drain.
   bool all_disks_drain() const {
     return !draining_disks.empty() &&
@@ -90,7 +98,8 @@ struct Member {
   }
   // Whether partitions may be assigned or moved to this member.
   bool receives() const {
-    return status == MemberStatus::alive && !draining && !leaving && !held() && !all_disks_drain();
+    return status == MemberStatus::alive && !draining && !leaving && !held() &&
+           !all_disks_drain() && !faulty();
   }
   friend bool operator==(const Member&, const Member&) = default;
 };

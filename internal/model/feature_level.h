@@ -8,6 +8,7 @@
 //   3  recovery: partition resets, and the entries and peer calls of the other recovery commands
 //   4  fan-out, plans, pins and disk drains
 //   5  retries and dead letters, strict schemas, and keys that are not UTF-8
+//   6  the faults of each member's disks
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -19,7 +20,8 @@ inline constexpr std::uint64_t kRecoveryFeatureLevel = 3;
 inline constexpr std::uint64_t kFanoutFeatureLevel = 4;
 inline constexpr std::uint64_t kPlansFeatureLevel = 4;
 inline constexpr std::uint64_t kClientsFeatureLevel = 5;
-inline constexpr std::uint64_t kSupportedFeatureLevel = 5;  // by this binary
+inline constexpr std::uint64_t kDiskFaultsFeatureLevel = 6;
+inline constexpr std::uint64_t kSupportedFeatureLevel = 6;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 
 // The software that a node runs. The default describes a node that reports nothing.

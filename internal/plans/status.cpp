@@ -67,6 +67,7 @@ std::string status_of(const metastore::Member& member) {
   if (member.status == metastore::MemberStatus::dead) return "dead";
   if (member.leaving) return "leaving";
   if (member.draining) return "draining";
+  if (member.faulty()) return "faulty";
   return member.held() ? "held" : "alive";
 }
 

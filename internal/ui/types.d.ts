@@ -54,10 +54,10 @@ interface Members { members: Member[]; leader: string }
 interface Member {
   id: string; addr: string; status: 'alive' | 'dead'; role: string; version?: string;
   draining: boolean; drain?: { leaving: boolean; reasons: Reason[] }; held_until?: number; last_seen_ms: number;
-  owned_partitions: number; outbound_moves: number; partitions_data_missing?: number;
+  owned_partitions: number; outbound_moves: number; partitions_data_missing?: number; fault?: string;
 }
 interface Disk {
-  node: string; id: string; path: string; state: string; problem?: string;
+  node: string; id: string; path: string; state: string; problem?: string; fault?: string;
   partitions: number; moves_out: number; total_bytes?: number; available_bytes?: number;
   staged_copies?: number; stale_copies?: number; quarantined_copies?: number;
 }

@@ -1,5 +1,6 @@
 #include "internal/wire/disk_messages.h"
 
+#include "internal/model/disk_fault.h"
 #include "internal/wire/json_fields.h"
 #include "pkg/json/writer.h"
 
@@ -18,6 +19,7 @@ void read(Fields& f, DiskReport& d) {
       .field("stale", d.stale)
       .field("quarantined", d.quarantined)
       .field("drained", d.drained);
+  if (f.has("fault")) f.field("fault", d.fault, disk_fault::kCodeBytesMax);
 }
 
 }  // namespace
@@ -35,8 +37,9 @@ std::string encode(const DiskReports& m) {
         .member("staged", d.staged)
         .member("stale", d.stale)
         .member("quarantined", d.quarantined)
-        .member("drained", d.drained)
-        .end_object();
+        .member("drained", d.drained);
+    if (!d.fault.empty()) w.member("fault", d.fault);
+    w.end_object();
   }
   w.end_array().end_object();
   return w.take();

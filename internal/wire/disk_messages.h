@@ -25,9 +25,10 @@ struct DiskReport {
   std::uint64_t staged = 0;  // of moves to the disk, running or ended
   std::uint64_t stale = 0;   // left behind by a move or by a deleted topic
   std::uint64_t quarantined = 0;
-  // The disk is draining and holds no copy of any partition. Unless it is the first disk, the node
-  // will start without it.
+  // The disk is draining and holds no copy that is still needed. Unless it is the first disk, the
+  // node will start without it.
   bool drained = false;
+  std::string fault = {};  // model/disk_fault.h; an older release reports none
   friend bool operator==(const DiskReport&, const DiskReport&) = default;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "internal/model/disk_fault.h"
 #include "internal/wire/json_fields.h"
 #include "internal/wire/member_fields.h"
 #include "pkg/base/assert.h"
@@ -34,6 +35,11 @@ void write_member(json::Writer& w, const MemberInfo& m) {
   if (!m.disk_paths.empty()) {
     w.key("disk_paths").begin_array();
     for (const std::string& path : m.disk_paths) w.value(path);
+    w.end_array();
+  }
+  if (!m.disk_faults.empty()) {
+    w.key("disk_faults").begin_array();
+    for (const std::string& fault : m.disk_faults) w.value(fault);
     w.end_array();
   }
   write_release(w, m.release);
@@ -73,6 +79,16 @@ void read_member(Fields& outer, MemberInfo& m) {
       m.disk_paths.emplace_back(v.as_string());
     });
     if (m.disk_paths.size() != m.disks.size()) f.fail("disk_paths", "needs one path for each disk");
+  }
+  if (f.has("disk_faults")) {
+    f.each("disk_faults", kDisksMax, [&](json::Value v) {
+      if (!v.is(json::Kind::string) || v.as_string().size() > disk_fault::kCodeBytesMax) {
+        f.fail("disk_faults", "contains an invalid fault");
+        return;
+      }
+      m.disk_faults.emplace_back(v.as_string());
+    });
+    if (m.disk_faults.size() != m.disks.size()) f.fail("disk_faults", "needs one for each disk");
   }
   read_release(f, m.release);
   if (f.ok() && m.id.empty()) f.fail("id", "is empty");

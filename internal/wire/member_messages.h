@@ -51,6 +51,8 @@ struct MemberInfo {
   NodeRelease release = {};
   // The path of each of `disks`, in the same order. An older release sends none.
   std::vector<std::string> disk_paths = {};
+  // The fault of each of `disks` (model/disk_fault.h), or empty if none has one.
+  std::vector<std::string> disk_faults = {};
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
 };
 

@@ -213,6 +213,7 @@ Result<std::vector<MemberView>> read_members(std::string body) {
     m.held_until = f.time("held_until");
     m.version = f.text("version");
     m.data_missing = f.count("partitions_data_missing");
+    m.fault = f.text("fault");
     if (const auto drain = f.object("drain")) m.drain = read_drain(*drain);
     out.push_back(std::move(m));
   }
@@ -249,6 +250,7 @@ std::string members_table(const std::vector<MemberView>& members) {
     if (m.held_until != 0) out += cat("\n", m.id, held_text(m.id, m.held_until));
   }
   for (const MemberView& m : members) {
+    if (!m.fault.empty()) out += cat("\n", m.id, " receives no partitions: ", m.fault, "\n");
     if (m.data_missing == 0) continue;
     out +=
         cat("\n", m.id, " is missing the data of ", partitions_text(m.data_missing),

@@ -38,6 +38,7 @@ struct MemberView {
   std::optional<DrainView> drain;  // drain progress, if the server reports it
   std::string version = {};        // empty if unknown
   std::uint64_t data_missing = 0;  // partitions whose files it cannot find
+  std::string fault = {};          // why none of its disks receives partitions
 };
 Result<std::vector<MemberView>> read_members(std::string body);
 // Returns one line per member, followed by notes on members that are draining, held, missing data,

@@ -6,6 +6,7 @@
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
+#include "internal/model/disk_fault.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -20,7 +21,7 @@ using http::Method;
 constexpr Nanos kDiskPollInterval = std::chrono::milliseconds(500);
 
 struct DiskView {
-  std::string node, id, path, state, problem;
+  std::string node, id, path, state, problem, fault;
   bool first = false;
   std::uint64_t partitions = 0, moves_out = 0, moves_in = 0;
   // Not set if the node did not report on the disk.
@@ -28,6 +29,7 @@ struct DiskView {
   std::uint64_t staged = 0, stale = 0, quarantined = 0;
 
   std::string name() const { return cat("disk ", path.empty() ? id : path, " of ", node); }
+  std::string fault_text() const { return cat(name(), " ", disk_fault::describe(fault)); }
 };
 
 // A response of any of the disk routes.
@@ -51,6 +53,7 @@ DiskView read_disk(const Fields& f) {
           .path = f.text("path"),
           .state = f.text("state"),
           .problem = f.text("problem"),
+          .fault = f.text("fault"),
           .first = f.flag("first"),
           .partitions = f.count("partitions"),
           .moves_out = f.count("moves_out"),
@@ -105,6 +108,7 @@ std::string disks_page(const DisksView& view) {
     rows.push_back({d.node, or_dash(d.path), or_dash(d.id), size(d.total_bytes),
                     size(d.available_bytes), cat(d.partitions), d.state, activity(d)});
     if (!d.problem.empty()) notes.push_back(cat(d.node, ": ", d.problem));
+    if (d.problem.empty() && !d.fault.empty()) notes.push_back(d.fault_text());
   }
   notes.insert(notes.end(), view.unanswered.begin(), view.unanswered.end());
   const std::vector<Column> columns{{"NODE"},       {"PATH"},       {"ID"},
@@ -121,15 +125,20 @@ std::string drained_text(const DiskView& d) {
                "ingress WAL and metastore. To replace it, stop the node,\ncopy the whole "
                "directory to the new disk, start the node, and cancel the drain.\n");
   }
-  return cat(d.name(),
-             " is drained: it holds no data.\nStop the node. Then mount an empty disk in its "
+  const bool keeps_files = disk_fault::is_unwritable(d.fault);
+  return cat(d.name(), " is drained: ",
+             keeps_files ? cat("it ", disk_fault::describe(d.fault),
+                               ", so its files stay, but none is still needed")
+                         : "it holds no data",
+             ".\nStop the node. Then mount an empty disk in its "
              "place, or remove it from storage.data_dirs,\nand start the node again.\n");
 }
 
 std::string progress_text(const DiskView& d) {
   const std::string more = activity(d);
   return cat(d.name(), " is draining: ", counted(d.partitions, "partition", "partitions"), " left",
-             more.empty() ? "" : ", ", more);
+             more.empty() ? "" : ", ", more,
+             disk_fault::refuses(d.fault) ? cat("; it ", disk_fault::describe(d.fault)) : "");
 }
 
 std::string drain_wait_command(const Session& s) {
@@ -210,10 +219,18 @@ class DiskDrainWait {
       if (as_text()) print_out(s_.terminal, drained_text(*d));
       return 0;
     }
-    if (d->state == "active") return give_up(cat("the drain of ", d->name(), " was cancelled"));
+    if (d->state == "active" || d->state == "faulty")
+      return give_up(cat("the drain of ", d->name(), " was cancelled"));
     if (d->state != "draining") {
       return give_up(cat(d->name(), " is unavailable, so it cannot be emptied",
                          d->problem.empty() ? "" : ": ", d->problem));
+    }
+    if (d->fault == disk_fault::kDataMissing) return give_up(d->fault_text());
+    if (disk_fault::is_unwritable(d->fault) && d->partitions + d->moves_in + d->stale == 0 &&
+        d->staged + d->quarantined > 0) {
+      return give_up(cat(d->fault_text(), " and still has ", activity(*d),
+                         ", which may hold records that exist nowhere else. The node's log names "
+                         "them. Make the disk writable, or see narad fsck salvage"));
     }
     if (d->partitions + d->moves_in + d->staged + d->stale == 0 && d->quarantined > 0) {
       return give_up(quarantine_advice(*d));

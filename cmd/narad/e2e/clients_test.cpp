@@ -293,7 +293,7 @@ TEST(ConsumeWithAcks, AcksForOtherNodes_AreForwardedAndAnOwnerThatIsDownIsReport
     ASSERT_TRUE(soon(
         [&] {
           const auto answer = cluster.node(i).client().get("/v1/cluster/features");
-          return answer && answer->body.starts_with(R"({"feature_level":5)");
+          return answer && answer->body.starts_with(R"({"feature_level":6)");
         },
         seconds(60)));
   }

@@ -60,7 +60,7 @@ TEST(ResetPartition, DeadOwnerIsDecommissioned_ItsPartitionsAreResetOnlyIfItCanT
       .env = {{"NARAD_TIMING_HEARTBEAT", "200ms"}, {"NARAD_TIMING_DEAD_AFTER", "2s"}}});
   ASSERT_TRUE(cluster.start()) << cluster.why();
   const Broker& node = cluster.node(0);
-  ASSERT_TRUE(soon([&] { return shows(node, "/v1/cluster/features", R"({"feature_level":5)"); }));
+  ASSERT_TRUE(soon([&] { return shows(node, "/v1/cluster/features", R"({"feature_level":6)"); }));
   ASSERT_TRUE(soon([&] { return shows(node, "/v1/cluster/members", R"("id":"n2")"); }));
   cluster.create_topic("orders", 3);
   for (const char* partition : {"0", "1", "2"}) {

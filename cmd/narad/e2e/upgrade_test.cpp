@@ -102,7 +102,7 @@ TEST_F(Upgrade, NodeByNodeUnderLoadWithMovesBetweenTheReleases_LosesNothing) {
   ASSERT_NO_FATAL_FAILURE(restart(1, narad_binary()));
 
   ASSERT_NO_FATAL_FAILURE(restart(2, narad_binary()));
-  ASSERT_TRUE(soon([&] { return level() == 5; }, 60s, 100ms));
+  ASSERT_TRUE(soon([&] { return level() == 6; }, 60s, 100ms));
   ASSERT_NO_FATAL_FAILURE(move(0, 2));
   ASSERT_NO_FATAL_FAILURE(expect_old_binary_to_refuse(2));
   ASSERT_TRUE(accepted_more(load, 1000));
@@ -138,7 +138,7 @@ TEST_F(Upgrade, LevelIsRaisedPastADeadMember_ItsOldBinaryIsRefusedUntilItIsUpgra
 
 TEST_F(Upgrade, OldBinaryJoinsAfterTheRaise_IsRefused) {
   for (std::size_t i = 0; i < 3; ++i) ASSERT_NO_FATAL_FAILURE(restart(i, narad_binary()));
-  ASSERT_TRUE(soon([&] { return level() == 5; }, 60s, 100ms));
+  ASSERT_TRUE(soon([&] { return level() == 6; }, 60s, 100ms));
   EXPECT_FALSE(cluster.add());
   EXPECT_THAT(cluster.node(3).log(), HasSubstr("too old"));
   EXPECT_FALSE(owned_by(cluster, 0).contains(Cluster::id(3)));

@@ -7,6 +7,7 @@
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
+#include "internal/metastore/rules/fault_rules.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/json/writer.h"
 
@@ -138,6 +139,7 @@ Task<http::Response> list_members(Context& context, http::Request request) {
         .member("leader", m->id == info.leader)
         .member("heartbeat_age_seconds", heartbeat_age_seconds(*view, *m, now));
     if (m->held()) w.member("held_until", m->held_until().value() / 1000);
+    if (m->faulty()) w.member("fault", metastore::why_faulty(*m, ""));
     if (detail.value()) w.member("inbound_moves", load.inbound);
     write_disk_of(w, m->id, reported.reports);
     write_release_of(w, *m, reported.reports);

@@ -44,10 +44,18 @@ std::vector<DiskRow> rows_of(const Member& member, metastore::DiskLoads& loads,
   return rows;
 }
 
+// The node's own report is newer, and is the only source below feature level 6.
+std::string_view fault_of(const Member& member, const DiskRow& row) {
+  const bool reported = row.report != nullptr && !row.report->fault.empty();
+  return reported ? std::string_view(row.report->fault) : member.fault_of(row.id);
+}
+
 std::string_view state_of(const Member& member, const DiskRow& row) {
   const bool unusable = row.report != nullptr && !row.report->problem.empty();
-  if (unusable || !has_disk(member, row.id)) return "unavailable";
-  if (!member.is_draining(row.id)) return "active";
+  const std::string_view fault = fault_of(member, row);
+  if (unusable || !has_disk(member, row.id) || fault == disk_fault::kUnavailable)
+    return "unavailable";
+  if (!member.is_draining(row.id)) return disk_fault::refuses(fault) ? "faulty" : "active";
   const bool unassigned = row.load == metastore::DiskLoad{};
   return unassigned && row.report != nullptr && row.report->drained ? "drained" : "draining";
 }
@@ -57,6 +65,8 @@ void write_disk(json::Writer& w, const Member& member, const DiskRow& row) {
   if (path.empty() && row.report != nullptr) path = row.report->path;
   w.begin_object().member("node", member.id).member("id", row.id).member("path", path);
   w.member("state", state_of(member, row)).member("first", row.id == member.disks.front());
+  if (const std::string_view fault = fault_of(member, row); !fault.empty())
+    w.member("fault", fault);
   w.member("partitions", row.load.partitions);
   w.member("moves_out", row.load.outbound).member("moves_in", row.load.inbound);
   if (row.report != nullptr && !row.report->problem.empty()) {

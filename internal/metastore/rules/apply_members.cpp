@@ -28,6 +28,12 @@ std::string member_problem(const RegisterMember& c) {
   for (const std::string& path : c.disk_paths) {
     if (path.size() > kMemberAddressBytesMax) return "the path of a disk is too long";
   }
+  if (!c.disk_faults.empty() && c.disk_faults.size() != c.disks.size()) {
+    return "a member needs one fault for each disk, or none";
+  }
+  for (const std::string& fault : c.disk_faults) {
+    if (fault.size() > disk_fault::kCodeBytesMax) return "the fault of a disk is too long";
+  }
   if (c.version.size() > kVersionBytesMax) return "the version of the member is too long";
   for (const std::string* text : {&c.http_addr, &c.cluster_addr, &c.boot_id}) {
     if (text->size() > kMemberAddressBytesMax) return "an address of the member is too long";
@@ -127,6 +133,7 @@ CommandResult run(State& state, RaftIndex index, const RegisterMember& c) {
   member.boot_id = c.boot_id;
   member.disks = c.disks;
   member.disk_paths = c.disk_paths;
+  member.disk_faults = c.disk_faults;
   forget_removed_disks(state, member);
   member.version = c.version;
   member.feature_level = c.feature_level;

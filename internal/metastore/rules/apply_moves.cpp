@@ -4,6 +4,7 @@
 
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/rules/apply_commands.h"
+#include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/move_history.h"
 #include "internal/metastore/rules/move_rules.h"
 #include "internal/metastore/rules/plan_tracking.h"
@@ -101,7 +102,7 @@ std::string not_a_receiver(const Member& m, const std::string& disk) {
     return cat("member ", m.id, " has no disk ", disk);
   }
   if (m.is_draining(disk)) return cat("disk ", disk, " of member ", m.id, " is draining");
-  return {};
+  return why_faulty(m, disk);
 }
 
 }  // namespace
@@ -238,7 +239,9 @@ CommandResult run(State& state, RaftIndex index, const ResetPartition& c) {
   }
   const Member* target = state.members.find(c.target_node);
   if (target == nullptr) return member_not_found(c.target_node);
-  if (auto why = not_a_receiver(*target, c.target_disk); !why.empty()) return conflict_with(p, why);
+  if (!receives_reset(*target, c.target_disk, *p.now)) {
+    return conflict_with(p, not_a_receiver(*target, c.target_disk));
+  }
   Assignment a = *p.now;
   begin_move_record(state, a,
                     {index, c.name, c.partition, c.target_node, c.target_disk, c.reason, c.now});

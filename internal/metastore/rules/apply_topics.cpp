@@ -4,6 +4,7 @@
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/rules/apply_commands.h"
 #include "internal/metastore/rules/fanout_rules.h"
+#include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/move_history.h"
 #include "internal/metastore/rules/plan_tracking.h"
 #include "internal/metastore/rules/retry_rules.h"
@@ -26,22 +27,6 @@ std::string settings_problem(const Topic& t) {
     return "max_acked_ahead_per_partition must be at least 1";
   }
   return {};
-}
-
-// A member that can receive partitions, with its disks that are not being drained.
-struct Receiver {
-  const Member* member = nullptr;
-  std::vector<std::string> disks;
-};
-
-std::vector<Receiver> members_that_receive(const State& state) {
-  std::vector<Receiver> receivers;
-  state.members.for_each([&](const std::shared_ptr<const Member>& m) {
-    if (!m->receives()) return;
-    Receiver& receiver = receivers.emplace_back(Receiver{m.get(), m->disks});
-    std::erase_if(receiver.disks, [&](const std::string& disk) { return m->is_draining(disk); });
-  });
-  return receivers;
 }
 
 // Returns the topics whose partitions hold the same records as those of `child`: its parent first,
@@ -74,11 +59,11 @@ std::size_t sharing_cost(const std::vector<const TopicRow*>& copies, PartitionId
 }
 
 // Creates the assignments that the row lacks. Partitions go round-robin to the members that can
-// receive them (Member::receives()), in id order, and round-robin to each member's disks. If there
+// receive them (new_homes()), in id order, and round-robin to each member's disks. If there
 // is no such member, they stay unassigned. A child's partition passes over the members that hold
 // another copy of it, unless `nodes` names its owner.
 void place(State& state, TopicRow& row, RaftIndex index, const std::vector<std::string>& nodes) {
-  const std::vector<Receiver> receivers = members_that_receive(state);
+  const std::vector<NewHome> receivers = new_homes(state);
   const std::vector<const TopicRow*> copies = other_copies(state, row.topic);
   while (row.assignments.size() < row.topic.partitions) {
     const PartitionId p(static_cast<std::uint32_t>(row.assignments.size()));
@@ -86,14 +71,14 @@ void place(State& state, TopicRow& row, RaftIndex index, const std::vector<std::
     a.incarnation = row.topic.incarnation;
     a.changed_at = index;
     if (receivers.empty()) continue;
-    const auto cost = [&](const Receiver& r) -> std::size_t {
+    const auto cost = [&](const NewHome& r) -> std::size_t {
       const bool named = p.value() < nodes.size() && nodes[p.value()] == r.member->id;
       return named ? 0 : 1 + sharing_cost(copies, p, r.member->id);
     };
     const std::uint64_t turn = state.placed++;
-    const Receiver* best = &receivers[turn % receivers.size()];
+    const NewHome* best = &receivers[turn % receivers.size()];
     for (std::size_t i = 1; i < receivers.size(); ++i) {
-      const Receiver& next = receivers[(turn + i) % receivers.size()];
+      const NewHome& next = receivers[(turn + i) % receivers.size()];
       if (cost(next) < cost(*best)) best = &next;
     }
     a.owner_node = best->member->id;
@@ -306,6 +291,9 @@ CommandResult run(State& state, RaftIndex index, const AssignPartition& c) {
   }
   const Member* member = state.members.find(c.node);
   if (member == nullptr) return member_not_found(c.node);
+  if (auto why = why_faulty(*member, c.disk); !why.empty()) {
+    return {ResultCode::conflict, std::move(why), *member};
+  }
   if (!member->receives()) {
     return {ResultCode::conflict,
             cat("member ", c.node, " cannot take partitions: it is ",

@@ -1,8 +1,10 @@
 #include "internal/metastore/rules/features.h"
 
+#include <algorithm>
 #include <set>
 
 #include "internal/metastore/rules/disk_rules.h"
+#include "internal/metastore/rules/fault_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -34,6 +36,8 @@ bool sets_retries(const Command& command) {
 }  // namespace
 
 std::uint64_t level_needed(const Command& command) {
+  const auto* member = std::get_if<RegisterMember>(&command);
+  if (member != nullptr && !member->disk_faults.empty()) return kDiskFaultsFeatureLevel;
   if (const CreateTopic* topic = created_topic(command); topic && topic->check_letter_case) {
     return kClientsFeatureLevel;
   }
@@ -51,7 +55,6 @@ std::uint64_t level_needed(const Command& command) {
     if (used->version != RaftIndex(0)) return kMarkUsedVersionFeatureLevel;
     return used->log == LogId(0) ? kBaseFeatureLevel : kRecoveryFeatureLevel;
   }
-  const auto* member = std::get_if<RegisterMember>(&command);
   if (is_one_of<SetDiskDraining>(command) || (member != nullptr && !member->disk_paths.empty())) {
     return kDisksFeatureLevel;
   }
@@ -68,6 +71,17 @@ void set_release(RegisterMember& command, const State& state, const NodeRelease&
 
 void set_disk_paths(RegisterMember& command, const State& state, std::vector<std::string> paths) {
   if (state.feature_level >= kDisksFeatureLevel) command.disk_paths = std::move(paths);
+}
+
+void set_disk_faults(RegisterMember& command, const State& state, std::vector<std::string> faults) {
+  if (state.feature_level < kDiskFaultsFeatureLevel) return;
+  command.disk_faults = std::move(faults);
+  const Member* old = state.members.find(command.id);
+  if (old == nullptr || command.disks.empty()) return;
+  const bool replaced = old->disks.front() != command.disks.front() ||
+                        std::ranges::count(old->disk_faults, disk_fault::kReplaced) > 0;
+  if (!replaced || !owns_data_outside(state, command.id, command.disks)) return;
+  command.disk_faults.assign(command.disks.size(), std::string(disk_fault::kReplaced));
 }
 
 Result<void> check_supported(std::uint64_t level) {

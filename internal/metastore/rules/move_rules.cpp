@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 
 #include "internal/metastore/rules/disk_rules.h"
+#include "internal/metastore/rules/fault_rules.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -50,12 +52,13 @@ bool is_at(const MoveRequest& request, const std::string& node, const std::strin
 }
 
 // Counts partitions as the planner does: a moving partition counts at its destination.
-// REQUIRES: a disk of the member is not draining.
+// REQUIRES: a disk of the member receives partitions.
 std::string emptiest_disk(const State& state, const Member& m) {
   std::map<std::string, DiskLoad> loads = disk_loads(state)[m.id];
   return *std::ranges::min_element(m.disks, {}, [&](const std::string& disk) {
     const DiskLoad& load = loads[disk];
-    return std::pair(m.is_draining(disk), load.partitions - load.outbound + load.inbound);
+    return std::tuple(!m.receives_on(disk), !m.fault_of(disk).empty(),
+                      load.partitions - load.outbound + load.inbound);
   });
 }
 
@@ -148,6 +151,10 @@ std::optional<MoveRefusal> check_receiver(const Member& m, const std::string& di
   }
   if (disk.empty() && m.all_disks_drain()) {
     return conflict("disk_draining", cat("every disk of node ", m.id, " is draining"));
+  }
+  if (const std::string why = why_faulty(m, disk); !why.empty()) {
+    return conflict("target_faulty",
+                    cat(why, ": fix that, or choose another ", m.faulty() ? "node" : "disk"));
   }
   if (disk.empty()) return std::nullopt;
   if (const auto found = find_disk(m, disk); !found) {

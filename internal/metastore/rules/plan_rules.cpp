@@ -6,6 +6,7 @@
 
 #include "internal/metastore/plan_rows.h"
 #include "internal/metastore/rules/disk_rules.h"
+#include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/move_rules.h"
 #include "pkg/base/text.h"
 
@@ -34,7 +35,7 @@ Obstacle source_obstacle(const State& state, const Assignment& a) {
   if (a.owner_node.empty()) return Obstacle::no_owner;
   if (!a.used) return Obstacle::none;  // there is nothing to copy
   if (source_is_lost(state, a)) return Obstacle::source_dead;
-  const bool readable = has_disk(*state.members.find(a.owner_node), a.owner_disk);
+  const bool readable = state.members.find(a.owner_node)->can_read(a.owner_disk);
   return readable ? Obstacle::none : Obstacle::source_disk_missing;
 }
 
@@ -44,7 +45,7 @@ class DiskChooser {
  public:
   DiskChooser(const State& state, const PlanSlots& free) : state_(state), free_(free) {}
 
-  // REQUIRES: the node is a member that has a disk that is not draining.
+  // REQUIRES: the node is a member that has a disk that receives partitions.
   std::string choose(const std::string& node) {
     const Member& member = *state_.members.find(node);
     if (member.disks.size() == 1) return member.disks.front();
@@ -52,11 +53,12 @@ class DiskChooser {
     std::map<std::string, DiskLoad>& loads = (*loads_)[node];
     std::uint64_t most = 0;
     for (const std::string& disk : member.disks) {
-      if (!member.is_draining(disk)) most = std::max(most, free_bytes(node, disk));
+      if (member.receives_on(disk)) most = std::max(most, free_bytes(node, disk));
     }
     const std::string& best = *std::ranges::min_element(member.disks, {}, [&](const auto& disk) {
       const DiskLoad& load = loads[disk];
-      return std::tuple(member.is_draining(disk), free_bytes(node, disk) < most / 2,
+      return std::tuple(!member.receives_on(disk), !member.fault_of(disk).empty(),
+                        free_bytes(node, disk) < most / 2,
                         load.partitions - load.outbound + load.inbound);
     });
     ++loads[best].inbound;
@@ -185,6 +187,8 @@ std::string_view to_string(Obstacle obstacle) {
       return "target_dead";
     case Obstacle::target_held:
       return "target_held";
+    case Obstacle::target_faulty:
+      return "target_faulty";
     case Obstacle::target_draining:
       return "target_draining";
     case Obstacle::no_such_member:
@@ -217,6 +221,8 @@ EntryVerdict decide_entry(const State& state, const PlanEntry& entry, const Assi
   if (target->held()) return {EntryStep::wait, Obstacle::target_held};
   if (there) return {EntryStep::finish};
   if (target_dead) return {EntryStep::wait, Obstacle::target_dead};
+  if (!why_faulty(*target, entry.to_disk).empty())
+    return {EntryStep::wait, Obstacle::target_faulty};
   const Obstacle source = source_obstacle(state, a);
   return {source == Obstacle::none ? EntryStep::start : EntryStep::wait, source};
 }
@@ -238,6 +244,8 @@ std::string explain(Obstacle obstacle, const PlanEntry& entry, const Assignment&
       return cat("the destination ", to, " is dead");
     case Obstacle::target_held:
       return cat("the destination ", to, " is held for a stop");
+    case Obstacle::target_faulty:
+      return cat("a disk of the destination ", to, " has a fault: see narad cluster disks");
     case Obstacle::target_draining:
       return cat("the destination ", to, " is being decommissioned");
     case Obstacle::no_such_member:

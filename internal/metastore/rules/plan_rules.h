@@ -60,6 +60,7 @@ enum class Obstacle : std::uint8_t {
   paused,
   target_dead,
   target_held,
+  target_faulty,
   target_draining,
   no_such_member,
   no_such_disk,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "internal/metastore/rules/disk_rules.h"
+#include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/move_rules.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -33,7 +34,7 @@ class Planner {
     r.unanswered = facts_.unanswered;
     find_cause(r, row);
     if (r.allowed()) check_move(r, row);
-    if (r.allowed()) choose_owner(r);
+    if (r.allowed()) choose_owner(r, row);
     if (r.allowed()) out.command = command_for(r, row);
     return out;
   }
@@ -102,17 +103,18 @@ class Planner {
     }
   }
 
-  // Prefers any other place to the one that lost the data, then the node and the disk with the
-  // fewest partitions.
-  void choose_owner(PartitionReset& r) {
-    std::optional<std::tuple<bool, std::size_t, std::size_t>> best;
+  // Prefers a disk that lacks no data, then any other place to the one that lost the data, then a
+  // disk with room, then the node and the disk with the fewest partitions.
+  void choose_owner(PartitionReset& r, const Assignment& row) {
+    std::optional<std::tuple<bool, bool, bool, std::size_t, std::size_t>> best;
     state_.members.for_each([&](const std::shared_ptr<const Member>& m) {
-      if (!m->receives() || (!request_.to.empty() && m->id != request_.to)) return;
+      if (!request_.to.empty() && m->id != request_.to) return;
       const bool silent = std::ranges::find(r.unanswered, m->id) != r.unanswered.end();
       for (const std::string& disk : m->disks) {
-        if (!m->receives_on(disk)) continue;
+        if (!receives_reset(*m, disk, row)) continue;
         const bool doubtful = silent || (m->id == r.owner && disk == r.owner_disk);
-        const std::tuple rank(doubtful, on_node_[m->id], on_disk_[{m->id, disk}]);
+        const std::tuple rank(!m->receives_on(disk), doubtful, !m->fault_of(disk).empty(),
+                              on_node_[m->id], on_disk_[{m->id, disk}]);
         if (best && *best <= rank) continue;
         best = rank;
         r.to = m->id;
@@ -122,10 +124,12 @@ class Planner {
     if (best) {
       count(r.to, r.to_disk);
     } else if (request_.to.empty()) {
-      refuse(r, "no_receiver", "every member is dead, draining or held for a stop. Add a node");
-    } else {
       refuse(r, "no_receiver",
-             cat(request_.to, " is dead, draining or held for a stop. Choose another node"));
+             "every member is dead, draining, faulty or held for a stop. Add a node");
+    } else {
+      refuse(
+          r, "no_receiver",
+          cat(request_.to, " is dead, draining, faulty or held for a stop. Choose another node"));
     }
   }
 

@@ -54,7 +54,7 @@ function diskLine(disk) {
     total > 0 && bar(`Space used on ${name}`, total - free, total, tone),
     total > 0 ? h('span', {class: 'space'}, `${bytes(free)} free`) : unknown(),
     h('code', {class: 'muted'}, name),
-    disk.state !== 'active' && badge(disk.state === 'unavailable' ? 'bad' : 'warn', disk.state));
+    disk.state !== 'active' && badge(disk.state === 'unavailable' || disk.state === 'faulty' ? 'bad' : 'warn', disk.state === 'faulty' && disk.fault ? disk.fault.replaceAll('_', ' ') : disk.state));
 }
 
 /** @param {Page} page @param {Member} member @param {Disk[]} disks */
@@ -67,6 +67,7 @@ function problems({sources, now}, member, disks) {
   return [
     livenessOf(sources, member) === 'dead' ? note('bad', `${unavailable}${lastSeen}`) : silence && note('warn', silence.error),
     missing > 0 && note('bad', `The files of ${counted(missing, 'partition')} are missing.`),
+    member.fault && note('bad', `Receives no partitions: ${member.fault}.`),
     member.held_until !== undefined &&
       note('warn', `Held for a stop until ${time(member.held_until * 1000)}, or until it restarts.`),
     disks.map(disk => disk.problem && note('bad', `${disk.path || disk.id}: ${disk.problem}`)),
