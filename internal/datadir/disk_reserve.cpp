@@ -17,10 +17,24 @@ namespace {
 constexpr std::uint64_t kPieces = 32;
 constexpr std::uint64_t kShareOfVolume = 32;
 
+// The probe of a disk counts too: it must fail where message data would.
 bool holds_messages(std::string_view path) {
   const std::string_view name = path.substr(path.rfind('/') + 1);
   return name.ends_with(seglog::kSegmentSuffix) || name.find(".wal") != name.npos ||
-         path.find("/.moves/") != path.npos || path.find("/@moves/") != path.npos;
+         name == kProbeName || path.find("/.moves/") != path.npos ||
+         path.find("/@moves/") != path.npos;
+}
+
+// Returns every directory in which the disk has a reserve or may need one.
+Result<std::vector<std::string>> reserve_places(FileSystem& fs, const std::string& disk) {
+  NARAD_TRY(auto places, work_directories(fs, disk, WorkKind::reserve));
+  // `topics/` may be a volume of its own that has no reserve yet.
+  NARAD_TRY(std::string beside_topics,
+            work_directory(fs, disk, WorkKind::reserve, join_path(disk, kTopicsName)));
+  if (std::ranges::find(places, beside_topics) == places.end()) {
+    places.push_back(std::move(beside_topics));
+  }
+  return places;
 }
 
 }  // namespace
@@ -108,18 +122,24 @@ bool DiskReserve::release_for(const std::string& path) {
   return false;
 }
 
-Result<DiskReserve::Level> DiskReserve::refill(const std::string& disk) {
-  NARAD_TRY(const auto places, work_directories(inner_, disk, WorkKind::reserve));
-  // `topics/` may be a volume of its own that has no reserve yet.
-  NARAD_TRY(const std::string beside_topics,
-            work_directory(inner_, disk, WorkKind::reserve, join_path(disk, kTopicsName)));
-  std::set<std::string> all(places.begin(), places.end());
-  all.insert(beside_topics);
+DiskReserve::Level DiskReserve::refill(const std::vector<std::string>& disks) {
   Level sum;
-  for (const std::string& place : all) {
-    NARAD_TRY(const Level level, refill_directory(place));
-    sum.held += level.held;
-    sum.wanted += level.wanted;
+  std::set<std::uint64_t> volumes;
+  for (const std::string& disk : disks) {
+    const auto places = reserve_places(inner_, disk);
+    if (!places) continue;
+    for (const std::string& place : places.value()) {
+      const auto parent = inner_.stat(parent_path(place));
+      if (!parent) continue;
+      if (volumes.contains(parent.value().volume)) {
+        // Proof: refill_directory() made it, and it holds nothing.
+        if (inner_.stat(place)) (void)remove_tree(inner_, place);
+      } else if (const auto level = refill_directory(place)) {
+        volumes.insert(parent.value().volume);
+        sum.held += level.value().held;
+        sum.wanted += level.value().wanted;
+      }
+    }
   }
   return sum;
 }

@@ -25,9 +25,11 @@ class DiskReserve final : public FileSystem {
     std::uint64_t held = 0;
     std::uint64_t wanted = 0;
   };
-  // Refills the reserves of one disk, but always leaves as much space free as a full reserve takes.
+  // Refills the reserve of each volume of these disks, but always leaves as much space free as a
+  // full reserve takes. Directories that share a volume share the reserve of the first of them, and
+  // any other reserve there is removed. A volume that returns an error is left out of the result.
   // REQUIRES: the node holds the lock of its data directory; one call at a time.
-  Result<Level> refill(const std::string& disk);
+  Level refill(const std::vector<std::string>& disks);
   // Returns the bytes that the reserves of one disk hold now. Changes nothing.
   Result<std::uint64_t> held(const std::string& disk);
 

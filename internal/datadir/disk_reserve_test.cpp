@@ -27,7 +27,7 @@ class Reserve : public ::testing::Test {
 };
 
 TEST_F(Reserve, DiskIsFull_BookkeepingGetsAPieceAndMessageDataNone) {
-  ASSERT_EQ(reserve.refill("/data").value().held, kReserve);
+  ASSERT_EQ(reserve.refill({"/data"}).held, kReserve);
   fill_up(fs);
   for (const char* path : {"/data/topics/0.log", "/data/1.wal"}) {
     auto file = reserve.open(path, OpenMode::create);
@@ -36,30 +36,48 @@ TEST_F(Reserve, DiskIsFull_BookkeepingGetsAPieceAndMessageDataNone) {
     EXPECT_TRUE(is_disk_full(written.error()));
   }
   EXPECT_TRUE(replace_file(reserve, "/data/state", as_bytes("x")));
-  EXPECT_EQ(reserve.refill("/data").value().held, kReserve - kReserve / 32);
+  EXPECT_EQ(reserve.refill({"/data"}).held, kReserve - kReserve / 32);
 }
 
 TEST_F(Reserve, UsedUp_WritesFailAndItReturnsWhenThereIsRoom) {
-  ASSERT_TRUE(reserve.refill("/data"));
+  ASSERT_EQ(reserve.refill({"/data"}).held, kReserve);
   fill_up(fs);
   EXPECT_FALSE(replace_file(reserve, "/data/state", Bytes(2 * kReserve)));
-  EXPECT_EQ(reserve.refill("/data").value().held, 0u);
+  EXPECT_EQ(reserve.refill({"/data"}).held, 0u);
   ASSERT_TRUE(fs.remove("/other"));
-  EXPECT_EQ(reserve.refill("/data").value().held, kReserve);
+  EXPECT_EQ(reserve.refill({"/data"}).held, kReserve);
 }
 
 TEST_F(Reserve, SmallVolume_GivesAThirtySecondAtMost) {
   fs.faults.capacity_bytes = 8 * kReserve;
-  EXPECT_EQ(reserve.refill("/data").value().held, kReserve / 4);
+  EXPECT_EQ(reserve.refill({"/data"}).held, kReserve / 4);
 }
 
 TEST_F(Reserve, TopicsOnTheirOwnVolume_HaveAReserveOfTheirOwn) {
   fs.make_mount_point("/data/topics");
-  EXPECT_EQ(reserve.refill("/data").value().held, 2 * kReserve);
+  EXPECT_EQ(reserve.refill({"/data"}).held, 2 * kReserve);
   fill_up(fs);
   EXPECT_TRUE(replace_file(reserve, "/data/topics/state", as_bytes("x")));
   EXPECT_EQ(fs.list("/data/topics/@reserve").value().size(), 31u);
   EXPECT_EQ(fs.list("/data/.reserve").value().size(), 32u);
+}
+
+TEST_F(Reserve, TwoDisksOnOneVolume_ShareOneReserve) {
+  ASSERT_TRUE(make_directories(fs, "/second/topics"));
+  DiskReserve shared(fs, {"/data", "/second"}, kReserve);
+  ASSERT_EQ(shared.refill({"/second"}).held, kReserve);
+  const DiskReserve::Level level = shared.refill({"/data", "/second"});
+  EXPECT_EQ(level.held, kReserve);
+  EXPECT_EQ(level.wanted, kReserve);
+  EXPECT_FALSE(exists(fs, "/second/.reserve").value());
+  fill_up(fs);
+  EXPECT_TRUE(replace_file(shared, "/second/topics/state", as_bytes("x")));
+}
+
+TEST_F(Reserve, TwoDisksOnTwoVolumes_HaveAReserveEach) {
+  ASSERT_TRUE(make_directories(fs, "/second/topics"));
+  fs.make_mount_point("/second");
+  EXPECT_EQ(reserve.refill({"/data", "/second"}).held, 2 * kReserve);
 }
 
 }  // namespace
