@@ -22,5 +22,24 @@ TEST(FreeSpace, DisksThatAreNotThere_AreLeftOut) {
   EXPECT_GT(found[0].space.available, 0u);
 }
 
+TEST(OtherVolumes, EachVolumeBesideThatOfTopics_IsListedOnce) {
+  sim::SimFs fs(1);
+  for (const char* path : {"/d/ingress", "/d/metastore", "/d/topics/t"}) {
+    ASSERT_TRUE(make_directories(fs, path));
+  }
+  const auto paths = [&] {
+    std::string all;
+    for (const VolumeSpace& volume : other_volumes(fs, {{"d1", "/d", ""}}))
+      all += volume.path + ' ';
+    return all;
+  };
+  EXPECT_EQ(paths(), "");
+  fs.make_mount_point("/d/topics");
+  EXPECT_EQ(paths(), "/d/ingress ");
+  fs.make_mount_point("/d/metastore");
+  fs.make_mount_point("/d/topics/t");
+  EXPECT_EQ(paths(), "/d/ingress /d/metastore /d/topics/t ");
+}
+
 }  // namespace
 }  // namespace narad::datadir

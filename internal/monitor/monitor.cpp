@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <tuple>
 #include <utility>
 
 #include "internal/cluster/membership.h"
@@ -340,17 +341,22 @@ Task<void> Monitor::backlog_loop() {
 Task<void> Monitor::space_loop() {
   metrics::Registry& registry = parts_.registry;
   for (;;) {
-    auto job = [&fs = env_.fs, disks = data_.disks()] { return datadir::free_space(fs, disks); };
-    const std::vector<datadir::FreeDisk> disks =
-        co_await blocking(env_, "disk space", std::move(job));
+    auto job = [&fs = env_.fs, disks = data_.disks()] {
+      return std::tuple(datadir::free_space(fs, disks), datadir::other_volumes(fs, disks),
+                        fs.space(disks.front().path));
+    };
+    const auto [disks, others, data_dir] = co_await blocking(env_, "disk space", std::move(job));
     registry.clear("narad_disk_available_bytes");
     registry.clear("narad_disk_total_bytes");
+    const auto publish = [&registry](const std::string& path, const DiskSpace& space) {
+      registry.gauge("narad_disk_available_bytes", {path}).set(d(space.available));
+      registry.gauge("narad_disk_total_bytes", {path}).set(d(space.total));
+    };
+    for (const datadir::VolumeSpace& volume : others) publish(volume.path, volume.space);
+    if (data_dir) set("narad_data_dir_available_bytes", d(data_dir.value().available));
     for (const datadir::FreeDisk& disk : disks) {
-      const std::string& path = data_.disk(disk.id)->path;
-      registry.gauge("narad_disk_available_bytes", {path}).set(d(disk.space.available));
-      registry.gauge("narad_disk_total_bytes", {path}).set(d(disk.space.total));
+      publish(data_.disk(disk.id)->path, disk.space);
       if (disk.id != data_.disks().front().id) continue;
-      set("narad_data_dir_available_bytes", d(disk.space.available));
       disk_use_.available = disk.space.available;
       disk_use_.total = disk.space.total;
     }
