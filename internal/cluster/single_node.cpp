@@ -15,6 +15,15 @@ Task<Result<void>> commit_alone(metastore::Metastore& metastore, metastore::Comm
   co_return ok();
 }
 
+// There is no controller, so the node itself assigns the partitions that need an owner.
+Task<Result<void>> assign_alone(metastore::Metastore& metastore) {
+  for (auto& assignment : assign_unassigned(*metastore.view(), SIZE_MAX)) {
+    metastore::Command command = std::move(assignment);
+    NARAD_CO_TRY(co_await commit_alone(metastore, std::move(command)));
+  }
+  co_return ok();
+}
+
 }  // namespace
 
 Task<Result<void>> register_alone(Env& env, metastore::Metastore& metastore, LoneMember self) {
@@ -40,12 +49,7 @@ Task<Result<void>> register_alone(Env& env, metastore::Metastore& metastore, Lon
   member.now = env.clock.wall_millis();
   metastore::Command command = std::move(member);
   NARAD_CO_TRY(co_await commit_alone(metastore, std::move(command)));
-  // There is no controller, so reassign here the unused partitions whose disk is missing.
-  for (auto& assignment : assign_unassigned(*metastore.view(), SIZE_MAX)) {
-    command = std::move(assignment);
-    NARAD_CO_TRY(co_await commit_alone(metastore, std::move(command)));
-  }
-  co_return ok();
+  co_return co_await assign_alone(metastore);
 }
 
 SingleNode::SingleNode(Env& env, std::string node, Parts parts, const Options& options)
@@ -53,6 +57,9 @@ SingleNode::SingleNode(Env& env, std::string node, Parts parts, const Options& o
       node_(std::move(node)),
       refresh_every_(options.refresh_every),
       capacity_(std::move(parts.capacity)),
+      disk_faults_(std::move(parts.disk_faults)),
+      metastore_(parts.metastore),
+      faults_changed_(env),
       consensus_(parts.metastore),
       leadership_(env),
       balancer_(env, consensus_, leadership_, options.balancer),
@@ -66,6 +73,7 @@ SingleNode::SingleNode(Env& env, std::string node, Parts parts, const Options& o
 
 void SingleNode::start() {
   tasks_.spawn("single node", run());
+  tasks_.spawn("disk faults", follow_faults());
   balancer_.start();
 }
 
@@ -83,6 +91,29 @@ Task<void> SingleNode::run() {
     if (std::exchange(leadership_.term, term) != term) leadership_.began.notify_all();
     co_await sleep_for(env_, refresh_every_);
   }
+}
+
+Task<void> SingleNode::follow_faults() {
+  for (;;) {
+    // A proposal fails if the metastore cannot write, which the metastore reports itself.
+    (void)co_await record_faults();
+    (void)co_await faults_changed_.wait_for(refresh_every_);
+  }
+}
+
+Task<Result<void>> SingleNode::record_faults() {
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::Member* self = view->members.find(node_);
+  if (self == nullptr) co_return ok();
+  metastore::RegisterMember entry{self->id,      self->http_addr,     self->cluster_addr,
+                                  self->boot_id, self->disks,         env_.clock.wall_millis(),
+                                  self->version, self->feature_level, self->disk_paths};
+  metastore::set_disk_faults(entry, *view, disk_faults_());
+  if (entry.disk_faults != self->disk_faults) {
+    metastore::Command command = std::move(entry);
+    NARAD_CO_TRY(co_await commit_alone(metastore_, std::move(command)));
+  }
+  co_return co_await assign_alone(metastore_);
 }
 
 }  // namespace narad::cluster

@@ -35,6 +35,7 @@ class SingleNode {
     // What a heartbeat would report.
     std::function<wire::DrainStatus()> drain;
     std::function<wire::MemberCapacity()> capacity;
+    std::function<std::vector<std::string>()> disk_faults;
   };
   struct Options {
     Nanos refresh_every;  // stands in for the heartbeat interval
@@ -46,16 +47,24 @@ class SingleNode {
   void start();
   Task<void> stop();
 
+  // Makes the node record the faults of its disks at once.
+  void faults_changed() { faults_changed_.notify_all(); }
+
   Operations& operations() { return operations_; }
   const BalancerReport& balance() const { return balancer_.report(); }
 
  private:
   Task<void> run();
+  Task<void> follow_faults();
+  Task<Result<void>> record_faults();
 
   Env& env_;
   const std::string node_;
   const Nanos refresh_every_;
   const std::function<wire::MemberCapacity()> capacity_;
+  const std::function<std::vector<std::string>()> disk_faults_;
+  metastore::Metastore& metastore_;
+  Event faults_changed_;
   RaftConsensus consensus_;
   Leadership leadership_;
   Balancer balancer_;

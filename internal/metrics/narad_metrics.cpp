@@ -55,14 +55,19 @@ std::vector<Family> narad_families() {
   add("narad_idle_logs_evicted_total", counter, "Partition logs closed because they were idle.");
   add("narad_data_dir_size_bytes", gauge, "Total size of the files in the data directory.");
   add("narad_data_dir_available_bytes", gauge, "Bytes available on the data directory's disk.");
-  add("narad_disk_available_bytes", gauge, "Bytes available on each disk of this node.", {"path"});
-  add("narad_disk_total_bytes", gauge, "Size of the file system of each disk of this node.",
+  add("narad_disk_available_bytes", gauge,
+      "Bytes available on each disk of this node, and on the volumes of the ingress WAL, the "
+      "metastore and single topics if those are separate.",
+      {"path"});
+  add("narad_disk_total_bytes", gauge, "Size of each volume in narad_disk_available_bytes.",
       {"path"});
   add("narad_partitions_data_missing", gauge,
       "Partitions that this node owns and whose files it cannot find.");
   add("narad_disk_reserve_bytes", gauge, "Space reserved for use when a disk is full.");
   add("narad_cluster_feature_level", gauge,
       "The cluster feature level that this node has applied.");
+  add("narad_disk_fault", gauge, "1 for each disk with a fault that keeps new partitions off it.",
+      {"path", "fault"});
   add("narad_disks_missing", gauge,
       "Disks of this node that were missing when it started, or have vanished since.");
   add("narad_topic_bytes", gauge, "Total size of the topic's partitions on this node.", {"topic"});

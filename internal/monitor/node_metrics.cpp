@@ -143,6 +143,14 @@ void NodeMetrics::disks_missing(std::size_t disks) {
   registry_.gauge("narad_disks_missing").set(d(disks));
 }
 
+void NodeMetrics::disk_faults(const storage::Partitions& partitions) {
+  registry_.clear("narad_disk_fault");
+  for (const datadir::Disk& disk : partitions.data().disks()) {
+    const std::string_view fault = disk.missing.empty() ? partitions.health().fault(disk.id) : "";
+    if (!fault.empty()) registry_.gauge("narad_disk_fault", {disk.path, std::string(fault)}).set(1);
+  }
+}
+
 void NodeMetrics::data_missing(std::size_t partitions) {
   registry_.gauge("narad_partitions_data_missing").set(d(partitions));
 }

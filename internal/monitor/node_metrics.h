@@ -41,6 +41,7 @@ class NodeMetrics {
   void became_ready(Nanos since_start);
   void idle_closed(std::size_t partitions);
   void disks_missing(std::size_t disks);
+  void disk_faults(const storage::Partitions& partitions);
   void data_missing(std::size_t partitions);
   void reserve_held(std::uint64_t bytes);
 

@@ -220,6 +220,7 @@ wire::MemberInfo ClusterPlane::member_info() const {
     info.disks.push_back(disk.id);
     info.disk_paths.push_back(metastore::reported_disk_path(disk.path));
   }
+  if (disk_faults_) info.disk_faults = disk_faults_();
   return info;
 }
 

@@ -55,6 +55,10 @@ class ClusterPlane final : public raftnode::Transport,
 
   // `metastore` must stay valid until stop(). `drain` returns the drain status for heartbeats.
   void attach(metastore::Metastore& metastore, std::function<wire::DrainStatus()> drain);
+  // Sets the source of the disks' faults in join requests and heartbeats.
+  void report_disk_faults(std::function<std::vector<std::string>()> faults) {
+    disk_faults_ = std::move(faults);
+  }
   metastore::Forwarder& forwarder() { return forwarder_; }
   broker::RemoteOwners& owners() { return owners_; }
 
@@ -101,6 +105,7 @@ class ClusterPlane final : public raftnode::Transport,
   datadir::DataDir& data_;
   const std::string boot_id_;
   const NodeRelease release_;
+  std::function<std::vector<std::string>()> disk_faults_;
   metastore::Metastore* metastore_ = nullptr;
   std::unique_ptr<cluster::RaftConsensus> consensus_;  // from attach() on
   std::map<std::string, Endpoint> configured_;         // peer addresses from cluster.peers

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <utility>
 
 #include "internal/admin/admin.h"
@@ -392,6 +393,7 @@ Task<Result<void>> Node::Impl::open_parts() {
       Nanos(std::chrono::milliseconds(config.storage.consumer_offset_commit_interval_ms)) / 10;
   partition_options.idle_close = std::chrono::milliseconds(config.storage.idle_log_eviction_ms);
   partition_options.read_ahead_bytes = options.read_ahead_bytes;
+  partition_options.max_disk_percent = config.moves.max_disk_percent;
   partition_options.cache_bytes = options.cache_bytes;
   partition_options.open_max = [this] {
     return descriptors.partitions_max(server ? server->stats().connections : 0);
@@ -502,13 +504,19 @@ void Node::Impl::open_monitor() {
 }
 
 Task<void> Node::Impl::start_upkeep() {
-  storage::DiskUpkeep::Parts parts{
-      *partitions,
-      *storage,
-      options.reserve,
-      [this] { return ingress->is_open(); },
-      std::bind_front(&monitor::NodeMetrics::data_missing, &publisher),
-      std::bind_front(&monitor::NodeMetrics::reserve_held, &publisher)};
+  storage::DiskUpkeep::Parts parts{*partitions,
+                                   *storage,
+                                   options.reserve,
+                                   [this] { return ingress->is_open(); },
+                                   std::bind_front(&monitor::NodeMetrics::data_missing, &publisher),
+                                   std::bind_front(&monitor::NodeMetrics::reserve_held, &publisher),
+                                   [this] { return !metastore->raft_status().trouble.empty(); },
+                                   [this] {
+                                     publisher.disk_faults(*partitions);
+                                     if (plane) plane->membership().heartbeats().send_soon();
+                                     if (alone) alone->faults_changed();
+                                   }};
+  if (plane) plane->report_disk_faults([this] { return partitions->health().faults(); });
   upkeep = std::make_unique<storage::DiskUpkeep>(env, std::move(parts));
   return upkeep->start();
 }
@@ -532,9 +540,9 @@ moves::host::MoveHandlers Node::Impl::move_handlers() {
 
 void Node::Impl::open_admin() {
   if (!plane) {
-    cluster::SingleNode::Parts parts{*metastore, broker::local_sizes(*local),
-                                     [this] { return drain->status(); },
-                                     [this] { return moves->capacity(); }};
+    cluster::SingleNode::Parts parts{
+        *metastore, broker::local_sizes(*local), [this] { return drain->status(); },
+        [this] { return moves->capacity(); }, [this] { return partitions->health().faults(); }};
     const cluster::SingleNode::Options how{config.timing.heartbeat, balancer_options(config),
                                            operations_options(config)};
     alone = std::make_unique<cluster::SingleNode>(env, node_id(), std::move(parts), how);
@@ -739,6 +747,7 @@ api::Readiness Node::Impl::readiness() const {
   }
   if (storage) {
     for (std::string& trouble : storage->troubles()) r.waiting_for.push_back(std::move(trouble));
+    std::ranges::move(partitions->health().troubles(), std::back_inserter(r.waiting_for));
   }
   return r;
 }

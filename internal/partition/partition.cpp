@@ -362,6 +362,7 @@ void Partition::finish(Request& request, Result<CommitOutcome> result) {
 // ---- maintenance -------------------------------------------------------------------------------
 
 std::optional<Nanos> Partition::due() const {
+  if (log_->open_report().read_only) return std::nullopt;  // only reopening it helps
   if (latched()) return hwm_due_ ? std::min(repair_due_, *hwm_due_) : repair_due_;
   return hwm_due_;
 }

@@ -1,10 +1,12 @@
 #pragma once
-// DiskUpkeep is the loop that runs the checks of StorageWatch, keeps the open partitions within the
-// limit on open files, and refills the disks' space reserves. Owned by the node; runs on its event
-// loop.
+// DiskUpkeep is the loop that runs the checks of StorageWatch and DiskHealth, keeps the open
+// partitions within the limit on open files, and refills the disks' space reserves. Owned by the
+// node; runs on its event loop.
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "internal/datadir/disk_reserve.h"
 #include "internal/storage/storage_watch.h"
@@ -22,6 +24,8 @@ class DiskUpkeep {
     // Receive the number of partitions whose files are missing, and the size of the reserves.
     std::function<void(std::size_t partitions)> on_missing;
     std::function<void(std::uint64_t bytes)> on_refilled;
+    std::function<bool()> metastore_failing;  // whether the metastore cannot write
+    std::function<void()> on_faults;          // called when the fault of a disk has changed
   };
   DiskUpkeep(Env& env, Parts parts) : env_(env), parts_(std::move(parts)) {}
 
@@ -31,10 +35,12 @@ class DiskUpkeep {
   Task<void> run();
 
  private:
+  Task<void> check_disks();
   Task<void> refill_reserve();
 
   Env& env_;
   const Parts parts_;
+  std::vector<std::string> faults_;  // as of the last check
   bool reserve_in_use_ = false;
 };
 

@@ -112,6 +112,7 @@ Partitions::Partitions(Env& env, PartitionsOptions options, const datadir::DataD
       options_(std::move(options)),
       data_(data),
       metastore_(metastore),
+      health_(env, data, metastore, options_.max_disk_percent),
       read_ahead_(std::make_shared<delivery::ReadAheadBudget>(options_.read_ahead_bytes)),
       cache_(std::make_shared<CacheBudget>(options_.cache_bytes)),
       marked_(env),
@@ -337,6 +338,11 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
                                      " does not have"));
   }
   if (const std::string why = why_unusable(*disk); !why.empty()) co_return wire::data_missing(why);
+  // An operator who resets a partition has confirmed that the disk's data is lost.
+  const bool is_new = !row.used && row.log == LogId(0);
+  if (is_new) {
+    NARAD_CO_TRY(health_.check_mounted(*disk));
+  }
   auto opened = std::make_shared<OpenPartition>();
   opened->id = id;
   opened->opening = ++openings_;
@@ -346,8 +352,12 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   opened->directory = datadir::partition_path(*disk, id);
   opened->last_used = env_.clock.mono();
 
-  auto prepare = [&fs = env_.fs, &log = env_.log, disk = *disk, id, row,
-                  caught_up = metastore_.caught_up(), view = metastore_.view()] {
+  auto prepare = [&fs = env_.fs, &log = env_.log, disk = *disk, id, row, is_new,
+                  caught_up = metastore_.caught_up(),
+                  view = metastore_.view()]() -> Result<std::string> {
+    if (is_new) {
+      NARAD_TRY(check_topic_mounted(fs, disk, id.topic, row.owner_node, *view));
+    }
     return prepare_directory(fs, log, disk, id, row, *view, caught_up);
   };
   NARAD_CO_TRY(std::string quarantined,
@@ -509,6 +519,21 @@ Error damaged_incarnation_error(const datadir::Disk& disk, const metastore::Topi
 }
 
 }  // namespace
+
+Result<void> check_topic_mounted(FileSystem& fs, const datadir::Disk& disk,
+                                 const std::string& topic, const std::string& node,
+                                 const metastore::State& view) {
+  const auto* row = view.topics.find(topic);
+  if (row == nullptr || !has_used_partition(*row, node, disk)) return ok();
+  const std::string directory = datadir::topic_path(disk, topic);
+  NARAD_TRY(const bool marked, exists(fs, join_path(directory, datadir::kIncarnationName)));
+  if (marked) return ok();
+  return Error(Errc::unavailable,
+               cat(directory,
+                   " receives no partitions: it has no topic.incarnation, although partitions of "
+                   "the topic are stored there. Mount or restore it, or see narad fsck --repair "
+                   "and narad cluster reset-partition"));
+}
 
 Result<std::string> clear_incarnation(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
                                       const std::string& topic, std::optional<Incarnation> stored,

@@ -21,6 +21,7 @@
 #include "internal/delivery/delivery.h"
 #include "internal/metastore/metastore.h"
 #include "internal/partition/partition.h"
+#include "internal/storage/disk_health.h"
 #include "internal/storage/trusted_clock.h"
 #include "pkg/async/event.h"
 #include "pkg/async/shield.h"
@@ -68,6 +69,7 @@ struct PartitionsOptions {
   Nanos idle_close{0};                         // 0: never
   std::uint64_t read_ahead_bytes = 64u << 20;  // of all deliveries together
   std::size_t cache_bytes = 128u << 20;        // of recent records, of all partitions together
+  std::uint32_t max_disk_percent = 100;        // above it, a disk is nearly full
   // Returns the current limit on open partitions. Idle ones are closed to stay within it. Empty: no
   // limit.
   std::function<std::uint64_t()> open_max;
@@ -100,6 +102,13 @@ Result<std::string> clear_incarnation(FileSystem& fs, LogSink& log, const datadi
                                       const std::string& topic, std::optional<Incarnation> stored,
                                       const metastore::State& view);
 
+// Fails with unavailable if the topic's directory has no topic.incarnation although `view` shows a
+// used partition of the topic on this disk. The directory may be a bare mount point, so nothing new
+// may be stored in it. Blocking.
+Result<void> check_topic_mounted(FileSystem& fs, const datadir::Disk& disk,
+                                 const std::string& topic, const std::string& node,
+                                 const metastore::State& view);
+
 class Partitions {
  public:
   // `data` and `metastore` outlive this.
@@ -116,6 +125,8 @@ class Partitions {
   Task<Result<Pin>> open(TopicPartition id, Incarnation incarnation, OpenFor purpose);
 
   const datadir::DataDir& data() const { return data_; }
+  DiskHealth& health() { return health_; }
+  const DiskHealth& health() const { return health_; }
 
   // Returns the waiting consumers of a topic, which all of its partitions share.
   std::shared_ptr<delivery::Waiters> topic_waiters(const std::string& topic);
@@ -194,7 +205,8 @@ class Partitions {
   void set_vanished_disks(std::map<std::string, std::string> why) { vanished_ = std::move(why); }
   // Returns why the disk cannot be used, or an empty string if it can.
   std::string why_unusable(const datadir::Disk& disk) const;
-  // Closes a partition whose files are gone, so that nothing is committed to unlinked files.
+  // Closes a partition whose files are gone, so that nothing is committed to unlinked files, or
+  // one that was opened read-only and can be written again.
   Task<void> close_vanished(std::shared_ptr<OpenPartition> partition);
   // Returns the partitions whose last open failed with `data_missing`, with their assignment then.
   const std::map<TopicPartition, Assignment>& failed_as_missing() const { return missing_; }
@@ -244,6 +256,7 @@ class Partitions {
   PartitionsOptions options_;
   const datadir::DataDir& data_;
   metastore::Proposer& metastore_;
+  DiskHealth health_;
   std::shared_ptr<delivery::ReadAheadBudget> read_ahead_;
   std::shared_ptr<CacheBudget> cache_;
   std::map<TopicPartition, std::shared_ptr<OpenPartition>> open_;

@@ -131,6 +131,14 @@ groups:
         annotations:
           summary: "{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naraddiskalmostfull
+      - alert: NaradDiskFault
+        expr: narad_disk_fault{fault!="nearly_full"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.path }} on {{ $labels.instance }} receives no partitions: {{ $labels.fault }}."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naraddiskfault
       - alert: NaradDiskSlow
         expr: |
           histogram_quantile(0.99, sum by (job, instance, le) (rate(narad_storage_fsync_duration_seconds_bucket[5m]))) > 0.5

@@ -132,6 +132,16 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradDiskAlmostFull",alertstate="firing",severity="warning",job="narad",instance="n1",path="/var/lib/narad"}', value: 1}
+  - name: NaradDiskFault
+    interval: 1m
+    input_series:
+      - {series: 'narad_disk_fault{job="narad",instance="n1",path="/mnt/a",fault="nearly_full"}', values: 1x5}
+      - {series: 'narad_disk_fault{job="narad",instance="n1",path="/mnt/b",fault="read_only"}', values: 1x5}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradDiskFault",alertstate="firing",severity="critical",job="narad",instance="n1",path="/mnt/b",fault="read_only"}', value: 1}
   - name: NaradDiskSlow
     interval: 1m
     input_series:

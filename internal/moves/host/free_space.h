@@ -9,6 +9,7 @@
 #include "internal/datadir/data_dir.h"
 #include "internal/datadir/disk_space.h"
 #include "internal/moves/destination/runner.h"
+#include "internal/storage/partitions.h"
 #include "internal/wire/member_messages.h"
 
 namespace narad::moves::host {
@@ -16,6 +17,10 @@ namespace narad::moves::host {
 wire::MemberCapacity capacity_of(const std::vector<datadir::FreeDisk>& disks,
                                  const std::vector<Promise>& promises,
                                  std::uint32_t max_disk_percent);
+
+// Reports no capacity on the disks that refuse partitions. Below the feature level that stores
+// faults, this is how the leader learns to avoid them.
+void withhold_faulty(wire::MemberCapacity& capacity, const storage::Partitions& partitions);
 
 // Updates `capacity` once per heartbeat interval, until it is cancelled. The referenced objects
 // must outlive the task.

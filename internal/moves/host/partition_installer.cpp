@@ -113,11 +113,13 @@ Task<Result<std::string>> PartitionInstaller::prepare(TopicPartition partition,
                                                       Incarnation incarnation,
                                                       std::string disk_id) {
   NARAD_CO_TRY(const datadir::Disk disk, usable(disk_id));
+  NARAD_CO_TRY(partitions_.health().check_mounted(disk));
   auto may = [this, partition, incarnation] {
     return still_this_incarnation(partition, incarnation);
   };
-  auto work = [&log = env_.log, disk, topic = partition.topic, incarnation,
+  auto work = [&log = env_.log, disk, topic = partition.topic, incarnation, self = node_id_,
                view = metastore_.view()](FileSystem& fs) -> Result<std::string> {
+    NARAD_TRY(storage::check_topic_mounted(fs, disk, topic, self, *view));
     std::string quarantined;
     const auto on_disk = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
     if (on_disk && on_disk.value() != incarnation) {
@@ -143,6 +145,7 @@ Task<Result<std::string>> PartitionInstaller::install(TopicPartition partition,
                                                       Incarnation incarnation, std::string disk_id,
                                                       std::string staged) {
   NARAD_CO_TRY(const datadir::Disk disk, usable(disk_id));
+  NARAD_CO_TRY(partitions_.health().check_mounted(disk));
   co_return co_await put(std::move(partition), incarnation, disk, std::move(staged));
 }
 

@@ -43,6 +43,12 @@ Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk,
   return ok();
 }
 
+// A redundant copy stays on its disk only because it cannot be removed, so nothing waits for it.
+bool is_redundant(const storage::StuckCopies& stuck, const std::string& directory) {
+  const auto at = stuck.find(directory);
+  return at != stuck.end() && at->second == storage::StuckCopy::redundant;
+}
+
 Error other_incarnation(const StaleCopy& copy) {
   return Error(Errc::conflict, cat("the directory of topic ", copy.partition.topic,
                                    " now belongs to a different incarnation"));
@@ -72,7 +78,8 @@ Task<Result<std::vector<StaleCopy>>> StaleCopies::stale_copies() {
   // An old log needs no comparison with the owner's log, and is kept even if it has expired.
   (void)co_await storage::quarantine_old_logs(env_, data_, partitions_, metastore_);
   auto job = [&fs = env_.fs, disks = data_.disks(), view = metastore_.view(), self = node_id_,
-              allowed = allowed_]() -> Result<std::vector<StaleCopy>> {
+              allowed = allowed_,
+              stuck = partitions_.health().stuck_copies()]() -> Result<std::vector<StaleCopy>> {
     std::vector<StaleCopy> found;
     for (const datadir::Disk& disk : disks) {
       if (!disk.missing.empty()) continue;
@@ -83,6 +90,8 @@ Task<Result<std::vector<StaleCopy>>> StaleCopies::stale_copies() {
         NARAD_TRY(find_in_topic(fs, disk, *row, self, allowed, found));
       }
     }
+    std::erase_if(found,
+                  [&](const StaleCopy& copy) { return is_redundant(stuck, copy.directory); });
     return found;
   };
   co_return co_await blocking(env_, "stale copies", std::move(job));
@@ -97,6 +106,8 @@ Task<Result<bool>> StaleCopies::has_copy(TopicPartition partition) {
     const bool owns = row->owner_node == node_id_ && row->owner_disk == disk.id;
     if (disk.missing.empty() && !owns) paths.push_back(datadir::partition_path(disk, partition));
   }
+  const storage::StuckCopies stuck = partitions_.health().stuck_copies();
+  std::erase_if(paths, [&](const std::string& path) { return is_redundant(stuck, path); });
   auto job = [&fs = env_.fs, paths = std::move(paths)]() -> Result<bool> {
     for (const std::string& path : paths) {
       NARAD_TRY(const bool there, exists(fs, path));
@@ -141,18 +152,26 @@ Task<Result<void>> StaleCopies::reclaim(StaleCopy copy, LocalCopy seen) {
   const datadir::Disk* disk = data_.disk(copy.disk_id);
   if (disk == nullptr) co_return Error(Errc::unavailable, "the copy's disk is missing");
   auto may = [this, copy] { return still_stale(copy); };
-  auto work = [&log = env_.log, disk = *disk, copy, seen](FileSystem& fs) -> Result<std::string> {
+  const bool unwritable = disk_fault::is_unwritable(partitions_.health().fault(copy.disk_id));
+  auto work = [&log = env_.log, disk = *disk, copy, seen,
+               unwritable](FileSystem& fs) -> Result<std::string> {
     NARAD_TRY(check_copy_incarnation(fs, disk, copy));
     NARAD_TRY(LocalCopy now, read_local_copy(fs, copy.directory));
     if (now.end != seen.end || now.log != seen.log) {
       return Error(Errc::conflict, "the copy has changed since it was checked");
     }
+    if (unwritable) return std::string();
     // Proof: our REQUIRES; the state shows the same owner, and the copy is as it was classified.
     NARAD_TRY(datadir::delete_partition_data(fs, log, disk, copy.partition));
     return std::string();
   };
   NARAD_CO_TRY(co_await partitions_.with_closed(copy.partition, std::move(may), std::move(work),
                                                 copy.disk_id));
+  if (unwritable && partitions_.health().note_stuck(copy.disk_id, copy.directory,
+                                                    storage::StuckCopy::redundant)) {
+    NARAD_LOG_INFO(env_.log, "stale copy is no longer needed, but stays on its unwritable disk",
+                   {"directory", copy.directory});
+  }
   co_return ok();
 }
 
@@ -164,8 +183,13 @@ Task<Result<std::string>> StaleCopies::quarantine(StaleCopy copy, std::string wh
     NARAD_TRY(check_copy_incarnation(fs, disk, copy));
     return datadir::quarantine_partition(fs, disk, copy.partition, why);
   };
-  co_return co_await partitions_.with_closed(copy.partition, std::move(may), std::move(work),
-                                             copy.disk_id);
+  auto path = co_await partitions_.with_closed(copy.partition, std::move(may), std::move(work),
+                                               copy.disk_id);
+  if (!path && path.error().os_errno() != 0) {
+    (void)partitions_.health().note_stuck(copy.disk_id, copy.directory,
+                                          storage::StuckCopy::unconfirmed);
+  }
+  co_return path;
 }
 
 }  // namespace narad::moves::host
