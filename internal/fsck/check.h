@@ -4,6 +4,7 @@
 // job.h lets a caller check several disks at once, show progress and stop early.
 //
 // A check never stops at the first finding, and never reports as clean what it could not read.
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,11 @@ struct CheckOptions {
   bool allow_live = false;
   // Take the lock of each data directory. A caller that already holds it passes false.
   bool lock = true;
+  // The present time. Without it, retention is assumed to explain where each log begins.
+  std::optional<UnixMillis> now = std::nullopt;
+  // Report targets that hold no data as unchecked. A first start that was interrupted leaves such a
+  // directory, but so does a backup that copied nothing.
+  bool require_data = false;
 };
 
 // A directory to check. Each simulated node has a file system of its own.

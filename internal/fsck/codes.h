@@ -10,6 +10,7 @@ namespace narad::fsck {
 #define NARAD_FSCK_CODES(X)                                                                        \
   /* The check itself. */                                                                          \
   X(unreadable) X(newer_format) X(unrecognised) X(in_use) X(stopped_early) X(findings_omitted)     \
+  X(nothing_checked) X(not_repaired)                                                               \
   /* Names and identity. */                                                                        \
   X(temporary_file) X(foreign_file) X(leftover) X(file_too_large)                                  \
   X(node_json_missing) X(node_json_damaged) X(disk_id_missing) X(disk_id_damaged)                  \
@@ -19,7 +20,7 @@ namespace narad::fsck {
   /* The log of a partition. */                                                                    \
   X(no_log) X(log_missing) X(log_id_unknown) X(log_id_mixed) X(hwm_missing) X(hwm_damaged)         \
   X(hwm_slot_damaged) X(segment_stray) X(segment_corrupt) X(segment_short) X(commit_time_backwards)\
-  X(torn_tail) X(cut_bytes) X(digests_damaged) X(acked_records_lost)                               \
+  X(torn_tail) X(cut_bytes) X(digests_damaged) X(acked_records_lost) X(segments_missing)           \
   /* The other files of a partition. */                                                            \
   X(consumer_snapshot_damaged) X(consumer_journal_damaged) X(consumer_state_foreign)               \
   X(consumer_ahead_of_log) X(cursor_damaged) X(cursor_ahead_of_log) X(marker_damaged)              \

@@ -106,7 +106,8 @@ Report Job::finish() {
     if (unit.node != nullptr) unit.copy.node = unit.node->id();
   }
   if (!stopped()) {
-    check_ownership(survey);
+    check_ownership(survey, impl_->options);
+    report_absent_data(survey, impl_->options);
     judge_copies(survey);
   }
   for (Unit& unit : survey.units) {

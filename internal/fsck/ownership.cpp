@@ -60,29 +60,37 @@ bool was_left_behind(const State& state, const Assignment& row, const Unit& unit
 }
 
 // The checks within one node that need no metastore state.
-void check_node(NodeData& node, const std::vector<Unit>& units) {
+void check_node(NodeData& node, const std::vector<Unit>& units, const CheckOptions& options) {
   const bool has_logs = std::ranges::any_of(units, [&](const Unit& unit) {
     return unit.node == &node && at_partition_path(unit) && unit.report.counters.segments > 0;
   });
   const std::string metastore = join_path(node.root(), datadir::kMetastoreName);
   const std::string wal = join_path(node.root(), datadir::kIngressName);
-  const auto has_wal = has_logs ? ingress::has_wal(*node.fs, wal) : Result<bool>(true);
+  // A node creates its metastore before it has a cluster. Unless its disk fails at the first start,
+  // it creates its WAL before it receives a topic.
+  const bool has_topics =
+      options.require_data && node.view.latest && !node.view.latest->topics.empty();
+  const bool has_cluster = node.identity && node.identity->cluster_id != 0;
+  const auto has_wal =
+      has_logs || has_topics ? ingress::has_wal(*node.fs, wal) : Result<bool>(true);
   if (!has_wal) node.report.unchecked(wal, has_wal.error());
   if (has_wal && !has_wal.value()) {
     node.report
         .problem(Code::wal_missing, wal,
-                 "holds no WAL, although there are partitions with data: messages that were "
+                 "holds no WAL, although the node has topics: messages that were "
                  "accepted but not yet dispatched are lost")
         .remedy = "check that the right disk is mounted; restore the directory from a backup";
   }
-  if (has_logs && !node.has_metastore && node.report.count(Kind::unchecked) == 0) {
+  if ((has_logs || has_cluster) && !node.has_metastore && node.report.count(Kind::unchecked) == 0) {
     if (node.may_rejoin()) {
       node.report.note(Code::metastore_empty, metastore,
-                       "is empty; the node rejoins its cluster as a new replica");
+                       "is empty, so nothing shows which partitions should be here; the node "
+                       "rejoins its cluster as a new replica");
     } else {
       node.report
           .problem(Code::metastore_empty, metastore,
-                   "is empty, although there are partitions with data")
+                   has_logs ? "is empty, although there are partitions with data"
+                            : "is empty, although the node has been set up")
           .remedy =
           "restore it from a backup. Otherwise, bring the records out of each partition "
           "with narad fsck salvage";
@@ -157,7 +165,10 @@ class Cluster {
     const Assignment* row = assignment_of(latest(), unit);
     if (row == nullptr) return report_unknown_topic(unit);
     unit.owned = is_owner(latest(), unit);
-    if (unit.owned) return;
+    if (unit.owned) {
+      unit.topic = &latest().topics.find(unit.copy.topic)->topic;
+      return;
+    }
     Copy& copy = unit.copy;
     const std::string name = to_string(partition_of(unit));
     if (copy.marker && copy.marker->move_id > row->owned_by_move) {
@@ -342,10 +353,10 @@ bool same_cluster(const NodeData& a, const NodeData& b) {
 
 }  // namespace
 
-void check_ownership(Survey& survey) {
+void check_ownership(Survey& survey, const CheckOptions& options) {
   std::vector<std::vector<NodeData*>> clusters;
   for (const auto& node : survey.nodes) {
-    check_node(*node, survey.units);
+    check_node(*node, survey.units, options);
     auto cluster = std::ranges::find_if(clusters, [&](const auto& nodes) {
       return std::ranges::any_of(nodes, [&](const NodeData* n) { return same_cluster(*n, *node); });
     });

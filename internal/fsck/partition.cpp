@@ -7,6 +7,7 @@
 #include "internal/delivery/consumer_files.h"
 #include "internal/fanout/cursors/cursor_file.h"
 #include "internal/fsck/segment_reader.h"
+#include "internal/salvage/log_ends.h"
 #include "internal/transfer/staging_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
@@ -35,7 +36,8 @@ bool is_side_file(std::string_view name) {
          name == delivery::kJournalFileName || name == delivery::kHistoryFileName ||
          name == wire::kMoveMarkerFileName || name == transfer::kStagingRecordName ||
          name == datadir::kQuarantineNoteName || name == datadir::kSalvageRecordName ||
-         fanout::is_cursor_file_name(name);
+         fanout::is_cursor_file_name(name) ||
+         seglog::parse_log_file_name(name, seglog::kStartSuffix);
 }
 
 // Whether a slot of the `hwm` file was written and does not verify.
@@ -101,6 +103,25 @@ class PartitionCheck {
     check_consumer_state(in_, directory_, copy_.incarnation, *hwm);
     check_cursors(in_, copy_, names_, *hwm);
     check_digest_files();
+    check_log_end(*hwm);
+  }
+
+  // A stored high watermark above the log's end has been reported with the active segment.
+  void check_log_end(Offset end) {
+    if (!salvage::ends_with_sealed_segment(names_)) return;
+    if (!hwm_) {
+      in_.report
+          .problem(Code::segments_missing, directory_,
+                   cat("lacks its newest segments: the last one was sealed at offset ", end))
+          .remedy =
+          "take the backup again, or restore the directory from another one. Otherwise start the "
+          "node: the records are lost, and their offsets are used again";
+    } else if (!hwm_->clean && hwm_->hwm == copy_.end_offset && !copy_.marker) {
+      in_.report.note(
+          Code::segments_missing, directory_,
+          cat("ends with a sealed segment, at offset ", end,
+              ": a crash came before the next one was created, or that one is missing"));
+    }
   }
 
   void report_no_segment() {

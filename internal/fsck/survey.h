@@ -7,6 +7,7 @@
 
 #include "internal/datadir/data_dir.h"
 #include "internal/fsck/parts.h"
+#include "internal/model/topic.h"
 
 namespace narad::fsck {
 
@@ -45,7 +46,8 @@ struct Unit {
   // Results.
   bool checked = false;
   bool has_log = false;
-  bool owned = false;  // a metastore says that this is the owner's copy
+  bool owned = false;            // a metastore says that this is the owner's copy
+  const Topic* topic = nullptr;  // of an owned copy; points into a NodeData::view
   Report report;
 };
 
@@ -106,7 +108,9 @@ std::optional<Incarnation> check_incarnation(Context& in, const std::string& top
 
 // Compares each node's files with each other, and the metastores with the directories. Sets
 // Unit::owned, and the kinds of stale and installed copies (ownership.cpp).
-void check_ownership(Survey& survey);
+void check_ownership(Survey& survey, const CheckOptions& options);
+// Reports logs that lack their oldest segments, and targets that hold nothing (absent.cpp).
+void report_absent_data(Survey& survey, const CheckOptions& options);
 // Says what each staged, stale and quarantined copy means for the operator (copies.cpp).
 void judge_copies(Survey& survey);
 // Names `narad fsck --repair` in the remedies of the findings that it repairs (remedies.cpp).

@@ -46,6 +46,7 @@ class Describer {
     identify_partition();
     read_acks();
     find_end();
+    find_missing_segments();
     return std::move(copy_);
   }
 
@@ -65,12 +66,12 @@ class Describer {
   }
 
   Result<void> list() {
-    NARAD_TRY(const std::vector<std::string> names, fs_.list(copy_.directory));
-    if (!is_copy(names)) {
+    NARAD_TRY(names_, fs_.list(copy_.directory));
+    if (!is_copy(names_)) {
       return Error(Errc::invalid_argument,
                    cat(copy_.directory, " is not a copy of a partition: it has no segment files"));
     }
-    for (const std::string& name : names) {
+    for (const std::string& name : names_) {
       FrameFile file;
       file.path = path_of(name);
       file.base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix);
@@ -324,9 +325,17 @@ class Describer {
     last.bytes = *plan.cut_at;
   }
 
+  void find_missing_segments() {
+    if (staging_ && !marker_) return;  // a move begins wherever its source does, and may stop early
+    copy_.missing_start = find_missing_start(fs_, copy_.directory, names_,
+                                             marker_ ? marker_->receipt.first : Offset(0));
+    copy_.missing_end = !hwm_ && !staging_ && ends_with_sealed_segment(names_);
+  }
+
   FileSystem& fs_;
   const LogId hint_;
   Copy copy_;
+  std::vector<std::string> names_;
   std::vector<FrameFile> files_;  // by name
   bool read_failed_ = false;      // in the latest scan
   std::optional<seglog::HwmValue> hwm_;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/salvage/log_ends.h"
 #include "internal/salvage/record.h"
 #include "pkg/env/fs.h"
 
@@ -49,6 +50,9 @@ struct Copy {
   Offset end{0};
   // False if the last segment could not be read completely, so that `end` may be too low.
   bool end_known = true;
+  // Segments that may be missing before `first`, and whether some are missing after `end`.
+  std::optional<MissingStart> missing_start;
+  bool missing_end = false;
   std::optional<Offset> stored_hwm;  // from a valid `hwm` file of this log
   // For an unfinished copy of a move (it has staging.json and no `hwm`), the highest high watermark
   // that the source reported.

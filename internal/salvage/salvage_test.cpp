@@ -4,6 +4,7 @@
 #include "internal/api/messages/batch.h"
 #include "internal/api/options.h"
 #include "internal/delivery/consumer_files.h"
+#include "internal/model/topic.h"
 #include "internal/raftnode/log_store.h"
 #include "internal/salvage/ndjson.h"
 #include "internal/salvage/outbox.h"
@@ -50,6 +51,34 @@ TEST(Selection, Unacked_KeepsDetachedRecordsAndIgnoresDamageBelowTheFrontier) {
   Selection selection(fs, must(describe_source(fs, kCopy)), {.unacked = true});
   EXPECT_EQ(drain(selection), (Numbers{56, 59, 0, 1, 2, 3, 4}));
   EXPECT_EQ(selection.tally().damaged_gaps, 0u);
+}
+
+TEST(Selection, OldestSegmentIsMissing_IsAGapUnlessRetentionExplainsIt) {
+  sim::SimFs fs;
+  const auto gaps_after = [&](std::int64_t elapsed_ms) {
+    Selection selection(fs, must(describe_source(fs, kCopy)),
+                        {.now = UnixMillis(1'700'000'000'000 + elapsed_ms)});
+    drain(selection);
+    return selection.tally().damaged_gaps;
+  };
+  fill_copy(fs);
+  must(fs.remove(segment(0)));
+  EXPECT_EQ(gaps_after(kRetentionMillisMin + 1), 1u) << "retention removes the digests too";
+  must(fs.remove(join_path(kCopy, seglog::log_file_name(Offset(0), seglog::kSumSuffix))));
+  EXPECT_EQ(gaps_after(kRetentionMillisMin + 1), 0u);
+  EXPECT_EQ(gaps_after(kRetentionMillisMin), 1u);
+  put(fs, join_path(kCopy, seglog::log_file_name(Offset(20), seglog::kStartSuffix)), "");
+  EXPECT_EQ(gaps_after(0), 0u);
+}
+
+TEST(Selection, NewestSegmentAndTheWatermarkAreMissing_IsAGap) {
+  sim::SimFs fs;
+  fill_copy(fs);
+  must(fs.remove(segment(40)));
+  must(fs.remove(kCopy + "/hwm"));
+  Selection selection(fs, must(describe_source(fs, kCopy)), {});
+  EXPECT_EQ(drain(selection).size(), 40u);
+  EXPECT_EQ(selection.tally().damaged_gaps, 1u);
 }
 
 TEST(Selection, AcksOfAnotherIncarnation_AreNotUsed) {

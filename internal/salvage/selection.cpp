@@ -55,6 +55,24 @@ Selection::Selection(FileSystem& fs, Source source, SelectionOptions options)
     : source_(std::move(source)), options_(std::move(options)) {
   reader_ = source_.copy ? read_copy(fs, *source_.copy) : read_wal(fs, *source_.wal);
   if (options_.against) against_.emplace(fs, *options_.against);
+  if (source_.copy) count_missing_segments(*source_.copy);
+}
+
+void Selection::count_missing_segments(const Copy& copy) {
+  Gap gap;
+  gap.path = copy.directory;
+  const std::optional<MissingStart>& start = copy.missing_start;
+  if (start && options_.now && start->is_loss(*options_.now, std::nullopt)) {
+    gap.numbers = start->offsets;
+    gap.detail = "the oldest segments are missing, and retention did not remove them";
+    count(gap);
+  }
+  if (copy.missing_end) {
+    gap.numbers = {copy.end.value(), copy.end.value()};
+    gap.open_ended = true;
+    gap.detail = "the newest segments are missing";
+    count(gap);
+  }
 }
 
 std::optional<Record> Selection::next() {

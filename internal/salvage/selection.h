@@ -37,6 +37,8 @@ struct SelectionOptions {
   std::string topic{};                       // for a WAL: leave out other topics, if not empty
   std::function<void(const Gap&)> on_gap{};  // called for each gap that may affect the selection
   std::function<bool()> stop{};              // asked before each record; true ends the selection
+  // If set, offsets before a copy's first segment are a gap unless retention explains them.
+  std::optional<UnixMillis> now{};
 };
 
 struct Tally {
@@ -69,6 +71,7 @@ class Selection {
   bool is_acked(const Record& record) const;
   bool select(const Record& record);
   void count(const Gap& gap);
+  void count_missing_segments(const Copy& copy);
 
   const Source source_;
   const SelectionOptions options_;

@@ -279,6 +279,11 @@ Result<Wal> describe_wal(FileSystem& fs, const std::string& directory) {
     const auto& compacted = header.value().compacted;
     if (compacted && header.value().first == *first) covered_end = compacted->end;
   }
+  if (!wal.checkpoint && !wal.segments.empty() && wal.segments.front().first > Sequence(1)) {
+    wal.remarks.push_back(cat(directory,
+                              " has no usable checkpoint, so nothing shows that the records below ",
+                              wal.segments.front().first, " were dispatched"));
+  }
   return wal;
 }
 

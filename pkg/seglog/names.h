@@ -14,6 +14,8 @@ inline constexpr std::string_view kSumSuffix = ".sum";      // digests of a seal
 inline constexpr std::string_view kCutSuffix = ".cut";      // bytes that recovery truncated
 inline constexpr std::string_view kStraySuffix = ".stray";  // added to a ".log" that is no segment
 inline constexpr std::string_view kFreshSuffix = ".fresh";  // a copy or new segment being written
+// An empty file that says that retention has removed every offset below the one in its name.
+inline constexpr std::string_view kStartSuffix = ".start";
 
 // Returns the base offset as 20 digits, then the suffix: "00000000000000000042.log".
 std::string log_file_name(Offset base, std::string_view suffix);

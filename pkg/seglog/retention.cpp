@@ -46,6 +46,15 @@ Result<UnixMillis> last_commit_of(FileSystem& fs, const std::string& directory,
   }
 }
 
+// Records that the log is about to begin after `segment`, so that an offline check can tell
+// retention from a lost file. A node never reads the file. Retention must work on a full or failing
+// disk, so the file is empty and errors are ignored.
+void record_start(FileSystem& fs, const std::string& directory, const SegmentInfo& segment) {
+  const std::string path = join_path(directory, log_file_name(segment.end, kStartSuffix));
+  if (fs.rename(join_path(directory, log_file_name(segment.base, kStartSuffix)), path)) return;
+  (void)fs.open(path, OpenMode::create);
+}
+
 }  // namespace
 
 Result<void> remove_expired(FileSystem& fs, const std::string& directory,
@@ -58,6 +67,7 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
     if (!has_expired(stat.mtime, rule)) return ok();
     NARAD_TRY(const UnixMillis last_commit, last_commit_of(fs, directory, segment, stat.size));
     if (!has_expired(written_at({stat.mtime, last_commit}, rule.now), rule)) return ok();
+    record_start(fs, directory, segment);
     // Proof: the segment is sealed and is the oldest remaining one. By a clock that the cluster
     // agrees on, its last write is older than the topic's retention period.
     NARAD_TRY(remove_if_there(fs, path));
