@@ -87,8 +87,9 @@ Result<void> Outbox::resume(const std::string& path) {
   const std::uint64_t handled = stored->sent + stored->refused;
   if (handled == 0) return ok();
   if (stored->destination != progress_.destination) {
-    return unusable(
-        path, "belongs to another server, topic or partition; name a new one with --progress");
+    return unusable(path,
+                    "belongs to another server, topic or partition, or the topic was deleted and "
+                    "created again; name a new one with --progress");
   }
   std::uint64_t digest = 0;
   for (std::uint64_t n = 0; n < handled; ++n) {
@@ -158,22 +159,26 @@ Outbox::Reaction Outbox::rejected(const Error& error) {
     records_max_ = *number - 1;
     return Reaction::smaller;
   }
+  if (error.code() != Errc::too_large) {
+    return is_temporary(error) ? Reaction::retry : Reaction::fail;
+  }
+  if (batch_ == 1) return Reaction::refused;
+  std::size_t bytes = 0;
+  for (const Record& record : std::span(pending_).first(batch_)) bytes += wire_bytes(record);
+  bytes_max_ = bytes / 2;
+  return Reaction::smaller;
+}
+
+bool is_temporary(const Error& error) {
   switch (error.code()) {
-    case Errc::too_large: {
-      if (batch_ == 1) return Reaction::refused;
-      std::size_t bytes = 0;
-      for (const Record& record : std::span(pending_).first(batch_)) bytes += wire_bytes(record);
-      bytes_max_ = bytes / 2;
-      return Reaction::smaller;
-    }
     case Errc::busy:
     case Errc::not_owner:
     case Errc::unavailable:
     case Errc::unknown_outcome:
     case Errc::internal:
-      return Reaction::retry;
+      return true;
     default:
-      return Reaction::fail;
+      return false;
   }
 }
 

@@ -32,13 +32,17 @@ struct Progress {
 Bytes encode_progress(const Progress& progress);
 std::optional<Progress> decode_progress(ByteView value);
 
+// Returns true if a request that failed with this error of the client may succeed later.
+bool is_temporary(const Error& error);
+
 class Outbox {
  public:
   using NextRecord = std::function<std::optional<Record>()>;
 
   // Creates or opens the progress file and locks it. Then takes the records that an earlier run has
-  // handled from `next`. `destination` identifies the server and topic. Fails with conflict if the
-  // file is in use, is not a progress file, or belongs to another destination or other records.
+  // handled from `next`. `destination` identifies the server and the topic's incarnation. Fails
+  // with conflict if the file is in use, is not a progress file, or belongs to another destination
+  // or other records.
   static Result<std::unique_ptr<Outbox>> open(FileSystem& fs, const std::string& path,
                                               std::string_view destination, NextRecord next);
 

@@ -98,5 +98,28 @@ TEST(SalvageProduce, SchemaRefusal_StopsInOrderAndASecondRunContinues) {
   }
 }
 
+TEST(SalvageProduce, TopicWasCreatedAgain_EarlierProgressDoesNotCount) {
+  const TempDir directory;
+  Broker broker(directory / "data");
+  ASSERT_TRUE(broker.start()) << broker.why();
+  broker.create_topic("source", 1);
+  broker.create_topic("rescued", 1);
+  Http http = broker.client();
+  ASSERT_EQ(http.post("/v1/topics/source/produce", "1").value().status, 202);
+  ASSERT_TRUE(await_records(broker.port(), "source", 1, std::chrono::seconds(60)));
+  const auto salvage = [&](const std::string& progress) {
+    return run({narad_binary(), "fsck", "salvage", directory / "data/topics/source/p00000",
+                "--produce", "--topic", "rescued", "--progress", directory / progress, "--server",
+                cat("http://127.0.0.1:", broker.port())});
+  };
+  ASSERT_EQ(salvage("first").exit.code, 0);
+  ASSERT_EQ(http.request("DELETE", "/v1/topics/rescued", "", {}).value().status, 204);
+  broker.create_topic("rescued", 1);
+  const Ran refused = salvage("first");
+  EXPECT_EQ(refused.exit.code, 16);
+  EXPECT_THAT(refused.err, HasSubstr("deleted and created again"));
+  EXPECT_THAT(salvage("second").out, HasSubstr("Sent 1 record "));
+}
+
 }  // namespace
 }  // namespace narad::e2e

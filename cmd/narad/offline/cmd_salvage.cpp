@@ -5,6 +5,7 @@
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/interrupt.h"
 #include "cmd/narad/offline/commands.h"
+#include "cmd/narad/offline/offline.h"
 #include "cmd/narad/offline/salvage_produce.h"
 #include "internal/fsck/report.h"
 #include "internal/salvage/ndjson.h"
@@ -66,6 +67,7 @@ class Salvage {
     salvage::SelectionOptions options;
     options.unacked = args_.flag("unacked");
     options.stop = interrupt_requested;
+    options.now = wall_clock_now();
     if (args_.given("against")) {
       NARAD_TRY(options.against, salvage::describe_partition(fs_, args_.text("against")));
     }
@@ -125,18 +127,16 @@ class Salvage {
     return ok();
   }
 
-  Result<std::unique_ptr<salvage::Outbox>> open_outbox() {
-    report_.destination = args_.text("topic");
+  Result<std::unique_ptr<salvage::Outbox>> open_outbox(const std::string& topic_id) {
     const auto url = client::parse_server_url(resolve_connection(args_).server);
     if (!url) return misuse(url.error().text());
     const client::ServerUrl& server = url.value();
     const std::string destination =
         cat(server.endpoint.host, ":", server.endpoint.port, server.base, "\n", report_.destination,
-            "\n", args_.given("partition") ? cat(args_.integer("partition")) : "");
+            "\n", args_.given("partition") ? cat(args_.integer("partition")) : "", "\n", topic_id);
     NARAD_TRY(report_.progress_file, progress_path(destination));
     NARAD_TRY(auto outbox, salvage::Outbox::open(fs_, report_.progress_file, destination,
                                                  [this] { return selection_->next(); }));
-    report_.produce = true;
     report_.sent_earlier = outbox->progress().sent;
     report_.refused = outbox->progress().refused;
     return outbox;
@@ -168,6 +168,12 @@ class Salvage {
     if (args_.given("topic") && !args_.flag("produce")) return misuse("--topic needs --produce");
     if (options.unacked && !copy.acks) {
       say(cat(copy.directory, " has no consumer position, so every record counts as not acked"));
+    }
+    if (const auto& start = copy.missing_start; start &&
+                                                !start->is_loss(*options.now, std::nullopt) &&
+                                                !(copy.acks && copy.acks->frontier >= copy.first)) {
+      say(cat(copy.directory, " lacks ", salvage::describe(start->offsets, "offset"),
+              ". If the topic's retention cannot have removed them, the copy is incomplete"));
     }
     if (!options.against) return ok();
     NARAD_TRY(inputs_.emplace_back(), resolve_path(options.against->directory));
@@ -247,9 +253,14 @@ class Salvage {
 Task<Result<int>> run_produce(Session& session) {
   Salvage run(session.args, session.terminal);
   if (const auto selected = run.select(); !selected) co_return run.finish(selected);
-  const auto outbox = run.open_outbox();
+  run.report().produce = true;
+  run.report().destination = session.args.text("topic");
+  const std::optional<std::string> topic_id = co_await identify_topic(session, run.report());
+  if (!topic_id) co_return run.finish(ok());
+  const auto outbox = run.open_outbox(*topic_id);
   if (!outbox) co_return run.finish(outbox.error());
   co_await produce_records(session, *outbox.value(), run.report());
+  co_await confirm_topic(session, *topic_id, run.report());
   co_return run.finish(ok());
 }
 

@@ -17,6 +17,32 @@ using Reaction = salvage::Outbox::Reaction;
 constexpr Nanos kPauseMin = std::chrono::milliseconds(250);
 constexpr Nanos kPauseMax = std::chrono::seconds(2);
 
+// The temporary failures of one request.
+struct Retries {
+  std::optional<Nanos> failing_since;
+  Nanos pause{0};  // before the next attempt
+
+  // Returns whether --retry-for allows another attempt. If not, adds the failure to `report`.
+  bool allow_another(Session& session, const Error& error, SalvageReport& report) {
+    const auto say = [&](std::string_view text) {
+      complain(session.terminal, printable(text, false));
+    };
+    const Nanos now = session.env.clock.mono();
+    const Nanos limit = session.args.duration("retry-for");
+    if (now - failing_since.value_or(now) >= limit) {
+      say(cat("giving up: ", error.text()));
+      report.failure |= bits::kUnchecked;
+      return false;
+    }
+    if (!failing_since) {
+      say(cat(error.text(), "; retrying for up to ", short_duration(limit)));
+      failing_since = now;
+    }
+    pause = std::clamp(pause * 2, kPauseMin, kPauseMax);
+    return true;
+  }
+};
+
 // Handles the outcome of each attempt. Its methods return whether to continue.
 class Attempts {
  public:
@@ -26,17 +52,15 @@ class Attempts {
   bool accepted(std::uint64_t records) {
     report_.records += records;
     if (in_doubt_) report_.possibly_repeated += records;
-    failing_since_.reset();
+    retries_ = {};
     in_doubt_ = false;
-    pause_ = Nanos(0);
     return stored(outbox_.accepted());
   }
 
   bool rejected(const Error& error, const salvage::Record& first) {
     const Reaction reaction = outbox_.rejected(error);
     if (reaction == Reaction::retry) return retry(error);
-    failing_since_.reset();
-    pause_ = Nanos(0);
+    retries_ = {};
     if (reaction == Reaction::smaller) return true;
     if (reaction == Reaction::fail && error.code() == Errc::not_found) {
       return stop(bits::kUnchecked, cat(error.text(), ": check --topic, or create it with ",
@@ -55,7 +79,7 @@ class Attempts {
   }
 
   // Returns how long to wait before the next attempt.
-  Nanos pause() const { return pause_; }
+  Nanos pause() const { return retries_.pause; }
 
  private:
   void say(std::string_view text) { complain(session_.terminal, printable(text, false)); }
@@ -72,28 +96,54 @@ class Attempts {
     const bool not_sent =
         error.code() == Errc::unavailable && error.text().starts_with("transport");
     in_doubt_ = in_doubt_ || (error.code() != Errc::busy && !not_sent);
-    const Nanos now = session_.env.clock.mono();
-    const Nanos limit = session_.args.duration("retry-for");
-    if (now - failing_since_.value_or(now) >= limit) {
-      return stop(bits::kUnchecked, cat("giving up: ", error.text()));
-    }
-    if (!failing_since_) {
-      say(cat(error.text(), "; retrying for up to ", short_duration(limit)));
-      failing_since_ = now;
-    }
-    pause_ = std::clamp(pause_ * 2, kPauseMin, kPauseMax);
-    return true;
+    return retries_.allow_another(session_, error, report_);
   }
 
   Session& session_;
   salvage::Outbox& outbox_;
   SalvageReport& report_;
-  std::optional<Nanos> failing_since_;
+  Retries retries_;
   bool in_doubt_ = false;  // a failed attempt may have stored the current batch
-  Nanos pause_{0};
 };
 
+// Reading one topic fails while one of its partitions has lost its files, and a list does not.
+Task<Result<client::TopicInfo>> find_topic(Session& session, std::string name) {
+  auto topic = co_await session.client.topic(name);
+  if (topic || !salvage::is_temporary(topic.error())) co_return topic;
+  NARAD_CO_TRY(const auto all, co_await session.client.all_topics());
+  const auto listed = std::ranges::find(all, name, &client::TopicInfo::name);
+  if (listed == all.end()) co_return topic;
+  co_return *listed;
+}
+
 }  // namespace
+
+Task<std::optional<std::string>> identify_topic(Session& session, SalvageReport& report) {
+  for (Retries retries; !interrupt_requested();) {
+    const auto topic = co_await find_topic(session, report.destination);
+    if (topic) co_return topic.value().id;
+    const Error& error = topic.error();
+    if (error.code() == Errc::unauthenticated) {
+      complain(session.terminal, printable(error.text(), false));
+      report.failure |= bits::kUnchecked;
+      break;
+    }
+    if (!salvage::is_temporary(error)) co_return std::string();
+    if (!retries.allow_another(session, error, report)) break;
+    co_await sleep_for(session.env, retries.pause);
+  }
+  co_return std::nullopt;
+}
+
+Task<void> confirm_topic(Session& session, std::string id, SalvageReport& report) {
+  if (!report.complete || id.empty()) co_return;
+  const std::optional<std::string> now = co_await identify_topic(session, report);
+  report.complete = now == id;
+  if (!now || report.complete) co_return;
+  complain(session.terminal, cat("topic ", printable(report.destination, false),
+                                 " was deleted during the salvage, with the records sent to it"));
+  report.failure |= bits::kUnchecked;
+}
 
 Task<void> produce_records(Session& session, salvage::Outbox& outbox, SalvageReport& report) {
   std::optional<PartitionId> partition;
