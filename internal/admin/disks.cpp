@@ -7,6 +7,7 @@
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/moves/host/remote_source.h"
 #include "internal/peer/server.h"
+#include "internal/storage/own_disks.h"
 #include "internal/storage/partitions.h"
 #include "pkg/base/text.h"
 
@@ -128,6 +129,16 @@ Task<void> Disks::run() {
     if (has_unfinished_drain()) (void)co_await own_report();
     co_await sleep_for(env_, kCheckInterval);
   }
+}
+
+Task<std::vector<datadir::Disk>> Disks::take_back() {
+  Task<std::vector<datadir::Disk>> task = take_back_in_turn();
+  co_return co_await shield_.run("take back disks", std::move(task));
+}
+
+Task<std::vector<datadir::Disk>> Disks::take_back_in_turn() {
+  const auto guard = co_await surveying_.lock();
+  co_return co_await storage::take_back_disks(env_, data_, metastore_.view());
 }
 
 Task<void> Disks::stop() {

@@ -40,6 +40,8 @@ class Disks final : public api::Disks {
   void add_route(peer::Server& server);
   // Keeps node.json up to date with the drains of this node's disks. Runs until it is cancelled.
   Task<void> run();
+  // Calls storage::take_back_disks() when no other change of node.json is in progress.
+  Task<std::vector<datadir::Disk>> take_back();
   // REQUIRES: run() has ended, and no more requests arrive.
   Task<void> stop();
 
@@ -50,6 +52,7 @@ class Disks final : public api::Disks {
   Task<Result<wire::DiskReports>> report_of(std::string node, Nanos deadline);
   Task<wire::DiskReports> own_report();
   Task<wire::DiskReports> survey();
+  Task<std::vector<datadir::Disk>> take_back_in_turn();
   Task<Result<>> update_expected(std::vector<std::string> ids);
   Task<http::Response> serve();
   bool has_unfinished_drain() const;

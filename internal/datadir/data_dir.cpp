@@ -1,9 +1,11 @@
 #include "internal/datadir/data_dir.h"
 
 #include <algorithm>
+#include <iterator>
 #include <span>
 
 #include "internal/datadir/identity_file.h"
+#include "internal/datadir/misplaced.h"
 #include "internal/datadir/names.h"
 #include "internal/datadir/quarantine.h"
 #include "internal/datadir/quarantine_note.h"
@@ -68,12 +70,11 @@ Result<Disk> identify_disk(FileSystem& fs, const std::string& path, const Identi
   auto id = made ? read_disk_id(fs, path) : made.error();
   if (id) {
     disk.id = id.value();
-    if (!lists(identity.disk_ids, disk.id)) {
-      disk.missing = cat("disk.id in ", path, " names disk ", disk.id,
-                         ", which node.json does not list: the disk belongs to another node. If it "
-                         "is this node's disk, ",
-                         advice);
-    }
+    if (lists(identity.disk_ids, disk.id)) return disk;
+    disk.missing = path == options.data_dir
+                       ? cat("disk.id in ", path, " names disk ", disk.id,
+                             ", which the node.json beside it does not list; ", advice)
+                       : why_unlisted(fs, disk, repair_command(options));
     return disk;
   }
   if (!made || id.error().code() != Errc::not_found) {
@@ -103,7 +104,8 @@ void note_absent_disks(std::vector<Disk>& disks, std::vector<std::string> expect
   std::size_t accounted_for = 0;  // absent disks that an unusable directory already reports
   for (Disk& disk : std::span(disks).subspan(1)) {
     if (is_blank(disk)) disk.missing = cat(disk.path, " is empty");
-    if (disk.missing.empty()) continue;
+    // A directory with an id is another disk, which the node may yet take back.
+    if (disk.missing.empty() || !disk.id.empty()) continue;
     disk.missing += cat(": ", absent);
     ++accounted_for;
   }
@@ -131,6 +133,13 @@ Result<void> lock_additional_disk(FileSystem& fs, const std::string& path,
   return ok();
 }
 
+Result<void> make_fixed_directories(FileSystem& fs, const Disk& disk) {
+  for (const char* name : {kTopicsName, kQuarantineName, kDeletedName}) {
+    NARAD_TRY(make_directories(fs, join_path(disk.path, name)));
+  }
+  return ok();
+}
+
 // Returns the disks that `options` names, each either ready for use or with the reason why it is
 // not. Adds new disks to `identity` and node.json, and the locks of additional disks to `locks`.
 Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataDirOptions& options,
@@ -155,10 +164,11 @@ Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataD
     if (!disk.missing.empty()) continue;
     if (const Disk& same = *std::ranges::find(disks, disk.id, &Disk::id);
         !is_blank(disk) && &same != &disk) {
-      return Error(Errc::invalid_argument,
-                   cat(same.path, " and ", disk.path, " are both disk ", disk.id,
-                       ": name each disk once. storage.data_dirs lists only the disks in addition "
-                       "to storage.data_dir"));
+      return Error(
+          Errc::invalid_argument,
+          cat(same.path, " and ", disk.path, " are both disk ", disk.id,
+              ": name each disk once. storage.data_dirs lists only the disks in addition "
+              "to storage.data_dir. If one is a copy, keep the one that the node used last"));
     }
     if (additional) {
       NARAD_TRY(lock_additional_disk(fs, disk.path, options.holder, locks));
@@ -166,9 +176,7 @@ Result<std::vector<Disk>> open_disks(FileSystem& fs, Random& random, const DataD
     if (is_blank(disk)) {
       NARAD_TRY(adopt_disk(fs, random, identity_path, identity, disk));
     }
-    for (const char* name : {kTopicsName, kQuarantineName, kDeletedName}) {
-      NARAD_TRY(make_directories(fs, join_path(disk.path, name)));
-    }
+    NARAD_TRY(make_fixed_directories(fs, disk));
     if (additional && !lists(expected, disk.id)) expected.push_back(disk.id);
   }
   // Written after every disk.id, so that a crash cannot leave an id expected that no disk has.
@@ -197,6 +205,14 @@ Result<void> check_metastore_is_there(FileSystem& fs, const DataDir& dir, bool m
     if (!topics.empty()) example = join_path(join_path(disk.path, kTopicsName), topics.front());
   }
   if (example.empty()) return ok();
+  if (self.joined || self.bootstrap_members.size() > 1) {
+    return Error(Errc::data_loss,
+                 cat(dir.metastore_path(), " is empty, but there is data (", example,
+                     "). This node belongs to a cluster: list the other members in cluster.peers "
+                     "and start it without --bootstrap, and it receives the metadata from them. If "
+                     "none of them is left, restore the metastore directory from a backup. Nothing "
+                     "was changed."));
+  }
   return Error(Errc::data_loss,
                cat(dir.metastore_path(), " is empty, but there is data (", example,
                    "). The node cannot tell which data is still needed without the metadata, so "
@@ -268,14 +284,17 @@ Result<std::unique_ptr<DataDir>> DataDir::open(FileSystem& fs, Random& random, U
     if (!parsed) return no_identity(parsed.error().text(), options);
     dir->identity_ = std::move(parsed).value();
     if (!options.node_id.empty() && options.node_id != dir->identity_.node_id) {
+      NARAD_TRY(check_not_swapped(fs, options));
       return Error(Errc::conflict,
                    cat("data directory ", dir->root_, " belongs to node \"", dir->identity_.node_id,
                        "\", but the configuration says node id \"", options.node_id,
-                       "\". Use the directory of that node, or correct cluster.node_id. If "
-                       "node.json is damaged, run ",
+                       "\". Set storage.data_dir to the directory of node \"", options.node_id,
+                       "\", or correct cluster.node_id. If node.json is damaged, run ",
                        repair_command(options), "."));
     }
   } else if (content.error().code() == Errc::not_found) {
+    NARAD_TRY(check_not_swapped(fs, options));
+    NARAD_TRY(check_not_additional(fs, options));
     NARAD_TRY(bool used, holds_anything(fs, dir->root_));
     if (used) {
       return no_identity(cat(identity_path, " is missing, but the directory holds data"), options);
@@ -320,6 +339,37 @@ Result<Identity> DataDir::expect_disks(FileSystem& fs, const std::string& data_d
   identity.expected_disk_ids = std::move(ids);
   NARAD_TRY(write_identity(fs, join_path(data_dir, kIdentityName), identity));
   return identity;
+}
+
+std::vector<Disk> DataDir::unlisted_disks() const {
+  std::vector<Disk> unlisted;
+  for (const Disk& disk : disks_) {
+    if (disk.id.empty() || lists(identity_.disk_ids, disk.id)) continue;
+    // Of two directories with one id, either may be an outdated copy.
+    if (std::ranges::count(disks_, disk.id, &Disk::id) == 1) unlisted.push_back(disk);
+  }
+  return unlisted;
+}
+
+Result<std::optional<DataDir::TakenBack>> DataDir::take_back(FileSystem& fs,
+                                                             const std::string& data_dir,
+                                                             Identity identity, const Disk& disk,
+                                                             const std::string& holder) {
+  // Nothing would dispatch the ingress WAL of a former first disk.
+  if (is_first_disk(fs, disk.path)) return std::optional<TakenBack>();
+  TakenBack taken{disk.id, std::move(identity), {}};
+  NARAD_TRY(lock_additional_disk(fs, disk.path, holder, taken.locks));
+  NARAD_TRY(make_fixed_directories(fs, disk));
+  taken.identity.disk_ids.push_back(disk.id);
+  taken.identity.expected_disk_ids.push_back(disk.id);
+  NARAD_TRY(write_identity(fs, join_path(data_dir, kIdentityName), taken.identity));
+  return std::optional(std::move(taken));
+}
+
+void DataDir::use(TakenBack taken) {
+  identity_ = std::move(taken.identity);
+  std::ranges::move(taken.locks, std::back_inserter(locks_));
+  std::ranges::find(disks_, taken.id, &Disk::id)->missing.clear();
 }
 
 std::size_t DataDir::disks_missing() const {

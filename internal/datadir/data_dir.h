@@ -6,6 +6,7 @@
 //
 // All calls block: run them in a blocking job, or before the event loop starts.
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -51,8 +52,9 @@ class DataDir {
  public:
   // Locks every disk, reads or creates node.json and the disk.id files, and creates the fixed
   // subdirectories. Errors: unavailable if another process holds LOCK (the text names it); conflict
-  // if node.json names another node id or a repair was interrupted; data_loss if node.json is
-  // damaged; invalid_argument if two directories are the same disk. No data is changed on error.
+  // if node.json names another node id, the disks are swapped or a repair was interrupted;
+  // data_loss if node.json is damaged; invalid_argument if two directories are the same disk. No
+  // data is changed on error.
   static Result<std::unique_ptr<DataDir>> open(FileSystem& fs, Random& random, UnixMillis now,
                                                const DataDirOptions& options);
 
@@ -68,6 +70,23 @@ class DataDir {
   static Result<Identity> expect_disks(FileSystem& fs, const std::string& data_dir,
                                        Identity identity, std::vector<std::string> ids);
   void set_identity(Identity identity) { identity_ = std::move(identity); }
+
+  // Returns the additional disks whose id node.json does not list. They count as missing.
+  std::vector<Disk> unlisted_disks() const;
+  struct TakenBack {
+    std::string id;
+    Identity identity;
+    std::vector<std::unique_ptr<File>> locks;
+  };
+  // Locks one of those disks and adds it to node.json. Returns what to pass to use(), or nothing if
+  // the disk is a data directory. It writes and blocks as adopt_cluster() does, and must not run at
+  // the same time. REQUIRES: the metastore shows that the disk is this node's.
+  static Result<std::optional<TakenBack>> take_back(FileSystem& fs, const std::string& data_dir,
+                                                    Identity identity, const Disk& disk,
+                                                    const std::string& holder);
+  // Makes the disk usable. References into disks() stay valid.
+  void use(TakenBack taken);
+
   const std::vector<Disk>& disks() const { return disks_; }
   std::size_t disks_missing() const;
   // Returns the disk that an assignment names, or null if unknown. An empty id means the first

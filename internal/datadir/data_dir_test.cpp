@@ -242,7 +242,7 @@ TEST_F(DataDirTest, SecondDiskOfAnotherNode_IsReportedMissing) {
   {
     auto dir = open(o);
     ASSERT_TRUE(dir) << "the node starts without that disk";
-    EXPECT_NE(dir.value()->disks()[1].missing.find("belongs to another node"), std::string::npos);
+    EXPECT_NE(dir.value()->disks()[1].missing.find("node.json does not list"), std::string::npos);
   }
   ASSERT_TRUE(fs.remove("/disk2/disk.id"));
   ASSERT_TRUE(fs.mkdir("/disk2/topics/left"));

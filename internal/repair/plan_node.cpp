@@ -2,11 +2,14 @@
 // node's disks, so two that agree can correct the third.
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include "internal/datadir/identity_file.h"
 #include "internal/datadir/names.h"
 #include "internal/metastore/rules/apply.h"
+#include "internal/metastore/rules/disk_owner.h"
 #include "internal/repair/plan_parts.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
@@ -113,6 +116,30 @@ constexpr const char* kStartOver =
     "Without a backup, move the data directory away, start the node with an empty one, and bring "
     "the messages back with `narad fsck salvage`";
 
+// Adds the additional disks that node.json has forgotten although the metastore knows them.
+Identity plan_forgotten_disks(const Survey& survey, Plan& plan) {
+  Identity identity = *survey.identity.value;
+  const std::optional<State>& state = survey.metastore.state;
+  if (!state || names_other_cluster(identity, *state)) return identity;
+  std::vector<std::string> paths;
+  for (const DiskFacts& disk : std::span(survey.disks).subspan(1)) {
+    const std::optional<std::string>& id = disk.id.value;
+    if (!id || lists(identity.disk_ids, *id)) continue;
+    if (!metastore::is_disk_of(*state, identity.node_id, *id)) continue;
+    identity.disk_ids.push_back(*id);
+    identity.expected_disk_ids.push_back(*id);
+    paths.push_back(disk.path);
+  }
+  if (paths.empty()) return identity;
+  const FileRef file{0, datadir::kIdentityName};
+  plan.steps.push_back({cat(full_path(survey, file), " does not list ", joined(paths, ", "),
+                            ", which the metastore shows to be this node's"),
+                        cat("add ", counted(paths.size(), "disk"), " to it"),
+                        {},
+                        {write_file(file, as_bytes(datadir::encode_identity(identity)))}});
+  return identity;
+}
+
 std::optional<Identity> plan_identity(const Survey& survey, Plan& plan) {
   const FileRef file{0, datadir::kIdentityName};
   const std::string problem =
@@ -127,7 +154,7 @@ std::optional<Identity> plan_identity(const Survey& survey, Plan& plan) {
          {write_file(file, as_bytes(datadir::encode_identity(identity)))}});
     return identity;
   }
-  if (survey.identity.value) return survey.identity.value;
+  if (survey.identity.value) return plan_forgotten_disks(survey, plan);
   if (survey.identity.health == Health::newer) {
     plan.obstacles.push_back({problem,
                               "use that release. If no newer release has run here, move the file "
@@ -195,6 +222,35 @@ std::vector<std::string> possible_ids(const Survey& survey, const Identity& iden
   return ids;
 }
 
+// Plans for an additional disk with an intact id that neither node.json nor the metastore knows.
+void plan_unknown_disk(const Survey& survey, std::size_t disk, const std::string& problem,
+                       Plan& plan) {
+  const DiskFacts& facts = survey.disks[disk];
+  if (facts.topics.empty()) {
+    plan.steps.push_back({problem,
+                          "set the file aside; the disk holds no topic and starts as a new disk",
+                          {"If another node still expects this disk, do not confirm"},
+                          {set_aside({disk, datadir::kDiskIdName})}});
+    return;
+  }
+  const auto topic =
+      std::ranges::find_if(facts.topics, [](const TopicFacts& t) { return !t.partitions.empty(); });
+  std::string advice =
+      "if this node is a cluster member that has not rejoined yet, start it. If the disk belongs "
+      "to another node, return it there. Otherwise ";
+  if (topic != facts.topics.end()) {
+    const std::string example =
+        full_path(survey, {disk, cat(datadir::kTopicsName, "/", topic->name, "/",
+                                     partition_directory_name(topic->partitions.front().id))});
+    advice += cat(
+        "start the node, create the topics again, and bring back each partition, as in "
+        "`narad fsck salvage ",
+        shell_path(example), " --unacked --produce --topic ", shell_quote(topic->name), "`. Then ");
+  }
+  plan.obstacles.push_back({cat(problem, ", and the metastore does not know it as this node's"),
+                            advice + "empty the directory, and it becomes a new disk"});
+}
+
 void plan_disk_id(const Survey& survey, const Identity& identity, std::size_t disk, NodeView& node,
                   Plan& plan) {
   const DiskFacts& facts = survey.disks[disk];
@@ -217,6 +273,9 @@ void plan_disk_id(const Survey& survey, const Identity& identity, std::size_t di
   }
   const std::string problem =
       describe_file(survey, file, facts.id.health, "names a disk that node.json does not list");
+  if (ids.empty() && disk != 0 && facts.id.value) {
+    return plan_unknown_disk(survey, disk, problem, plan);
+  }
   if (ids.size() != 1) {
     plan.obstacles.push_back(
         {cat(problem, ", and the other files do not identify the disk"),

@@ -101,9 +101,12 @@ Result<std::vector<std::string>> order_disks(FileSystem& fs, std::vector<std::st
                      " are both data directories. Repair one node at a time"));
   }
   if (data_dirs.empty()) {
-    return Error(Errc::invalid_argument,
-                 "none of the paths is a data directory. Pass storage.data_dir, together with the "
-                 "disks in storage.data_dirs");
+    return Error(
+        Errc::invalid_argument,
+        "none of the paths is a data directory. Pass storage.data_dir, together with the "
+        "disks in storage.data_dirs. If the data directory is lost, start the node with an "
+        "empty one: a cluster member takes its other disks back, and on a single node "
+        "narad fsck salvage reads their messages");
   }
   disks.insert(disks.begin(), data_dirs.front());
   return disks;
@@ -123,6 +126,7 @@ Result<bool> repair(FileSystem& fs, Random& random, const Request& request, Oper
   if (!survey) return survey.error().with_context("no repair can be planned");
   const Plan plan = make_plan(survey.value());
   user.show(describe(plan));
+  for (const Obstacle& left : plan.obstacles) user.cannot_repair(left.problem, left.advice);
   if (plan.steps.empty()) {
     user.show("No repair applies, so nothing was changed.\n\n");
     return false;

@@ -18,6 +18,8 @@ class Operator {
   virtual ~Operator() = default;
   // Shows a plan or a result. The text may contain names from the disk, which are not escaped.
   virtual void show(const std::string& text) = 0;
+  // Receives each problem that the plan leaves as it is, with the step to take instead.
+  virtual void cannot_repair(const std::string& problem, const std::string& advice) = 0;
   // Asks whether to carry out the plan that was shown. An error ends the command.
   virtual Result<void> confirm(const std::string& question) = 0;
   // Records a confirmed change in the audit log, whether or not it succeeded.

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 
 #include "internal/datadir/data_dir.h"
+#include "internal/datadir/identity_file.h"
 #include "internal/delivery/consumer_files.h"
 #include "internal/fsck/check.h"
 #include "internal/ingress/wal.h"
@@ -26,6 +27,9 @@ constexpr int kPendingPerSegment = 10;
 
 struct Yes final : Operator {
   void show(const std::string& text) override { shown += text; }
+  void cannot_repair(const std::string&, const std::string& advice) override {
+    next_steps.push_back(advice);
+  }
   Result<void> confirm(const std::string&) override {
     if (declines) return Error(Errc::invalid_argument, "declined");
     return ok();
@@ -36,6 +40,7 @@ struct Yes final : Operator {
   bool declines = false;
   std::string shown;
   std::vector<std::string> audited;
+  std::vector<std::string> next_steps;
 };
 
 void stop(node::Cluster& c, int i, bool cleanly = true) {
@@ -598,6 +603,42 @@ TEST(Repair, DiskWithOnlyTheStaleCopyOfAMoveBetweenDisks_GetsItsOwnIdBack) {
   s.remove("/disk2/disk.id");
   ASSERT_TRUE(s.run_repair()) << s.user.shown;
   EXPECT_EQ(s.fs().seen_bytes("/disk2/disk.id"), id) << s.user.shown;
+}
+
+TEST(Repair, NodeJsonHasForgottenADiskThatHoldsPartitions_ItIsListedAgain) {
+  Store s;
+  const Bytes identity = s.fs().seen_bytes("/data/node.json").value();
+  datadir::Identity older = datadir::decode_identity(identity).value();
+  older.disk_ids.pop_back();
+  older.expected_disk_ids.clear();
+  s.write("/data/node.json", datadir::encode_identity(older));
+  ASSERT_TRUE(s.fs().rename("/disk2", "/away"));
+  ASSERT_TRUE(node::start_alone(s.c));  // the member's record forgets the disk too
+  stop(s.c, 1);
+  ASSERT_TRUE(s.fs().rename("/away", "/disk2"));
+  ASSERT_TRUE(s.run_repair().value()) << s.user.shown;
+  EXPECT_EQ(s.fs().seen_bytes("/data/node.json"), identity);
+}
+
+TEST(Repair, SingleNodeHasLostItsFirstDisk_NamesTheSalvageOfTheSecond) {
+  Store s;
+  s.remove("/data");
+  EXPECT_THAT(s.refusal(), HasSubstr("narad fsck --repair /data /disk2"));
+  const auto before = live_files(s.fs());
+  EXPECT_FALSE(s.run_repair().value());
+  EXPECT_EQ(differences(live_files(s.fs()), before), "");
+  EXPECT_THAT(s.user.next_steps,
+              testing::ElementsAre(HasSubstr("`narad fsck salvage /disk2/topics/t/p00001 ")));
+}
+
+TEST(Repair, UnknownDiskWithoutTopics_BecomesANewDisk) {
+  Store s;
+  s.remove("/data");
+  s.remove("/disk2/topics/t");
+  EXPECT_THAT(s.refusal(), HasSubstr("narad fsck --repair /data /disk2"));
+  ASSERT_TRUE(s.run_repair().value()) << s.user.shown;
+  ASSERT_TRUE(s.start());
+  EXPECT_THAT(s.c.broker(1).readiness().waiting_for, testing::IsEmpty());
 }
 
 TEST(Repair, AnyDiskInUse_StopsBothTheRepairAndTheNode) {

@@ -17,8 +17,8 @@ constexpr Nanos kPurgeRetry = std::chrono::seconds(10);
 TopicCleanup::TopicCleanup(Env& env, const datadir::DataDir& data, metastore::Proposer& metastore)
     : env_(env), data_(data), metastore_(metastore), first_sweep_ended_(env) {}
 
-Task<void> TopicCleanup::finish_removals() {
-  for (const datadir::Disk& disk : data_.disks()) {
+Task<void> TopicCleanup::finish_removals(std::vector<datadir::Disk> disks) {
+  for (const datadir::Disk& disk : disks) {
     if (!disk.missing.empty()) continue;
     auto job = [&fs = env_.fs, disk] { return datadir::finish_deletes(fs, disk); };
     if (auto done = co_await blocking(env_, "finish removals", std::move(job)); !done) {
@@ -28,9 +28,17 @@ Task<void> TopicCleanup::finish_removals() {
   }
 }
 
-Task<Result<void>> TopicCleanup::find_directories() {
-  co_await finish_removals();
-  auto list = [&fs = env_.fs, disks = data_.disks()]() -> Result<std::vector<FoundDirectory>> {
+Task<Result<void>> TopicCleanup::find_directories() { return search(data_.disks()); }
+
+Task<Result<void>> TopicCleanup::sweep_late_disks(std::vector<datadir::Disk> disks,
+                                                  Partitions& partitions) {
+  NARAD_CO_TRY(co_await search(std::move(disks)));
+  co_return co_await sweep(partitions);
+}
+
+Task<Result<void>> TopicCleanup::search(std::vector<datadir::Disk> disks) {
+  co_await finish_removals(disks);
+  auto list = [&fs = env_.fs, disks]() -> Result<std::vector<FoundDirectory>> {
     std::vector<FoundDirectory> found;
     for (const datadir::Disk& disk : disks) {
       if (!disk.missing.empty()) continue;
@@ -39,10 +47,9 @@ Task<Result<void>> TopicCleanup::find_directories() {
     }
     return found;
   };
-  NARAD_CO_TRY(directories_, co_await blocking(env_, "directory search", std::move(list)));
-  auto find = [&fs = env_.fs, disks = data_.disks()] {
-    return datadir::find_quarantined(fs, disks);
-  };
+  NARAD_CO_TRY(const auto listed, co_await blocking(env_, "directory search", std::move(list)));
+  directories_.insert(directories_.end(), listed.begin(), listed.end());
+  auto find = [&fs = env_.fs, disks] { return datadir::find_quarantined(fs, disks); };
   const auto quarantined = co_await blocking(env_, "quarantine", std::move(find));
   if (!quarantined) {
     NARAD_LOG_WARN(env_.log, "the quarantine cannot be listed", {"error", quarantined.error()});

@@ -17,6 +17,8 @@ class TopicCleanup {
   // Call at start-up. Finishes removals that a crash interrupted, logs the quarantined copies, and
   // lists the topic directories. Fails only if those cannot be listed.
   Task<Result<void>> find_directories();
+  // Does the same for disks that became usable later, and makes one attempt to sweep them.
+  Task<Result<void>> sweep_late_disks(std::vector<datadir::Disk> disks, Partitions& partitions);
   bool found_any() const { return !directories_.empty(); }
 
   // Makes one attempt to keep, remove or quarantine each listed directory that is not yet swept.
@@ -36,7 +38,8 @@ class TopicCleanup {
   };
   Task<Result<void>> sweep_directory(Partitions& partitions, const FoundDirectory& found);
   Task<bool> purge(Partitions& partitions, std::string deleted_id);
-  Task<void> finish_removals();
+  Task<Result<void>> search(std::vector<datadir::Disk> disks);
+  Task<void> finish_removals(std::vector<datadir::Disk> disks);
 
   Env& env_;
   const datadir::DataDir& data_;

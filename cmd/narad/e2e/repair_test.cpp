@@ -80,6 +80,16 @@ TEST_F(Repair, RefusedNode_StartsAfterAConfirmedAndAuditedRepair) {
   EXPECT_THAT(late.err, HasSubstr("the node has run"));
 }
 
+TEST_F(Repair, ObstacleThatTheCheckDoesNotSee_IsNeverClean) {
+  ASSERT_EQ(fsck({"--repair", "--yes"}).exit.code, 1);
+  std::filesystem::create_directories(dir / "foreign/topics/t");
+  ASSERT_EQ(run({"sh", "-c", "echo 00000000000000ff >\"$0\"", dir / "foreign/disk.id"}).exit.code,
+            0);
+  const Ran ran = fsck({"--repair", "--yes", dir / "foreign"});
+  EXPECT_EQ(ran.exit.code, 4) << ran.out << ran.err;
+  EXPECT_THAT(ran.out, HasSubstr("is not repaired"));
+}
+
 TEST_F(Repair, RunAsRoot_LeavesEveryFileToTheOwner) {
   if (::geteuid() != 0) GTEST_SKIP() << "needs root";
   constexpr uid_t kOwner = 12345;

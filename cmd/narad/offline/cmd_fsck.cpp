@@ -169,6 +169,9 @@ fsck::CheckOptions check_options(const Arguments& args) {
   fsck::CheckOptions options;
   options.payloads = !args.flag("quick");
   options.allow_live = args.flag("allow-live");
+  options.now = wall_clock_now();
+  // A repair may leave a directory that starts as a new node.
+  options.require_data = !args.flag("repair");
   return options;
 }
 
@@ -219,6 +222,8 @@ int fsck(const Arguments& args, Terminal& terminal) {
     return fsck::kUsage;
   }
   report.value().repaired = repair.repaired;
+  // The check does not see everything for which a node refuses a disk.
+  if (report.value().result() <= fsck::kRepaired) report.value().merge(repair.obstacles);
   return print_report(report.value(), args, terminal);
 }
 

@@ -20,6 +20,12 @@ class TerminalOperator final : public repair::Operator {
       : args_(args), terminal_(terminal), fs_(fs), data_dir_(std::move(data_dir)) {}
 
   bool declined() const { return declined_; }
+  fsck::Report take_obstacles() { return std::move(obstacles_); }
+
+  void cannot_repair(const std::string& problem, const std::string& advice) override {
+    obstacles_.problem(fsck::Code::not_repaired, data_dir_, cat("is not repaired: ", problem))
+        .remedy = advice;
+  }
 
   // With JSON output, standard output carries only the report of the check.
   void show(const std::string& text) override {
@@ -46,6 +52,7 @@ class TerminalOperator final : public repair::Operator {
   const std::string data_dir_;
   std::optional<OfflineAudit> audit_;
   bool declined_ = false;
+  fsck::Report obstacles_;
 };
 
 // Returns why the flags do not fit together, or an empty string.
@@ -107,7 +114,7 @@ RepairOutcome repair_or_undo(const Arguments& args, Terminal& terminal) {
   if (!repaired) {
     return fail(repaired.error().text(), user.declined() ? fsck::kProblems : fsck::kUnchecked);
   }
-  return {std::nullopt, repaired.value()};
+  return {std::nullopt, repaired.value(), user.take_obstacles()};
 }
 
 }  // namespace narad::cli

@@ -4,12 +4,14 @@
 
 #include "cmd/narad/common/terminal.h"
 #include "cmd/narad/parsing/parser.h"
+#include "internal/fsck/report.h"
 
 namespace narad::cli {
 
 struct RepairOutcome {
   std::optional<int> exit;  // if set, the command ends with this status and runs no check
   bool repaired = false;
+  fsck::Report obstacles{};  // the problems that the repair has left
 };
 
 // Does what --repair or --undo asks for, and nothing if neither is given. Call it before the check,
