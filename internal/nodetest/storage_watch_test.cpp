@@ -72,6 +72,48 @@ TEST(StorageWatch, PartitionsAreGoneAtTheStart_ReportedBeforeAnyoneAsksAndConsum
   EXPECT_THAT(consumed.error().text(), HasSubstr("no partition of topic t is available"));
 }
 
+TEST(StorageWatch, SourceRestartsWithMetadataFromBeforeItsMove_NothingIsReportedMissing) {
+  // Each seed loses another part of the state database, which is not synced.
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    SCOPED_TRACE(seed);
+    Cluster c(seed);
+    ASSERT_TRUE(start_three(c));
+    const Topic topic = c.on(1, c.broker(1).create_topic(topic_spec("t", 1))).value();
+    produce_some(c, topic, 0, 3);
+    const int source = owner_of(c, topic);
+    sim::Machine& machine = c.machine(source);
+    // A restart stores the metadata in which the node owns the partition.
+    machine.kill(sim::Machine::Kill::process_exit);
+    c.boot(source);
+    ASSERT_TRUE(c.sim.run_until([&] { return c.all_ready(); }, 1min));
+    c.sim.run_for(10s);
+    ASSERT_TRUE(move_to(c, topic, source % 3 + 1));
+    ASSERT_TRUE(c.sim.run_until([&] { return segments_in(machine, "/topics/").empty(); }, 5min));
+    machine.kill(sim::Machine::Kill::power_cut);
+    c.boot(source);
+    ASSERT_TRUE(c.sim.run_until([&] { return c.all_ready(); }, 1min));
+    c.sim.run_for(20s);
+    for (const auto& line : machine.log().lines()) {
+      if (line.level >= LogLevel::warn) EXPECT_THAT(line.text, testing::Not(HasSubstr("missing")));
+    }
+  }
+}
+
+TEST(StorageWatch, MemberStartsWithoutItsPartition_ReportedOnceItIsReady) {
+  Cluster c(1);
+  ASSERT_TRUE(start_three(c));
+  const Topic topic = c.on(1, c.broker(1).create_topic(topic_spec("t", 1))).value();
+  produce_some(c, topic, 0, 3);
+  const int owner = owner_of(c, topic);
+  c.machine(owner).kill(sim::Machine::Kill::process_exit);
+  ASSERT_TRUE(c.machine(owner).disk().rename("/data/topics/t", "/elsewhere"));
+  c.boot(owner);
+  ASSERT_TRUE(c.sim.run_until(
+      [&] { return c.running(owner).outcome && c.broker(owner).readiness().ready; }, 1min));
+  EXPECT_TRUE(has_trouble(c, owner, "data_missing: the files of partition t/0"));
+  EXPECT_EQ(missing_gauge(c, owner), 1);
+}
+
 TEST(UnavailablePartitions, OwnerIsDown_CountedOrAnErrorIfItHasAllOfThem) {
   Cluster c(1);
   ASSERT_TRUE(start_three(c));

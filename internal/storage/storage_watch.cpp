@@ -101,8 +101,12 @@ std::vector<StorageWatch::Probe> StorageWatch::probes(bool closed_too) const {
 }
 
 Task<void> StorageWatch::check(bool wal_open) {
+  if (!has_caught_up_ && metastore_.caught_up()) {
+    has_caught_up_ = true;
+    checks_ = 0;
+  }
   const bool full = checks_++ % kChecksPerFullCheck == 0;
-  std::vector<Probe> probed = probes(full);
+  std::vector<Probe> probed = probes(full && has_caught_up_);
   std::vector<std::pair<std::string, std::string>> paths;  // the job must own no partition
   paths.reserve(probed.size());
   for (const Probe& probe : probed) paths.emplace_back(probe.directory, probe.active);

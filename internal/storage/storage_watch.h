@@ -21,7 +21,8 @@ class StorageWatch {
   // Runs one check. `wal_open` means that the ingress WAL has been opened, so it must have a
   // segment. The first call, and then every fifth, also checks the partitions that are not open.
   // Those calls, and the first after any change of an assignment, also quarantine old logs
-  // (old_logs.h).
+  // (old_logs.h). Closed partitions are left out until the metadata has caught up once, and the
+  // first call after that checks them.
   Task<void> check(bool wal_open);
 
   // Returns why the data directory is no longer the one that the node started with; empty if it is.
@@ -44,6 +45,9 @@ class StorageWatch {
   metastore::Proposer& metastore_;
   std::vector<FileStat> identities_;  // of the WAL's and the metastore's directories, at the start
   std::uint64_t checks_ = 0;
+  // Until the metadata has caught up once, it may be older than the directories: a start replays
+  // entries whose moves and deletions have long been carried out.
+  bool has_caught_up_ = false;
   RaftIndex searched_{0};  // Versions::assignments at the last search for old logs
   std::string data_dir_lost_;
   std::map<std::string, std::string> vanished_disks_;  // disk id to reason
