@@ -1,6 +1,7 @@
 #include "internal/admin/disks.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "internal/datadir/disk_contents.h"
@@ -20,9 +21,27 @@ bool lists(const std::vector<std::string>& ids, const std::string& id) {
   return std::ranges::find(ids, id) != ids.end();
 }
 
+// Counts a copy that is neither served from the disk nor moving to it. An unwritable disk also
+// keeps the copies that are known to be redundant and those of deleted topics, which do not count.
+void count_leftover(FileSystem& fs, const datadir::Disk& disk, const TopicPartition& partition,
+                    const metastore::State& state, const storage::StuckCopies& stuck,
+                    wire::DiskReport& report) {
+  if (const auto at = stuck.find(datadir::partition_path(disk, partition)); at != stuck.end()) {
+    if (at->second == storage::StuckCopy::unconfirmed) ++report.quarantined;
+    return;
+  }
+  if (disk_fault::is_unwritable(report.fault)) {
+    const auto stored =
+        datadir::read_topic_incarnation(fs, datadir::topic_path(disk, partition.topic));
+    if (stored && state.was_deleted(partition.topic, stored.value())) return;
+  }
+  ++report.stale;
+}
+
 // Fills in the space and the copies of a usable disk, and whether it is empty. Blocking.
 Result<void> measure(FileSystem& fs, const datadir::Disk& disk, const metastore::State& state,
-                     const std::string& self, wire::DiskReport& report) {
+                     const std::string& self, const storage::StuckCopies& stuck,
+                     wire::DiskReport& report) {
   NARAD_TRY(const DiskSpace space, fs.space(disk.path));
   NARAD_TRY(const datadir::DiskContents contents, datadir::read_disk_contents(fs, disk));
   // The mount point of a disk that was unmounted looks empty too.
@@ -32,26 +51,34 @@ Result<void> measure(FileSystem& fs, const datadir::Disk& disk, const metastore:
   report.available_bytes = space.available;
   report.staged = contents.staged;
   report.quarantined = contents.quarantined;
+  std::uint64_t served = 0;
   for (const TopicPartition& partition : contents.partitions) {
     const Assignment* a = state.assignment(partition.topic, partition.partition);
-    if (a != nullptr && a->owner_node == self && a->owner_disk == disk.id) continue;
-    const bool installed = a != nullptr && a->target_node == self && a->target_disk == disk.id;
-    ++(installed ? report.staged : report.stale);
+    if (a != nullptr && a->owner_node == self && a->owner_disk == disk.id) {
+      ++served;
+    } else if (a != nullptr && a->target_node == self && a->target_disk == disk.id) {
+      ++report.staged;
+    } else {
+      count_leftover(fs, disk, partition, state, stuck, report);
+    }
   }
-  report.drained = contents.empty();
+  report.drained = served + report.staged + report.stale + report.quarantined == 0;
   return ok();
 }
 
 // Reports on `disks`, in the same order. Blocking.
 wire::DiskReports measure_all(FileSystem& fs, const std::vector<datadir::Disk>& disks,
-                              const metastore::State& state, const std::string& self) {
+                              const metastore::State& state, const std::string& self,
+                              const std::map<std::string, std::string_view>& faults,
+                              const storage::StuckCopies& stuck) {
   const metastore::Member* member = state.members.find(self);
   auto loads = std::move(metastore::disk_loads(state)[self]);
   wire::DiskReports reports;
   for (const datadir::Disk& disk : disks) {
     wire::DiskReport report{disk.id, metastore::reported_disk_path(disk.path), disk.missing};
     if (report.problem.empty()) {
-      const auto measured = measure(fs, disk, state, self, report);
+      report.fault = faults.at(disk.id);
+      const auto measured = measure(fs, disk, state, self, stuck, report);
       if (!measured) report.problem = measured.error().text();
     }
     // `state` is from before the scan. If it assigns nothing to a draining disk, nothing can have
@@ -190,11 +217,16 @@ Task<wire::DiskReports> Disks::own_report() {
 Task<wire::DiskReports> Disks::survey() {
   const auto guard = co_await surveying_.lock();
   std::vector<datadir::Disk> disks = data_.disks();
-  for (datadir::Disk& disk : disks) disk.missing = partitions_.why_unusable(disk);
+  std::map<std::string, std::string_view> faults;
+  for (datadir::Disk& disk : disks) {
+    disk.missing = partitions_.why_unusable(disk);
+    faults[disk.id] = partitions_.health().fault(disk.id);
+  }
   // A node that has caught up has joined its cluster, so nothing else writes node.json.
   const bool caught_up = metastore_.caught_up();
-  auto job = [&fs = env_.fs, disks = std::move(disks), view = metastore_.view(), self = self_] {
-    return measure_all(fs, disks, *view, self);
+  auto job = [&fs = env_.fs, disks = std::move(disks), view = metastore_.view(), self = self_,
+              faults, stuck = partitions_.health().stuck_copies()] {
+    return measure_all(fs, disks, *view, self, faults, stuck);
   };
   wire::DiskReports reports = co_await blocking(env_, "survey disks", std::move(job));
   std::vector<std::string> expected = still_expected(data_.identity().expected_disk_ids, reports);

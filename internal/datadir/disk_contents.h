@@ -12,7 +12,6 @@ struct DiskContents {
   std::vector<TopicPartition> partitions;  // directories under topics/, of any incarnation
   std::uint64_t staged = 0;                // staging directories
   std::uint64_t quarantined = 0;
-  bool empty() const { return partitions.empty() && staged == 0 && quarantined == 0; }
 };
 
 // A copy that is renamed during the scan may be counted twice, but is not missed.

@@ -23,7 +23,8 @@ struct StorageWatch::Findings {
   std::vector<FileStat> identities;
   std::string data_dir_lost;
   std::map<std::string, std::string> vanished_disks;
-  std::vector<bool> missing;  // by probe
+  std::vector<bool> missing;         // by probe
+  std::vector<bool> writable_again;  // by probe: it was opened on a read-only disk
 };
 
 namespace {
@@ -109,11 +110,17 @@ Task<void> StorageWatch::check(bool wal_open) {
   std::vector<Probe> probed = probes(full && has_caught_up_);
   std::vector<std::pair<std::string, std::string>> paths;  // the job must own no partition
   paths.reserve(probed.size());
-  for (const Probe& probe : probed) paths.emplace_back(probe.directory, probe.active);
+  std::vector<bool> read_only;
+  for (const Probe& probe : probed) {
+    paths.emplace_back(probe.directory, probe.active);
+    read_only.push_back(probe.open && probe.open->log->latched() &&
+                        probe.open->log->stats().open.read_only);
+  }
   auto job = [&fs = env_.fs, disks = data_.disks(), paths = std::move(paths), wal_open,
+              read_only = std::move(read_only),
               fixed = std::vector{data_.ingress_path(), data_.metastore_path()},
               identities = identities_] {
-    Findings found{identities, {}, {}, {}};
+    Findings found{identities, {}, {}, {}, {}};
     for (const datadir::Disk& disk : disks) {
       const std::string why = disk.missing.empty() ? why_vanished(fs, disk) : std::string();
       if (!why.empty()) found.vanished_disks.emplace(disk.id, why);
@@ -126,6 +133,8 @@ Task<void> StorageWatch::check(bool wal_open) {
           cat("the files in ", fixed.front(), " were removed while the node was running");
     }
     for (const auto& [directory, active] : paths) {
+      found.writable_again.push_back(read_only[found.missing.size()] &&
+                                     fs.open(active, OpenMode::read_write).has_value());
       if (!active.empty()) {
         found.missing.push_back(is_absent(fs.stat(active)));
       } else {
@@ -158,6 +167,7 @@ Task<void> StorageWatch::take(Findings found, std::vector<Probe> probed) {
     if (!still_owns(probe.id, probe.row)) continue;
     if (!found.missing[i] && !vanished_disks_.contains(probe.disk)) {
       missing_.erase(probe.id);
+      if (found.writable_again[i]) co_await partitions_.close_vanished(probe.open);
       continue;
     }
     if (missing_.insert_or_assign(probe.id, probe.row).second) {

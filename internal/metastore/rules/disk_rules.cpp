@@ -76,7 +76,7 @@ DiskLoads disk_loads(const State& state) {
 
 std::optional<std::string> why_not_drainable(const Member& member, std::string_view id) {
   const auto remains = [&](const std::string& disk) {
-    return disk != id && member.receives_on(disk);
+    return disk != id && !member.is_draining(disk);
   };
   if (std::ranges::any_of(member.disks, remains)) return std::nullopt;
   return cat("disk ", describe_disk(member, id), " is the only disk of node ", member.id,
