@@ -14,6 +14,7 @@
 #include "internal/api/route_inputs.h"
 #include "internal/api/topics/fanout.h"
 #include "internal/api/topics/schemas.h"
+#include "internal/api/turns.h"
 #include "pkg/http/message.h"
 #include "pkg/http/query.h"
 
@@ -42,8 +43,9 @@ struct Context {
   plans::Service* plans = nullptr;  // set before the first request
   HttpMetrics http_metrics;
   Fanout* fanout = nullptr;  // null: the lag of children is unknown
-  SchemaCache schemas;
-  PayloadValidator validator{env, registry};
+  SchemaCache schemas{env};
+  PayloadValidator validator{env, registry, schemas};
+  Turns batch_parsing{env};
   ResponseBudget responses{options.response_bytes_max};
   Decompression decompression{env};
   InFlightLimit consumes{"http.max_consume_in_flight_per_identity", options.max_consumes_in_flight};

@@ -317,11 +317,16 @@ class Automaton::Search {
     std::size_t begin = end - 1;
     while (begin > 0 && continues_character(text_[begin])) --begin;
     const auto byte = static_cast<unsigned char>(text_[begin]);
+    std::bitset<kClassesMax> tested, matching;  // many states share a class
     for (const std::uint32_t id : waiting_) {
       const State& state = automaton_.states_[id];
       const Class& wanted = automaton_.classes_[state.other];
-      if (byte >= 128) work_ += kClassTestWork;
-      if (byte < 128 ? wanted.ascii[byte] : wanted.test(text_.substr(begin, end - begin))) {
+      if (byte >= 128 && !tested[state.other]) {
+        work_ += kClassTestWork;
+        tested[state.other] = true;
+        matching[state.other] = wanted.test(text_.substr(begin, end - begin));
+      }
+      if (byte < 128 ? wanted.ascii[byte] : matching.test(state.other)) {
         pending_.push_back(state.next);
       }
     }

@@ -34,6 +34,7 @@ class Automaton {
   // visited to `work`, and returns nullopt once that exceeds `work_max`.
   std::optional<bool> found_in(std::string_view text, std::uint64_t& work,
                                std::uint64_t work_max) const;
+  std::size_t states() const { return states_.size(); }
 
  private:
   class Builder;

@@ -1,13 +1,18 @@
 // Validates a document against a compiled schema. It keeps an explicit stack with one frame per
 // (schema, value) pair in progress, so that neither nesting nor references can overflow the call
 // stack.
+//
+// A check that cannot be decided within the limits is neither a pass nor a failure, because `not`
+// and other keywords would turn a failure into a pass. It ends the validation instead.
 #include <algorithm>
+#include <bit>
 #include <memory>
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/jsonschema/compiled.h"
 #include "pkg/jsonschema/equality.h"
+#include "pkg/jsonschema/errors.h"
 #include "pkg/jsonschema/schema.h"
 
 namespace narad::jsonschema {
@@ -45,10 +50,6 @@ struct Evaluated {
   bool all = false;
   std::vector<bool> some;
 
-  void add(std::size_t i, std::size_t size) {
-    some.resize(size);
-    some[i] = true;
-  }
   bool has(std::size_t i) const { return all || (i < some.size() && some[i]); }
   void merge(const Evaluated& other) {
     all |= other.all;
@@ -69,30 +70,35 @@ struct Frame {
   std::size_t j = 0;
   std::size_t hits = 0;
   bool matched = false;
+  bool undecided = false;  // a branch of anyOf was
 };
 
+// `wait` is for a child frame, or because a check was undecided.
 enum class Step : std::uint8_t { pass, fail, wait };
 
 class Machine {
  public:
-  Machine(const Compiled& schema, Value root) : schema_(schema), root_(root) {}
+  Machine(const Compiled& schema, Value root, Budget& budget)
+      : schema_(schema), root_(root), budget_(budget) {}
 
   std::optional<Violation> run() {
     std::optional<bool> done = start(0, root_, nullptr, false);
-    while (!done && !exhausted_) done = advance();
-    if (exhausted_) {
+    while (!done && !budget_.exhausted() && (!undecided_ || skip_undecided_branch())) {
+      done = advance();
+    }
+    if (budget_.exhausted()) {
       return Violation{
           "", cat("the document needs more than ", kStepsMax, " steps against this schema"), true};
     }
-    if (*done) return std::nullopt;
-    if (failure_.too_long) {
-      const bool name = failure_.op->kind == OpKind::members;
-      return Violation{json::pointer_to(root_, failure_.value->id()),
+    if (undecided_) {
+      const bool name = too_long_.op->kind == OpKind::members;
+      return Violation{short_pointer(root_, *too_long_.value),
                        cat(name ? "its name is" : "is", " too long for a pattern of the schema"),
                        true};
     }
+    if (*done) return std::nullopt;
     if (failure_.op == nullptr) return Violation{"", "the schema allows nothing"};
-    return Violation{json::pointer_to(root_, failure_.value->id()),
+    return Violation{short_pointer(root_, *failure_.value),
                      describe_failure(*failure_.op, *failure_.value, failure_.at)};
   }
 
@@ -101,31 +107,65 @@ class Machine {
     const Op* op = nullptr;
     std::optional<Value> value;
     std::size_t at = 0;
-    bool too_long = false;
   };
 
   Step fail(const Op& op, Value value, std::size_t at = 0) {
-    failure_ = {&op, value, at, false};
+    failure_ = {&op, value, at};
     return Step::fail;
   }
 
-  void charge(std::uint64_t steps) {
-    steps_ += steps;
-    exhausted_ |= steps_ > kStepsMax;
+  Step too_long(const Op& op, Value value) {
+    too_long_ = {&op, value, 0};
+    undecided_ = true;
+    return Step::wait;
+  }
+
+  // An anyOf holds if one branch does, whatever the others would say. So after an undecided check,
+  // this continues with the next branch of the innermost anyOf, and returns false if there is none.
+  // That is not possible if an unevaluated* keyword needs to know what every branch evaluates.
+  bool skip_undecided_branch() {
+    for (; !stack_.empty(); stack_.pop_back()) {
+      Frame& frame = top();
+      const Op& op = schema_.nodes[frame.node].ops[frame.op];
+      if (op.kind != OpKind::any_of || frame.evaluated || frame.i == op.nodes.size()) continue;
+      frame.undecided = true;
+      ++frame.i;
+      undecided_ = false;
+      return true;
+    }
+    return false;
+  }
+
+  bool charge(std::uint64_t steps) { return budget_.charge(steps); }
+  // Charges for comparing a name with those of an object or a schema.
+  void charge_lookup(std::string_view name) { charge(1 + name.size() / 256); }
+
+  // Records that the top frame has evaluated its current member or element, which is one of `size`.
+  void mark_evaluated(std::size_t size) {
+    Evaluated* evaluated = top().evaluated.get();
+    if (evaluated == nullptr) return;
+    if (evaluated->some.size() < size) {
+      charge(size / 512);
+      evaluated->some.resize(size);
+    }
+    evaluated->some[top().i] = true;
   }
 
   // Returns the result directly if no frame is needed. Otherwise pushes one and returns nullopt.
+  // Also returns nullopt if the result cannot be decided.
   std::optional<bool> start(NodeId id, Value value, const Op* by, bool in_place,
                             bool track = false) {
-    charge(1);
     const Node& node = schema_.nodes[id];
+    if (!charge(1 + (node.leaf ? node.ops.size() / 4 : 0))) return std::nullopt;
     if (node.never) {
-      if (by != nullptr) failure_ = {by, value, 0, false};
+      if (by != nullptr) failure_ = {by, value, 0};
       return false;
     }
     if (node.leaf) {
       for (const Op& op : node.ops) {
-        if (assertion(op, value) == Step::fail) return false;
+        const Step step = assertion(op, value);
+        if (step == Step::wait) return std::nullopt;
+        if (step == Step::fail) return false;
       }
       return true;
     }
@@ -147,7 +187,7 @@ class Machine {
   // ends.
   std::optional<bool> advance() {
     const Node& node = schema_.nodes[stack_.back().node];
-    while (!exhausted_) {
+    while (!budget_.exhausted()) {
       Frame& frame = stack_.back();
       if (frame.op == node.ops.size()) return end(true);
       charge(1);
@@ -157,7 +197,7 @@ class Machine {
       if (step == Step::fail) return end(false);
       ++frame.op;  // no frame was pushed: still the one on top
       frame.i = frame.j = frame.hits = 0;
-      frame.matched = false;
+      frame.matched = frame.undecided = false;
     }
     return std::nullopt;
   }
@@ -170,6 +210,7 @@ class Machine {
     const Op& op = schema_.nodes[stack_.back().node].ops[stack_.back().op];
     if (result && ended.in_place && above != nullptr && ended.evaluated &&
         op.kind != OpKind::not_) {
+      charge(ended.evaluated->some.size() / 16);
       above->merge(*ended.evaluated);
     }
     child_ = result;
@@ -181,7 +222,7 @@ class Machine {
   Step assertion(const Op& op, Value v) {
     switch (op.kind) {
       case OpKind::type:
-        if (v.is(Kind::number)) charge(v.raw().size() / 32);
+        if (v.is(Kind::number)) charge(v.raw().size() / 16);
         return (types_of(v, schema_.precision()) & op.types) != 0 ? Step::pass : fail(op, v);
       case OpKind::enumeration:
         return enumeration(op, v);
@@ -232,9 +273,13 @@ class Machine {
   }
 
   bool number_fits(const Op& op, Value v) {
-    charge(v.raw().size() / 32);
+    charge(v.raw().size() / 16);
     if (op.kind == OpKind::multiple_of) {
-      return is_multiple(decimal_of(v, schema_.precision()), op.decimal);
+      const Decimal value = decimal_of(v, schema_.precision());
+      // One division for each digit, and for each zero up to the limit of is_multiple().
+      const auto zeros = std::clamp<std::int64_t>(value.exponent - op.decimal.exponent, 0, 128);
+      charge((value.digits.size() + static_cast<std::uint64_t>(zeros)) / 8);
+      return is_multiple(value, op.decimal);
     }
     // Rounding keeps the order, so the digits matter only if the floats are equal.
     std::partial_ordering order = nearest_float(v) <=> op.number;
@@ -254,26 +299,16 @@ class Machine {
   Step enumeration(const Op& op, Value v) {
     if ((op.types & (1 << static_cast<int>(v.kind()))) == 0) return fail(op, v);
     std::string form;
-    append_canonical(form, v, schema_.precision(), op.bytes_max);
-    charge(std::max(form.size(), v.is(Kind::number) ? v.raw().size() : 0) / 64);
+    charge(append_canonical(form, v, schema_.precision(), op.bytes_max));
     const bool found = std::binary_search(op.names.begin(), op.names.end(), form);
     return found ? Step::pass : fail(op, v);
   }
 
   Step pattern(const Op& op, Value v) {
     if (!v.is(Kind::string)) return Step::pass;
-    charge(v.as_string().size() / 64);
-    const auto found = search(op.pattern, v.as_string());
+    const auto found = schema_.patterns[op.pattern].found_in(v.as_string(), budget_);
     if (!found) return too_long(op, v);
     return *found ? Step::pass : fail(op, v);
-  }
-
-  std::optional<bool> search(std::size_t pattern, std::string_view text) {
-    if (exhausted_) return std::nullopt;
-    std::uint64_t work = 0;
-    const auto found = schema_.patterns[pattern].found_in(text, work);
-    charge(work / 16);
-    return found;
   }
 
   Step format(const Op& op, Value v) {
@@ -282,22 +317,17 @@ class Machine {
     return op.format(v.as_string()) ? Step::pass : fail(op, v);
   }
 
-  Step too_long(const Op& op, Value v) {
-    fail(op, v);
-    failure_.too_long = true;
-    return Step::fail;
-  }
-
   Step unique_items(const Op& op, Value v) {
     if (!v.is(Kind::array)) return Step::pass;
-    charge(v.raw().size() / 16);
+    const std::size_t comparisons = v.size() * std::bit_width(v.size());
+    if (!charge(v.raw().size() / 16 + comparisons / 2)) return Step::wait;
     const auto again = find_duplicate(v, schema_.precision());
     return again ? fail(op, v.element(*again)) : Step::pass;
   }
 
   Step required(const Op& op, Value v) {
     if (!v.is(Kind::object)) return Step::pass;
-    charge(op.names.size());
+    charge(op.names.size() + op.keyword.raw().size() / 256);
     for (std::size_t i = 0; i < op.names.size(); ++i) {
       if (!v.find(op.names[i])) return fail(op, v, i);
     }
@@ -307,9 +337,10 @@ class Machine {
   Step dependent_required(const Op& op, Value v) {
     if (!v.is(Kind::object)) return Step::pass;
     for (std::size_t i = 0; i < op.names.size(); ++i) {
-      charge(1 + op.lists[i].size());
+      charge_lookup(op.names[i]);
       if (!v.find(op.names[i])) continue;
       for (const std::string& name : op.lists[i]) {
+        charge_lookup(name);
         if (!v.find(name)) return fail(op, v, i);
       }
     }
@@ -361,12 +392,13 @@ class Machine {
   // Returns the outermost matching anchor in the dynamic scope, or else the reference's static
   // target.
   NodeId dynamic_target(const Op& op) {
-    if (child_ || op.dynamic.empty()) return op.nodes[0];
+    if (child_ || op.dynamic == nullptr) return op.nodes[0];
     charge(stack_.size());
     for (const Frame& frame : stack_) {
-      for (const auto& [resource, node] : op.dynamic) {
-        if (schema_.nodes[frame.node].resource == resource) return node;
-      }
+      const std::uint32_t resource = schema_.nodes[frame.node].resource;
+      const auto at =
+          std::lower_bound(op.dynamic->begin(), op.dynamic->end(), std::pair(resource, NodeId{0}));
+      if (at != op.dynamic->end() && at->first == resource) return at->second;
     }
     return op.nodes[0];
   }
@@ -395,7 +427,9 @@ class Machine {
       // What the others evaluate counts too.
       if (top().evaluated == nullptr) return Step::pass;
     }
-    return top().hits > 0 ? Step::pass : fail(op, top().value);
+    if (top().hits > 0) return Step::pass;
+    undecided_ = top().undecided;
+    return undecided_ ? Step::wait : fail(op, top().value);
   }
 
   Step one_of(const Op& op) {
@@ -432,7 +466,7 @@ class Machine {
   Step dependent_schemas(const Op& op) {
     if (!top().value.is(Kind::object)) return Step::pass;
     for (; top().i < op.nodes.size(); ++top().i) {
-      charge(1);
+      charge_lookup(op.names[top().i]);
       if (!child_ && !top().value.find(op.names[top().i])) continue;
       const auto r = child(op, op.nodes[top().i], top().value, true);
       if (!r) return Step::wait;
@@ -472,7 +506,7 @@ class Machine {
         const auto r = child(op, target, member.value, false);
         if (!r) return Step::wait;
         if (!*r) return Step::fail;
-        if (top().evaluated) top().evaluated->add(top().i, object.unique_size());
+        mark_evaluated(object.unique_size());
       }
     }
     return Step::pass;
@@ -485,12 +519,14 @@ class Machine {
     if (way == 0) {
       const auto at = std::lower_bound(op.names.begin(), op.names.end(), name);
       const bool found = at != op.names.end() && *at == name;
+      // A member that has a subschema is charged a step when that is evaluated.
+      charge(name.size() / 256 + (found || op.rest != kNoNode ? 0 : 1));
       return found ? op.nodes[static_cast<std::size_t>(at - op.names.begin())] : kNoNode;
     }
     if (way <= op.patterns.size()) {
-      charge(1 + name.size() / 64);
+      charge(1);
       const auto& [pattern, node] = op.patterns[way - 1];
-      const auto found = search(pattern, name);
+      const auto found = schema_.patterns[pattern].found_in(name, budget_);
       if (!found) return std::nullopt;
       return *found ? node : kNoNode;
     }
@@ -507,7 +543,7 @@ class Machine {
       const auto r = child(op, target, array.element(top().i), false);
       if (!r) return Step::wait;
       if (!*r) return Step::fail;
-      if (top().evaluated) top().evaluated->add(top().i, array.size());
+      mark_evaluated(array.size());
     }
     return Step::pass;
   }
@@ -521,7 +557,7 @@ class Machine {
       if (!*r) continue;
       if (++top().hits > op.most) return fail(op, array, 1);
       const bool marks = top().evaluated != nullptr && node.contains_evaluates;
-      if (marks) top().evaluated->add(top().i, array.size());
+      if (marks) mark_evaluated(array.size());
       const bool bounded = op.most < array.size();
       if (!marks && !bounded && top().hits >= op.count) return Step::pass;
     }
@@ -547,11 +583,12 @@ class Machine {
 
   const Compiled& schema_;
   Value root_;
+  Budget& budget_;
   std::vector<Frame> stack_;
   std::optional<bool> child_;  // the result of the child that just ended
   Failure failure_;
-  std::uint64_t steps_ = 0;
-  bool exhausted_ = false;
+  bool undecided_ = false;
+  Failure too_long_;  // the latest check that was undecided
 };
 
 }  // namespace
@@ -563,18 +600,30 @@ std::string to_string(const Violation& violation) {
 Schema::Schema(std::shared_ptr<const Compiled> compiled) : compiled_(std::move(compiled)) {}
 
 std::optional<Violation> Schema::check(const json::Document& document) const {
-  return Machine(*compiled_, document.root()).run();
+  Budget unlimited;
+  return find_violation(*compiled_, document, unlimited);
 }
 
-std::vector<NodeId> schemas_for_member(const Compiled& schema, const Op& op,
-                                       std::string_view name) {
+std::optional<Violation> find_violation(const Compiled& schema, const json::Document& document,
+                                        Budget& budget) {
+  Budget own = budget.part(kStepsMax);
+  auto violation = Machine(schema, document.root(), own).run();
+  // A document that overruns its own limit must not exhaust a budget that has more than that left.
+  budget.charge(std::min(own.steps(), own.steps_max() + 1));
+  return violation;
+}
+
+std::optional<std::vector<NodeId>> schemas_for_member(const Compiled& schema, const Op& op,
+                                                      std::string_view name, Budget& budget) {
   std::vector<NodeId> out;
   const auto at = std::lower_bound(op.names.begin(), op.names.end(), name);
   if (at != op.names.end() && *at == name) {
     out.push_back(op.nodes[static_cast<std::size_t>(at - op.names.begin())]);
   }
   for (const auto& [pattern, node] : op.patterns) {
-    if (schema.patterns[pattern].found_in(name).value_or(false)) out.push_back(node);
+    const auto found = schema.patterns[pattern].found_in(name, budget);
+    if (!found) return std::nullopt;
+    if (*found) out.push_back(node);
   }
   if (out.empty() && op.rest != kNoNode) out.push_back(op.rest);
   return out;

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <map>
 
-#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
+#include "pkg/jsonschema/errors.h"
 #include "pkg/jsonschema/structure.h"
 
 namespace narad::jsonschema {
@@ -186,7 +186,7 @@ class Prover {
     }
     std::string_view text = kAdded;
     for (const Op* before : candidates) {
-      v_.charge(before->names.size());
+      v_.charge_values(*before);
       const auto looser = loosens(*before, op);
       if (looser ? *looser : keeps(*before, op)) return std::nullopt;
       text = looser ? kNarrowed : kChanged;
@@ -225,7 +225,7 @@ class Prover {
   Verdict required(const NodeSet& given, const Op& op) {
     std::set<std::string_view> names;
     for (const Op* before : old_ops(given, OpKind::required)) {
-      v_.charge(before->names.size());
+      v_.charge_values(*before);
       names.insert(before->names.begin(), before->names.end());
     }
     for (std::size_t i = 0; i < op.names.size(); ++i) {
@@ -301,9 +301,9 @@ class Prover {
     NodeSet applying;
     bool declared = false;
     for (const Op* before : old_ops(given, OpKind::members)) {
-      v_.charge(before->patterns.size() * (1 + name.size() / 16));
+      v_.charge((1 + before->patterns.size()) * (1 + name.size() / 16));
       declared |= declares(*before, name);
-      for (const NodeId id : schemas_for_member(v_.old, *before, name)) {
+      for (const NodeId id : v_.old_schemas_for_member(*before, name)) {
         if (!allows_everything(v_.old.nodes[id])) applying.insert(id);
       }
     }
@@ -313,6 +313,7 @@ class Prover {
       return Problem{v_.now.nodes[goal].schema,
                      "was added, but other keywords of the previous version cover that property"};
     }
+    v_.charge(name.size());
     declared_.push_back(name);
     return std::nullopt;
   }
@@ -425,7 +426,7 @@ class Prover {
       return v_.same(before, after);
     }
     if (after.rest != kNoNode || before.rest != kNoNode) return after.rest != kNoNode;
-    v_.charge(before.names.size());
+    v_.charge_values(before);
     return before.nodes.size() <= after.nodes.size() &&
            std::ranges::includes(after.names, before.names) &&
            std::ranges::all_of(before.patterns, [&](const auto& p) {
@@ -447,10 +448,9 @@ Error incompatible(std::string_view text) {
 }
 
 std::string place(const Compiled& schema, json::Value at) {
-  const std::string pointer = json::pointer_to(schema.document.root(), at.id());
+  const std::string pointer = short_pointer(schema.document.root(), at);
   if (pointer.empty()) return "the schema";
-  return at.is(json::Kind::string) ? cat(pointer, " (", shortened(at.raw(), 100, "…"), ")")
-                                   : pointer;
+  return at.is(json::Kind::string) ? cat(pointer, " (", beginning_of(at.raw()), ")") : pointer;
 }
 
 bool asserts_formats(const Compiled& schema) {

@@ -1,5 +1,5 @@
 // Compiles the subschemas that resources.cpp found into a graph. Each subschema becomes a node and
-// each reference an edge. Edges that stay on the same instance value are checked for cycles.
+// each reference an edge.
 #include <algorithm>
 #include <limits>
 #include <set>
@@ -9,6 +9,7 @@
 #include "pkg/json/text.h"
 #include "pkg/jsonschema/compiled.h"
 #include "pkg/jsonschema/equality.h"
+#include "pkg/jsonschema/errors.h"
 #include "pkg/jsonschema/keywords.h"
 #include "pkg/jsonschema/resources.h"
 #include "pkg/jsonschema/schema.h"
@@ -21,8 +22,29 @@ using json::Value;
 
 constexpr std::size_t kNodesMax = 100'000;
 constexpr std::size_t kPatternMemoryMax = 512 << 20;
-// The longest chain of nested schemas that may apply to a single value.
-constexpr std::size_t kChainMax = 256;
+// The cost of parsing a schema and indexing its subschemas.
+constexpr std::uint64_t kStepsPerTextByte = 8;
+
+// Returns about the size of the text's parse tree, which has a node after each of these characters.
+std::uint64_t memory_of_tree(std::string_view text) {
+  const auto precedes_value = [](char c) { return c == ',' || c == ':' || c == '[' || c == '{'; };
+  return text.size() + 32 * static_cast<std::uint64_t>(std::ranges::count_if(text, precedes_value));
+}
+
+std::uint64_t memory_of(const std::vector<std::string>& texts) {
+  std::uint64_t bytes = texts.capacity() * sizeof(std::string);
+  for (const std::string& text : texts) bytes += text.size();
+  return bytes;
+}
+
+std::uint64_t memory_of(const Node& node) {
+  std::uint64_t bytes = sizeof(Node) + node.ops.capacity() * sizeof(Op);
+  for (const Op& op : node.ops) {
+    bytes += memory_of(op.names) + op.nodes.capacity() * sizeof(NodeId) + op.decimal.digits.size();
+    for (const auto& list : op.lists) bytes += memory_of(list);
+  }
+  return bytes;
+}
 
 std::uint8_t type_bit(std::string_view name) {
   const auto at = std::find(std::begin(kTypeNames), std::end(kTypeNames), name);
@@ -53,7 +75,8 @@ Result<void> check_strict_limits(const json::Document& schema) {
 
 class Compiler {
  public:
-  Compiler(Compiled& out, Resources& resources) : out_(out), resources_(resources) {}
+  Compiler(Compiled& out, Resources& resources, Budget& budget)
+      : out_(out), resources_(resources), budget_(budget) {}
 
   Result<void> run() {
     node_for(out_.document.root());
@@ -64,12 +87,13 @@ class Compiler {
     for (std::size_t next = 0; next < out_.nodes.size(); ++next) {
       if (out_.nodes.size() > kNodesMax) return bad_input("the schema has too many subschemas");
       NARAD_TRY(fill(static_cast<NodeId>(next)));
+      if (!budget_.hold(memory_of(out_.nodes[next]))) return too_expensive(budget_);
       for (; known_ < resources_.schemas().size(); ++known_) {
         node_for(resources_.schemas()[known_]);
       }
     }
     fill_dynamic();
-    return check_chains();
+    return check_chains(out_);
   }
 
  private:
@@ -196,7 +220,7 @@ class Compiler {
 
   void add_constant(Op& op, Value v) const {
     std::string form;
-    append_canonical(form, v, out_.precision(), std::string::npos);
+    budget_.charge(append_canonical(form, v, out_.precision(), std::string::npos));
     op.bytes_max = std::max(op.bytes_max, form.size());
     op.types = static_cast<std::uint8_t>(op.types | (1 << static_cast<int>(v.kind())));
     op.names.push_back(std::move(form));
@@ -220,7 +244,7 @@ class Compiler {
   Result<std::size_t> pattern_for(std::string_view text, Value schema) {
     const auto known = pattern_of_.find(text);
     if (known != pattern_of_.end()) return known->second;
-    auto pattern = Pattern::compile(text);
+    auto pattern = Pattern::compile(text, budget_);
     if (!pattern) return pattern.error().with_context(resources_.place(schema));
     pattern_memory_ += pattern.value().memory();
     if (pattern_memory_ > kPatternMemoryMax) {
@@ -261,21 +285,22 @@ class Compiler {
 
   // Where a dynamic reference may lead, per resource in the dynamic scope.
   void fill_dynamic() {
+    const auto& all = resources_.all();
+    for (std::uint32_t r = 0; r < all.size(); ++r) {
+      if (all[r].recursive_anchor) {
+        out_.dynamic_anchors[""].emplace_back(r, node_of_.at(all[r].root.id()));
+      }
+      for (const auto& [name, schema] : all[r].dynamic_anchors) {
+        out_.dynamic_anchors[name].emplace_back(r, node_of_.at(schema.id()));
+      }
+    }
     for (Node& node : out_.nodes) {
       for (Op& op : node.ops) {
         if (op.kind != OpKind::dynamic_reference || op.names.empty()) continue;
         const std::string anchor = op.names.front();
         op.names.clear();
-        const auto& all = resources_.all();
         if (anchor.empty() && !all[out_.nodes[op.nodes[0]].resource].recursive_anchor) continue;
-        for (std::uint32_t r = 0; r < all.size(); ++r) {
-          if (anchor.empty()) {
-            if (all[r].recursive_anchor) op.dynamic.emplace_back(r, node_of_.at(all[r].root.id()));
-          } else if (const auto at = all[r].dynamic_anchors.find(anchor);
-                     at != all[r].dynamic_anchors.end()) {
-            op.dynamic.emplace_back(r, node_of_.at(at->second.id()));
-          }
-        }
+        op.dynamic = &out_.dynamic_anchors.at(anchor);
       }
     }
   }
@@ -365,67 +390,9 @@ class Compiler {
     }
   }
 
-  std::vector<NodeId> in_place_children(const Node& node) const {
-    std::vector<NodeId> out;
-    for (const Op& op : node.ops) {
-      if (!is_in_place(op.kind)) continue;
-      for (NodeId child : op.nodes) {
-        if (child != kNoNode) out.push_back(child);
-      }
-      for (const auto& [resource, child] : op.dynamic) out.push_back(child);
-    }
-    return out;
-  }
-
-  // Searches depth-first over the edges that stay on one value, and rejects cycles and chains
-  // longer than kChainMax. A dynamic reference has an edge to each of its possible targets.
-  Result<void> check_chains() const {
-    struct Open {
-      NodeId node;
-      std::vector<NodeId> children;
-      std::size_t next = 0;
-    };
-    enum : std::uint8_t { kNew, kOpen, kDone };
-    std::vector<std::uint8_t> state(out_.nodes.size(), kNew);
-    std::vector<std::size_t> length(out_.nodes.size(), 1);
-    for (NodeId start = 0; start < out_.nodes.size(); ++start) {
-      if (state[start] != kNew) continue;
-      std::vector<Open> open;
-      open.push_back({start, in_place_children(out_.nodes[start])});
-      state[start] = kOpen;
-      while (!open.empty()) {
-        Open& top = open.back();
-        if (top.next == top.children.size()) {
-          state[top.node] = kDone;
-          const std::size_t below = length[top.node];
-          open.pop_back();
-          if (open.empty()) break;
-          std::size_t& above = length[open.back().node];
-          above = std::max(above, below + 1);
-          if (above > kChainMax) return bad_input("references in the schema are nested too deep");
-          continue;
-        }
-        const NodeId child = top.children[top.next++];
-        if (state[child] == kOpen) {
-          return bad_input(cat(resources_.place(out_.nodes[child].schema),
-                               " refers to itself without going into the instance"));
-        }
-        if (state[child] == kDone) {
-          length[top.node] = std::max(length[top.node], length[child] + 1);
-          if (length[top.node] > kChainMax) {
-            return bad_input("references in the schema are nested too deep");
-          }
-          continue;
-        }
-        state[child] = kOpen;
-        open.push_back({child, in_place_children(out_.nodes[child])});
-      }
-    }
-    return ok();
-  }
-
   Compiled& out_;
   Resources& resources_;
+  Budget& budget_;
   std::vector<Op> ops_;                                // of the node being filled
   std::unordered_map<std::uint32_t, NodeId> node_of_;  // value id → node
   std::map<std::string, std::size_t, std::less<>> pattern_of_;
@@ -433,27 +400,54 @@ class Compiler {
   std::size_t known_ = 0;
 };
 
+Result<std::shared_ptr<const Compiled>> build(std::string text, Mode mode, Budget& budget) {
+  const std::uint64_t bytes_before = budget.bytes();
+  if (!budget.charge(text.size() * kStepsPerTextByte) || !budget.hold(memory_of_tree(text))) {
+    return too_expensive(budget);
+  }
+  NARAD_TRY(json::Document document, parse_document(std::move(text), mode));
+  if (mode == Mode::strict) {
+    NARAD_TRY(check_strict_limits(document));
+  }
+  auto compiled = std::make_shared<Compiled>(std::move(document));
+  NARAD_TRY(Resources resources, Resources::discover(compiled->document.root(), budget));
+  compiled->draft = resources.draft();
+  compiled->mode = mode;
+  NARAD_TRY(Compiler(*compiled, resources, budget).run());
+  compiled->memory_bytes = budget.bytes() - bytes_before;
+  return std::shared_ptr<const Compiled>(std::move(compiled));
+}
+
+constexpr std::string_view kInvalidSchema = "invalid schema";
+
 }  // namespace
 
 Result<Schema> Schema::compile(std::string text, Mode mode) {
-  constexpr std::string_view kContext = "invalid schema";
-  auto document = parse_document(std::move(text), mode);
-  if (!document) return document.error().with_context(kContext);
-  if (mode == Mode::strict) {
-    if (auto r = check_strict_limits(document.value()); !r) return r.error().with_context(kContext);
-  }
-  auto compiled = std::make_shared<Compiled>(std::move(document).value());
-  auto resources = Resources::discover(compiled->document.root());
-  if (!resources) return resources.error().with_context(kContext);
-  compiled->draft = resources.value().draft();
-  compiled->mode = mode;
-  Compiler compiler(*compiled, resources.value());
-  if (auto r = compiler.run(); !r) return r.error().with_context(kContext);
-  if (mode == Mode::strict) {
-    if (auto r = check_paths(*compiled); !r) return r.error().with_context(kContext);
-  }
-  return Schema(std::move(compiled));
+  Budget budget(kCompileStepsMax);
+  budget.limit_memory(kCompileBytesMax);
+  return compile(std::move(text), mode, budget);
 }
+
+Result<Schema> Schema::compile(std::string text, Mode mode, Budget& budget) {
+  NARAD_TRY(Schema schema, compile_accepted(std::move(text), mode, budget));
+  if (mode == Mode::strict) {
+    const Result<void> bounded = check_paths(schema.compiled(), budget);
+    if (!bounded) return bounded.error().with_context(kInvalidSchema);
+  }
+  return schema;
+}
+
+Result<Schema> Schema::compile_accepted(std::string text, Mode mode, Budget& budget) {
+  auto compiled = build(std::move(text), mode, budget);
+  if (!compiled) return compiled.error().with_context(kInvalidSchema);
+  return Schema(std::move(compiled).value());
+}
+
+bool Schema::is_compiled_from(std::string_view text, Mode mode) const {
+  return compiled_->mode == mode && compiled_->document.text() == text;
+}
+
+std::uint64_t Schema::memory_bytes() const { return compiled_->memory_bytes; }
 
 bool Schema::uses_extended_syntax() const {
   return compiled_->draft < Draft::draft7 ||

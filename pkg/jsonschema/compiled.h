@@ -3,6 +3,7 @@
 // operations in execution order. Internal to this directory.
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -71,6 +72,9 @@ enum TypeBit : std::uint8_t {
   kObject = 64
 };
 
+// For one dynamic anchor, the resources that have it, each with its node. Sorted by resource.
+using AnchorTargets = std::vector<std::pair<std::uint32_t, NodeId>>;
+
 struct Op {
   OpKind kind;
   json::Value keyword;  // the keyword's value in the schema, for messages
@@ -85,11 +89,11 @@ struct Op {
   std::vector<std::string> names{};  // required; enumeration: canonical forms, sorted;
                                      // members, dependent_*: sorted, beside `nodes` or `lists`
   std::vector<NodeId> nodes{};       // children; of conditional: if, then, else
-  std::vector<std::vector<std::string>> lists{};            // dependent_required
-  std::vector<std::pair<std::size_t, NodeId>> patterns{};   // members: index in Compiled::patterns
-  std::size_t pattern = 0;                                  // pattern
-  NodeId rest = kNoNode;                                    // members, elements: what remains
-  std::vector<std::pair<std::uint32_t, NodeId>> dynamic{};  // dynamic_reference: resource → node
+  std::vector<std::vector<std::string>> lists{};           // dependent_required
+  std::vector<std::pair<std::size_t, NodeId>> patterns{};  // members: index in Compiled::patterns
+  std::size_t pattern = 0;                                 // pattern
+  NodeId rest = kNoNode;                                   // members, elements: what remains
+  const AnchorTargets* dynamic = nullptr;  // dynamic_reference, if it has a dynamic anchor
 };
 
 struct Node {
@@ -108,6 +112,9 @@ struct Compiled {
   std::vector<Node> nodes;  // 0 is the root
   std::vector<Pattern> patterns;
   std::vector<std::string_view> pattern_texts;  // beside `patterns`
+  // By name; "" is $recursiveAnchor. All references to an anchor share its entry.
+  std::map<std::string, AnchorTargets, std::less<>> dynamic_anchors;
+  std::uint64_t memory_bytes = 0;
   Draft draft = Draft::draft2020;
   Mode mode = Mode::lenient;
 
@@ -116,15 +123,25 @@ struct Compiled {
   }
 };
 
-// Returns the subschemas that a `members` operation applies to the property `name`.
-std::vector<NodeId> schemas_for_member(const Compiled& schema, const Op& op, std::string_view name);
+// Returns the subschemas that a `members` operation applies to the property `name`, or nullopt if
+// one of its patterns cannot be matched against the name within the limits.
+std::optional<std::vector<NodeId>> schemas_for_member(const Compiled& schema, const Op& op,
+                                                      std::string_view name, Budget& budget);
 // Returns the subschema that an `elements` operation applies at `index`, or kNoNode.
 inline NodeId schema_for_element(const Op& op, std::size_t index) {
   return index < op.nodes.size() ? op.nodes[index] : op.rest;
 }
 
-// Returns invalid_argument if some value reaches one subschema by more than kPathsMax paths.
-Result<void> check_paths(const Compiled& schema);
+// Returns invalid_argument if some value reaches one subschema by more than kPathsMax paths, or
+// if `budget` runs out.
+Result<void> check_paths(const Compiled& schema, Budget& budget);
+// Returns invalid_argument if the subschemas that apply to one value form a cycle or a chain that
+// is too long.
+Result<void> check_chains(const Compiled& schema);
+
+// Validates `document` with at most kStepsMax of the steps in `budget`.
+std::optional<Violation> find_violation(const Compiled& schema, const json::Document& document,
+                                        Budget& budget);
 
 // Returns the message for a failure of `op` on `value`. For an operation with several parts, `at`
 // identifies the part that failed.

@@ -3,6 +3,7 @@
 
 #include "pkg/base/text.h"
 #include "pkg/jsonschema/compiled.h"
+#include "pkg/jsonschema/errors.h"
 
 namespace narad::jsonschema {
 namespace {
@@ -49,7 +50,7 @@ Result<json::Document> parse(std::string text, Mode mode, Reason& reason) {
   const auto number = find_out_of_range(root, mode);
   if (!number) return document;
   reason = Reason::number;
-  const std::string path = json::pointer_to(root, number->id());
+  const std::string path = short_pointer(root, *number);
   return Error(Errc::invalid_argument,
                cat("the number at ", path.empty() ? "the top" : path,
                    mode == Mode::strict ? cat(" has an exponent beyond ±", kStrictExponentMax)
@@ -80,10 +81,15 @@ Result<json::Document> parse_document(std::string text, Mode mode) {
 }
 
 std::optional<Rejection> Schema::rejection(std::string document) const {
+  Budget unlimited;
+  return rejection(std::move(document), unlimited);
+}
+
+std::optional<Rejection> Schema::rejection(std::string document, Budget& budget) const {
   Reason reason = Reason::malformed;
   const auto parsed = parse(std::move(document), compiled_->mode, reason);
   if (!parsed) return Rejection{reason, parsed.error()};
-  const auto violation = check(parsed.value());
+  const auto violation = find_violation(*compiled_, parsed.value(), budget);
   if (!violation) return std::nullopt;
   return Rejection{violation->too_complex ? Reason::too_complex : Reason::invalid,
                    Error(Errc::invalid_argument, cat("schema violation ", to_string(*violation)))};

@@ -80,13 +80,19 @@ std::optional<std::size_t> equal_neighbours(std::vector<std::pair<T, std::size_t
 
 }  // namespace
 
-void append_canonical(std::string& out, Value value, Precision precision, std::size_t bytes_max) {
+std::size_t append_canonical(std::string& out, Value value, Precision precision,
+                             std::size_t bytes_max) {
   struct Open {
     Value container;
     std::size_t next;
   };
   const std::size_t limit =
       bytes_max > out.max_size() - out.size() ? out.max_size() : out.size() + bytes_max;
+  const std::size_t size_before = out.size();
+  // A number has a short form, but all of its digits are read.
+  const auto digits_of = [](Value v) { return v.is(Kind::number) ? v.raw().size() : 0; };
+  std::size_t digits = digits_of(value);
+  std::size_t children = 0;
   std::vector<Open> open;
   append_head(out, value, precision);
   if (is_container(value)) open.push_back({value, 0});
@@ -103,7 +109,10 @@ void append_canonical(std::string& out, Value value, Precision precision, std::s
     if (!array) append_text(out, top.container.unique_member(i).name);
     append_head(out, child, precision);
     if (is_container(child)) open.push_back({child, 0});
+    digits += digits_of(child);
+    ++children;
   }
+  return children / 2 + digits / 16 + (out.size() - size_before) / 64;
 }
 
 std::optional<std::size_t> find_duplicate(Value array, Precision precision) {

@@ -12,9 +12,10 @@ namespace narad::jsonschema {
 
 // Appends a canonical form of `value`, for comparison, sorting and lookup. Two forms are equal
 // exactly when the values are. Stops early after appending more than `bytes_max` bytes; the
-// truncated form differs from that of every value that fits.
-void append_canonical(std::string& out, json::Value value, Precision precision,
-                      std::size_t bytes_max);
+// truncated form differs from that of every value that fits. Returns its cost in the steps of a
+// Budget.
+std::size_t append_canonical(std::string& out, json::Value value, Precision precision,
+                             std::size_t bytes_max);
 
 // Returns the index of an element that equals an earlier one (not necessarily the first such
 // element), or nullopt. Takes O(n log n) time.

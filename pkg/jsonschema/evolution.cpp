@@ -1,9 +1,10 @@
 // The compatibility rules of lenient schemas, which look at the top level only.
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "pkg/base/text.h"
-#include "pkg/json/text.h"
+#include "pkg/jsonschema/errors.h"
 #include "pkg/jsonschema/schema.h"
 
 namespace narad::jsonschema {
@@ -71,19 +72,21 @@ Result<void> check_evolution(std::string_view previous, std::string_view next) {
     for (std::size_t i = 0; i < properties->unique_size(); ++i) {
       const json::Member m = properties->unique_member(i);
       const auto kept = property(now, m.name);
-      if (!kept) return incompatible_version(cat("property ", json::quote(m.name), " is gone"));
-      NARAD_TRY(check_types(cat("property ", json::quote(m.name)), m.value, *kept));
+      if (!kept)
+        return incompatible_version(cat("property ", quoted_beginning(m.name), " is gone"));
+      NARAD_TRY(check_types(cat("property ", quoted_beginning(m.name)), m.value, *kept));
     }
   }
   const Names required = member_names(old, "required");
   for (std::string_view name : required) {
     if (!property(now, name)) {
-      return incompatible_version(cat("required property ", json::quote(name), " is gone"));
+      return incompatible_version(cat("required property ", quoted_beginning(name), " is gone"));
     }
   }
+  const std::set<std::string_view> was_required(required.begin(), required.end());
   for (std::string_view name : member_names(now, "required")) {
-    if (!has(required, name)) {
-      return incompatible_version(cat("property ", json::quote(name), " becomes required"));
+    if (!was_required.contains(name)) {
+      return incompatible_version(cat("property ", quoted_beginning(name), " becomes required"));
     }
   }
   return check_types("the schema", old, now);

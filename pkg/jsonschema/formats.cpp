@@ -10,11 +10,12 @@
 namespace narad::jsonschema {
 namespace {
 
-// A regular expression that a whole text must match.
+// A regular expression that a whole text must match. These have few states, so RE2 matches any text
+// quickly.
 class Grammar {
  public:
   explicit Grammar(std::string_view expression) : pattern_(compile(expression)) {}
-  bool matches(std::string_view text) const { return pattern_.found_in(text).value_or(false); }
+  bool matches(std::string_view text) const { return pattern_.found_without_limit(text); }
 
  private:
   static Pattern compile(std::string_view expression) {

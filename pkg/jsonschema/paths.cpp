@@ -11,18 +11,23 @@
 
 #include "pkg/base/text.h"
 #include "pkg/jsonschema/compiled.h"
+#include "pkg/jsonschema/errors.h"
 
 namespace narad::jsonschema {
 namespace {
 
 constexpr std::size_t kWorkMax = 1'000'000;
+constexpr std::uint64_t kStepsPerWork = 8;
 
 // For each subschema, the number of paths by which one value reaches it.
 using Paths = std::map<NodeId, std::uint32_t>;
 
 class PathSearch {
  public:
-  explicit PathSearch(const Compiled& schema) : schema_(schema) {}
+  PathSearch(const Compiled& schema, Budget& budget) : schema_(schema), budget_(budget) {}
+
+  // A declared name that could not be matched against a pattern, which ended the search.
+  std::optional<std::string_view> unmatched_name() const { return unmatched_name_; }
 
   std::optional<NodeId> run() {
     visit({{0, 1}}, true);
@@ -39,7 +44,11 @@ class PathSearch {
  private:
   using Reached = std::vector<std::pair<const Op*, std::uint32_t>>;
 
-  bool ended() const { return crowded_ || work_ > kWorkMax; }
+  bool ended() {
+    budget_.charge((work_ - work_charged_) * kStepsPerWork);
+    work_charged_ = work_;
+    return crowded_ || unmatched_name_ || work_ > kWorkMax || budget_.exhausted();
+  }
 
   // Adds the subschemas that apply in place, once with every `then` and once with every `else`.
   void visit(const Paths& start, bool may_have_children) {
@@ -107,7 +116,12 @@ class PathSearch {
       Paths member;
       for (const auto& [op, count] : ops) {
         work_ += 1 + op->patterns.size() * (1 + name.size() / 16);
-        for (const NodeId id : schemas_for_member(schema_, *op, name)) member[id] += count;
+        const auto applying = schemas_for_member(schema_, *op, name, budget_);
+        if (!applying) {
+          unmatched_name_ = name;
+          return;
+        }
+        for (const NodeId id : *applying) member[id] += count;
       }
       visit(member, true);
     }
@@ -142,19 +156,27 @@ class PathSearch {
   }
 
   const Compiled& schema_;
+  Budget& budget_;
   std::set<Paths> seen_;
   std::vector<const Paths*> next_level_;
   std::optional<NodeId> crowded_;
+  std::optional<std::string_view> unmatched_name_;
   std::size_t work_ = 0;
+  std::size_t work_charged_ = 0;
 };
 
 }  // namespace
 
-Result<void> check_paths(const Compiled& schema) {
-  const auto crowded = PathSearch(schema).run();
+Result<void> check_paths(const Compiled& schema, Budget& budget) {
+  PathSearch paths(schema, budget);
+  const auto crowded = paths.run();
+  if (budget.exhausted()) return too_expensive(budget);
+  if (const auto name = paths.unmatched_name()) {
+    return bad_input(cat("the property name ", quoted_beginning(*name),
+                         " is too long for a pattern in patternProperties"));
+  }
   if (!crowded) return ok();
-  const std::string at =
-      json::pointer_to(schema.document.root(), schema.nodes[*crowded].schema.id());
+  const std::string at = short_pointer(schema.document.root(), schema.nodes[*crowded].schema);
   return Error(Errc::invalid_argument,
                cat("one value can reach the schema", at.empty() ? "" : " at ", at, " by more than ",
                    kPathsMax, " paths; refer to it once, outside the branches that share it"));

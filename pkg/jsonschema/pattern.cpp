@@ -3,13 +3,13 @@
 #include <re2/re2.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cctype>
 #include <vector>
 
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/jsonschema/automaton.h"
+#include "pkg/jsonschema/errors.h"
 
 namespace narad::jsonschema {
 namespace {
@@ -36,22 +36,98 @@ constexpr std::uint64_t kAutomatonWorkMax = 32'000'000;
 constexpr std::size_t kAutomatonMemory = 1 << 20;
 constexpr std::size_t kClassMemory = 256 << 10;
 
-// What RE2 reports of the search under way on this thread.
-struct Search {
-  bool cache_reset = false;
-  bool slow_path = false;
+// What a Budget is charged for compiling a pattern: for the pattern itself with its sample texts,
+// for each byte of its text, for each instruction of its program, for each `\p` or `\P`, and for
+// each copy that a repetition count asks for.
+struct Price {
+  std::uint64_t steps;
+  std::uint64_t bytes;
 };
-thread_local Search search;
+constexpr Price kPatternPrice{150'000, 8 << 10};
+constexpr Price kBytePrice{200, 16};
+constexpr Price kInstructionPrice{40, 32};
+constexpr Price kUnicodeClassPrice{20'000, 32 << 10};
+constexpr Price kRepetitionPrice{20, 160};
+constexpr std::uint64_t kTooLargeSteps = 2'000'000;  // until RE2 gives up on a program
+// The units of a matcher's work in one step.
+constexpr std::uint64_t kWorkPerStep = 16;
+constexpr std::uint64_t kSlowWorkPerStep = 4;
+constexpr std::uint64_t kNonAsciiWorkPerStep = 2;  // Automaton's worst case
+// The most that a search is charged for filling RE2's cache once. Earlier texts may have filled
+// most of it, so this is well below what one document may spend.
+constexpr std::uint64_t kCacheResetStepsMax = 1'000'000;
+
+bool pay(Budget& budget, Price price, std::uint64_t count) {
+  budget.charge(price.steps * count);
+  return budget.hold(price.bytes * count);
+}
+
+// The limits of the search under way on this thread.
+struct Search {
+  Budget& budget;
+  std::uint64_t cache_reset_steps;
+  std::uint64_t slow_work;  // if RE2 falls back to its slow matcher
+};
+thread_local Search* search = nullptr;  // null: no limit
+
+// RE2 has no way to cancel a search, so its hooks throw this. RE2 calls them before it changes its
+// cache or starts the slow matcher, and releases its locks in destructors.
+struct SearchCancelled {};
 
 void watch_searches() {
   static const bool kWatching = [] {
-    re2::hooks::SetDFAStateCacheResetHook(
-        [](const re2::hooks::DFAStateCacheReset&) { search.cache_reset = true; });
-    re2::hooks::SetDFASearchFailureHook(
-        [](const re2::hooks::DFASearchFailure&) { search.slow_path = true; });
+    re2::hooks::SetDFAStateCacheResetHook([](const re2::hooks::DFAStateCacheReset&) {
+      if (search != nullptr && !search->budget.charge(search->cache_reset_steps)) {
+        throw SearchCancelled();
+      }
+    });
+    re2::hooks::SetDFASearchFailureHook([](const re2::hooks::DFASearchFailure&) {
+      if (search == nullptr) return;
+      if (search->slow_work > kSlowWorkMax ||
+          !search->budget.charge(search->slow_work / kSlowWorkPerStep)) {
+        throw SearchCancelled();
+      }
+    });
     return true;
   }();
   (void)kWatching;
+}
+
+std::optional<bool> match_within(const RE2& re, std::string_view text, Search limits) {
+  std::optional<bool> found;
+  search = &limits;
+  try {
+    found = RE2::PartialMatch(text, re);
+  } catch (const SearchCancelled&) {
+    found = std::nullopt;
+  }
+  search = nullptr;
+  return found;
+}
+
+// Pays for what RE2 builds before its own memory limit applies: a table for each Unicode class, and
+// a copy of the repeated expression for each count. Text that only looks like these is charged too.
+bool pay_for_syntax(std::string_view pattern, Budget& budget) {
+  constexpr std::uint64_t kCountMax = 1000;  // RE2 rejects a larger one
+  std::uint64_t classes = 0, copies = 0, count = 0;
+  bool in_count = false;
+  for (std::size_t i = 0; i < pattern.size(); ++i) {
+    const char c = pattern[i];
+    if (c == '\\' && ++i < pattern.size()) {
+      if (pattern[i] == 'p' || pattern[i] == 'P') ++classes;
+      if (pattern[i] == 'x') ++i;  // the braces of \x{…} hold no count
+    } else if (c >= '0' && c <= '9') {
+      count = std::min(count * 10 + static_cast<std::uint64_t>(c - '0'), kCountMax);
+    } else if (c == ',') {
+      if (!pattern.substr(i).starts_with(",}")) count = 0;
+    } else {
+      if (c == '}' && in_count) copies += count;
+      in_count = c == '{';
+      count = 0;
+    }
+  }
+  return pay(budget, kPatternPrice, 1) && pay(budget, kBytePrice, pattern.size()) &&
+         pay(budget, kUnicodeClassPrice, classes) && pay(budget, kRepetitionPrice, copies);
 }
 
 std::optional<std::uint32_t> hex4(std::string_view s) {
@@ -310,7 +386,6 @@ struct Pattern::Impl {
 
   RE2 re;
   std::size_t size = 0;
-  std::atomic<bool> slow{false};  // seen on the slow path
 };
 
 Pattern::Pattern() = default;
@@ -320,6 +395,11 @@ std::size_t Pattern::memory() const { return memory_; }
 bool Pattern::is_extended() const { return extended_; }
 
 Result<Pattern> Pattern::compile(std::string_view text) {
+  Budget unlimited;
+  return compile(text, unlimited);
+}
+
+Result<Pattern> Pattern::compile(std::string_view text, Budget& budget) {
   watch_searches();
   if (text.size() > kPatternBytesMax) {
     return Error(Errc::invalid_argument,
@@ -327,24 +407,30 @@ Result<Pattern> Pattern::compile(std::string_view text) {
   }
   NARAD_TRY(const std::string translated, translate(text));
   const std::string spelled = rename_unicode_classes(translated);
+  if (!pay_for_syntax(spelled, budget)) return too_expensive(budget);
   Pattern out;
   out.extended_ = spelled != translated;
-  const Result<void> compiled = out.compile_re2(text, spelled);
+  const Result<void> compiled = out.compile_re2(text, spelled, budget);
+  if (budget.exhausted()) return too_expensive(budget);
   if (compiled) return out;
   if (!contains(text, "(?=") && !contains(text, "(?!") && !contains(text, "\\p") &&
       !contains(text, "\\P")) {
     return compiled.error();
   }
-  NARAD_TRY(out.compile_automaton(text, spelled));
+  NARAD_TRY(out.compile_automaton(text, spelled, budget));
+  if (budget.exhausted()) return too_expensive(budget);
   return out;
 }
 
-Result<void> Pattern::compile_automaton(std::string_view text, const std::string& spelled) {
+Result<void> Pattern::compile_automaton(std::string_view text, const std::string& spelled,
+                                        Budget& budget) {
   memory_ = kAutomatonMemory;
   const auto compile_class = [&](std::string_view one) -> Result<Automaton::CharacterTest> {
     const auto re = std::make_shared<const RE2>(std::string(one), options_with(kClassMemory));
-    if (!re->ok()) return Error(Errc::invalid_argument, re->error());
+    if (!re->ok()) return Error(Errc::invalid_argument, beginning_of(re->error()));
     memory_ += kClassMemory;
+    pay(budget, kInstructionPrice, static_cast<std::uint64_t>(re->ProgramSize()));
+    budget.hold(kPatternPrice.bytes);
     return Automaton::CharacterTest([re](std::string_view c) { return RE2::FullMatch(c, *re); });
   };
   auto automaton = Automaton::compile(spelled, compile_class);
@@ -352,64 +438,72 @@ Result<void> Pattern::compile_automaton(std::string_view text, const std::string
     return automaton.error().with_context(
         cat("pattern ", shortened(text, 200), " is not supported"));
   }
+  pay(budget, kInstructionPrice, automaton.value().states());
   automaton_ = std::make_unique<Automaton>(std::move(automaton).value());
   extended_ = true;
   return ok();
 }
 
-Result<void> Pattern::compile_re2(std::string_view text, const std::string& spelled) {
+Result<void> Pattern::compile_re2(std::string_view text, const std::string& spelled,
+                                  Budget& budget) {
   auto impl = std::make_unique<Impl>(spelled, options_with(kMemoryToMeasure));
   if (!impl->re.ok() && impl->re.error_code() != RE2::ErrorPatternTooLarge) {
-    return Error(Errc::invalid_argument, cat("pattern ", std::string(text.substr(0, 200)),
-                                             " is not one RE2 accepts: ", impl->re.error()));
+    return Error(Errc::invalid_argument,
+                 cat("pattern ", shortened(text, 200),
+                     " is not one RE2 accepts: ", beginning_of(impl->re.error())));
   }
   const std::size_t size = impl->program_size();
   if (size > kSizeMax) {
-    return Error(Errc::invalid_argument, cat("pattern ", std::string(text.substr(0, 200)),
+    budget.charge(kTooLargeSteps);
+    return Error(Errc::invalid_argument, cat("pattern ", shortened(text, 200),
                                              " is too large for matching in linear time"));
   }
-  impl = std::make_unique<Impl>(spelled, options_with(memory_for(size)));
-  impl->size = size;
+  if (!pay(budget, kInstructionPrice, size)) return too_expensive(budget);
+  const RE2::Options options = options_with(memory_for(size));
   if (size > kSizeWithoutSample) {
+    // The samples get an RE2 of their own, so that the states they leave in its cache are freed.
+    const RE2 sampled(spelled, options);
     const std::size_t bytes = std::min(kSampleBytes, kSlowWorkMax / size);
     for (const std::string& sample : samples_for(text, bytes)) {
-      search = {};
-      (void)RE2::PartialMatch(sample, impl->re);
-      if (!search.cache_reset && !search.slow_path) continue;
-      return Error(Errc::invalid_argument, cat("pattern ", std::string(text.substr(0, 200)),
+      Budget none(0);
+      if (match_within(sampled, sample, {none, 1, kSlowWorkMax + 1}).has_value()) continue;
+      budget.charge(kSlowWorkMax / kSlowWorkPerStep);
+      return Error(Errc::invalid_argument, cat("pattern ", shortened(text, 200),
                                                " has too many states for matching in linear time"));
     }
   }
-  impl_ = std::move(impl);
+  impl_ = std::make_unique<Impl>(spelled, options);
+  impl_->size = size;
   memory_ = static_cast<std::size_t>(memory_for(size));
   return ok();
 }
 
 std::optional<bool> Pattern::found_in(std::string_view text) const {
-  std::uint64_t work = 0;
-  return found_in(text, work);
+  Budget unlimited;
+  return found_in(text, unlimited);
 }
 
-std::optional<bool> Pattern::found_in(std::string_view text, std::uint64_t& work) const {
-  if (automaton_) return automaton_->found_in(text, work, work + kAutomatonWorkMax);
-  Impl& me = *impl_;
-  const std::size_t fits = kSlowWorkMax / me.size;
-  if (text.size() > fits) {
-    if (me.slow.load(std::memory_order_relaxed)) return std::nullopt;
-    // Probe a short prefix and suffix, since RE2 may start at either end. This is cheap on both
-    // paths.
-    search = {};
-    (void)RE2::PartialMatch(text.substr(0, fits), me.re);
-    (void)RE2::PartialMatch(text.substr(text.size() - fits), me.re);
-    if (search.slow_path) {
-      me.slow.store(true, std::memory_order_relaxed);
-      return std::nullopt;
-    }
+std::optional<bool> Pattern::found_in(std::string_view text, Budget& budget) const {
+  if (!budget.charge(text.size() / 64)) return std::nullopt;
+  if (automaton_) {
+    const std::uint64_t per_step = budget.is_cautious() ? kNonAsciiWorkPerStep : kWorkPerStep;
+    std::uint64_t work = 0;
+    const auto found = automaton_->found_in(
+        text, work, std::min(kAutomatonWorkMax, (budget.steps_left() + 1) * per_step));
+    budget.charge(work / per_step);
+    return found;
   }
-  search = {};
-  const bool found = RE2::PartialMatch(text, me.re);
-  if (search.slow_path && text.size() > fits) me.slow.store(true, std::memory_order_relaxed);
-  return found;
+  // RE2 does not report the states that it adds to its cache. Each costs up to the program's size.
+  const std::uint64_t worst_work = text.size() * impl_->size;
+  if (budget.is_cautious() && !budget.charge(worst_work / kWorkPerStep)) return std::nullopt;
+  const std::uint64_t reset_steps = std::min<std::uint64_t>(memory_ / 8, kCacheResetStepsMax);
+  return match_within(impl_->re, text, {budget, reset_steps, worst_work});
+}
+
+bool Pattern::found_without_limit(std::string_view text) const {
+  if (!automaton_) return RE2::PartialMatch(text, impl_->re);
+  std::uint64_t work = 0;
+  return automaton_->found_in(text, work, Budget::kUnlimited) == true;
 }
 
 }  // namespace narad::jsonschema

@@ -6,8 +6,9 @@
 //
 // RE2 falls back to a much slower matcher when a pattern's automaton outgrows its cache. compile()
 // therefore tries the pattern on generated sample texts and rejects it if that happens. If a
-// pattern passes this check but hits the slow matcher later, it is from then on matched only
-// against texts that are short enough for that matcher.
+// pattern passes this check but needs the slow matcher later, the search is charged for that, and
+// is abandoned if the text is too long. The cache is shared by all searches, so the charge for such
+// a pattern is the only one that depends on earlier texts.
 //
 // Thread-safe. pattern.cpp is the only file that includes RE2.
 #include <cstdint>
@@ -17,6 +18,7 @@
 #include <string_view>
 
 #include "pkg/base/result.h"
+#include "pkg/jsonschema/budget.h"
 
 namespace narad::jsonschema {
 
@@ -25,14 +27,17 @@ class Automaton;
 class Pattern {
  public:
   static Result<Pattern> compile(std::string_view text);
+  static Result<Pattern> compile(std::string_view text, Budget& budget);
   Pattern(Pattern&&) noexcept;
   ~Pattern();
 
   // Returns whether the pattern matches anywhere in the UTF-8 `text`, or nullopt if matching would
   // take too long.
   std::optional<bool> found_in(std::string_view text) const;
-  // The same, and adds to `work` what Automaton spends; RE2's time is not counted.
-  std::optional<bool> found_in(std::string_view text, std::uint64_t& work) const;
+  // The same, and also returns nullopt if `budget` runs out.
+  std::optional<bool> found_in(std::string_view text, Budget& budget) const;
+  // Always answers. Only for patterns that do not come from a client.
+  bool found_without_limit(std::string_view text) const;
   // Whether the pattern needs Automaton or a name of a Unicode class that RE2 does not know.
   bool is_extended() const;
   // Returns the most memory that the pattern may use, so that callers can limit the total.
@@ -42,8 +47,8 @@ class Pattern {
   struct Impl;
   Pattern();
   // `text` is the pattern as written, and `spelled` its translation.
-  Result<void> compile_re2(std::string_view text, const std::string& spelled);
-  Result<void> compile_automaton(std::string_view text, const std::string& spelled);
+  Result<void> compile_re2(std::string_view text, const std::string& spelled, Budget& budget);
+  Result<void> compile_automaton(std::string_view text, const std::string& spelled, Budget& budget);
 
   // Exactly one of the two is set.
   std::unique_ptr<Impl> impl_;

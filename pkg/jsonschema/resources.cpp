@@ -5,7 +5,7 @@
 #include <set>
 
 #include "pkg/base/text.h"
-#include "pkg/json/text.h"
+#include "pkg/jsonschema/errors.h"
 #include "pkg/jsonschema/keywords.h"
 #include "pkg/jsonschema/schema.h"
 
@@ -173,8 +173,8 @@ std::vector<Value> subschemas_of(Shape shape, Value value) {
   return out;
 }
 
-Result<Resources> Resources::discover(Value root) {
-  Resources out(root);
+Result<Resources> Resources::discover(Value root, Budget& budget) {
+  Resources out(root, budget);
   if (!is_schema(root)) {
     return bad_input(cat("a schema is an object or a boolean, not ", describe(root.kind())));
   }
@@ -187,7 +187,7 @@ Result<Resources> Resources::discover(Value root) {
 }
 
 std::string Resources::place(Value at) const {
-  const std::string pointer = json::pointer_to(root_, at.id());
+  const std::string pointer = short_pointer(root_, at);
   return pointer.empty() ? "the schema" : cat("the schema at ", pointer);
 }
 
@@ -198,7 +198,7 @@ Result<void> Resources::find_draft() {
   const auto draft =
       named->is(Kind::string) ? draft_named(named->as_string()) : std::optional<Draft>();
   if (!draft) {
-    return bad_input(cat("$schema names ", named->raw().substr(0, 100),
+    return bad_input(cat("$schema names ", beginning_of(named->raw()),
                          ", which is not supported; use draft 2020-12, 2019-09, 7, 6 or 4"));
   }
   draft_ = *draft;
@@ -261,6 +261,13 @@ Result<void> Resources::check_keyword(const Keyword& keyword, Value schema, Valu
   return ok();
 }
 
+// Resolves `reference` against the resource's base, which costs time in proportion to the base.
+Result<Uri> Resources::absolute(std::uint32_t resource, const Uri& reference) {
+  const Uri& base = resources_[resource].base;
+  if (!budget_->charge(base.resource().size())) return too_expensive(*budget_);
+  return base.resolve(reference);
+}
+
 // The resource that `schema` lies in: a new one if it has an $id.
 Result<std::uint32_t> Resources::identify(Value schema, std::uint32_t resource) {
   const std::string_view name = draft_ == Draft::draft4 ? "id" : "$id";
@@ -274,9 +281,10 @@ Result<std::uint32_t> Resources::identify(Value schema, std::uint32_t resource) 
   }
   std::uint32_t own = resource;
   if (!text->only_fragment()) {
-    Uri base = resources_[resource].base.resolve(*text);
+    NARAD_TRY(Uri base, absolute(resource, *text));
     base.fragment.reset();
     const std::string uri = base.resource();
+    if (!budget_->hold(sizeof(Resource) + 3 * uri.size())) return too_expensive(*budget_);
     own = static_cast<std::uint32_t>(resources_.size());
     if (schema.id() == root_.id()) {
       // The root is known under its $id only.
@@ -287,8 +295,8 @@ Result<std::uint32_t> Resources::identify(Value schema, std::uint32_t resource) 
       resources_.push_back({std::move(base), schema, {}, {}, false});
     }
     if (!by_uri_.emplace(uri, own).second) {
-      return bad_input(
-          cat(place(schema), ": $id ", uri, " is taken by another part of the schema"));
+      return bad_input(cat(place(schema), ": $id ", beginning_of(uri),
+                           " is taken by another part of the schema"));
     }
   }
   // Generators for drafts 4 and 6 give each subschema its own JSON pointer as an id.
@@ -301,13 +309,13 @@ Result<std::uint32_t> Resources::identify(Value schema, std::uint32_t resource) 
 Result<void> Resources::add_anchor(std::uint32_t resource, std::string name, Value schema,
                                    bool dynamic) {
   if (!is_anchor_name(name, draft_)) {
-    return bad_input(cat(place(schema), ": ", json::quote(name), " is not a valid anchor"));
+    return bad_input(cat(place(schema), ": ", quoted_beginning(name), " is not a valid anchor"));
   }
   Resource& in = resources_[resource];
   if (dynamic) in.dynamic_anchors.emplace(name, schema);
   const auto [at, fresh] = in.anchors.emplace(std::move(name), schema);
   if (!fresh && at->second.id() != schema.id()) {
-    return bad_input(cat(place(schema), ": anchor ", json::quote(at->first), " is taken"));
+    return bad_input(cat(place(schema), ": anchor ", quoted_beginning(at->first), " is taken"));
   }
   return ok();
 }
@@ -332,25 +340,27 @@ Result<void> Resources::add_anchors(Value schema, std::uint32_t resource) {
 
 Result<Resources::Target> Resources::resolve(std::uint32_t resource, std::string_view reference) {
   const auto parsed = Uri::parse(reference);
-  if (!parsed) return bad_input(cat(json::quote(reference), " is not a URI reference"));
-  const Uri uri = resources_[resource].base.resolve(*parsed);
-  const auto found = parsed->only_fragment() ? by_uri_.find(resources_[resource].base.resource())
-                                             : by_uri_.find(uri.resource());
-  if (found == by_uri_.end()) {
-    return bad_input(cat(json::quote(reference),
-                         " is not within the schema, and nothing is fetched from elsewhere"));
+  if (!parsed) return bad_input(cat(quoted_beginning(reference), " is not a URI reference"));
+  if (!parsed->only_fragment()) {
+    NARAD_TRY(const Uri uri, absolute(resource, *parsed));
+    const auto found = by_uri_.find(uri.resource());
+    if (found == by_uri_.end()) {
+      return bad_input(cat(quoted_beginning(reference),
+                           " is not within the schema, and nothing is fetched from elsewhere"));
+    }
+    resource = found->second;
   }
-  const auto fragment = percent_decode(uri.fragment.value_or(""));
-  if (!fragment) return bad_input(cat(json::quote(reference), " has a malformed escape"));
+  const auto fragment = percent_decode(parsed->fragment.value_or(""));
+  if (!fragment) return bad_input(cat(quoted_beginning(reference), " has a malformed escape"));
   if (fragment->empty() || fragment->starts_with('/')) {
-    auto target = follow_pointer(found->second, *fragment);
-    if (!target) return target.error().with_context(json::quote(reference));
+    auto target = follow_pointer(resource, *fragment);
+    if (!target) return target.error().with_context(quoted_beginning(reference));
     return target;
   }
-  const Resource& in = resources_[found->second];
+  const Resource& in = resources_[resource];
   const auto anchor = in.anchors.find(*fragment);
   if (anchor == in.anchors.end()) {
-    return bad_input(cat(json::quote(reference), ": there is no such anchor"));
+    return bad_input(cat(quoted_beginning(reference), ": there is no such anchor"));
   }
   return Target{anchor->second, in.dynamic_anchors.contains(*fragment), *fragment};
 }

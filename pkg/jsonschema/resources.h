@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "pkg/json/document.h"
+#include "pkg/jsonschema/budget.h"
 #include "pkg/jsonschema/keywords.h"
 #include "pkg/jsonschema/uri.h"
 
@@ -24,8 +25,8 @@ struct Resource {
 class Resources {
  public:
   // Determines the draft and finds all subschemas reachable through keywords. Checks the shape of
-  // each keyword's value along the way.
-  static Result<Resources> discover(json::Value root);
+  // each keyword's value along the way. REQUIRES: `budget` outlives the result.
+  static Result<Resources> discover(json::Value root, Budget& budget);
 
   Draft draft() const { return draft_; }
   const std::vector<Resource>& all() const { return resources_; }
@@ -47,7 +48,7 @@ class Resources {
   std::string place(json::Value at) const;
 
  private:
-  explicit Resources(json::Value root) : root_(root) {}
+  Resources(json::Value root, Budget& budget) : root_(root), budget_(&budget) {}
   Result<void> find_draft();
   Result<void> add(json::Value schema, std::uint32_t resource);
   Result<void> enter(json::Value schema, std::uint32_t resource);
@@ -56,9 +57,11 @@ class Resources {
                           bool dynamic);
   Result<void> add_anchors(json::Value schema, std::uint32_t resource);
   Result<void> check_keyword(const Keyword& keyword, json::Value schema, json::Value value) const;
+  Result<Uri> absolute(std::uint32_t resource, const Uri& reference);
   Result<Target> follow_pointer(std::uint32_t resource, std::string_view pointer);
 
   json::Value root_;
+  Budget* budget_;
   Draft draft_ = Draft::draft2020;
   std::vector<Resource> resources_;
   std::map<std::string, std::uint32_t, std::less<>> by_uri_;

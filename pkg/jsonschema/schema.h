@@ -7,7 +7,8 @@
 //  - a keyword that belongs to another of these drafts but not to the schema's own;
 //  - a reference that does not resolve within the schema (nothing is ever fetched);
 //  - a cycle of references that does not descend into the instance;
-//  - a pattern that is malformed or cannot be matched in linear time.
+//  - a pattern that is malformed or cannot be matched in linear time;
+//  - a schema that takes too much time or memory to compile.
 //
 // Keywords that no draft defines are annotations, as the standard specifies, and so are the content
 // keywords.
@@ -22,6 +23,7 @@
 
 #include "pkg/base/result.h"
 #include "pkg/json/document.h"
+#include "pkg/jsonschema/budget.h"
 
 namespace narad::jsonschema {
 
@@ -36,8 +38,11 @@ enum class Mode : std::uint8_t {
 
 // The maximum nesting depth of lenient schemas and of their documents.
 inline constexpr std::size_t kDepthMax = 128;
-// The maximum number of subschema evaluations per document. A document that needs more is rejected.
+// The most steps (see Budget) for one document. A document that needs more is rejected.
 inline constexpr std::uint64_t kStepsMax = 5'000'000;
+// The most steps and memory for compiling a new schema.
+inline constexpr std::uint64_t kCompileStepsMax = 300'000'000;
+inline constexpr std::uint64_t kCompileBytesMax = 96 << 20;
 
 inline constexpr std::size_t kStrictDepthMax = 256;  // of documents
 inline constexpr std::int64_t kStrictExponentMax = 1000;
@@ -47,7 +52,8 @@ inline constexpr std::size_t kStrictSchemaBytesMax = 256 << 10;
 inline constexpr std::uint32_t kPathsMax = 64;
 
 struct Violation {
-  std::string path;          // JSON pointer into the document; "" is the document itself
+  std::string path;          // JSON pointer into the document; "" is the document itself.
+                             // The middle of a long pointer is left out.
   std::string text;          // "expected an integer, got a string"
   bool too_complex = false;  // a limit on work ended the validation
 };
@@ -68,17 +74,29 @@ class Schema {
  public:
   // Returns invalid_argument, with the location of the problem, if the schema is not accepted.
   static Result<Schema> compile(std::string text, Mode mode = Mode::lenient);
+  // The same within `budget`, instead of kCompileStepsMax and kCompileBytesMax.
+  static Result<Schema> compile(std::string text, Mode mode, Budget& budget);
+  // Compiles a schema that this release or an earlier one has accepted. No limit on its cost
+  // applies, apart from `budget`.
+  static Result<Schema> compile_accepted(std::string text, Mode mode, Budget& budget);
 
-  // Returns the first violation found, if any.
+  // Returns the first violation found, if any. A document that cannot be judged within the limits
+  // on work has a violation that is `too_complex`.
   std::optional<Violation> check(const json::Document& document) const;
   // Parses and checks a document. Returns invalid_argument if it is not JSON or violates the schema
   // ("schema violation at …").
   Result<void> validate(std::string document) const;
   // Like validate(), with the kind of failure.
   std::optional<Rejection> rejection(std::string document) const;
+  // The same for one of several documents that share `budget`. If the budget is exhausted
+  // afterwards, the rejection says nothing about the document.
+  std::optional<Rejection> rejection(std::string document, Budget& budget) const;
 
   // Whether the schema is of draft 4 or 6, or has a pattern that RE2 cannot match by itself.
   bool uses_extended_syntax() const;
+  bool is_compiled_from(std::string_view text, Mode mode) const;
+  // Returns an estimate of the memory that the schema holds, without RE2's caches of states.
+  std::uint64_t memory_bytes() const;
   const Compiled& compiled() const { return *compiled_; }
 
  private:

@@ -190,10 +190,10 @@ TEST(JsonSchemaPattern, PatternsOfPydanticAndZod_MatchAsInTheirTools) {
 
 TEST(JsonSchemaPattern, LookAheads_TakeLinearAndBoundedWork) {
   const auto pattern = Pattern::compile("^(?=(a+)+$)((?!.*b)a|aa)*$");
-  std::uint64_t small = 0, large = 0;
+  Budget small, large;
   EXPECT_EQ(pattern.value().found_in(std::string(1000, 'a'), small), true);
   EXPECT_EQ(pattern.value().found_in(std::string(100'000, 'a'), large), true);
-  EXPECT_LE(large, 101 * small);
+  EXPECT_LE(large.steps(), 101 * small.steps());
   EXPECT_EQ(outcome(R"({"pattern":"^(?=b)a{1000}"})", cat('"', std::string(50'000, 'a'), '"')),
             "too_complex");
 }

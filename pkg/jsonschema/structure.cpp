@@ -24,10 +24,24 @@ NodeId resolved(const Compiled& schema, NodeId id) {
 
 bool is_static_reference(const Op& op) {
   if (op.kind != OpKind::reference && op.kind != OpKind::dynamic_reference) return false;
-  return std::ranges::all_of(op.dynamic, [&](const auto& to) { return to.second == op.nodes[0]; });
+  return op.dynamic == nullptr ||
+         std::ranges::all_of(*op.dynamic, [&](const auto& to) { return to.second == op.nodes[0]; });
 }
 
 bool is_conjunction(const Op& op) { return op.kind == OpKind::all_of || is_static_reference(op); }
+
+void Versions::charge_values(const Op& op) {
+  std::size_t bytes = is_assertion(op.kind) ? op.keyword.raw().size() : 0;
+  for (const std::string& name : op.names) bytes += name.size();
+  charge(op.names.size() + op.patterns.size() + bytes / 64);
+}
+
+std::vector<NodeId> Versions::old_schemas_for_member(const Op& op, std::string_view name) {
+  auto applying = schemas_for_member(old, op, name, budget_);
+  if (applying) return std::move(*applying);
+  charge(kWorkMax + 1);
+  return {};
+}
 
 NodeSet Versions::closure(const Compiled& schema, NodeSet nodes, Follow follow) {
   std::vector<NodeId> open(nodes.begin(), nodes.end());
@@ -58,7 +72,8 @@ std::vector<const Op*> Versions::ops_of(const Compiled& schema, const NodeSet& n
 }
 
 bool Versions::same_apart_from_children(const Op& before, const Op& after, Pairs& children) {
-  charge(1 + after.names.size() + after.nodes.size());
+  charge(1 + after.nodes.size());
+  charge_values(after);
   if (before.kind != after.kind || before.types != after.types || before.decimal != after.decimal ||
       before.count != after.count || before.most != after.most || before.lists != after.lists ||
       before.nodes.size() != after.nodes.size() ||
@@ -177,6 +192,7 @@ std::optional<json::Value> Versions::find_removal_at(const Sides& sides,
     const auto collect = [&](const Compiled& schema, const NodeSet& nodes, NodeSet Sides::* side) {
       for (const Op* op : ops_of(schema, nodes, kind)) {
         charge(op->nodes.size());
+        charge_values(*op);
         for (std::size_t i = 0; i < op->nodes.size(); ++i) {
           auto& entry = kind == OpKind::members ? below[{op->names[i], 0}] : below[{"", i}];
           (entry.*side).insert(op->nodes[i]);
@@ -199,14 +215,19 @@ std::optional<json::Value> Versions::find_removal_at(const Sides& sides,
 }
 
 std::optional<json::Value> Versions::find_removal() {
-  std::vector<Sides> open{Sides(NodeSet{0}, NodeSet{0})};
-  std::set<Sides> visited;
+  std::set<Sides> seen{Sides(NodeSet{0}, NodeSet{0})};
+  std::vector<const Sides*> open{&*seen.begin()};
   while (!open.empty() && !exhausted()) {
-    const auto [sides, fresh] = visited.insert(std::move(open.back()));
+    const Sides& sides = *open.back();
     open.pop_back();
-    if (!fresh) continue;
-    charge(kEntryWork * (sides->first.size() + sides->second.size()));
-    if (const auto removed = find_removal_at(*sides, open)) return removed;
+    std::vector<Sides> children;
+    if (const auto removed = find_removal_at(sides, children)) return removed;
+    for (Sides& child : children) {
+      const auto [at, fresh] = seen.insert(std::move(child));
+      if (!fresh) continue;
+      charge(kEntryWork * (at->first.size() + at->second.size()));
+      open.push_back(&*at);
+    }
   }
   return std::nullopt;
 }

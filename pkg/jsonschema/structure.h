@@ -32,9 +32,15 @@ class Versions {
 
   // The work that is counted for each node that a table keeps, so that memory is limited too.
   static constexpr std::size_t kEntryWork = 16;
-  void charge(std::size_t work) { work_ += work; }
+  void charge(std::size_t work) { budget_.charge(work); }
+  // Charges for reading the values of an operation, which may be long.
+  void charge_values(const Op& op);
   // Once this is true, the answers of the other methods mean nothing.
-  bool exhausted() const { return work_ > kWorkMax; }
+  bool exhausted() const { return budget_.exhausted(); }
+
+  // Returns the subschemas that a `members` operation of the old version applies to `name`. If that
+  // cannot be decided, the limit on work is exhausted.
+  std::vector<NodeId> old_schemas_for_member(const Op& op, std::string_view name);
 
   // Returns `nodes` and everything that the selected operations lead to.
   NodeSet closure(const Compiled& schema, NodeSet nodes, Follow follow);
@@ -61,7 +67,7 @@ class Versions {
   std::optional<json::Value> find_removal_at(const Sides& sides, std::vector<Sides>& children);
 
   std::map<Pair, bool> same_;  // every pair that was compared
-  std::size_t work_ = 0;
+  Budget budget_{kWorkMax};
 };
 
 }  // namespace narad::jsonschema

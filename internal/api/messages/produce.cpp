@@ -44,10 +44,9 @@ KeyRule key_rule_of(const Context& context, const http::Request& request) {
   return uses_contract_3(context, request) ? KeyRule::exact : KeyRule::text;
 }
 
-// The topic's row and schema, looked up once per request.
+// The topic's row, looked up once per request.
 struct Destination {
   metastore::TopicRowPtr row;
-  SchemaPtr schema;  // null if any payload is accepted
   // Whether all members support KeyRule::exact. An older owner refuses to commit a message without
   // a key, and an older node gives consumers U+FFFD for the bytes of a key that are not UTF-8.
   bool exact_keys = false;
@@ -64,7 +63,6 @@ Result<Destination> find_destination(Context& context, const std::string& name) 
     context.http_metrics.rejected(name, "delayed_child");
     return Error(Errc::conflict, "direct produce to a delayed child topic is not allowed");
   }
-  NARAD_TRY(to.schema, context.schemas.get(*to.row));
   to.exact_keys = view->feature_level >= kClientsFeatureLevel;
   return to;
 }
@@ -90,13 +88,13 @@ Result<void> check_partition(const Destination& to, std::optional<std::uint64_t>
 }
 
 // Validates the first `count` records. REQUIRES: the destination has a schema.
-Task<std::optional<InvalidPayload>> check_schema(Context& context, const Destination& to,
-                                                 std::shared_ptr<const Records> records,
-                                                 std::size_t count) {
+Task<Result<std::optional<InvalidPayload>>> check_schema(Context& context, const Destination& to,
+                                                         std::shared_ptr<const Records> records,
+                                                         std::size_t count) {
   std::vector<std::string_view> payloads;
   payloads.reserve(count);
   for (std::size_t i = 0; i < count; ++i) payloads.push_back((*records)[i].value);
-  return context.validator.validate(to.schema, std::move(payloads), std::move(records));
+  return context.validator.validate(to.row, std::move(payloads), std::move(records));
 }
 
 // What the route, the query and the headers of a batch request say.
@@ -124,8 +122,8 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
   while (count < records->size() && in_range) {
     in_range = check_partition(to, (*records)[count++].partition);
   }
-  if (to.schema != nullptr) {
-    const auto invalid = co_await check_schema(context, to, records, count);
+  if (to.row->schema() != nullptr) {
+    NARAD_CO_TRY(const auto invalid, co_await check_schema(context, to, records, count));
     if (invalid) {
       context.http_metrics.rejected(to.row->topic.name, "schema");
       co_return about(invalid->index, invalid->error);
@@ -148,6 +146,7 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
     parsed = parse_batch(head, request.body);
     std::string().swap(request.body);
   } else {
+    const Mutex::Guard turn = co_await context.batch_parsing.take();
     auto job = [head, body = std::exchange(request.body, {})] { return parse_batch(head, body); };
     parsed = co_await blocking(context.env, "parse a batch", std::move(job));
   }
@@ -201,11 +200,12 @@ Task<http::Response> produce(Context& context, http::Request request) {
   if (!to) co_return fail(log, "produce", to.error());
   const InFlightLimit::Permit permit(context.produces, request, 1);
   if (!permit.granted()) co_return context.produces.refusal();
-  if (to.value().schema != nullptr) {
+  if (to.value().row->schema() != nullptr) {
     const auto shared = std::make_shared<Records>(1);
     std::swap(shared->front().value, record.value);
-    const auto invalid = co_await check_schema(context, to.value(), shared, 1);
-    if (invalid) {
+    const auto checked = co_await check_schema(context, to.value(), shared, 1);
+    if (!checked) co_return fail(log, "produce", checked.error());
+    if (const auto& invalid = checked.value()) {
       context.http_metrics.rejected(name, "schema");
       co_return fail(log, "produce", invalid->error);
     }

@@ -19,7 +19,7 @@ Error topic_not_found() { return Error(Errc::not_found, "topic not found"); }
 // Below feature level 5, some nodes may be unable to read or compile such a version.
 bool must_wait_for_level(const Context& context, const NewSchema& schema) {
   return context.broker.view()->feature_level < kClientsFeatureLevel &&
-         (schema.strict || schema.compiled->uses_extended_syntax());
+         (schema.strict || schema.extended);
 }
 
 Result<void> check_base_version(const metastore::TopicRow& row, const NewSchema& schema) {
@@ -32,14 +32,23 @@ Result<void> check_base_version(const metastore::TopicRow& row, const NewSchema&
 }
 
 // Returns whether `schema` differs from the topic's latest version, or an error if it may not
-// follow it. Pure. REQUIRES: the topic has a schema.
-Result<bool> is_compatible_change(const metastore::TopicRow& row, const NewSchema& schema) {
+// follow it. `previous` is that version's compiled form, or null. Pure. REQUIRES: the topic has a
+// schema.
+Result<bool> is_compatible_change(const metastore::TopicRow& row, SchemaPtr previous,
+                                  const NewSchema& schema) {
   const metastore::SchemaVersion& latest = *row.schema();
-  NARAD_TRY(const SchemaPtr previous, compile_stored(row.topic.name, latest));
-  if (jsonschema::same_but_for_annotations(*previous, *schema.compiled)) return false;
+  if (previous == nullptr) {
+    NARAD_TRY(previous, compile_stored(row.topic.name, latest));
+  }
+  SchemaPtr next = schema.compiled.lock();
+  if (next == nullptr) {
+    const metastore::SchemaVersion version{latest.version + 1, schema.text, {}, schema.strict};
+    NARAD_TRY(next, compile_stored(row.topic.name, version));
+  }
+  if (jsonschema::same_but_for_annotations(*previous, *next)) return false;
   if (!schema.strict) {
     NARAD_TRY(jsonschema::check_evolution(latest.text, schema.text));
-  } else if (auto widened = jsonschema::check_widening(*previous, *schema.compiled); !widened) {
+  } else if (auto widened = jsonschema::check_widening(*previous, *next); !widened) {
     return widened.error();
   }
   return true;
@@ -62,28 +71,31 @@ std::string history_body(const metastore::TopicRow& row) {
 
 }  // namespace
 
-Result<NewSchema> read_schema(const Context& context, const http::Request& request,
-                              const std::string& text, std::optional<std::int64_t> base_version) {
+Task<Result<NewSchema>> read_schema(Context& context, const http::Request& request,
+                                    const std::string& topic, const std::string& text,
+                                    std::optional<std::int64_t> base_version) {
   if (base_version.value_or(0) < 0) {
-    return Error(Errc::invalid_argument, "schema_base_version must not be negative");
+    co_return Error(Errc::invalid_argument, "schema_base_version must not be negative");
   }
-  using jsonschema::Mode;
   const std::string asked = http::Query(request.query()).first("strict_schema").value_or("false");
   if (asked != "true" && asked != "false")
-    return Error(Errc::invalid_argument, "strict_schema must be true or false");
+    co_return Error(Errc::invalid_argument, "strict_schema must be true or false");
   const bool strict = asked == "true" || uses_contract_3(context, request);
   std::string compacted = json::compact(text).value_or(text);
-  NARAD_TRY(auto compiled,
-            jsonschema::Schema::compile(compacted, strict ? Mode::strict : Mode::lenient));
-  return NewSchema{std::move(compacted), strict,
-                   std::make_shared<const jsonschema::Schema>(std::move(compiled)), base_version};
+  const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
+  const bool is_stored = row != nullptr && row->schema() != nullptr &&
+                         json::compact(row->schema()->text).value_or("") == compacted;
+  NARAD_CO_TRY(const SchemaPtr compiled,
+               co_await context.schemas.compile_new(compacted, strict, is_stored));
+  co_return NewSchema{std::move(compacted), strict, compiled->uses_extended_syntax(), compiled,
+                      base_version};
 }
 
 Task<EarlyResponse> prepare_first_schema(Context& context, const http::Request& request,
                                          metastore::TopicSpec& spec) {
   constexpr std::string_view kOp = "create topic";
   if (!spec.schema) co_return std::nullopt;
-  auto schema = read_schema(context, request, *spec.schema);
+  auto schema = co_await read_schema(context, request, spec.name, *spec.schema);
   if (!schema) co_return fail(context.env.log, kOp, schema.error());
   if (must_wait_for_level(context, schema.value())) {
     EarlyResponse refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
@@ -125,7 +137,11 @@ Task<Result<void>> add_schema(Context& context, std::string topic, NewSchema sch
     }
     NARAD_CO_TRY(check_base_version(*row, schema));
     if (row->schema() != nullptr) {
-      auto job = [row, schema] { return is_compatible_change(*row, schema); };
+      if (row->schema()->text == schema.text) co_return ok();
+      const Mutex::Guard turn = co_await context.schemas.take_registration_turn();
+      auto job = [row, previous = context.schemas.find(*row), schema] {
+        return is_compatible_change(*row, previous, schema);
+      };
       NARAD_CO_TRY(const bool changed,
                    co_await blocking(context.env, "schema comparison", std::move(job)));
       if (!changed) co_return ok();

@@ -10,16 +10,19 @@ namespace narad::api {
 
 // A schema of a request that is valid by itself.
 struct NewSchema {
-  std::string text;     // compacted
-  bool strict = false;  // the request uses contract 3
-  SchemaPtr compiled;
+  std::string text;       // compacted
+  bool strict = false;    // the request uses contract 3
+  bool extended = false;  // Schema::uses_extended_syntax()
+  // Weak, because many requests may wait at once and a compiled schema can be large.
+  std::weak_ptr<const jsonschema::Schema> compiled;
   std::optional<std::int64_t> base_version;  // the request's schema_base_version
 };
 
-// Compiles the schema of a request. Returns invalid_argument ("invalid schema: …").
-Result<NewSchema> read_schema(const Context& context, const http::Request& request,
-                              const std::string& text,
-                              std::optional<std::int64_t> base_version = {});
+// Compiles the schema that a request has for `topic`. Returns invalid_argument ("invalid schema:
+// …").
+Task<Result<NewSchema>> read_schema(Context& context, const http::Request& request,
+                                    const std::string& topic, const std::string& text,
+                                    std::optional<std::int64_t> base_version = {});
 
 // Checks the schema in `spec`, if there is one, and puts it into the form in which it is stored.
 // Returns the response if it is refused.

@@ -1,14 +1,18 @@
 #pragma once
-// Validation of payloads against topic schemas, and a cache of each topic's latest compiled schema.
-// Both classes run on the node's event loop. Compiled schemas are immutable, so blocking jobs may
-// use them.
+// Compiling topic schemas, a cache of the results, and validation of payloads. Both classes run on
+// the node's event loop. Compiled schemas are immutable, so blocking jobs may use them.
+//
+// Clients decide what this work costs. So it is first tried on the loop with a budget of a few
+// milliseconds. If that runs out, it is repeated in a blocking job, of which few run at a time.
 #include <memory>
 #include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
+#include "internal/api/turns.h"
 #include "internal/metastore/state.h"
+#include "pkg/async/event.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"
 #include "pkg/env/env.h"
@@ -22,27 +26,49 @@ namespace narad::api {
 
 using SchemaPtr = std::shared_ptr<const jsonschema::Schema>;
 
-// Compiles a stored schema version of `topic`. Returns `internal` if it does not compile.
+// Compiles a schema version of `topic` that has been accepted, whatever that costs. Returns
+// `internal` if it does not compile. Only for blocking jobs.
 Result<SchemaPtr> compile_stored(const std::string& topic, const metastore::SchemaVersion& version);
 
 class SchemaCache {
  public:
-  // Returns the compiled form of the topic's latest schema, or null if it has none. Returns
-  // `internal` if the stored schema does not compile: messages cannot be validated then, so none
-  // are accepted.
-  Result<SchemaPtr> get(const metastore::TopicRow& row);
-  std::size_t size() const { return compiled_.size(); }
+  // The cache drops the least recently used schemas beyond these limits, but never the newest.
+  static constexpr std::size_t kSchemasMax = 4096;
+  static constexpr std::uint64_t kBytesMax = 128 << 20;
+
+  explicit SchemaCache(Env& env, std::uint64_t bytes_max = kBytesMax)
+      : env_(env), bytes_max_(bytes_max), loading_(env), registering_(env) {}
+
+  // Returns the compiled form of the topic's latest schema, or null if it is not in the cache.
+  // REQUIRES: the topic has a schema.
+  SchemaPtr find(const metastore::TopicRow& row);
+  // The same, but compiles the schema if necessary. Returns `internal` if it does not compile:
+  // messages cannot be validated then, so none are accepted.
+  Task<Result<SchemaPtr>> load(metastore::TopicRowPtr row);
+
+  // Compiles the schema of a request. Returns invalid_argument ("invalid schema: …"). A schema that
+  // `is_stored` already is exempt from the limits on cost, which an earlier release may not have
+  // had. The result stays alive until the next call, so that load() need not compile it again.
+  Task<Result<SchemaPtr>> compile_new(std::string text, bool strict, bool is_stored);
+  // Waits until no other new schema is being compiled or compared.
+  Task<Mutex::Guard> take_registration_turn() { return registering_.lock(); }
 
  private:
   struct Entry {
-    Incarnation incarnation{0};
-    std::uint32_t version = 0;
+    std::weak_ptr<const metastore::SchemaVersion> version;  // expires when its topics are deleted
     SchemaPtr schema;
+    std::uint64_t used_at = 0;  // a value of uses_
   };
-  // Keyed by topic name. A different schema version or topic incarnation replaces the entry. The
-  // cache is cleared when it would exceed kTopicsMax entries.
-  static constexpr std::size_t kTopicsMax = 4096;
-  std::unordered_map<std::string, Entry> compiled_;
+  void keep(const metastore::TopicRow& row, SchemaPtr schema);
+
+  Env& env_;
+  const std::uint64_t bytes_max_;
+  // Separate, so that requests with new schemas cannot delay the first produce to a topic.
+  Mutex loading_;
+  Mutex registering_;
+  std::unordered_map<const metastore::SchemaVersion*, Entry> compiled_;
+  std::uint64_t uses_ = 0;
+  SchemaPtr newest_;  // the last result of compile_new()
 };
 
 struct InvalidPayload {
@@ -53,19 +79,25 @@ struct InvalidPayload {
 // Validates the payloads of produce requests, and records the narad_schema_* metrics.
 class PayloadValidator {
  public:
-  // REQUIRES: declare_narad_metrics(registry) was called. Both arguments outlive this object.
-  PayloadValidator(Env& env, metrics::Registry& registry);
+  // The payloads of one request may take this many steps, and more for each of their bytes.
+  static constexpr std::uint64_t kRequestStepsMin = 20'000'000;
+  static constexpr std::uint64_t kRequestStepsPerByte = 16;
 
-  // Returns the first payload that the schema rejects, if any. Small requests are validated on the
-  // event loop, and others in a blocking job, which keeps `owner` alive. REQUIRES: `schema` is not
-  // null, and `owner` owns the bytes of `payloads`.
-  Task<std::optional<InvalidPayload>> validate(SchemaPtr schema,
-                                               std::vector<std::string_view> payloads,
-                                               std::shared_ptr<const void> owner);
+  // REQUIRES: declare_narad_metrics(registry) was called. All arguments outlive this object.
+  PayloadValidator(Env& env, metrics::Registry& registry, SchemaCache& schemas);
+
+  // Returns the first payload that the topic's latest schema rejects, if any. Fails with too_large
+  // if the payloads together need too many steps, and with the errors of SchemaCache::load().
+  // REQUIRES: the topic has a schema, and `owner` owns the bytes of `payloads`.
+  Task<Result<std::optional<InvalidPayload>>> validate(metastore::TopicRowPtr row,
+                                                       std::vector<std::string_view> payloads,
+                                                       std::shared_ptr<const void> owner);
 
  private:
   Env& env_;
   metrics::Registry& registry_;
+  SchemaCache& schemas_;
+  Turns turns_;
   metrics::Histogram& seconds_;
   metrics::Gauge& in_flight_;
 };

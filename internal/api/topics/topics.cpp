@@ -173,7 +173,11 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   const TopicChange change = std::move(parsed.value());
   std::optional<NewSchema> schema;
   if (change.schema) {
-    auto read = read_schema(context, request, *change.schema, change.schema_base_version);
+    // Only a caller who may change the topic may make the node compile a schema.
+    auto denied = check_manage(call.caller, *context.broker.view(), name);
+    if (denied) co_return std::move(*denied);
+    auto read =
+        co_await read_schema(context, request, name, *change.schema, change.schema_base_version);
     if (!read) co_return fail(context.env.log, "alter topic", read.error());
     schema = std::move(read.value());
   }

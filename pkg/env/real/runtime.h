@@ -24,8 +24,10 @@ struct LogOptions {
 
 struct RuntimeOptions {
   // The number of concurrent blocking jobs. The default fits the five syncs that end a move plus
-  // one WAL sync.
-  unsigned blocking_threads = 6;
+  // one WAL sync, and the nine jobs that clients can cause at a time: two each for parsing and for
+  // validating batches, and one each for new schemas, stored schemas, decompression, passwords and
+  // plans.
+  unsigned blocking_threads = 15;
   // The number of extra event loops for client connections, each on its own thread. The process
   // exits if they cannot be started.
   unsigned io_threads = 0;
