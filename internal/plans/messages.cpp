@@ -361,6 +361,20 @@ std::string to_json(const T& value) {
   return finish(writer.begin_object(), value);
 }
 
+// Rejects a body whose parse tree would be larger than that of any valid plan of its size. A tree
+// takes 32 bytes for each name and value, and those of a plan have over 5 bytes of text on average.
+Result<void> check_value_count(std::string_view body) {
+  constexpr std::size_t kBytesPerValueMin = 5, kValuesPerEntryMax = 12, kSpareValues = 1 << 16;
+  const auto precedes_value = [](char c) { return c == ',' || c == ':' || c == '[' || c == '{'; };
+  const auto values = static_cast<std::size_t>(std::ranges::count_if(body, precedes_value));
+  const std::size_t values_max =
+      kSpareValues + std::min(body.size() / kBytesPerValueMin, kValuesPerEntryMax * kEntriesMax);
+  if (values <= values_max) return ok();
+  return Error(Errc::too_large,
+               cat("the body has more JSON values than a plan of its size can have; send at most ",
+                   kEntriesMax, " entries, each with topic, partition and to"));
+}
+
 Result<void> check_entry_count(json::Value root) {
   const auto entries = root.is(json::Kind::object) ? root.find("entries") : std::nullopt;
   if (!entries || !entries->is(json::Kind::array) || entries->size() <= kEntriesMax) return ok();
@@ -421,6 +435,9 @@ std::string encode(const Verification& verification) {
 template <class T>
 Result<T> decode(std::string text) {
   constexpr bool kIsRequest = std::is_same_v<T, PlanRequest> || std::is_same_v<T, PinRequest>;
+  if (std::is_same_v<T, PlanRequest>) {
+    NARAD_TRY(check_value_count(text));
+  }
   NARAD_TRY(const json::Document document, json::parse_body(std::move(text)));
   if (std::is_same_v<T, PlanRequest>) {
     NARAD_TRY(check_entry_count(document.root()));
