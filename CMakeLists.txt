@@ -123,7 +123,7 @@ foreach(dir
     pkg/base pkg/json pkg/env pkg/async pkg/env/real pkg/sim pkg/sqlite pkg/seglog pkg/http pkg/jsonschema
     pkg/raft pkg/raft/sim_test pkg/metrics pkg/client
     internal/config internal/metrics internal/loadgen internal/model internal/raftnode internal/metastore internal/partition internal/delivery internal/ingress
-    internal/wire internal/metastore/sim_test internal/peer internal/plans internal/cluster internal/datadir
+    internal/wire internal/metastore/sim_test internal/peer internal/spread internal/plans internal/cluster internal/datadir
     internal/fanout/cursors internal/transfer internal/moves
     internal/dispatch internal/security internal/ui internal/broker/interface internal/api
     internal/storage internal/broker internal/moves/host

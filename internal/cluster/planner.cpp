@@ -1,13 +1,15 @@
 #include "internal/cluster/planner.h"
 
 #include <algorithm>
-#include <deque>
 #include <map>
 #include <optional>
+#include <span>
+#include <unordered_map>
 
 #include "internal/cluster/replicas.h"
 #include "internal/cluster/targets.h"
 #include "internal/metastore/rules/plan_rules.h"
+#include "internal/spread/spread.h"
 
 namespace narad::cluster {
 namespace {
@@ -21,7 +23,6 @@ struct Item {
   const Assignment* row = nullptr;
   const metastore::TopicRow* topic = nullptr;
   std::size_t explained = 0;  // index into MovePlan::explained
-  const std::vector<RelatedTopic>* related = nullptr;
 };
 
 struct Receiver {
@@ -31,7 +32,7 @@ struct Receiver {
   std::vector<Item> movable;
   std::map<std::string, std::size_t> on_disk;
   std::vector<std::string> disks;  // the disks that are neither full nor draining
-  std::size_t next_swap = 0;       // index of the first choice that swap_apart() has not tried
+  std::size_t index = 0;           // among the receivers, in order of id
 };
 
 // A partition and its destination, before the limits decide whether its move starts now.
@@ -41,6 +42,14 @@ struct Choice {
   Receiver* to = nullptr;
   std::string disk;
 };
+
+std::span<const std::optional<std::uint64_t>> estimates_of(const PlannerLimits& limits,
+                                                           const std::string& topic) {
+  if (limits.estimates == nullptr) return {};
+  const auto sizes = limits.estimates->find(topic);
+  if (sizes == limits.estimates->end()) return {};
+  return sizes->second;
+}
 
 class Planner {
  public:
@@ -52,12 +61,17 @@ class Planner {
 
   MovePlan run() {
     find_receivers();
-    state_.topics.for_each([&](const metastore::TopicRowPtr& row) { count(*row); });
+    std::size_t partitions = 0;
+    state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
+      topics_.push_back(row.get());
+      partitions += row->assignments.size();
+    });
+    plan_.explained.reserve(partitions);
+    for (const metastore::TopicRow* topic : topics_) count(*topic);
     if (state_.feature_level >= kPlansFeatureLevel) relieve_disks();
     empty_draining_disks();
     share_out();
     choose();
-    swap_apart();
     for (const Choice& choice : choices_) start(choice);
     for (Share& s : plan_.shares) s.share = receivers_.at(s.node).share;
     return std::move(plan_);
@@ -73,6 +87,10 @@ class Planner {
         if (!is_full(m->id, disk) && !m->is_draining(disk)) r.disks.push_back(disk);
       }
     });
+    for (auto& [id, r] : receivers_) {
+      r.index = by_index_.size();
+      by_index_.push_back(&r);
+    }
   }
 
   bool is_full(const std::string& node, const std::string& disk) const {
@@ -86,8 +104,7 @@ class Planner {
     return capacity == capacity_.end() || capacity->second >= bytes;
   }
   std::uint64_t size_of(const Item& item) const {
-    const auto size = limits_.sizes.find(item.partition);
-    return size == limits_.sizes.end() || !item.row->used ? 0 : size->second;
+    return item.row->used ? known_size(limits_, item.partition).value_or(0) : 0;
   }
   // Returns the free space that a disk needs to receive this partition. An unused partition leaves
   // a disk that is completely full; without a margin it would move back as soon as one byte was
@@ -97,10 +114,9 @@ class Planner {
   }
 
   void count(const metastore::TopicRow& topic) {
-    const std::vector<RelatedTopic>& related = related_.emplace_back(related_topics(state_, topic));
     for (std::uint32_t p = 0; p < topic.assignments.size(); ++p) {
       const Assignment& a = topic.assignments[p];
-      Item item{{topic.topic.name, PartitionId(p)}, &a, &topic, plan_.explained.size(), &related};
+      Item item{{topic.topic.name, PartitionId(p)}, &a, &topic, plan_.explained.size()};
       plan_.explained.push_back({item.partition, Verdict::at_home});
       Verdict& verdict = plan_.explained.back().verdict;
       if (a.owner_node.empty()) {
@@ -252,7 +268,6 @@ class Planner {
         if (short_of_space) r->share = r->count;
         return short_of_space;
       });
-      share_capped_ = share_capped_ || before != sharing.size();
     }
     for (const auto& [id, r] : receivers_) plan_.shares.push_back({id, r.count, r.share});
   }
@@ -273,15 +288,99 @@ class Planner {
     }
   }
 
+  // Chooses the moves between nodes: first those of displaced partitions, then those of the
+  // surplus.
   void choose() {
-    if (receivers_.empty()) return;
-    for (const Item& item : displaced_) place_displaced(item);
-    for (auto& [id, r] : receivers_) {
-      std::size_t surplus = r.count > r.share ? r.count - r.share : 0;
-      for (const Effect effect : {Effect::separates, Effect::neutral, Effect::any}) {
-        shed(r, effect, surplus);
+    const auto has_surplus = [](const Receiver* r) {
+      return r->count > r->share && !r->movable.empty();
+    };
+    if (receivers_.empty() || (displaced_.empty() && std::ranges::none_of(by_index_, has_surplus)))
+      return;
+    spread::Problem problem = describe();
+    spread::deal(problem);
+    spread::refine(problem);
+    const auto take = [&](const Item& item, std::string_view reason) {
+      const spread::Partition& p = problem.partitions[item.explained];
+      if (p.node == p.home) return false;
+      Receiver& to = *by_index_[p.node];
+      add_choice({item, reason, &to, to.disks[p.disk]});
+      return true;
+    };
+    for (const Item& item : displaced_) {
+      plan_.explained[item.explained].reason = reason_of(item);
+      if (!take(item, reason_of(item))) plan_.explained[item.explained].verdict = Verdict::no_room;
+    }
+    for (Receiver* r : by_index_) {
+      r->share = static_cast<std::size_t>(problem.nodes[r->index].share);
+      for (const Item& item : r->movable) take(item, kJoined);
+    }
+  }
+
+  // Returns the receivers and all partitions, the latter in the order of MovePlan::explained.
+  spread::Problem describe() {
+    spread::Problem problem;
+    problem.partitions.reserve(plan_.explained.size());
+    std::map<std::string_view, std::size_t> topic_index;
+    for (const metastore::TopicRow* row : topics_) {
+      const bool linked = !row->topic.parent.empty() || !row->topic.children.empty();
+      if (linked) topic_index[row->topic.name] = problem.topics.size();
+      problem.topics.push_back({row->assignments.size()});
+    }
+    for (const auto& [name, index] : topic_index) {
+      for (const RelatedTopic& other : related_topics(state_, *topics_[index])) {
+        problem.topics[index].related.push_back(
+            {topic_index.at(other.row->topic.name), static_cast<std::int64_t>(other.cost())});
       }
     }
+    describe_partitions(problem.partitions);
+    const auto offer = [&](const Item& item, spread::Freedom freedom) {
+      spread::Partition& p = problem.partitions[item.explained];
+      p.freedom = freedom;
+      if (freedom == spread::Freedom::must_move) p.home = p.node = spread::kNowhere;
+      const auto exact = limits_.sizes.find(item.partition);
+      if (item.row->used && exact != limits_.sizes.end()) p.takes_bytes = exact->second;
+      p.needs_bytes = item.row->used ? p.takes_bytes : kFreeBytesForUnused;
+    };
+    for (const Item& item : displaced_) offer(item, spread::Freedom::must_move);
+    for (Receiver* r : by_index_) {
+      for (const Item& item : r->movable) offer(item, spread::Freedom::may_move);
+      spread::Node& node = problem.nodes.emplace_back();
+      node.load = static_cast<std::int64_t>(r->count);
+      node.share = static_cast<std::int64_t>(r->share);
+      for (const std::string& disk : r->disks) {
+        const auto capacity = capacity_.find({r->member->id, disk});
+        node.disks.push_back({capacity == capacity_.end() ? UINT64_MAX : capacity->second,
+                              static_cast<std::int64_t>(r->on_disk[disk])});
+      }
+    }
+    return problem;
+  }
+
+  // Lists each partition where it is or is moving to, with its estimated size. One whose size is
+  // unknown weighs as much as the average, so that a node that did not report does not look empty.
+  void describe_partitions(std::vector<spread::Partition>& out) const {
+    std::unordered_map<std::string_view, std::size_t> node_index;  // only looked up
+    for (const auto& [id, r] : receivers_) node_index[id] = r.index;
+    std::vector<std::size_t> unknown;
+    std::uint64_t known = 0, known_bytes = 0;
+    for (const metastore::TopicRow* row : topics_) {
+      const auto sizes = estimates_of(limits_, row->topic.name);
+      for (std::size_t p = 0; p < row->assignments.size(); ++p) {
+        const Assignment& a = row->assignments[p];
+        const auto node = node_index.find(next_owner(a));
+        spread::Partition& partition = out.emplace_back();
+        if (node != node_index.end()) partition.home = partition.node = node->second;
+        if (!a.used) continue;
+        if (p >= sizes.size() || !sizes[p]) {
+          unknown.push_back(out.size() - 1);
+          continue;
+        }
+        partition.bytes = partition.takes_bytes = *sizes[p];
+        known_bytes += *sizes[p];
+        ++known;
+      }
+    }
+    for (const std::size_t i : unknown) out[i].bytes = known == 0 ? 0 : known_bytes / known;
   }
 
   // Returns the move reason for a partition that cannot stay where it is.
@@ -292,116 +391,15 @@ class Planner {
     return owner.held() ? kHeld : kDiskFull;
   }
 
-  void place_displaced(const Item& item) {
-    const RelatedNodes related = related_nodes(item);
-    bool too_large = false;  // for some receiver that is below its share
-    Receiver* target = best_for(item, related, too_large);
-    // A partition that cannot stay goes to any receiver with free space; balance comes second.
-    if (target == nullptr && too_large) target = any_receiver_for(item, related);
-    plan_.explained[item.explained].reason = reason_of(item);
-    if (target != nullptr) {
-      send(item, reason_of(item), *target);
-    } else if (share_capped_ || too_large) {
-      plan_.explained[item.explained].verdict = Verdict::no_room;
-    }
-  }
-
-  // The worst effect that a move may have on keeping related partitions apart.
-  enum class Effect : std::uint8_t { separates, neutral, any };
-
-  // Moves up to `surplus` partitions away from `from`, starting with the last in name order. Skips
-  // those that are too large for every receiver below its share, and those with a worse effect.
-  void shed(Receiver& from, Effect effect, std::size_t& surplus) {
-    for (auto it = from.movable.rbegin(); surplus > 0 && it != from.movable.rend(); ++it) {
-      if (!plan_.explained[it->explained].to.empty()) continue;
-      const RelatedNodes related = related_nodes(*it);
-      const std::size_t cost = related.cost_of(from.member->id);
-      if (effect == Effect::separates && cost == 0) continue;
-      bool too_large = false;
-      Receiver* target = best_for(*it, related, too_large);
-      if (target == nullptr) {
-        if (!too_large) surplus = 0;  // moves in flight have filled the shares
-        continue;
-      }
-      const std::size_t new_cost = related.cost_of(target->member->id);
-      if (effect == Effect::separates && new_cost >= cost) continue;
-      if (effect == Effect::neutral && new_cost > cost) continue;
-      send(*it, kJoined, *target);
-      --surplus;
-    }
-  }
-
-  // REQUIRES: `to` has room for the partition.
-  void send(const Item& item, std::string_view reason, Receiver& to) {
-    if (Receiver* lender = lender_for(to)) std::swap(lender->share, to.share);
-    add_choice({item, reason, &to, *emptiest_disk(to, need_of(item))});
-  }
-
-  void add_choice(Choice choice) {
-    reserve(choice);
-    choices_.push_back(std::move(choice));
-  }
-
-  // Counts the partition towards its destination. release() undoes this.
-  void reserve(const Choice& c) {
+  // Counts the partition towards its destination.
+  void add_choice(Choice c) {
     const std::string& node = c.to->member->id;
     ++c.to->count;
     ++c.to->on_disk[c.disk];
     const auto capacity = capacity_.find({node, c.disk});
     if (capacity != capacity_.end()) capacity->second -= size_of(c.item);
     plan_.explained[c.item.explained].to = node;
-    if (!c.item.related->empty()) destinations_[c.item.row] = node;
-  }
-
-  void release(const Choice& c) {
-    --c.to->count;
-    --c.to->on_disk[c.disk];
-    const auto capacity = capacity_.find({c.to->member->id, c.disk});
-    if (capacity != capacity_.end()) capacity->second += size_of(c.item);
-  }
-
-  // The last partitions to be placed may find only the nodes of their related partitions below
-  // their share. Each of those exchanges destinations with another choice, which changes no count.
-  // A receiver is offered each choice only once, so this takes at most receivers * choices steps.
-  void swap_apart() {
-    for (Choice& choice : choices_) {
-      if (stays_on_node(choice) || choice.item.related->empty()) continue;
-      Receiver& receiver = *choice.to;
-      const RelatedNodes related = related_nodes(choice.item);
-      if (related.cost_of(receiver.member->id) == 0) continue;
-      while (receiver.next_swap < choices_.size()) {
-        if (swap_if_better(choice, related, choices_[receiver.next_swap++])) break;
-      }
-    }
-  }
-
-  static bool stays_on_node(const Choice& c) { return c.to->member->id == c.item.row->owner_node; }
-
-  bool swap_if_better(Choice& a, const RelatedNodes& related_to_a, Choice& b) {
-    const std::string& a_to = a.to->member->id;
-    const std::string& b_to = b.to->member->id;
-    if (stays_on_node(b) || b_to == a.item.row->owner_node || a_to == b.item.row->owner_node) {
-      return false;
-    }
-    if (related_to_a.cost_of(b_to) >= related_to_a.cost_of(a_to)) return false;
-    const RelatedNodes related_to_b = related_nodes(b.item);
-    if (related_to_a.cost_of(b_to) + related_to_b.cost_of(a_to) >=
-        related_to_a.cost_of(a_to) + related_to_b.cost_of(b_to)) {
-      return false;
-    }
-    release(a);
-    release(b);
-    std::optional<std::string> a_disk = emptiest_disk(*b.to, need_of(a.item));
-    std::optional<std::string> b_disk = emptiest_disk(*a.to, need_of(b.item));
-    const bool both_fit = a_disk && b_disk;
-    if (both_fit) {
-      std::swap(a.to, b.to);
-      a.disk = std::move(*a_disk);
-      b.disk = std::move(*b_disk);
-    }
-    reserve(a);
-    reserve(b);
-    return both_fit;
+    choices_.push_back(std::move(c));
   }
 
   // Adds the move to the plan, unless it has to wait.
@@ -414,6 +412,7 @@ class Planner {
       return;
     }
     ++plan_.wanted;
+    if (item.row->used || choice.reason == kJoined) plan_.wants_estimates = true;
     if (!take_slot(item)) {
       explained.verdict = Verdict::waits;
       return;
@@ -439,73 +438,6 @@ class Planner {
     return true;
   }
 
-  // Returns where the related partitions will be after the moves in flight and those chosen so far.
-  RelatedNodes related_nodes(const Item& item) const {
-    RelatedNodes nodes;
-    for (const RelatedTopic& topic : *item.related) {
-      const Assignment& a = topic.row->assignments[item.partition.partition.value()];
-      const auto chosen = destinations_.find(&a);
-      nodes.add(chosen == destinations_.end() ? std::string_view(next_owner(a)) : chosen->second,
-                topic);
-    }
-    return nodes;
-  }
-
-  // Among the receivers below their share, returns the one that keeps the partition furthest from
-  // related ones, and then the one furthest below its share. Sets `too_large` if one of them lacks
-  // the free space for this partition.
-  Receiver* best_for(const Item& item, const RelatedNodes& related, bool& too_large) {
-    Receiver* best = nullptr;
-    std::size_t best_cost = 0;
-    for (auto& [id, r] : receivers_) {
-      if (r.count >= r.share || r.disks.empty()) continue;
-      const std::size_t cost = related.cost_of(id);
-      const bool better = best == nullptr || cost < best_cost ||
-                          (cost == best_cost && r.share - r.count > best->share - best->count);
-      if (!better) continue;
-      if (!emptiest_disk(r, need_of(item))) {
-        too_large = true;
-        continue;
-      }
-      best = &r;
-      best_cost = cost;
-    }
-    // A receiver at the smaller share is as good for the balance, if it can take over a larger one.
-    for (auto it = receivers_.begin(); best_cost > 0 && it != receivers_.end(); ++it) {
-      auto& [id, r] = *it;
-      const std::size_t cost = related.cost_of(id);
-      if (cost >= best_cost || id == item.row->owner_node) continue;
-      if (lender_for(r) == nullptr || !emptiest_disk(r, need_of(item))) continue;
-      best = &r;
-      best_cost = cost;
-    }
-    return best;
-  }
-
-  // If `r` is exactly at the smaller share, returns a receiver that has not filled a larger one.
-  // The two can exchange shares without any further move.
-  Receiver* lender_for(const Receiver& r) {
-    if (r.count != r.share) return nullptr;
-    for (auto& [id, other] : receivers_) {
-      if (other.share == r.share + 1 && other.count < other.share) return &other;
-    }
-    return nullptr;
-  }
-
-  // Among the receivers with enough free space, returns the one that keeps the partition furthest
-  // from related ones, and then the one with the fewest partitions.
-  Receiver* any_receiver_for(const Item& item, const RelatedNodes& related) {
-    Receiver* best = nullptr;
-    std::pair<std::size_t, std::size_t> best_rank;
-    for (auto& [id, r] : receivers_) {
-      const std::pair rank(related.cost_of(id), r.count);
-      if ((best != nullptr && rank >= best_rank) || !emptiest_disk(r, need_of(item))) continue;
-      best = &r;
-      best_rank = rank;
-    }
-    return best;
-  }
-
   // Returns the disk with the fewest partitions among those with `bytes` free, if there is one.
   std::optional<std::string> emptiest_disk(const Receiver& r, std::uint64_t bytes) const {
     const std::string* best = nullptr;
@@ -525,14 +457,12 @@ class Planner {
   const bool plan_runs_;
   std::map<std::pair<std::string, std::string>, std::uint64_t> capacity_;  // left after this plan
   std::map<std::string, Receiver> receivers_;
+  std::vector<Receiver*> by_index_;
   std::vector<Item> displaced_;  // partitions that cannot stay on their owner
   std::vector<Item> on_draining_disks_;
-  std::deque<std::vector<RelatedTopic>> related_;  // one per topic; items point into it
-  std::vector<Choice> choices_;                    // in the order in which they get move slots
-  // The chosen node of each partition that has related ones. Only looked up, never iterated.
-  std::map<const Assignment*, std::string_view> destinations_;
-  bool share_capped_ = false;  // a receiver's share was capped because its disks are full
-  std::size_t in_flight_ = 0;  // moves, those of this plan included
+  std::vector<const metastore::TopicRow*> topics_;
+  std::vector<Choice> choices_;  // in the order in which they get move slots
+  std::size_t in_flight_ = 0;    // moves, those of this plan included
   MovePlan plan_;
 };
 
@@ -566,6 +496,15 @@ std::string_view to_string(Verdict verdict) {
       return "unassigned";
   }
   return "";
+}
+
+std::optional<std::uint64_t> known_size(const PlannerLimits& limits,
+                                        const TopicPartition& partition) {
+  if (const auto size = limits.sizes.find(partition); size != limits.sizes.end())
+    return size->second;
+  const auto sizes = estimates_of(limits, partition.topic);
+  const std::size_t p = partition.partition.value();
+  return p < sizes.size() ? sizes[p] : std::nullopt;
 }
 
 MovePlan plan_moves(const State& state, const PlannerLimits& limits) {

@@ -11,10 +11,13 @@
 // lacks the free space for it: the planner picks another partition or another destination.
 //
 // Among the plans with the fewest moves, it prefers one that keeps related partitions (replicas.h)
-// on different nodes. From kPlansFeatureLevel on, it also empties draining disks and relieves full
-// ones. While an operator's plan runs, it moves nothing only to even out the counts.
+// on different nodes, then one that spreads each topic evenly, and then one that evens out the
+// nodes' bytes (internal/spread). From kPlansFeatureLevel on, it also empties draining disks and
+// relieves full ones. While an operator's plan runs, it moves nothing only to even out the counts.
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -40,6 +43,9 @@ inline constexpr std::uint64_t kReliefMarginPercent = 5;
 // The most partitions of a full disk whose sizes are compared in order to choose one.
 inline constexpr std::size_t kReliefCandidatesMax = 256;
 
+// The approximate bytes of the partitions whose owners have reported them, by topic and partition.
+using SizeEstimates = std::map<std::string, std::vector<std::optional<std::uint64_t>>>;
+
 struct PlannerLimits {
   std::size_t in_flight_max = 8;  // concurrent moves in the whole cluster
   // The most unused partitions that one plan reassigns. They change owner immediately, without a
@@ -59,6 +65,8 @@ struct PlannerLimits {
   // Disks that a partition is leaving or has just left. Their reported capacity does not include
   // the space that it frees, so they are not relieved.
   std::set<std::pair<std::string, std::string>> settling{};
+  // Needed to even out bytes. They also stand in for what `sizes` lacks. May be null.
+  std::shared_ptr<const SizeEstimates> estimates{};
 };
 
 // The planner's decision for one partition.
@@ -102,7 +110,12 @@ struct MovePlan {
   std::vector<Explained> explained;         // every partition, in order
   std::vector<Share> shares;                // by node id
   std::vector<TopicPartition> relief_candidates;  // on full disks; the choice needs their sizes
+  bool wants_estimates = false;                   // PlannerLimits::estimates could change this plan
 };
+
+// Returns the partition's size from `sizes` or else from `estimates`, if either has it.
+std::optional<std::uint64_t> known_size(const PlannerLimits& limits,
+                                        const TopicPartition& partition);
 
 MovePlan plan_moves(const metastore::State& state, const PlannerLimits& limits = {});
 

@@ -70,9 +70,14 @@ metastore::State with_replicas(metastore::State state) {
 bool measure(const std::string& name, const metastore::State& state) {
   double worst = 0;
   std::size_t wanted = 0;
+  SizeEstimates sizes;
+  for (std::uint64_t i = 0; i < std::uint64_t{kTopics} * kPartitions; ++i) {
+    sizes[cat("topic", i / kPartitions)].emplace_back(i * i % 1'000'003);
+  }
+  const PlannerLimits limits{.estimates = std::make_shared<SizeEstimates>(std::move(sizes))};
   for (int round = 0; round < 5; ++round) {
     const auto start = std::chrono::steady_clock::now();
-    const MovePlan plan = plan_moves(state);
+    const MovePlan plan = plan_moves(state, limits);
     worst = std::max(
         worst, std::chrono::duration<double, std::milli>(std::chrono::steady_clock::now() - start)
                    .count());

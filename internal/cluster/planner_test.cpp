@@ -537,6 +537,40 @@ TEST(Planner, SeveralDisks_FillEvenly) {
   EXPECT_EQ(disks, (std::map<std::string, int>{{"x", 2}, {"y", 2}, {"z", 2}}));
 }
 
+// ---- topics and bytes --------------------------------------------------------------------------
+
+Counts owners_of(const PlannedCluster& c, const std::string& topic) {
+  Counts counts;
+  for (const Assignment& a : c.state.topics.find(topic)->assignments) ++counts[a.owner_node];
+  return counts;
+}
+
+TEST(PlannerSpread, JoinAndDrainOneMoveAtATime_KeepEveryTopicSpread) {
+  PlannedCluster c;
+  for (const char* id : {"a", "b", "c"}) c.join(id);
+  c.create("busy", 12);
+  for (const char* name : {"w", "x", "y", "z"}) c.create(name, 3);
+  c.join("d");
+  EXPECT_EQ(c.settle({.in_flight_max = 1}), 6u);
+  EXPECT_EQ(owners_of(c, "busy"), (Counts{{"a", 3}, {"b", 3}, {"c", 3}, {"d", 3}}));
+  for (const char* name : {"w", "x", "y", "z"}) EXPECT_EQ(owners_of(c, name).size(), 3u) << name;
+  c.drain("b");
+  EXPECT_EQ(c.settle({.in_flight_max = 1}), 6u);
+  EXPECT_EQ(owners_of(c, "busy"), (Counts{{"a", 4}, {"c", 4}, {"d", 4}}));
+  for (const char* name : {"w", "x", "y", "z"}) EXPECT_EQ(owners_of(c, name).size(), 3u) << name;
+}
+
+TEST(PlannerSpread, AmongEquallySpreadPlans_TheBytesAreEvenedOut) {
+  PlannedCluster c;
+  c.join("a");
+  c.create("orders", 4);
+  c.join("b");
+  PlannerLimits limits{.in_flight_max = 1};
+  limits.estimates = std::make_shared<SizeEstimates>(SizeEstimates{{"orders", {90, 80, 20, 10}}});
+  EXPECT_EQ(c.settle(limits), 2u);
+  EXPECT_EQ(c.row("orders", 0).owner_node, c.row("orders", 3).owner_node);
+}
+
 // ---- replicas ----------------------------------------------------------------------------------
 
 PlannedCluster cluster_of(const std::vector<std::string>& ids,

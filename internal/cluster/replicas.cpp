@@ -33,6 +33,8 @@ std::vector<PartitionCopy> copies_in(const State& state, const std::vector<Relat
 
 }  // namespace
 
+std::size_t RelatedTopic::cost() const { return copy ? kCopyCost : 1; }
+
 std::vector<RelatedTopic> related_topics(const State& state, const TopicRow& topic) {
   std::vector<RelatedTopic> related;
   for (const std::string& name : topic.topic.children) {
@@ -53,7 +55,7 @@ std::vector<RelatedTopic> related_topics(const State& state, const TopicRow& top
 }
 
 void RelatedNodes::add(std::string_view node, const RelatedTopic& topic) {
-  entries_.push_back({node, topic.copy ? kCopyCost : 1});
+  entries_.push_back({node, topic.cost()});
 }
 
 std::size_t RelatedNodes::cost_of(std::string_view node) const {

@@ -19,6 +19,9 @@ struct RelatedTopic {
   // True for a parent and its replica, and for two replicas of one parent. False for a parent and a
   // child that is not marked as a replica.
   bool copy = false;
+  // Returns the cost of sharing a node with its partition. One copy costs more than all other
+  // children together.
+  std::size_t cost() const;
 };
 std::vector<RelatedTopic> related_topics(const metastore::State& state,
                                          const metastore::TopicRow& topic);
@@ -29,7 +32,7 @@ class RelatedNodes {
   // `node` must outlive this.
   void add(std::string_view node, const RelatedTopic& topic);
   // Returns the cost of putting the partition on `node`, which is 0 if no related partition is
-  // there. One copy costs more than all other children together.
+  // there.
   std::size_t cost_of(std::string_view node) const;
 
  private:

@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json internal/model internal/metastore)
+narad_directory(DEPS pkg/base pkg/env pkg/async pkg/json internal/model internal/metastore internal/spread)

@@ -5,18 +5,25 @@
 #include <optional>
 #include <set>
 #include <tuple>
+#include <utility>
 
 #include "internal/plans/resolve.h"
+#include "internal/spread/spread.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
 namespace narad::plans {
 namespace {
 
-constexpr std::size_t kNowhere = SIZE_MAX;
+using spread::kNowhere;
+
 constexpr std::size_t kCandidatesCompared = 32;  // for one move by count
 constexpr std::uint64_t kToleranceDivisor = 20;  // by bytes, 5 % of the mean counts as even
 constexpr int kRoundsMax = 16;
+// By bytes, partitions are equally good if they differ by this part of the node's average one.
+constexpr std::uint64_t kSimilarDivisor = 8;
+// A command can afford more than a node's event loop.
+constexpr spread::Effort kEffort{.for_topics = 20'000'000, .for_bytes = 4'000'000};
 
 // One partition. Nodes and topics are indexes into the layout.
 struct Item {
@@ -26,6 +33,7 @@ struct Item {
   std::size_t home = kNowhere;  // its owner, or its target if it is moving
   std::size_t node = kNowhere;  // where the plan puts it
   std::uint64_t weight = 0;     // 0 if it is not part of the load that is evened out
+  spread::Freedom freedom = spread::Freedom::stays;
 };
 
 // The order in which a node gives up partitions.
@@ -65,6 +73,7 @@ class Generator {
     place_leaving();
     int rounds = 0;
     while (rounds++ < kRoundsMax && even_out()) continue;
+    if (options_.by == Balance::count) spread_topics();
     Generated out = result();
     if (spreads_ && std::ranges::any_of(nodes_, &Node::must_empty)) list_staying(selected, out);
     return out;
@@ -180,11 +189,14 @@ class Generator {
       stuck_.push_back(name_of(item));
     } else if (node.must_empty) {
       leaving_.push_back(index);
+      item.freedom = spread::Freedom::must_move;
     } else if (spreads_ && now.pinned && !options_.move_pinned) {
       pinned_.push_back(name_of(item));
     } else if (spreads_) {
       const Rank usual = copies_on(item, item.node) > 0 ? kEager : kNormal;
-      node.movable[now.pinned || !now.target.empty() ? kReluctant : usual].push_back(index);
+      const bool reluctant = now.pinned || !now.target.empty();
+      node.movable[reluctant ? kReluctant : usual].push_back(index);
+      item.freedom = reluctant ? spread::Freedom::reluctant : spread::Freedom::may_move;
     }
     return ok();
   }
@@ -257,15 +269,17 @@ class Generator {
     return copies_on(item, route.to) <= copies_on(item, route.from);
   }
 
+  int topic_gap(const Item& item, Route route) const {
+    return of_topic_[cell(item.topic, route.to)] - of_topic_[cell(item.topic, route.from)];
+  }
+
   // Prefers a partition that leaves its copies, then one whose topic is the most uneven between the
   // two nodes, then a small one.
   std::optional<std::size_t> best_by_count(const std::vector<std::size_t>& movable, Route route) {
     const auto cost = [&](std::size_t at) {
       const Item& item = items_[movable[at]];
-      return std::tuple(
-          copies_on(item, route.to),
-          of_topic_[cell(item.topic, route.to)] - of_topic_[cell(item.topic, route.from)],
-          item.now->bytes.value_or(0));
+      return std::tuple(copies_on(item, route.to), topic_gap(item, route),
+                        item.now->bytes.value_or(0));
     };
     std::optional<std::size_t> best;
     std::size_t& cursor = nodes_[route.from].cursor;
@@ -279,23 +293,70 @@ class Generator {
   }
 
   // Chooses the partition that brings one of the two nodes closest to the mean. One that is nearly
-  // as large as the difference between them would only exchange their roles.
+  // as large as the difference between them would only exchange their roles. Among partitions of
+  // similar size, it prefers one whose topic is the most uneven between the two nodes.
   std::optional<std::size_t> best_by_bytes(const std::vector<std::size_t>& movable, Route route,
                                            std::uint64_t mean) const {
     const std::uint64_t high = nodes_[route.from].load, low = nodes_[route.to].load;
     const std::uint64_t ideal =
         high > mean && low < mean ? std::min(high - mean, mean - low) : (high - low) / 2;
     std::optional<std::size_t> best;
-    std::uint64_t best_miss = UINT64_MAX;
+    const std::uint64_t similar = 1 + high / nodes_[route.from].partitions / kSimilarDivisor;
+    std::uint64_t miss_max = UINT64_MAX;  // of the partitions that are as good as the best so far
+    std::tuple<std::uint64_t, int, std::uint64_t> best_rank;
     for (std::size_t at = 0; at < movable.size(); ++at) {
       const Item& item = items_[movable[at]];
       if (item.weight == 0 || item.weight > (high - low) / 4 * 3) continue;
       const std::uint64_t miss = std::max(item.weight, ideal) - std::min(item.weight, ideal);
-      if (miss >= best_miss || !keeps_apart(item, route)) continue;
+      if (miss > miss_max) continue;
+      const std::tuple rank(miss / similar, topic_gap(item, route), miss);
+      if ((best && rank >= best_rank) || !keeps_apart(item, route)) continue;
       best = at;
-      best_miss = miss;
+      best_rank = rank;
+      miss_max = miss + similar;
     }
     return best;
+  }
+
+  // Returns the plan so far, with each node's load as its share.
+  spread::Problem describe() const {
+    spread::Problem problem;
+    for (const Node& node : nodes_) {
+      const auto load = static_cast<std::int64_t>(node.load);
+      problem.nodes.push_back({load, load, std::vector<spread::Disk>(node.receives ? 1 : 0)});
+    }
+    for (std::size_t t = 0; t < layout_.topics.size(); ++t) {
+      problem.topics.push_back({layout_.topics[t].partitions.size()});
+      for (const std::size_t other : related_[t]) {
+        if (other != t) problem.topics.back().related.push_back({other});
+      }
+    }
+    for (const Item& item : items_) {
+      problem.partitions.push_back(
+          {.freedom = item.freedom,
+           .home = item.freedom == spread::Freedom::must_move ? kNowhere : item.home,
+           .node = item.node,
+           .bytes = item.now->bytes.value_or(0)});
+    }
+    return problem;
+  }
+
+  // Keeps the loads that were found, and chooses again which partitions move. A fresh deal is the
+  // better start in a large cluster, but it may put copies together.
+  void spread_topics() {
+    spread::Problem kept = describe(), dealt = kept;
+    for (spread::Partition& p : dealt.partitions) {
+      if (p.node == p.home) continue;
+      --dealt.nodes[std::exchange(p.node, p.home)].load;
+      if (p.home != kNowhere) ++dealt.nodes[p.home].load;
+    }
+    spread::deal(dealt);
+    const spread::Cost fresh = spread::refine(dealt, kEffort), old = spread::refine(kept, {0, 0});
+    const bool better = fresh <= old && fresh.related <= old.related && fresh.load <= old.load;
+    if (!better) spread::refine(kept, kEffort);
+    for (std::size_t i = 0; i < items_.size(); ++i) {
+      put(items_[i], (better ? dealt : kept).partitions[i].node);
+    }
   }
 
   Generated result() const {

@@ -1,10 +1,10 @@
 #pragma once
 // Proposes a plan that spreads partitions evenly over nodes. Pure and deterministic.
 //
-// By count, it moves as few partitions as even counts allow, and prefers moves that also spread
-// each topic. By bytes, it moves partitions until the nodes are within 5 % of the mean of each
-// other, or no single move helps. A partition is not put beside one of its own copies while another
-// node can take it.
+// By count, it moves as few partitions as even counts allow. Among such plans it chooses one that
+// spreads each topic evenly, and then the bytes (internal/spread). By bytes, it moves partitions
+// until the nodes are within 5 % of the mean of each other, or no single move helps. A partition is
+// not put beside one of its own copies while another node can take it.
 #include <cstdint>
 #include <string>
 #include <vector>
