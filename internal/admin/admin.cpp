@@ -103,6 +103,10 @@ Task<Result<DrainVerdict>> Admin::drain_verdict(std::string node, bool wal_lost)
   return operations_.verdict(std::move(node), wal_lost);
 }
 
+Task<DrainOutlook> Admin::disk_drain_outlook(std::string node, std::string disk) {
+  return operations_.outlook({std::move(node), std::move(disk)});
+}
+
 Task<Result<DrainOutcome>> Admin::decommission(std::string node, bool wal_lost) {
   return operations_.decommission(std::move(node), wal_lost);
 }

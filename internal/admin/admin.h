@@ -53,6 +53,7 @@ class Admin final : public api::Admin {
                                                      wire::CopyRequest request) override;
   Task<std::vector<DrainVerdict>> drains() override;
   Task<Result<DrainVerdict>> drain_verdict(std::string node, bool wal_lost) override;
+  Task<DrainOutlook> disk_drain_outlook(std::string node, std::string disk) override;
   Task<Result<DrainOutcome>> decommission(std::string node, bool wal_lost) override;
   Task<Result<>> cancel_decommission(std::string node) override;
   Task<Result<ForgottenServer>> forget_server(std::string node) override;

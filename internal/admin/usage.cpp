@@ -12,6 +12,23 @@ constexpr Nanos kMeasureFor = std::chrono::milliseconds(700);
 constexpr Nanos kUsageDeadline = std::chrono::milliseconds(1200);
 constexpr std::size_t kPartitionsPerJob = 256;
 
+cluster::Surveyed surveyed(const plans::UsageByNode& usage, const metastore::State& state) {
+  cluster::Surveyed out;
+  for (const auto& [node, report] : usage) {
+    for (const plans::LayoutDisk& disk : report.disks)
+      out.free_bytes[{node, disk.id}] = disk.free_bytes;
+    for (const plans::PartitionSize& size : report.partitions) {
+      const metastore::TopicRow* row = state.topics.find(size.partition.topic);
+      const std::size_t p = size.partition.partition.value();
+      if (row == nullptr || p >= row->assignments.size()) continue;
+      auto& sizes = out.sizes[size.partition.topic];
+      sizes.resize(row->assignments.size());
+      sizes[p] = size.bytes;
+    }
+  }
+  return out;
+}
+
 }  // namespace
 
 // A partition that is not open, and is measured by the sizes of its files.
@@ -116,6 +133,11 @@ Task<plans::UsageByNode> UsageCollector::ask_members() {
     if (answer) usage[node] = std::move(answer.value());
   }
   co_return usage;
+}
+
+Task<cluster::Surveyed> UsageCollector::survey() {
+  plans::UsageByNode usage = co_await ask_members();
+  co_return surveyed(usage, *metastore_.view());
 }
 
 }  // namespace narad::admin

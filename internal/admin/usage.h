@@ -1,10 +1,11 @@
 #pragma once
 // UsageCollector measures this node's disks and partitions, and collects those measurements from
-// the other members, so that a plan's cost can be shown. It opens no partition. Owned by the node;
-// runs on its event loop.
+// the other members, for the planner and so that a plan's cost can be shown. It opens no partition.
+// Owned by the node; runs on its event loop.
 #include <string>
 #include <vector>
 
+#include "internal/cluster/size_survey.h"
 #include "internal/peer/ask_all.h"
 #include "internal/peer/peers.h"
 #include "internal/peer/server.h"
@@ -24,6 +25,8 @@ class UsageCollector {
   void add_route(peer::Server& server);
   // Returns the reports of the live members that respond in time.
   Task<plans::UsageByNode> ask_members();
+  // Returns the same reports in the form that the planner takes.
+  Task<cluster::Surveyed> survey();
   // Cancels the calls to other nodes that are in flight.
   Task<void> stop() { return asking_.stop(); }
 

@@ -92,6 +92,9 @@ class NullBroker final : public Broker, public Admin {
   }
   Task<std::vector<DrainVerdict>> drains() override { co_return std::vector<DrainVerdict>(); }
   Task<Result<DrainVerdict>> drain_verdict(std::string, bool) override { co_return no(); }
+  Task<DrainOutlook> disk_drain_outlook(std::string, std::string) override {
+    co_return DrainOutlook{};
+  }
   Task<Result<DrainOutcome>> decommission(std::string, bool) override { co_return no(); }
   Task<Result<ForgottenServer>> forget_server(std::string) override { co_return no(); }
   Task<Result<>> cancel_decommission(std::string) override { co_return no(); }

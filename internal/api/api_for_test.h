@@ -112,6 +112,9 @@ class FakeBroker final : public Broker, public Admin {
                                                      wire::CopyRequest request) override;
   Task<std::vector<DrainVerdict>> drains() override { co_return waiting; }
   Task<Result<DrainVerdict>> drain_verdict(std::string node, bool wal_lost) override;
+  Task<DrainOutlook> disk_drain_outlook(std::string, std::string) override {
+    co_return DrainOutlook{};
+  }
   Task<Result<DrainOutcome>> decommission(std::string node, bool wal_lost) override;
   Result<ForgottenServer> forgotten =
       Error(Errc::not_found, "the Raft configuration has no server");

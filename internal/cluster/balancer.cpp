@@ -180,8 +180,8 @@ Task<void> Balancer::set_targets(RebalanceOutcome& out) {
   }
   PlannerLimits limits =
       with_orders(options_.planner, *view, env_.clock.wall_millis(), options_.hold_aborted);
-  MovePlan plan =
-      co_await plan_with_capacities(view, std::move(limits), leadership_.capacities, ask_size_);
+  MovePlan plan = co_await plan_with_capacities(view, std::move(limits), leadership_.capacities,
+                                                ask_size_, &survey_);
   for (metastore::SetTarget& m : plan.moves) m.now = env_.clock.wall_millis();
   out.wanted = plan.wanted;
   watched_ = moves_under_way(*view);

@@ -56,6 +56,7 @@ class Balancer {
   Task<Result<RebalanceOutcome>> rebalance();
   // Sets the function that fetches partition sizes. Until then, plans are made without sizes.
   void ask_sizes(AskSize ask) { ask_size_ = std::move(ask); }
+  SizeSurvey& survey() { return survey_; }
   // Checks the draining members and takes the next step for one that may leave. The leader's
   // controller calls this every second.
   Task<void> retire();
@@ -92,6 +93,7 @@ class Balancer {
   Leadership& leadership_;
   const BalancerOptions options_;
   AskSize ask_size_;
+  SizeSurvey survey_{env_};
   Mutex placement_;
   BalancerReport report_;
   std::vector<MoveInFlight> watched_;  // moves in flight after the last pass

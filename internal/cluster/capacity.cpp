@@ -38,13 +38,12 @@ PlannerLimits with_capacities(PlannerLimits limits, const metastore::State& stat
       limits.disk_bytes[{node, d.disk}] = d.total;
     }
   }
-  for_each_uncounted(state, capacities, [&](const TopicPartition& tp, const Assignment& a) {
-    const auto size = sizes.find(tp);
-    const auto left = limits.capacity.find({a.target_node, a.target_disk});
-    if (size == sizes.end() || left == limits.capacity.end()) return;
-    left->second -= std::min(left->second, size->second);
-  });
   limits.sizes = sizes;
+  for_each_uncounted(state, capacities, [&](const TopicPartition& tp, const Assignment& a) {
+    const auto left = limits.capacity.find({a.target_node, a.target_disk});
+    if (left == limits.capacity.end()) return;
+    left->second -= std::min(left->second, known_size(limits, tp).value_or(0));
+  });
   return limits;
 }
 
@@ -69,11 +68,17 @@ std::vector<TopicPartition> sizes_wanted(const metastore::State& state, const Mo
 }
 
 Task<MovePlan> plan_with_capacities(metastore::ViewPtr view, PlannerLimits limits,
-                                    Capacities capacities, AskSize ask) {
+                                    Capacities capacities, AskSize ask, SizeSurvey* survey) {
   Sizes sizes;
   std::set<std::string> silent;
+  if (survey != nullptr && !limits.estimates) limits.estimates = survey->recent(*view);
   for (int round = 1;; ++round) {
     MovePlan plan = plan_moves(*view, with_capacities(limits, *view, capacities, sizes));
+    if (survey != nullptr && !limits.estimates && plan.wants_estimates && round < kRounds) {
+      const std::shared_ptr<const Surveyed> found = co_await survey->take(view);
+      limits.estimates = {found, &found->sizes};
+      continue;
+    }
     if (!ask || round == kRounds) co_return plan;
     const std::vector<TopicPartition> wanted = sizes_wanted(*view, plan, capacities, sizes);
     if (wanted.empty()) co_return plan;
@@ -84,7 +89,7 @@ Task<MovePlan> plan_with_capacities(metastore::ViewPtr view, PlannerLimits limit
         size = co_await ask(a.owner_node, tp, a.incarnation);
         if (!size) silent.insert(a.owner_node);
       }
-      sizes[tp] = size.value_or(0);
+      sizes[tp] = size ? *size : known_size(limits, tp).value_or(0);
     }
   }
 }

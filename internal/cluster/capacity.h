@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "internal/cluster/planner.h"
+#include "internal/cluster/size_survey.h"
 #include "internal/wire/member_messages.h"
 #include "pkg/async/task.h"
 
@@ -36,7 +37,9 @@ using AskSize = std::function<Task<std::optional<std::uint64_t>>(
 // Plans, fetches the missing sizes and plans again, for a bounded number of rounds. A member that
 // reports no capacity is assumed to have enough, and a partition of unknown size to be small. That
 // is safe because the destination rejects a move that does not fit (metastore::kTargetFull).
+// `survey`, which may be null and outlives the task, gives the estimates if `limits` has none.
 Task<MovePlan> plan_with_capacities(metastore::ViewPtr view, PlannerLimits limits,
-                                    Capacities capacities, AskSize ask);
+                                    Capacities capacities, AskSize ask,
+                                    SizeSurvey* survey = nullptr);
 
 }  // namespace narad::cluster

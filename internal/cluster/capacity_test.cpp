@@ -57,13 +57,21 @@ class Planning : public ::testing::Test {
     if (owner == silent) co_return std::nullopt;
     co_return sizes.at(partition);
   }
+  Task<Surveyed> all_sizes() {
+    ++surveys;
+    Surveyed found;
+    for (const auto& [partition, bytes] : sizes) found.sizes[partition.topic] = {bytes};
+    co_return found;
+  }
   MovePlan plan() {
-    return solo.run([this](Env&) {
-      return plan_with_capacities(std::make_shared<const metastore::State>(t.state), {},
-                                  t.capacities,
-                                  [this](std::string owner, TopicPartition p, Incarnation) {
-                                    return size_of(std::move(owner), std::move(p));
-                                  });
+    return solo.run([this](Env& env) {
+      if (can_survey && !survey) survey.emplace(env).set_source([this] { return all_sizes(); });
+      return plan_with_capacities(
+          std::make_shared<const metastore::State>(t.state), {}, t.capacities,
+          [this](std::string owner, TopicPartition p, Incarnation) {
+            return size_of(std::move(owner), std::move(p));
+          },
+          survey ? &*survey : nullptr);
     });
   }
 
@@ -71,6 +79,9 @@ class Planning : public ::testing::Test {
   Newcomer t;
   Sizes sizes;
   std::string silent;
+  bool can_survey = false;
+  std::optional<SizeSurvey> survey;
+  int surveys = 0;
   std::map<TopicPartition, int> asked;
 };
 
@@ -84,6 +95,17 @@ TEST_F(Planning, LargePartitionsStay_AndSmallOnesGoInTheirPlace) {
   }
   EXPECT_THAT(there, ElementsAre("a"));
   for (const auto& [partition, times] : asked) EXPECT_EQ(times, 1) << to_string(partition);
+}
+
+TEST_F(Planning, Survey_IsKeptUntilTheMembersChange) {
+  can_survey = true;
+  sizes = {{part("a"), 1}, {part("b"), 2}, {part("c"), 3}, {part("e"), 400}};
+  for (const auto& move : plan().moves) EXPECT_NE(move.name, "e") << "it need not be copied";
+  plan();
+  EXPECT_EQ(surveys, 1);
+  t.state.versions.members = t.state.versions.members.next();
+  plan();
+  EXPECT_EQ(surveys, 2);
 }
 
 TEST_F(Planning, OwnerThatDoesNotAnswer_IsAskedOnceAndHoldsNothingUp) {

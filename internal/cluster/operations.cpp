@@ -218,12 +218,15 @@ Task<Result<DrainVerdict>> Operations::verdict(std::string node, bool wal_lost) 
   const DrainAsked asked = member->draining ? DrainAsked::during : DrainAsked::before;
   DrainVerdict verdict = check_drain(*view, node, inputs(node, &known), asked, wal_lost);
   verdict.replicated = replicated_partitions(*view, node);
-  if (already_requested(*member, wal_lost) || (!member->draining && verdict.hopeless()))
-    co_return verdict;
-  State after = *view;  // a dry run must fail wherever apply() would refuse the real entry
-  const auto entered =
-      metastore::apply(after, after.applied.next(), metastore::SetDraining{node, true, wal_lost});
-  if (!entered.done()) co_return metastore::to_error(entered);
+  if (!member->draining && verdict.hopeless()) co_return verdict;
+  if (!already_requested(*member, wal_lost)) {
+    State after = *view;  // a dry run must fail wherever apply() would refuse the real entry
+    const auto entered =
+        metastore::apply(after, after.applied.next(), metastore::SetDraining{node, true, wal_lost});
+    if (!entered.done()) co_return metastore::to_error(entered);
+  }
+  Drained whole{node, {}};
+  if (verdict.partitions > 0) verdict.outlook = co_await outlook(std::move(whole));
   co_return verdict;
 }
 
@@ -374,20 +377,29 @@ Task<Result<>> Operations::release(std::string node) {
 // ---- plans -----------------------------------------------------------------------------------
 
 Task<Result<RebalanceOutcome>> Operations::rebalance(bool dry_run) {
-  if (!dry_run) {
-    const RaftView raft = consensus_.raft();
-    if (raft.leads) co_return co_await balancer_.rebalance();
-    if (caller_ != nullptr && !raft.leader.empty() && raft.leader != node_) {
-      peer::Call call(http::Method::post, "/peer/v1/rebalance");
-      NARAD_CO_TRY(auto response, co_await caller_->call(raft.leader, peer::Lane::control,
-                                                         std::move(call), options_.pass_deadline));
-      if (response.status == 200) co_return wire::decode_rebalance_outcome(response.body);
-      co_return Error(Errc::unavailable,
-                      cat("leader ", raft.leader, " responded: ",
-                          wire::decode_refusal(response.status, response.body).error));
-    }
-    co_return Error(Errc::unavailable, "no metadata leader is known at the moment");
+  if (dry_run) co_return co_await preview_pass();
+  NARAD_CO_TRY(RebalanceOutcome out, co_await pass_on_leader());
+  if (out.wanted > 0) co_return out;
+  if (auto preview = co_await preview_pass()) out.obstacle = std::move(preview.value().obstacle);
+  co_return out;
+}
+
+Task<Result<RebalanceOutcome>> Operations::pass_on_leader() {
+  const RaftView raft = consensus_.raft();
+  if (raft.leads) co_return co_await balancer_.rebalance();
+  if (caller_ != nullptr && !raft.leader.empty() && raft.leader != node_) {
+    peer::Call call(http::Method::post, "/peer/v1/rebalance");
+    NARAD_CO_TRY(auto response, co_await caller_->call(raft.leader, peer::Lane::control,
+                                                       std::move(call), options_.pass_deadline));
+    if (response.status == 200) co_return wire::decode_rebalance_outcome(response.body);
+    co_return Error(Errc::unavailable,
+                    cat("leader ", raft.leader, " responded: ",
+                        wire::decode_refusal(response.status, response.body).error));
   }
+  co_return Error(Errc::unavailable, "no metadata leader is known at the moment");
+}
+
+Task<Result<RebalanceOutcome>> Operations::preview_pass() {
   NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
   NARAD_CO_TRY(const metastore::ViewPtr view, co_await fresh_view());
   const HeartbeatAge heartbeat_age = [&known](const std::string& node) -> Nanos {
@@ -404,9 +416,11 @@ Task<Result<RebalanceOutcome>> Operations::rebalance(bool dry_run) {
   }
   PlannerLimits limits =
       with_orders(options_.planner, after, env_.clock.wall_millis(), options_.hold_aborted);
-  const MovePlan plan = co_await plan_with_capacities(
-      std::make_shared<const State>(after), std::move(limits), capacities_of(known), ask_size_);
+  const MovePlan plan =
+      co_await plan_with_capacities(std::make_shared<const State>(after), std::move(limits),
+                                    capacities_of(known), ask_size_, &balancer_.survey());
   out.wanted = plan.wanted;
+  if (plan.wanted == 0) out.obstacle = why_unplanned(plan);
   for (const metastore::SetTarget& m : plan.moves) {
     const Assignment* a = after.assignment(m.name, m.partition);
     out.moves.push_back({{m.name, m.partition},
@@ -427,8 +441,31 @@ Task<Result<Explanation>> Operations::explain(TopicPartition partition) {
   PlannerLimits limits =
       with_orders(options_.planner, *view, env_.clock.wall_millis(), options_.hold_aborted);
   const MovePlan plan = co_await plan_with_capacities(
-      view, std::move(limits), known ? capacities_of(known.value()) : Capacities{}, ask_size_);
+      view, std::move(limits), known ? capacities_of(known.value()) : Capacities{}, ask_size_,
+      &balancer_.survey());
   co_return explain_partition(*view, plan, partition);
+}
+
+Task<DrainOutlook> Operations::outlook(Drained drained) {
+  const Result<wire::LeaderFacts> known = co_await facts();
+  const std::shared_ptr<const Surveyed> found = co_await balancer_.survey().take(consensus_.view());
+  State after = *consensus_.view();
+  // Either entry changes nothing if the drain has begun already.
+  metastore::Command entry = metastore::SetDraining{drained.node, true};
+  if (!drained.disk.empty()) entry = metastore::SetDiskDraining{drained.node, drained.disk, true};
+  (void)metastore::apply(after, after.applied.next(), entry);
+  PlannerLimits limits =
+      with_orders(options_.planner, after, env_.clock.wall_millis(), options_.hold_aborted);
+  limits.estimates = {found, &found->sizes};
+  limits.held.clear();  // these partitions move a few minutes later
+  const Capacities capacities = known ? capacities_of(known.value()) : Capacities{};
+  limits = with_capacities(std::move(limits), after, capacities, {});
+  // A disk may have filled up since its last heartbeat.
+  for (const auto& [disk, free_bytes] : found->free_bytes) {
+    std::uint64_t& capacity = limits.capacity.try_emplace(disk, free_bytes).first->second;
+    capacity = std::min(capacity, free_bytes);
+  }
+  co_return outlook_of(after, limits, plan_moves(after, limits), drained);
 }
 
 }  // namespace narad::cluster

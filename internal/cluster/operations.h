@@ -14,6 +14,7 @@
 #include "internal/cluster/balancer.h"
 #include "internal/cluster/consensus.h"
 #include "internal/cluster/leadership.h"
+#include "internal/cluster/outlook.h"
 #include "internal/model/operations.h"
 #include "internal/peer/peers.h"
 #include "internal/wire/operation_messages.h"
@@ -56,6 +57,8 @@ class Operations {
   };
   // Sets the function that fetches partition sizes. Until then, plans are made without sizes.
   void ask_sizes(AskSize ask) { ask_size_ = std::move(ask); }
+  // Sets the function that fetches all sizes at once, also for the balancer.
+  void survey_with(SizeSurvey::Ask ask) { balancer_.survey().set_source(std::move(ask)); }
   Operations(Env& env, Parts parts, OperationsOptions options = {});
 
   void add_routes(peer::Server& server);
@@ -96,6 +99,8 @@ class Operations {
   // Returns the planner's decision for one partition and its reason. Errors: not_found (topic or
   // partition), unavailable.
   Task<Result<Explanation>> explain(TopicPartition partition);
+  // Plans the drain of a node or disk with the present sizes and free space, and changes nothing.
+  Task<DrainOutlook> outlook(Drained drained);
 
  private:
   wire::LeaderFacts own_facts() const;
@@ -105,6 +110,8 @@ class Operations {
   Task<Result<metastore::CommandResult>> propose(metastore::Command command);
   Task<std::set<std::string>> absent_voters(std::string node);
   Task<Result<StopVerdict>> wait_until_empty(metastore::Member held);
+  Task<Result<RebalanceOutcome>> pass_on_leader();
+  Task<Result<RebalanceOutcome>> preview_pass();
   Task<void> clear_moves_of(std::string node, RaftIndex drain_id);
   Task<Result<ForgottenServer>> forget_as_leader(std::string node);
   static Task<http::Response> serve_forget(Operations* self, std::string body);

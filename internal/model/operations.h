@@ -71,6 +71,13 @@ struct DrainReason {
 // drain, which that contract does not count as blocking it.
 std::string_view reason_code(const DrainReason& reason);
 
+// What the planner expects of the drain of a node or a disk. Both are sentences for operators.
+struct DrainOutlook {
+  std::string obstacle;   // why the drain would not finish; empty if none is known
+  std::string unchecked;  // what could not be checked; empty if everything was
+  friend bool operator==(const DrainOutlook&, const DrainOutlook&) = default;
+};
+
 struct DrainVerdict {
   std::string node;
   bool draining = false;
@@ -80,6 +87,7 @@ struct DrainVerdict {
   std::uint64_t inbound = 0;     // moves with this node as their destination
   std::vector<DrainReason> reasons;
   ReplicatedPartitions replicated = {};  // filled in only for a dry run
+  DrainOutlook outlook = {};             // likewise
 
   bool hopeless() const;
   bool has(DrainRule rule) const;
@@ -191,6 +199,8 @@ struct RebalanceOutcome {
   std::vector<ClearedTarget> cleared;
   std::vector<PlannedMove> moves;
   std::uint64_t wanted = 0;  // moves needed to balance the cluster, including `moves`
+  // If `wanted` is 0 although partitions should move, why they cannot. Not sent between nodes.
+  std::string obstacle = {};
   friend bool operator==(const RebalanceOutcome&, const RebalanceOutcome&) = default;
 };
 

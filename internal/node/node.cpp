@@ -526,7 +526,8 @@ void Node::Impl::open_plans() {
   if (plane) usage->add_route(plane->server());
   plans::Service::Parts parts{*metastore,
                               [this](auto spec) { return broker->create_child(std::move(spec)); },
-                              [this] { return usage->ask_members(); }, config.moves.max_in_flight};
+                              [this] { return usage->ask_members(); }, config.moves.max_in_flight,
+                              config.moves.max_disk_percent};
   plans = std::make_unique<plans::Service>(env, std::move(parts));
 }
 
@@ -550,6 +551,7 @@ void Node::Impl::open_admin() {
   admin::Admin::Parts parts{plane ? plane->operations() : alone->operations(), *metastore,
                             *partitions, [this] { return move_reports(); },
                             [this] { return datadir::list_quarantined(env, data->disks()); }};
+  parts.operations.survey_with([this] { return usage->survey(); });
   parts.peers = peers();
   copies->start(*broker);
   parts.copies = copies.get();

@@ -268,6 +268,18 @@ TEST(DiskDrain, AnyCopyOnTheDisk_KeepsItExpected) {
   }
 }
 
+TEST(DiskDrain, OtherDiskIsTooFull_TheOutlookSaysSoAndDrainsNothing) {
+  TwoDisks t;
+  const auto outlook = [&] {
+    t.c.sim.run_for(10s);  // for a heartbeat
+    return t.c.on(1, t.c.admin(1).disk_drain_outlook(t.node().node_id(), t.row().owner_disk));
+  };
+  EXPECT_EQ(outlook(), DrainOutlook{});
+  t.fs().faults.capacity_bytes = t.fs().used_bytes() * 21 / 20;
+  EXPECT_NE(outlook().obstacle.find("no disk has room"), std::string::npos);
+  EXPECT_TRUE(t.member().draining_disks.empty());
+}
+
 TEST(DiskDrain, Cancelled_TheDiskIsExpectedAgain) {
   TwoDisks t;
   t.drain("/volume", true);

@@ -28,7 +28,8 @@ class Checker {
 
   CheckedPlan run(const PlanRequest& request) {
     out_.fingerprint = fingerprint_of(request.entries);
-    if (auto why = metastore::move_rate_problem(request.max_bytes_per_second); !why.empty()) {
+    if (auto why = metastore::move_rate_problem(request.max_bytes_per_second.value_or(0));
+        !why.empty()) {
       note({{}, "invalid_rate", std::move(why)});
     }
     if (request.replica_changes.size() > kReplicaChangesMax) {

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <map>
 #include <set>
+#include <tuple>
 #include <unordered_map>
 
 #include "internal/plans/resolve.h"
@@ -134,7 +135,7 @@ class Estimator {
     }
     const std::uint64_t in_flight =
         std::max<std::uint64_t>(1, std::min(copies, layout_.max_in_flight));
-    const std::uint64_t limit = request_.max_bytes_per_second;
+    const std::uint64_t limit = request_.max_bytes_per_second.value_or(0);
     double total = 0, busiest = 0;
     for (MoveCost& move : cost_.moves) {
       if (move.kind != MoveKind::copy) continue;
@@ -209,19 +210,60 @@ class Estimator {
                                  " will be on the same node, so losing that node loses both"));
   }
 
-  void warn_of_space() {
-    std::vector<std::string> full;
-    for (std::size_t n = 0; n < cost_.nodes.size(); ++n) {
-      const NodeCost& node = cost_.nodes[n];
-      const std::vector<LayoutDisk>& disks = layout_.members[n].disks;
-      if (disks.empty() || std::ranges::count(disks, 0U, &LayoutDisk::total_bytes) > 0) continue;
-      std::uint64_t free = 0;
-      for (const LayoutDisk& disk : disks) free += disk.draining ? 0 : disk.free_bytes;
-      if (node.bytes_after <= node.bytes_before + free) continue;
-      full.push_back(cat(node.id, " (it gains ", format_bytes(node.bytes_after - node.bytes_before),
-                         " and has ", format_bytes(free), " free)"));
+  // Returns the bytes that each disk of each node can take once the plan's partitions have left it.
+  // A node that did not report its disks gets no list.
+  std::map<std::string_view, std::vector<std::uint64_t>> room_on_disks() const {
+    std::map<std::pair<std::string_view, std::string_view>, std::uint64_t> freed;
+    for (const MoveCost& move : cost_.moves) {
+      const LayoutPartition* now = find_partition(layout_, move.placement.partition);
+      if (now != nullptr) freed[{now->owner, now->disk}] += move.bytes.value_or(0);
     }
-    if (!full.empty()) cost_.warnings.push_back(cat("the plan does not fit on ", some_of(full)));
+    const std::uint64_t kept_percent = 100 - std::min<std::uint64_t>(layout_.max_disk_percent, 100);
+    std::map<std::string_view, std::vector<std::uint64_t>> room;
+    for (const LayoutMember& member : layout_.members) {
+      if (std::ranges::count(member.disks, 0U, &LayoutDisk::total_bytes) > 0) continue;
+      for (const LayoutDisk& disk : member.disks) {
+        const std::uint64_t free =
+            disk.draining ? 0 : disk.free_bytes + freed[{member.id, disk.id}];
+        room[member.id].push_back(free - std::min(free, disk.total_bytes / 100 * kept_percent));
+      }
+    }
+    return room;
+  }
+
+  // Places the entries that name a disk, and then the others, largest first, on the roomiest disk.
+  void warn_of_space() {
+    std::vector<const MoveCost*> order;
+    for (const MoveCost& move : cost_.moves) order.push_back(&move);
+    std::ranges::sort(order, [](const MoveCost* a, const MoveCost* b) {
+      return std::tuple(a->placement.disk.empty(), b->bytes, a) <
+             std::tuple(b->placement.disk.empty(), a->bytes, b);
+    });
+    auto room = room_on_disks();
+    std::map<std::string_view, std::vector<std::string>> left_over;  // by node
+    for (const MoveCost* move : order) {
+      const Placement& place = move->placement;
+      const auto node = room.find(place.to);
+      if (node == room.end()) continue;
+      const std::vector<LayoutDisk>& disks = find_member(layout_, place.to)->disks;
+      const auto named = std::ranges::find(disks, place.disk, &LayoutDisk::id);
+      std::uint64_t& free = named == disks.end()
+                                ? *std::ranges::max_element(node->second)
+                                : node->second[static_cast<std::size_t>(named - disks.begin())];
+      if (move->bytes.value_or(0) <= free) {
+        free -= move->bytes.value_or(0);
+      } else {
+        left_over[place.to].push_back(to_string(place.partition));
+      }
+    }
+    std::vector<std::string> full;
+    for (const auto& [id, names] : left_over) {
+      full.push_back(cat(id, " (no room for ", some_of(names), ')'));
+    }
+    if (full.empty()) return;
+    cost_.warnings.push_back(
+        cat("the plan does not fit on ", some_of(full),
+            ". A move that would fill its disk above moves.max_disk_percent is dropped"));
   }
 
   // Warns if the plan makes the counts less even, and leaves the planner something to move.

@@ -222,6 +222,7 @@ void describe(C& l, F& f) {
   f("index", l.index);
   f("throttle", l.throttle);
   f("max_in_flight", l.max_in_flight);
+  f.unless("max_disk_percent", l.max_disk_percent, 100);
   f("members", l.members);
   f("topics", l.topics);
 }
@@ -312,6 +313,7 @@ void describe(C& s, F& f) {
 template <Is<Verification> C, class F>
 void describe(C& v, F& f) {
   f("entries", v.entries);
+  f.unless("missing_copies", v.missing_copies);
 }
 
 template <Is<Cancelled> C, class F>

@@ -65,6 +65,7 @@ struct Layout {
   std::uint64_t max_in_flight = 0;    // moves.max_in_flight of the node that responded
   std::vector<LayoutMember> members;  // sorted by id
   std::vector<LayoutTopic> topics;    // sorted by name
+  std::uint64_t max_disk_percent = 100;  // moves.max_disk_percent of the node that responded
   friend bool operator==(const Layout&, const Layout&) = default;
 };
 
@@ -90,7 +91,9 @@ struct ReplicaChange {
 struct PlanRequest {
   std::vector<Placement> entries;
   std::vector<ReplicaChange> replica_changes{};
-  std::uint64_t max_bytes_per_second = 0;  // shared by the plan's moves; 0: no limit
+  // Shared by the plan's moves; 0: no limit. If it is not set, a new plan has no limit, and a
+  // running plan that the request repeats keeps its own.
+  std::optional<std::uint64_t> max_bytes_per_second{};
   // Chosen by the client and shown in PlanSummary, to find the plans of a file. 0: none.
   std::uint64_t digest = 0;
   // Chosen at random by the client. A request that repeats the id of a recorded plan returns that
@@ -163,12 +166,14 @@ struct EntryStatus {
   EntryState state = EntryState::not_started;
   std::string owner, owner_disk;  // now; empty if the partition does not exist
   std::uint64_t move_id = 0;      // of the partition's move, if it is moving
-  std::string why;                // for an entry that is not done; may be empty while it moves
+  std::string why;                // may be empty while it moves, and usually is once it is done
   friend bool operator==(const EntryStatus&, const EntryStatus&) = default;
 };
 
 struct Verification {
   std::vector<EntryStatus> entries;  // in the order of the plan
+  // Set only by the CLI: the places in a Kafka file for copies that the topics do not have.
+  std::uint64_t missing_copies = 0;
   friend bool operator==(const Verification&, const Verification&) = default;
 };
 

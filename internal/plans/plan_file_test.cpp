@@ -390,6 +390,31 @@ TEST(GeneratePlan, ANewNode_GetsAShareOfEveryTopic) {
   EXPECT_THAT(topics, ElementsAre("a", "b", "c", "d"));
 }
 
+TEST(GeneratePlan, Drain_PutsEachPartitionWhereItsTopicIsMissing) {
+  Layout layout = layout_of({"n0", "n1", "n2"});
+  add_topic(layout, "a", {"n0"});
+  add_topic(layout, "b", {"n0", "n2"});
+  add_topic(layout, "c", {"n1"});
+  EXPECT_THAT(described(apply_generated(layout, {.drain = {"n0"}}).placements),
+              ElementsAre("a/0 n2", "b/0 n1"));
+}
+
+TEST(GeneratePlan, EquallySpreadPlans_TheBytesDecide) {
+  Layout layout = layout_of({"n0", "n1"});
+  LayoutTopic& topic = add_topic(layout, "a", Names(4, "n0"));
+  for (std::size_t p = 0; p < 4; ++p) topic.partitions[p].bytes = 10 * (p + 1);
+  apply_generated(layout, {.all = true});
+  EXPECT_THAT(loads(layout, Balance::bytes), ElementsAre(50, 50));
+}
+
+TEST(GeneratePlan, ByBytes_SpreadsTopicsWhosePartitionsAreAlike) {
+  Layout layout = layout_of({"n0", "n1"});
+  for (const char* name : {"a", "b", "c"}) add_topic(layout, name, {"n0", "n0"});
+  apply_generated(layout, {.all = true, .by = Balance::bytes});
+  for (const LayoutTopic& t : layout.topics)
+    EXPECT_NE(t.partitions[0].owner, t.partitions[1].owner);
+}
+
 TEST(GeneratePlan, To_EmptiesTheOtherNodesOfTheSelectedTopicsOnly) {
   Layout layout = five_nodes();
   add_topic(layout, "other", {"n0"});
@@ -498,6 +523,17 @@ TEST(PlanCost, WritesAboveAMovesShareOfTheRate_DoNotConvergeAndFreezeLonger) {
   const Cost shared = estimate_cost(request, layout);
   EXPECT_GT(shared.moves[0].freeze_ms, 30'000U);
   EXPECT_THAT(shared.warnings, ElementsAre(HasSubstr("1 move will not converge: orders/0")));
+}
+
+TEST(PlanCost, Space_IsCheckedForEachDiskAndBelowTheLimit) {
+  Layout layout = layout_of({"n0"});
+  add_topic(layout, "orders", {"n0"});
+  for (LayoutDisk& disk : layout.members[0].disks) disk = {disk.id, disk.path, 10'000, 1500};
+  const PlanRequest request{{to_node(0, "n0", "b")}};
+  EXPECT_THAT(estimate_cost(request, layout).warnings, IsEmpty());
+  layout.max_disk_percent = 90;
+  EXPECT_THAT(estimate_cost(request, layout).warnings,
+              ElementsAre(HasSubstr("does not fit on n0 (no room for orders/0)")));
 }
 
 TEST(PlanCost, UnknownSizesSharedNodesAndFullDisks_AreWarnedOf) {

@@ -166,6 +166,7 @@ class Resolver {
                         entry.partition.partition.value() < copies->second.topic->partitions.size();
     const std::size_t count =
         exists ? std::min(entry.to.size(), 1 + copies->second.children.size()) : 1;
+    if (exists) out_.missing_copies += entry.to.size() - count;
     for (std::size_t i = 0; i < count; ++i) {
       const Result<FilePlace>& ids = ids_of(entry.to[i]);
       if (!ids) return problem(index, "no_such_place", ids.error().text());

@@ -39,6 +39,8 @@ struct Resolved {
   // For the operator, most important first: changes to the number of copies, ignored nodes, and
   // the file's own notices. Their number does not grow with the file.
   std::vector<std::string> notices;
+  // The nodes in "replicas" that got no entry, because the topic has fewer copies.
+  std::uint64_t missing_copies = 0;
   std::uint64_t problem_count = 0;
   std::vector<Problem> problems;  // the first kProblemsListed; `entry` is an index in the file
 };

@@ -143,9 +143,11 @@ Task<Result<std::string>> Service::layout(Freshness freshness, bool with_sizes) 
   }
   std::shared_ptr<const UsageByNode> usage;
   if (with_sizes) usage = std::make_shared<const UsageByNode>(co_await parts_.usage());
-  Reader reader = [usage, slots = parts_.max_in_flight](const State& state) -> Result<std::string> {
+  Reader reader = [usage, slots = parts_.max_in_flight,
+                   percent = parts_.max_disk_percent](const State& state) -> Result<std::string> {
     Layout layout = current_layout(state, usage.get());
     layout.max_in_flight = slots;
+    layout.max_disk_percent = percent;
     return encode(layout);
   };
   co_return co_await read(Freshness::local, std::move(reader));
@@ -247,9 +249,9 @@ Task<Result<void>> Service::finish_execute(RequestPtr request, std::shared_ptr<P
                                            RaftIndex plan, Executed* out) {
   (void)co_await queue_parts();  // if this fails, the leader queues the rest
   const PlanRow* repeats = prepared->repeats;
-  if (repeats != nullptr && repeats->running() && request->max_bytes_per_second != 0 &&
+  if (repeats != nullptr && repeats->running() && request->max_bytes_per_second &&
       repeats->header.max_bytes_per_second != request->max_bytes_per_second) {
-    Command command = metastore::SetPlanRate{plan, request->max_bytes_per_second};
+    Command command = metastore::SetPlanRate{plan, *request->max_bytes_per_second};
     const Result<void> set = co_await propose(std::move(command));
     // On a conflict the plan has just ended, and needs no throttle.
     if (!set && set.error().code() != Errc::conflict) co_return set;
@@ -301,7 +303,7 @@ Task<Result<Executed>> Service::execute(RequestPtr request, std::string user) {
         prepared->checked.fingerprint,
         request->digest,
         static_cast<std::uint32_t>(prepared->checked.entries.size()),
-        request->max_bytes_per_second,
+        request->max_bytes_per_second.value_or(0),
         std::move(user)};
     NARAD_CO_TRY(plan, co_await record(std::move(header), prepared));
   }

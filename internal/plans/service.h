@@ -25,7 +25,8 @@ class Service {
     std::function<Task<Result<Topic>>(metastore::ChildSpec)> create_child;
     // Returns the reports of the live members that respond in time.
     std::function<Task<UsageByNode>()> usage;
-    std::uint64_t max_in_flight = 0;  // only reported
+    std::uint64_t max_in_flight = 0;       // only reported
+    std::uint64_t max_disk_percent = 100;  // only reported
   };
   Service(Env& env, Parts parts);
 

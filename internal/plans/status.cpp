@@ -23,6 +23,9 @@ using metastore::PlanState;
 using metastore::State;
 
 constexpr std::size_t kWaitsListed = 10;
+// The CLI recognises a queued entry by these words, also in the response of another release.
+constexpr std::string_view kQueuedIn = "queued in plan ";
+constexpr std::string_view kBeingQueued = " is being queued";
 
 // Entries by partition. The keys point into the entries.
 using EntryKey = std::pair<std::string_view, PartitionId>;
@@ -167,13 +170,13 @@ class Verifier {
       return {EntryState::elsewhere, cat("plan ", a.plan, " sends it to ", open->to_node,
                                          open->to_disk.empty() ? "" : ", disk ", open->to_disk)};
     }
-    if (!moves && is_destination(entry, a.owner_node, a.owner_disk)) return {EntryState::done, {}};
+    if (!moves && is_destination(entry, a.owner_node, a.owner_disk)) return arrived(a);
     const metastore::EntryVerdict verdict = decide_entry(state_, entry, a);
     std::string obstacle = explain(verdict.obstacle, entry, a);
     if (verdict.step == EntryStep::moving) return {EntryState::moving, std::move(obstacle)};
     if (open != nullptr) {
       return {EntryState::not_started,
-              cat("queued in plan ", a.plan, obstacle.empty() ? "" : ": ", obstacle)};
+              cat(kQueuedIn, a.plan, obstacle.empty() ? "" : ": ", obstacle)};
     }
     if (moves) {
       return {EntryState::elsewhere, cat("move ", a.move_id, " takes it to ", a.target_node)};
@@ -187,13 +190,25 @@ class Verifier {
     return {EntryState::not_started, why_not_queued(entry)};
   }
 
+  // The assignment alone does not show that the partition's messages are there.
+  std::pair<EntryState, std::string> arrived(const Assignment& a) const {
+    const metastore::Member* owner = state_.members.find(a.owner_node);
+    if (owner == nullptr || !a.used) return {EntryState::done, {}};
+    if (!has_disk(*owner, a.owner_disk)) {
+      return {EntryState::elsewhere,
+              cat("it is on disk ", a.owner_disk, ", which ", a.owner_node, " no longer has")};
+    }
+    const bool dead = owner->status == metastore::MemberStatus::dead;
+    return {EntryState::done, dead ? cat(a.owner_node, " is dead") : ""};
+  }
+
   std::string why_not_queued(const PlanEntry& entry) const {
     if (plan_ == nullptr) return "no plan moves it";
     for (const metastore::PlanDrop& drop : plan_->drops) {
       if (drop.partition == TopicPartition{entry.topic, entry.partition}) return drop.why;
     }
     if (plan_->state == PlanState::cancelled) return cat("plan ", plan_->id, " was cancelled");
-    if (plan_->parts_queued < plan_->parts()) return cat("plan ", plan_->id, " is being queued");
+    if (plan_->parts_queued < plan_->parts()) return cat("plan ", plan_->id, kBeingQueued);
     return cat("plan ", plan_->id, " no longer moves it");
   }
 
@@ -274,6 +289,11 @@ Verification verify_entries(const State& state, const std::vector<Placement>& en
     out.entries.push_back(verifier.status(placement, entry_of(state, placement, a), a));
   }
   return out;
+}
+
+bool is_on_its_way(const EntryStatus& entry) {
+  if (entry.state != EntryState::not_started) return entry.state == EntryState::moving;
+  return entry.why.starts_with(kQueuedIn) || entry.why.ends_with(kBeingQueued);
 }
 
 Result<Verification> verify_plan(const State& state, RaftIndex id) {

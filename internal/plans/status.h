@@ -43,4 +43,7 @@ OpenEntries open_entries_like(const metastore::State& state, const std::vector<P
 void add_cancelled(const metastore::State& before, const metastore::State& after, RaftIndex id,
                    std::string_view why, Cancelled& out);
 
+// Returns whether the entry is moving or queued, so that it can become done by itself.
+bool is_on_its_way(const EntryStatus& entry);
+
 }  // namespace narad::plans

@@ -355,6 +355,8 @@ Result<VerdictView> read_verdict(std::string body) {
   VerdictView v;
   v.node = f.text("node");
   v.possible = f.flag("possible");
+  v.obstacle = f.text("obstacle");
+  v.unchecked = f.text("unchecked");
   v.draining = f.flag("draining");
   v.drain = read_drain(f);
   v.replicated = read_replicated(f);
@@ -372,9 +374,12 @@ std::string verdict_page(const VerdictView& v) {
   if (v.draining) {
     out = cat(v.node, " is already being decommissioned: ", what_is_left(v.drain), "\n");
   } else {
-    out = cat(v.node, v.possible ? " can" : " cannot", " be decommissioned\n");
+    out =
+        cat(v.node, v.possible && v.obstacle.empty() ? " can" : " cannot", " be decommissioned\n");
   }
   if (!never.empty()) out += cat("  problems that you must fix first:\n", never);
+  if (!v.obstacle.empty()) out += cat("  its drain would not finish: ", v.obstacle, "\n");
+  if (!v.unchecked.empty()) out += cat("  ", v.unchecked, "\n");
   if (!passing.empty()) {
     out += cat("  it ", v.draining ? "is waiting" : "would wait", " for:\n", passing);
   }
@@ -501,6 +506,7 @@ Result<RebalanceView> read_rebalance(std::string body) {
   RebalanceView plan;
   plan.dry_run = f.flag("dry_run");
   plan.wanted = f.count("wanted");
+  plan.obstacle = f.text("obstacle");
   for (const Fields& m : *moves) plan.moves.push_back(read_planned(m));
   const auto cleared = f.objects("cleared");
   for (const Fields& m : cleared.value_or(std::vector<Fields>())) {
@@ -516,6 +522,7 @@ std::string rebalance_page(const RebalanceView& plan) {
                plan.dry_run ? " would be" : " was", " cancelled: ", c.reason, "\n");
   }
   if (plan.moves.empty()) {
+    if (!plan.obstacle.empty()) return cat(out, plan.obstacle, "\n");
     if (plan.wanted == 0) return cat(out, "no partitions need to move\n");
     return cat(out, "no more moves can start now; ", counted(plan.wanted, "move", "moves"),
                " still needed\n");

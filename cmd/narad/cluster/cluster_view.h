@@ -100,6 +100,8 @@ struct VerdictView {
   DrainView drain;
   QuarantineSummaryView quarantine;
   ReplicatedView replicated = {};
+  std::string obstacle = {};   // why the drain will not finish
+  std::string unchecked = {};  // what is not known about that
 };
 Result<VerdictView> read_verdict(std::string body);
 std::string verdict_page(const VerdictView& verdict);
@@ -136,7 +138,8 @@ struct PlannedMoveView {
 struct RebalanceView {
   bool dry_run = false;
   std::vector<PlannedMoveView> cleared, moves;  // cancelled and new; cleared ones have no `from`
-  std::uint64_t wanted = 0;  // moves needed, including those that cannot start yet
+  std::uint64_t wanted = 0;   // moves needed, including those that cannot start yet
+  std::string obstacle = {};  // why partitions that should move are not in `wanted`
 };
 Result<RebalanceView> read_rebalance(std::string body);
 std::string rebalance_page(const RebalanceView& plan);

@@ -309,6 +309,19 @@ TEST(VerdictPage, DEC_17_Hopeless_SaysWhatDoesNotPass) {
             "    owns_partitions: owns 4 partitions\n");
 }
 
+TEST(VerdictPage, NoRoom_DoesNotSayThatItCanBeDecommissioned) {
+  EXPECT_EQ(verdict_page(
+                verdict_of(R"({"node":"n3","possible":true,"reasons":[],"obstacle":"no room"})")),
+            "n3 cannot be decommissioned\n"
+            "  its drain would not finish: no room\n");
+}
+
+TEST(RebalancePage, PartitionsThatCannotMove_AreNotCalledBalanced) {
+  EXPECT_EQ(
+      rebalance_page(read_rebalance(R"({"moves":[],"wanted":0,"obstacle":"no room"})").value()),
+      "no room\n");
+}
+
 TEST(VerdictPage, UnderWay_SaysHowFarItIs) {
   EXPECT_EQ(verdict_page(verdict_of(
                 R"({"node":"n3","possible":true,"draining":true,"leaving":false,"partitions":1,)"

@@ -40,6 +40,8 @@ struct DisksView {
   std::string subject;  // the id of the disk that the request named
   bool changed = false;
   std::uint64_t aborted_moves = 0;
+  std::string obstacle;   // why the drain will not finish
+  std::string unchecked;  // what is not known about that
 
   const DiskView* find(const std::string& id) const {
     const auto at = std::ranges::find(disks, id, &DiskView::id);
@@ -80,6 +82,8 @@ Result<DisksView> read_disks(std::string body) {
   view.subject = root.text("disk");
   view.changed = root.flag("changed");
   view.aborted_moves = root.count("aborted_moves");
+  view.obstacle = root.text("obstacle");
+  view.unchecked = root.text("unchecked");
   return view;
 }
 
@@ -153,6 +157,9 @@ std::string quarantine_advice(const DiskView& d) {
 }
 
 std::string dry_run_text(const DisksView& view, const DiskView& d) {
+  if (!view.obstacle.empty()) {
+    return cat(disks_page(view), "\n", d.name(), " cannot be emptied now.\nNothing was changed.\n");
+  }
   std::string out = cat(disks_page(view), "\n", d.name(),
                         view.changed ? " can be drained: " : " is already being drained: ",
                         counted(d.partitions, "partition", "partitions"),
@@ -299,9 +306,19 @@ Task<Result<int>> drain(Session& s) {
                            dry_run ? "&dry_run=1" : "");
   const Method method = cancel ? Method::delete_ : Method::post;
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, method, std::move(target)));
+  NARAD_CO_TRY(const DisksView view, read_disks(answer.body));
+  if (!wait) {
+    const auto page = [&s](const DisksView& read) { return drain_outcome_text(s, read); };
+    NARAD_CO_TRY(show_response(s, answer.body, read_disks, page));
+  }
+  if (!view.unchecked.empty()) complain(s.terminal, cat("warning: ", view.unchecked));
+  if (!view.obstacle.empty()) {
+    complain(s.terminal,
+             cat(dry_run ? "the drain would not finish: " : "warning: ", view.obstacle));
+    if (dry_run) co_return kRefused;
+  }
   if (wait) co_return co_await wait_until_drained(s, std::move(answer.body));
-  const auto page = [&s](const DisksView& view) { return drain_outcome_text(s, view); };
-  co_return show_response(s, std::move(answer.body), read_disks, page);
+  co_return 0;
 }
 
 int cluster_disks(const Arguments& a, Terminal& t) { return run_session(a, t, list_disks); }
@@ -331,7 +348,8 @@ CommandSpec drain_command() {
           "Exit status:\n\n"
           "- 0: the drain has started or was already in progress. With --wait, the disk is "
           "drained.\n"
-          "- 1: the drain was refused, or with --dry-run would be. With --wait, also if it was "
+          "- 1: the drain was refused, or with --dry-run would be refused or would not finish, for "
+          "example for lack of space. With --wait, also if it was "
           "cancelled, the disk has become unavailable, or only quarantined copies remain.\n"
           "- 3: the result is unknown.\n"
           "- 130: --wait was interrupted. The drain continues.",

@@ -137,6 +137,7 @@ class DecommissionWait {
 
  private:
   std::optional<int> check_members(const std::vector<MemberView>& list, Nanos since) {
+    if (list.empty()) return std::nullopt;  // the server has not loaded the metadata yet
     const auto at = std::find_if(list.begin(), list.end(),
                                  [this](const MemberView& m) { return m.id == node_; });
     if (at == list.end()) {
@@ -216,8 +217,9 @@ Task<Result<int>> show_verdict(Session& s, std::string target) {
   } else {
     print_json(s.terminal, answer.value().body);
   }
-  if (verdict.possible) co_return 0;
-  complain(s.terminal, cat("a decommission of ", verdict.node, " would be refused"));
+  if (verdict.possible && verdict.obstacle.empty()) co_return 0;
+  complain(s.terminal, cat("a decommission of ", verdict.node,
+                           verdict.possible ? " would not finish" : " would be refused"));
   co_return kRefused;
 }
 
@@ -254,6 +256,10 @@ Task<Result<int>> decommission(Session& s) {
   const std::string& node = s.args.operand(0);
   std::string target = cat("/v1/cluster/members/", http::encode_component(node), "/decommission");
   const bool cancel = s.args.flag("cancel");
+  if (s.args.text("output") == "json" && !s.args.flag("dry-run") &&
+      !s.args.flag("reset-partitions")) {
+    note_ignored(s, "output", "without --dry-run or --reset-partitions");
+  }
   std::string dry_run = cat(target, "?dry_run=1", s.args.flag("wal-lost") ? "&wal_lost=1" : "");
   if (s.args.flag("reset-partitions")) {
     NARAD_CO_TRY(const auto ended, co_await reset_for_decommission(s, std::move(dry_run)));
@@ -378,7 +384,8 @@ CommandSpec decommission_command() {
           "covers the partitions on disks that the node no longer has.\n\n"
           "Exit status:\n\n"
           "- 0: draining has started or was already in progress. With --wait, the node has left.\n"
-          "- 1: the decommission was refused, or with --dry-run would be; all reasons are listed. "
+          "- 1: the decommission was refused, or with --dry-run would be refused or would not "
+          "finish for lack of space; all reasons are listed. "
           "With --wait, also if it was cancelled.\n"
           "- 3: the result is unknown.\n"
           "- 130: --wait was interrupted. The decommission continues.",

@@ -106,7 +106,7 @@ Task<Result<int>> preview_and_reset(Session& s, std::string target, bool as_text
                co_await s.client.call(client::kOk, Method::post, target + "dry_run=1"));
   NARAD_CO_TRY(const Resets planned, read_resets(preview.body));
   if (obstacle.empty()) obstacle = planned.refusal;
-  if (as_text && planned.count == 0) print_out(s.terminal, kNothingCovered);
+  if (planned.count == 0) (as_text ? print_out : print_err)(s.terminal, kNothingCovered);
   if (as_text && planned.count > 0) {
     print_out(s.terminal, cat(planned.plan, obstacle.empty() ? kConsequences : ""));
   }
@@ -137,6 +137,7 @@ std::string member_target(const std::string& node) {
 }
 
 Task<Result<int>> reset_partition(Session& s) {
+  if (refuses_empty(s, {"node", "to"})) co_return kUsage;
   const std::string node = s.args.text("node");
   if (s.args.operands().size() != (node.empty() ? 2u : 0u)) {
     co_return usage(s, "give either TOPIC and PARTITION, or --node");
@@ -149,7 +150,6 @@ Task<Result<int>> reset_partition(Session& s) {
                  *partition, "/reset?");
   }
   if (s.args.given("to")) {
-    if (s.args.text("to").empty()) co_return usage(s, "--to needs the id of a node");
     target += cat("to=", http::encode_component(s.args.text("to")), '&');
   }
   co_return co_await preview_and_reset(s, std::move(target), wants_text(s), std::string());
@@ -173,6 +173,8 @@ Task<Result<std::optional<int>>> reset_for_decommission(Session& s, std::string 
   if (!verdict.draining && blocker != verdict.drain.reasons.end()) {
     obstacle = cat("nothing was reset, because the decommission would still be refused: ",
                    blocker->detail);
+  } else if (s.args.flag("dry-run") && !verdict.obstacle.empty()) {
+    obstacle = cat("the decommission would not finish: ", verdict.obstacle);
   }
   std::string target = member_target(s.args.operand(0));
   const bool as_text = s.args.flag("dry-run") ? wants_text(s) : s.args.text("output") != "json";

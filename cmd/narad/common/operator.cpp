@@ -14,6 +14,19 @@ int usage(const Session& s, std::string_view text) {
   return kUsage;
 }
 
+bool refuses_empty(const Session& s, std::initializer_list<std::string_view> flags) {
+  for (const std::string_view flag : flags) {
+    if (!s.args.given(flag) || !s.args.text(flag).empty()) continue;
+    (void)usage(s, cat("--", flag, " is empty"));
+    return true;
+  }
+  return false;
+}
+
+void note_ignored(const Session& s, std::string_view flag, std::string_view when) {
+  if (s.args.given(flag)) complain(s.terminal, cat("notice: --", flag, " has no effect ", when));
+}
+
 bool is_retryable(const Error& error) {
   return error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome ||
          error.code() == Errc::busy;

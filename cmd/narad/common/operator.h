@@ -1,6 +1,7 @@
 #pragma once
 // Helpers shared by the `narad cluster` commands: exit codes, usage errors, confirmation prompts,
 // and the choice between text and JSON output.
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +22,11 @@ inline constexpr Nanos kRetryTimeout = std::chrono::minutes(1);
 bool wants_text(const Session& s);
 // Prints a usage error that points to the command's help, and returns kUsage.
 int usage(const Session& s, std::string_view text);
+// Prints a usage error and returns true if one of the flags has an empty value, as from an unset
+// shell variable. The command would otherwise act as if the flag were absent.
+bool refuses_empty(const Session& s, std::initializer_list<std::string_view> flags);
+// Prints a notice if the flag was given. `when` completes "--flag has no effect".
+void note_ignored(const Session& s, std::string_view flag, std::string_view when);
 // Returns whether a retry against the same server may succeed.
 bool is_retryable(const Error& error);
 // Adds a hint to the error: the members command for an unknown node, `on_conflict` for a conflict.

@@ -69,7 +69,8 @@ TEST(Plans, KafkasFileOnFiveNodesUnderLoad_RunsToAVerifyThatPassesAndLeavesNoThr
   EXPECT_THAT(shown.err, HasSubstr("surplus nodes are ignored"));
   EXPECT_THAT(shown.out, HasSubstr("the plan moves 2 partitions"));
   narad.exits(0, {"plan", "execute", "kafka.json", "--max-rate", "20MB/s"});
-  narad.exits(0, {"plan", "verify", "kafka.json", "--wait"});
+  EXPECT_THAT(narad.exits(0, {"plan", "verify", "kafka.json", "--wait"}).out,
+              HasSubstr(R"("missing_copies": 4)"));
   EXPECT_EQ(owners(cluster, 0)[3], "n1");
   EXPECT_EQ(owners(cluster, 0)[7], "n2");
   EXPECT_EQ(narad.exits(0, {"throttle", "show"}).out, no_throttle);
@@ -123,6 +124,39 @@ TEST(Plans, AWrongEntry_ChangesNothingAndACancelKeepsTheOwner) {
               HasSubstr("stopped"));
   narad.exits(1, {"plan", "verify", "plan.json", "--wait"});
   EXPECT_EQ(owners(cluster, 0), before);
+}
+
+TEST(Plans, FlagsThatCannotTakeEffect_AreRefusedOrNamedAndAPartOfAPlanIsAwaited) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  cluster.create_topic("orders", 3);
+  Producers load(cluster, "orders");
+  ASSERT_TRUE(accepted_more(load, 100));
+  load.stop();
+  ASSERT_TRUE(await_records(cluster.node(0).port(), "orders",
+                            static_cast<std::int64_t>(load.accepted()), 20s));
+  const auto before = owners(cluster, 0);
+  const std::string to = before.at(1);
+  Operator narad(cluster);
+  narad.exits(2, {"moves", "abort", "orders", "0", "--target", ""});
+  narad.exits(2, {"moves", "start", "orders", "0", "--to", to, "--max-rate", ""});
+  narad.exits(1, {"moves", "abort", "--node", "misspelled"});
+  narad.exits(2, {"plan", "verify", "1", "--change-replicas"});
+  EXPECT_THAT(narad.exits(0, {"moves", "--limit", "1"}).err, HasSubstr("--limit has no effect"));
+
+  const std::string first = cat(R"({"topic": "orders", "partition": 0, "to": ")", to, "\"}");
+  narad.save("part.json", cat(R"({"partitions": [)", first, "]}"));
+  narad.save("all.json", cat(R"({"partitions": [)", first,
+                             R"(, {"topic": "orders", "partition": 1, "to": ")", to, "\"}]}"));
+  narad.exits(0, {"moves", "pause", "--all"});
+  narad.exits(0, {"moves", "start", "orders", "0", "--to", to, "--max-rate", "2KB/s"});
+  narad.exits(1, {"moves", "start", "orders", "0", "--to", to, "--max-rate", "off"});
+  narad.exits(0, {"plan", "execute", "all.json", "--max-rate", "2KB/s"});
+  EXPECT_THAT(
+      narad.exits(0, {"plan", "execute", "all.json", "--max-rate", "off", "-o", "text"}).out,
+      HasSubstr("no rate limit of its own"));
+  narad.exits(0, {"moves", "resume", "--all"});
+  narad.exits(0, {"plan", "verify", "part.json", "--wait"});
 }
 
 TEST(Plans, EveryCommandOfTheManualPage_Works) {

@@ -1,8 +1,11 @@
 // `narad cluster moves` and `throttle`: lists and controls partition moves.
+#include <algorithm>
 #include <utility>
 
+#include "cmd/narad/cluster/cluster_view.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
+#include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/common/watch.h"
 #include "cmd/narad/moves/commands.h"
 #include "cmd/narad/moves/moves_view.h"
@@ -117,6 +120,9 @@ class WatchedMoves final : public Watched {
 };
 
 Task<Result<int>> moves(Session& s) {
+  if (!s.args.flag("history")) note_ignored(s, "limit", "without --history");
+  if (s.args.flag("history")) note_ignored(s, "detail", "with --history");
+  if (s.args.flag("watch") && wants_text(s)) note_ignored(s, "detail", "with --watch");
   if (!s.args.flag("watch")) co_return co_await list_moves(s);
   if (s.args.flag("history")) co_return usage(s, "--watch and --history cannot be combined");
   NARAD_CO_TRY(co_await check_topic(s));
@@ -142,7 +148,24 @@ Task<Result<int>> show_move(Session& s) {
   });
 }
 
+// The API takes a rate of 0 for no rate, so it does not refuse "off" for a move that has a limit.
+Task<Result<void>> check_unlimited(Session& s, std::string response) {
+  NARAD_CO_TRY(const StartedMove started, read_started(std::move(response)));
+  if (started.outcome != "on_its_way") co_return ok();
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get,
+                                                   cat("/v1/cluster/moves/", started.id)));
+  NARAD_CO_TRY(
+      const json::Document move,
+      read_object(std::move(answer.body),
+                  Error(Errc::data_loss, "the server's response does not describe a move")));
+  if (!Fields(move.root()).maybe("max_bytes_per_second")) co_return ok();
+  co_return Error(Errc::conflict, cat("move ", started.id,
+                                      " is already taking the partition there, and its rate limit "
+                                      "cannot be lifted: abort it and start it again"));
+}
+
 Task<Result<int>> start(Session& s) {
+  if (refuses_empty(s, {"to", "disk", "max-rate"})) co_return kUsage;
   const auto partition = partition_operand(s);
   if (!partition) co_return kUsage;
   const std::string to = s.args.text("to"), disk = s.args.text("disk");
@@ -162,6 +185,9 @@ Task<Result<int>> start(Session& s) {
   auto answer = co_await s.client.call(client::Success{202, 200}, Method::post, "/v1/cluster/moves",
                                        w.take(), "application/json");
   if (!answer) co_return answer.error();
+  if (s.args.text("max-rate") == "off") {
+    NARAD_CO_TRY(co_await check_unlimited(s, answer.value().body));
+  }
   co_return show_response(s, std::move(answer.value().body), read_started, started_text);
 }
 
@@ -200,6 +226,16 @@ int status_of(AbortEnd worst) {
   return worst == AbortEnd::refused ? kRefused : kUnknown;
 }
 
+// Keeps a misspelled node from passing for one without moves.
+Task<Result<void>> check_member(Session& s, std::string node) {
+  NARAD_CO_TRY(auto answer,
+               co_await s.client.call(client::kOk, Method::get, "/v1/cluster/members"));
+  NARAD_CO_TRY(const auto members, read_members(std::move(answer.body)));
+  if (std::ranges::count(members, node, &MemberView::id) > 0) co_return ok();
+  co_return with_member_hint(
+      Error(Errc::not_found, cat("member not found: ", printable(node, false))), "");
+}
+
 Task<Result<int>> abort_many(Session& s) {
   std::string all = "/v1/cluster/moves";
   if (const std::string node = s.args.text("node"); !node.empty()) {
@@ -207,6 +243,9 @@ Task<Result<int>> abort_many(Session& s) {
   }
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, Method::get, std::move(all)));
   NARAD_CO_TRY(MovesView view, read_moves(std::move(answer.body)));
+  if (view.moves.empty() && s.args.given("node")) {
+    NARAD_CO_TRY(co_await check_member(s, s.args.text("node")));
+  }
   if (!view.moves.empty() && !s.args.flag("yes")) {
     const std::string asked = cat(moves_table(view.moves, false), "abort ",
                                   view.moves.size() == 1 ? "this move?" : "all of these moves?");
@@ -242,6 +281,7 @@ std::string abort_usage_error(const Arguments& a) {
 }
 
 Task<Result<int>> abort(Session& s) {
+  if (refuses_empty(s, {"target", "node"})) co_return kUsage;
   if (const std::string wrong = abort_usage_error(s.args); !wrong.empty())
     co_return usage(s, wrong);
   if (s.args.operands().empty()) co_return co_await abort_many(s);
@@ -269,6 +309,7 @@ std::string pause_usage_error(const Arguments& a) {
 }
 
 Task<Result<int>> pause_or_resume(Session& s, std::string verb) {
+  if (refuses_empty(s, {"node"})) co_return kUsage;
   if (const std::string wrong = pause_usage_error(s.args); !wrong.empty())
     co_return usage(s, wrong);
   std::string target = "/v1/cluster/moves/";
@@ -341,7 +382,8 @@ CommandSpec moves_start_command() {
               "Returns once the move has started. The current owner serves the partition until the "
               "move completes. If the partition is already moving to a different destination, the "
               "new move replaces that one.\n\n"
-              "Exits 0 also if the partition is already on that node or moving to it.\n\n"
+              "Exits 0 also if the partition is already on that node or moving to it. The rate "
+              "limit of a running move cannot be changed, so another --max-rate exits 1.\n\n"
               "  narad cluster moves start orders 3 --to n4\n"
               "  narad cluster moves start orders 3 --disk /mnt/b",
           .flags = {{"to", 0, text, "", "NODE",
@@ -372,7 +414,8 @@ CommandSpec moves_abort_command() {
           "reported and is not undone.\n\n"
           "Exit status:\n\n"
           "- 0: every selected move was aborted, or --all or --node matched no moves.\n"
-          "- 1: a move was not aborted, or you did not confirm. The output shows where the "
+          "- 1: a move was not aborted, --node names no member, or you did not confirm. The output "
+          "shows where the "
           "partition is and where it is moving.\n"
           "- 3: the result of an abort is unknown.",
       .flags = {{"target", 0, text, "", "NODE",

@@ -13,6 +13,7 @@
 #include "internal/metastore/state.h"
 #include "internal/plans/file_text.h"
 #include "internal/plans/generate.h"
+#include "internal/plans/status.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -78,7 +79,7 @@ std::vector<std::string> items_of(const Session& s, std::string_view flag) {
 // The flags that several of the commands have.
 struct Options {
   plans::ResolveOptions resolve;
-  std::uint64_t max_bytes_per_second = 0;
+  std::optional<std::uint64_t> max_bytes_per_second;  // 0: off
   std::size_t rows_max = kPlanRowsShown;
 };
 
@@ -97,7 +98,7 @@ std::optional<Options> read_options(const Session& s) {
     return std::nullopt;
   }
   return Options{{map.value(), s.args.given("change-replicas") && s.args.flag("change-replicas")},
-                 rate.value(),
+                 s.args.given("max-rate") ? std::optional(rate.value()) : std::nullopt,
                  s.args.given("all") && s.args.flag("all") ? SIZE_MAX : kPlanRowsShown};
 }
 
@@ -292,6 +293,12 @@ Task<Result<int>> generate(Session& s) {
   const auto options = read_options(s);
   if (!options) co_return kUsage;
   if (const std::string wrong = generate_usage_error(s); !wrong.empty()) co_return usage(s, wrong);
+  if (!s.args.given("topics") && !s.args.given("topics-file") && !s.args.flag("all")) {
+    note_ignored(s, "move-pinned", "with only --drain, which moves pinned partitions anyway");
+  }
+  if (!s.args.given("to") && !s.args.given("drain") && s.args.text("format") != "kafka") {
+    note_ignored(s, "map", "without --to, --drain or --format kafka");
+  }
   NARAD_CO_TRY(const Layout layout, co_await get_layout_with_sizes(s));
   co_return print_generated(s, layout, options->resolve.map);
 }
@@ -334,6 +341,12 @@ Task<Result<int>> execute_plan(Session& s, std::uint64_t& watched) {
   if (!checked) co_return kRefused;
   say(s, "warning", estimate_cost(plan.resolved.request, plan.layout).warnings);
   NARAD_CO_TRY(plans::Executed executed, co_await submit(s, plan.resolved.request));
+  const bool keeps_limit = executed.plan && executed.plan->max_bytes_per_second != 0;
+  if (keeps_limit && options->max_bytes_per_second == 0U) {
+    co_return Error(Errc::conflict, cat("plan ", executed.plan->id,
+                                        " keeps its rate limit, because the server's "
+                                        "release cannot lift one; give a high --max-rate instead"));
+  }
   const bool waits = s.args.flag("wait") && executed.plan;
   if (wants_text(s)) {
     print_out(s.terminal, replica_changes_text(plan.resolved.request.replica_changes) +
@@ -371,9 +384,37 @@ int report_verification(Session& s, const plans::Verification& verification, std
   return kRefused;
 }
 
+// Fetches the states of the entries; `body` is empty for those of a recorded plan. With --wait, it
+// polls while one is queued or moving, whichever plan or command has started that move.
+Task<Result<plans::Verification>> settled_states(Session& s, std::string target, std::string body) {
+  std::size_t last_count = 0;
+  Nanos last_response = s.env.clock.mono();
+  for (Nanos pause = kPollFirst;; pause = std::min(pause * 2, kPollMax)) {
+    auto states = co_await call<plans::Verification>(s, target, body);
+    if (!s.args.flag("wait")) co_return std::move(states);
+    const Nanos now = s.env.clock.mono();
+    if (states) {
+      last_response = now;
+      const auto count = static_cast<std::size_t>(
+          std::ranges::count_if(states.value().entries, plans::is_on_its_way));
+      if (count == 0) co_return std::move(states);
+      if (std::exchange(last_count, count) != count && wants_text(s)) {
+        print_out(s.terminal, cat(format_rfc3339(s.env.clock.wall_millis()), "  waiting for ",
+                                  counted(count, "partition"), '\n'));
+      }
+    } else if (last_count == 0 || !is_retryable(states.error()) ||
+               now - last_response > kRetryFor) {
+      co_return std::move(states);
+    }
+    co_await sleep_for(s.env, pause);
+  }
+}
+
 Task<Result<int>> verify_file(Session& s, const Options& options, std::uint64_t& watched) {
   NARAD_CO_TRY(Loaded plan, co_await load_plan(s, options, get_layout));
   plans::PlanRequest& request = plan.resolved.request;
+  // The notices with --change-replicas describe what execute would do.
+  if (!options.resolve.change_replicas) say(s, "notice", plan.resolved.notices);
   if (s.args.flag("wait")) {
     NARAD_CO_TRY(const auto recorded, co_await recorded_plan(s, request.digest));
     if (recorded && recorded->state == "running") {
@@ -384,9 +425,9 @@ Task<Result<int>> verify_file(Session& s, const Options& options, std::uint64_t&
   const bool copies_differ = !std::exchange(request.replica_changes, {}).empty();
   plans::Verification verification;
   if (!request.entries.empty()) {
-    NARAD_CO_TRY(verification,
-                 co_await call<plans::Verification>(s, cat(kPlans, "/verify"), encode(request)));
+    NARAD_CO_TRY(verification, co_await settled_states(s, cat(kPlans, "/verify"), encode(request)));
   }
+  verification.missing_copies = plan.resolved.missing_copies;
   const bool has_problems = plan.resolved.problem_count > 0;
   say_problems(s, plan);
   if (has_problems && request.entries.empty()) co_return kRefused;
@@ -406,13 +447,19 @@ Task<Result<int>> verify_plan(Session& s, std::uint64_t& watched) {
   if (!options) co_return kUsage;
   const auto id = plan_id(s);
   if (!id) co_return co_await verify_file(s, *options, watched);
+  if (options->resolve.change_replicas) {
+    co_return usage(s,
+                    "--change-replicas needs a FILE, because a recorded plan does not say how many "
+                    "copies its topics should have");
+  }
+  note_ignored(s, "map", "with a plan's id");
   NARAD_CO_TRY(const auto plan, co_await call<PlanSummary>(s, cat(kPlans, '/', *id)));
   if (s.args.flag("wait") && plan.state == "running") {
     watched = *id;
     NARAD_CO_TRY(co_await wait_for_end(s, *id));
   }
   NARAD_CO_TRY(const auto verification,
-               co_await call<plans::Verification>(s, cat(kPlans, '/', *id, "/verify")));
+               co_await settled_states(s, cat(kPlans, '/', *id, "/verify"), std::string()));
   co_return report_verification(s, verification, options->rows_max);
 }
 
@@ -436,6 +483,7 @@ Task<Result<int>> cancel(Session& s) {
   const auto options = read_options(s);
   if (!options) co_return kUsage;
   if (const auto id = plan_id(s)) {
+    note_ignored(s, "map", "with a plan's id");
     NARAD_CO_TRY(const auto cancelled,
                  co_await call<plans::Cancelled>(s, cat(kPlans, '/', *id, "/cancel"), "{}"));
     co_return report_cancelled(s, cancelled);

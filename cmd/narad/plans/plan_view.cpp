@@ -96,7 +96,7 @@ std::string nodes_section(const plans::Cost& cost) {
 
 std::string time_line(const PlanPreview& p) {
   std::string basis;
-  if (const std::uint64_t limit = p.resolved.request.max_bytes_per_second; limit != 0) {
+  if (const std::uint64_t limit = p.resolved.request.max_bytes_per_second.value_or(0); limit != 0) {
     basis = cat("at ", rate_of(limit));
   }
   if (p.layout.throttle != 0) {
@@ -318,6 +318,10 @@ std::string verification_page(const plans::Verification& verification, std::size
     totals = cat(count, ' ', state_text(state), totals.empty() ? "" : ", ", totals);
   }
   if (rows.empty()) return "the plan has no entries\n";
+  if (verification.missing_copies > 0) {
+    totals += cat("; the file also names ", counted(verification.missing_copies, "place"),
+                  " for copies that do not exist");
+  }
   return cat(table({{"PARTITION"}, {"STATE"}, {"ON"}, {"PLANNED"}, {"WHY"}}, rows,
                    verification.entries.size()),
              totals, '\n');

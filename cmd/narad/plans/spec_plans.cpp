@@ -17,7 +17,7 @@ constexpr FlagSpec kMaxRate = {
     FlagKind::text,
     "",
     "RATE",
-    "rate limit that the plan's moves share, such as 50MB/s; it ends with the plan"};
+    "rate limit that the plan's moves share, such as 50MB/s, or off; it ends with the plan"};
 constexpr FlagSpec kChangeReplicas = {
     "change-replicas", 0,  FlagKind::boolean,
     "false",           "", "give each topic as many copies as its entries name nodes"};
@@ -34,7 +34,8 @@ CommandSpec plan_generate_command() {
       .details =
           "Spreads the partitions of the selected topics, and of their replicas, over the nodes "
           "that can receive partitions. It changes nothing. By count, the plan has as few moves "
-          "as possible. It does not put two copies of a partition on one node while another "
+          "as possible, and among such plans it spreads each topic most evenly, and then the "
+          "bytes. It does not put two copies of a partition on one node while another "
           "node can take one.\n\n"
           "With only --drain, the plan moves the partitions of those nodes and no others.\n\n"
           "A pinned partition stays, unless it is on a node that --to or --drain excludes, or "
@@ -76,7 +77,8 @@ CommandSpec plan_execute_command() {
               "then records the plan and runs it, also across restarts and leader changes. A "
               "partition that is moving elsewhere is redirected. Each partition is pinned when it "
               "arrives.\n\n"
-              "To change the rate of a running plan, execute it again with another --max-rate.\n\n"
+              "To change the rate of a running plan, execute it again with another --max-rate, or "
+              "with --max-rate off to lift its limit.\n\n"
               "With --wait, the command exits 0 only if every partition has arrived. Interrupting "
               "it exits 130 and does not affect the plan.\n\n"
               "  narad cluster plan execute plan.json --max-rate 50MB/s --wait",
@@ -91,8 +93,11 @@ CommandSpec plan_verify_command() {
           .summary = "Show how far a plan has got",
           .details =
               "Reports each partition as done, moving, not started or elsewhere, and exits 0 only "
-              "if all are done. It changes nothing: the rate limit of a plan ends by itself.",
-          .flags = {kWait,
+              "if all are done. It changes nothing: the rate limit of a plan ends by itself.\n\n"
+              "If a Kafka file names more nodes than a topic has copies, the command says so and "
+              "checks the copies that exist. With --change-replicas it exits 1 instead.",
+          .flags = {{"wait", 0, boolean, "false", "",
+                     "wait while any of the partitions is queued or moving"},
                     kMap,
                     {"change-replicas", 0, boolean, "false", "", "also check the number of copies"},
                     kAllRows,

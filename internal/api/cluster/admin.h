@@ -101,6 +101,8 @@ class Admin {
   // Dry run of decommission(): returns whether the member can be decommissioned or, if it is
   // already draining, why it has not left yet. Errors: as for decommission().
   virtual Task<Result<DrainVerdict>> drain_verdict(std::string node, bool wal_lost) = 0;
+  // Returns what would keep the drain of the member's disk from finishing. Changes nothing.
+  virtual Task<DrainOutlook> disk_drain_outlook(std::string node, std::string disk) = 0;
 
   // Starts draining the member and returns without waiting for it to leave. The outcome is not
   // `accepted` if the drain could never finish. `wal_lost` abandons the ingress WAL of a dead

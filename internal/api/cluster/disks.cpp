@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "internal/api/cluster/operation_json.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
@@ -179,11 +180,14 @@ Task<http::Response> change_drain(Context& context, http::Request request, bool 
       if (answer && answer.value().aborted) ++aborted;
     }
   }
+  DrainOutlook outlook;
+  if (draining) outlook = co_await context.admin.disk_drain_outlook(node, entry.value().disk);
   std::vector<std::string> nodes{node};
   const DisksByNode reports = co_await ask(context, std::move(nodes));
   json::Writer w;
   w.begin_object().member("node", node).member("disk", entry.value().disk);
   w.member("dry_run", dry_run).member("changed", changes).member("aborted_moves", aborted);
+  write_outlook(w, outlook);
   write_disks(w, *context.broker.view(), reports);
   w.end_object();
   co_return http::json_response(200, w.take() + "\n");

@@ -107,11 +107,20 @@ Task<http::Response> start_move(Context& context, http::Request request) {
   const metastore::MoveRequest& asked = params.value();
   call.target = cat(to_string(partition), " to ", asked.to.empty() ? "its node" : asked.to,
                     asked.disk.empty() ? "" : ", disk ", asked.disk);
+  const std::uint64_t rate = asked.max_bytes_per_second;
   auto answer = co_await context.admin.start_move(std::move(params.value()));
   if (!answer) co_return fail_operation(context, call, "start move", answer.error());
   using metastore::StartOutcome;
   const metastore::StartAnswer& a = answer.value();
   if (a.outcome == StartOutcome::refused) co_return refuse_move_request(a.refusal, a.now);
+  if (a.outcome == StartOutcome::on_its_way && rate != 0 && rate != a.now.move_rate) {
+    const metastore::MoveRefusal refusal{
+        Errc::conflict, "rate_differs",
+        cat("move ", a.move_id,
+            " is already taking the partition there, and its rate limit cannot "
+            "be changed: abort it and start it again, or set the cluster throttle")};
+    co_return refuse_move_request(refusal, a.now);
+  }
   const bool changed = a.outcome == StartOutcome::started || a.outcome == StartOutcome::given;
   std::optional<TooSlow> slow;
   if (a.outcome == StartOutcome::started) slow = co_await too_slow(context, partition, a.now);

@@ -388,6 +388,10 @@ TEST(StartMove, APartition_IsOnItsWay) {
   EXPECT_EQ(response.status, 200) << "it is on its way already";
   EXPECT_EQ(text(response, "id"), to_string(move));
   EXPECT_EQ(text(response, "outcome"), "on_its_way");
+  response = f.post("/v1/cluster/moves",
+                    R"({"topic":"orders","partition":1,"to":"n2","max_bytes_per_second":4096})");
+  EXPECT_EQ(response.status, 409) << "the running move would ignore the rate";
+  EXPECT_EQ(text(response, "code"), "rate_differs");
 }
 
 TEST(Explain, MoveThatWillNotConverge_IsSaidToBeOne) {

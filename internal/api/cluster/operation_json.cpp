@@ -104,6 +104,11 @@ void write_drain(json::Writer& w, const DrainVerdict& verdict, bool contract_3) 
   w.end_array();
 }
 
+void write_outlook(json::Writer& w, const DrainOutlook& outlook) {
+  if (!outlook.obstacle.empty()) w.member("obstacle", outlook.obstacle);
+  if (!outlook.unchecked.empty()) w.member("unchecked", outlook.unchecked);
+}
+
 std::string verdict_body(const DrainVerdict& verdict, const ClusterInfo& cluster,
                          const QuarantineByNode& quarantined, bool contract_3) {
   // Repeating a decommission that is already in progress always succeeds.
@@ -122,6 +127,7 @@ std::string verdict_body(const DrainVerdict& verdict, const ClusterInfo& cluster
   }
   write_reasons(w, "reasons", reasons);
   if (contract_3) write_reasons(w, "waiting_for", waiting_for);
+  write_outlook(w, verdict.outlook);
   write_replicated(w, verdict.replicated);
   const auto kept = quarantined.find(verdict.node);
   if (kept != quarantined.end()) write_quarantined(w, verdict.node, kept->second);
@@ -193,7 +199,9 @@ std::string rebalance_body(const RebalanceOutcome& outcome, bool dry_run) {
     w.member("from", m.from).member("to", m.to).member("to_disk", m.to_disk);
     w.member("reason", m.reason).member("at_once", m.at_once).end_object();
   }
-  w.end_array().member("wanted", outcome.wanted).end_object();
+  w.end_array().member("wanted", outcome.wanted);
+  if (!outcome.obstacle.empty()) w.member("obstacle", outcome.obstacle);
+  w.end_object();
   return w.take() + "\n";
 }
 

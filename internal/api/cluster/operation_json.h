@@ -8,6 +8,7 @@
 #include "internal/api/cluster/move_json.h"
 #include "internal/api/status.h"
 #include "internal/model/operations.h"
+#include "pkg/json/writer.h"
 
 namespace narad::json {
 class Writer;
@@ -35,6 +36,8 @@ std::string stop_body(const StopVerdict& verdict);
 // A node that takes longer to list its quarantined copies is reported as not responding.
 inline constexpr Nanos kQuarantineDeadline = std::chrono::milliseconds(1500);
 std::string quarantine_body(const QuarantineByNode& quarantined);
+// Writes the members `obstacle` and `unchecked`, unless they are empty.
+void write_outlook(json::Writer& w, const DrainOutlook& outlook);
 std::string rebalance_body(const RebalanceOutcome& outcome, bool dry_run);
 // `slow` describes the partition's running move, or the move that the planner would start.
 std::string explanation_body(const Explanation& explanation, const std::optional<TooSlow>& slow);

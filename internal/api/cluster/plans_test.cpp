@@ -4,6 +4,7 @@
 #include "internal/api/api_for_test.h"
 #include "internal/api/schema_for_test.h"
 #include "internal/metastore/rules/plan_rules.h"
+#include "internal/plans/status.h"
 
 namespace narad::api {
 namespace {
@@ -188,6 +189,8 @@ TEST(ExecutePlan, RepeatedAfterAnUnknownOutcome_IsOnePlanEvenIfThatWasCancelled)
   EXPECT_EQ(f.row(0).move_rate, 2048u);
   EXPECT_EQ(f.execute({{to(1, "n2"), to(0, "n2")}}).outcome, "repeated");
   EXPECT_EQ(f.row(0).move_rate, 2048u) << "a request without a rate keeps the plan's";
+  EXPECT_EQ(f.execute({{to(1, "n2"), to(0, "n2")}, {}, 0}).outcome, "repeated");
+  EXPECT_EQ(f.row(0).move_rate, 0u) << "a rate of 0 lifts the limit";
   EXPECT_EQ(f.post(cat("/v1/cluster/plans/", id, "/cancel")).status, 200);
   EXPECT_EQ(f.execute(request).plan.value_or(PlanSummary{}).state, "cancelled");
   EXPECT_EQ(f.broker.view()->plans.size(), 1u);
@@ -240,6 +243,26 @@ TEST(ExecutePlan, ReplicaChanges_CreateAChildInPlaceAndDetachItWithoutDeletingIt
   EXPECT_EQ(f.execute({{}, {{"orders", "other"}}}, 409).check.problems.at(0).rule, "topic_exists");
   for (int times = 0; times < 2; ++times) f.execute({{}, {{"orders", "copy", true}}});
   EXPECT_EQ(f.broker.view()->topics.find("copy")->topic.parent, "");
+}
+
+TEST(VerifyPlan, PartOfARunningPlan_IsOnItsWayWhileMovingOrQueued) {
+  Planning f;
+  f.start({{to(0, "n2"), to(1, "n2")}});
+  f.pass(1);
+  const PlanRequest part{{to(0, "n2"), to(1, "n2"), to(2, "n1"), to(3, "n2")}};
+  std::vector<bool> on_its_way;
+  for (const auto& e :
+       f.read<plans::Verification>(f.send("/verify", part), "PlanVerification").entries) {
+    on_its_way.push_back(plans::is_on_its_way(e));
+  }
+  EXPECT_EQ(on_its_way, (std::vector{true, true, false, false}));
+}
+
+TEST(VerifyPlan, OwnerLacksThePartitionsDisk_IsNotDone) {
+  Planning f;
+  f.apply(metastore::RegisterMember{"n1", "h:1", "h:2", "b", {"new"}, UnixMillis(2)});
+  EXPECT_EQ(f.states(f.send("/verify", {{to(0, "n1")}})),
+            "elsewhere: it is on disk d1, which n1 no longer has\n");
 }
 
 TEST(CancelPlan, ByEntries_TouchesOnlyThoseWithTheSameDestination) {
