@@ -529,6 +529,15 @@ TEST(Serve, Hangup_ReloadsTheLogLevelAndKeepsWhatItCannotRead) {
   EXPECT_EQ(broker.terminate()->code, 0);
 }
 
+TEST(Serve, NodeIdZero_IsAnIdLikeAnyOther) {
+  TempDir directory;
+  BrokerOptions options;
+  options.args = {"--node-id", "0"};
+  Broker broker(directory / "data", options);
+  ASSERT_TRUE(broker.start()) << broker.why();
+  EXPECT_THAT(broker.client().get("/v1/cluster/members")->body, HasSubstr(R"("id":"0")"));
+}
+
 TEST(CliAlone, DevelopmentBrokerOnAnyPort_NamesThePort) {
   TempDir directory;
   Child child({narad_binary(), "server", "start", "--dev", "--port", "0", "--data-dir",

@@ -393,5 +393,14 @@ TEST(Parser, MissingValue_IsNeitherDroppedNorTakenFromTheNextFlag) {
   EXPECT_EQ(parse_line("fsck dump d --show all|markers").status, 16);
 }
 
+TEST(ServeWords, WordThatWouldBeIgnored_IsRefused) {
+  using Words = std::vector<std::string>;
+  for (const Words& words : {Words{"serve", "narad.json"}, Words{"serve", "x", "-data-dir", "d"},
+                             Words{"serve", "--bootstrap", "false"}, Words{"serve", "--", "-port"},
+                             Words{"serve", "--node-id", "--bootstrap"}}) {
+    EXPECT_EQ(parse(go_flag_words(words)).status, 2) << words[1];
+  }
+}
+
 }  // namespace
 }  // namespace narad::cli

@@ -44,7 +44,8 @@ SettingSources sources_of(const Arguments& args) {
   auto& flags = sources.input.flags;
   auto take = [&](std::string_view flag, std::string_view path, std::string_view before = "") {
     std::string value = args.text(flag);
-    if (!value.empty() && value != "0") flags.emplace_back(path, cat(before, value));
+    const bool no_port = !before.empty() && value == "0";
+    if (!value.empty() && !no_port) flags.emplace_back(path, cat(before, value));
   };
   if (args.text("addr").empty()) take("port", "http.addr", ":");
   take("addr", "http.addr");
@@ -310,7 +311,7 @@ int server_start(const Arguments& args, Terminal& terminal) {
     flags.emplace_back("http.addr", cat("127.0.0.1:", port));
     flags.emplace_back("log.format", "text");
     greeting = {&terminal, data_dir};
-  } else if (port != 7942) {
+  } else if (args.given("port")) {
     flags.emplace_back("http.addr", cat(":", port));
   }
   if (!data_dir.empty()) flags.emplace_back("storage.data_dir", data_dir);
@@ -329,7 +330,6 @@ CommandSpec serve_command() {
   using enum FlagKind;
   return {
       .name = "serve",
-      .operands_max = kAny,
       .summary = "Run a broker node",
       .details =
           "Settings come from the defaults, the --config file, NARAD_* environment variables and "
@@ -347,12 +347,13 @@ CommandSpec serve_command() {
           "Under systemd, the node reports when it is listening, and feeds the watchdog.",
       .flags =
           {{"config", 0, text, "", "PATH", "JSON configuration file"},
-           {"port", 0, integer, "0", "N", "HTTP port, on all interfaces (sets http.addr)", 0,
-            kPortMax},
+           {"port", 0, integer, "0", "N",
+            "HTTP port, on all interfaces (sets http.addr, unless it is 0)", 0, kPortMax},
            {"addr", 0, text, "", "HOST:PORT",
             "HTTP listen address; overrides --port (sets http.addr)"},
            {"cluster-port", 0, integer, "0", "N",
-            "port for traffic between nodes, on all interfaces (sets cluster.addr)", 0, kPortMax},
+            "port for traffic between nodes, on all interfaces (sets cluster.addr, unless it is 0)",
+            0, kPortMax},
            {"node-id", 0, text, "", "ID",
             "name of this node in the cluster (sets cluster.node_id)"},
            {"data-dir", 0, text, "", "DIR", "directory to store data in (sets storage.data_dir)"},
