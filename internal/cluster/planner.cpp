@@ -84,7 +84,7 @@ class Planner {
       Receiver& r = receivers_[m->id];
       r.member = m.get();
       for (const std::string& disk : m->disks) {
-        if (!is_full(m->id, disk) && !m->is_draining(disk)) r.disks.push_back(disk);
+        if (!is_full(m->id, disk) && m->receives_on(disk)) r.disks.push_back(disk);
       }
     });
     for (auto& [id, r] : receivers_) {
@@ -140,9 +140,7 @@ class Planner {
 
   // A move would block on the missing disk and occupy a slot that another move could use.
   static bool lost_disk(const Item& item, const Member& owner) {
-    const auto& disks = owner.disks;
-    return item.row->used &&
-           std::find(disks.begin(), disks.end(), item.row->owner_disk) == disks.end();
+    return item.row->used && !owner.can_read(item.row->owner_disk);
   }
 
   Verdict classify(Item item) {
@@ -388,6 +386,7 @@ class Planner {
     const Member& owner = *state_.members.find(item.row->owner_node);
     if (owner.draining) return kDraining;
     if (owner.is_draining(item.row->owner_disk)) return kDiskDraining;
+    if (disk_fault::refuses(owner.fault_of(item.row->owner_disk))) return kDiskFault;
     return owner.held() ? kHeld : kDiskFull;
   }
 

@@ -92,8 +92,11 @@ bool State::needs_home(const Assignment& a) const {
   if (a.owner_node.empty()) return true;
   if (a.used || !a.target_node.empty()) return false;
   const Member* owner = members.find(a.owner_node);
-  return owner != nullptr &&
-         std::find(owner->disks.begin(), owner->disks.end(), a.owner_disk) == owner->disks.end();
+  if (owner == nullptr) return false;
+  if (std::ranges::find(owner->disks, a.owner_disk) == owner->disks.end()) return true;
+  // A disk that lacks data may still serve a partition that was reset (receives_reset()).
+  const std::string_view fault = owner->fault_of(a.owner_disk);
+  return disk_fault::refuses(fault) && (a.log == LogId(0) || !disk_fault::may_be_unmounted(fault));
 }
 
 std::string_view to_string(MoveOutcome outcome) {

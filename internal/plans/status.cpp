@@ -234,6 +234,9 @@ Layout current_layout(const State& state, const UsageByNode* usage) {
       member.disks.push_back({id, std::string(disk_path(*m, id)), 0, 0, m->is_draining(id)});
     }
     if (usage != nullptr && usage->contains(m->id)) add_usage(layout, member, usage->at(m->id));
+    for (LayoutDisk& disk : member.disks) {
+      if (disk_fault::refuses(m->fault_of(disk.id))) disk.free_bytes = 0;  // none can be used
+    }
     layout.members.push_back(std::move(member));
   });
   return layout;
