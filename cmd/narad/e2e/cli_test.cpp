@@ -529,6 +529,28 @@ TEST(Serve, Hangup_ReloadsTheLogLevelAndKeepsWhatItCannotRead) {
   EXPECT_EQ(broker.terminate()->code, 0);
 }
 
+TEST(Serve, StrayWordThatLooksLikeASetting_IsRefused) {
+  TempDir directory;
+  for (const char* word : {"--bootstrap", "narad.json", "port=1", "7000", "false"}) {
+    const Ran ran = run({narad_binary(), "serve", "--addr", "127.0.0.1:0", "--data-dir",
+                         directory / "data", "stray", word});
+    EXPECT_EQ(ran.exit.code, 2) << word;
+    EXPECT_THAT(ran.err, HasSubstr("the argument \"stray\" is ignored"));
+    EXPECT_THAT(ran.err, HasSubstr(cat("unexpected argument \"", word)));
+  }
+}
+
+TEST(Serve, NodeIdWithShellCharacters_IsQuotedInSuggestedCommands) {
+  TempDir directory;
+  BrokerOptions options;
+  options.args = {"--node-id", "rack 1;n3"};
+  Broker broker(directory / "data", options);
+  ASSERT_TRUE(broker.start()) << broker.why();
+  const Ran ran = run({narad_binary(), "cluster", "disks", "drain", "rack 1;n3", directory / "data",
+                       "-s", cat("http://127.0.0.1:", broker.port())});
+  EXPECT_THAT(ran.err, HasSubstr("narad cluster decommission 'rack 1;n3'"));
+}
+
 TEST(Serve, NodeIdZero_IsAnIdLikeAnyOther) {
   TempDir directory;
   BrokerOptions options;

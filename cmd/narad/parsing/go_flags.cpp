@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cmd/narad/spec.h"
+#include "pkg/base/text.h"
 
 namespace narad::cli {
 namespace {
@@ -22,6 +23,7 @@ std::vector<std::string> go_flag_words(const std::vector<std::string>& words) {
     const std::string& word = words[i];
     if (word.empty()) continue;  // an unset variable in a unit file
     if (word.size() < 2 || word[0] != '-' || word == "--") {
+      if (word != "--") out.emplace_back("--");
       out.insert(out.end(), words.begin() + static_cast<std::ptrdiff_t>(i), words.end());
       break;
     }
@@ -38,6 +40,12 @@ std::vector<std::string> go_flag_words(const std::vector<std::string>& words) {
     }
   }
   return out;
+}
+
+bool looks_like_a_setting(std::string_view word) {
+  // A flag, NAME=VALUE, a path or an address; a port; the value of a switch.
+  return word.starts_with('-') || word.find_first_of("=/.:") != word.npos ||
+         parse_number<std::uint64_t>(word) || word == "true" || word == "false";
 }
 
 }  // namespace narad::cli

@@ -393,13 +393,11 @@ TEST(Parser, MissingValue_IsNeitherDroppedNorTakenFromTheNextFlag) {
   EXPECT_EQ(parse_line("fsck dump d --show all|markers").status, 16);
 }
 
-TEST(ServeWords, WordThatWouldBeIgnored_IsRefused) {
-  using Words = std::vector<std::string>;
-  for (const Words& words : {Words{"serve", "narad.json"}, Words{"serve", "x", "-data-dir", "d"},
-                             Words{"serve", "--bootstrap", "false"}, Words{"serve", "--", "-port"},
-                             Words{"serve", "--node-id", "--bootstrap"}}) {
-    EXPECT_EQ(parse(go_flag_words(words)).status, 2) << words[1];
-  }
+TEST(ServeWords, StrayWord_IsAnOperandLikeAllThatFollow) {
+  const Parsed p = parse(go_flag_words({"serve", "x", "--data-dir", "d"}));
+  ASSERT_TRUE(p.arguments) << p.err;
+  EXPECT_THAT(p.arguments->operands(), ElementsAre("x", "--data-dir", "d"));
+  EXPECT_EQ(parse(go_flag_words({"serve", "--node-id", "--bootstrap"})).status, 2);
 }
 
 }  // namespace

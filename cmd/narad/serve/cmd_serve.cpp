@@ -8,8 +8,10 @@
 
 #include "cmd/narad/cmd_version.h"
 #include "cmd/narad/common/flags.h"
+#include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/parsing/go_flags.h"
 #include "cmd/narad/serve/certificates.h"
 #include "cmd/narad/serve/commands.h"
 #include "cmd/narad/serve/node_settings.h"
@@ -292,6 +294,15 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
 constexpr std::int64_t kPortMax = 65'535;
 
 int serve(const Arguments& args, Terminal& terminal) {
+  for (const std::string& word : args.operands()) {
+    if (looks_like_a_setting(word)) {
+      complain(terminal, cat("unexpected argument \"", word,
+                             "\": flags must come before any other word, as in --config FILE or "
+                             "--bootstrap=false"));
+      return kUsage;
+    }
+    complain(terminal, cat("warning: the argument \"", word, "\" is ignored"));
+  }
   return run_node(sources_of(args), terminal,
                   args.flag("sysexits") ? kExitBadConfig : kExitFailure);
 }
@@ -330,6 +341,7 @@ CommandSpec serve_command() {
   using enum FlagKind;
   return {
       .name = "serve",
+      .operands_max = kAny,
       .summary = "Run a broker node",
       .details =
           "Settings come from the defaults, the --config file, NARAD_* environment variables and "
