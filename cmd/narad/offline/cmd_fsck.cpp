@@ -171,7 +171,7 @@ fsck::CheckOptions check_options(const Arguments& args) {
   options.allow_live = args.flag("allow-live");
   options.now = wall_clock_now();
   // A repair may leave a directory that starts as a new node.
-  options.require_data = !args.flag("repair");
+  options.require_data = !(args.given("repair") && args.flag("repair"));  // `wal` has no such flag
   return options;
 }
 
