@@ -33,6 +33,7 @@
 #include "internal/security/security.h"
 #include "internal/storage/clock_watch.h"
 #include "internal/storage/disk_upkeep.h"
+#include "internal/storage/own_disks.h"
 #include "internal/storage/retention.h"
 #include "internal/storage/storage_watch.h"
 #include "internal/storage/topic_cleanup.h"
@@ -70,6 +71,7 @@ struct Node::Impl {
   void start_dispatching();
   void start_loops();
   Task<void> become_member();
+  Task<void> check_disks();
   Task<void> serve_anyway();
   void become_ready();
   Task<http::Response> not_ready(const http::Request& request) const;
@@ -307,6 +309,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
   NARAD_CO_TRY(metastore,
                co_await metastore::Metastore::open(env, data->metastore_path(), std::move(how)));
   NARAD_CO_TRY(ClusterPlane::check_epoch(*data, *metastore->view()));
+  co_await storage::take_back_disks(env, *data, metastore->view());
   if (plane) {
     plane->attach(*metastore, [this] {
       wire::DrainStatus status = drain ? drain->status() : wire::DrainStatus{};
@@ -668,9 +671,22 @@ Task<void> Node::Impl::become_member() {
   while (!metastore->caught_up() || metastore->view()->members.find(node_id()) == nullptr) {
     (void)co_await metastore->changed().wait_for(kMembershipPoll);
   }
-  // No topic may be created here before the existing topic directories have been checked.
-  co_await cleanup->wait_for_first_sweep();
+  co_await check_disks();
   become_ready();
+}
+
+// Compares the disks with the metadata, once that has caught up. No topic may be created here
+// before the existing topic directories have been checked.
+Task<void> Node::Impl::check_disks() {
+  std::vector<datadir::Disk> taken;
+  // A node that serves already has searched its disks for staged copies.
+  if (!ready) taken = co_await disks->take_back();
+  co_await cleanup->wait_for_first_sweep();
+  if (!taken.empty() && !co_await cleanup->sweep_late_disks(std::move(taken), *partitions)) {
+    tasks.spawn("directory sweep", cleanup->sweep_until_done(*partitions));
+  }
+  co_await storage->check(ingress->is_open());
+  publisher.data_missing(storage->missing().size());
 }
 
 // A member without a leader starts serving from its local metadata after kReadyAnyway: it accepts

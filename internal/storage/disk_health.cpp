@@ -74,7 +74,9 @@ bool DiskHealth::data_dir_replaced() const {
   const datadir::Identity& self = data_.identity();
   if (!self.joined || owns_only_known_disks_) return false;
   const metastore::ViewPtr view = metastore_.view();
-  if (std::exchange(replaced_as_of_, view->versions.assignments) != view->versions.assignments) {
+  // The node may also have taken a disk back (own_disks.h).
+  if (const std::pair now{view->versions.assignments, self.disk_ids.size()};
+      std::exchange(replaced_as_of_, now) != now) {
     replaced_ = metastore::owns_data_outside(*view, self.node_id, self.disk_ids);
   }
   const metastore::Member* member = view->members.find(self.node_id);

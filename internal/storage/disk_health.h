@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "internal/metastore/metastore.h"
@@ -66,9 +67,10 @@ class DiskHealth {
   std::uint64_t checks_ = 0;
   std::map<std::string, Known> disks_;  // by id
   bool node_failing_ = false;
-  // The last result of data_dir_replaced(), and the version of the assignments that it is for.
+  // The last result of data_dir_replaced(), for this version of the assignments and number of
+  // disks.
   mutable bool replaced_ = false;
-  mutable std::optional<RaftIndex> replaced_as_of_;
+  mutable std::optional<std::pair<RaftIndex, std::size_t>> replaced_as_of_;
   mutable bool owns_only_known_disks_ = false;
 };
 

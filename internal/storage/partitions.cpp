@@ -25,12 +25,11 @@ Error as_unavailable(const Error& error) {
 // Adds repair advice to an error about a topic directory whose incarnation is unknown.
 Error unknown_incarnation_error(const Error& why, Incarnation expected) {
   if (why.os_errno() != 0) return why;
-  return Error(
-      Errc::unavailable,
-      cat(why.text(),
-          "; stop the node and run `narad fsck --repair` on its data directory, or, if the "
-          "directory belongs to the current topic of that name, write ",
-          to_hex16(expected.value()), " into its topic.incarnation"));
+  return Error(Errc::unavailable,
+               cat(why.text(),
+                   "; stop the node and run `narad fsck --repair` on all its disks, or, if the "
+                   "directory belongs to the current topic of that name, write ",
+                   to_hex16(expected.value()), " into its topic.incarnation"));
 }
 
 // Makes the partition's directory ready to be opened under the assignment `row`. Returns the
@@ -393,7 +392,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     if (missing) {
       co_return wire::data_missing(
           cat(error.text(),
-              ". Stop the node and run `narad fsck --repair` on its data directory, which repairs "
+              ". Stop the node and run `narad fsck --repair` on all its disks, which repairs "
               "the partition or names the next step."));
     }
     co_return error;
@@ -513,7 +512,7 @@ Error damaged_incarnation_error(const datadir::Disk& disk, const metastore::Topi
   return Error(Errc::data_loss,
                cat(file,
                    " is missing or damaged, and the directory holds partitions with messages. "
-                   "Stop the node and run `narad fsck --repair` on its data directory, or, if the "
+                   "Stop the node and run `narad fsck --repair` on all its disks, or, if the "
                    "directory has not been replaced, write ",
                    to_hex16(row.topic.incarnation.value()), " into the file and restart the node"));
 }
