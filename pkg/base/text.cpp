@@ -200,6 +200,30 @@ void append_json_string(std::string& out, std::string_view text) {
   out += '"';
 }
 
+namespace {
+// Returns the length of a unit of time, or 0 if there is no such unit.
+std::uint64_t unit_nanos(std::string_view name) {
+  struct Unit {
+    std::string_view name;
+    std::uint64_t nanos;
+  };
+  static constexpr std::array<Unit, 10> kUnits{{{"ns", 1},
+                                                {"us", 1'000},
+                                                {"\xC2\xB5s", 1'000},
+                                                {"\xCE\xBCs", 1'000},
+                                                {"ms", 1'000'000},
+                                                {"s", 1'000'000'000},
+                                                {"m", 60'000'000'000},
+                                                {"h", 3'600'000'000'000},
+                                                {"d", 86'400'000'000'000},
+                                                {"w", 604'800'000'000'000}}};
+  for (const Unit& u : kUnits) {
+    if (u.name == name) return u.nanos;
+  }
+  return 0;
+}
+}  // namespace
+
 Result<Nanos> parse_duration(std::string_view text) {
   const auto bad = [&](std::string_view why) {
     return Error(Errc::invalid_argument, cat("invalid duration \"", text, "\": ", why));
@@ -238,25 +262,8 @@ Result<Nanos> parse_duration(std::string_view text) {
       rest.remove_prefix(1);
     }
     if (!digits) return bad("a number is missing");
-    struct Unit {
-      std::string_view name;
-      std::uint64_t nanos;
-    };
-    static constexpr std::array<Unit, 10> kUnits{{{"ns", 1},
-                                                  {"us", 1'000},
-                                                  {"\xC2\xB5s", 1'000},
-                                                  {"\xCE\xBCs", 1'000},
-                                                  {"ms", 1'000'000},
-                                                  {"s", 1'000'000'000},
-                                                  {"m", 60'000'000'000},
-                                                  {"h", 3'600'000'000'000},
-                                                  {"d", 86'400'000'000'000},
-                                                  {"w", 604'800'000'000'000}}};
     std::string_view name = rest.substr(0, rest.find_first_of("0123456789."));
-    std::uint64_t unit = 0;
-    for (const Unit& u : kUnits) {
-      if (u.name == name) unit = u.nanos;
-    }
+    const std::uint64_t unit = unit_nanos(name);
     if (name.empty()) return bad("a unit is missing (ns, us, ms, s, m, h, d, w)");
     if (unit == 0) return bad(cat("unknown unit \"", name, "\" (use ns, us, ms, s, m, h, d or w)"));
     rest.remove_prefix(name.size());
