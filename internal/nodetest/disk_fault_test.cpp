@@ -213,7 +213,9 @@ TEST_P(BareMountPoint, ReceivesNoRecords_SoTheMountHidesNone) {
   EXPECT_EQ(consume_all(c, 1, later), sent);
 }
 
-TEST_P(BareMountPoint, ItsPartitionsAreReset_ItReceivesAgain) {
+class LostDataDirectory : public BareMountPoint {};
+
+TEST_P(LostDataDirectory, ItsPartitionsAreReset_TheNodeReceivesAgain) {
   ASSERT_TRUE(c.on(1, c.admin(1).reset_partitions({std::nullopt, "n3", "", false})));
   c.sim.run_for(3min);
   EXPECT_FALSE(has_trouble(c, 3, "disk_fault"));
@@ -221,7 +223,8 @@ TEST_P(BareMountPoint, ItsPartitionsAreReset_ItReceivesAgain) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, BareMountPoint,
-                         testing::Values(kDiskFaultsFeatureLevel - 1, kDiskFaultsFeatureLevel));
+                         testing::Values(kBaseFeatureLevel, kSupportedFeatureLevel));
+INSTANTIATE_TEST_SUITE_P(Levels, LostDataDirectory, testing::Values(kSupportedFeatureLevel));
 
 TEST(ReadOnlyTopics, OnAMember_ItIsDecommissionedWithAllItsRecords) {
   Cluster c(1);

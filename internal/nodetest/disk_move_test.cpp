@@ -146,7 +146,8 @@ TEST(DiskMove, NewDiskFailsOrFillsAtAnyWrite_ThePartitionIsServedWhole) {
       }
       EXPECT_EQ(std::exchange(t.payloads, {}), consume_all(t.c, 1, t.topic));
       t.fs().clear_failures();
-      t.order("/volume");  // a full disk has ended the first move
+      t.c.sim.run_for(4s);  // until the node has seen the fault end
+      t.order("/volume");   // a full disk has ended the first move
       t.expect_only_on("/volume");
       if (HasFailure()) return;
     }

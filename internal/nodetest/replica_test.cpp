@@ -127,7 +127,8 @@ TEST_F(Replica, RightDiskAfterAStartOnAnEmptyOne_IsLetInAgain) {
   fill(topic, "before");
   sim.run_for(2s);
   const auto votes = [&] {
-    return ready(follower) &&
+    return machine(follower).up() && running(follower).outcome &&
+           broker(follower).readiness().ready &&
            store(leader).raft_status().configuration.is_voter(store(follower).replica());
   };
   sim::SimFs& disk = machine(follower).disk();
@@ -139,7 +140,8 @@ TEST_F(Replica, RightDiskAfterAStartOnAnEmptyOne_IsLetInAgain) {
   ASSERT_TRUE(disk.rename("/data", "/empty"));
   ASSERT_TRUE(disk.rename("/right", "/data"));
   start(follower, follower);
-  ASSERT_TRUE(sim.run_until(votes, 30s)) << testing::PrintToString(says(follower));
+  ASSERT_TRUE(sim.run_until([&] { return votes() && ready(follower); }, 30s))
+      << testing::PrintToString(says(follower));
   const auto stats = on(leader, broker(leader).partition_stats("orders", std::nullopt));
   ASSERT_TRUE(stats) << stats.error().text();
   for (const auto& partition : stats.value()) EXPECT_EQ(partition.high_watermark, Offset(1));

@@ -113,7 +113,8 @@ std::vector<std::string> DiskHealth::troubles() const {
   std::vector<std::string> out;
   for (const auto& [id, known] : disks_) {
     const std::string_view found = fault(id);
-    if (!disk_fault::refuses(found)) continue;
+    // The cause of `node_failing` has a line of its own.
+    if (!disk_fault::refuses(found) || found == disk_fault::kNodeFailing) continue;
     out.push_back(cat("disk_fault: ", data_.disk(id)->path, " receives no partitions: it ",
                       disk_fault::describe(found), known.found.error.empty() ? "" : ": ",
                       known.found.error));

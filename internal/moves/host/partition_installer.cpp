@@ -56,7 +56,9 @@ PartitionInstaller::PartitionInstaller(Env& env, std::string node_id, const data
 MoveDisk PartitionInstaller::disk(const std::string& id) const {
   const datadir::Disk* disk = data_.disk(id);
   if (disk == nullptr) return {id, {}, false};
-  return {disk->id, disk->path, partitions_.why_unusable(*disk).empty()};
+  return {disk->id, disk->path,
+          partitions_.why_unusable(*disk).empty() &&
+              partitions_.health().check_mounted(*disk).has_value()};
 }
 
 std::vector<MoveDisk> PartitionInstaller::disks() const {
