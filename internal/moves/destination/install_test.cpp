@@ -254,6 +254,28 @@ TEST_F(InstallTest, CON_4_CON_5_CON_7_PositionsPastTheHwm_AreCapped) {
   EXPECT_TRUE(capped.positions.acked_ahead.empty());
 }
 
+TEST_F(InstallTest, PartialCopy_StoresNoPositionBeyondItsEnd) {
+  source.append(200);
+  source.frontier = Offset(200);
+  reopen();
+  ASSERT_TRUE(drain());
+  ASSERT_TRUE(disk.remove(file(source.listing().segments.back().base)));
+  reopen();
+  transfer::PartialCopy copy;
+  while (staging->survey_one(copy).value()) {
+  }
+  ASSERT_LT(copy.contents.end, Offset(200));
+  ASSERT_TRUE(staging->cut_after(copy));
+  FinishPlan partial = plan(0);
+  partial.partial = copy.contents;
+  ASSERT_TRUE(finish(disk, *staging, partial));
+  // Opening with the source's high watermark shows the stored position, because nothing caps it.
+  auto opened = delivery::ConsumerFiles::open(disk, fixture::staged_path(),
+                                              fixture::kIncarnation.value(), Offset(200));
+  ASSERT_TRUE(opened) << opened.error().text();
+  EXPECT_EQ(opened.value().positions.frontier, copy.contents.end);
+}
+
 TEST_F(InstallTest, CUR_2_CUR_5_CUR_6_CursorsThatVerify_AreLoweredToTheHwm) {
   source.append(20);
   const auto cursor = [](std::string child, std::uint64_t next) {
