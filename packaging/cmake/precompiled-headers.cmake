@@ -1,4 +1,4 @@
-# Four precompiled headers of third-party code: with or without Asio, for libraries or for tests.
+# Precompiled headers of third-party code: with or without Asio, for each level of optimisation.
 # The debug preset, which clang-tidy uses, precompiles nothing, so that missing includes are detected.
 
 # Makes TARGET's sources use the precompiled header NAME. Its path is relative to the build
@@ -43,7 +43,7 @@ function(narad_add_pch name options)
   endif()
 endfunction()
 
-# narad_compile_as(TARGET library|test) chooses TARGET's optimisation and precompiled header.
+# narad_compile_as(TARGET library|small|test) chooses TARGET's optimisation and precompiled header.
 # REQUIRES: the caller's `has_asio` says whether TARGET links Asio, whose headers need its library.
 function(narad_compile_as target kind)
   set(options ${NARAD_OPTIONS_${kind}})
@@ -68,6 +68,7 @@ endfunction()
 # they test are the ones that ship.
 set(NARAD_OPTIONS_test -O0 -fno-sanitize=fuzzer-no-link)
 set(NARAD_OPTIONS_library "")
+set(NARAD_OPTIONS_small -Os)
 if(NARAD_PCH)
   set(_common <algorithm> <array> <atomic> <charconv> <chrono> <cstdint> <cstdlib> <cstring> <deque> <functional>
     <map> <memory> <optional> <set> <span> <string> <string_view> <unordered_map> <utility> <variant> <vector>
@@ -80,6 +81,7 @@ if(NARAD_PCH)
   set(_test <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>)
   narad_add_pch(pch_library "" ${_common})
   narad_add_pch(pch_asio_library "" ${_common} ${_asio})
+  narad_add_pch(pch_asio_small "${NARAD_OPTIONS_small}" ${_common} ${_asio})
   narad_add_pch(pch_test "${NARAD_OPTIONS_test}" ${_common} ${_test})
   narad_add_pch(pch_asio_test "${NARAD_OPTIONS_test}" ${_common} ${_asio} ${_test})
 endif()
