@@ -166,11 +166,11 @@ TEST_F(SecondDisk, OpenedReadOnly_ServesItsRecordsAndCommitsOnceWritable) {
   EXPECT_EQ(consume_all(c, 1, topic), sent);
 }
 
-// Three nodes with two used partitions each. The parameter is their feature level.
-class BareMountPoint : public testing::TestWithParam<std::uint64_t> {
+// Three nodes with two used partitions each. Node 3 is then started without its data.
+class BareMountPoint : public testing::Test {
  protected:
-  void SetUp() override {
-    options.release.feature_level = GetParam();
+  void begin(std::uint64_t feature_level) {
+    options.release.feature_level = feature_level;
     ASSERT_TRUE(start_three(c, options));
     c.sim.run_for(20s);
     topic = c.on(1, c.broker(1).create_topic(topic_spec("t", 6))).value();
@@ -187,6 +187,19 @@ class BareMountPoint : public testing::TestWithParam<std::uint64_t> {
     boot_member(c, 3, options);
     c.sim.run_for(2min);
   }
+  void expect_the_mount_to_hide_nothing() {
+    EXPECT_TRUE(has_trouble(c, 3, "disk_fault: /data"));
+    const Topic later = c.on(1, c.broker(1).create_topic(topic_spec("later", 3))).value();
+    std::set<std::string> sent;
+    for (std::uint32_t p = 0; p < 3; ++p) sent.merge(produce_some(c, later, p, 1));
+    c.sim.run_for(1min);
+    EXPECT_THAT(segments_in(c.machine(3), "/data/"), testing::IsEmpty());
+
+    restart_n3_after("/volume", "/data");
+    EXPECT_TRUE(c.ready(3));
+    EXPECT_EQ(consume_all(c, 1, topic), payloads);
+    EXPECT_EQ(consume_all(c, 1, later), sent);
+  }
   int partitions_on_n3(const Topic& of) {
     int count = 0;
     for (std::uint32_t p = 0; p < of.partitions; ++p) count += owner_of(c, of, p) == 3 ? 1 : 0;
@@ -199,32 +212,23 @@ class BareMountPoint : public testing::TestWithParam<std::uint64_t> {
   std::set<std::string> payloads;
 };
 
-TEST_P(BareMountPoint, ReceivesNoRecords_SoTheMountHidesNone) {
-  EXPECT_TRUE(has_trouble(c, 3, "disk_fault: /data"));
-  const Topic later = c.on(1, c.broker(1).create_topic(topic_spec("later", 3))).value();
-  std::set<std::string> sent;
-  for (std::uint32_t p = 0; p < 3; ++p) sent.merge(produce_some(c, later, p, 1));
-  c.sim.run_for(1min);
-  EXPECT_THAT(segments_in(c.machine(3), "/data/"), testing::IsEmpty());
-
-  restart_n3_after("/volume", "/data");
-  EXPECT_TRUE(c.ready(3));
-  EXPECT_EQ(consume_all(c, 1, topic), payloads);
-  EXPECT_EQ(consume_all(c, 1, later), sent);
+TEST_F(BareMountPoint, ReceivesNoRecords_SoTheMountHidesNone) {
+  begin(kSupportedFeatureLevel);
+  expect_the_mount_to_hide_nothing();
 }
 
-class LostDataDirectory : public BareMountPoint {};
+TEST_F(BareMountPoint, BelowTheFeatureLevelOfFaults_TheNodeItselfRefusesRecords) {
+  begin(kBaseFeatureLevel);
+  expect_the_mount_to_hide_nothing();
+}
 
-TEST_P(LostDataDirectory, ItsPartitionsAreReset_TheNodeReceivesAgain) {
+TEST_F(BareMountPoint, ItsPartitionsAreReset_TheNodeReceivesAgain) {
+  begin(kSupportedFeatureLevel);
   ASSERT_TRUE(c.on(1, c.admin(1).reset_partitions({std::nullopt, "n3", "", false})));
   c.sim.run_for(3min);
   EXPECT_FALSE(has_trouble(c, 3, "disk_fault"));
   EXPECT_EQ(partitions_on_n3(topic), 2);
 }
-
-INSTANTIATE_TEST_SUITE_P(Levels, BareMountPoint,
-                         testing::Values(kBaseFeatureLevel, kSupportedFeatureLevel));
-INSTANTIATE_TEST_SUITE_P(Levels, LostDataDirectory, testing::Values(kSupportedFeatureLevel));
 
 TEST(ReadOnlyTopics, OnAMember_ItIsDecommissionedWithAllItsRecords) {
   Cluster c(1);
