@@ -1,6 +1,7 @@
 #include "internal/api/request_check.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <span>
 #include <vector>
@@ -63,7 +64,10 @@ constexpr std::string_view kClusterHazards[] = {
 // Values with which a client asks for a nack, as in `action=requeue`.
 constexpr std::string_view kNackVerbs[] = {"nack",  "requeue", "reject", "release",
                                            "retry", "fail",    "failed"};
-// If one of these is misspelled, a consume still leases from the intended partitions.
+// The manual says that a GET consume ignores these, so it only reports them.
+constexpr std::string_view kIgnoredByGet[] = {
+    "ack", "nack", "extend", "mode", "delay", "handles", "receipt_handle", "receipt_handles"};
+// If one of these is misspelled or repeated, a consume still leases from the intended partitions.
 constexpr std::string_view kConsumeTuning[] = {"wait", "max", "encoding", "local_only"};
 
 struct RawArgument {
@@ -184,10 +188,10 @@ class RequestCheck::Inspection {
     NARAD_TRY(split_query());
     const bool body_is_read = route_.reads_body(stated("receipt_handle") != nullptr);
     const bool stray_body = !body_is_read && !request_.body.empty();
-    if (unknown_.empty() && !stray_body) return std::string();
+    if (unknown_.empty() && !stray_body) return report();
     state_the_rest(body_is_read);
     for (const Argument& argument : unknown_) {
-      if (is_redundant(argument)) continue;
+      if (is_redundant(argument) || is_ignored_by_get(argument)) continue;
       if (const auto why = objection_to_parameter(argument)) return not_understood(*why);
     }
     if (stray_body) {
@@ -200,6 +204,16 @@ class RequestCheck::Inspection {
   bool is_administrative() const {
     return effect_ == RouteEffect::change || effect_ == RouteEffect::cluster_change;
   }
+  bool first_value_is_safe(std::string_view name) const {
+    return effect_ == RouteEffect::read ||
+           (effect_ == RouteEffect::consume && std::ranges::count(kConsumeTuning, name) > 0);
+  }
+
+  bool is_ignored_by_get(const Argument& argument) const {
+    return effect_ == RouteEffect::consume && request_.method != http::Method::post &&
+           std::ranges::count(kIgnoredByGet, argument.name) > 0;
+  }
+
   const Argument* stated(std::string_view name) const {
     const auto found = std::ranges::find(stated_, name, &Argument::name);
     return found == stated_.end() ? nullptr : &*found;
@@ -244,7 +258,9 @@ class RequestCheck::Inspection {
       }
       const Argument* earlier = stated(name);
       if (earlier != nullptr && earlier->value != argument.value) {
-        return bad_input(cat(name, " is given more than once"));
+        if (!first_value_is_safe(name)) return bad_input(cat(name, " is given more than once"));
+        overridden_.push_back(std::move(argument));
+        continue;
       }
       stated_.push_back(std::move(argument));
     }
@@ -375,7 +391,7 @@ class RequestCheck::Inspection {
   }
 
   // A read or an ack tolerates a body that asks for nothing. Other routes refuse every field.
-  Result<void> check_stray_body() const {
+  Result<void> check_stray_body() {
     const std::optional<Arguments> fields = arguments_in_body(request_);
     const auto no_body = [this] {
       return not_understood(cat("this request must not have a body: ", what_it_takes()));
@@ -383,6 +399,10 @@ class RequestCheck::Inspection {
     if (!fields) return effect_ == RouteEffect::read ? ok() : Result<void>(no_body());
     for (const Argument& field : *fields) {
       if (is_redundant(field)) continue;
+      if (is_ignored_by_get(field)) {
+        unknown_.push_back(field);
+        continue;
+      }
       const Spelling name(field.name);
       if (effect_ == RouteEffect::settle && name.resembles("receipt_handle")) {
         return not_understood("give either receipt_handle in the query or handles in the body");
@@ -397,8 +417,9 @@ class RequestCheck::Inspection {
     return ok();
   }
 
-  // Returns the distinct unknown names, percent-encoded.
-  std::string report() const {
+  // Returns the distinct ignored names, percent-encoded.
+  std::string report() {
+    std::ranges::move(overridden_, std::back_inserter(unknown_));
     std::vector<std::string> names;
     for (const Argument& argument : unknown_) {
       std::string name = http::encode_component(shown_name(argument.name));
@@ -413,9 +434,10 @@ class RequestCheck::Inspection {
   const RouteInputs& inputs_;
   const RouteEffect effect_;
   const http::Request& request_;
-  Arguments stated_;   // what the route will act on
-  Arguments unknown_;  // of the query
-  std::string mode_;   // of a settle request; empty if it is not known
+  Arguments stated_;      // what the route will act on
+  Arguments unknown_;     // of the query
+  Arguments overridden_;  // known parameters whose first value counts
+  std::string mode_;      // of a settle request; empty if it is not known
 };
 
 RequestCheck::RequestCheck(std::string_view pattern, bool administrative)

@@ -170,6 +170,17 @@ TEST(RequestCheck, ChangeWhoseScopeOrConditionWouldBeIgnored_ChangesNothing) {
   f.expect_refused("POST /v1/cluster/members/n2/decommission", "Override");
 }
 
+TEST(RequestCheck, HarmlessParameterGivenTwice_KeepsItsFirstValueAndIsReported) {
+  CheckedFixture f;
+  const http::Response consumed = f.send("GET /v1/topics/t/consume?max=2&max=9");
+  EXPECT_EQ(consumed.headers.get(kIgnoredParametersHeader), "max");
+  ASSERT_EQ(f.broker.consumes.size(), 1u);
+  EXPECT_EQ(f.broker.consumes[0].max, 2u);
+  const http::Response listed = f.send("GET /v1/topics?limit=5&limit=bad");
+  EXPECT_EQ(listed.status, 200);
+  EXPECT_EQ(listed.headers.get(kIgnoredParametersHeader), "limit");
+}
+
 TEST(RequestCheck, EveryParameterOfEveryRoute_IsRefusedWhenAmbiguousOrInTheBody) {
   CheckedFixture f;
   std::size_t parameters = 0;
@@ -178,7 +189,10 @@ TEST(RequestCheck, EveryParameterOfEveryRoute_IsRefusedWhenAmbiguousOrInTheBody)
     const std::string line = example_request(route.pattern);
     for (const RouteInputs::Parameter& p : inputs.query) {
       ++parameters;
-      f.expect_refused(cat(line, '?', p.name, "=1&", p.name, "=0"), "more than once");
+      const bool changes = !line.starts_with("GET ") && line.find("/consume") == line.npos;
+      if (changes || p.name == "partition" || p.name == "offset") {
+        f.expect_refused(cat(line, '?', p.name, "=1&", p.name, "=0"), "more than once");
+      }
       f.expect_refused(cat(line, '?', p.name, "=%z"), "bad percent escape");
       if (inputs.reads_body) continue;
       f.expect_refused(cat(line, ' ', p.name, "=1"), "belongs in the query");

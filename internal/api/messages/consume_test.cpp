@@ -39,7 +39,7 @@ TEST(Consume, NothingThere_Is204WithoutBody) {
 TEST(Consume, Query_ReachesTheBroker) {
   Fixture f;
   f.topic("orders");
-  f.get("/v1/topics/orders/consume?partition=2&wait=1.5s&max=1000&partition=2");
+  f.get("/v1/topics/orders/consume?partition=2&wait=1.5s&max=1000&partition=2&wait=bad");
   ASSERT_EQ(f.broker.consumes.size(), 1u);
   EXPECT_EQ(f.broker.consumes[0].partition, PartitionId(2));
   EXPECT_EQ(f.broker.consumes[0].wait, std::chrono::milliseconds(1500));
@@ -459,14 +459,16 @@ TEST(ConsumeWithAcks, RefusedRequest_AcksAndLeasesNothing) {
   EXPECT_TRUE(f.broker.consumes.empty());
 }
 
-TEST(ConsumeWithAcks, Get_IsRefused) {
+TEST(ConsumeWithAcks, Get_NeverAcksAndSaysSo) {
   Fixture f;
   f.topic("t");
   const auto response = f.call(http::Method::get, cat(kConsume, "?ack=0:1:2"), kOneAck);
-  EXPECT_EQ(response.status, 400);
-  EXPECT_EQ(f.call(http::Method::get, kConsume, kOneAck).status, 400);
+  EXPECT_EQ(response.status, 204);
+  EXPECT_FALSE(response.headers.get("X-Narad-Acked"));
+  EXPECT_EQ(response.headers.get("X-Narad-Ignored-Parameters"), "ack");
+  EXPECT_EQ(f.call(http::Method::get, kConsume, kOneAck).headers.get("X-Narad-Ignored-Parameters"),
+            "ack");
   EXPECT_TRUE(f.broker.settled.empty());
-  EXPECT_TRUE(f.broker.consumes.empty());
 }
 
 TEST(ConsumeWithAcks, UnderContract3_NeedsATypeThatAFormCannotSend) {
