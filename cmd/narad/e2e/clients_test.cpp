@@ -216,18 +216,21 @@ TEST_F(Commands, Removal_NamesWhatDependsOnIt) {
               HasSubstr("no context is current"));
 }
 
-TEST_F(Commands, FlagThatWouldBeIgnored_IsRefused) {
+TEST_F(Commands, FlagThatWouldBeIgnored_IsRefusedOrNamed) {
   good("narad topic add t; echo m >m");
   for (const auto& [line, why] :
        {std::pair{"pub t text --file m", "either MESSAGE or --file"},
-        {"pub t text --rate 5", "--rate needs --count"},
-        {"replay t --partition 0 --from 5 --to 2", "--to must not be less"},
         {"ctx add c --server $NARAD_ADDR --cafile m", "--cafile needs an https"},
-        {"fsck --undo --quick absent", "--quick cannot be used with --undo"},
-        {"fsck salvage absent --to out --ctx c", "--ctx needs --produce"}}) {
+        {"fsck --undo --quick absent", "--quick has no effect with --undo"},
+        {"fsck salvage absent --to out --ctx c", "--ctx has no effect without --produce"}}) {
     const Ran ran = sh(cat("narad ", line));
     EXPECT_NE(ran.exit.code, 0) << line;
     EXPECT_THAT(ran.err, HasSubstr(why));
+  }
+  for (const char* line : {"pub t text --rate 5", "replay t --partition 0 --from 5 --to 2"}) {
+    const Ran ran = sh(cat("narad ", line));
+    EXPECT_EQ(ran.exit.code, 0) << line;
+    EXPECT_THAT(ran.err, HasSubstr("notice: ")) << line;
   }
   EXPECT_THAT(sh("narad topic ls --password p").err, HasSubstr("the password is not used"));
 }

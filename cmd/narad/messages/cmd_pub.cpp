@@ -29,7 +29,7 @@ Task<Result<int>> run_pub(Session& s) {
   }
   if (s.args.flag("lines")) co_return co_await pub_lines(s, std::move(options));
   if (s.args.integer("rate") > 0 && !s.args.given("count")) {
-    co_return refuse("--rate needs --count or --lines");
+    complain(s.terminal, "notice: --rate has no effect without --count or --lines");
   }
   NARAD_CO_TRY(auto message, read_message(s));
   std::int64_t count = s.args.integer("count");

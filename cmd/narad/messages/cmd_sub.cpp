@@ -368,7 +368,7 @@ Task<Result<int>> run_replay(Session& s) {
   PartitionId partition(static_cast<std::uint32_t>(s.args.integer("partition")));
   NARAD_CO_TRY(check_format(s.args));
   if (s.args.integer("to") >= 0 && s.args.integer("to") < s.args.integer("from")) {
-    co_return refuse("--to must not be less than --from");
+    complain(s.terminal, "notice: the range is empty, because --to is less than --from");
   }
   NARAD_CO_TRY(auto range, co_await replay_range(s, partition));
   Printer printer(s, 0);

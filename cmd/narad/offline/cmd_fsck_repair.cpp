@@ -67,10 +67,6 @@ std::string flag_conflict(const Arguments& args) {
   for (const char* flag : {"allow-live", "resume", "max-duration"}) {
     if (args.given(flag)) return cat("--", flag, " cannot be used with --repair or --undo");
   }
-  for (const char* flag : {"quick", "state-file"}) {
-    if (args.flag("undo") && args.given(flag))
-      return cat("--", flag, " cannot be used with --undo, which runs no check");
-  }
   return {};
 }
 
@@ -90,6 +86,10 @@ RepairOutcome repair_or_undo(const Arguments& args, Terminal& terminal) {
   };
   if (const std::string conflict = flag_conflict(args); !conflict.empty()) {
     return fail(cat(conflict, "; see narad help fsck"), fsck::kUsage);
+  }
+  for (const char* flag : {"quick", "state-file"}) {
+    if (!args.flag("undo") || !args.given(flag)) continue;
+    complain(terminal, cat("notice: --", flag, " has no effect with --undo, which runs no check"));
   }
   if (!args.flag("repair") && !args.flag("undo")) return {};
   exit_when_interrupted();

@@ -38,11 +38,8 @@ Result<void> check_flags(const Arguments& args) {
     if (args.given(name) && args.text(name).empty()) return misuse(cat("--", name, " is empty"));
   }
   if (produce) return args.given("topic") ? Result<void>(ok()) : misuse("--produce needs --topic");
-  for (const char* name : {"partition", "progress", "skip-refused", "retry-for"}) {
+  for (const char* name : {"partition", "progress", "skip-refused", "retry-for", "server"}) {
     if (args.given(name)) return misuse(cat("--", name, " needs --produce"));
-  }
-  for (const FlagSpec& flag : connection_flags()) {
-    if (args.given(flag.name)) return misuse(cat("--", flag.name, " needs --produce"));
   }
   if (args.given("topic") && args.given("from-topic")) return misuse("--topic needs --produce");
   return ok();
@@ -268,6 +265,10 @@ int run_salvage(const Arguments& args, Terminal& terminal) {
   if (const auto checked = check_flags(args); !checked) {
     complain(terminal, checked.error().text());
     return bits::kUsage;
+  }
+  for (const FlagSpec& flag : connection_flags()) {
+    if (args.flag("produce") || !args.given(flag.name)) continue;
+    complain(terminal, cat("notice: --", flag.name, " has no effect without --produce"));
   }
   defer_interrupts();
   if (args.flag("produce")) {
