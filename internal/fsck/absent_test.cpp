@@ -36,7 +36,7 @@ class AbsentData : public ::testing::Test {
     testing::must(opened.value().files->snapshot({Offset(60), {}}));
   }
   void expire_sealed_segments() {
-    const seglog::RetentionRule rule{UnixMillis(kCommittedAt * 2), kHourMs, true};
+    const seglog::RetentionRule rule{UnixMillis(kCommittedAt * 2), kHourMs, true, true};
     ASSERT_GT(seglog::retain_cold(*fs, testing::kPartition, rule).value().segments, 0u);
   }
   Report check_after(std::int64_t elapsed_ms, const std::string& path = testing::kData) {

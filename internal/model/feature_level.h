@@ -8,7 +8,7 @@
 //   3  recovery: partition resets, and the entries and peer calls of the other recovery commands
 //   4  fan-out, plans, pins and disk drains
 //   5  retries and dead letters, strict schemas, and keys that are not UTF-8
-//   6  the faults of each member's disks
+//   6  the faults of each member's disks, and the record of where retention has cut a log
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -21,6 +21,7 @@ inline constexpr std::uint64_t kFanoutFeatureLevel = 4;
 inline constexpr std::uint64_t kPlansFeatureLevel = 4;
 inline constexpr std::uint64_t kClientsFeatureLevel = 5;
 inline constexpr std::uint64_t kDiskFaultsFeatureLevel = 6;
+inline constexpr std::uint64_t kLogStartFeatureLevel = 6;
 inline constexpr std::uint64_t kSupportedFeatureLevel = 6;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 

@@ -474,11 +474,9 @@ Task<Result<void>> Partition::adopt_digests(Offset base, seglog::BlockDigester d
   co_return co_await run_in_turn(command);
 }
 
-Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(UnixMillis now,
-                                                                  std::int64_t retention_ms,
-                                                                  bool trusted) {
+Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(seglog::RetentionRule rule) {
   auto command = std::make_shared<Command>(env_, Command::Kind::retain);
-  command->rule = seglog::RetentionRule{now, retention_ms, trusted};
+  command->rule = rule;
   NARAD_CO_TRY(co_await run_in_turn(command));
   const seglog::RetentionOutcome outcome = command->outcome;
   if (outcome.segments > 0) {

@@ -136,8 +136,7 @@ class Partition {
   Task<Result<void>> adopt_digests(Offset base, seglog::BlockDigester digester);
 
   // Removes expired segments (see pkg/seglog/retention.h). Waits for a running commit.
-  Task<Result<seglog::RetentionOutcome>> apply_retention(UnixMillis now, std::int64_t retention_ms,
-                                                         bool trusted);
+  Task<Result<seglog::RetentionOutcome>> apply_retention(seglog::RetentionRule rule);
   // Finishes the queued commits, then closes the log cleanly. Idempotent. Other calls fail
   // afterwards.
   Task<void> close();

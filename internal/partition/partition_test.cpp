@@ -533,7 +533,7 @@ TEST_F(PartitionTest, ClosedWhileCommitsWait_FinishesThemAndRefusesWhatComesLate
   ASSERT_FALSE(late);
   EXPECT_EQ(late.error().code(), Errc::unavailable);
   EXPECT_FALSE(run(partition->read(Offset(0), 1, 1)));
-  EXPECT_FALSE(run(partition->apply_retention(UnixMillis(1), 1, true)));
+  EXPECT_FALSE(run(partition->apply_retention({UnixMillis(1), 1, true})));
   run(partition->close());  // again
   partition.reset();
   open();
@@ -566,13 +566,13 @@ TEST_F(PartitionTest, Retention_RemovesOldSegmentsAndReadsBelowAreGone) {
   const std::size_t segments = partition->view()->segments();
   ASSERT_GT(segments, 2u);
   const UnixMillis later(env.clock.wall_millis().value() + 3'600'001);
-  auto kept = run(partition->apply_retention(later, 3'600'000, false));
+  auto kept = run(partition->apply_retention({later, 3'600'000, false}));
   ASSERT_TRUE(kept);
   EXPECT_EQ(kept.value().segments, 0u);
   for (const auto& s : *partition->view()->sealed) {
     ASSERT_TRUE(disk.set_mtime("/data/p00003/" + seglog::segment_name(s.base), UnixMillis(1)));
   }
-  auto removed = run(partition->apply_retention(later, 3'600'000, true));
+  auto removed = run(partition->apply_retention({later, 3'600'000, true}));
   ASSERT_TRUE(removed);
   EXPECT_EQ(removed.value().segments, segments - 1);
   EXPECT_GT(partition->oldest(), Offset(0));

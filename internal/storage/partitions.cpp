@@ -611,20 +611,18 @@ Task<Result<seglog::RetentionOutcome>> Partitions::retain(TopicPartition id, Ass
   auto slot = topic_slot(id.topic);
   auto guard = co_await slot->lock.lock();  // neither opened, closed nor removed meanwhile
   if (!check(id, row.incarnation)) co_return seglog::RetentionOutcome{};
+  const seglog::RetentionRule rule{now, retention_ms, trusted,
+                                   metastore_.view()->feature_level >= kLogStartFeatureLevel};
   if (auto it = open_.find(id); it != open_.end()) {
     auto partition = it->second;  // not pinned: retention does not count as use
-    co_return co_await partition->log->apply_retention(now, retention_ms, trusted);
+    co_return co_await partition->log->apply_retention(rule);
   }
   const datadir::Disk* disk = data_.disk(row.owner_disk);
   if (disk == nullptr || !disk->missing.empty()) co_return seglog::RetentionOutcome{};
-  auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, id), now, retention_ms,
-              trusted]() -> Result<seglog::RetentionOutcome> {
+  auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, id),
+              rule]() -> Result<seglog::RetentionOutcome> {
     NARAD_TRY(bool there, exists(fs, directory));
     if (!there) return seglog::RetentionOutcome{};
-    seglog::RetentionRule rule;
-    rule.now = now;
-    rule.retention_ms = retention_ms;
-    rule.trusted = trusted;
     return seglog::retain_cold(fs, directory, rule);
   };
   co_return co_await blocking(env_, "cold retention", std::move(job));

@@ -67,7 +67,7 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
     if (!has_expired(stat.mtime, rule)) return ok();
     NARAD_TRY(const UnixMillis last_commit, last_commit_of(fs, directory, segment, stat.size));
     if (!has_expired(written_at({stat.mtime, last_commit}, rule.now), rule)) return ok();
-    record_start(fs, directory, segment);
+    if (rule.records_start) record_start(fs, directory, segment);
     // Proof: the segment is sealed and is the oldest remaining one. By a clock that the cluster
     // agrees on, its last write is older than the topic's retention period.
     NARAD_TRY(remove_if_there(fs, path));

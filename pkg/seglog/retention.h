@@ -15,6 +15,7 @@ struct RetentionRule {
   UnixMillis now{0};
   std::int64_t retention_ms = 0;  // 0: keep for ever
   bool trusted = false;           // whether the wall clock is trusted; if not, nothing expires
+  bool records_start = false;     // whether to keep a file with kStartSuffix (names.h)
 };
 
 struct RetentionOutcome {

@@ -166,7 +166,7 @@ TEST_F(MoveListing, Chunk_OfASegmentThatRetentionTook_IsNotFound) {
   set_target();
   const Offset oldest = list().value().segments.front().base;
   const UnixMillis later(env.clock.wall_millis().value() + 7'200'000);
-  auto removed = run(opened()->log->apply_retention(later, 3'600'000, true));
+  auto removed = run(opened()->log->apply_retention({later, 3'600'000, true}));
   ASSERT_GT(removed.value().segments, 0u);
   expect_error(chunk(oldest, 0, 100), Errc::not_found);
   EXPECT_GT(list().value().segments.front().base, oldest);
@@ -286,6 +286,29 @@ TEST_F(MoveListing, AGE_1_TimesOfItsFiles_AreTheAgesThatRetentionSees) {
   for (const std::uint32_t p : {0u, 1u}) {
     EXPECT_EQ(list(p).value().segments.front().base, before[p][1].base);
   }
+}
+
+TEST_F(MoveListing, StartFileOfRetention_WaitsForItsFeatureLevel) {
+  knobs = small_segments();
+  begin(1, 0);
+  metastore::TopicPatch patch;
+  patch.retention_ms = 3'600'000;
+  ASSERT_TRUE(run(metastore::alter_topic(*booted->store, "orders", patch)));
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(produce(0, 5, 100));
+  const auto segments = list(0).value().segments;
+  ASSERT_GT(segments.size(), 2u);
+  const auto expiry_is_recorded = [&](std::size_t i) {
+    const UnixMillis now = env.clock.wall_millis();
+    EXPECT_TRUE(solo.machine.disk().set_mtime(path(0, seglog::segment_name(segments[i].base)),
+                                              UnixMillis(now.value() - 3'600'001)));
+    EXPECT_EQ(run(booted->partitions->apply_retention(now, true)).value().size(), 1u);
+    const std::string name = seglog::log_file_name(segments[i + 1].base, seglog::kStartSuffix);
+    return solo.machine.disk().seen_bytes(path(0, name)).has_value();
+  };
+  EXPECT_FALSE(expiry_is_recorded(0));
+  propose(
+      metastore::RaiseFeatureLevel{kLogStartFeatureLevel, booted->store->view()->versions.members});
+  EXPECT_TRUE(expiry_is_recorded(1));
 }
 
 TEST_F(MoveListing, OfAPartitionWhoseDataIsMissing_IsUnavailable) {
