@@ -192,7 +192,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 
   // Also after the feature level has risen, and through the files that this release has written.
-  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 4; },
+  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 5; },
                    60s, 100ms));
   for (const auto& node : nodes_) node->kill9();
   ASSERT_NO_FATAL_FAILURE(start());
@@ -209,7 +209,8 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
 }
 
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
-                         ::testing::Values("bccbb52", "level2", "level3", "level4", "level5"),
+                         ::testing::Values("bccbb52", "level2", "level3", "level4", "level5",
+                                           "level6"),
                          [](const auto& info) { return info.param; });
 
 }  // namespace
