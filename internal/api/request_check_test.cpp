@@ -189,8 +189,8 @@ TEST(RequestCheck, EveryParameterOfEveryRoute_IsRefusedWhenAmbiguousOrInTheBody)
     const std::string line = example_request(route.pattern);
     for (const RouteInputs::Parameter& p : inputs.query) {
       ++parameters;
-      const bool changes = !line.starts_with("GET ") && line.find("/consume") == line.npos;
-      if (changes || p.name == "partition" || p.name == "offset") {
+      const bool consumes = line.ends_with("/consume");
+      if (consumes ? p.name == "partition" || p.name == "offset" : !line.starts_with("GET ")) {
         f.expect_refused(cat(line, '?', p.name, "=1&", p.name, "=0"), "more than once");
       }
       f.expect_refused(cat(line, '?', p.name, "=%z"), "bad percent escape");

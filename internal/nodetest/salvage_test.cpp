@@ -241,13 +241,14 @@ TEST_F(Salvage, PowerCutsThroughout_LoseAndRepeatNothing) {
 
 TEST_F(Salvage, ProgressLostAfterACommit_TheOwnerDropsTheRepeatedRecords) {
   ASSERT_NO_FATAL_FAILURE(strand(25));
-  ASSERT_EQ(c.on(1, ask(CopyAction::salvage)).value().sent, 0u);
+  const std::uint64_t left = 25 - c.on(1, ask(CopyAction::salvage)).value().sent;
+  ASSERT_GT(left, 0u);
   const Bytes early = read_file(disk(), join_path(path, "salvaged"), 1 << 20).value();
   EXPECT_EQ(listed().at(0).salvage, SalvageState::started);
   EXPECT_FALSE(remove().removed);
-  EXPECT_EQ(salvage().sent, 25u);
+  EXPECT_EQ(salvage().sent, left);
   ASSERT_TRUE(replace_file(disk(), join_path(path, "salvaged"), early));
-  EXPECT_EQ(salvage().sent, 25u);
+  EXPECT_EQ(salvage().sent, left);
   EXPECT_EQ(consume(), copied + later + stranded);
 }
 

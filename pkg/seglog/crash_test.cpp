@@ -303,7 +303,9 @@ TEST(DiskErrors, AtEveryCallOfEveryKind_NothingPublishedIsLost) {
         script(*fs, m);
         const bool reached = fs->failure_fired();
         fs->clear_failures();
-        if (m.is_open() && m.log().latched()) {
+        if (m.is_open() && m.log().open_report().read_only) {
+          ASSERT_FALSE(m.log().repair()) << "only opening it again ends that";
+        } else if (m.is_open() && m.log().latched()) {
           ASSERT_TRUE(m.log().repair());
           m.repaired();
           m.compare();
