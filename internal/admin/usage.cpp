@@ -15,8 +15,11 @@ constexpr std::size_t kPartitionsPerJob = 256;
 cluster::Surveyed surveyed(const plans::UsageByNode& usage, const metastore::State& state) {
   cluster::Surveyed out;
   for (const auto& [node, report] : usage) {
-    for (const plans::LayoutDisk& disk : report.disks)
-      out.free_bytes[{node, disk.id}] = disk.free_bytes;
+    const std::uint64_t kept_percent = 100 - std::min<std::uint64_t>(report.max_disk_percent, 100);
+    for (const plans::LayoutDisk& disk : report.disks) {
+      const std::uint64_t kept = disk.total_bytes / 100 * kept_percent;
+      out.free_bytes[{node, disk.id}] = disk.free_bytes - std::min(disk.free_bytes, kept);
+    }
     for (const plans::PartitionSize& size : report.partitions) {
       const metastore::TopicRow* row = state.topics.find(size.partition.topic);
       const std::size_t p = size.partition.partition.value();
@@ -77,6 +80,7 @@ std::vector<UsageCollector::Closed> UsageCollector::measure_open(NodeUsage& usag
 Task<NodeUsage> UsageCollector::measure() {
   const Deadline end = Deadline::after(env_, kMeasureFor);
   NodeUsage usage;
+  usage.max_disk_percent = partitions_.health().max_disk_percent();
   std::vector<Closed> closed = measure_open(usage);
   std::vector<datadir::Disk> disks = partitions_.data().disks();
   do {

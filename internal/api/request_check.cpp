@@ -356,6 +356,9 @@ class RequestCheck::Inspection {
       return cat("a consume has no ", shown, R"( parameter: POST {"ack":["HANDLE"]} as the body )",
                  "to ack, and use the ack route to nack or extend");
     }
+    if (effect_ == RouteEffect::consume && argument.name == "from" && stated("partition")) {
+      return "unknown parameter from: write offset to replay a message";
+    }
     if (effect_ == RouteEffect::settle &&
         (among(kLeaseHazards) || among(kSettleHazards) || names_another_mode(argument))) {
       if (inputs_.query.empty()) {

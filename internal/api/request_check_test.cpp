@@ -132,6 +132,7 @@ TEST(RequestCheck, ProduceOrConsumeThatWouldDoSomethingElse_IsRefused) {
         "POST /v1/topics/t/produce?encoding=base64 eA==",
         R"(POST /v1/topics/t/produce:batch?Key=a {"value":1})",
         "GET /v1/topics/t/consume?partition=0&ofset=1", "GET /v1/topics/t/consume?peek=1",
+        "GET /v1/topics/t/consume?partition=0&from=0",
         "GET /v1/topics/t/consume?partition=0&partition=1",
         "GET /v1/topics/t/consume?partition=%zz", "GET /v1/topics/t/consume?local_only=yes",
         "GET /v1/topics/t/consume partition=1"}) {

@@ -17,7 +17,8 @@ namespace narad::cluster {
 // What the members that responded in time have reported.
 struct Surveyed {
   SizeEstimates sizes;
-  std::map<std::pair<std::string, std::string>, std::uint64_t> free_bytes;  // by (node, disk)
+  // By (node, disk): what fits below the node's moves.max_disk_percent.
+  std::map<std::pair<std::string, std::string>, std::uint64_t> free_bytes;
 };
 
 class SizeSurvey {

@@ -26,7 +26,7 @@ constexpr const char* kDamageRemedy =
 
 constexpr const char* kGoneRemedy =
     "reattach the disk, or restore the directory from a backup. Otherwise, give the partition up "
-    "with narad cluster reset-partition";
+    "with narad cluster reset-partition TOPIC PARTITION";
 
 constexpr const char* kNothingLost =
     "none needed for the records, but check the disk: it has corrupted data";

@@ -38,9 +38,9 @@ constexpr bool is_unwritable(std::string_view fault) {
 // Returns the words that follow the name of a disk in a message.
 constexpr std::string_view describe(std::string_view fault) {
   if (fault == kReplaced) {
-    return "may be a bare mount point, because the node has started with another data directory "
-           "and still owns partitions on the former one (mount it and restart the node, or see "
-           "narad cluster reset-partition)";
+    return "belongs to a node whose data directory may be a bare mount point, because the node "
+           "still owns partitions on a former one (mount that and restart the node, or see "
+           "narad cluster reset-partition --help)";
   }
   if (fault == kNodeFailing) return "belongs to a node that cannot write to its data directory";
   if (fault == kUnavailable) return "was unmounted or cannot be read";

@@ -71,6 +71,17 @@ class SecondDisk : public testing::Test {
   std::set<std::string> payloads;
 };
 
+TEST_F(SecondDisk, OtherDiskFilledSinceTheLastHeartbeat_DryRunOfADrainSeesTheLimit) {
+  const auto obstacle = [&] {
+    return c.on(1, c.admin(1).disk_drain_outlook(member().id, member().disks.at(1))).obstacle;
+  };
+  ASSERT_TRUE(replace_file(fs(), "/ballast", Bytes(4 << 20)));
+  EXPECT_EQ(obstacle(), "");
+  // The partition fits in the free space, but not below moves.max_disk_percent.
+  fs().faults.capacity_bytes = fs().used_bytes() * 21 / 20;
+  EXPECT_THAT(obstacle(), testing::HasSubstr("no disk has room"));
+}
+
 TEST_F(SecondDisk, Unmounted_GetsNoNewPartitionsUntilItIsBack) {
   ASSERT_TRUE(fs().rename("/volume", "/away") && fs().mkdir("/volume"));
   expect_avoided_until(disk_fault::kUnavailable, [&] {

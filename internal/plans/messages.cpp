@@ -347,6 +347,7 @@ template <Is<NodeUsage> C, class F>
 void describe(C& u, F& f) {
   f("disks", u.disks);
   f("partitions", u.partitions);
+  f.unless("max_disk_percent", u.max_disk_percent, 100);
 }
 
 // Writes the value's fields, after those that `writer` already has in its open object.

@@ -210,6 +210,7 @@ struct PartitionSize {
 struct NodeUsage {
   std::vector<LayoutDisk> disks;          // only the ids and sizes are set
   std::vector<PartitionSize> partitions;  // those that it could measure in time
+  std::uint64_t max_disk_percent = 100;   // its moves.max_disk_percent
   friend bool operator==(const NodeUsage&, const NodeUsage&) = default;
 };
 

@@ -34,6 +34,8 @@ class DiskHealth {
   // means that the node has lost its data directory or cannot write its metadata.
   Task<void> check(bool node_failing);
 
+  std::uint32_t max_disk_percent() const { return max_disk_percent_; }
+
   // Returns the fault of a disk, or an empty string.
   std::string_view fault(const std::string& disk_id) const;
   // Returns the fault of each disk that the node registers, in order, or nothing if all are

@@ -5,6 +5,8 @@
 #include <cstring>
 #include <limits>
 
+#include "pkg/base/shorten.h"
+
 namespace narad {
 namespace {
 constexpr char kHex[] = "0123456789abcdef";
@@ -226,7 +228,8 @@ std::uint64_t unit_nanos(std::string_view name) {
 
 Result<Nanos> parse_duration(std::string_view text) {
   const auto bad = [&](std::string_view why) {
-    return Error(Errc::invalid_argument, cat("invalid duration \"", text, "\": ", why));
+    return Error(Errc::invalid_argument,
+                 cat("invalid duration \"", shortened(text, 100, "..."), "\": ", why));
   };
   std::string_view rest = text;
   bool negative = false;
@@ -265,7 +268,9 @@ Result<Nanos> parse_duration(std::string_view text) {
     std::string_view name = rest.substr(0, rest.find_first_of("0123456789."));
     const std::uint64_t unit = unit_nanos(name);
     if (name.empty()) return bad("a unit is missing (ns, us, ms, s, m, h, d, w)");
-    if (unit == 0) return bad(cat("unknown unit \"", name, "\" (use ns, us, ms, s, m, h, d or w)"));
+    if (unit == 0)
+      return bad(cat("unknown unit \"", shortened(name, 100, "..."),
+                     "\" (use ns, us, ms, s, m, h, d or w)"));
     rest.remove_prefix(name.size());
     if (whole > kMax / unit) return bad("out of range");
     std::uint64_t part = whole * unit;

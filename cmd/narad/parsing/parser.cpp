@@ -8,6 +8,7 @@
 #include "cmd/narad/parsing/suggest.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
+#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {
@@ -96,8 +97,8 @@ std::string unshielded(const std::string& word) {
 // Returns the value as the commands read it, or an error if the flag does not take it.
 Result<std::string> checked_value(const FlagSpec& flag, std::string value) {
   auto refuse = [&](std::string_view why) {
-    return Error(Errc::invalid_argument,
-                 cat("invalid value \"", value, "\" for --", flag.name, ": ", why));
+    return Error(Errc::invalid_argument, cat("invalid value \"", shortened(value, 100, "..."),
+                                             "\" for --", flag.name, ": ", why));
   };
   if (flag.kind == FlagKind::boolean) {
     bool on = false;
