@@ -54,7 +54,13 @@ function diskLine(disk) {
     total > 0 && bar(`Space used on ${name}`, total - free, total, tone),
     total > 0 ? h('span', {class: 'space'}, `${bytes(free)} free`) : unknown(),
     h('code', {class: 'muted'}, name),
-    disk.state !== 'active' && badge(disk.state === 'unavailable' || disk.state === 'faulty' ? 'bad' : 'warn', disk.state === 'faulty' && disk.fault ? disk.fault.replaceAll('_', ' ') : disk.state));
+    disk.state !== 'active' && diskBadge(disk));
+}
+
+/** @param {Disk} disk */
+function diskBadge({state, fault}) {
+  if (state === 'faulty') return badge('bad', (fault ?? state).replaceAll('_', ' '));
+  return badge(state === 'unavailable' ? 'bad' : 'warn', state);
 }
 
 /** @param {Page} page @param {Member} member @param {Disk[]} disks */
