@@ -29,9 +29,9 @@ async function main(binary, file) {
   await browser.signIn('admin', PASSWORD);
   await cluster.start('n4');
   await browser.shows('[data-node=n4] .owned', /[4-9]/);
-  await until('four moves that are well under way', () => browser.run(() => {
+  await until('four moves that are under way', () => browser.run(() => {
     const bars = Array.from(document.querySelectorAll('#moves progress'));
-    return bars.length === 4 && bars.every(bar => bar.position > 0.3 && bar.position < 0.85);
+    return bars.length === 4 && bars.every(bar => bar.position > 0.05) && bars.some(bar => bar.position > 0.4);
   }));
   await browser.screenshot(file, '#moves');
 }
