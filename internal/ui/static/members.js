@@ -59,7 +59,7 @@ function diskLine(disk) {
 
 /** @param {Disk} disk */
 function diskBadge({state, fault}) {
-  if (state === 'faulty') return badge('bad', (fault || state).replaceAll('_', ' '));
+  if (state === 'faulty') return badge('bad', (fault || state).replace(/_/g, ' '));
   return badge(state === 'unavailable' ? 'bad' : 'warn', state);
 }
 
