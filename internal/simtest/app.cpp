@@ -280,7 +280,8 @@ void App::note_delivery(const LogName& log, const StoredRecord& record, const Wo
   const auto owner = world_.owner_of(log);
   if (!owner) return world_.oracle_.seen(log, record);
   const auto at = static_cast<std::size_t>(*owner);
-  const int owner_boot = sees_owner(log) ? world_.boot_id_since(at, log, asked) : -1;
+  // The world does not look at a stopping node, so it may have missed a flip there.
+  const int owner_boot = sees_owner(log) && !stopping_ ? world_.boot_id_since(at, log, asked) : -1;
   world_.oracle_.delivered(log, record, owner_boot, asked.mono[at], world_.mono_of(at), visibility);
   if (*owner != index_) world_.reach_.hit("delivered by another node than the owner");
 }
