@@ -242,9 +242,10 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
     if (!owner) continue;  // the topic was deleted meanwhile
     const auto at = static_cast<std::size_t>(*owner);
     // A response from a boot that has since ended, or from a former owner, proves nothing.
+    const bool sent_to_owner = sees_owner(log);
     const auto owner_boot = [&] {
       world_.look();
-      return sees_owner(log) ? world_.boot_id_since(at, log, settled) : -1;
+      return sent_to_owner && sees_owner(log) ? world_.boot_id_since(at, log, settled) : -1;
     };
     const std::uint64_t dice = drain ? 0 : random.below(100);
     if (dice < 80) {
@@ -299,7 +300,12 @@ bool App::sees_owner(const LogName& log) {
 // One call per owner in place of one per message: draining a cluster is not what is under test.
 Task<void> App::ack_all(Topic topic, std::vector<api::LeasedMessage> messages) {
   std::vector<ReceiptHandle> handles;
-  for (const auto& message : messages) handles.push_back(message.handle);
+  std::vector<bool> sent_to_owner;
+  for (const auto& message : messages) {
+    handles.push_back(message.handle);
+    sent_to_owner.push_back(
+        sees_owner({{topic.name, message.handle.partition}, topic.incarnation}));
+  }
   const World::Moment settled = world_.moment();
   auto results =
       co_await node_.broker().settle_batch(topic.name, topic.incarnation, handles, SettleMode::ack);
@@ -307,7 +313,7 @@ Task<void> App::ack_all(Topic topic, std::vector<api::LeasedMessage> messages) {
   for (std::size_t i = 0; i < results.size(); ++i) {
     const LogName log{{topic.name, handles[i].partition}, topic.incarnation};
     const auto owner = world_.owner_of(log);
-    if (!results[i] || !owner) continue;
+    if (!results[i] || !owner || !sent_to_owner[i]) continue;
     const auto at = static_cast<std::size_t>(*owner);
     const int owner_boot = sees_owner(log) ? world_.boot_id_since(at, log, settled) : -1;
     if (owner_boot < 0) continue;

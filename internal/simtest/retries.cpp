@@ -126,6 +126,7 @@ Task<void> App::react(Rng& random, LogName log, api::LeasedMessage message, bool
   } else {
     world_.oracle_.nacked(log, offset);  // the next delivery may be reported before this response
   }
+  const bool sent_to_owner = sees_owner(log);
   const Result<void> result =
       co_await node_.broker().settle(log.partition.topic, log.incarnation, message.handle, how);
   if (!result) {
@@ -137,7 +138,7 @@ Task<void> App::react(Rng& random, LogName log, api::LeasedMessage message, bool
     co_return;
   }
   world_.look();
-  const int boot = sees_owner(log) ? world_.boot_id_since(at, log, settled) : -1;
+  const int boot = sent_to_owner && sees_owner(log) ? world_.boot_id_since(at, log, settled) : -1;
   if (boot < 0) co_return;
   if (reaction == Reaction::ack) world_.oracle_.acked(log, offset, boot, world_.mono_of(at));
   if (how.delay && oracle.disks_are_sound()) {
