@@ -88,7 +88,14 @@ struct Config {
     std::int64_t default_visibility_timeout_ms = 30'000;
     std::int64_t default_max_in_flight_per_partition = 1024;
     std::int64_t default_max_acked_ahead_per_partition = 1024;
+    std::uint32_t default_replication_factor = 1;
   } topic;
+
+  struct Replication {
+    Nanos failover_after = std::chrono::milliseconds(1500);  // of a silent owner or follower
+    std::uint64_t scrub_bytes_per_second = 4u << 20;         // 0: no scrub
+    std::uint64_t mirror_max_bytes = 10ull << 30;            // of other nodes' WAL records
+  } replication;
   struct Fanout {
     std::uint32_t max_batch_records = 4096;
     std::uint64_t max_batch_bytes = 4u << 20;

@@ -9,6 +9,7 @@
 //   4  fan-out, plans, pins and disk drains
 //   5  retries and dead letters, strict schemas, and keys that are not UTF-8
 //   6  the faults of each member's disks, and the record of where retention has cut a log
+//   7  replicated partitions and mirrored ingress WALs
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -22,7 +23,8 @@ inline constexpr std::uint64_t kPlansFeatureLevel = 4;
 inline constexpr std::uint64_t kClientsFeatureLevel = 5;
 inline constexpr std::uint64_t kDiskFaultsFeatureLevel = 6;
 inline constexpr std::uint64_t kLogStartFeatureLevel = 6;
-inline constexpr std::uint64_t kSupportedFeatureLevel = 6;  // by this binary
+inline constexpr std::uint64_t kReplicationFeatureLevel = 7;
+inline constexpr std::uint64_t kSupportedFeatureLevel = 7;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 
 // The software that a node runs. The default describes a node that reports nothing.

@@ -42,6 +42,9 @@ struct CommitBatch {
   OriginId origin{0};             // 0: do not deduplicate (fan-out)
   bool rerouted = false;          // from another home partition; never deduplicated here
   std::vector<CommitRecord> records;
+  // The sender cannot vouch for the origin's earlier records. The batch is checked for duplicates,
+  // but does not raise the origin's mark. Needs feature level 7.
+  bool keeps_mark = false;
 };
 
 struct CommitOutcome {

@@ -17,6 +17,7 @@ inline constexpr std::size_t kChildrenMax = 108;
 inline constexpr std::int64_t kFanoutDelayMillisMax = 31'536'000'000;    // one year
 inline constexpr std::int64_t kRedeliveryBackoffMillisMax = 43'200'000;  // 12 hours
 inline constexpr std::uint32_t kMaxDeliveriesMax = 1'000;
+inline constexpr std::uint32_t kReplicationFactorMax = 7;
 
 struct Topic {
   std::string name;
@@ -55,6 +56,11 @@ struct Topic {
   // new topic of the same name is not the target. `max_deliveries` stays in force.
   Incarnation dead_letter_incarnation{0};
 
+  // The number of copies of each partition, and how many of them must hold a record before it is
+  // committed. 1 <= min_in_sync <= replication_factor <= kReplicationFactorMax.
+  std::uint32_t replication_factor = 1;
+  std::uint32_t min_in_sync = 1;
+
   bool dead_letter_topic_deleted() const {
     return !dead_letter_topic.empty() && dead_letter_incarnation == Incarnation(0);
   }
@@ -65,6 +71,13 @@ struct Topic {
                                                      : Offset(0);
   }
   friend bool operator==(const Topic&, const Topic&) = default;
+};
+
+// The place of one copy of a partition. An emptied disk gets a new id, so it is a new replica.
+struct PartitionReplica {
+  std::string node;
+  std::string disk;
+  friend auto operator<=>(const PartitionReplica&, const PartitionReplica&) = default;
 };
 
 // The metastore's record of one partition: its owner and the move in progress, if any. Only
@@ -109,9 +122,9 @@ struct Assignment {
   // CompleteMove is accepted only for the armed epoch. Implies that there is a target.
   bool freeze_armed = false;
 
-  // The id of the move or reset that gave the partition to its current owner, or 0 if it has never
-  // moved. It distinguishes two periods of ownership by the same node, and makes a repeated flip
-  // harmless. Never equal to a non-zero `move_id`.
+  // The id of the move, reset or failover that gave the partition to its current owner, or 0 if it
+  // has never moved. It distinguishes two periods of ownership by the same node, and makes a
+  // repeated flip harmless. Never equal to a non-zero `move_id`.
   RaftIndex owned_by_move{0};
 
   // The version of this record: the index of the entry that last changed it. Never above the
@@ -140,6 +153,34 @@ struct Assignment {
 
   // The plan that has yet to place the partition, or 0. It means nothing once that plan has ended.
   RaftIndex plan{0};
+
+  // The remaining fields are empty or 0 for a partition with one copy.
+  //
+  // The copies in order of preference, each on a node of its own. The owner is one of them, and the
+  // others are its followers.
+  std::vector<PartitionReplica> replicas = {};
+  // The replicas that hold every committed record. It includes the owner, and has at least
+  // Topic::min_in_sync members. To keep that size it may list a replica whose disk is lost, and
+  // which `replicas` no longer lists. Commits then wait until another replica takes its place.
+  std::vector<PartitionReplica> in_sync = {};
+  // The index of the entry that began the current epoch. Only one process ever writes to the log in
+  // an epoch. A change of the owner or of `replicas` begins a new one.
+  RaftIndex owner_epoch{0};
+  // The epoch that an operator's latest promotion began, or 0. The operator has accepted the loss
+  // of whatever the promoted replica lacked.
+  RaftIndex promoted_epoch{0};
+
+  bool replicated() const { return !replicas.empty(); }
+  PartitionReplica owner() const { return {owner_node, owner_disk}; }
+  // Returns the node's entry in `replicas`, or null.
+  const PartitionReplica* replica_on(std::string_view node) const;
+  bool is_in_sync(const PartitionReplica& replica) const;
+  // Whether the node has a replica and is not the owner.
+  bool is_follower(std::string_view node) const {
+    return node != owner_node && replica_on(node) != nullptr;
+  }
+  // Returns the disk on which the node keeps the partition as its owner or follower, or null.
+  const std::string* disk_on(std::string_view node) const;
 
   friend bool operator==(const Assignment&, const Assignment&) = default;
 };

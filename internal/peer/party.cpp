@@ -23,6 +23,8 @@ std::string_view to_string(Lane lane) {
       return "quick";
     case Lane::pulse:
       return "pulse";
+    case Lane::replica:
+      return "replica";
   }
   return "unknown";
 }

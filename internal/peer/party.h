@@ -14,13 +14,26 @@ using raft::ReplicaId;
 
 // A class of traffic. Each lane has its own connections between a pair of nodes, so that control
 // traffic never queues behind data. The values are part of the wire format.
-enum class Lane : std::uint8_t { raft = 0, control = 1, data = 2, bulk = 3, quick = 4, pulse = 5 };
-inline constexpr std::size_t kLanes = 6;
+enum class Lane : std::uint8_t {
+  raft = 0,
+  control = 1,
+  data = 2,
+  bulk = 3,
+  quick = 4,
+  pulse = 5,
+  replica = 6
+};
+inline constexpr std::size_t kLanes = 7;
 // Returns true for the multiplexed lanes, where one connection carries all calls as frames, without
 // HTTP.
-constexpr bool has_frames(Lane lane) { return lane == Lane::quick || lane == Lane::pulse; }
-// The largest call body on a multiplexed lane.
+constexpr bool has_frames(Lane lane) {
+  return lane == Lane::quick || lane == Lane::pulse || lane == Lane::replica;
+}
+// Returns the largest call body on a multiplexed lane.
 inline constexpr std::size_t kQuickCallBytesMax = 1u << 20;
+constexpr std::size_t call_bytes_max(Lane lane) {
+  return lane == Lane::replica ? 32u << 20 : kQuickCallBytesMax;
+}
 std::string_view to_string(Lane lane);  // "control"
 
 // The identity of one end of a connection, authenticated by the cluster secret if there is one.

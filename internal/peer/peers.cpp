@@ -640,7 +640,7 @@ Task<Result<http::Response>> Peers::call(std::string node, Lane lane, Call call,
   if (!has_frames(lane)) {
     return State::call_alone(state_, std::move(node), lane, std::move(call), timing);
   }
-  NARAD_ASSERT(call.method == http::Method::post && call.body.size() <= kQuickCallBytesMax);
+  NARAD_ASSERT(call.method == http::Method::post && call.body.size() <= call_bytes_max(lane));
   return State::call_quickly(state_, std::move(node), lane, std::move(call), timing);
 }
 

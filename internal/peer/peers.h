@@ -96,13 +96,14 @@ struct PeersOptions {
   std::function<CallCounter*(std::string_view target)> counter_of;
   std::string secret;
   bool insecure = false;  // security.enabled = false: an empty secret is accepted
-  // raft, control, data, bulk, quick, pulse.
+  // raft, control, data, bulk, quick, pulse, replica.
   std::array<LaneOptions, kLanes> lanes{{{2, 1u << 20},
                                          {32, 16u << 20},
                                          {64, 32u << 20},
                                          {4, 16u << 20},
                                          {1, 32u << 20},
-                                         {1, 1u << 20}}};
+                                         {1, 1u << 20},
+                                         {1, 32u << 20}}};
   Nanos connect_timeout = std::chrono::seconds(3);
   Nanos handshake_timeout = std::chrono::seconds(5);
   Nanos idle_timeout = std::chrono::seconds(30);  // shorter than the server's

@@ -302,7 +302,7 @@ Task<void> Server::State::serve_calls(std::shared_ptr<State> s, std::unique_ptr<
     return s->answer_frame(std::move(request));
   };
   CallSessionOptions limits;
-  limits.call_bytes_max = kQuickCallBytesMax;
+  limits.call_bytes_max = call_bytes_max(proven->lane);
   limits.deadline_max = s->options.deadline_max;
   auto session = std::make_shared<CallSession>(s->env, std::move(stream), limits,
                                                std::move(handler), s->stats);
