@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <utility>
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -25,6 +26,7 @@ seglog::AppendBatch to_append_batch(const CommitBatch& batch) {
   seglog::AppendBatch out;
   out.origin = batch.origin;
   out.rerouted = batch.rerouted;
+  out.keeps_mark = batch.keeps_mark;
   out.records.reserve(batch.records.size());
   for (const CommitRecord& r : batch.records) {
     out.records.push_back({r.sequence, {r.message->key, r.message->payload}});
@@ -51,6 +53,16 @@ bool log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
   if (report.hwm_missing) {
     NARAD_LOG_WARN(env.log, "partition has no readable high watermark file; it was rebuilt",
                    {"partition", name}, {"hwm", log.hwm()});
+  }
+  if (options.replicated) {
+    if (report.cut_bytes > 0 || !report.lost.empty() || log.committed() > log.hwm()) {
+      NARAD_LOG_WARN(
+          env.log,
+          "a replica's log is damaged or incomplete; other replicas will supply what it lacks",
+          {"partition", name}, {"end", log.hwm()}, {"committed", log.committed()},
+          {"cut_bytes", report.cut_bytes}, {"damaged_ranges", report.lost.size()});
+    }
+    return false;
   }
   bool dispatched = false;
   if (report.cut_bytes > 0) {
@@ -107,15 +119,13 @@ struct Partition::Request {
 
 // An operation on the log other than a commit. Commands run in order, each while no job is running.
 struct Partition::Command {
-  enum class Kind : std::uint8_t { close, retain, inspect, adopt };
+  enum class Kind : std::uint8_t { close, inspect, job };
   Command(Env& env, Kind k) : kind(k), done(env) {}
   const Kind kind;
-  seglog::RetentionRule rule;        // of retain
-  seglog::RetentionOutcome outcome;  // of retain
-  ActiveDigests inspected;           // of inspect
+  ActiveDigests inspected;  // of inspect
   bool with_digests = false;
-  Offset base{0};                                 // of adopt
-  std::optional<seglog::BlockDigester> digester;  // of adopt
+  const char* name = "";  // of job
+  LogJob job;
   std::optional<Result<void>> result;
   Event done;
 };
@@ -129,6 +139,7 @@ Task<Result<std::shared_ptr<Partition>>> Partition::open(Env& env, PartitionOpti
   log_options.create_if_missing = options.create_if_missing;
   log_options.durable_below = options.durable_below;
   log_options.clock = &env.clock;
+  log_options.replicated = options.replicated;
   const std::uint64_t drawn = env.random.next();
   log_options.fresh_id = options.fresh_id;
   if (log_options.fresh_id == LogId(0)) log_options.fresh_id = LogId(drawn == 0 ? 1 : drawn);
@@ -159,6 +170,8 @@ Partition::Partition(Env& env, PartitionOptions options, std::unique_ptr<seglog:
       committed_(env),
       wake_(env),
       log_closed_event_(env),
+      committed_below_(options_.replicated ? log_->committed() : seglog::kNoOffset),
+      accepting_(!options_.replicated),
       cache_(
           options_.cache ? options_.cache : std::make_shared<CacheBudget>(options_.tail_bytes_max),
           {options_.tail_bytes_max, options_.tail_records_max, options_.knobs.index_bytes_max}),
@@ -172,6 +185,7 @@ Partition::~Partition() = default;
 LogId Partition::id() const { return view_->log; }
 
 void Partition::take_log_state() {
+  log_->set_committed(committed_below_);
   view_ = log_->view();
   log_stats_ = log_->stats();
   if (!hwm_due_ && !log_->hwm_persisted()) hwm_due_ = env_.clock.mono() + options_.hwm_interval;
@@ -188,6 +202,7 @@ Task<void> Partition::close() {
   last_used_ = env_.clock.mono();
   if (!closing_) {
     closing_ = true;
+    if (replicated()) refuse_commits(closed_error());
     commands_.push_back(std::make_shared<Command>(env_, Command::Kind::close));
     wake_worker();
   }
@@ -208,6 +223,7 @@ Task<Result<CommitOutcome>> Partition::commit(CommitBatch batch) {
             to_hex16(batch.incarnation.value())));
   }
   if (latched()) co_return Error(Errc::unavailable, latched_text_);
+  if (refusal_) co_return *refusal_;
   auto request = std::make_shared<Request>(env_, std::move(batch));
   request->append = to_append_batch(*request->batch);
   request->bytes = size_of(*request->batch);
@@ -218,6 +234,7 @@ Task<Result<CommitOutcome>> Partition::commit(CommitBatch batch) {
   }
   queued_bytes_ += request->bytes;
   queue_.push_back(request);
+  if (observer_ != nullptr) observer_->batch_queued();
   wake_worker();
   while (!request->result) co_await request->done.wait();
   co_return *request->result;
@@ -234,12 +251,13 @@ void Partition::wake_worker() {
 
 Task<void> Partition::work() {
   while (!log_closed_) {
+    log_->set_committed(committed_below_);
     const auto when = due();
     if (when && *when <= env_.clock.mono()) {
       co_await maintain();
     } else if (has_runnable_command()) {
       co_await run_command();
-    } else if (!queue_.empty()) {
+    } else if (!queue_.empty() && accepting_) {
       co_await commit_group();
     } else if (when) {
       const Nanos delay = *when - env_.clock.mono();
@@ -282,7 +300,7 @@ std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
 // frames are written, synced and read back, the gate is checked again, and the high watermark and
 // origin table have advanced.
 Task<void> Partition::commit_group() {
-  const std::vector<std::shared_ptr<Request>> group = next_group();
+  std::vector<std::shared_ptr<Request>> group = next_group();
   if (group.empty()) co_return;
   std::vector<seglog::AppendBatch> batches;
   std::vector<std::shared_ptr<const CommitBatch>> owners;  // the job's views point into these
@@ -295,7 +313,9 @@ Task<void> Partition::commit_group() {
   auto job = [log = log_, batches = std::move(batches), owners = std::move(owners), now] {
     return log->stage(batches, now);
   };
+  writing_since_ = env_.clock.mono();
   auto staged = co_await blocking(env_, "partition.commit", std::move(job));
+  writing_since_.reset();
   in_flight_records_ = 0;
   std::optional<Error> failed;
   if (!staged) {
@@ -315,16 +335,15 @@ Task<void> Partition::commit_group() {
   if (failed) {
     take_log_state();
     for (const auto& request : group) finish(*request, *failed);
+    if (observer_ != nullptr) observer_->write_failed(*failed);
     co_return;
   }
-  publish_group(group, staged.value());
+  publish_group({std::move(group), std::move(staged).value(), log_->staged_commit_time()});
 }
 
-void Partition::publish_group(const std::vector<std::shared_ptr<Request>>& group,
-                              const std::vector<seglog::AppendOutcome>& outcomes) {
-  NARAD_ASSERT(group.size() == outcomes.size());
-  const Offset before = log_->hwm();
-  const UnixMillis commit_time = log_->staged_commit_time();
+void Partition::publish_group(WrittenGroup group) {
+  NARAD_ASSERT(group.requests.size() == group.outcomes.size());
+  const Offset before = hwm();
   const std::uint64_t bytes_before = log_stats_.record_bytes;
   if (const auto& staged = log_->staged_frames(); options_.timed && staged.bytes > 0) {
     options_.timed(name(), DiskWork::write, staged.write_took);
@@ -334,29 +353,90 @@ void Partition::publish_group(const std::vector<std::shared_ptr<Request>>& group
   take_log_state();
   rate_.add(log_stats_.record_bytes - bytes_before, env_.clock.mono());
   ++stats_.groups;
-  for (std::size_t i = 0; i < group.size(); ++i) {
-    const seglog::AppendOutcome& outcome = outcomes[i];
-    const auto& records = group[i]->batch->records;
-    NARAD_ASSERT(outcome.kept.size() == records.size());
-    Offset offset = outcome.first;
-    for (std::size_t r = 0; r < records.size(); ++r) {
-      if (!outcome.kept[r]) continue;
-      cache_.append(offset, commit_time, records[r].message);
-      offset = offset.next();
+  // Duplicates wait too: the frame that made them duplicates may not be committed yet.
+  group.end = view_->hwm;
+  written_.push_back(std::move(group));
+  if (refusal_) refuse_commits(Error(*refusal_));
+  if (seglog::Chunk frames = log_->take_published();
+      observer_ != nullptr && !frames.bytes.empty()) {
+    observer_->written(std::move(frames));
+  }
+  finish_committed(before);
+}
+
+void Partition::finish_committed(Offset hwm_before) {
+  for (; !written_.empty() && written_.front().end <= hwm(); written_.pop_front()) {
+    const WrittenGroup& group = written_.front();
+    for (std::size_t i = 0; i < group.requests.size(); ++i) {
+      const seglog::AppendOutcome& outcome = group.outcomes[i];
+      const auto& records = group.requests[i]->batch->records;
+      NARAD_ASSERT(outcome.kept.size() == records.size());
+      Offset offset = outcome.first;
+      for (std::size_t r = 0; r < records.size(); ++r) {
+        if (!outcome.kept[r]) continue;
+        cache_.append(offset, group.commit_time, records[r].message);
+        offset = offset.next();
+      }
+      stats_.appended += outcome.appended;
+      stats_.known += outcome.known;
+      finish(*group.requests[i], CommitOutcome{outcome.first, outcome.appended, outcome.known});
     }
-    stats_.appended += outcome.appended;
-    stats_.known += outcome.known;
-    finish(*group[i], CommitOutcome{outcome.first, outcome.appended, outcome.known});
   }
   cache_.charge_appended();
-  if (view_->hwm != before) committed_.notify_all();
+  if (hwm() != hwm_before) committed_.notify_all();
 }
 
 void Partition::finish(Request& request, Result<CommitOutcome> result) {
+  if (request.result) return;  // it was refused while it waited for followers
   queued_bytes_ -= request.bytes;
   ++(result ? stats_.batches : stats_.failed);
   request.result.emplace(std::move(result));
   request.done.notify_all();
+}
+
+// ---- replicated partitions ---------------------------------------------------------------------
+
+void Partition::accept_commits() {
+  if (closing_ || accepting_) return;
+  refusal_.reset();
+  accepting_ = true;
+  wake_worker();
+}
+
+void Partition::hold_commits() {
+  if (closing_) return;
+  refusal_.reset();
+  accepting_ = false;
+}
+
+void Partition::refuse_commits(const Error& why) {
+  refusal_ = why;
+  accepting_ = false;
+  for (const auto& request : std::exchange(queue_, {})) finish(*request, why);
+  for (const WrittenGroup& group : written_) {
+    for (const auto& request : group.requests)
+      finish(*request, Error(Errc::unknown_outcome, why.text()));
+  }
+}
+
+void Partition::commit_up_to(Offset end) {
+  if (closing_ || end <= committed_below_) return;
+  const Offset before = hwm();
+  committed_below_ = end;
+  finish_committed(before);
+  if (hwm_due_) return;
+  hwm_due_ = env_.clock.mono() + options_.hwm_interval;
+  wake_worker();
+}
+
+Task<Result<void>> Partition::give_up_from(Offset end) {
+  committed_below_ = std::min(committed_below_, end);
+  return with_log("partition.hwm", [](seglog::SegmentedLog& log) { return log.persist_hwm(); });
+}
+
+Task<Result<bool>> Partition::repair_segment(Offset segment) {
+  if (!options_.repair) co_return false;
+  co_return co_await options_.repair(name(), segment);
 }
 
 // ---- maintenance -------------------------------------------------------------------------------
@@ -426,22 +506,12 @@ Task<void> Partition::run_command() {
     command->inspected.view = view_;
     if (command->with_digests) command->inspected.blocks = log_->active_digests();
     command->result.emplace(ok());
-  } else if (command->kind == Command::Kind::adopt) {
-    auto adopt = [log = log_, base = command->base, digester = std::move(*command->digester)] {
-      return log->adopt_digests(base, digester);
-    };
-    auto adopted = co_await blocking(env_, "partition.digests", std::move(adopt));
-    command->result.emplace(adopted ? adopted : as_unavailable(adopted.error()));
   } else {
-    auto retain = [log = log_, rule = command->rule] { return log->retain(rule); };
-    auto outcome = co_await blocking(env_, "partition.retention", std::move(retain));
+    const Offset before = hwm();
+    auto job = [log = log_, job = std::move(command->job)] { return job(*log); };
+    command->result.emplace(co_await blocking(env_, command->name, std::move(job)));
     take_log_state();
-    if (outcome) {
-      command->outcome = outcome.value();
-      command->result.emplace(ok());
-    } else {
-      command->result.emplace(as_unavailable(outcome.error()));
-    }
+    if (hwm() > before) committed_.notify_all();
   }
   command->done.notify_all();
 }
@@ -467,18 +537,30 @@ Task<Result<Partition::ActiveDigests>> Partition::active_digests() {
   co_return std::move(command->inspected);
 }
 
+Task<Result<void>> Partition::with_log(const char* name, LogJob job) {
+  auto command = std::make_shared<Command>(env_, Command::Kind::job);
+  command->name = name;
+  command->job = std::move(job);
+  return run_in_turn(std::move(command));
+}
+
 Task<Result<void>> Partition::adopt_digests(Offset base, seglog::BlockDigester digester) {
-  auto command = std::make_shared<Command>(env_, Command::Kind::adopt);
-  command->base = base;
-  command->digester.emplace(std::move(digester));
-  co_return co_await run_in_turn(command);
+  LogJob adopt = [base, digester = std::move(digester)](seglog::SegmentedLog& log) {
+    return log.adopt_digests(base, digester);
+  };
+  const auto adopted = co_await with_log("partition.digests", std::move(adopt));
+  co_return adopted ? adopted : as_unavailable(adopted.error());
 }
 
 Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(seglog::RetentionRule rule) {
-  auto command = std::make_shared<Command>(env_, Command::Kind::retain);
-  command->rule = rule;
-  NARAD_CO_TRY(co_await run_in_turn(command));
-  const seglog::RetentionOutcome outcome = command->outcome;
+  const auto removed = std::make_shared<seglog::RetentionOutcome>();
+  LogJob retain = [rule, removed](seglog::SegmentedLog& log) -> Result<void> {
+    NARAD_TRY(*removed, log.retain(rule));
+    return ok();
+  };
+  const auto retained = co_await with_log("partition.retention", std::move(retain));
+  if (!retained) co_return as_unavailable(retained.error());
+  const seglog::RetentionOutcome outcome = *removed;
   if (outcome.segments > 0) {
     NARAD_LOG_INFO(env_.log, "expired segments removed", {"partition", to_string(name())},
                    {"segments", outcome.segments}, {"bytes", outcome.bytes},
@@ -529,17 +611,20 @@ struct DiskRead {
 
 // Runs in a blocking job, and uses only data that the job owns.
 Result<DiskRead> read_run(FileSystem& fs, const std::string& directory, const seglog::LogView& view,
-                          const seglog::ReadRequest& request) {
+                          const seglog::ReadRequest& request, Offset hwm) {
   DiskRead out;
   ReadRun& run = *out.run;
-  auto sink = [&run](Offset offset, UnixMillis time, const seglog::RecordView& record) {
+  auto sink = [&run, hwm](Offset offset, UnixMillis time, const seglog::RecordView& record) {
+    if (offset >= hwm) return;
     run.records.push_back({offset, time, std::string(record.key), std::string(record.payload)});
     run.bytes += sizeof(StoredRecord) + record.key.size() + record.payload.size();
   };
   NARAD_TRY(seglog::ReadOutcome outcome, read_records(fs, directory, view, request, sink));
   run.from = request.from;
-  run.next = outcome.next;
-  for (const seglog::LostRange& lost : outcome.lost) run.lost.push_back({lost.from, lost.to});
+  run.next = std::min(outcome.next, hwm);
+  for (const seglog::LostRange& lost : outcome.lost) {
+    if (lost.from < hwm) run.lost.push_back({lost.from, std::min(lost.to, hwm)});
+  }
   out.position = outcome.position;
   out.index = std::move(outcome.index);
   return out;
@@ -565,10 +650,16 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
     request.bytes_soft_max = std::max(limits.bytes_max, kReadAheadBytes);
     request.position = cache_.position_for(from);
     request.index = cache_.index_for(segment_of(*view, from).base);
-    auto job = [fs = &env_.fs, directory = options_.directory, view, request] {
-      return read_run(*fs, directory, *view, request);
+    auto job = [fs = &env_.fs, directory = options_.directory, view, request, hwm = hwm()] {
+      return read_run(*fs, directory, *view, request, hwm);
     };
     auto read = co_await blocking(env_, "partition.read", std::move(job));
+    if (read && !read.value().run->lost.empty() && options_.repair) {
+      const Offset damaged = segment_of(*view, read.value().run->lost.front().from).base;
+      const auto repaired = co_await repair_segment(damaged);
+      if (!repaired) co_return as_unavailable(repaired.error());
+      if (repaired.value() && from >= oldest()) continue;
+    }
     if (read) {
       const DiskRead& disk = read.value();
       if (disk.index) cache_.keep_index(disk.index);
@@ -596,6 +687,7 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
 PartitionStats Partition::stats() const {
   PartitionStats s = stats_;
   s.log = log_stats_;
+  s.log.hwm = hwm();
   s.open = log_->open_report();
   s.queued_bytes = queued_bytes_;
   s.cache_bytes = cache_.bytes();
@@ -604,7 +696,8 @@ PartitionStats Partition::stats() const {
 }
 
 bool Partition::busy() const {
-  return !queue_.empty() || !commands_.empty() || in_flight_records_ > 0 || readers_ > 0;
+  return queued_bytes_ > 0 || !queue_.empty() || !commands_.empty() || in_flight_records_ > 0 ||
+         readers_ > 0;
 }
 
 }  // namespace narad

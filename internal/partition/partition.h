@@ -7,6 +7,9 @@
 // commit() succeeds only after the batch's records are durable and have been read back. hwm()
 // advances at the same moment. After a crash every such record is still at its offset.
 //
+// A replicated partition also has this interface on its followers. On its owner, a batch is written
+// and synced as usual, and then waits until commit_up_to() says that the followers have it too.
+//
 // The caller of open() owns the shared_ptr, and must call close() and wait for it before releasing
 // the pointer. Callers of coroutine members hold a shared_ptr until the call returns. All members
 // must be called on the loop.
@@ -17,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include <algorithm>
 #include "internal/model/message.h"
 #include "internal/model/names.h"
 #include "internal/partition/cache_budget.h"
@@ -42,6 +46,21 @@ class CommitGate {
   // which is rolled back.
   virtual Result<void> after_sync() = 0;
 };
+
+// Is told, on the loop, what the owner of a replicated partition writes.
+class WriteObserver {
+ public:
+  virtual ~WriteObserver() = default;
+  // A batch has arrived. Called for every batch, so it must be cheap.
+  virtual void batch_queued() = 0;
+  // The frames are durable on this node, and part of view().
+  virtual void written(seglog::Chunk frames) = 0;
+  virtual void write_failed(const Error& why) = 0;
+};
+
+// Restores the damaged bytes of a segment from other replicas. Returns true if it restored any, and
+// false if no replica has them. Fails if a replica that may have them cannot be asked.
+using SegmentRepair = std::function<Task<Result<bool>>(const TopicPartition&, Offset segment)>;
 
 enum class DiskWork : std::uint8_t { write, sync, hwm, hwm_failed };
 // Receives, on the loop, the disk latency of each group commit and each write of the `hwm` file.
@@ -69,6 +88,8 @@ struct PartitionOptions {
   Nanos hwm_interval = std::chrono::seconds(5);
   Nanos repair_interval = std::chrono::seconds(10);
   DiskTimer timed;  // may be empty
+  bool replicated = false;
+  SegmentRepair repair;  // may be empty
 };
 
 struct PartitionStats {
@@ -98,7 +119,9 @@ class Partition {
   // Appends the records that are not yet committed, and returns when the whole batch is durable. A
   // queued batch proceeds even if the caller is cancelled. On an error nothing of the batch is
   // committed. Errors: conflict (different incarnation), the gate's error, busy (queue full),
-  // too_large, invalid_argument, unavailable (latched, disk full or failing, closed).
+  // too_large, invalid_argument, unavailable (latched, disk full or failing, closed). In a
+  // replicated partition, unknown_outcome means that the batch was written, and may yet be
+  // committed.
   Task<Result<CommitOutcome>> commit(CommitBatch batch);
 
   // Returns records from `from` up to the high watermark: at most max_records and about max_bytes
@@ -110,11 +133,12 @@ class Partition {
   // the partition is closing.
   std::optional<ReadBatch> read_cached(Offset from, std::size_t max_records, std::size_t max_bytes);
 
-  Offset hwm() const { return view_->hwm; }
+  Offset hwm() const { return std::min(view_->hwm, committed_below_); }
   Offset oldest() const { return view_->oldest(); }
   // Returns hwm() plus the number of records being committed, which are not visible yet.
   Offset log_end() const { return view_->hwm.plus(in_flight_records_); }
-  // Returns the snapshot for segment reads and listings: whole frames below the high watermark.
+  // Returns the snapshot for segment reads and listings: whole frames below the high watermark. In
+  // a replicated partition it also covers the frames that are not committed yet.
   seglog::LogViewPtr view() const { return view_; }
 
   // Notified when the high watermark advances or the partition closes. Re-check your condition.
@@ -137,6 +161,30 @@ class Partition {
 
   // Removes expired segments (see pkg/seglog/retention.h). Waits for a running commit.
   Task<Result<seglog::RetentionOutcome>> apply_retention(seglog::RetentionRule rule);
+  // Runs a blocking job on the log while no other job does. Jobs run in the order of the calls,
+  // also if the caller is cancelled. Errors: the job's, and unavailable (closed).
+  using LogJob = std::function<Result<void>(seglog::SegmentedLog&)>;
+  Task<Result<void>> with_log(const char* name, LogJob job);
+
+  // ---- replicated partitions
+  bool replicated() const { return options_.replicated; }
+  void observe_writes(WriteObserver* observer) { observer_ = observer; }  // null for none
+  // Whether batches are written, wait in the queue, or fail. They wait at first. Refusing also
+  // fails the batches that are waiting for followers.
+  void accept_commits();
+  void hold_commits();
+  void refuse_commits(const Error& why);
+  bool accepts_commits() const { return accepting_; }
+  // Reports that the records below `end` are committed. The log may not hold all of them.
+  void commit_up_to(Offset end);
+  Offset known_committed() const { return committed_below_; }
+  // Durably forgets that records at or above `end` were committed, because they are lost.
+  Task<Result<void>> give_up_from(Offset end);
+  // When the running write began; nullopt if there is none.
+  std::optional<Nanos> writing_since() const { return writing_since_; }
+  // Calls PartitionOptions::repair. Returns false if there is none.
+  Task<Result<bool>> repair_segment(Offset segment);
+
   // Finishes the queued commits, then closes the log cleanly. Idempotent. Other calls fail
   // afterwards.
   Task<void> close();
@@ -162,6 +210,13 @@ class Partition {
   struct Request;
   struct Command;
   using CommandPtr = std::shared_ptr<Command>;
+  // A group that is durable on this node. It is committed once hwm() has reached `end`.
+  struct WrittenGroup {
+    std::vector<std::shared_ptr<Request>> requests;
+    std::vector<seglog::AppendOutcome> outcomes;
+    UnixMillis commit_time{0};
+    Offset end{0};
+  };
 
   Partition(Env& env, PartitionOptions options, std::unique_ptr<seglog::SegmentedLog> log);
   // Starts or wakes the worker, the single task that runs jobs on log_. It exits when no work is
@@ -174,8 +229,8 @@ class Partition {
   Task<void> close_log();
   std::vector<std::shared_ptr<Request>> next_group();
   Task<void> commit_group();
-  void publish_group(const std::vector<std::shared_ptr<Request>>& group,
-                     const std::vector<seglog::AppendOutcome>& outcomes);
+  void publish_group(WrittenGroup group);
+  void finish_committed(Offset hwm_before);
   void finish(Request& request, Result<CommitOutcome> result);
   // Returns the monotonic time of the next `hwm` write or repair attempt, or nullopt if none is
   // needed.
@@ -196,6 +251,12 @@ class Partition {
   Event log_closed_event_;
   std::deque<std::shared_ptr<Request>> queue_;
   std::deque<CommandPtr> commands_;
+  std::deque<WrittenGroup> written_;
+  Offset committed_below_;  // never reached without replicas
+  bool accepting_;
+  std::optional<Error> refusal_;
+  WriteObserver* observer_ = nullptr;
+  std::optional<Nanos> writing_since_;
   std::size_t queued_bytes_ = 0;
   std::uint64_t in_flight_records_ = 0;
   std::size_t readers_ = 0;  // disk reads under way

@@ -32,8 +32,17 @@ Error unknown_incarnation_error(const Error& why, Incarnation expected) {
                    to_hex16(expected.value()), " into its topic.incarnation"));
 }
 
-// Makes the partition's directory ready to be opened under the assignment `row`. Returns the
-// quarantine path of another incarnation's topic directory, or an empty string. Blocking.
+// Adds the last resort to the `data_missing` error of a used partition.
+Error with_reset_advice(const Error& missing, const TopicPartition& id) {
+  const std::string_view text = missing.text();
+  return Error(missing.code(),
+               cat(text, text.ends_with('.') ? "" : ".", " If the files are lost for good, see ",
+                   shell_command("narad cluster reset-partition", {id.topic, cat(id.partition)})),
+               missing.os_errno());
+}
+
+}  // namespace
+
 Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
                                       const TopicPartition& id, const Assignment& row,
                                       const metastore::State& view, bool caught_up) {
@@ -73,17 +82,6 @@ Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadi
   NARAD_TRY(make_directories(fs, directory));
   return quarantined;
 }
-
-// Adds the last resort to the `data_missing` error of a used partition.
-Error with_reset_advice(const Error& missing, const TopicPartition& id) {
-  const std::string_view text = missing.text();
-  return Error(missing.code(),
-               cat(text, text.ends_with('.') ? "" : ".", " If the files are lost for good, see ",
-                   shell_command("narad cluster reset-partition", {id.topic, cat(id.partition)})),
-               missing.os_errno());
-}
-
-}  // namespace
 
 Pin::Pin(std::shared_ptr<OpenPartition> partition, const Clock& clock)
     : partition_(std::move(partition)), clock_(&clock) {
@@ -161,6 +159,11 @@ void Partitions::wake_topic(const std::string& topic) {
 }
 
 std::shared_ptr<OpenPartition> Partitions::find_open(const TopicPartition& id) const {
+  const auto found = find_replica(id);
+  return found && !found->follower() ? found : nullptr;
+}
+
+std::shared_ptr<OpenPartition> Partitions::find_replica(const TopicPartition& id) const {
   const auto it = open_.find(id);
   return it == open_.end() ? nullptr : it->second;
 }
@@ -168,9 +171,21 @@ std::shared_ptr<OpenPartition> Partitions::find_open(const TopicPartition& id) c
 bool Partitions::still_here(const OpenPartition& partition) const {
   const auto view = metastore_.view();
   const Assignment* row = view->assignment(partition.id.topic, partition.id.partition);
+  if (row != nullptr && partition.follower()) {
+    return row->incarnation == partition.incarnation && row->is_follower(options_.node_id) &&
+           row->reset_id == partition.by_move && *row->disk_on(options_.node_id) == partition.disk;
+  }
   return row != nullptr && row->incarnation == partition.incarnation &&
          row->owner_node == options_.node_id && row->owned_by_move == partition.by_move &&
          row->owner_disk == partition.disk;
+}
+
+bool Partitions::is_promoted(const OpenPartition& partition) const {
+  const auto view = metastore_.view();
+  const Assignment* row = view->assignment(partition.id.topic, partition.id.partition);
+  return partition.follower() && row != nullptr && row->incarnation == partition.incarnation &&
+         row->owner_node == options_.node_id && row->owner_disk == partition.disk &&
+         row->reset_id == partition.by_move;
 }
 
 // Returns false for a partition of a deleted topic, which is closed when the topic is removed.
@@ -178,17 +193,20 @@ bool Partitions::has_moved(const OpenPartition& partition) const {
   const auto view = metastore_.view();
   const Assignment* row = view->assignment(partition.id.topic, partition.id.partition);
   const bool same_incarnation = row != nullptr && row->incarnation == partition.incarnation;
-  return same_incarnation && !still_here(partition);
+  return same_incarnation && !still_here(partition) && !is_promoted(partition);
 }
 
-std::vector<std::shared_ptr<OpenPartition>> Partitions::open_now() const {
+std::vector<std::shared_ptr<OpenPartition>> Partitions::list_open(bool owned, bool followed) const {
   std::vector<std::shared_ptr<OpenPartition>> all;
   all.reserve(open_.size());
-  for (const auto& [id, partition] : open_) all.push_back(partition);
+  for (const auto& [id, partition] : open_) {
+    if (partition->follower() ? followed : owned) all.push_back(partition);
+  }
   return all;
 }
 
-Result<Assignment> Partitions::check(const TopicPartition& id, Incarnation incarnation) const {
+Result<Assignment> Partitions::check(const TopicPartition& id, Incarnation incarnation,
+                                     bool following) const {
   if (closing_) return Error(Errc::unavailable, "the node is shutting down");
   const auto view = metastore_.view();
   const auto* row = view->topics.find(id.topic);
@@ -203,6 +221,10 @@ Result<Assignment> Partitions::check(const TopicPartition& id, Incarnation incar
   if (assignment.owner_node.empty()) {
     return Error(Errc::unavailable, cat("partition ", to_string(id), " has no owner yet"));
   }
+  if (following) {
+    if (assignment.is_follower(options_.node_id)) return assignment;
+    return Error(Errc::conflict, cat("this node does not follow partition ", to_string(id)));
+  }
   if (assignment.owner_node != options_.node_id) {
     return Error(Errc::not_owner,
                  cat("partition ", to_string(id), " is owned by node ", assignment.owner_node));
@@ -211,19 +233,21 @@ Result<Assignment> Partitions::check(const TopicPartition& id, Incarnation incar
 }
 
 Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, OpenFor purpose) {
+  const bool following = purpose == OpenFor::follow;
   if (auto it = open_.find(id); it != open_.end() && it->second->incarnation == incarnation &&
-                                still_here(*it->second) && !it->second->being_marked) {
+                                it->second->follower() == following && still_here(*it->second) &&
+                                !it->second->being_marked) {
     if (closing_) co_return Error(Errc::unavailable, "the node is shutting down");
     co_return Pin(it->second, env_.clock);
   }
-  NARAD_CO_TRY(Assignment row, check(id, incarnation));
+  NARAD_CO_TRY(Assignment row, check(id, incarnation, following));
   // First use needs a metastore entry. Without a leader, fail early instead of timing out.
   if (!row.used && purpose == OpenFor::commit && metastore_.leader().node.empty()) {
     co_return Error(Errc::unavailable,
                     cat("partition ", to_string(id),
                         " cannot be used for the first time: the metastore has no leader"));
   }
-  const bool has_files = row.used || purpose == OpenFor::commit;
+  const bool has_files = row.used || purpose != OpenFor::read;
   if (has_files && !open_.contains(id) && !co_await close_idle_to_fit(1)) {
     co_return Error(Errc::unavailable,
                     cat("partition ", to_string(id), " cannot be opened: ", open_count(),
@@ -238,9 +262,10 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
                                                OpenFor purpose) {
   auto slot = topic_slot(id.topic);
   auto guard = co_await slot->lock.lock();
+  const bool following = purpose == OpenFor::follow;
   for (;;) {
     // Another task may have opened it, or deleted the topic, while we waited.
-    NARAD_CO_TRY(const Assignment row, check(id, incarnation));
+    NARAD_CO_TRY(const Assignment row, check(id, incarnation, following));
     if (!row.used && purpose == OpenFor::read) {
       co_return Error(Errc::not_found, cat("partition ", to_string(id), " was never used"));
     }
@@ -251,25 +276,41 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
     guard = co_await slot->lock.lock();
   }
   co_await close_incarnations(id.topic, [&](Incarnation stored) { return stored != incarnation; });
+  std::shared_ptr<Partition> followed;
   if (auto it = open_.find(id); it != open_.end()) {
     const auto there = it->second;
-    if (still_here(*there)) co_return Pin(there, env_.clock);
+    if (still_here(*there)) {
+      NARAD_CO_TRY(check(id, incarnation, following));
+      co_return Pin(there, env_.clock);
+    }
     // Opened under an earlier ownership: it moved away, and may have come back to another disk.
     open_.erase(it);
-    co_await close(there);
+    if (const auto role = is_promoted(*there) ? std::exchange(there->role, nullptr) : nullptr) {
+      co_await role->stop();
+    }
+    if (!following && !closing_ && is_promoted(*there)) {
+      followed = there->log;
+    } else {
+      co_await close(there);
+    }
   }
-  NARAD_CO_TRY(Assignment row, check(id, incarnation));
+
+  NARAD_CO_TRY(Assignment row, check(id, incarnation, following));
   ++opening_;
-  auto files = co_await open_files(id, row, slot);
+  auto files = co_await open_files(id, row, slot, std::move(followed));
   --opening_;
   missing_.erase(id);
+  if (!files && row.replicated()) {
+    if (!following && host_ != nullptr) host_->owner_cannot_open(id, files.error());
+    co_return as_unavailable(files.error());
+  }
   if (!files && row.used && wire::is_data_missing(files.error())) {
     missing_.emplace(id, row);
     co_return as_unavailable(with_reset_advice(files.error(), id));
   }
   if (!files) co_return as_unavailable(files.error());
   auto opened = std::move(files).value();
-  if (!row.used) {
+  if (!row.used && !following) {
     co_return co_await begin_use(std::move(opened), row, std::move(slot), std::move(guard));
   }
   if (auto still = check_opened(*opened); !still) {
@@ -282,7 +323,7 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
 }
 
 Result<void> Partitions::check_opened(const OpenPartition& opened) const {
-  NARAD_TRY(check(opened.id, opened.incarnation));
+  NARAD_TRY(check(opened.id, opened.incarnation, opened.follower()));
   if (still_here(opened)) return ok();
   return Error(Errc::unavailable, cat("partition ", to_string(opened.id), " has just been moved"));
 }
@@ -297,7 +338,14 @@ Task<Result<Pin>> Partitions::begin_use(std::shared_ptr<OpenPartition> opened, A
   open_.emplace(id, opened);
   Pin pin(opened, env_.clock);
   guard.release();
-  Result<void> used = co_await mark_used(id, row);
+  Result<void> used = ok();
+  if (const auto role = opened->role) {
+    // `used` must prove the log on every member of the in-sync set, at the version that it names.
+    used = co_await role->wait_until_shared();
+    if (used) used = check_opened(*opened);
+    if (used) row = check(id, row.incarnation).value();
+  }
+  if (used) used = co_await mark_used(id, row);
   guard = co_await slot->lock.lock();
   opened->being_marked = false;
   marked_.notify_all();
@@ -328,30 +376,19 @@ Task<Result<void>> Partitions::mark_used(TopicPartition id, Assignment row) {
   co_return ok();
 }
 
-Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
-    TopicPartition id, Assignment row, std::shared_ptr<TopicSlot> slot) {
-  const datadir::Disk* disk = data_.disk(row.owner_disk);
-  if (disk == nullptr) {
-    co_return wire::data_missing(cat("partition ", to_string(id), " is stored on disk ",
-                                     row.owner_disk, ", which its owner ", options_.node_id,
-                                     " does not have"));
-  }
-  if (const std::string why = why_unusable(*disk); !why.empty()) co_return wire::data_missing(why);
+Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id, Assignment row,
+                                                              const datadir::Disk& disk) {
+  // Only the owner creates a log. An operator's promotion accepts that all records may be lost.
+  if (row.replicated() && row.promoted_epoch == row.owner_epoch) row.used = false;
+  if (row.is_follower(options_.node_id)) row.used = true;
+  if (const std::string why = why_unusable(disk); !why.empty()) co_return wire::data_missing(why);
   // An operator who resets a partition has confirmed that the disk's data is lost.
   const bool is_new = !row.used && row.log == LogId(0);
   if (is_new) {
-    NARAD_CO_TRY(health_.check_mounted(*disk));
+    NARAD_CO_TRY(health_.check_mounted(disk));
   }
-  auto opened = std::make_shared<OpenPartition>();
-  opened->id = id;
-  opened->opening = ++openings_;
-  opened->incarnation = row.incarnation;
-  opened->disk = row.owner_disk;
-  opened->by_move = row.owned_by_move;
-  opened->directory = datadir::partition_path(*disk, id);
-  opened->last_used = env_.clock.mono();
-
-  auto prepare = [&fs = env_.fs, &log = env_.log, disk = *disk, id, row, is_new,
+  const std::string directory = datadir::partition_path(disk, id);
+  auto prepare = [&fs = env_.fs, &log = env_.log, disk, id, row, is_new,
                   caught_up = metastore_.caught_up(),
                   view = metastore_.view()]() -> Result<std::string> {
     if (is_new) {
@@ -366,7 +403,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
                    {"topic", id.topic}, {"path", quarantined});
   }
 
-  auto acked = [&fs = env_.fs, directory = opened->directory, identity = row.incarnation.value()] {
+  auto acked = [&fs = env_.fs, directory, identity = row.incarnation.value()] {
     return delivery::acked_end(fs, directory, identity);
   };
   auto durable_below = co_await blocking(env_, "consumer state", std::move(acked));
@@ -375,12 +412,14 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   PartitionOptions options;
   options.durable_below = durable_below.value();
   options.dispatched = options_.dispatched;
-  options.directory = opened->directory;
+  options.directory = directory;
   options.name = id;
   options.incarnation = row.incarnation;
   options.create_if_missing = !row.used;
   options.fresh_id = row.log;
-  if (options_.gate) options.gate = options_.gate(id, row);
+  options.replicated = row.replicated();
+  if (row.replicated()) options.repair = options_.repair;
+  if (options_.gate && !row.replicated()) options.gate = options_.gate(id, row);
   options.knobs = options_.log;
   options.cache = cache_;
   options.timed = options_.timed;
@@ -397,7 +436,37 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     }
     co_return error;
   }
-  opened->log = std::move(log).value();
+  co_return log;
+}
+
+Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
+    TopicPartition id, Assignment row, std::shared_ptr<TopicSlot> slot,
+    std::shared_ptr<Partition> followed) {
+  const bool following = row.is_follower(options_.node_id);
+  const std::string disk_id = *row.disk_on(options_.node_id);
+  const datadir::Disk* disk = data_.disk(disk_id);
+  if (disk == nullptr) {
+    co_return wire::data_missing(cat("partition ", to_string(id), " is stored on disk ", disk_id,
+                                     ", which ", following ? "its follower " : "its owner ",
+                                     options_.node_id, " does not have"));
+  }
+  auto opened = std::make_shared<OpenPartition>();
+  opened->id = id;
+  opened->opening = ++openings_;
+  opened->incarnation = row.incarnation;
+  opened->disk = disk_id;
+  opened->by_move = following ? row.reset_id : row.owned_by_move;
+  opened->directory = datadir::partition_path(*disk, id);
+  opened->last_used = env_.clock.mono();
+
+  opened->log = std::move(followed);
+  if (!opened->log) {
+    NARAD_CO_TRY(opened->log, co_await open_log(id, row, *disk));
+  }
+  if (following) {
+    if (host_ != nullptr) opened->role = host_->start_role(opened);
+    co_return opened;
+  }
 
   delivery::DeliveryConfig config;
   config.partition = id;
@@ -419,10 +488,17 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   }
   opened->delivery = std::move(delivery.value());
   if (options_.opened) options_.opened(*opened);
+  if (row.replicated() && host_ != nullptr) {
+    opened->role = host_->start_role(opened);
+  } else if (row.replicated()) {
+    opened->log->refuse_commits(Error(Errc::unavailable, "this node cannot reach other replicas"));
+  }
   co_return opened;
 }
 
 Task<void> Partitions::close(std::shared_ptr<OpenPartition> partition) {
+  if (const auto role = std::exchange(partition->role, nullptr)) co_await role->stop();
+  if (partition->follower()) co_return co_await partition->log->close();
   // Delivery first: it reads the log until it is closed.
   if (auto closed = co_await partition->delivery->close(); !closed) {
     NARAD_LOG_WARN(env_.log,
@@ -579,7 +655,7 @@ Task<Result<std::vector<Partitions::Retained>>> Partitions::apply_retention(
   for (const auto& row : topics) {
     for (std::uint32_t p = 0; p < row->assignments.size() && !closing_; ++p) {
       const Assignment& assignment = row->assignments[p];
-      if (!assignment.used || assignment.owner_node != options_.node_id) continue;
+      if (!assignment.used || assignment.disk_on(options_.node_id) == nullptr) continue;
       const TopicPartition id{row->topic.name, PartitionId(p)};
       const bool closed = !open_.contains(id);
       if (closed && !closed_too) continue;
@@ -610,14 +686,17 @@ Task<Result<seglog::RetentionOutcome>> Partitions::retain(TopicPartition id, Ass
                                                           bool trusted) {
   auto slot = topic_slot(id.topic);
   auto guard = co_await slot->lock.lock();  // neither opened, closed nor removed meanwhile
-  if (!check(id, row.incarnation)) co_return seglog::RetentionOutcome{};
+  if (!check(id, row.incarnation, row.is_follower(options_.node_id))) {
+    co_return seglog::RetentionOutcome{};
+  }
   const seglog::RetentionRule rule{now, retention_ms, trusted,
-                                   metastore_.view()->feature_level >= kLogStartFeatureLevel};
+                                   metastore_.view()->feature_level >= kLogStartFeatureLevel,
+                                   row.replicated()};
   if (auto it = open_.find(id); it != open_.end()) {
     auto partition = it->second;  // not pinned: retention does not count as use
     co_return co_await partition->log->apply_retention(rule);
   }
-  const datadir::Disk* disk = data_.disk(row.owner_disk);
+  const datadir::Disk* disk = data_.disk(*row.disk_on(options_.node_id));
   if (disk == nullptr || !disk->missing.empty()) co_return seglog::RetentionOutcome{};
   auto job = [&fs = env_.fs, directory = datadir::partition_path(*disk, id),
               rule]() -> Result<seglog::RetentionOutcome> {
@@ -632,6 +711,9 @@ bool Partitions::is_idle(const OpenPartition& partition, Nanos unused_for) const
   auto it = open_.find(partition.id);
   if (it == open_.end() || it->second.get() != &partition || partition.pins != 0) return false;
   if (env_.clock.mono() - partition.last_used < unused_for) return false;
+  // The limit on open files comes first.
+  if (partition.role && partition.role->busy() && unused_for != Nanos(0)) return false;
+  if (partition.follower()) return true;
   // Closing forgets leases, and acks that the disk has not taken yet.
   const auto stats = partition.delivery->stats();
   if (stats.in_flight > 0 || stats.unsaved_acks > 0) return false;
@@ -652,7 +734,7 @@ Task<bool> Partitions::close_if_idle(std::shared_ptr<OpenPartition> partition, N
 Task<bool> Partitions::close_if_elsewhere(std::shared_ptr<OpenPartition> partition) {
   auto slot = topic_slot(partition->id.topic);
   auto guard = co_await slot->lock.lock();
-  if (find_open(partition->id) != partition || !has_moved(*partition)) co_return false;
+  if (find_replica(partition->id) != partition || !has_moved(*partition)) co_return false;
   open_.erase(partition->id);
   co_await close(partition);
   wake_topic(partition->id.topic);
@@ -663,7 +745,7 @@ Task<bool> Partitions::close_if_elsewhere(std::shared_ptr<OpenPartition> partiti
 
 Task<std::size_t> Partitions::close_elsewhere() {
   std::size_t closed = 0;
-  for (auto& partition : open_now()) {
+  for (auto& partition : list_open(true, true)) {
     if (closing_ || !has_moved(*partition)) continue;
     Task<bool> closing = close_if_elsewhere(partition);
     closed += co_await shield_.run("close partition", std::move(closing)) ? 1 : 0;
@@ -674,7 +756,7 @@ Task<std::size_t> Partitions::close_elsewhere() {
 Task<std::size_t> Partitions::close_idle() {
   if (options_.idle_close <= Nanos(0)) co_return 0;
   std::size_t closed = 0;
-  for (auto& partition : open_now()) {
+  for (auto& partition : list_open(true, true)) {
     if (!is_idle(*partition, options_.idle_close)) continue;
     Task<bool> closing = close_if_idle(partition, options_.idle_close);
     closed += co_await shield_.run("close idle partition", std::move(closing)) ? 1 : 0;
@@ -709,7 +791,7 @@ Task<void> Partitions::close_vanished(std::shared_ptr<OpenPartition> partition) 
 Task<bool> Partitions::close_if_open(std::shared_ptr<OpenPartition> partition) {
   auto slot = topic_slot(partition->id.topic);
   auto guard = co_await slot->lock.lock();
-  if (find_open(partition->id) != partition) co_return false;
+  if (find_replica(partition->id) != partition) co_return false;
   open_.erase(partition->id);
   co_await close(partition);
   co_return true;

@@ -29,21 +29,37 @@
 
 namespace narad::storage {
 
+// The work that the owner or a follower of a replicated partition does while it is open.
+class ReplicaRole {
+ public:
+  virtual ~ReplicaRole() = default;
+  // Returns once every member of the in-sync set has the log, or fails if that takes too long.
+  virtual Task<Result<void>> wait_until_shared() = 0;
+  // Whether the partition should not be closed as idle.
+  virtual bool busy() const = 0;
+  // Ends the work. Called once, while the log is still open.
+  virtual Task<void> stop() = 0;
+};
+
 struct OpenPartition {
   TopicPartition id;
   std::uint64_t opening = 0;  // number of this opening, unique within the process
   Incarnation incarnation{0};
-  // The ownership it was opened under: Assignment::owner_disk and owned_by_move.
+  // The ownership it was opened under: Assignment::owner_disk and owned_by_move. A follower has its
+  // own disk and Assignment::reset_id instead.
   std::string disk;
   RaftIndex by_move{0};
   std::string directory;
   std::shared_ptr<Partition> log;
-  std::shared_ptr<delivery::Delivery> delivery;
+  std::shared_ptr<delivery::Delivery> delivery;  // null on a follower
+  std::shared_ptr<ReplicaRole> role;             // null without replicas, and once closed
   Nanos last_used{0};
   std::uint32_t pins = 0;
   // True while the metastore entry that marks its first use is pending. It is not usable until
   // then.
   bool being_marked = false;
+
+  bool follower() const { return delivery == nullptr; }
 };
 
 // Keeps a partition from being closed as idle while the Pin exists. Movable; event loop only.
@@ -78,6 +94,7 @@ struct PartitionsOptions {
   std::function<std::shared_ptr<CommitGate>(const TopicPartition&, const Assignment&)> gate;
   Nanos ack_sync_interval = delivery::kJournalTick;  // DeliveryConfig::journal_tick
   DiskTimer timed;                                   // PartitionOptions::timed
+  SegmentRepair repair;  // PartitionOptions::repair, for replicated partitions
   // Called when the files of a partition have been opened, before any commit. May be empty.
   std::function<void(const OpenPartition&)> opened;
   // Called once for each call of `opened`, when the partition has been closed. May be empty.
@@ -91,7 +108,25 @@ struct PartitionsOptions {
 enum class OpenFor : std::uint8_t {
   read,    // a partition never used has nothing to read: not_found
   commit,  // on first use, creates the partition and marks it used in the metastore
+  follow,  // as a follower; fails with `data_missing` if this node has no usable log
 };
+
+// Connects replicated partitions to the code that replicates them.
+class ReplicaHost {
+ public:
+  virtual ~ReplicaHost() = default;
+  // Called when a replicated partition has been opened. The result becomes its `role`.
+  virtual std::shared_ptr<ReplicaRole> start_role(const std::shared_ptr<OpenPartition>& opened) = 0;
+  // Called when the files of a replicated partition that this node owns could not be opened.
+  virtual void owner_cannot_open(const TopicPartition& id, const Error& why) = 0;
+};
+
+// Makes the partition's directory ready to be opened under the assignment `row`. Returns the
+// quarantine path of another incarnation's topic directory, or an empty string. Blocking.
+// REQUIRES: the topic's lock.
+Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
+                                      const TopicPartition& id, const Assignment& row,
+                                      const metastore::State& view, bool caught_up);
 
 // Clears the directory of `topic` so that another incarnation can use the name. `stored` is the
 // incarnation that the directory belongs to, if known. If `view` records its deletion, the
@@ -124,6 +159,8 @@ class Partitions {
   //   (`data_missing`), the node is stopping, or opening the files failed.
   Task<Result<Pin>> open(TopicPartition id, Incarnation incarnation, OpenFor purpose);
 
+  // `host` may be null. Replicated partitions that are opened without one take no commits.
+  void replicate_with(ReplicaHost* host) { host_ = host; }
   const datadir::DataDir& data() const { return data_; }
   DiskHealth& health() { return health_; }
   const DiskHealth& health() const { return health_; }
@@ -156,12 +193,17 @@ class Partitions {
   // directory was found.
   Task<Result<std::string>> sweep_directory(const datadir::Disk& disk, std::string topic);
 
-  // Returns the open partitions, sorted. The pointers stay valid, but the partitions may close.
-  std::vector<std::shared_ptr<OpenPartition>> open_now() const;
-  // Also counts those that are being opened.
+  // Return the open partitions that this node owns or follows, sorted. The pointers stay valid, but
+  // the partitions may close.
+  std::vector<std::shared_ptr<OpenPartition>> open_now() const { return list_open(true, false); }
+  std::vector<std::shared_ptr<OpenPartition>> followed_now() const {
+    return list_open(false, true);
+  }
+  // Also counts followers, and partitions that are being opened.
   std::size_t open_count() const { return open_.size() + opening_; }
-  // Returns null if the partition is not open.
+  // Return null if the partition is not open. Only find_replica() returns a follower.
   std::shared_ptr<OpenPartition> find_open(const TopicPartition& id) const;
+  std::shared_ptr<OpenPartition> find_replica(const TopicPartition& id) const;
 
   // Closes the open partitions of that incarnation and removes its data from every disk.
   // REQUIRES (proof): the metastore applied the deletion of this incarnation.
@@ -232,7 +274,9 @@ class Partitions {
   std::shared_ptr<TopicSlot> topic_slot(const std::string& topic);
   void forget_topics();
   // Returns the partition's assignment, or the error that open() should return.
-  Result<Assignment> check(const TopicPartition& id, Incarnation incarnation) const;
+  Result<Assignment> check(const TopicPartition& id, Incarnation incarnation,
+                           bool following = false) const;
+  std::vector<std::shared_ptr<OpenPartition>> list_open(bool owned, bool followed) const;
   Task<Result<void>> mark_used(TopicPartition id, Assignment row);
   // Marks the first use of a partition whose empty log was just opened. REQUIRES: `guard` holds the
   // topic's lock. The lock is released during the metastore request.
@@ -240,8 +284,14 @@ class Partitions {
                               std::shared_ptr<TopicSlot> slot, Mutex::Guard guard);
   // Fails if a partition that was just opened no longer belongs here.
   Result<void> check_opened(const OpenPartition& opened) const;
+  // `followed` is the open log of a follower that becomes the owner, or null.
   Task<Result<std::shared_ptr<OpenPartition>>> open_files(TopicPartition id, Assignment row,
-                                                          std::shared_ptr<TopicSlot> slot);
+                                                          std::shared_ptr<TopicSlot> slot,
+                                                          std::shared_ptr<Partition> followed);
+  Task<Result<std::shared_ptr<Partition>>> open_log(TopicPartition id, Assignment row,
+                                                    const datadir::Disk& disk);
+  // Whether the follower's log stays open because this node has become the owner.
+  bool is_promoted(const OpenPartition& partition) const;
   Task<Result<seglog::RetentionOutcome>> retain(TopicPartition id, Assignment row,
                                                 std::int64_t retention_ms, UnixMillis now,
                                                 bool trusted);
@@ -257,6 +307,7 @@ class Partitions {
   const datadir::DataDir& data_;
   metastore::Proposer& metastore_;
   DiskHealth health_;
+  ReplicaHost* host_ = nullptr;
   std::shared_ptr<delivery::ReadAheadBudget> read_ahead_;
   std::shared_ptr<CacheBudget> cache_;
   std::map<TopicPartition, std::shared_ptr<OpenPartition>> open_;

@@ -10,6 +10,29 @@ constexpr std::size_t kFixedBytes = 8 + 4;
 constexpr std::size_t kEntryBytes = 8 + 8 + 8;
 }  // namespace
 
+void write_markers(ByteWriter& out, const Markers& markers) {
+  out.u32(static_cast<std::uint32_t>(markers.size()));
+  for (const Marker& marker : markers) {
+    out.u64(marker.epoch.value());
+    out.u64(marker.at.segment.value());
+    out.u64(marker.at.byte);
+    out.u64(marker.at.offset.value());
+  }
+}
+
+Markers read_markers(ByteReader& in) {
+  Markers markers;
+  const std::uint32_t count = in.u32();
+  if (count > kMarkersMax) in.fail();
+  while (in.ok() && markers.size() < count) {
+    const Marker marker{RaftIndex(in.u64()), {Offset(in.u64()), in.u64(), Offset(in.u64())}};
+    if (marker.at.byte == 0 || (!markers.empty() && marker.epoch <= markers.back().epoch))
+      in.fail();
+    markers.push_back(marker);
+  }
+  return markers;
+}
+
 void append_control_frame(Bytes& out, const Control& control) {
   NARAD_ASSERT(control.origins.size() <= kOriginsMax);
   const std::size_t start = out.size();
@@ -26,6 +49,10 @@ void append_control_frame(Bytes& out, const Control& control) {
   }
   FrameHeader header;
   header.flags = static_cast<std::uint16_t>(kFlagControl | (control.sync_head ? kFlagSyncHead : 0));
+  if (!control.markers.empty()) {
+    write_markers(w, control.markers);
+    header.flags |= kFlagMarkers;
+  }
   header.base = control.base;
   header.commit_time = control.commit_time;
   const ByteView payload = ByteView(out).subspan(start + kHeaderBytes);
@@ -46,7 +73,7 @@ ControlCheck decode_control_frame(ByteView bytes) {
   if (!header.header.is_control() || header.header.frame_bytes() > bytes.size()) return check;
   const ByteView payload = bytes.subspan(kHeaderBytes, header.header.stored_bytes);
   if (!payload_verifies(header.header, payload, log)) return check;
-  auto origins = decode_control_payload(payload, log);
+  auto origins = decode_control_payload(payload, log, &check.control.markers);
   if (!origins) return check;
   check.control.log = log;
   check.control.base = header.header.base;
@@ -58,12 +85,12 @@ ControlCheck decode_control_frame(ByteView bytes) {
   return check;
 }
 
-Result<std::vector<OriginEntry>> decode_control_payload(ByteView raw, LogId log) {
+Result<std::vector<OriginEntry>> decode_control_payload(ByteView raw, LogId log, Markers* markers) {
   const Error bad(Errc::data_loss, "a verified control frame cannot be read");
   ByteReader in(raw);
   if (LogId(in.u64()) != log) return bad;
   const std::uint32_t count = in.u32();
-  if (!in.ok() || count > kOriginsMax || in.remaining() != count * kEntryBytes) return bad;
+  if (!in.ok() || count > kOriginsMax || in.remaining() < count * kEntryBytes) return bad;
   std::vector<OriginEntry> entries(count);
   for (std::size_t i = 0; i < entries.size(); ++i) {
     entries[i].origin = OriginId(in.u64());
@@ -71,6 +98,10 @@ Result<std::vector<OriginEntry>> decode_control_payload(ByteView raw, LogId log)
     entries[i].last_commit = UnixMillis(static_cast<std::int64_t>(in.u64()));
     if (i > 0 && entries[i].origin <= entries[i - 1].origin) return bad;
   }
+  const bool listed = in.remaining() > 0;
+  Markers found = listed ? read_markers(in) : Markers();
+  if (!in.ok() || in.remaining() > 0 || (listed && found.empty())) return bad;
+  if (markers != nullptr) *markers = std::move(found);
   return entries;
 }
 

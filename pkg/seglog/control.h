@@ -5,9 +5,14 @@
 //
 // Payload: {u64 log id, u32 n, n x {u64 origin, u64 last sequence, i64 last commit ms}} by
 // ascending origin; codec none; record count 0; base = the next offset.
+//
+// In a replicated log, a control frame also begins each epoch, as its marker. From the first marker
+// on, control frames have kFlagMarkers, and their payload continues with {u32 n, n x {u64 epoch,
+// u64 segment, u64 byte, u64 offset}}. A marker lists itself last.
 #include <vector>
 
 #include "pkg/seglog/frame.h"
+#include "pkg/seglog/marker.h"
 
 namespace narad::seglog {
 
@@ -24,11 +29,16 @@ struct Control {
   UnixMillis commit_time{0};  // the newest commit time before it
   bool sync_head = false;
   std::vector<OriginEntry> origins;  // by ascending origin, without duplicates
+  Markers markers = {};
   friend bool operator==(const Control&, const Control&) = default;
 };
 
 // Appends the whole frame. REQUIRES: origins ascending, at most kOriginsMax.
 void append_control_frame(Bytes& out, const Control& control);
+
+// The encoding of a list of markers. read_markers() fails `in` if the list is malformed.
+void write_markers(ByteWriter& out, const Markers& markers);
+Markers read_markers(ByteReader& in);
 
 struct ControlCheck {
   HeaderStatus status = HeaderStatus::damaged;
@@ -38,6 +48,8 @@ struct ControlCheck {
 // Decodes the frame at the start of `bytes`, verifying it with the log id that it carries.
 ControlCheck decode_control_frame(ByteView bytes);
 // Decodes the payload of an already verified frame. Fails with data_loss if it is malformed.
-Result<std::vector<OriginEntry>> decode_control_payload(ByteView raw, LogId log);
+// `markers` may be null.
+Result<std::vector<OriginEntry>> decode_control_payload(ByteView raw, LogId log,
+                                                        Markers* markers = nullptr);
 
 }  // namespace narad::seglog

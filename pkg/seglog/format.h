@@ -27,13 +27,17 @@ inline constexpr std::size_t kRecordBytesMin = 4;
 
 enum class Codec : std::uint8_t { none = 0, zstd = 1 };
 
-// The records were meant for another partition. They do not update the origin table.
+// The records do not update the origin table, because they were meant for another partition or came
+// from a mirror.
 inline constexpr std::uint16_t kFlagRerouted = 1u << 0;
 // The frame has no records. Its payload is described in control.h.
 inline constexpr std::uint16_t kFlagControl = 1u << 1;
 // Every earlier byte of the segment had been synced when this frame was written.
 inline constexpr std::uint16_t kFlagSyncHead = 1u << 2;
-inline constexpr std::uint16_t kFlagsKnown = kFlagRerouted | kFlagControl | kFlagSyncHead;
+// The control frame lists epoch markers, so the log is replicated.
+inline constexpr std::uint16_t kFlagMarkers = 1u << 3;
+inline constexpr std::uint16_t kFlagsKnown =
+    kFlagRerouted | kFlagControl | kFlagSyncHead | kFlagMarkers;
 
 inline constexpr std::uint32_t kHwmMagic = 0x4844524e;  // "NRDH", file `hwm`
 inline constexpr std::uint32_t kSumMagic = 0x5344524e;  // "NRDS", files `<base>.sum`

@@ -16,7 +16,7 @@ HwmState decode_hwm_file(ByteView file) {
   state.unsupported = two_slot::unknown_version(file, kHwmMagic);
   if (!slot) return state;
   state.sequence = slot->sequence;
-  if (slot->value.size() != kValueBytes) {
+  if (slot->value.size() != kValueBytes && slot->value.size() != kValueBytes + 8) {
     state.unsupported = true;  // the slot's checksum matches, so a newer release wrote it
     return state;
   }
@@ -25,6 +25,7 @@ HwmState decode_hwm_file(ByteView file) {
   value.hwm = Offset(in.u64());
   value.log = LogId(in.u64());
   value.clean = (in.u8() & 1) != 0;
+  if (in.remaining() > 0) value.reached = Offset(in.u64());
   state.value = value;
   return state;
 }
@@ -36,6 +37,7 @@ std::array<std::byte, two_slot::kSlotBytes> encode_hwm_slot(std::uint64_t sequen
   out.u64(value.hwm.value());
   out.u64(value.log.value());
   out.u8(value.clean ? 1 : 0);
+  if (value.reached != Offset(0)) out.u64(value.reached.value());
   return two_slot::encode(kHwmMagic, kSeed, sequence, bytes);
 }
 

@@ -47,6 +47,7 @@ SegmentedLog::SegmentedLog(FileSystem& fs, OpenOptions options)
       clock_(options.clock),
       directory_(std::move(options.directory)),
       knobs_(options.knobs),
+      replicated_(options.replicated),
       sealed_(std::make_shared<const std::vector<SegmentInfo>>()) {}
 
 SegmentedLog::~SegmentedLog() = default;
@@ -101,7 +102,7 @@ std::vector<AppendOutcome> SegmentedLog::encode(const std::vector<AppendBatch>& 
     FrameHeader header;
     header.origin = batch.origin;
     header.commit_time = staged_->commit_time;
-    if (batch.rerouted) header.flags |= kFlagRerouted;
+    if (batch.rerouted || batch.keeps_mark) header.flags |= kFlagRerouted;
     bool open = false;
     const auto end_frame = [&] {
       header.base = next;
@@ -133,7 +134,9 @@ std::vector<AppendOutcome> SegmentedLog::encode(const std::vector<AppendBatch>& 
     if (open) end_frame();
     staged_->records += outcome.appended;
     if (outcome.known > 0) table_.touch(batch.origin);
-    if (checked && outcome.appended > 0) pending.emplace_back(batch.origin, header.last_sequence);
+    if (checked && !batch.keeps_mark && outcome.appended > 0) {
+      pending.emplace_back(batch.origin, header.last_sequence);
+    }
   }
   staged_->bytes = buffer_.size();
   return outcomes;
@@ -146,11 +149,21 @@ Result<void> SegmentedLog::write_staged() {
   }
   const bool full = active_.bytes + buffer_.size() > knobs_.segment_bytes && hwm_ > active_.base;
   if (rolling_ || full) {
-    NARAD_TRY(roll());
+    NARAD_TRY(roll(hwm_));
   }
+  NARAD_TRY(write_frames(buffer_));
+  if (digester_) {
+    staged_->digest_mark = digester_->mark();
+    digester_->update(buffer_);
+  }
+  return ok();
+}
+
+// Appends to the active segment's file with one write, one sync and a read-back.
+Result<void> SegmentedLog::write_frames(ByteView frames) {
   const auto now = [this] { return clock_ != nullptr ? clock_->mono() : Nanos(0); };
   const Nanos began = now();
-  if (auto r = write_all(*file_, buffer_, active_.bytes); !r) {
+  if (auto r = write_all(*file_, frames, active_.bytes); !r) {
     roll_back(false);
     return r.error();
   }
@@ -160,26 +173,25 @@ Result<void> SegmentedLog::write_staged() {
     roll_back(false);
     return r.error();
   }
-  staged_->write_took = written - began;
-  staged_->sync_took = now() - written;
-  if (auto r = verify_staged(); !r) {
+  if (staged_) {
+    staged_->write_took = written - began;
+    staged_->sync_took = now() - written;
+  }
+  if (auto r = verify_written(frames); !r) {
     roll_back(true);
     return r.error();
   }
   truncated_ = false;
-  if (digester_) {
-    staged_->digest_mark = digester_->mark();
-    digester_->update(buffer_);
-  }
   return ok();
 }
 
-// Reads back the staged frames. They come from the page cache, so this checks the write path but
+// Reads back the frames. They come from the page cache, so this checks the write path but
 // not the device.
-Result<void> SegmentedLog::verify_staged() {
-  read_back_.resize(buffer_.size());
+Result<void> SegmentedLog::verify_written(ByteView frames) {
+  read_back_.resize(frames.size());
   auto read = read_exact(*file_, read_back_, active_.bytes);
-  const bool same = read && std::memcmp(read_back_.data(), buffer_.data(), buffer_.size()) == 0;
+  const bool same =
+      read && (frames.empty() || std::memcmp(read_back_.data(), frames.data(), frames.size()) == 0);
   shrink(read_back_);
   if (!read && read.error().code() != Errc::data_loss) return read.error();
   if (same) return ok();
@@ -192,6 +204,7 @@ Result<void> SegmentedLog::verify_staged() {
 void SegmentedLog::publish() {
   NARAD_ASSERT(staged_);
   if (staged_->bytes > 0) {
+    const Position from = view_->end();
     for (const FrameHeader& frame : staged_->frames) {
       NARAD_ASSERT(frame.base == hwm_);
       table_.advance(frame);
@@ -205,6 +218,7 @@ void SegmentedLog::publish() {
     stats_.records += staged_->records;
     stats_.record_bytes += staged_->record_bytes;
     stats_.frame_bytes += staged_->bytes;
+    if (replicated_) published_ = {from, hwm_, false, std::exchange(buffer_, {})};
     remake_view();
   }
   staged_.reset();
@@ -257,7 +271,8 @@ void SegmentedLog::latch(const Error& why, std::string_view what) {
 
 // ---- segments ----------------------------------------------------------------------------------
 
-Result<void> SegmentedLog::roll() {
+// Seals the active segment, and begins the next as begin_segment() does.
+Result<void> SegmentedLog::roll(Offset base, ByteView content) {
   rolling_ = true;
   // The old segment, any truncation included, is durable before the new one's first byte.
   if (auto r = file_->datasync(); !r) {
@@ -268,7 +283,9 @@ Result<void> SegmentedLog::roll() {
   NARAD_TRY(write_hwm(false));
   write_sum();
   SegmentInfo old = active_;
-  NARAD_TRY(begin_segment(hwm_));
+  old.end = base;
+  NARAD_TRY(begin_segment(base, content));
+  hwm_ = base;
   if (auto stat = fs_.stat(path(old.base, kSegmentSuffix))) old.mtime = stat.value().mtime;
   add_sealed(old);
   rolling_ = false;
@@ -277,17 +294,17 @@ Result<void> SegmentedLog::roll() {
   return ok();
 }
 
-// Creates an active segment that holds only its control frame. It always uses a new file, so
-// nothing from an earlier failed attempt is relied on.
-Result<void> SegmentedLog::begin_segment(Offset base) {
-  Control control;
-  control.log = id_;
-  control.base = base;
-  control.commit_time = last_commit_;
-  control.sync_head = true;
-  control.origins = table_.entries();
-  Bytes frame;
-  append_control_frame(frame, control);
+Control SegmentedLog::control_at(Offset base) const {
+  return {id_, base, last_commit_, true, table_.entries(), *markers_};
+}
+
+// Creates an active segment that holds `content`, or else only its control frame. It always uses a
+// new file, so nothing from an earlier failed attempt is relied on.
+Result<void> SegmentedLog::begin_segment(Offset base, ByteView content) {
+  Bytes control;
+  if (content.empty()) append_control_frame(control, control_at(base));
+  const ByteView frame = content.empty() ? ByteView(control) : content;
+
   const std::string name = path(base, kSegmentSuffix);
   NARAD_TRY(create_fresh(fs_, frame, path(base, kFreshSuffix), name));
   NARAD_TRY(file_, fs_.open(name, OpenMode::read_write));
@@ -354,7 +371,7 @@ Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
   NARAD_ASSERT(!staged_);
   RetentionOutcome outcome;
   outcome.oldest = view_->oldest();
-  auto removed = remove_expired(fs_, directory_, *sealed_, rule, outcome);
+  auto removed = remove_expired(fs_, directory_, *sealed_, rule, outcome, committed());
   if (outcome.segments > 0) {
     auto list = std::make_shared<std::vector<SegmentInfo>>(sealed_->begin() + outcome.segments,
                                                            sealed_->end());
@@ -371,9 +388,10 @@ Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
 
 Result<void> SegmentedLog::write_hwm(bool clean) {
   HwmValue value;
-  value.hwm = hwm_;
+  value.hwm = std::min(committed(), hwm_);
   value.log = id_;
-  value.clean = clean;
+  value.clean = clean && committed() == hwm_;
+  if (committed() > hwm_) value.reached = committed();
   const std::string name = join_path(directory_, kHwmName);
   ++hwm_sequence_;
   const auto in_place = [&]() -> Result<void> {
@@ -395,8 +413,8 @@ Result<void> SegmentedLog::write_hwm(bool clean) {
   }
   hwm_rewrite_ = false;
   ++stats_.hwm_writes;
-  hwm_on_disk_ = hwm_;
-  clean_on_disk_ = clean;
+  hwm_on_disk_ = committed();
+  clean_on_disk_ = value.clean;
   return ok();
 }
 
@@ -435,6 +453,8 @@ void SegmentedLog::remake_view() {
   view->sealed = sealed_;
   view->active = active_;
   view->hwm = hwm_;
+  view->markers = markers_;
+  view->may_lack_markers = may_lack_markers_;
   view_ = std::move(view);
 }
 
@@ -474,7 +494,7 @@ Result<void> SegmentedLog::adopt_digests(Offset base, BlockDigester digester) {
 void SegmentedLog::check_invariants() const {
   NARAD_ASSERT(active_.base <= hwm_);
   NARAD_ASSERT(active_.end == hwm_);
-  NARAD_ASSERT(!hwm_on_disk_ || *hwm_on_disk_ <= hwm_);
+  NARAD_ASSERT(replicated_ || !hwm_on_disk_ || *hwm_on_disk_ <= hwm_);
   NARAD_ASSERT(sealed_->empty() || sealed_->back().end == active_.base);
   for (std::size_t i = 1; i < sealed_->size(); ++i) {
     NARAD_ASSERT((*sealed_)[i - 1].end == (*sealed_)[i].base);

@@ -16,11 +16,16 @@
 // fails until repair() has copied the active segment, up to the high watermark, to a new file.
 // Views and reads keep working. A log also opens latched if the disk lacks space for the copy that
 // recovery makes.
+//
+// For a replicated log, hwm() is only the end of what this replica has synced. Its caller tells it
+// which records are committed, and the `hwm` file stores that offset.
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include <algorithm>
+#include <utility>
 #include "pkg/env/clock.h"
 #include "pkg/env/fs.h"
 #include "pkg/seglog/digest.h"
@@ -28,6 +33,7 @@
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/origin_table.h"
 #include "pkg/seglog/recovery.h"
+#include "pkg/seglog/replica.h"
 #include "pkg/seglog/retention.h"
 #include "pkg/seglog/view.h"
 
@@ -51,6 +57,7 @@ struct AppendBatch {
   OriginId origin{0};
   bool rerouted = false;
   std::vector<AppendRecord> records;
+  bool keeps_mark = false;  // duplicates are skipped, but the origin table does not advance
 };
 // Returns the error that stage() would return for an invalid batch. Call it first, so that one bad
 // batch cannot fail the others in its commit.
@@ -124,6 +131,7 @@ class SegmentedLog {
     // acked them. Missing ones are reported as lost, and their offsets are never reused.
     Offset durable_below{0};
     const Clock* clock = nullptr;  // times commits; outlives the log. May be null.
+    bool replicated = false;
   };
   // Opens the log, recovering it if necessary. On a read-only file system it opens latched
   // (OpenReport::read_only). Errors:
@@ -152,6 +160,22 @@ class SegmentedLog {
   UnixMillis staged_commit_time() const;      // REQUIRES: staged()
   const StagedFrames& staged_frames() const;  // REQUIRES: staged()
 
+  // ---- Only for replicated logs. REQUIRES: nothing staged.
+
+  // Durably appends the marker of a new epoch. Fails with conflict unless the epoch is the latest.
+  Result<void> append_marker(RaftIndex epoch);
+  // Durably appends bytes of another replica. Fails with conflict if they do not continue this log,
+  // and with invalid_argument if they do not verify.
+  Result<void> append_chunk(const Chunk& chunk);
+  // Whether only opening the log again lets these two calls succeed.
+  bool must_reopen() const { return rolling_; }
+  // Returns the frames of the last publish(), once.
+  Chunk take_published() { return std::exchange(published_, {}); }
+  // The offset below which records are known to be committed. It lies beyond hwm() if this replica
+  // lacks some of them. Neither call blocks.
+  Offset committed() const { return replicated_ ? committed_ : hwm_; }
+  void set_committed(Offset committed) { committed_ = committed; }
+
   // Returns the reason why the log is latched, or nullopt if it is not.
   const std::optional<Error>& latched() const { return latched_; }
   // Copies the active segment to a new file. On success the log accepts appends again.
@@ -160,7 +184,7 @@ class SegmentedLog {
 
   // Writes the HWM to its file (call at most every few seconds). REQUIRES: nothing staged.
   Result<void> persist_hwm();
-  bool hwm_persisted() const { return hwm_on_disk_ == hwm_; }
+  bool hwm_persisted() const { return hwm_on_disk_ == committed(); }
 
   // Removes expired segments. The view reflects the removals even if an error is returned.
   // REQUIRES: nothing staged.
@@ -194,12 +218,15 @@ class SegmentedLog {
   SegmentedLog(FileSystem& fs, OpenOptions options);
   std::vector<AppendOutcome> encode(const std::vector<AppendBatch>& batches);
   Result<void> write_staged();
-  Result<void> verify_staged();
+  Result<void> write_frames(ByteView frames);
+  Result<void> verify_written(ByteView frames);
+  Result<void> check_writable() const;
   void roll_back(bool durably);
   void latch(const Error& why, std::string_view what);
   Result<void> write_hwm(bool clean);
-  Result<void> roll();
-  Result<void> begin_segment(Offset base);
+  Control control_at(Offset base) const;
+  Result<void> roll(Offset base, ByteView content = {});
+  Result<void> begin_segment(Offset base, ByteView content = {});
   void add_sealed(const SegmentInfo& segment);
   void write_sum();
   void remake_view();
@@ -210,6 +237,7 @@ class SegmentedLog {
   std::string directory_;
   Knobs knobs_;
   LogId id_{0};
+  const bool replicated_;
   std::shared_ptr<const std::vector<SegmentInfo>> sealed_;
   std::uint64_t sealed_bytes_ = 0;
   SegmentInfo active_;
@@ -221,6 +249,10 @@ class SegmentedLog {
   Offset hwm_{0};
   UnixMillis last_commit_{0};
   OriginTable table_;
+  Offset committed_{0};
+  std::shared_ptr<const Markers> markers_ = std::make_shared<const Markers>();
+  bool may_lack_markers_ = false;
+  Chunk published_;
   std::uint64_t dropped_at_open_ = 0;  // origins evicted during recovery; not counted in stats()
   std::optional<BlockDigester> digester_;
   std::optional<StagedFrames> staged_;
@@ -229,7 +261,7 @@ class SegmentedLog {
   Bytes read_back_;
 
   std::uint64_t hwm_sequence_ = 0;
-  std::optional<Offset> hwm_on_disk_;
+  std::optional<Offset> hwm_on_disk_;  // committed() as last stored
   bool clean_on_disk_ = false;
   bool hwm_rewrite_ = false;  // a slot's write or sync failed: replace the whole file
 

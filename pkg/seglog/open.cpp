@@ -14,7 +14,6 @@
 namespace narad::seglog {
 namespace {
 
-constexpr std::uint64_t kCutBytesMax = 1u << 30;
 constexpr std::size_t kControlBytesMin = kHeaderBytes + 12;  // the smallest control frame
 
 }  // namespace
@@ -51,7 +50,7 @@ class SegmentedLog::Opener {
     NARAD_TRY(recover());
     if (log_->active_.bytes == 0) return why;  // the segment would have to begin again
     log_->open_report_.read_only = true;
-    log_->hwm_on_disk_ = log_->hwm_;
+    log_->hwm_on_disk_ = log_->committed();
     log_->latched_ =
         Error(Errc::unavailable,
               cat("commits are refused while its disk is read-only: ", why.text()), EROFS);
@@ -228,9 +227,9 @@ class SegmentedLog::Opener {
     return ok();
   }
 
-  // The origin table and newest commit time as of the end of the sealed segments: only needed if
-  // the active segment's control frame cannot be read.
-  Result<void> table_before(OriginTable& table, UnixMillis& last_commit) {
+  // The origin table, newest commit time and markers as of the end of the sealed segments: only
+  // needed if the active segment's control frame cannot be read.
+  Result<void> table_before(OriginTable& table, UnixMillis& last_commit, Markers& markers) {
     std::size_t first = segments_.size() - 1;
     while (first > 0) {
       --first;
@@ -251,6 +250,7 @@ class SegmentedLog::Opener {
       RecoveryPlan plan = fold.finish(segment.bytes);
       table = std::move(plan.table);
       last_commit = plan.last_commit;
+      if (!plan.markers.empty()) markers = std::move(plan.markers);
     }
     return ok();
   }
@@ -270,19 +270,22 @@ class SegmentedLog::Opener {
     const SegmentInfo& active = segments_.back();
     OriginTable table;
     UnixMillis last_commit{0};
+    Markers markers;
     NARAD_TRY(ControlCheck control, read_control(fs_, path_of(active.base)));
     if (control.status != HeaderStatus::good) {
-      NARAD_TRY(table_before(table, last_commit));
+      NARAD_TRY(table_before(table, last_commit, markers));
     }
     FileSource source(file, kScanWindow, active.bytes);
     SegmentScanner scanner(source, scan_options(active, verify_from));
-    Recovery recovery(active.base, persisted_, std::move(table), last_commit);
+    Recovery recovery(active.base, persisted_, std::move(table), last_commit, options_.replicated);
     while (true) {
       NARAD_TRY(bool more, scanner.next());
       if (!more) break;
       NARAD_TRY(recovery.feed(scanner.item(), log_->id_));
     }
-    return recovery.finish(active.bytes);
+    RecoveryPlan plan = recovery.finish(active.bytes);
+    if (plan.markers.empty()) plan.markers = std::move(markers);
+    return plan;
   }
 
   Result<void> recover() {
@@ -292,13 +295,18 @@ class SegmentedLog::Opener {
     persisted_ = std::max(hwm_ ? hwm_->hwm : Offset(0), active.base);
     const Offset known = persisted_;
     persisted_ = std::max(persisted_, options_.durable_below);
+    const HwmValue stored = hwm_.value_or(HwmValue{});
+    log_->committed_ =
+        std::max({stored.hwm, stored.reached, options_.durable_below, segments_.front().base});
     const OpenMode mode = read_only_ ? OpenMode::read : OpenMode::read_write;
     NARAD_TRY(log_->file_, fs_.open(path_of(active.base), mode));
     NARAD_TRY(bool trusted, recover_clean());
     if (!trusted) {
       NARAD_TRY(recover_unclean());
     }
-    if (persisted_ > known && end_ < persisted_) log_->open_report_.ended_below = persisted_;
+    if (persisted_ > known && end_ < persisted_ && !options_.replicated) {
+      log_->open_report_.ended_below = persisted_;
+    }
     return ok();
   }
 
@@ -306,8 +314,9 @@ class SegmentedLog::Opener {
   // false if there is no clean mark or the scan contradicts it.
   Result<bool> recover_clean() {
     if (!hwm_ || !hwm_->clean) return false;
+    if (options_.replicated && log_->committed_ != persisted_) return false;
     NARAD_TRY(RecoveryPlan plan, scan_active(*log_->file_, persisted_));
-    if (plan.damaged || plan.cut_at || plan.hwm != persisted_) return false;
+    if (plan.damaged || plan.cut_at || plan.hwm != persisted_ || plan.keep_bytes == 0) return false;
     NARAD_ASSERT(plan.keep_bytes == segments_.back().bytes);
     end_ = plan.end;
     adopt(plan);
@@ -318,24 +327,26 @@ class SegmentedLog::Opener {
     return true;
   }
 
-  // Appends the bytes from `from` onwards to the segment's .cut file before they are truncated.
-  // They are kept because a last commit that was synced and later corrupted looks the same as a
-  // torn one.
-  Result<void> keep_cut(const SegmentInfo& active, std::uint64_t from) {
-    const std::string path = path_of(active.base, kCutSuffix);
-    auto earlier = read_file(fs_, path, kCutBytesMax);
-    if (!earlier && earlier.error().code() != Errc::not_found) return earlier.error();
-    Bytes all = earlier ? std::move(earlier.value()) : Bytes();
-    Bytes cut(static_cast<std::size_t>(active.bytes - from));
-    NARAD_TRY(read_exact(*log_->file_, cut, from));
-    // An earlier open that failed at a later step may have appended them already.
-    if (!as_chars(all).ends_with(as_chars(cut))) all.insert(all.end(), cut.begin(), cut.end());
-    return create_fresh(fs_, all, path_of(active.base, kFreshSuffix), path);
+  // A replica cannot write a segment's control frame itself, because the bytes might differ from
+  // the owner's. So it continues from the previous segment.
+  Result<void> drop_active() {
+    if (segments_.size() == 1 || read_only_) {
+      return refuse(Errc::data_loss,
+                    cat(segment_name(segments_.back().base), " holds no intact frame"));
+    }
+    NARAD_TRY(keep_cut(fs_, log_->directory_, segments_.back().base, 0));
+    // Proof: its bytes are durable in the .cut file.
+    NARAD_TRY(fs_.remove(path_of(segments_.back().base)));
+    NARAD_TRY(fs_.sync_dir(log_->directory_));
+    segments_.pop_back();
+    if (hwm_) hwm_->clean = false;
+    return recover();
   }
 
   Result<void> recover_unclean() {
     SegmentInfo active = segments_.back();
     NARAD_TRY(RecoveryPlan plan, scan_active(*log_->file_, Offset(0)));
+    if (options_.replicated && plan.keep_bytes == 0) return drop_active();
     end_ = plan.end;
     adopt(plan);
     OpenReport& report = log_->open_report_;
@@ -351,12 +362,13 @@ class SegmentedLog::Opener {
       report.cut_bytes = active.bytes - *plan.cut_at;
       report.cut_from = plan.hwm;
       report.cut_origins = plan.cut_origins;
-      NARAD_TRY(keep_cut(active, *plan.cut_at));
+      // A last commit that was synced and later corrupted looks the same as a torn one.
+      NARAD_TRY(keep_cut(fs_, log_->directory_, active.base, *plan.cut_at));
     }
-    if (plan.hwm == active.base) {
+    if (plan.hwm == active.base && !options_.replicated) {
       // No record survives here, and none was lost: begin the segment again.
       if (plan.damaged && active.bytes > 0 && !plan.cut_at) {
-        NARAD_TRY(keep_cut(active, 0));
+        NARAD_TRY(keep_cut(fs_, log_->directory_, active.base, 0));
       }
       NARAD_TRY(log_->begin_segment(active.base));
       return log_->write_hwm(false);
@@ -395,6 +407,8 @@ class SegmentedLog::Opener {
     log_->dropped_at_open_ = log_->table_.dropped();
     log_->last_commit_ = plan.last_commit;
     log_->hwm_ = plan.hwm;
+    log_->markers_ = std::make_shared<const Markers>(std::move(plan.markers));
+    log_->may_lack_markers_ = plan.may_lack_markers;
     for (std::size_t i = 0; i + 1 < segments_.size(); ++i)
       log_->sealed_bytes_ += segments_[i].bytes;
     log_->sealed_ =

@@ -6,8 +6,9 @@
 
 namespace narad::seglog {
 
-Recovery::Recovery(Offset base, Offset persisted, OriginTable table, UnixMillis last_commit)
-    : persisted_(persisted) {
+Recovery::Recovery(Offset base, Offset persisted, OriginTable table, UnixMillis last_commit,
+                   bool replicated)
+    : persisted_(persisted), replicated_(replicated) {
   NARAD_ASSERT(base <= persisted);
   now_.end = base;
   now_.table = std::move(table);
@@ -16,19 +17,25 @@ Recovery::Recovery(Offset base, Offset persisted, OriginTable table, UnixMillis 
 
 Result<void> Recovery::feed(const ScanItem& item, LogId log) {
   if (item.kind == ScanItem::Kind::damage) {
-    const bool was_durable = item.from < persisted_;
+    const bool was_durable = item.from < persisted_ && (!replicated_ || item.to <= persisted_);
+    if (replicated_ && !before_ && !intact_) intact_ = now_;
     if (!was_durable && !before_) {
       before_ = now_;
       cut_at_ = item.at;
     }
     mark_doubtful(item);
     keep_damage(item);
+    // A segment's first frame only repeats earlier markers, and its header says where it ends.
+    if (!item.has_header || (item.header.is_control() && item.at > 0)) now_.may_lack_markers = true;
     return ok();
   }
+  if (!before_) intact_.reset();
   mark_doubtful(item);
   if (item.header.is_control()) {
     NARAD_ASSERT(item.verified);
-    NARAD_TRY(std::vector<OriginEntry> origins, decode_control_payload(item.stored, log));
+    NARAD_TRY(std::vector<OriginEntry> origins,
+              decode_control_payload(item.stored, log, &now_.markers));
+    now_.may_lack_markers = false;
     now_.table.reset(origins);
   } else {
     now_.table.advance(item.header);
@@ -38,7 +45,7 @@ Result<void> Recovery::feed(const ScanItem& item, LogId log) {
   now_.frames_end = item.at + item.bytes;
   now_.end = item.to;
   // Everything before this frame had been synced, so earlier damage is not an incomplete sync.
-  if (item.header.is_sync_head()) {
+  if (item.header.is_sync_head() && !replicated_) {
     before_.reset();
     doubtful_.clear();
   }
@@ -70,6 +77,10 @@ void Recovery::keep_damage(const ScanItem& item) {
 
 RecoveryPlan Recovery::finish(std::uint64_t file_bytes) {
   RecoveryPlan plan;
+  if (intact_) {
+    cut_at_ = intact_->frames_end;
+    before_ = std::move(intact_);
+  }
   if (before_) {
     now_ = std::move(*before_);
     before_.reset();
@@ -78,6 +89,7 @@ RecoveryPlan Recovery::finish(std::uint64_t file_bytes) {
   }
   plan.keep_bytes = plan.cut_at ? *plan.cut_at : file_bytes;
   plan.end = now_.end;
+  if (replicated_) persisted_ = std::min(persisted_, now_.end);
   plan.hwm = std::max(persisted_, now_.end);
   if (now_.end < persisted_ && (now_.holes.empty() || now_.holes.back().to < persisted_)) {
     // The segment simply ends too early.
@@ -93,7 +105,9 @@ RecoveryPlan Recovery::finish(std::uint64_t file_bytes) {
   while (!plan.holes.empty() && plan.holes.back().from >= plan.hwm) plan.holes.pop_back();
   if (!plan.holes.empty()) plan.holes.back().to = std::min(plan.holes.back().to, plan.hwm);
   plan.damaged = now_.damaged || plan.end < plan.hwm;
-  plan.seal = plan.damaged;
+  plan.seal = plan.damaged && !replicated_;
+  plan.markers = std::move(now_.markers);
+  plan.may_lack_markers = now_.may_lack_markers;
   plan.table = std::move(now_.table);
   plan.last_commit = now_.last_commit;
   plan.saw_records = now_.saw_records;

@@ -13,6 +13,11 @@
 //     (a "cut").
 //   - The high watermark becomes max(persisted, end of the last intact frame kept).
 //   - A segment that has a hole, or ends below the high watermark, is sealed unchanged.
+//
+// A replicated log must keep the same bytes as the other replicas, so it has other rules:
+//   - A sync head proves nothing, because a follower writes several commits at once.
+//   - Damage stays in place, for repair, if it lies below the persisted high watermark and an
+//     intact frame follows it. The log is cut at any other damage, and is never sealed.
 #include <optional>
 #include <vector>
 
@@ -39,9 +44,11 @@ struct RecoveryPlan {
   std::optional<std::uint64_t> cut_at;  // bytes from here on move to the .cut file
   Offset end{0};                        // of the last intact frame kept
   Offset hwm{0};
-  std::vector<LostRange> holes;  // ascending; may be empty although damage was kept
-  bool damaged = false;          // some damage is kept
-  bool seal = false;             // begin a new segment at `hwm`
+  std::vector<LostRange> holes;   // ascending; may be empty although damage was kept
+  bool damaged = false;           // some damage is kept
+  bool seal = false;              // begin a new segment at `hwm`
+  Markers markers;                // of the last intact control frame that is kept
+  bool may_lack_markers = false;  // damage after that frame may hide a marker
   OriginTable table;
   UnixMillis last_commit{0};
   bool saw_records = false;  // an intact frame with records was kept
@@ -55,7 +62,8 @@ class Recovery {
   // `base` is the segment's base offset, and `persisted` must not be below it. `table` and
   // `last_commit` are the state at the end of the earlier segments; an intact control frame
   // replaces the table.
-  Recovery(Offset base, Offset persisted, OriginTable table, UnixMillis last_commit);
+  Recovery(Offset base, Offset persisted, OriginTable table, UnixMillis last_commit,
+           bool replicated = false);
 
   // Fails with data_loss if a verified control frame is malformed.
   Result<void> feed(const ScanItem& item, LogId log);
@@ -70,15 +78,19 @@ class Recovery {
     OriginTable table;
     UnixMillis last_commit{0};
     bool saw_records = false;
+    Markers markers;
+    bool may_lack_markers = false;
   };
   void keep_damage(const ScanItem& item);
   void mark_doubtful(const ScanItem& item);
 
   Offset persisted_;
+  bool replicated_;
   State now_;
   // The state before the first damage that may prove to be an incomplete sync, if there is any.
   std::optional<State> before_;
   std::uint64_t cut_at_ = 0;
+  std::optional<State> intact_;  // replicated: the state before damage that no frame follows yet
   std::vector<OriginMark> doubtful_;  // origins of the frames since that damage
 };
 

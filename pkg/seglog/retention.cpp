@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "pkg/seglog/file_source.h"
+#include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/scan.h"
 #include "pkg/seglog/segment_age.h"
@@ -59,17 +60,22 @@ void record_start(FileSystem& fs, const std::string& directory, const SegmentInf
 
 Result<void> remove_expired(FileSystem& fs, const std::string& directory,
                             const std::vector<SegmentInfo>& sealed, const RetentionRule& rule,
-                            RetentionOutcome& outcome) {
-  if (rule.retention_ms <= 0 || !rule.trusted) return ok();
+                            RetentionOutcome& outcome, std::optional<Offset> committed) {
   for (const SegmentInfo& segment : sealed) {
+    if (committed && segment.end > *committed) return ok();
+    const bool obsolete = segment.end <= rule.obsolete_below;
+    if (!obsolete && (rule.retention_ms <= 0 || !rule.trusted)) return ok();
     const std::string path = join_path(directory, segment_name(segment.base));
     NARAD_TRY(FileStat stat, fs.stat(path));
-    if (!has_expired(stat.mtime, rule)) return ok();
-    NARAD_TRY(const UnixMillis last_commit, last_commit_of(fs, directory, segment, stat.size));
-    if (!has_expired(written_at({stat.mtime, last_commit}, rule.now), rule)) return ok();
+    if (!obsolete) {
+      if (!has_expired(stat.mtime, rule)) return ok();
+      NARAD_TRY(const UnixMillis last_commit, last_commit_of(fs, directory, segment, stat.size));
+      if (!has_expired(written_at({stat.mtime, last_commit}, rule.now), rule)) return ok();
+    }
     if (rule.records_start) record_start(fs, directory, segment);
     // Proof: the segment is sealed and is the oldest remaining one. By a clock that the cluster
-    // agrees on, its last write is older than the topic's retention period.
+    // agrees on, its last write is older than the topic's retention period. Or it is obsolete:
+    // the log's owner has removed it on that proof.
     NARAD_TRY(remove_if_there(fs, path));
     ++outcome.segments;
     outcome.bytes += stat.size;
@@ -100,7 +106,12 @@ Result<RetentionOutcome> retain_cold(FileSystem& fs, const std::string& director
   if (segments.empty()) return outcome;
   outcome.oldest = segments.front().base;
   segments.pop_back();  // the active one
-  NARAD_TRY(remove_expired(fs, directory, segments, rule, outcome));
+  std::optional<Offset> committed;
+  if (rule.replicated && !segments.empty()) {
+    NARAD_TRY(const Bytes stored, read_file(fs, join_path(directory, kHwmName), 1u << 20));
+    committed = decode_hwm_file(stored).value.value_or(HwmValue{}).hwm;
+  }
+  NARAD_TRY(remove_expired(fs, directory, segments, rule, outcome, committed));
   return outcome;
 }
 

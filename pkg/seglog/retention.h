@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include <optional>
 #include "pkg/env/fs.h"
 #include "pkg/seglog/view.h"
 
@@ -16,6 +17,10 @@ struct RetentionRule {
   std::int64_t retention_ms = 0;  // 0: keep for ever
   bool trusted = false;           // whether the wall clock is trusted; if not, nothing expires
   bool records_start = false;     // whether to keep a file with kStartSuffix (names.h)
+  // Whether the log is replicated. Its segments then stay while they hold uncommitted records.
+  bool replicated = false;
+  // The oldest offset of the log's owner. A follower removes the segments below it at any age.
+  Offset obsolete_below{0};
 };
 
 struct RetentionOutcome {
@@ -27,10 +32,11 @@ struct RetentionOutcome {
 
 // Removes the expired segments among `sealed` (sorted by base offset). Each removal is durable
 // before the next begins, so a crash cannot leave a gap in the log. After an error, `outcome`
-// describes the removals so far.
+// describes the removals so far. No offset at or above `committed` is removed.
 Result<void> remove_expired(FileSystem& fs, const std::string& directory,
                             const std::vector<SegmentInfo>& sealed, const RetentionRule& rule,
-                            RetentionOutcome& outcome);
+                            RetentionOutcome& outcome,
+                            std::optional<Offset> committed = std::nullopt);
 
 // Applies retention to the directory of a log that is not open.
 // REQUIRES: the log stays closed during the call.

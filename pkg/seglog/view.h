@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "pkg/base/ids.h"
+#include "pkg/seglog/marker.h"
 
 namespace narad::seglog {
 
@@ -22,10 +23,16 @@ struct LogView {
   LogId log{0};
   std::shared_ptr<const std::vector<SegmentInfo>> sealed;  // ascending base; never null
   SegmentInfo active;
-  Offset hwm{0};  // high watermark: the exclusive end of the visible offsets
+  // The high watermark: the exclusive end of the visible offsets. In a replicated log it is the end
+  // of this replica's synced records, of which the last may not be committed yet.
+  Offset hwm{0};
+  std::shared_ptr<const Markers> markers = nullptr;  // null only in a view that no log made
+  bool may_lack_markers = false;                     // damage may hide the last ones
 
   // The first offset that still exists (== hwm if none does).
   Offset oldest() const { return sealed->empty() ? active.base : sealed->front().base; }
+  Position start() const { return {oldest(), 0, oldest()}; }
+  Position end() const { return {active.base, active.bytes, hwm}; }
   std::size_t segments() const { return sealed->size() + 1; }
 };
 using LogViewPtr = std::shared_ptr<const LogView>;

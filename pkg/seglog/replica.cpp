@@ -1,0 +1,220 @@
+#include "pkg/seglog/replica.h"
+
+#include <algorithm>
+#include <functional>
+
+#include "pkg/base/assert.h"
+#include "pkg/base/text.h"
+#include "pkg/seglog/file_source.h"
+#include "pkg/seglog/fresh_copy.h"
+#include "pkg/seglog/hwm.h"
+#include "pkg/seglog/log.h"
+#include "pkg/seglog/names.h"
+#include "pkg/seglog/read.h"
+
+namespace narad::seglog {
+namespace {
+
+constexpr std::uint64_t kCutBytesMax = 1u << 30;
+
+// Verifies the chunk, and passes each intact frame to `each`.
+Result<void> scan_chunk(const Chunk& chunk, LogId log,
+                        const std::function<Result<void>(const ScanItem&)>& each) {
+  const Error bad(Errc::invalid_argument, cat("the bytes received for ",
+                                              segment_name(chunk.from.segment), " do not verify"));
+  MemorySource source(chunk.bytes);
+  ScanOptions options;
+  options.log = log;
+  options.expected = chunk.from.offset;
+  options.bytes = chunk.bytes.size();
+  options.name = segment_name(chunk.from.segment);
+  SegmentScanner scanner(source, options);
+  for (;;) {
+    NARAD_TRY(const bool more, scanner.next());
+    if (!more) break;
+    if (scanner.item().kind == ScanItem::Kind::frame) {
+      NARAD_TRY(each(scanner.item()));
+    } else if (!chunk.damaged) {
+      return bad;
+    }
+  }
+  const bool fits =
+      chunk.damaged ? scanner.expected() <= chunk.end : scanner.expected() == chunk.end;
+  if (!fits || (chunk.from.byte == 0 && chunk.from.offset != chunk.from.segment)) return bad;
+  return ok();
+}
+
+std::string file_of(const std::string& directory, Offset segment, std::string_view suffix) {
+  return join_path(directory, log_file_name(segment, suffix));
+}
+
+Result<void> remove_sum(FileSystem& fs, const std::string& directory, Offset segment) {
+  // Proof: digests are recomputed when they are missing.
+  auto removed = fs.remove(file_of(directory, segment, kSumSuffix));
+  return removed || removed.error().code() == Errc::not_found ? ok() : removed;
+}
+
+}  // namespace
+
+Result<Chunk> read_chunk(FileSystem& fs, const std::string& directory, const LogView& view,
+                         Position from, std::uint64_t bytes_max) {
+  NARAD_ASSERT(view.start() <= from && from < view.end());
+  Chunk chunk;
+  const SegmentInfo* segment = &segment_of(view, from.segment);
+  if (segment->base != from.segment) {
+    return Error(Errc::not_found, cat(directory, " has no ", segment_name(from.segment)));
+  }
+  if (from.byte >= segment->bytes && segment != &view.active) {
+    chunk.damaged = from.offset != segment->end;
+    segment = &segment_of(view, segment->end);
+    from = {segment->base, 0, segment->base};
+  }
+  ScanOptions options;
+  options.log = view.log;
+  options.at = from.byte;
+  options.expected = from.offset;
+  options.bytes = segment->bytes;
+  options.name = file_of(directory, segment->base, kSegmentSuffix);
+  NARAD_TRY(auto file, fs.open(options.name, OpenMode::read));
+  FileSource source(*file, kScanWindow, segment->bytes);
+  SegmentScanner scanner(source, options);
+  while (scanner.position() - from.byte < bytes_max) {
+    NARAD_TRY(const bool more, scanner.next());
+    if (!more) break;
+    chunk.damaged |= scanner.item().kind == ScanItem::Kind::damage;
+  }
+  chunk.from = from;
+  chunk.end = scanner.position() == segment->bytes ? segment->end : scanner.expected();
+  chunk.damaged |= chunk.end != scanner.expected();
+  chunk.bytes.resize(static_cast<std::size_t>(scanner.position() - from.byte));
+  NARAD_TRY(read_up_to(*file, chunk.bytes, from.byte));  // missing bytes were seen as damage
+  return chunk;
+}
+
+Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId log,
+                            const Chunk& first) {
+  if (first.from.byte != 0 || first.bytes.empty()) {
+    return Error(Errc::invalid_argument, "a log must begin with the beginning of a segment");
+  }
+  NARAD_TRY(scan_chunk(first, log, [](const ScanItem&) { return ok(); }));
+  const Offset base = first.from.segment;
+  NARAD_TRY(create_fresh(fs, first.bytes, file_of(directory, base, kFreshSuffix),
+                         file_of(directory, base, kSegmentSuffix)));
+  // Recovery keeps damage only below the high watermark.
+  const HwmValue value{first.damaged ? first.end : base, log};
+  return replace_file(fs, join_path(directory, kHwmName), encode_hwm_file(1, value));
+}
+
+Result<void> keep_cut(FileSystem& fs, const std::string& directory, Offset segment,
+                      std::uint64_t from) {
+  const std::string path = file_of(directory, segment, kCutSuffix);
+  auto earlier = read_file(fs, path, kCutBytesMax);
+  if (!earlier && earlier.error().code() != Errc::not_found) return earlier.error();
+  Bytes all = earlier ? std::move(earlier.value()) : Bytes();
+  const std::string source = file_of(directory, segment, kSegmentSuffix);
+  NARAD_TRY(const FileStat stat, fs.stat(source));
+  if (stat.size <= from) return ok();
+  NARAD_TRY(auto file, fs.open(source, OpenMode::read));
+  Bytes cut(static_cast<std::size_t>(stat.size - from));
+  NARAD_TRY(read_exact(*file, cut, from));
+  // An earlier attempt that failed at a later step may have appended them already.
+  if (!as_chars(all).ends_with(as_chars(cut))) all.insert(all.end(), cut.begin(), cut.end());
+  return create_fresh(fs, all, file_of(directory, segment, kFreshSuffix), path);
+}
+
+Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at) {
+  NARAD_ASSERT(at.byte > 0);
+  const std::string hwm_path = join_path(directory, kHwmName);
+  NARAD_TRY(const Bytes stored, read_file(fs, hwm_path, 1u << 20));
+  const HwmState state = decode_hwm_file(stored);
+  if (!state.value) return Error(Errc::unavailable, cat(hwm_path, " cannot be read"));
+  const HwmValue lowered{std::min(state.value->hwm, at.offset), state.value->log};
+  NARAD_TRY(replace_file(fs, hwm_path, encode_hwm_file(state.sequence + 1, lowered)));
+
+  NARAD_TRY(std::vector<std::string> names, fs.list(directory));
+  std::ranges::reverse(names);  // newest first, so that a crash leaves no gap
+  for (const std::string& name : names) {
+    const auto base = parse_log_file_name(name, kSegmentSuffix);
+    if (!base || *base <= at.segment) continue;
+    NARAD_TRY(keep_cut(fs, directory, *base, 0));
+    NARAD_TRY(remove_sum(fs, directory, *base));
+    // Proof: its bytes are durable in the .cut file.
+    NARAD_TRY(fs.remove(join_path(directory, name)));
+    NARAD_TRY(fs.sync_dir(directory));
+  }
+  NARAD_TRY(keep_cut(fs, directory, at.segment, at.byte));
+  NARAD_TRY(remove_sum(fs, directory, at.segment));
+  NARAD_TRY(auto file,
+            fs.open(file_of(directory, at.segment, kSegmentSuffix), OpenMode::read_write));
+  // Proof: the same.
+  NARAD_TRY(file->truncate(at.byte));
+  return file->datasync();
+}
+
+// ---- the members of SegmentedLog that only replicas use ----------------------------------------
+
+Result<void> SegmentedLog::check_writable() const {
+  NARAD_ASSERT(replicated_ && !staged_);
+  if (closed_) return Error(Errc::unavailable, "the log is closed");
+  if (latched_) return *latched_;
+  if (rolling_) return Error(Errc::unavailable, "starting a new segment has failed");
+  return ok();
+}
+
+// A marker never starts a segment. Its epoch would own that segment's control frame, which lies
+// before the marker.
+Result<void> SegmentedLog::append_marker(RaftIndex epoch) {
+  NARAD_TRY(check_writable());
+  if (!markers_->empty() && markers_->back().epoch >= epoch) {
+    return Error(Errc::conflict, cat("the log already has epoch ", markers_->back().epoch,
+                                     ", so it cannot begin epoch ", epoch));
+  }
+  Control control = control_at(hwm_);
+  if (control.markers.size() == kMarkersMax) control.markers.erase(control.markers.begin());
+  control.markers.push_back({epoch, view_->end()});
+  Chunk chunk{view_->end(), hwm_, false, {}};
+  append_control_frame(chunk.bytes, control);
+  return append_chunk(chunk);
+}
+
+Result<void> SegmentedLog::append_chunk(const Chunk& chunk) {
+  NARAD_TRY(check_writable());
+  const Position from = chunk.from;
+  const bool starts_segment = from.byte == 0 && from.segment > active_.base &&
+                              (from.segment == hwm_ || (chunk.damaged && from.segment > hwm_));
+  if (!starts_segment && from != view_->end()) {
+    return Error(Errc::conflict, "the bytes received do not continue the log");
+  }
+  std::vector<ScanItem> frames;
+  NARAD_TRY(scan_chunk(chunk, id_, [&](const ScanItem& item) -> Result<void> {
+    if (item.header.is_control()) {
+      NARAD_TRY(decode_control_payload(item.stored, id_));
+    }
+    frames.push_back(item);
+    return ok();
+  }));
+  if (clean_on_disk_) {
+    NARAD_TRY(write_hwm(false));
+  }
+  if (starts_segment) {
+    NARAD_TRY(roll(from.segment, chunk.bytes));
+  } else {
+    NARAD_TRY(write_frames(chunk.bytes));
+    active_.bytes += chunk.bytes.size();
+    if (digester_) digester_->update(chunk.bytes);
+  }
+  for (const ScanItem& frame : frames) {
+    last_commit_ = std::max(last_commit_, frame.header.commit_time);
+    table_.advance(frame.header);
+    if (!frame.header.is_control()) continue;
+    Markers markers;
+    table_.reset(decode_control_payload(frame.stored, id_, &markers).value());
+    markers_ = std::make_shared<const Markers>(std::move(markers));
+    may_lack_markers_ = false;
+  }
+  active_.end = hwm_ = chunk.end;
+  remake_view();
+  return ok();
+}
+
+}  // namespace narad::seglog

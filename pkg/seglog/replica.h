@@ -1,0 +1,43 @@
+#pragma once
+// Copies a log to another replica byte for byte, and cuts a replica that has diverged. The chunks
+// that read_chunk() returns are appended by SegmentedLog::append_chunk(). These functions block.
+#include <string>
+
+#include "pkg/base/bytes.h"
+#include "pkg/env/fs.h"
+#include "pkg/seglog/view.h"
+
+namespace narad::seglog {
+
+// Consecutive whole frames of one segment.
+struct Chunk {
+  Position from;
+  Offset end{0};  // the offset after its last record
+  // The sender's own bytes are damaged or missing, and could not be repaired. The receiver takes
+  // them as they are.
+  bool damaged = false;
+  Bytes bytes;
+
+  Position to() const { return {from.segment, from.byte + bytes.size(), end}; }
+};
+
+// Returns about `bytes_max` bytes that follow `from`, and at least one frame. At the end of a
+// sealed segment, they are the beginning of the next one. REQUIRES: view.start() <= from <
+// view.end().
+Result<Chunk> read_chunk(FileSystem& fs, const std::string& directory, const LogView& view,
+                         Position from, std::uint64_t bytes_max);
+
+// Creates a replica's log from the first chunk of a segment. Fails with invalid_argument if the
+// chunk does not verify. REQUIRES: `directory` exists and holds no log.
+Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId log,
+                            const Chunk& first);
+
+// Removes everything from `at` on from a closed log, and keeps those bytes in `.cut` files. After a
+// crash, the log ends at `at` or later. REQUIRES: at.byte > 0.
+Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at);
+
+// Appends the bytes of a segment from `from` on to its `.cut` file.
+Result<void> keep_cut(FileSystem& fs, const std::string& directory, Offset segment,
+                      std::uint64_t from);
+
+}  // namespace narad::seglog
