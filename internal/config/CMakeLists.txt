@@ -1,1 +1,1 @@
-narad_directory(DEPS pkg/base pkg/json)
+narad_directory(DEPS pkg/base pkg/json internal/model)

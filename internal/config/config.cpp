@@ -126,6 +126,14 @@ class Schema {
     number("topic.default_max_acked_ahead_per_partition",
            "NARAD_TOPIC_DEFAULT_MAX_ACKED_AHEAD_PER_PARTITION",
            c.topic.default_max_acked_ahead_per_partition);
+    number("topic.default_replication_factor", "NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR",
+           c.topic.default_replication_factor);
+    duration("replication.failover_after", "NARAD_REPLICATION_FAILOVER_AFTER",
+             c.replication.failover_after);
+    number("replication.scrub_bytes_per_second", "NARAD_REPLICATION_SCRUB_BYTES_PER_SECOND",
+           c.replication.scrub_bytes_per_second);
+    number("replication.mirror_max_bytes", "NARAD_REPLICATION_MIRROR_MAX_BYTES",
+           c.replication.mirror_max_bytes);
     number("fanout.max_batch_records", "NARAD_FANOUT_MAX_BATCH_RECORDS",
            c.fanout.max_batch_records);
     number("fanout.max_batch_bytes", "NARAD_FANOUT_MAX_BATCH_BYTES", c.fanout.max_batch_bytes);

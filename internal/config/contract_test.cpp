@@ -50,6 +50,10 @@ constexpr Row kRows[] = {
      "1024"},
     {"topic.default_max_acked_ahead_per_partition",
      "NARAD_TOPIC_DEFAULT_MAX_ACKED_AHEAD_PER_PARTITION", "1024"},
+    {"topic.default_replication_factor", "NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR", "1"},
+    {"replication.failover_after", "NARAD_REPLICATION_FAILOVER_AFTER", "1.5s"},
+    {"replication.scrub_bytes_per_second", "NARAD_REPLICATION_SCRUB_BYTES_PER_SECOND", "4194304"},
+    {"replication.mirror_max_bytes", "NARAD_REPLICATION_MIRROR_MAX_BYTES", "10737418240"},
     {"fanout.max_batch_records", "NARAD_FANOUT_MAX_BATCH_RECORDS", "4096"},
     {"fanout.max_batch_bytes", "NARAD_FANOUT_MAX_BATCH_BYTES", "4194304"},
     {"fanout.linger_ms", "NARAD_FANOUT_LINGER_MS", "25"},
@@ -155,6 +159,10 @@ const std::vector<Bound> kBounds = {
     {"topic.default_visibility_timeout_ms", {"0"}, {"-1"}},
     {"topic.default_max_in_flight_per_partition", {"1"}, {"0", "-1"}},
     {"topic.default_max_acked_ahead_per_partition", {"1"}, {"0", "9223372036854775808"}},
+    {"topic.default_replication_factor", {"1"}, {"0", "2"}},  // without peers
+    {"replication.failover_after", {"100ms", "10m"}, {"0", "99ms", "601s"}},
+    {"replication.scrub_bytes_per_second", {"0", "1"}, {"-1"}},
+    {"replication.mirror_max_bytes", {"67108864"}, {"67108863"}},
     {"fanout.max_batch_records", {"1"}, {"0"}},
     {"fanout.max_batch_bytes", {"1"}, {"0"}},
     {"fanout.linger_ms", {"0"}, {"-1"}},
@@ -219,6 +227,18 @@ TEST(ConfigContract, SecretAndPassword_ComeFromTheEnvironmentOnly) {
     file.file_name = "narad.json";
     EXPECT_FALSE(load_config(file)) << text;
   }
+}
+
+TEST(ConfigContract, DefaultReplicationFactorInACluster_IsAtMostSeven) {
+  ConfigInput input;
+  input.env = {{"NARAD_CLUSTER_PEERS", "a@h1:7943,b@h2:7943,c@h3:7943"},
+               {"NARAD_NODE_ID", "a"},
+               {"NARAD_SECURITY_ENABLED", "false"},
+               {"NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR", "7"}};
+  EXPECT_EQ(load_config(input).value().topic.default_replication_factor, 7u);
+  input.env["NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR"] = "8";
+  EXPECT_EQ(load_config(input).error().text(),
+            "config: topic.default_replication_factor: must be from 1 to 7");
 }
 
 TEST(ConfigContract, Peers_NeedASecretUnlessSecurityIsOff) {

@@ -108,6 +108,18 @@ constexpr Meaning kMeanings[] = {
     {"topic.default_max_acked_ahead_per_partition",
      "Default limit on the acks that one partition holds for messages after its oldest unacked "
      "message."},
+    {"topic.default_replication_factor",
+     "Number of copies of each partition of a topic that is created without one. From 1 to 7, and "
+     "1 on a node without peers. A topic is refused while the cluster has fewer members."},
+    {"replication.failover_after",
+     "How long a node may be silent before its replicated partitions get other owners, and before "
+     "it is dropped from their in-sync sets. From 100ms to 10m."},
+    {"replication.scrub_bytes_per_second",
+     "Rate at which this node reads its replicated partitions in the background, to find and "
+     "repair damage. 0 turns this off."},
+    {"replication.mirror_max_bytes",
+     "Maximum size of the copies that this node keeps of other nodes' ingress WALs. Above it, "
+     "those nodes must use another mirror. At least 64 MiB."},
     {"fanout.max_batch_records",
      "The most records that are copied from a partition to a child topic in one batch. Values "
      "above 65536 count as 65536."},

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "internal/config/names.h"
+#include "internal/model/topic.h"
 #include "pkg/base/words.h"
 
 namespace narad {
@@ -134,6 +135,25 @@ void validate_moves(const Config& c, Problems& problems) {
              ", because a node is not marked dead any sooner");
 }
 
+void validate_replication(const Config& c, Problems& problems) {
+  const std::uint32_t factor = c.topic.default_replication_factor;
+  if (factor < 1 || factor > kReplicationFactorMax) {
+    problems.push_back(
+        cat("topic.default_replication_factor: must be from 1 to ", kReplicationFactorMax));
+  } else if (factor > 1 && c.cluster.peers.empty()) {
+    problems.emplace_back(
+        "topic.default_replication_factor: each copy needs a node of its own; use 1, or set "
+        "cluster.peers");
+  }
+  if (c.replication.failover_after < std::chrono::milliseconds(100) ||
+      c.replication.failover_after > std::chrono::minutes(10)) {
+    problems.emplace_back("replication.failover_after: must be from 100ms to 10m");
+  }
+  if (c.replication.mirror_max_bytes < 64u << 20) {
+    problems.emplace_back("replication.mirror_max_bytes: must be at least 67108864 (64 MiB)");
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> validate(Config& c) {
@@ -198,6 +218,7 @@ std::vector<std::string> validate(Config& c) {
   require(c.fanout.max_batch_records > 0, "fanout.max_batch_records: must be above 0");
   require(c.fanout.max_batch_bytes > 0, "fanout.max_batch_bytes: must be above 0");
   validate_moves(c, problems);
+  validate_replication(c, problems);
   for (const std::string& origin : c.http.trusted_origins) {
     require(is_origin(origin),
             cat("http.trusted_origins: \"", origin,
