@@ -94,10 +94,12 @@ Result<void> PartitionInstaller::still_this_incarnation(const TopicPartition& pa
     return Error(Errc::conflict, cat("topic ", partition.topic, " is not incarnation ",
                                      to_hex16(incarnation.value()), " (any more, or yet)"));
   }
-  for (const auto& open : partitions_.open_now()) {
-    if (open->id.topic == partition.topic && open->incarnation != incarnation) {
-      return Error(Errc::unavailable, cat("an earlier incarnation of topic ", partition.topic,
-                                          " is still being removed"));
+  for (const auto& list : {partitions_.open_now(), partitions_.followed_now()}) {
+    for (const auto& open : list) {
+      if (open->id.topic == partition.topic && open->incarnation != incarnation) {
+        return Error(Errc::unavailable, cat("an earlier incarnation of topic ", partition.topic,
+                                            " is still being removed"));
+      }
     }
   }
   return ok();

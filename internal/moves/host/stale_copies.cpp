@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "internal/model/holders.h"
 #include "internal/moves/sweep/local_copy.h"
 #include "internal/storage/old_logs.h"
 #include "pkg/base/text.h"
@@ -9,10 +10,12 @@
 namespace narad::moves::host {
 namespace {
 
-// Whether the partition is definitely owned somewhere other than that disk, and is not being moved
-// to that disk. The moves in `allowed` do not count, because they have no installed copy.
+// Whether the partition is definitely owned somewhere other than that disk, has no replica there,
+// and is not being moved there. The moves in `allowed` do not count, because they have no installed
+// copy.
 bool elsewhere(const Assignment& a, const std::string& self, const std::string& disk,
                const std::set<RaftIndex>& allowed) {
+  if (has_replica_on(a, self, disk)) return false;
   const bool here = a.owner_node == self && (a.owner_disk.empty() || a.owner_disk == disk);
   const bool coming = a.target_node == self && a.target_disk == disk;
   const bool may_be_installed = a.freeze_armed || !allowed.contains(a.move_id);
@@ -103,7 +106,8 @@ Task<Result<bool>> StaleCopies::has_copy(TopicPartition partition) {
   if (row == nullptr) co_return false;
   std::vector<std::string> paths;
   for (const datadir::Disk& disk : data_.disks()) {
-    const bool owns = row->owner_node == node_id_ && row->owner_disk == disk.id;
+    const bool owns = (row->owner_node == node_id_ && row->owner_disk == disk.id) ||
+                      has_replica_on(*row, node_id_, disk.id);
     if (disk.missing.empty() && !owns) paths.push_back(datadir::partition_path(disk, partition));
   }
   const storage::StuckCopies stuck = partitions_.health().stuck_copies();

@@ -1,5 +1,7 @@
 #include "internal/moves/host/sweep_loop.h"
 
+#include "internal/model/holders.h"
+
 namespace narad::moves::host {
 
 Task<void> SweepLoop::run(Sweep& sweep, const Runner& runner) {
@@ -22,7 +24,7 @@ void SweepLoop::tick(Sweep& sweep) const {
   if (sweep.tick() || leaves) sweep.wake();
 }
 
-// Returns the id of this node's drain once the node neither owns nor receives a partition, and 0
+// Returns the id of this node's drain once the node neither holds nor receives a partition, and 0
 // otherwise. That state is stable, because a draining node is assigned nothing.
 RaftIndex SweepLoop::emptied_under() const {
   const metastore::ViewPtr view = metastore_.view();
@@ -31,7 +33,8 @@ RaftIndex SweepLoop::emptied_under() const {
   bool has_some = false;
   view->topics.for_each([&](const metastore::TopicRowPtr& row) {
     for (const Assignment& a : row->assignments) {
-      has_some = has_some || a.owner_node == node_id_ || a.target_node == node_id_;
+      has_some = has_some || a.owner_node == node_id_ || a.target_node == node_id_ ||
+                 has_replica_on(a, node_id_);
     }
   });
   return has_some ? RaftIndex(0) : self->drain_id;
