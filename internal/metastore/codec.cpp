@@ -65,6 +65,8 @@ void describe(C& row, F& f) {
   f.later("max_deliveries", t.max_deliveries);
   f.later("dead_letter_topic", t.dead_letter_topic);
   f.later_hex("dead_letter_incarnation", t.dead_letter_incarnation);
+  f.later("replication_factor", t.replication_factor, 1);
+  f.later("min_in_sync", t.min_in_sync, 1);
   f("changed_at", row.changed_at);
 }
 
@@ -87,6 +89,10 @@ void describe(C& a, F& f) {
   f.later("pinned", a.pinned);
   f.later("pin_on_arrival", a.pin_on_arrival);
   f.later("plan", a.plan);
+  f.later_objects("replicas", a.replicas);
+  f.later_objects("in_sync", a.in_sync);
+  f.later("owner_epoch", a.owner_epoch);
+  f.later("promoted_epoch", a.promoted_epoch);
   f("changed_at", a.changed_at);
 }
 

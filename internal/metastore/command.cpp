@@ -7,6 +7,21 @@
 #include "pkg/base/assert.h"
 
 namespace narad::metastore {
+
+// This is outside the anonymous namespace, so that FieldWriter::objects() finds it.
+template <Described<ReplicaChange> C, class F>
+void describe(C& c, F& f) {
+  f("name", c.name);
+  f.hex("incarnation", c.incarnation);
+  f("partition", c.partition);
+  f("version", c.version);
+  f("owner_node", c.owner.node);
+  f("owner_disk", c.owner.disk);
+  f.objects("replicas", c.replicas);
+  f.objects("in_sync", c.in_sync);
+  f("new_epoch", c.new_epoch);
+}
+
 namespace {
 
 inline constexpr std::int64_t kCommandVersion = 1;
@@ -103,6 +118,11 @@ constexpr std::string_view kOp<SetPlanRate> = "set_plan_rate";
 template <>
 constexpr std::string_view kOp<SetPins> = "set_pins";
 
+template <>
+constexpr std::string_view kOp<ChangeReplicas> = "change_replicas";
+template <>
+constexpr std::string_view kOp<PromoteReplica> = "promote_replica";
+
 // The partition that a command about a move is about.
 template <class C, class F>
 void describe_place(C& c, F& f) {
@@ -181,6 +201,18 @@ void describe(C& c, F& f) {
   f("now_ms", c.now);
 }
 
+template <Described<ChangeReplicas> C, class F>
+void describe(C& c, F& f) {
+  f.objects("changes", c.changes);
+}
+
+template <Described<PromoteReplica> C, class F>
+void describe(C& c, F& f) {
+  describe_place(c, f);
+  f("version", c.version);
+  f("node", c.node);
+}
+
 template <Described<SetMoveRate> C, class F>
 void describe(C& c, F& f) {
   f("bytes_per_second", c.bytes_per_second);
@@ -241,6 +273,8 @@ void describe(C& c, F& f) {
   f.later("strict_schema", c.strict_schema);
   describe(c.retries, f);
   f.later("check_letter_case", c.check_letter_case);
+  f.later("replication_factor", c.replication_factor);
+  f.later("min_in_sync", c.min_in_sync);
 }
 
 template <Described<NewLink> C, class F>
@@ -285,6 +319,7 @@ void describe(C& c, F& f) {
   f("max_acked_ahead_per_partition", c.max_acked_ahead_per_partition);
   f("partitions", c.partitions);
   describe(c.retries, f);
+  f("min_in_sync", c.min_in_sync);
 }
 
 template <Described<DeleteTopic> C, class F>

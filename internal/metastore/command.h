@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "internal/metastore/plan_commands.h"
+#include "internal/metastore/replica_commands.h"
 #include "internal/metastore/state.h"
 #include "pkg/base/result.h"
 
@@ -35,6 +36,7 @@ struct RetryPatch {
 
 // Creates a topic, whose name must be free. Its partitions are placed round-robin on the members
 // that can receive them (Member::receives()). If there are none, the partitions stay unassigned.
+// The partitions of a replicated topic are always placed (replica_rules.h).
 struct CreateTopic {
   std::string name;
   Incarnation incarnation{0};  // 64 random bits, drawn by the proposer; never 0
@@ -50,6 +52,9 @@ struct CreateTopic {
   RetryPatch retries = {};
   // Refuses a name that differs from an existing one only in letter case. Needs feature level 5.
   bool check_letter_case = false;
+  // Any other values than 0 need feature level 7.
+  std::uint32_t replication_factor = 0;  // 0: one copy
+  std::uint32_t min_in_sync = 0;         // 0: 2, or 1 with one copy
 };
 
 // Changes the settings that are present. The partition count may only grow; new partitions are
@@ -63,6 +68,9 @@ struct UpdateTopic {
   std::optional<std::int64_t> max_acked_ahead_per_partition;
   std::optional<std::uint32_t> partitions;
   RetryPatch retries = {};
+  // 0 sets the default. It can rise only while every partition has that many replicas in sync.
+  // Needs feature level 7.
+  std::optional<std::uint32_t> min_in_sync = {};
 };
 
 struct DeleteTopic {
@@ -192,8 +200,8 @@ struct SetDraining {
 };
 
 // Marks a member as about to be removed, which cannot be undone. It must still be in the drain
-// `drain_id`, during which its ingress WAL was found empty, and must not be the owner or target of
-// any partition.
+// `drain_id`, during which its ingress WAL was found empty, and must not be the owner, target or
+// follower of any partition.
 struct Leaving {
   std::string id;
   RaftIndex drain_id{0};
@@ -247,7 +255,8 @@ struct DeleteUser {
 // Starts a move to another (node, disk). The index of this entry is the move's id. The owner and
 // the current move (0: none) must be as given, and the target must be able to receive partitions
 // (Member::receives()). A running move is replaced, and its freeze ends. A partition that was never
-// used is given to the target immediately, because there is nothing to copy.
+// used is given to the target immediately, because there is nothing to copy. Refused for a
+// replicated partition.
 struct SetTarget {
   std::string name;
   Incarnation incarnation{0};
@@ -326,6 +335,8 @@ struct ClearTarget {
 //
 // The assignment and its owner's row must be as the proposer checked them, so a late entry cannot
 // reset a partition whose owner has returned or restarted. Repeating it returns done.
+//
+// A replicated partition is reset only if the disks of all its replicas are lost. It gets new ones.
 struct ResetPartition {
   std::string name;
   Incarnation incarnation{0};
@@ -369,9 +380,10 @@ struct PauseMoves {
 // receives no partitions until it restarts (a new process registers) or the leader has counted
 // `hold_ms`. Replaces an earlier hold.
 //
-// The member must be alive, own no used partition and be the target of no move. The members must
-// not have changed since version `members`, at which the stop was checked, because two concurrent
-// holds could together cost the quorum.
+// The member must be alive, own no used partition with one copy, and be the target of no move. No
+// replicated partition may need it for min_in_sync. The members must not have changed since version
+// `members`, at which the stop was checked, because two concurrent holds could together cost the
+// quorum.
 struct HoldMember {
   std::string id;
   std::uint64_t hold_ms = 0;
@@ -406,15 +418,17 @@ struct Unsupported {
   std::int64_t version = 0;
 };
 
-using Command = std::variant<
-    BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema, AssignPartition, MarkUsed,
-    RegisterMember, Heartbeats, MarkDead, SetDraining, Leaving, RemoveMember, CreateUser,
-    SetUserGrants, SetUserPassword, DeleteUser, SetTarget, ArmFreeze, VoidFreeze, CompleteMove,
-    ForcePromote, ClearTarget, SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember,
-    RaiseFeatureLevel, ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
-    RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan, SetPlanRate, SetPins,
-    // Unsupported stays last.
-    Unsupported>;
+using Command =
+    std::variant<BootstrapCluster, CreateTopic, UpdateTopic, DeleteTopic, PutSchema,
+                 AssignPartition, MarkUsed, RegisterMember, Heartbeats, MarkDead, SetDraining,
+                 Leaving, RemoveMember, CreateUser, SetUserGrants, SetUserPassword, DeleteUser,
+                 SetTarget, ArmFreeze, VoidFreeze, CompleteMove, ForcePromote, ClearTarget,
+                 SetMoveRate, PauseMove, PauseMoves, HoldMember, ReleaseMember, RaiseFeatureLevel,
+                 ResetPartition, AttachChild, CreateChild, DetachChild, SetDiskDraining,
+                 RecordPlanPart, QueuePlanPart, StartPlanEntry, EndPlanEntries, CancelPlan,
+                 SetPlanRate, SetPins, ChangeReplicas, PromoteReplica,
+                 // Unsupported stays last.
+                 Unsupported>;
 
 // Limits on the fields of RegisterMember.
 inline constexpr std::size_t kMemberIdBytesMax = 255;

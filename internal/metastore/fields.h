@@ -12,6 +12,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "internal/model/topic.h"
 #include "internal/model/user.h"
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
@@ -58,6 +59,14 @@ class FieldWriter {
   template <class T>
   FieldWriter& later(std::string_view name, const T& value) {
     return value == T{} ? *this : (*this)(name, value);
+  }
+  // The same for a number that is `absent` in the older format.
+  FieldWriter& later(std::string_view name, std::uint32_t value, std::uint32_t absent) {
+    return value == absent ? *this : (*this)(name, value);
+  }
+  template <class T>
+  FieldWriter& later_objects(std::string_view name, const std::vector<T>& items) {
+    return items.empty() ? *this : objects(name, items);
   }
   // 16 hex digits.
   FieldWriter& hex(std::string_view name, std::uint64_t value) {
@@ -147,6 +156,16 @@ class FieldReader {
     values.clear();
     return decoder_.has(name) ? (*this)(name, values) : *this;
   }
+  FieldReader& later(std::string_view name, std::uint32_t& value, std::uint32_t absent) {
+    value = absent;
+    decoder_.field(name, value);
+    return *this;
+  }
+  template <class T>
+  FieldReader& later_objects(std::string_view name, std::vector<T>& items) {
+    items.clear();
+    return decoder_.has(name) ? objects(name, items) : *this;
+  }
   FieldReader& hex(std::string_view name, std::uint64_t& value) {
     std::string text;
     (*this)(name, text);
@@ -208,6 +227,12 @@ template <Described<Grant> C, class F>
 void describe(C& g, F& f) {
   f.choice("action", g.action, kGrantActions);
   f("patterns", g.patterns);
+}
+
+template <Described<PartitionReplica> C, class F>
+void describe(C& r, F& f) {
+  f("node", r.node);
+  f("disk", r.disk);
 }
 
 }  // namespace narad::metastore

@@ -13,6 +13,7 @@ namespace narad::metastore {
 // - the owner is in the old in-sync set, the new one and `replicas`;
 // - the new in-sync set has at least Topic::min_in_sync members, and those that it gains are in
 //   `replicas`;
+// - a new owner and each new replica are on a disk that their member has;
 // - the in-sync set gains members only within an epoch. A partition that was never used has no
 //   records, so it may gain them, and change its owner, in any way.
 // A change of the owner or of `replicas` begins a new epoch, and so does `new_epoch`. A change of
@@ -36,14 +37,15 @@ inline ReplicaChange unchanged_replicas(const TopicPartition& id, const Assignme
 }
 
 // Applies each change that is allowed, independently of the others. The result is done if all were
-// applied, and otherwise the first refusal.
+// applied, and otherwise the first refusal. The result of a single change carries its assignment.
 struct ChangeReplicas {
   std::vector<ReplicaChange> changes;
 };
 
 // An operator's promotion, which may lose records. The replica on `node` takes the owner's place in
 // the in-sync set and becomes the owner in a new epoch, which is also Assignment::promoted_epoch.
-// It may be the owner already.
+// It may be the owner already. Either way, it sets Assignment::owned_by_move and zeroes the
+// partition's attach offsets.
 struct PromoteReplica {
   std::string name;
   Incarnation incarnation{0};

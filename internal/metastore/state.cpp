@@ -5,6 +5,7 @@
 #include "internal/metastore/codec.h"
 #include "internal/metastore/plan_rows.h"
 #include "internal/metastore/rules/fanout_rules.h"
+#include "internal/metastore/rules/replica_rules.h"
 #include "internal/metastore/rules/retry_rules.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
@@ -32,7 +33,9 @@ std::optional<TopicPartition> State::partition_naming(std::string_view member) c
   topics.for_each([&](const TopicRowPtr& row) {
     for (std::uint32_t p = 0; !found && p < row->assignments.size(); ++p) {
       const Assignment& a = row->assignments[p];
-      if (a.owner_node != member && a.target_node != member) continue;
+      const bool follows = a.is_follower(member) ||
+                           std::ranges::count(a.in_sync, member, &PartitionReplica::node) > 0;
+      if (a.owner_node != member && a.target_node != member && !follows) continue;
       found = TopicPartition{row->topic.name, PartitionId(p)};
     }
   });
@@ -88,7 +91,13 @@ bool Member::faulty() const {
          std::ranges::none_of(disks, [this](const std::string& d) { return receives_on(d); });
 }
 
+bool State::has_disk(const PartitionReplica& replica) const {
+  const Member* member = members.find(replica.node);
+  return member != nullptr && std::ranges::find(member->disks, replica.disk) != member->disks.end();
+}
+
 bool State::needs_home(const Assignment& a) const {
+  if (a.replicated()) return false;
   if (a.owner_node.empty()) return true;
   if (a.used || !a.target_node.empty()) return false;
   const Member* owner = members.find(a.owner_node);
@@ -154,7 +163,10 @@ namespace {
 
 // No assignment names a member that is leaving or was removed.
 void check_partition_names(const State& state, const std::string& topic, const Assignment& a) {
-  for (const std::string* node : {&a.owner_node, &a.target_node}) {
+  std::vector<const std::string*> nodes{&a.owner_node, &a.target_node};
+  for (const PartitionReplica& replica : a.replicas) nodes.push_back(&replica.node);
+  for (const PartitionReplica& replica : a.in_sync) nodes.push_back(&replica.node);
+  for (const std::string* node : nodes) {
     if (node->empty()) continue;
     NARAD_ASSERT(!state.tombstones.contains(*node), cat(topic, " names ", *node));
     const Member* member = state.members.find(*node);
@@ -190,6 +202,7 @@ void check_topic(const State& state, const TopicRow& row) {
     check_partition_names(state, t.name, a);
   }
   check_link_invariants(state, row);
+  check_replica_invariants(row);
   check_retry_invariants(state, t);
   for (std::size_t i = 0; i < row.schemas.size(); ++i) {
     NARAD_ASSERT(row.schemas[i]->version == i + 1, t.name);

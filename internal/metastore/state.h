@@ -216,7 +216,7 @@ struct State {
   RowMap<PlanRow> plans;
   RowMap<PlanPart> plan_parts;
 
-  // Returns the first partition, in topic order, whose owner or target is the member, if any.
+  // Returns the first partition, in topic order, whose owner, target or follower is the member.
   std::optional<TopicPartition> partition_naming(std::string_view member) const;
   // Returns null if the topic or the partition does not exist.
   const Assignment* assignment(std::string_view topic, PartitionId partition) const;
@@ -224,8 +224,11 @@ struct State {
   // cluster.
   bool paused(const Assignment& move) const;
   // Whether the partition needs an owner: it has none, or it was never written to and its owner no
-  // longer has the assigned disk. Any member may be given such a partition.
+  // longer has the assigned disk. Any member may be given such a partition. False for a replicated
+  // partition, whose owner changes by a failover.
   bool needs_home(const Assignment& assignment) const;
+  // Whether the replica's node is a member, alive or dead, that lists the replica's disk.
+  bool has_disk(const PartitionReplica& replica) const;
   // Whether this incarnation of the topic is known to have been deleted, which is permanent.
   bool was_deleted(std::string_view topic, Incarnation incarnation) const;
 };

@@ -37,6 +37,11 @@ CreateTopic create_command(Env& env, TopicSpec spec) {
   c.schema = std::move(spec.schema);
   c.strict_schema = spec.strict_schema;
   c.retries = std::move(spec.retries);
+  // A topic with one copy needs no feature level, however it was asked for.
+  if (spec.replication_factor > 1 || spec.min_in_sync > 1) {
+    c.replication_factor = spec.replication_factor;
+    c.min_in_sync = spec.min_in_sync;
+  }
   return c;
 }
 
@@ -58,6 +63,8 @@ Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch
   c.max_acked_ahead_per_partition = patch.max_acked_ahead_per_partition;
   c.partitions = patch.partitions;
   c.retries = std::move(patch.retries);
+  if (row->topic.replication_factor > 1 || patch.min_in_sync > 1u)
+    c.min_in_sync = patch.min_in_sync;
   Command command = std::move(c);
   co_return co_await topic_after(proposer, std::move(command));
 }

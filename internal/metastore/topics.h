@@ -9,7 +9,7 @@
 
 namespace narad::metastore {
 
-// All values resolved (no "0 = default" left).
+// All values are resolved, except min_in_sync.
 struct TopicSpec {
   std::string name;
   std::uint32_t partitions = 0;
@@ -21,7 +21,9 @@ struct TopicSpec {
   std::optional<std::string> schema;  // JSON Schema text, already compiled once
   bool strict_schema = false;         // SchemaVersion::strict
   RetryPatch retries = {};
-  bool check_letter_case = false;  // see CreateTopic
+  bool check_letter_case = false;        // see CreateTopic
+  std::uint32_t replication_factor = 0;  // 0: one copy
+  std::uint32_t min_in_sync = 0;         // 0: 2, or 1 with one copy
 };
 
 struct TopicPatch {
@@ -31,6 +33,7 @@ struct TopicPatch {
   std::optional<std::int64_t> max_acked_ahead_per_partition;
   std::optional<std::uint32_t> partitions;  // must exceed the current count
   RetryPatch retries = {};
+  std::optional<std::uint32_t> min_in_sync = {};  // see UpdateTopic
 };
 
 // Returns the command that creates the topic, with a random incarnation and the current time.

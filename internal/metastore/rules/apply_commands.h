@@ -2,6 +2,7 @@
 // The implementation of apply(): one run() overload for each command, and the helpers that they
 // share. Only the apply*.cpp files include this header.
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,6 +48,10 @@ CommandResult run(State& state, RaftIndex index, const ResetPartition& c);
 CommandResult run(State& state, RaftIndex index, const SetMoveRate& c);
 CommandResult run(State& state, RaftIndex index, const PauseMove& c);
 CommandResult run(State& state, RaftIndex index, const PauseMoves& c);
+
+// apply_replicas.cpp
+CommandResult run(State& state, RaftIndex index, const ChangeReplicas& c);
+CommandResult run(State& state, RaftIndex index, const PromoteReplica& c);
 
 // apply_members.cpp
 CommandResult run(State& state, RaftIndex index, const HoldMember& c);
@@ -114,6 +119,45 @@ inline void store(State& state, TopicRow row, RaftIndex index) {
 }
 inline void store(State& state, Member member) {
   state.members.put(std::make_shared<const Member>(std::move(member)));
+}
+
+// The assignment that a command refers to, or the refusal if it does not exist.
+struct Place {
+  const TopicRow* row = nullptr;
+  const Assignment* now = nullptr;
+  TopicPartition tp;
+  std::optional<CommandResult> refusal;
+};
+template <class C>
+Place place_of(const State& state, const C& c) {
+  Place p;
+  p.tp = TopicPartition{c.name, c.partition};
+  p.row = state.topics.find(c.name);
+  if (p.row == nullptr) {
+    p.refusal = topic_not_found();
+  } else if (p.row->topic.incarnation != c.incarnation) {
+    p.refusal = other_incarnation(p.row->topic);
+  } else if (c.partition.value() >= p.row->assignments.size()) {
+    p.refusal = refuse(ResultCode::not_found, cat("no such partition: ", to_string(p.tp)));
+  } else {
+    p.now = &p.row->assignments[c.partition.value()];
+  }
+  return p;
+}
+inline CommandResult conflict_with(const Place& p, std::string why) {
+  return {ResultCode::conflict, cat(to_string(p.tp), ": ", why), AssignmentRow{p.tp, *p.now}};
+}
+inline CommandResult unchanged(const Place& p) { return done(AssignmentRow{p.tp, *p.now}); }
+
+// Stores the changed assignment.
+inline CommandResult put(State& state, const Place& p, RaftIndex index, Assignment a) {
+  TopicRow row = *p.row;
+  a.changed_at = index;
+  AssignmentRow result{p.tp, a};
+  row.assignments[p.tp.partition.value()] = std::move(a);
+  state.versions.assignments = index;
+  store(state, std::move(row), index);
+  return done(std::move(result));
 }
 
 }  // namespace narad::metastore::commands

@@ -4,6 +4,7 @@
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/rules/apply_commands.h"
 #include "internal/metastore/rules/disk_rules.h"
+#include "internal/metastore/rules/replica_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore::commands {
@@ -63,6 +64,10 @@ std::string stop_blocker(const State& state, std::string_view id) {
     for (std::uint32_t p = 0; why.empty() && p < row->assignments.size(); ++p) {
       const Assignment& a = row->assignments[p];
       const std::string name = to_string(TopicPartition{row->topic.name, PartitionId(p)});
+      if (needs_replica_on(state, row->topic, a, id)) {
+        why = cat(name, " would have fewer than ", row->topic.min_in_sync, " in sync without it");
+      }
+      if (a.replicated()) continue;
       if (a.owner_node == id && a.used) why = cat("it owns ", name);
       if (a.target_node == id) why = cat(name, " is moving to it");
     }
@@ -259,8 +264,8 @@ CommandResult run(State& state, RaftIndex index, const RemoveMember& c) {
     return {ResultCode::conflict, cat("member ", c.id, " is not leaving yet"), *old};
   }
   Member gone = *old;
-  // Proof that the member is empty: `leaving` was set while it was neither owner nor target of any
-  // partition, and no command gives a partition to a leaving member.
+  // Proof that the member is empty: `leaving` was set while no assignment named
+  // it, and no command gives a partition to a leaving member.
   state.members.erase(c.id);
   state.tombstones.put(std::make_shared<const Tombstone>(Tombstone{c.id, index, c.now}));
   state.versions.members = index;

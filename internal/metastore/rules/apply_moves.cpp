@@ -1,6 +1,5 @@
 // Applies the commands that move and reset partitions.
 #include <algorithm>
-#include <optional>
 
 #include "internal/metastore/rules/apply.h"
 #include "internal/metastore/rules/apply_commands.h"
@@ -8,54 +7,18 @@
 #include "internal/metastore/rules/move_history.h"
 #include "internal/metastore/rules/move_rules.h"
 #include "internal/metastore/rules/plan_tracking.h"
+#include "internal/metastore/rules/replica_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore::commands {
 namespace {
-
-// The assignment that a move command refers to, or the refusal if it does not exist.
-struct Place {
-  const TopicRow* row = nullptr;
-  const Assignment* now = nullptr;
-  TopicPartition tp;
-  std::optional<CommandResult> refusal;
-};
-template <class C>
-Place place_of(const State& state, const C& c) {
-  Place p;
-  p.tp = TopicPartition{c.name, c.partition};
-  p.row = state.topics.find(c.name);
-  if (p.row == nullptr) {
-    p.refusal = topic_not_found();
-  } else if (p.row->topic.incarnation != c.incarnation) {
-    p.refusal = other_incarnation(p.row->topic);
-  } else if (c.partition.value() >= p.row->assignments.size()) {
-    p.refusal = refuse(ResultCode::not_found, cat("no such partition: ", to_string(p.tp)));
-  } else {
-    p.now = &p.row->assignments[c.partition.value()];
-  }
-  return p;
-}
-CommandResult conflict_with(const Place& p, std::string why) {
-  return {ResultCode::conflict, cat(to_string(p.tp), ": ", why), AssignmentRow{p.tp, *p.now}};
-}
-CommandResult unchanged(const Place& p) { return done(AssignmentRow{p.tp, *p.now}); }
 
 std::string describe_move(const Assignment& a) {
   if (a.target_node.empty()) return "no move is in progress";
   return cat("move ", a.move_id, " to ", a.target_node, " is in progress");
 }
 
-// Stores the changed assignment.
-CommandResult put(State& state, const Place& p, RaftIndex index, Assignment a) {
-  TopicRow row = *p.row;
-  a.changed_at = index;
-  AssignmentRow result{p.tp, a};
-  row.assignments[p.tp.partition.value()] = std::move(a);
-  state.versions.assignments = index;
-  store(state, std::move(row), index);
-  return done(std::move(result));
-}
+using commands::put;
 
 // Like put(), for a change that starts or ends a move, which a plan may have to follow.
 CommandResult put(State& state, const Place& p, RaftIndex index, Assignment a, MoveEvent event,
@@ -112,6 +75,7 @@ CommandResult run(State& state, RaftIndex index, const SetTarget& c) {
     return invalid(problem);
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
+  if (p.now->replicated()) return conflict_with(p, std::string(kReplicasCannotMove));
   if (c.target_node.empty() || c.target_disk.empty())
     return invalid("a move target needs a node and a disk");
   if (p.now->owner_node.empty() || p.now->owner_node != c.owner_node) {
@@ -186,6 +150,9 @@ CommandResult run(State& state, RaftIndex index, const CompleteMove& c) {
 CommandResult run(State& state, RaftIndex index, const ForcePromote& c) {
   const Place p = place_of(state, c);
   if (p.refusal) return *p.refusal;
+  if (p.now->replicated()) {
+    return conflict_with(p, "it is replicated, so only one of its replicas can be promoted");
+  }
   if (c.move_id.value() == 0) return invalid("move_id must not be 0");
   if (p.now->owned_by_move == c.move_id) return unchanged(p);
   if (p.now->owner_node != c.source_node) return conflict_with(p, describe(p.tp, *p.now));
@@ -232,6 +199,10 @@ CommandResult run(State& state, RaftIndex index, const ResetPartition& c) {
     return conflict_with(p, "its assignment has changed since it was checked");
   }
   if (!p.now->used) return conflict_with(p, "it holds no messages");
+  if (auto why = why_replicas_survive(state, *p.now); !why.empty()) return conflict_with(p, why);
+  if (auto room = check_room_for_replicas(state, p.row->topic); !room) {
+    return conflict_with(p, room.error().text());
+  }
   const Member* owner = state.members.find(p.now->owner_node);
   if (owner != nullptr && (owner->dead_mark != c.dead_mark || owner->boot_id != c.boot_id)) {
     return conflict_with(
@@ -253,6 +224,10 @@ CommandResult run(State& state, RaftIndex index, const ResetPartition& c) {
   zero_attach_offsets(state, index, p.tp);  // the new log begins at offset 0
   a.reset_id = index;
   a.log = c.log;
+  if (a.replicated()) {
+    place_replicas(state, index, p.row->topic, a);
+    ++state.placed;
+  }
   return put(state, p, index, std::move(a), MoveEvent::placed, c.reason, c.now);
 }
 

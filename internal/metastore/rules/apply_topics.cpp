@@ -7,6 +7,7 @@
 #include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/move_history.h"
 #include "internal/metastore/rules/plan_tracking.h"
+#include "internal/metastore/rules/replica_rules.h"
 #include "internal/metastore/rules/retry_rules.h"
 #include "internal/metastore/rules/topic_rules.h"
 #include "pkg/base/text.h"
@@ -26,7 +27,7 @@ std::string settings_problem(const Topic& t) {
   if (t.max_acked_ahead_per_partition < 1) {
     return "max_acked_ahead_per_partition must be at least 1";
   }
-  return {};
+  return replication_problem(t);
 }
 
 // Returns the topics whose partitions hold the same records as those of `child`: its parent first,
@@ -61,7 +62,8 @@ std::size_t sharing_cost(const std::vector<const TopicRow*>& copies, PartitionId
 // Creates the assignments that the row lacks. Partitions go round-robin to the members that can
 // receive them (new_homes()), in id order, and round-robin to each member's disks. If there
 // is no such member, they stay unassigned. A child's partition passes over the members that hold
-// another copy of it, unless `nodes` names its owner.
+// another copy of it, unless `nodes` names its owner. A replicated partition then gets its
+// followers, and is never left unassigned.
 void place(State& state, TopicRow& row, RaftIndex index, const std::vector<std::string>& nodes) {
   const std::vector<NewHome> receivers = new_homes(state);
   const std::vector<const TopicRow*> copies = other_copies(state, row.topic);
@@ -70,20 +72,34 @@ void place(State& state, TopicRow& row, RaftIndex index, const std::vector<std::
     Assignment& a = row.assignments.emplace_back();
     a.incarnation = row.topic.incarnation;
     a.changed_at = index;
-    if (receivers.empty()) continue;
+    const bool replicated = row.topic.replication_factor > 1;
+    if (receivers.empty() && !replicated) continue;
     const auto cost = [&](const NewHome& r) -> std::size_t {
       const bool named = p.value() < nodes.size() && nodes[p.value()] == r.member->id;
       return named ? 0 : 1 + sharing_cost(copies, p, r.member->id);
     };
-    const std::uint64_t turn = state.placed++;
-    const NewHome* best = &receivers[turn % receivers.size()];
-    for (std::size_t i = 1; i < receivers.size(); ++i) {
-      const NewHome& next = receivers[(turn + i) % receivers.size()];
-      if (cost(next) < cost(*best)) best = &next;
+    if (!receivers.empty()) {
+      const std::uint64_t turn = state.placed;
+      const NewHome* best = &receivers[turn % receivers.size()];
+      for (std::size_t i = 1; i < receivers.size(); ++i) {
+        const NewHome& next = receivers[(turn + i) % receivers.size()];
+        if (cost(next) < cost(*best)) best = &next;
+      }
+      a.owner_node = best->member->id;
+      a.owner_disk = best->disks[turn / receivers.size() % best->disks.size()];
     }
-    a.owner_node = best->member->id;
-    a.owner_disk = best->disks[turn / receivers.size() % best->disks.size()];
+    if (replicated) place_replicas(state, index, row.topic, a);
+    ++state.placed;
   }
+}
+
+// Returns an error unless the topic, and the replica children that grow with it, have enough
+// members for new partitions.
+Result<void> check_room_to_grow(const State& state, const TopicRow& row) {
+  for (const TopicRow* child : replicas_of(state, row)) {
+    NARAD_TRY(check_room_for_replicas(state, child->topic));
+  }
+  return check_room_for_replicas(state, row.topic);
 }
 
 // Gives the replicas of a topic that has grown its new partition count.
@@ -139,6 +155,8 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
   row.topic.max_acked_ahead_per_partition = c.max_acked_ahead_per_partition;
   row.topic.created_at_s = c.created_at_s;
   row.topic.owner = c.owner;
+  row.topic.replication_factor = std::max(c.replication_factor, 1u);
+  row.topic.min_in_sync = resolve_min_in_sync(c.min_in_sync, row.topic);
   if (auto problem = settings_problem(row.topic); !problem.empty()) return invalid(problem);
   if (c.schema && (c.schema->empty() || c.schema->size() > kSchemaBytesMax)) {
     return invalid(cat("schema must have 1 to ", kSchemaBytesMax, " bytes"));
@@ -146,6 +164,7 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
   if (const TopicRow* old = state.topics.find(c.name)) {
     return CommandResult{ResultCode::exists, "topic already exists", old->topic};
   }
+  if (auto room = check_room_for_replicas(state, row.topic); !room) return refuse(room.error());
   if (c.check_letter_case) {
     if (auto unique = check_letter_case(state, c.name); !unique) return refuse(unique.error());
   }
@@ -206,9 +225,15 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
     if (*c.partitions <= before) {
       return invalid(cat("partitions can only grow: the topic has ", before));
     }
+    if (auto room = check_room_to_grow(state, row); !room) return refuse(room.error());
     row.topic.partitions = *c.partitions;
   }
+  if (c.min_in_sync) row.topic.min_in_sync = resolve_min_in_sync(*c.min_in_sync, row.topic);
   if (auto problem = settings_problem(row.topic); !problem.empty()) return invalid(problem);
+  if (row.topic.min_in_sync > old->topic.min_in_sync) {
+    const auto raised = check_min_in_sync_raise(state, row, row.topic.min_in_sync);
+    if (!raised) return refuse(raised.error());
+  }
   if (row.topic == old->topic) return done(row.topic);
   for (const TopicRow* child : children_of(state, row)) {
     const auto covered = check_retention_covers(row.topic, child->topic.fanout_delay_ms);
@@ -343,8 +368,9 @@ CommandResult run(State& state, RaftIndex index, const MarkUsed& c) {
             cat("the assignment of ", to_string(tp), " changed while its log was being created"),
             AssignmentRow{tp, current}};
   }
-  if (const Member* owner = state.members.find(c.node); owner != nullptr && owner->held()) {
-    // An operator was told that this member is safe to stop, so it must not acquire data.
+  const Member* owner = state.members.find(c.node);
+  if (owner != nullptr && owner->held() && !current.replicated()) {
+    // An operator was told that this member is safe to stop, so it must not acquire the only copy.
     return {ResultCode::conflict,
             cat(to_string(tp), " will be reassigned: its owner ", c.node, " is held for a stop"),
             AssignmentRow{tp, current}};

@@ -33,9 +33,19 @@ bool sets_retries(const Command& command) {
   return update != nullptr && !update->retries.empty();
 }
 
+bool uses_replication(const Command& command) {
+  if (const CreateTopic* create = created_topic(command)) {
+    return create->replication_factor != 0 || create->min_in_sync != 0;
+  }
+  if (const auto* update = std::get_if<UpdateTopic>(&command))
+    return update->min_in_sync.has_value();
+  return is_one_of<ChangeReplicas, PromoteReplica>(command);
+}
+
 }  // namespace
 
 std::uint64_t level_needed(const Command& command) {
+  if (uses_replication(command)) return kReplicationFeatureLevel;
   const auto* member = std::get_if<RegisterMember>(&command);
   if (member != nullptr && !member->disk_faults.empty()) return kDiskFaultsFeatureLevel;
   if (const CreateTopic* topic = created_topic(command); topic && topic->check_letter_case) {

@@ -6,6 +6,7 @@
 
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/metastore/rules/fault_rules.h"
+#include "internal/metastore/rules/replica_rules.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -198,6 +199,8 @@ StartVerdict decide_start(const State& state, const MoveRequest& asked) {
                                         " is taking it to ", row.target_node,
                                         ": abort that move to keep it there")));
   }
+  if (row.replicated())
+    return refused(row, conflict("replicated", std::string(kReplicasCannotMove)));
   if (auto why = check_receiver(*target, request.disk)) return refused(row, *why);
   if (request.to == row.owner_node && state.feature_level < kDisksFeatureLevel) {
     return refused(

@@ -8,6 +8,7 @@
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/move_rules.h"
+#include "internal/metastore/rules/replica_rules.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -197,6 +198,8 @@ std::string_view to_string(Obstacle obstacle) {
       return "no_such_disk";
     case Obstacle::disk_draining:
       return "disk_draining";
+    case Obstacle::replicated:
+      return "replicated";
   }
   return "?";
 }
@@ -207,6 +210,7 @@ EntryVerdict decide_entry(const State& state, const PlanEntry& entry, const Assi
   const bool moves = !a.target_node.empty();
   const bool there = is_destination(entry, a.owner_node, a.owner_disk);
   if (there && !moves) return {EntryStep::finish};
+  if (a.replicated()) return {EntryStep::drop, Obstacle::replicated};
   if (moves && is_destination(entry, a.target_node, a.target_disk)) {
     // The leader clears the move if its destination fails, and the entry is then decided again.
     if (source_is_lost(state, a)) return {EntryStep::moving, Obstacle::source_dead};
@@ -255,6 +259,8 @@ std::string explain(Obstacle obstacle, const PlanEntry& entry, const Assignment&
     case Obstacle::disk_draining:
       return entry.to_disk.empty() ? cat("every disk of the destination ", to, " is draining")
                                    : cat("disk ", entry.to_disk, " of ", to, " is draining");
+    case Obstacle::replicated:
+      return std::string(kReplicasCannotMove);
   }
   return {};
 }

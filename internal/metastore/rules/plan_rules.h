@@ -65,6 +65,7 @@ enum class Obstacle : std::uint8_t {
   no_such_member,
   no_such_disk,
   disk_draining,
+  replicated,
 };
 std::string_view to_string(Obstacle obstacle);
 

@@ -7,6 +7,7 @@
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/move_rules.h"
+#include "internal/metastore/rules/replica_rules.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
@@ -55,7 +56,9 @@ class Planner {
 
   void find_cause(PartitionReset& r, const Assignment& row) const {
     const Member* owner = state_.members.find(r.owner);
-    if (!row.used) {
+    if (const std::string why = why_replicas_survive(state_, row); !why.empty()) {
+      refuse(r, "replica_exists", why);
+    } else if (!row.used) {
       refuse(r, "unused",
              cat("it holds no messages. To give it to another node, use ",
                  command_for("narad cluster moves start", r, "--to NODE")));
@@ -106,6 +109,8 @@ class Planner {
   // Prefers a disk that lacks no data, then any other place to the one that lost the data, then a
   // disk with room, then the node and the disk with the fewest partitions.
   void choose_owner(PartitionReset& r, const Assignment& row) {
+    const auto room = check_room_for_replicas(state_, state_.topics.find(r.partition.topic)->topic);
+    if (!room) return refuse(r, "no_receiver", room.error().text());
     std::optional<std::tuple<bool, bool, bool, std::size_t, std::size_t>> best;
     state_.members.for_each([&](const std::shared_ptr<const Member>& m) {
       if (!request_.to.empty() && m->id != request_.to) return;

@@ -1,0 +1,259 @@
+#include "internal/metastore/rules/replica_rules.h"
+
+#include <algorithm>
+#include <tuple>
+#include <vector>
+
+#include "internal/metastore/rules/fault_rules.h"
+#include "pkg/base/assert.h"
+#include "pkg/base/text.h"
+
+namespace narad::metastore {
+namespace {
+
+using Replicas = std::vector<PartitionReplica>;
+
+// A list may hold a replacement beside each replica.
+constexpr std::size_t kListedReplicasMax = std::size_t{2} * kReplicationFactorMax;
+
+bool lists(const Replicas& replicas, const PartitionReplica& replica) {
+  return std::ranges::find(replicas, replica) != replicas.end();
+}
+
+bool repeats_a_node(const Replicas& replicas) {
+  return std::ranges::any_of(replicas, [&](const PartitionReplica& r) {
+    return std::ranges::count(replicas, r.node, &PartitionReplica::node) > 1;
+  });
+}
+
+bool repeats_a_replica(const Replicas& replicas) {
+  return std::ranges::any_of(
+      replicas, [&](const PartitionReplica& r) { return std::ranges::count(replicas, r) > 1; });
+}
+
+bool stays(const Member& member) { return !member.draining && !member.leaving; }
+
+Error replica_conflict(std::string text) { return {Errc::conflict, std::move(text)}; }
+
+Error lacks_disk(const PartitionReplica& replica) {
+  return replica_conflict(cat(replica.node, " is not a member that has disk ", replica.disk));
+}
+
+// Returns the places for the replicas that `homes` has no room for, the best first.
+Replicas last_resorts(const State& state, const std::vector<NewHome>& homes) {
+  std::vector<const Member*> members;
+  state.members.for_each([&](const std::shared_ptr<const Member>& m) {
+    const bool is_home = std::ranges::find(homes, m.get(), &NewHome::member) != homes.end();
+    if (stays(*m) && !is_home) members.push_back(m.get());
+  });
+  if (members.empty()) return {};
+  // Equals are taken in id order, beginning with a member that changes with each partition.
+  const std::string& first = members[state.placed % members.size()]->id;
+  std::ranges::sort(members, {}, [&first](const Member* m) {
+    return std::tuple(m->status == MemberStatus::dead, m->faulty(), !m->receives(), m->id < first,
+                      std::string_view(m->id));
+  });
+  Replicas places;
+  for (const Member* m : members) {
+    std::vector<std::string> disks = m->disks;
+    std::erase_if(disks, [m](const std::string& disk) { return !m->receives_on(disk); });
+    if (disks.empty()) disks = m->disks;
+    places.push_back({m->id, disks[state.placed % disks.size()]});
+  }
+  return places;
+}
+
+Result<void> check_replica_version(const Assignment& old, RaftIndex version) {
+  if (!old.replicated()) return replica_conflict("it has only one copy");
+  if (old.changed_at == version) return ok();
+  return replica_conflict("its assignment has changed since it was read");
+}
+
+// Returns why no state allows the change, or an empty string.
+std::string_view change_problem(const ReplicaChange& c) {
+  if (c.replicas.size() > kListedReplicasMax || c.in_sync.size() > kListedReplicasMax) {
+    return "too many replicas are listed";
+  }
+  if (repeats_a_node(c.replicas)) return "each replica needs a node of its own";
+  if (repeats_a_replica(c.in_sync)) return "the in-sync set lists a replica twice";
+  if (!lists(c.replicas, c.owner)) return "the owner must be one of the replicas";
+  if (!lists(c.in_sync, c.owner)) return "the owner must be in the in-sync set";
+  return {};
+}
+
+void make_owner(Assignment& a, const PartitionReplica& owner, RaftIndex index) {
+  a.owner_node = owner.node;
+  a.owner_disk = owner.disk;
+  a.owned_by_move = index;
+}
+
+}  // namespace
+
+std::string replication_problem(const Topic& topic) {
+  if (topic.replication_factor < 1 || topic.replication_factor > kReplicationFactorMax) {
+    return cat("replication_factor must be between 1 and ", kReplicationFactorMax);
+  }
+  if (topic.min_in_sync < 1 || topic.min_in_sync > topic.replication_factor) {
+    return cat("min_in_sync must be between 1 and the replication factor, which is ",
+               topic.replication_factor);
+  }
+  return {};
+}
+
+Result<void> check_room_for_replicas(const State& state, const Topic& topic) {
+  if (topic.replication_factor == 1) return ok();
+  std::size_t staying = 0;
+  state.members.for_each([&](const auto& m) { staying += stays(*m) ? 1 : 0; });
+  if (staying >= topic.replication_factor) return ok();
+  return Error(Errc::invalid_argument,
+               cat("replication_factor ", topic.replication_factor, " of topic ", topic.name,
+                   " needs that many members, and the cluster has ", staying,
+                   staying < state.members.size() ? " that are not being decommissioned" : "",
+                   ": add nodes, or use a topic with a lower factor"));
+}
+
+Result<void> check_min_in_sync_raise(const State& state, const TopicRow& row,
+                                     std::uint32_t min_in_sync) {
+  for (std::size_t p = 0; p < row.assignments.size(); ++p) {
+    const auto in_sync = std::ranges::count_if(
+        row.assignments[p].in_sync, [&](const PartitionReplica& r) { return state.has_disk(r); });
+    if (in_sync >= min_in_sync) continue;
+    return replica_conflict(cat("min_in_sync cannot rise to ", min_in_sync, " yet, because ",
+                                row.topic.name, "/", p, " has only ", in_sync,
+                                " in sync: try again when its replicas have caught up"));
+  }
+  return ok();
+}
+
+void place_replicas(const State& state, RaftIndex index, const Topic& topic, Assignment& a) {
+  const std::vector<NewHome> homes = new_homes(state);
+  Replicas places;
+  if (!homes.empty()) {
+    // The followers are the members after the owner. Each round of owners begins one member further
+    // on, so that a lost owner's partitions fail over to different members.
+    const std::uint64_t round = state.placed / homes.size();
+    const auto owner = std::ranges::find_if(
+        homes, [&](const NewHome& home) { return home.member->id == a.owner_node; });
+    const auto first = static_cast<std::size_t>(owner - homes.begin()) + 1;
+    const std::size_t others = homes.size() - (owner == homes.end() ? 0 : 1);
+    for (std::size_t i = 0; i < others; ++i) {
+      const NewHome& home = homes[(first + (round + i) % others) % homes.size()];
+      places.push_back({home.member->id, home.disks[(round + i + 1) % home.disks.size()]});
+    }
+  }
+  for (PartitionReplica& place : last_resorts(state, homes)) {
+    if (place.node != a.owner_node) places.push_back(std::move(place));
+  }
+  if (!a.owner_node.empty()) places.insert(places.begin(), a.owner());
+  NARAD_ASSERT(places.size() >= topic.replication_factor, topic.name);
+  places.resize(topic.replication_factor);
+  a.owner_node = places.front().node;
+  a.owner_disk = places.front().disk;
+  a.in_sync = places;
+  a.replicas = std::move(places);
+  a.owner_epoch = index;
+}
+
+Result<Assignment> changed_replicas(const State& state, RaftIndex index, const Topic& topic,
+                                    const Assignment& old, const ReplicaChange& change) {
+  NARAD_TRY(check_replica_version(old, change.version));
+  if (const std::string_view problem = change_problem(change); !problem.empty()) {
+    return Error(Errc::invalid_argument, std::string(problem));
+  }
+  if (change.in_sync.size() < topic.min_in_sync) {
+    return replica_conflict(cat("min_in_sync is ", topic.min_in_sync, ", and only ",
+                                change.in_sync.size(), " would be in sync"));
+  }
+  const bool new_owner = change.owner != old.owner();
+  const bool new_epoch = change.new_epoch || new_owner || change.replicas != old.replicas;
+  if (old.used && !old.is_in_sync(change.owner)) {
+    return replica_conflict(cat(change.owner.node, " is not in sync, so it cannot be the owner"));
+  }
+  if (new_owner && !state.has_disk(change.owner)) return lacks_disk(change.owner);
+  for (const PartitionReplica& replica : change.replicas) {
+    if (lists(old.replicas, replica)) continue;
+    if (!state.has_disk(replica)) return lacks_disk(replica);
+    if (state.members.find(replica.node)->leaving) {
+      return replica_conflict(cat("member ", replica.node, " is leaving"));
+    }
+  }
+  for (const PartitionReplica& replica : change.in_sync) {
+    if (old.is_in_sync(replica)) continue;
+    if (!lists(change.replicas, replica)) {
+      return replica_conflict(cat(replica.node, " cannot be in sync without being a replica"));
+    }
+    // A follower's confirmation counts only in the epoch in which it was given.
+    if (old.used && new_epoch) {
+      return replica_conflict(cat(replica.node, " cannot be admitted while a new epoch begins"));
+    }
+  }
+  Assignment a = old;
+  a.replicas = change.replicas;
+  a.in_sync = change.in_sync;
+  if (new_owner) make_owner(a, change.owner, index);
+  if (new_epoch) a.owner_epoch = index;
+  a.changed_at = index;
+  return a;
+}
+
+Result<Assignment> promoted_replica(const State& state, RaftIndex index, const Topic& topic,
+                                    const Assignment& old, const PromoteReplica& promotion) {
+  NARAD_TRY(check_replica_version(old, promotion.version));
+  const PartitionReplica* replica = old.replica_on(promotion.node);
+  if (replica == nullptr) return replica_conflict(cat(promotion.node, " has no replica of it"));
+  if (!state.has_disk(*replica)) return lacks_disk(*replica);
+  Assignment a = old;
+  if (!old.is_in_sync(*replica)) {
+    std::ranges::replace(a.in_sync, old.owner(), *replica);
+  } else if (*replica != old.owner() && a.in_sync.size() > topic.min_in_sync) {
+    std::erase(a.in_sync, old.owner());
+  }
+  // Offsets may be used again, so even the same owner begins a new period of ownership.
+  make_owner(a, *replica, index);
+  a.owner_epoch = index;
+  a.promoted_epoch = index;
+  return a;
+}
+
+bool needs_replica_on(const State& state, const Topic& topic, const Assignment& a,
+                      std::string_view node) {
+  const PartitionReplica* own = a.replica_on(node);
+  if (own == nullptr || !a.is_in_sync(*own)) return false;
+  const auto others = std::ranges::count_if(a.in_sync, [&](const PartitionReplica& r) {
+    const Member* m = state.members.find(r.node);
+    return r.node != node && m != nullptr && m->status == MemberStatus::alive && !m->held() &&
+           m->can_read(r.disk);
+  });
+  return others < topic.min_in_sync;
+}
+
+std::string why_replicas_survive(const State& state, const Assignment& a) {
+  for (const Replicas* replicas : {&a.in_sync, &a.replicas}) {
+    for (const PartitionReplica& replica : *replicas) {
+      if (!state.has_disk(replica)) continue;
+      return cat("it is replicated, and ", replica.node, " may still have a replica on disk ",
+                 replica.disk, ". Start that node or promote its replica. If the disk is lost, ",
+                 "start the node with an empty one first");
+    }
+  }
+  return {};
+}
+
+void check_replica_invariants(const TopicRow& row) {
+  const Topic& t = row.topic;
+  NARAD_ASSERT(replication_problem(t).empty(), t.name);
+  for (const Assignment& a : row.assignments) {
+    NARAD_ASSERT(a.replicated() == (t.replication_factor > 1), t.name);
+    NARAD_ASSERT(a.replicated() == (a.owner_epoch != RaftIndex(0)), t.name);
+    NARAD_ASSERT(a.promoted_epoch <= a.owner_epoch && a.owner_epoch <= a.changed_at, t.name);
+    if (!a.replicated()) {
+      NARAD_ASSERT(a.in_sync.empty(), t.name);
+      continue;
+    }
+    NARAD_ASSERT(change_problem(unchanged_replicas({}, a)).empty(), t.name);
+    NARAD_ASSERT(a.in_sync.size() >= t.min_in_sync, t.name);
+    NARAD_ASSERT(a.target_node.empty() && a.owned_by_move <= a.owner_epoch, t.name);
+  }
+}
+
+}  // namespace narad::metastore
