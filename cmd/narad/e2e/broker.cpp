@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include <boost/json.hpp>
+#include <filesystem>
 #include <thread>
 
 #include "pkg/base/text.h"
@@ -52,6 +53,11 @@ bool Broker::await_ready(Duration limit) {
 }
 
 std::string Broker::log() { return child_ ? earlier_ + child_->out() + child_->err() : earlier_; }
+
+void Broker::destroy() {
+  kill9();
+  std::filesystem::remove_all(data_dir_);
+}
 
 std::optional<Exit> Broker::terminate(Duration limit) {
   child_->signal(SIGTERM);

@@ -31,6 +31,8 @@ class Broker {
   void launch();
   bool await_ready(Duration limit = std::chrono::seconds(60));
   void kill9() { child_->kill9(); }
+  // Kills the process, and deletes its data directory.
+  void destroy();
   // Sends SIGTERM and waits up to `limit` for the exit.
   std::optional<Exit> terminate(Duration limit = std::chrono::seconds(10));
   Child& child() { return *child_; }

@@ -18,6 +18,8 @@ namespace {
 namespace json = boost::json;
 using namespace std::chrono_literals;
 
+constexpr const char* kLoopbackRelay = "127.0.0.2";
+
 bool free_now(std::uint16_t port) {
   const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in at{};
@@ -50,7 +52,7 @@ std::vector<std::uint16_t> Cluster::ports(std::size_t count) const {
 }
 
 std::string Cluster::peer(std::size_t i) const {
-  std::string host = "127.0.0.1";
+  std::string host = options_.through_relay ? kLoopbackRelay : "127.0.0.1";
   if (options_.network != nullptr) {
     host = options_.through_relay ? Network::relay_address(i) : Network::address(i);
   }
@@ -62,6 +64,11 @@ Cluster::Cluster(ClusterOptions options) : options_(std::move(options)) {
   const std::vector<std::uint16_t> all = ports(count);
   cluster_ports_.assign(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(count));
   for (std::size_t i = 0; i < count; ++i) peers_ += cat(i == 0 ? "" : ",", peer(i));
+  if (options_.through_relay && options_.network == nullptr) {
+    std::vector<Relay::Route> routes;
+    for (const auto port : cluster_ports_) routes.push_back({kLoopbackRelay, "127.0.0.1", port});
+    relay_ = std::make_unique<Relay>(std::move(routes));
+  }
   for (std::size_t i = 0; i < count; ++i) make_node(i, all[count + i], peers_);
 }
 
@@ -71,6 +78,8 @@ void Cluster::make_node(std::size_t i, std::uint16_t http_port, const std::strin
   broker.env["NARAD_NODE_ID"] = id(i);
   broker.env["NARAD_CLUSTER_ADDR"] = cat("127.0.0.1:", cluster_ports_[i]);
   broker.env["NARAD_CLUSTER_PEERS"] = peers;
+  if (relay_)
+    broker.env["NARAD_CLUSTER_ADVERTISE_ADDR"] = cat(kLoopbackRelay, ":", cluster_ports_[i]);
   broker.env.try_emplace("NARAD_CLUSTER_SECRET", kSecret);
   // Forming takes some rounds of it; nothing else is faster than it is for everybody.
   if (options_.testing) broker.env.try_emplace("NARAD_TIMING_JOIN_RETRY", "500ms");
@@ -225,8 +234,9 @@ Duration Prober::longest_gap(Clock::time_point since, Duration watch) {
   return std::chrono::duration_cast<Duration>(longest);
 }
 
-Producers::Producers(Cluster& cluster, std::string topic, std::size_t threads_per_node)
-    : topic_(std::move(topic)), by_node_(cluster.size()) {
+Producers::Producers(Cluster& cluster, std::string topic, std::size_t threads_per_node,
+                     std::string label)
+    : topic_(std::move(topic)), label_(std::move(label)), by_node_(cluster.size()) {
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     // Before it begins: tests put other nodes in that place.
     const std::uint16_t port = cluster.node(i).port();
@@ -256,7 +266,7 @@ void Producers::run(std::size_t node, std::size_t thread, std::uint16_t port, st
   for (int n = 0; !stop_; ++n) {
     due = std::max(due + std::chrono::microseconds(gap_us_), Clock::now());
     if (gap_us_ > 0) std::this_thread::sleep_until(due);
-    const std::string payload = cat("n", node, " thread ", thread, " message ", n);
+    const std::string payload = cat(label_, "n", node, " thread ", thread, " message ", n);
     auto answer = http.post(cat("/v1/topics/", topic_, "/produce?key=k", n % 50), payload);
     if (answer && answer->status == 202) {
       const std::lock_guard lock(mutex_);

@@ -13,6 +13,7 @@
 
 #include "cmd/narad/e2e/broker.h"
 #include "cmd/narad/e2e/network.h"
+#include "cmd/narad/e2e/relay.h"
 
 namespace narad::e2e {
 
@@ -27,7 +28,9 @@ struct ClusterOptions {
   std::string binary{};                      // see BrokerOptions
   // If set, the nodes run in this network instead of on loopback. It must outlive the cluster.
   Network* network = nullptr;
-  bool through_relay = false;  // they reach each other at Network::relay_address() only
+  // The nodes reach each other only through a Relay. On loopback that is Cluster::relay(), and no
+  // node can be added. In a Network, the test runs the relay.
+  bool through_relay = false;
 };
 
 // Nodes are named "n0", "n1", … and keep their ports across restarts. In a test, n0 has two I/O
@@ -50,6 +53,7 @@ class Cluster {
   std::uint16_t cluster_port(std::size_t i) const { return cluster_ports_[i]; }
   const std::string& peers() const { return peers_; }  // as NARAD_CLUSTER_PEERS
   const std::string& directory() const { return dir_.path(); }
+  Relay& relay() { return *relay_; }  // REQUIRES: through_relay, on loopback
   static constexpr const char* kSecret = "a secret of this test";
 
   // Returns the leader according to node `asked`, or nullopt if it knows none or does not respond.
@@ -68,6 +72,7 @@ class Cluster {
   TempDir dir_;
   std::vector<std::uint16_t> cluster_ports_;
   std::string peers_;
+  std::unique_ptr<Relay> relay_;
   std::vector<std::unique_ptr<Broker>> nodes_;
 };
 
@@ -107,7 +112,9 @@ class Prober {
 // as refused.
 class Producers {
  public:
-  Producers(Cluster& cluster, std::string topic, std::size_t threads_per_node = 1);
+  // Every payload begins with `label`.
+  Producers(Cluster& cluster, std::string topic, std::size_t threads_per_node = 1,
+            std::string label = "");
   ~Producers();
   void stop();
   std::size_t accepted() const { return accepted_count_; }
@@ -123,6 +130,7 @@ class Producers {
  private:
   void run(std::size_t node, std::size_t thread, std::uint16_t port, std::string host);
   const std::string topic_;
+  const std::string label_;
   struct OfNode {
     std::atomic<int> broken{0};
     std::set<std::string> refusals;

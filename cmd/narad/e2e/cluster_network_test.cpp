@@ -8,7 +8,7 @@
 
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/network.h"
-#include "cmd/narad/e2e/relay_for_test.h"
+#include "cmd/narad/e2e/relay.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -172,17 +172,18 @@ TEST(ClusterNetwork, LossAndResets_SlowThingsDownAndLoseNothing) {
 
 TEST(ClusterNetwork, DelayAndJitter_SlowThingsDownAndLoseNothing) {
   in_a_network(true, [](Spread& s) {
-    DelayingRelay relay(3, Cluster::kPlane, 20ms, 20ms);
+    Relay relay(3, Cluster::kPlane);
+    relay.delay(20ms, 20ms);
     ASSERT_TRUE(s.start()) << s.why();
     ASSERT_NO_FATAL_FAILURE(s.create_topic());
     ASSERT_NO_FATAL_FAILURE(s.send(60, "20 ms"));
     EXPECT_TRUE(s.metadata_is_written(20s));
-    relay.set(150ms, 100ms);  // there and back as long as a third of an election
+    relay.delay(150ms, 100ms);  // there and back as long as a third of an election
     ASSERT_NO_FATAL_FAILURE(s.send(60, "150 ms"));
     const auto begin = Clock::now();
     EXPECT_TRUE(s.metadata_is_written(30s));
     EXPECT_GE(Clock::now() - begin, 300ms) << "the relay does not delay";
-    relay.set(0ms, 0ms);
+    relay.delay(0ms, 0ms);
     s.expect_all(60s);
   });
 }

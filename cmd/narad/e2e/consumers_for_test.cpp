@@ -32,7 +32,11 @@ Leased leased_in(const std::string& body) {
 }  // namespace
 
 std::set<std::string> consume_all(Cluster& cluster, const std::string& topic,
-                                  std::set<std::string> payloads, Duration limit) {
+                                  std::set<std::string> payloads, Duration limit,
+                                  std::optional<std::size_t> unused) {
+  const auto usable = [&](std::size_t i) {
+    return i != unused && cluster.node(i).child().running();
+  };
   auto until = Clock::now() + limit;
   std::deque<Http> clients;
   for (std::size_t i = 0; i < cluster.size(); ++i) {
@@ -40,7 +44,7 @@ std::set<std::string> consume_all(Cluster& cluster, const std::string& topic,
   }
   for (std::size_t turn = 0; !payloads.empty() && Clock::now() < until; ++turn) {
     const std::size_t i = turn % cluster.size();
-    if (!cluster.node(i).child().running()) continue;
+    if (!usable(i)) continue;
     auto got = clients[i].get(cat("/v1/topics/", topic, "/consume?wait=200ms&max=50"));
     if (!got || got->status != 200) continue;
     Leased leased = leased_in(got->body);
@@ -49,8 +53,7 @@ std::set<std::string> consume_all(Cluster& cluster, const std::string& topic,
     if (payloads.size() < before) until = Clock::now() + limit;
     // What nobody acks comes again only when its lease has ended: a node that is gone acks nothing.
     std::size_t other = (i + 1) % cluster.size();
-    while (other != i && !cluster.node(other).child().running())
-      other = (other + 1) % cluster.size();
+    while (other != i && !usable(other)) other = (other + 1) % cluster.size();
     const json::object ack{{"mode", "ack"}, {"handles", std::move(leased.handles)}};
     auto acked = clients[other].post(cat("/v1/topics/", topic, "/ack:batch"), json::serialize(ack));
     if (!acked || acked->status >= 500) continue;

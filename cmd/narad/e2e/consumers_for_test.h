@@ -23,9 +23,10 @@ std::vector<Record> read_all(std::uint16_t port, const std::string& topic);
 
 // Consumes through the running nodes in turn until every payload has been seen, and acks each
 // message through another node. Returns the payloads that are still missing once none has arrived
-// for `limit`.
+// for `limit`. The node `unused` gets no requests.
 std::set<std::string> consume_all(Cluster& cluster, const std::string& topic,
-                                  std::set<std::string> payloads, Duration limit);
+                                  std::set<std::string> payloads, Duration limit,
+                                  std::optional<std::size_t> unused = {});
 
 // Threads that consume single messages through every node and ack them, more slowly than Producers
 // send: a partition has acked, leased and waiting messages at any time.

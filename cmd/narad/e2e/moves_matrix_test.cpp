@@ -24,7 +24,7 @@
 #include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/moves_for_test.h"
 #include "cmd/narad/e2e/network.h"
-#include "cmd/narad/e2e/relay_for_test.h"
+#include "cmd/narad/e2e/relay.h"
 #include "cmd/narad/e2e/tmpfs.h"
 #include "internal/config/config.h"
 #include "pkg/base/text.h"
@@ -174,7 +174,7 @@ class Drill {
     const Deed deed = c.blow.deed;
     delays_ = deed == Deed::delay;
     if (needs_network(deed)) network_ = std::make_unique<Network>(kNodes);
-    if (delays_) relay_ = std::make_unique<DelayingRelay>(kNodes, Cluster::kPlane, 0ms, 0ms);
+    if (delays_) relay_ = std::make_unique<Relay>(kNodes, Cluster::kPlane);
     cluster_ = std::make_unique<Cluster>(options());
     if (deed == Deed::fill) {
       for (std::size_t i = 0; i < kNodes; ++i) {
@@ -376,9 +376,9 @@ class Drill {
         let_pass(blow_time());
         return network_->heal(who);
       case Deed::delay:
-        relay_->set(150ms, 100ms);
+        relay_->delay(150ms, 100ms);
         let_pass(blow_time());
-        return relay_->set(0ms, 0ms);
+        return relay_->delay(0ms, 0ms);
     }
   }
   void kill(std::size_t who) {
@@ -574,7 +574,7 @@ class Drill {
   const double scale_;
   bool delays_ = false;
   std::unique_ptr<Network> network_;
-  std::unique_ptr<DelayingRelay> relay_;
+  std::unique_ptr<Relay> relay_;
   std::unique_ptr<Cluster> cluster_;
   std::vector<std::unique_ptr<Tmpfs>> disks_;
   std::unique_ptr<Producers> load_;
@@ -585,12 +585,12 @@ class Drill {
   std::size_t log_begins_[kNodes] = {};
 };
 
-struct Result {
+struct CaseResult {
   std::string problem;  // empty: none
   std::string outcome;  // of the move
 };
-Result run_case(const Case& c, double scale) {
-  Result result;
+CaseResult run_case(const Case& c, double scale) {
+  CaseResult result;
   std::string& problem = result.problem;
   const auto drill = [&] {
     std::unique_ptr<Drill> one;

@@ -1,7 +1,7 @@
 #pragma once
 // Network: private network namespaces for a test, one for the test and one per node, joined by a
 // bridge and removed when the test ends. Faults are nftables rules in a node's namespace, or a
-// relay that adds delay (relay_for_test.h). Needs root, iproute2, nftables and util-linux.
+// relay that adds delay (relay.h). Needs root, iproute2, nftables and util-linux.
 //
 // The constructing thread stays in the test's namespace, as do the threads and processes that it
 // starts, so construct a Network on a dedicated thread.

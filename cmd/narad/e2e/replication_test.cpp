@@ -1,0 +1,99 @@
+// Takes each of three nodes away in turn, under load. Every message that got a 202 must be
+// delivered while the node is still away, and the node must then catch up by itself.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "cmd/narad/e2e/consumers_for_test.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
+#include "cmd/narad/e2e/replicas.h"
+#include "pkg/base/text.h"
+
+namespace narad::e2e {
+namespace {
+
+using namespace std::chrono_literals;
+
+class ReplicatedCluster : public ::testing::Test {
+ protected:
+  using Step = std::function<void(std::size_t node)>;
+
+  void lose_each_node(Cluster& cluster, const Step& take_away, const Step& bring_back) {
+    ASSERT_TRUE(cluster.start()) << cluster.why();
+    const Result<void> created =
+        create_with_copies(cluster, "orders", 3, R"("partitions":6,"visibility_timeout_ms":2000)");
+    ASSERT_TRUE(created) << created.error().text();
+    for (std::size_t victim = 0; victim < 3; ++victim) {
+      SCOPED_TRACE(cat("losing ", Cluster::id(victim)));
+      Producers producers(cluster, "orders", 1, cat("round ", victim, " "));
+      producers.hold_to(600);
+      if (victim > 0) ASSERT_NO_FATAL_FAILURE(bring_back(victim - 1));
+      ASSERT_NO_FATAL_FAILURE(await_recovery(cluster));
+      ASSERT_NO_FATAL_FAILURE(lose(cluster, victim, producers, take_away));
+    }
+    ASSERT_NO_FATAL_FAILURE(bring_back(2));
+    ASSERT_NO_FATAL_FAILURE(await_recovery(cluster));
+    // The logs still hold the earlier rounds, although every node has been away since.
+    for (const Record& record : read_all(cluster.node(2).port(), "orders")) {
+      accepted_.erase(record.payload);
+    }
+    EXPECT_THAT(accepted_, ::testing::IsEmpty());
+  }
+
+ private:
+  static void await_recovery(Cluster& cluster) {
+    ASSERT_TRUE(soon([&] { return can_lose_a_node(cluster, "orders"); }, 120s, 50ms))
+        << cluster.node(0).client().get("/v1/topics/orders").value_or(Answer{}).body;
+  }
+
+  void lose(Cluster& cluster, std::size_t victim, Producers& producers, const Step& take_away) {
+    const auto accepts = [&](std::size_t more) {
+      const std::size_t goal = producers.accepted() + more;
+      return soon([&] { return producers.accepted() >= goal; }, 60s);
+    };
+    Consumers consumers(cluster, "orders");
+    ASSERT_TRUE(accepts(300)) << producers.first_refusal();
+    take_away(victim);
+    Broker& survivor = cluster.node((victim + 1) % 3);
+    ASSERT_TRUE(soon([&] { return has_in_sync(survivor, "orders", 2); }, 60s, 50ms))
+        << survivor.log();
+    ASSERT_TRUE(accepts(100)) << producers.first_refusal();
+    producers.stop();
+    consumers.stop();
+    // The node that has just returned may have refused requests before it was ready.
+    const std::size_t undisturbed = (victim + 1) % 3;
+    EXPECT_THAT(producers.refusals_of(undisturbed), ::testing::IsEmpty());
+    EXPECT_EQ(producers.broken_by(undisturbed), 0);
+
+    std::set<std::string> waiting = producers.accepted_payloads();
+    accepted_.insert(waiting.begin(), waiting.end());
+    for (const Consumers::OfNode& seen : consumers.by_node()) {
+      for (const std::string& payload : seen.payloads) waiting.erase(payload);
+    }
+    ASSERT_THAT(consume_all(cluster, "orders", waiting, 60s, victim), ::testing::IsEmpty());
+  }
+
+  std::set<std::string> accepted_;
+};
+
+TEST_F(ReplicatedCluster, EachDiskDestroyedInTurnUnderLoad_LosesNothing) {
+  Cluster cluster(3);
+  lose_each_node(
+      cluster, [&](std::size_t i) { cluster.node(i).destroy(); },
+      [&](std::size_t i) { ASSERT_TRUE(cluster.node(i).start()) << cluster.node(i).why(); });
+}
+
+TEST_F(ReplicatedCluster, EachNodeCutOffInTurnUnderLoad_LosesNothing) {
+  Cluster cluster(ClusterOptions{.through_relay = true});
+  lose_each_node(
+      cluster, [&](std::size_t i) { cluster.relay().cut_off(i); },
+      [&](std::size_t) { cluster.relay().heal(); });
+}
+
+TEST(ReplicationPage, EveryCommand_Works) {
+  const Ran ran = run_page("docs/operate/replication.md");
+  ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out, ::testing::HasSubstr(R"("payload":{"order":1})"));
+}
+
+}  // namespace
+}  // namespace narad::e2e
