@@ -1,6 +1,6 @@
-// The demo sends real files through a cluster while nodes are killed, join and leave, and then
-// checks that every message was delivered intact. It ends by salvaging the records that a
-// force-promote has stranded.
+// The demo sends real files through a cluster, and checks that every message is delivered intact:
+// first while a disk is destroyed, and then while nodes are killed, join and leave. It ends by
+// salvaging the records that a force-promote has stranded.
 //
 //   narad-demo [PATH OF narad] [--files N]
 #include <algorithm>
@@ -10,6 +10,7 @@
 #include <random>
 #include <sstream>
 
+#include "cmd/narad-demo/lost_disk.h"
 #include "cmd/narad-demo/output.h"
 #include "cmd/narad-demo/stranded.h"
 #include "cmd/narad-demo/traffic.h"
@@ -38,7 +39,6 @@ constexpr std::uint64_t kSecondsOfAll = 40;
 constexpr std::uint64_t kRateMin = 256 << 10;
 
 std::string mib(std::uint64_t bytes) { return format_bytes(bytes); }
-std::string duration_text(Nanos d) { return format_duration(std::chrono::round<milliseconds>(d)); }
 std::string slurp(std::string_view path) {
   std::ifstream in{std::string(path), std::ios::binary};
   std::ostringstream text;
@@ -81,7 +81,10 @@ std::string shares(const Members& members) {
 class Demo {
  public:
   Demo(Env& env, e2e::Cluster& cluster, std::string password, const std::vector<Item>& items)
-      : env_(env), cluster_(cluster), items_(items), traffic_(env, std::move(password), items) {
+      : env_(env),
+        cluster_(cluster),
+        items_(items),
+        traffic_(env, std::move(password), items, true) {
     for (std::size_t i = 0; i < cluster.size(); ++i) use(i);
   }
 
@@ -104,14 +107,15 @@ class Demo {
       NARAD_CO_TRY(co_await create(topic, ""));
     }
     NARAD_CO_TRY(co_await create(kReplica, "packages"));
-    say("topics",
-        cat("packages and files; ", kReplica, " keeps a copy of packages on other nodes"));
+    say("topics", cat("packages and files, with one copy; ", kReplica,
+                      " keeps a copy of packages on other nodes"));
     NARAD_CO_TRY(co_await introduce());
     begin_ = env_.clock.mono();
-    traffic_.start();
-    co_await until_accepted(items_.size() / 2);
+    traffic_.start_producers();
+    traffic_.start_consumers();
+    NARAD_CO_TRY(co_await traffic_.until_accepted(items_.size() / 2));
     NARAD_CO_TRY(co_await kill_leader());
-    co_await until_accepted(items_.size());
+    NARAD_CO_TRY(co_await traffic_.until_accepted(items_.size()));
     say("produced",
         cat("all ", items_.size(), " messages in ", duration_text(env_.clock.mono() - begin_),
             "; the text messages are resent to keep up the load while nodes join and leave"));
@@ -133,9 +137,6 @@ class Demo {
     return 0;
   }
   void use(std::size_t node) { traffic_.use(name(node), cluster_.node(node).port()); }
-  Task<void> until_accepted(std::uint64_t count) {
-    while (traffic_.accepted() < count) (void)co_await traffic_.progress().wait_for(kLook);
-  }
 
   // Retries, because the first user is created shortly after the first node is ready.
   Task<Result<void>> create(std::string topic, std::string replica_of) {
@@ -410,7 +411,7 @@ class Demo {
   Nanos begin_{0};
 };
 
-int run(const std::string& binary, std::size_t files) {
+std::vector<Item> gather_input(std::size_t files) {
   std::vector<Item> items = package_items(slurp(kStatusFile), "packages");
   std::uint64_t text_bytes = bytes_of(items);
   std::size_t packages = items.size();
@@ -422,15 +423,19 @@ int run(const std::string& binary, std::size_t files) {
     auto at = std::min(items.size(), (i + 1) * every + i);
     items.insert(items.begin() + static_cast<std::ptrdiff_t>(at), std::move(binaries[i]));
   }
-  if (items.empty()) {
-    std::cerr << "narad-demo: found neither " << kStatusFile << " nor binary files" << std::endl;
-    return 1;
-  }
-  std::cout
-      << "narad demo: sends real files through a cluster while nodes are killed, join and leave"
-      << std::endl;
   say("input", cat(packages, " package descriptions (", mib(text_bytes), ", text), ",
                    items.size() - packages, " binary files (", mib(binary_bytes), ")"));
+  return items;
+}
+
+// Prints how a part of the demo ended, and returns the exit status.
+int conclude(const Result<void>& outcome, std::string_view success) {
+  if (!outcome) std::cerr << "narad-demo: " << outcome.error().text() << std::endl;
+  std::cout << (outcome ? success : "FAILED") << std::endl;
+  return outcome ? 0 : 1;
+}
+
+int change_members(const std::string& binary, const std::vector<Item>& items) {
   const std::string password = made_up_secret();
   e2e::ClusterOptions cluster_options;
   cluster_options.nodes = kNodes;
@@ -467,12 +472,21 @@ int run(const std::string& binary, std::size_t files) {
               << cluster.node(i).child().out() << std::endl;
     return 1;
   }
-  if (status != 0) return status;
+  return status;
+}
+
+int run(const std::string& binary, std::size_t files) {
+  std::cout << "narad demo: a node's disk is destroyed under load" << std::endl;
+  const std::vector<Item> items = gather_input(files);
+  if (items.empty()) {
+    std::cerr << "narad-demo: found neither " << kStatusFile << " nor binary files" << std::endl;
+    return 1;
+  }
+  if (conclude(destroy_a_disk(binary, items), "nothing lost") != 0) return 1;
+  std::cout << "\nnodes are killed, join and leave, and partitions move" << std::endl;
+  if (change_members(binary, items) != 0) return 1;
   std::cout << "\na force-promote strands messages, and a salvage returns them" << std::endl;
-  const Result<void> salvaged = strand_and_salvage(binary);
-  if (!salvaged) std::cerr << "narad-demo: " << salvaged.error().text() << std::endl;
-  std::cout << (salvaged ? "the ledger balances: nothing lost" : "FAILED") << std::endl;
-  return salvaged ? 0 : 1;
+  return conclude(strand_and_salvage(binary), "the ledger balances: nothing lost");
 }
 
 }  // namespace

@@ -28,8 +28,13 @@ client::ClientOptions pool() {
 
 }  // namespace
 
-Traffic::Traffic(Env& env, std::string password, const std::vector<Item>& items)
-    : env_(env), password_(std::move(password)), items_(items), progress_(env), tasks_(env) {
+Traffic::Traffic(Env& env, std::string password, const std::vector<Item>& items, bool with_replica)
+    : env_(env),
+      password_(std::move(password)),
+      items_(items),
+      with_replica_(with_replica),
+      progress_(env),
+      tasks_(env) {
   for (const Item& item : items_) {
     if (item.topic == "packages") texts_.push_back(&item);
   }
@@ -59,14 +64,27 @@ std::vector<std::string> Traffic::nodes() const {
   return names;
 }
 
-void Traffic::start() {
+void Traffic::start_producers() {
   last_accepted_ = last_delivery_ = env_.clock.mono();
   producing_ = kProducers;
   for (std::size_t i = 0; i < kProducers; ++i) tasks_.spawn("producer", produce());
+}
+
+void Traffic::start_consumers() {
   for (std::size_t i = 0; i < kConsumersPerTopic; ++i) {
-    for (const char* topic : {"packages", "files", kReplica})
-      tasks_.spawn("consumer", consume(topic));
+    for (const char* topic : {"packages", "files"}) tasks_.spawn("consumer", consume(topic));
+    if (with_replica_) tasks_.spawn("consumer", consume(kReplica));
   }
+}
+
+Task<Result<void>> Traffic::until_accepted(std::uint64_t count) {
+  while (accepted_ < count) {
+    if (env_.clock.mono() - last_accepted_ > kQuietMax) {
+      co_return Error(Errc::unavailable, "the nodes have stopped accepting messages");
+    }
+    (void)co_await progress_.wait_for(milliseconds(100));
+  }
+  co_return ok();
 }
 
 Task<void> Traffic::finish() {
@@ -98,7 +116,9 @@ Task<void> Traffic::produce() {
     const std::size_t number = next_item();
     const Item* item = &book_.item(number);
     std::optional<std::size_t> copy;
-    if (item->topic == "packages") copy = replica_book_.add({kReplica, item->key, item->payload});
+    if (with_replica_ && item->topic == "packages") {
+      copy = replica_book_.add({kReplica, item->key, item->payload});
+    }
     client::ProduceOptions options;
     options.key = item->key;
     for (;;) {

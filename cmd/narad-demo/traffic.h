@@ -22,8 +22,8 @@ inline constexpr const char* kReplica = "packages-replica";
 class Traffic {
  public:
   // Sends `items` as fast as possible, then resends the text items under new keys at a steady rate
-  // until finish().
-  Traffic(Env& env, std::string password, const std::vector<Item>& items);
+  // until finish(). `with_replica` says whether the topic kReplica exists.
+  Traffic(Env& env, std::string password, const std::vector<Item>& items, bool with_replica);
 
   // Adds or removes a node that clients use. A dead node stays in use, so clients see its failure.
   void use(const std::string& node, std::uint16_t port);
@@ -32,14 +32,15 @@ class Traffic {
   Client& anyone();
   std::vector<std::string> nodes() const;
 
-  void start();
+  void start_producers();
+  void start_consumers();
+  // Waits until `count` messages are accepted. Fails if none is accepted for a long time.
+  Task<Result<void>> until_accepted(std::uint64_t count);
   // Stops producing. Returns once every accepted message has been delivered and no more arrive, or
   // when nothing has arrived for a long time.
   Task<void> finish();
   Task<void> stop() { return tasks_.stop(); }
 
-  // Signalled after every accepted or acked message.
-  Event& progress() { return progress_; }
   std::uint64_t accepted() const { return accepted_; }
   std::uint64_t acked() const { return acked_; }
   // Returns the longest interval since the last call in which no node accepted a message.
@@ -57,12 +58,13 @@ class Traffic {
   Env& env_;
   const std::string password_;
   const std::vector<Item>& items_;
+  const bool with_replica_;
   std::vector<const Item*> texts_;
   std::map<std::string, std::unique_ptr<Client>> clients_;
   std::vector<std::unique_ptr<Client>> left_;  // calls may still be under way
   Book book_;
   Book replica_book_;
-  Event progress_;
+  Event progress_;  // signalled after every accepted or acked message
   bool ending_ = false;
   std::size_t producing_ = 0;
   std::size_t repeats_ = 0;
