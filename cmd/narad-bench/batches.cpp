@@ -36,14 +36,18 @@ std::vector<std::string> handles_in(const std::string& body) {
   return handles;
 }
 
+bool ack_batch(Http& http, const std::string& topic, const std::vector<std::string>& handles) {
+  std::string body = "{\"mode\":\"ack\",\"handles\":[";
+  for (const auto& h : handles) body += cat(body.back() == '[' ? "\"" : ",\"", h, "\"");
+  auto acked = http.post(cat("/v1/topics/", topic, "/ack:batch"), body + "]}");
+  return acked && acked->status == 200;
+}
+
 std::int64_t consume_and_ack_batch(Http& http, const std::string& topic, int max) {
   auto got = http.get(cat("/v1/topics/", topic, "/consume?wait=1s&max=", max));
   if (!got || got->status != 200) return 0;
   const auto handles = handles_in(got->body);
-  std::string body = "{\"mode\":\"ack\",\"handles\":[";
-  for (const auto& h : handles) body += cat(body.back() == '[' ? "\"" : ",\"", h, "\"");
-  auto acked = http.post(cat("/v1/topics/", topic, "/ack:batch"), body + "]}");
-  return acked && acked->status == 200 ? std::ssize(handles) : 0;
+  return ack_batch(http, topic, handles) ? std::ssize(handles) : 0;
 }
 
 double rate(std::uint16_t port, int threads, Duration time,

@@ -17,6 +17,9 @@ std::string binary_batch(int records, std::size_t bytes);
 // Returns the receipt handles in a consume response.
 std::vector<std::string> handles_in(const std::string& body);
 
+// Acks the handles in one request. Returns false if the request fails.
+bool ack_batch(Http& http, const std::string& topic, const std::vector<std::string>& handles);
+
 // Consumes up to `max` messages and acks them in one request. Returns their number.
 std::int64_t consume_and_ack_batch(Http& http, const std::string& topic, int max);
 

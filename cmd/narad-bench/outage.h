@@ -1,0 +1,28 @@
+#pragma once
+// Measures what the clients of the surviving nodes notice when one of three nodes fails.
+#include <cstddef>
+
+#include "pkg/base/result.h"
+
+namespace narad::e2e {
+
+enum class Fault { kill, hang, cut };
+
+struct OutageOptions {
+  Fault fault = Fault::kill;
+  bool of_leader = false;  // whether the failing node is the Raft leader
+  std::size_t idle_partitions = 0;
+};
+
+struct Outage {
+  double longest_produce_ms = 0;
+  int produce_errors = 0;
+  // From the fault until each partition of the node has delivered a message that was sent after it.
+  double delivers_again_s = 0;
+};
+
+// Starts a cluster, puts a topic with three copies under load, and applies the fault once. Blocks.
+// Fails if the cluster does not start, or if a partition does not deliver again within a minute.
+Result<Outage> measure_outage(const OutageOptions& options);
+
+}  // namespace narad::e2e

@@ -1,0 +1,242 @@
+// Benchmarks three nodes with three copies of each partition: what clients notice when a node
+// fails, whether load alone causes failovers, and what the copies cost. docs/benchmarks.md has the
+// method. With --check, exits 1 if a target is missed.
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <future>
+#include <stdexcept>
+
+#include "cmd/narad-bench/batches.h"
+#include "cmd/narad-bench/figures.h"
+#include "cmd/narad-bench/flow.h"
+#include "cmd/narad-bench/outage.h"
+#include "cmd/narad-bench/peers_load.h"
+#include "cmd/narad/e2e/replicas.h"
+#include "pkg/base/text.h"
+
+namespace narad::e2e {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr const char* kUsage = R"(usage: ./dev bench replication [OPTION...] [ROW...]
+rows (default: all): kill hang cut idle steady produce baseline
+  --rounds N          runs of each fault, and pairs of runs of each rate (5)
+  --idle N            idle partitions in the row idle (10000)
+  --steady-seconds N  duration of the row steady (600)
+  --baseline PATH     the narad binary that the row baseline compares with
+  --check             exit 1 if a target is missed
+)";
+const std::set<std::string> kRows{"kill", "hang", "cut", "idle", "steady", "produce", "baseline"};
+
+struct Options {
+  std::set<std::string> rows;
+  std::size_t rounds = 5;
+  std::size_t idle = 10'000;
+  std::size_t steady_seconds = 600;
+  std::string baseline;
+  bool check = false;
+};
+
+template <typename T>
+void require(const Result<T>& result) {
+  if (!result) throw std::runtime_error(result.error().text());
+}
+
+void start(Cluster& cluster, std::size_t copies, const std::string& fields) {
+  if (!cluster.start()) throw std::runtime_error("the cluster does not start: " + cluster.why());
+  require(create_with_copies(cluster, "t", copies, fields));
+}
+
+void outages(Fault fault, std::size_t rounds, std::size_t idle) {
+  const double allowance_s = idle > 0 ? 1 : 0;
+  for (const bool of_leader : {false, true}) {
+    std::vector<double> produce_ms, delivers_s;
+    int errors = 0;
+    for (std::size_t round = 0; round < rounds; ++round) {
+      const Result<Outage> outage = measure_outage({fault, of_leader, idle});
+      require(outage);
+      produce_ms.push_back(outage.value().longest_produce_ms);
+      delivers_s.push_back(outage.value().delivers_again_s);
+      errors += outage.value().produce_errors;
+    }
+    const char* what = fault == Fault::hang ? "hangs" : "is cut off";
+    double target_s = 3;
+    if (fault == Fault::kill) {
+      what = "is killed";
+      target_s = of_leader ? 0.5 : 0.2;
+    }
+    std::printf("%s %s, beside %zu idle partitions\n", of_leader ? "the leader" : "another node",
+                what, idle);
+    if (rounds > 1) state("  delivers again, p50", percentile(delivers_s, 0.5), "s");
+    report("  delivers again, longest", percentile(delivers_s, 1), "s", target_s + allowance_s,
+           true);
+    const double longest_ms = percentile(produce_ms, 1);
+    if (fault == Fault::kill) {
+      report("  wait for a 202, longest", longest_ms, "ms", 250 + allowance_s * 1e3, true);
+    } else {
+      state("  wait for a 202, longest", longest_ms, "ms");
+    }
+    report("  failed produce requests", errors, "", 0, true);
+  }
+}
+
+void steady_load(std::size_t seconds) {
+  Cluster cluster(ClusterOptions{.testing = false});
+  start(cluster, 3,
+        R"("partitions":12,"max_in_flight_per_partition":100000,)"
+        R"("max_acked_ahead_per_partition":100000)");
+  const std::vector<Broker*> nodes{&cluster.node(0), &cluster.node(1), &cluster.node(2)};
+  std::vector<PartitionCopies> before = copies_of(cluster.node(0), "t");
+  std::vector<double> rates;
+  int failovers = 0;
+  const auto begin = Clock::now();
+  do {
+    const Result<FlowRate> flow = run_flow(nodes, "t", {192, 128});
+    require(flow);
+    rates.push_back(flow.value().messages_per_second);
+    const std::vector<PartitionCopies> now = copies_of(cluster.node(0), "t");
+    if (now.empty() || now.size() != before.size()) throw std::runtime_error("no statistics");
+    for (std::size_t p = 0; p < now.size(); ++p) {
+      // An owner may begin an epoch of its own when it first opens the partition.
+      const bool new_epoch = rates.size() > 1 && now[p].owner_epoch != before[p].owner_epoch;
+      if (new_epoch || now[p].owner != before[p].owner) ++failovers;
+    }
+    before = now;
+  } while (seconds_since(begin) < static_cast<double>(seconds));
+  state("produce, consume, ack with three copies, p50", percentile(rates, 0.5), "msg/s");
+  report(cat("  failovers in ", seconds, " s without a fault"), failovers, "", 0, true);
+}
+
+struct Setup {
+  std::string name;
+  std::size_t copies = 1;
+  std::string binary{};
+};
+
+// Produces through one node for `time`, and returns the number of accepted messages.
+std::uint64_t produce_for(std::uint16_t port, int batch, Duration time) {
+  peers::Traffic traffic;
+  peers::Generator generator(port);
+  for (int i = 0; i < (batch == 1 ? 64 : 8); ++i) {
+    generator.add(peers::narad_producer(traffic, {}, batch));
+  }
+  generator.run_until([end = Clock::now() + time] { return Clock::now() >= end; });
+  traffic.sent_max = 0;
+  generator.run_until([&] { return traffic.accepted == traffic.ledger.issued(); });
+  return traffic.accepted;
+}
+
+// Returns messages per second. The clock stops when consumers can see every accepted message.
+double produce_rate(const Setup& setup, int batch) {
+  ::sync();  // the files of the previous run
+  Cluster cluster(ClusterOptions{.testing = false, .binary = setup.binary});
+  start(cluster, setup.copies, R"("partitions":6)");
+  std::uint64_t total = 0;
+  const auto run_for = [&](Duration time) {
+    const auto begin = Clock::now();
+    std::vector<std::future<std::uint64_t>> loads;
+    for (std::size_t i = 0; i < cluster.size(); ++i) {
+      loads.push_back(
+          std::async(std::launch::async, produce_for, cluster.node(i).port(), batch, time));
+    }
+    std::uint64_t accepted = 0;
+    for (auto& load : loads) accepted += load.get();
+    total += accepted;
+    const auto visible = [&] {
+      return std::cmp_greater_equal(stored(cluster.node(0).port(), "t"), total);
+    };
+    if (!soon(visible, 120s)) throw std::runtime_error("accepted messages were not committed");
+    return static_cast<double>(accepted) / seconds_since(begin);
+  };
+  run_for(300ms);
+  return run_for(2s);
+}
+
+void compare(const Setup& measured, const Setup& reference, int batch, std::size_t pairs,
+             double target) {
+  std::vector<double> ours, theirs, ratios;
+  for (std::size_t pair = 0; pair < pairs; ++pair) {
+    if (pair % 2 == 0) theirs.push_back(produce_rate(reference, batch));
+    ours.push_back(produce_rate(measured, batch));
+    if (pair % 2 == 1) theirs.push_back(produce_rate(reference, batch));
+    ratios.push_back(ours.back() / theirs.back());
+  }
+  const char* what = batch == 1 ? "produce, single, " : "produce, batches of 100, ";
+  state(what + reference.name, percentile(theirs, 0.5), "msg/s");
+  state(what + measured.name, percentile(ours, 0.5), "msg/s");
+  report("  ratio, p50", percentile(ratios, 0.5), "x", target);
+  state("  ratio, lowest", percentile(ratios, 0), "x");
+  state("  ratio, highest", percentile(ratios, 1), "x");
+}
+
+void bench(const Options& options) {
+  const auto wanted = [&](const char* row) {
+    return options.rows.empty() || options.rows.contains(row);
+  };
+  if (wanted("kill")) outages(Fault::kill, options.rounds, 0);
+  if (wanted("hang")) outages(Fault::hang, options.rounds, 0);
+  if (wanted("cut")) outages(Fault::cut, options.rounds, 0);
+  for (const Fault fault : {Fault::kill, Fault::hang, Fault::cut}) {
+    if (wanted("idle")) outages(fault, 1, options.idle);
+  }
+  if (wanted("steady")) steady_load(options.steady_seconds);
+  const Setup one{"one copy"}, three{"three copies", 3}, old{"baseline", 1, options.baseline};
+  if (wanted("produce")) {
+    compare(three, one, 1, options.rounds, 0.6);
+    compare(three, one, 100, options.rounds, 0.35);
+  }
+  if (!wanted("baseline")) return;
+  if (options.baseline.empty()) {
+    std::printf("the row baseline is left out: it needs --baseline PATH\n");
+    return;
+  }
+  for (const int batch : {1, 100}) compare(one, old, batch, options.rounds, 0.97);
+}
+
+std::optional<Options> parse(const std::vector<std::string>& words) {
+  Options options;
+  const std::map<std::string, std::size_t*> numbers{{"--rounds", &options.rounds},
+                                                    {"--idle", &options.idle},
+                                                    {"--steady-seconds", &options.steady_seconds}};
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const std::string& word = words[i];
+    const bool has_value = i + 1 < words.size();
+    if (word == "--check") {
+      options.check = true;
+    } else if (kRows.contains(word)) {
+      options.rows.insert(word);
+    } else if (word == "--baseline" && has_value) {
+      options.baseline = words[++i];
+    } else if (numbers.contains(word) && has_value) {
+      *numbers.at(word) = parse_number<std::size_t>(words[++i]).value_or(0);
+      if (*numbers.at(word) == 0) return std::nullopt;
+    } else {
+      return std::nullopt;
+    }
+  }
+  if (options.rows.contains("baseline") && options.baseline.empty()) return std::nullopt;
+  return options;
+}
+
+}  // namespace
+}  // namespace narad::e2e
+
+int main(int argc, char** argv) {
+  ::setenv("NARAD_BUILD_DIR", "build/release", 0);
+  const auto options = narad::e2e::parse({argv + 1, argv + argc});
+  if (!options) {
+    std::fputs(narad::e2e::kUsage, stderr);
+    return 2;
+  }
+  try {
+    narad::e2e::bench(*options);
+  } catch (const std::exception& trouble) {
+    std::printf("%s\n", trouble.what());
+    return 2;
+  }
+  return options->check && !narad::e2e::all_good() ? 1 : 0;
+}
