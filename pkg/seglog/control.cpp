@@ -75,6 +75,10 @@ ControlCheck decode_control_frame(ByteView bytes) {
   if (!payload_verifies(header.header, payload, log)) return check;
   auto origins = decode_control_payload(payload, log, &check.control.markers);
   if (!origins) return check;
+  const ByteView rest = bytes.subspan(static_cast<std::size_t>(header.header.frame_bytes()));
+  const HeaderCheck next = rest.size() < kHeaderBytes ? HeaderCheck{} : decode_header(rest, log);
+  check.replicated = !check.control.markers.empty() ||
+                     (next.status == HeaderStatus::good && (next.header.flags & kFlagMarkers) != 0);
   check.control.log = log;
   check.control.base = header.header.base;
   check.control.commit_time = header.header.commit_time;

@@ -44,6 +44,7 @@ struct ControlCheck {
   HeaderStatus status = HeaderStatus::damaged;
   Control control;                // meaningful if good
   std::uint64_t frame_bytes = 0;  // meaningful if good
+  bool replicated = false;        // the frame lists a marker, or a marker follows it
 };
 // Decodes the frame at the start of `bytes`, verifying it with the log id that it carries.
 ControlCheck decode_control_frame(ByteView bytes);

@@ -371,7 +371,9 @@ Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
   NARAD_ASSERT(!staged_);
   RetentionOutcome outcome;
   outcome.oldest = view_->oldest();
-  auto removed = remove_expired(fs_, directory_, *sealed_, rule, outcome, committed());
+  RetentionRule own = rule;
+  own.replicated = replicated_;
+  auto removed = remove_expired(fs_, directory_, *sealed_, own, outcome, committed());
   if (outcome.segments > 0) {
     auto list = std::make_shared<std::vector<SegmentInfo>>(sealed_->begin() + outcome.segments,
                                                            sealed_->end());

@@ -167,6 +167,11 @@ class SegmentedLog {
   // Durably appends bytes of another replica. Fails with conflict if they do not continue this log,
   // and with invalid_argument if they do not verify.
   Result<void> append_chunk(const Chunk& chunk);
+  // Durably writes intact frames of another replica over bytes that are damaged or missing. A
+  // sealed segment's file is extended or created if necessary, and the segment gets a new
+  // generation. Fails with invalid_argument if the frames do not verify or lie outside the log, and
+  // with gone if retention has removed their segment. REQUIRES: the log once held these bytes.
+  Result<void> restore(const Chunk& frames);
   // Whether only opening the log again lets these two calls succeed.
   bool must_reopen() const { return rolling_; }
   // Returns the frames of the last publish(), once.
@@ -221,6 +226,9 @@ class SegmentedLog {
   Result<void> write_frames(ByteView frames);
   Result<void> verify_written(ByteView frames);
   Result<void> check_writable() const;
+  Result<void> restore_sealed(const Chunk& frames);
+  Result<void> restore_active(const Chunk& frames);
+  Result<void> reread_active();
   void roll_back(bool durably);
   void latch(const Error& why, std::string_view what);
   Result<void> write_hwm(bool clean);

@@ -31,6 +31,9 @@ class SegmentedLog::Opener {
     } else {
       NARAD_TRY(identify());
       NARAD_TRY(quarantine_strays());
+      if (options_.replicated) {
+        NARAD_TRY(keep_missing_start());
+      }
       NARAD_TRY(tidy());
       NARAD_TRY(recover());
     }
@@ -84,6 +87,8 @@ class SegmentedLog::Opener {
         attached_.push_back({*sum, name});
       } else if (const auto cut = parse_log_file_name(name, kCutSuffix)) {
         attached_.push_back({*cut, name});
+      } else if (const auto start = parse_log_file_name(name, kStartSuffix)) {
+        start_ = *start;
       }
     }
     return ok();
@@ -181,6 +186,18 @@ class SegmentedLog::Opener {
       segments_.erase(segments_.begin() + static_cast<std::ptrdiff_t>(i));
       segments_[i - 1].end = i < segments_.size() ? segments_[i].base : Offset(0);
     }
+    return ok();
+  }
+
+  // Puts an empty file in the place of oldest segments that retention has not removed. They are
+  // then damage to be repaired. Otherwise they would pass for expired, and an owner would make its
+  // followers remove their copies.
+  Result<void> keep_missing_start() {
+    const SegmentInfo first = segments_.front();
+    if (first.base <= start_) return ok();
+    NARAD_TRY(fs_.open(path_of(start_), OpenMode::create));
+    NARAD_TRY(fs_.set_mtime(path_of(start_), first.mtime));
+    segments_.insert(segments_.begin(), {start_, first.base, 0, first.mtime});
     return ok();
   }
 
@@ -431,7 +448,8 @@ class SegmentedLog::Opener {
   bool read_only_ = false;
   bool hwm_file_ = false;
   Offset persisted_{0};
-  Offset end_{0};  // of the last intact frame that is kept
+  Offset start_{0};  // by the highest file with kStartSuffix
+  Offset end_{0};    // of the last intact frame that is kept
 };
 
 Result<std::unique_ptr<SegmentedLog>> SegmentedLog::open(FileSystem& fs, OpenOptions options) {

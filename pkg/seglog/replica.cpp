@@ -17,7 +17,18 @@ namespace {
 
 constexpr std::uint64_t kCutBytesMax = 1u << 30;
 
-// Verifies the chunk, and passes each intact frame to `each`.
+std::string file_of(const std::string& directory, Offset segment, std::string_view suffix) {
+  return join_path(directory, log_file_name(segment, suffix));
+}
+
+Result<void> remove_sum(FileSystem& fs, const std::string& directory, Offset segment) {
+  // Proof: digests are recomputed when they are missing.
+  auto removed = fs.remove(file_of(directory, segment, kSumSuffix));
+  return removed || removed.error().code() == Errc::not_found ? ok() : removed;
+}
+
+}  // namespace
+
 Result<void> scan_chunk(const Chunk& chunk, LogId log,
                         const std::function<Result<void>(const ScanItem&)>& each) {
   const Error bad(Errc::invalid_argument, cat("the bytes received for ",
@@ -33,6 +44,7 @@ Result<void> scan_chunk(const Chunk& chunk, LogId log,
     NARAD_TRY(const bool more, scanner.next());
     if (!more) break;
     if (scanner.item().kind == ScanItem::Kind::frame) {
+      if (!each) continue;
       NARAD_TRY(each(scanner.item()));
     } else if (!chunk.damaged) {
       return bad;
@@ -43,18 +55,6 @@ Result<void> scan_chunk(const Chunk& chunk, LogId log,
   if (!fits || (chunk.from.byte == 0 && chunk.from.offset != chunk.from.segment)) return bad;
   return ok();
 }
-
-std::string file_of(const std::string& directory, Offset segment, std::string_view suffix) {
-  return join_path(directory, log_file_name(segment, suffix));
-}
-
-Result<void> remove_sum(FileSystem& fs, const std::string& directory, Offset segment) {
-  // Proof: digests are recomputed when they are missing.
-  auto removed = fs.remove(file_of(directory, segment, kSumSuffix));
-  return removed || removed.error().code() == Errc::not_found ? ok() : removed;
-}
-
-}  // namespace
 
 Result<Chunk> read_chunk(FileSystem& fs, const std::string& directory, const LogView& view,
                          Position from, std::uint64_t bytes_max) {
@@ -96,8 +96,12 @@ Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId 
   if (first.from.byte != 0 || first.bytes.empty()) {
     return Error(Errc::invalid_argument, "a log must begin with the beginning of a segment");
   }
-  NARAD_TRY(scan_chunk(first, log, [](const ScanItem&) { return ok(); }));
+  NARAD_TRY(scan_chunk(first, log));
   const Offset base = first.from.segment;
+  if (base > Offset(0)) {
+    NARAD_TRY(fs.open(file_of(directory, base, kStartSuffix), OpenMode::create));
+    NARAD_TRY(fs.sync_dir(directory));
+  }
   NARAD_TRY(create_fresh(fs, first.bytes, file_of(directory, base, kFreshSuffix),
                          file_of(directory, base, kSegmentSuffix)));
   // Recovery keeps damage only below the high watermark.

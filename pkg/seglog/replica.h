@@ -1,10 +1,12 @@
 #pragma once
 // Copies a log to another replica byte for byte, and cuts a replica that has diverged. The chunks
 // that read_chunk() returns are appended by SegmentedLog::append_chunk(). These functions block.
+#include <functional>
 #include <string>
 
 #include "pkg/base/bytes.h"
 #include "pkg/env/fs.h"
+#include "pkg/seglog/scan.h"
 #include "pkg/seglog/view.h"
 
 namespace narad::seglog {
@@ -39,5 +41,10 @@ Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at);
 // Appends the bytes of a segment from `from` on to its `.cut` file.
 Result<void> keep_cut(FileSystem& fs, const std::string& directory, Offset segment,
                       std::uint64_t from);
+
+// Verifies that the chunk consists of whole frames of the log, and passes each intact one to
+// `each`, which may be empty. Fails with invalid_argument.
+Result<void> scan_chunk(const Chunk& chunk, LogId log,
+                        const std::function<Result<void>(const ScanItem&)>& each = {});
 
 }  // namespace narad::seglog

@@ -48,8 +48,8 @@ Result<UnixMillis> last_commit_of(FileSystem& fs, const std::string& directory,
 }
 
 // Records that the log is about to begin after `segment`, so that an offline check can tell
-// retention from a lost file. A node never reads the file. Retention must work on a full or failing
-// disk, so the file is empty and errors are ignored.
+// retention from a lost file. A node uses the file only when it opens a replicated log. Retention
+// must work on a full or failing disk, so the file is empty and errors are ignored.
 void record_start(FileSystem& fs, const std::string& directory, const SegmentInfo& segment) {
   const std::string path = join_path(directory, log_file_name(segment.end, kStartSuffix));
   if (fs.rename(join_path(directory, log_file_name(segment.base, kStartSuffix)), path)) return;
@@ -72,7 +72,8 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
       NARAD_TRY(const UnixMillis last_commit, last_commit_of(fs, directory, segment, stat.size));
       if (!has_expired(written_at({stat.mtime, last_commit}, rule.now), rule)) return ok();
     }
-    if (rule.records_start) record_start(fs, directory, segment);
+    if (rule.records_start || rule.replicated) record_start(fs, directory, segment);
+    if (rule.replicated) (void)fs.sync_dir(directory);
     // Proof: the segment is sealed and is the oldest remaining one. By a clock that the cluster
     // agrees on, its last write is older than the topic's retention period. Or it is obsolete:
     // the log's owner has removed it on that proof.

@@ -15,7 +15,7 @@ struct SegmentInfo {
   Offset end{0};            // the next segment's base; the HWM for the active one
   std::uint64_t bytes = 0;  // committed; of a sealed segment, its file's size
   UnixMillis mtime{0};      // of a sealed segment, as last seen
-  // Changes when the file is replaced by a fresh copy (same content up to `bytes`).
+  // Changes when the file is replaced by a fresh copy, or damaged bytes of it are restored.
   std::uint32_t generation = 0;
 };
 
