@@ -530,6 +530,7 @@ LeaderView Metastore::leader() const {
 }
 
 ApplyStats Metastore::apply_stats() const { return impl_->stats; }
+void Metastore::node_exited(const std::string& node) { impl_->raft->node_exited(node); }
 raftnode::Status Metastore::raft_status() const { return impl_->raft->status(); }
 raft::ReplicaId Metastore::replica() const { return impl_->raft->replica(); }
 std::optional<raft::ReplicaId> Metastore::replica_of(const std::string& node) const {

@@ -104,6 +104,7 @@ class Metastore final : public Proposer {
   Task<std::string> serve_forwarded(std::string body, Nanos deadline);
   // Delivers a Raft message from another replica.
   void deliver(raft::Message message, const std::string& from_node);
+  void node_exited(const std::string& node);  // see RaftNode
 
   // ---- for membership
   raftnode::Status raft_status() const;

@@ -127,6 +127,7 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   peer::RaftLane::add_route(server_, [this](raft::Message m, const std::string& from) {
     if (!membership_->changing_cluster()) metastore_->deliver(std::move(m), from);
   });
+  peers_.on_exit([this](const std::string& node) { metastore_->node_exited(node); });
   cluster::ProposalForwarder::add_route(server_, *metastore_);
   NARAD_TRY(Endpoint at, parse_endpoint(config_.cluster.addr));
   if (config_.security.cluster_tls_cert_file.empty())

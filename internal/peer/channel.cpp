@@ -112,7 +112,8 @@ Task<void> Channel::read(std::shared_ptr<Channel> self) {
     if (!self->take_answers()) break;
     co_await yield(self->env_);  // let the callers run first: a read now would find nothing
   }
-  self->good_ = false;
+  const bool lost = std::exchange(self->good_, false) && self->writer_.writes() > 0;
+  if (lost && self->on_loss_) self->on_loss_();
   self->ended_ = true;
   self->earlier_.notify_all();
   self->writer_.close();

@@ -2,6 +2,7 @@
 // The client end of a multiplexed connection (the quick and pulse lanes); call_session.h is the
 // server end. A slow call does not block other calls. Internal to this directory. Runs on one loop;
 // its tasks own it until its stream is closed.
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -44,6 +45,8 @@ class Channel {
 
   Channel(Env& env, std::shared_ptr<Stream> stream, std::size_t answer_bytes_max);
   static void start(const std::shared_ptr<Channel>& self, TaskGroup& tasks);
+  // Calls `listener` if the connection ends while it is good() and after something was sent on it.
+  void on_loss(std::function<void()> listener) { on_loss_ = std::move(listener); }
 
   // Returns whether new calls should use this channel: its stream is open and responses arrive.
   bool good() const { return good_; }
@@ -81,6 +84,7 @@ class Channel {
   FrameWriter writer_;
   bool good_ = true;
   bool ended_ = false;
+  std::function<void()> on_loss_;
   bool crowded_ = false;     // the last call was made while others were in flight
   std::uint64_t heard_ = 0;  // number of reads that returned data
   std::uint64_t last_id_ = 0;

@@ -77,6 +77,7 @@ struct Pool {
   Nanos backoff{0};
   std::string last_error;
   bool refused = false;  // the peer refused the last attempt because of the lane
+  bool exited = false;   // nothing listened at the last attempt
 };
 
 Error stopping_error() { return Error(Errc::unavailable, "this node is shutting down"); }
@@ -93,7 +94,7 @@ struct Progress {
 
 struct Dialled {
   StreamHolder stream = std::make_shared<std::unique_ptr<Stream>>();
-  std::string connect_error;
+  error_code connect_error;
   std::shared_ptr<Handshake> handshake = std::make_shared<Handshake>();
 };
 
@@ -102,14 +103,17 @@ Task<void> open_stream(Env& env, Endpoint at, std::shared_ptr<Dialled> out) {
     *out->stream = co_await connect(env, at);
   } catch (const boost::system::system_error& e) {
     if (e.code() == asio::error::operation_aborted) throw;
-    out->connect_error = e.code().message();
+    out->connect_error = e.code();
   }
 }
 
-// Whether a handshake was refused: by either side, by TLS, or for being of another protocol.
-enum class Refused : std::uint8_t { no, lane_by_peer, otherwise };
+// Whether an attempt was refused: the connection because nothing listens, or the handshake by
+// either side, by TLS, or for being of another protocol.
+enum class Refused : std::uint8_t { no, connection, lane_by_peer, otherwise };
 
-Refused refusal_of(const Handshake& h) {
+Refused refusal_of(const Dialled& d) {
+  if (d.connect_error == asio::error::connection_refused) return Refused::connection;
+  const Handshake& h = *d.handshake;
   if (h.end == Handshake::End::proven) return Refused::no;
   if (h.end == Handshake::End::lost && !h.lost_by_tls) return Refused::no;
   const bool lane = h.end == Handshake::End::refused_by_them && h.code == wire::RefusalCode::lane;
@@ -189,6 +193,7 @@ struct Peers::State {
   std::shared_ptr<Registry> registry = std::make_shared<Registry>();
   std::array<PeersStats, kLanes> stats;
   Mismatches mismatches;
+  std::function<void(const std::string&)> on_exit;
   bool stopping = false;
   std::size_t calls = 0;  // in flight
   Event changed;          // a connection became idle, or the last call ended
@@ -222,6 +227,7 @@ struct Peers::State {
   std::shared_ptr<Channel> channel_of(Pool& pool);
   static Task<void> open_channel(std::shared_ptr<State> s, std::shared_ptr<Pool> pool,
                                  std::shared_ptr<Progress> progress);
+  static Task<void> reopen_channel(std::shared_ptr<State> s, std::shared_ptr<Pool> pool);
   static Task<Result<http::Response>> call_quickly(std::shared_ptr<State> s, std::string node,
                                                    Lane lane, Call call, Timing timing);
   static Task<Result<http::Response>> call_alone(std::shared_ptr<State> s, std::string node,
@@ -337,7 +343,7 @@ Task<void> Peers::State::try_dial(std::shared_ptr<State> s, Endpoint at, Lane la
   const bool in_time =
       co_await finishes_within(s->env, s->options.connect_timeout, std::move(opening));
   if (!*out->stream) {
-    *why = in_time ? out->connect_error : "the connection attempt timed out";
+    *why = in_time ? out->connect_error.message() : "the connection attempt timed out";
     co_return;
   }
   HandshakeSide side{s->options.secret, &s->self};
@@ -364,7 +370,7 @@ Task<ConnectionPtr> Peers::State::dial(std::shared_ptr<State> s, Endpoint at, La
   if (!co_await finishes_before(std::move(dialling), std::move(stopping)))
     *reason = "this node is shutting down";
   const Handshake& h = *dialled->handshake;
-  if (refused) *refused = refusal_of(h);
+  if (refused) *refused = refusal_of(*dialled);
   if (!h.lost_by_tls && h.code != wire::RefusalCode::proof) {
     s->mismatches.forget(at);
   } else if (s->mismatches.note(at, *reason, s->env.clock.mono()) && by_address) {
@@ -408,6 +414,8 @@ Task<ConnectionPtr> Peers::State::connection_for(std::shared_ptr<State> s,
   Refused refused = Refused::no;
   auto connection = co_await dial(s, to, pool->lane, pool->node, why, &refused);
   pool->refused = refused == Refused::lane_by_peer;
+  pool->exited = refused == Refused::connection && pool->at == to;
+  if (pool->exited && pool->lane == Lane::pulse && s->on_exit) s->on_exit(pool->node);
   if (connection) {
     s->note_success(*pool, to);
     co_return connection;
@@ -442,8 +450,32 @@ Task<void> Peers::State::open_channel(std::shared_ptr<State> s, std::shared_ptr<
   const auto answer_bytes_max = s->lane_options(pool->lane).answer_bytes_max;
   pool->channel = std::make_shared<Channel>(s->env, std::move(stream), answer_bytes_max);
   pool->channel_self = connection->self;
+  if (pool->lane == Lane::pulse && s->on_exit) {
+    // Weak pointers, because the state owns the pool and the pool owns the channel.
+    pool->channel->on_loss([weak = std::weak_ptr(s), node = pool->node] {
+      const auto state = weak.lock();
+      if (!state || state->stopping) return;
+      const auto lane = state->pool_of(node, Lane::pulse);
+      if (!lane->channel) return;  // this node closed it for being idle
+      state->tasks.spawn("peer reconnect", reopen_channel(state, lane));
+    });
+  }
   Channel::start(pool->channel, s->tasks);
   s->changed.notify_all();
+}
+
+// Finds out whether the node still listens. A process that is being killed may close its listening
+// socket after its connections, so the first attempts can fail in other ways.
+Task<void> Peers::State::reopen_channel(std::shared_ptr<State> s, std::shared_ptr<Pool> pool) {
+  constexpr int kAttempts = 4;
+  constexpr Nanos kPause = std::chrono::milliseconds(5);
+  for (int i = 0; i < kAttempts; ++i) {
+    pool->retry_at = Nanos(0);
+    auto progress = std::make_shared<Progress>();
+    co_await open_channel(s, pool, progress);
+    if (!progress->error || pool->exited) co_return;
+    co_await sleep_for(s->env, kPause);
+  }
 }
 
 Task<Result<http::Response>> Peers::State::call_quickly(std::shared_ptr<State> s, std::string node,
@@ -575,7 +607,8 @@ Task<void> Peers::State::run_call_address(std::shared_ptr<State> s, Endpoint at,
   auto connection = co_await dial(s, at, lane, "", why, &refused);
   if (!connection) {
     ++s->stats_of(lane).connect_failures;
-    progress->error = Error(refused == Refused::no ? Errc::unavailable : Errc::forbidden,
+    const bool responded = refused != Refused::no && refused != Refused::connection;
+    progress->error = Error(responded ? Errc::forbidden : Errc::unavailable,
                             cat("cannot reach ", to_string(at), ": ", why));
     co_return;
   }
@@ -668,6 +701,10 @@ Task<Result<Answer>> Peers::call_address(Endpoint at, Lane lane, Call call, Nano
   }
   NARAD_CO_TRY(auto response, state->finish(lane, to_string(at), *progress));
   co_return Answer{std::move(response), progress->who};
+}
+
+void Peers::on_exit(std::function<void(const std::string&)> listener) {
+  state_->on_exit = std::move(listener);
 }
 
 Task<void> Peers::stop() {

@@ -146,6 +146,11 @@ class Peers final : public Caller {
             std::string_view body) override;
   Task<Result<Answer>> call_address(Endpoint at, Lane lane, Call call, Nanos deadline) override;
 
+  // Calls `listener` whenever a node refuses a connection on the pulse lane, which means that its
+  // process has ended. From now on, a pulse connection that the other node closes is opened again
+  // at once, so an exit is noticed within a round trip.
+  void on_exit(std::function<void(const std::string& node)> listener);
+
   // Aborts calls in flight and closes all connections. Later calls return unavailable. Idempotent.
   Task<void> stop();
 

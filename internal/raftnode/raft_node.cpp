@@ -115,6 +115,7 @@ struct RaftNode::Impl {
   std::map<ReplicaId, std::string> learned;
   std::optional<Index> learned_from;  // the last configuration added to `learned`
   std::set<ReplicaId> chunks_read;    // replicas for which a snapshot chunk is being read
+  std::set<ReplicaId> exited;         // see FollowerStatus::exited
   std::uint64_t next_context;
   std::map<std::uint64_t, WaiterPtr<std::optional<Index>>> reads;
   std::map<raft::ProposalId, WaiterPtr<Result<void>>> changes;
@@ -693,8 +694,24 @@ void RaftNode::deliver(raft::Message message, const std::string& from_node) {
     NARAD_LOG_DEBUG(impl.env.log, "raft message dropped", {"from", from_node},
                     {"kind", to_string(kind)}, {"error", done.error()});
   }
-  if (sender == impl.core->leader()) impl.leader_heard = impl.env.clock.mono();
+  impl.exited.erase(sender);
+  if (sender == impl.core->leader()) {
+    impl.leader_heard = impl.env.clock.mono();
+    impl.exited.clear();  // a follower would not hear of another follower's return
+  }
   impl.wake.notify_all();
+}
+
+void RaftNode::node_exited(const std::string& node) {
+  Impl& impl = *impl_;
+  const std::optional<ReplicaId> replica = replica_of(node);
+  if (!replica || impl.stopping || impl.dead || !impl.exited.insert(*replica).second) return;
+  if (*replica == impl.core->leader()) {  // it will not answer these, so they are asked again
+    for (const auto& [context, waiter] : impl.reads) waiter->resolve(std::nullopt);
+  }
+  impl.core->replica_exited(*replica);
+  impl.wake.notify_all();
+  if (is_leader()) impl.notify_status();
 }
 
 Task<Result<void>> RaftNode::bootstrap(raft::Configuration configuration) {
@@ -874,7 +891,12 @@ Status RaftNode::status() const {
   for (const auto& [id, p] : core.progress()) {
     const raft::Member* member = s.configuration.find(id);
     if (member == nullptr) continue;
-    s.followers[id] = {member->node, member->role, p.match(), p.active()};
+    s.followers[id] = {member->node,
+                       member->role,
+                       p.match(),
+                       p.active(),
+                       impl.options.tick * p.silent_ticks(),
+                       impl.exited.contains(id)};
   }
   return s;
 }

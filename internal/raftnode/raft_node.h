@@ -56,6 +56,10 @@ struct FollowerStatus {
   raft::MemberRole role = raft::MemberRole::learner;
   raft::Index match;    // the last entry known to be durable there
   bool active = false;  // has responded within the last election timeout
+  // The time since it last responded, or since the election. It is counted in ticks, so a pause of
+  // this process adds nothing.
+  Nanos silence{0};
+  bool exited = false;  // RaftNode::node_exited() was called, and it has sent nothing since
 };
 
 struct Status {
@@ -96,6 +100,8 @@ class RaftNode {
   // ---- messages ---------------------------------------------------------------------------------
   // `from_node` is the node that authenticated the connection. The message itself is not trusted.
   void deliver(raft::Message message, const std::string& from_node);
+  // Reports that the node refuses connections. If it is the leader, an election starts at once.
+  void node_exited(const std::string& node);
 
   // ---- the group --------------------------------------------------------------------------------
   // Sets the first configuration, which must be the same on all of its replicas. It is durable on

@@ -95,6 +95,10 @@ void Core::tick() {
     tick_leader();
     return;
   }
+  if (turn_ticks_) {
+    --*turn_ticks_;
+    use_turn();
+  }
   ++election_elapsed_;
   if (election_elapsed_ < election_timeout_) return;
   reset_election_timer();

@@ -77,6 +77,10 @@ class Core {
 
   // ---- inputs -------------------------------------------------------------------------------
   void tick();
+  // Reports that a replica's process seems to have ended. If that is this follower's leader, the
+  // voters campaign in turn, without waiting for the election timeout. A wrong report is harmless,
+  // because the replicas that still hear the leader ignore the campaign.
+  void replica_exited(ReplicaId replica);
   // Errors: invalid_argument (malformed), conflict (meant for another replica): the message is
   // dropped and nothing changes; or fault().
   Result<> step(Message m);
@@ -170,6 +174,8 @@ class Core {
   bool may_campaign() const;
   void campaign(bool transfer);
   void pre_campaign();
+  void use_turn();
+  void yield_turn(ReplicaId to);
   void ask_votes(MessageKind kind, Term term, bool force);
   void count_votes();
   void become_follower(Term term, ReplicaId leader);
@@ -240,6 +246,8 @@ class Core {
   int election_timeout_ = 0;
   int heartbeat_elapsed_ = 0;
   std::map<ReplicaId, bool> votes_;
+  // After replica_exited(): the ticks until this replica's turn to campaign; at most 0 during it.
+  std::optional<int> turn_ticks_;
 
   // Leader only.
   std::map<ReplicaId, Progress> progress_;

@@ -1,11 +1,18 @@
 // Elections: pre-vote, votes, terms, and becoming leader or follower (Raft paper 5.2, 5.4.1; thesis
 // 4.2.3 and 9.6).
+#include <algorithm>
+
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/raft/core.h"
 #include "pkg/raft/quorum.h"
 
 namespace narad::raft {
+
+namespace {
+// How long each voter may campaign alone after the leader has exited.
+constexpr int kTurnTicks = 3;
+}  // namespace
 
 void Core::reset_election_timer() {
   election_elapsed_ = 0;
@@ -37,8 +44,38 @@ void Core::pre_campaign() {
   count_votes();
 }
 
+// All followers notice an exit at nearly the same time, and would split the vote. So they take
+// turns in the order of their ids.
+void Core::replica_exited(ReplicaId replica) {
+  if (fault_ || role_ != Role::follower || leader_ == ReplicaId() || leader_ != replica) return;
+  leader_ = ReplicaId();
+  const auto earlier = std::ranges::count_if(
+      members_.voters(), [&](ReplicaId voter) { return voter != replica && voter < self(); });
+  turn_ticks_ = static_cast<int>(earlier) * kTurnTicks;
+  use_turn();
+}
+
+// Asks at every tick of the turn, because a voter that has not noticed the exit yet does not reply.
+void Core::use_turn() {
+  if (*turn_ticks_ <= -kTurnTicks) {
+    turn_ticks_.reset();
+  } else if (*turn_ticks_ <= 0 && may_campaign()) {
+    pre_campaign();
+  }
+}
+
+// Leaves a whole turn to a replica that was granted a pre-vote. Of two replicas that campaign at
+// the same time, the one with the lower id continues.
+void Core::yield_turn(ReplicaId to) {
+  if (!turn_ticks_ || (role_ == Role::pre_candidate && self() < to)) return;
+  role_ = Role::follower;
+  votes_.clear();
+  turn_ticks_ = std::max(*turn_ticks_, kTurnTicks);
+}
+
 void Core::campaign(bool transfer) {
   NARAD_ASSERT(role_ != Role::leader, "a leader does not campaign");
+  turn_ticks_.reset();
   role_ = Role::candidate;
   leader_ = ReplicaId();
   term_ = term_.next();
@@ -89,6 +126,7 @@ void Core::become_follower(Term term, ReplicaId leader) {
   role_ = Role::follower;
   leader_ = leader;
   votes_.clear();
+  turn_ticks_.reset();
   reset_election_timer();
   if (!led) return;
   progress_.clear();
@@ -139,6 +177,7 @@ void Core::on_vote_request(const Message& m) {
     vote_ = m.from;
     reset_election_timer();
   }
+  if (grant && pre) yield_turn(m.from);
   send(std::move(reply));
   // Asked although it is no voter, by one who holds a promotion that a later leader dropped. The
   // refusal may leave no voter that can win, so it stands itself, as a leaving one does: it counts

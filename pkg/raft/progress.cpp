@@ -86,7 +86,7 @@ void Progress::mark_active() {
 }
 
 void Progress::tick(int election_ticks) {
-  if (active_ && ++silent_ticks_ > election_ticks) active_ = false;
+  if (++silent_ticks_ > election_ticks) active_ = false;
 }
 
 void Progress::become_probe(Index next) {

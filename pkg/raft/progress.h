@@ -59,6 +59,8 @@ class Progress {
 
   // Whether the replica has responded within the last election timeout.
   bool active() const { return active_; }
+  // The ticks since it last responded, or since the election if it has not.
+  std::int64_t silent_ticks() const { return silent_ticks_; }
   void mark_active();
   void tick(int election_ticks);
 
@@ -83,7 +85,7 @@ class Progress {
   Index commit_sent_;
   bool probe_sent_ = false;
   bool active_ = false;
-  int silent_ticks_ = 0;
+  std::int64_t silent_ticks_ = 0;
   int beats_waiting_ = 0;  // heartbeat replies since anything outstanding made progress
   int beats_short_ = 0;    // of those, consecutive ones that reported less than was sent
   std::deque<Flight> inflight_;
