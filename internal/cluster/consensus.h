@@ -1,10 +1,12 @@
 #pragma once
 // The interface to Raft and the metastore that this directory uses. raft_consensus.h is the real
 // implementation, and world_for_test.h has a fake. Used on the node's loop.
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "internal/cluster/presence.h"
 #include "internal/metastore/command.h"
 #include "internal/metastore/state.h"
 #include "pkg/async/event.h"
@@ -26,6 +28,7 @@ struct RaftView {
   // the leader), and the non-voters among them that have nearly all committed entries.
   std::set<ReplicaId> reachable;
   std::vector<ReplicaId> caught_up;
+  std::map<std::string, Contact> contacts;  // on the leader only: by node id, including its own
 };
 
 class Consensus {

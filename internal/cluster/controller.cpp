@@ -77,6 +77,7 @@ Task<void> Controller::lead(std::uint64_t term) {
   leadership_.drains.clear();
   leadership_.capacities.clear();
   leadership_.releases.clear();
+  leadership_.rejoining.clear();
   leadership_.clocks = {};
   leadership_.term = term;
   leadership_.began.notify_all();

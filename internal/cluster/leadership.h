@@ -3,6 +3,7 @@
 // ages, the contents of each member's last heartbeat, and a signal that a dead mark's outcome is
 // known. The Controller resets it at each election. Used on the node's loop.
 #include <map>
+#include <set>
 #include <string>
 
 #include "internal/cluster/liveness.h"
@@ -22,6 +23,8 @@ struct Leadership {
   std::map<std::string, wire::MemberCapacity> capacities;
   std::map<std::string, NodeRelease> releases;
   MemberClocks clocks;
+  // Members with a new Raft replica, whose rows may still list their former disks.
+  std::set<std::string> rejoining;
   Event mark_resolved;  // notified after each Liveness::mark_ended()
   Event began;          // notified when this node has become the leader
 };

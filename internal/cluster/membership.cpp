@@ -28,6 +28,7 @@ Membership::Membership(Env& env, FormationHost& host, Consensus& consensus, peer
       controller_(
           env, consensus, leadership_, [this] { return host_.disk().cluster_id; },
           options.controller),
+      failover_(env, consensus, leadership_, options.failover),
       leaderless_since_(env.clock.mono()),
       tasks_(env) {}
 
@@ -58,6 +59,7 @@ void Membership::add_routes(peer::Server& server) {
 
 void Membership::start() {
   controller_.start();
+  failover_.start();
   heartbeater_.start();
   tasks_.spawn("watch leader", watch_leader());
   if (!peers_.empty()) tasks_.spawn("keep in touch", keep_in_touch());
@@ -140,6 +142,7 @@ Task<bool> Membership::hand_over() {
 Task<void> Membership::stop() {
   co_await tasks_.stop();
   co_await heartbeater_.stop();
+  co_await failover_.stop();
   co_await controller_.stop();
   co_await formation_.stop();
   co_await service_.stop();

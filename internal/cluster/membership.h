@@ -1,6 +1,6 @@
 #pragma once
-// The entry point of this directory: owns one node's Formation, MembershipService, Heartbeater and
-// Controller. internal/node creates it and runs it on the node's loop.
+// The entry point of this directory: owns one node's Formation, MembershipService, Heartbeater,
+// Controller and Failover. internal/node creates it and runs it on the node's loop.
 //
 //   Membership m(env, host, consensus, peers, rules, addresses, drain);
 //   m.add_routes(server);  server.listen(...);
@@ -13,6 +13,7 @@
 
 #include "internal/cluster/addresses.h"
 #include "internal/cluster/controller.h"
+#include "internal/cluster/failover.h"
 #include "internal/cluster/formation.h"
 #include "internal/cluster/heartbeater.h"
 #include "internal/cluster/membership_service.h"
@@ -25,6 +26,7 @@ struct MembershipOptions {
   MembershipServiceOptions service;
   HeartbeatOptions heartbeat;
   ControllerOptions controller;
+  FailoverOptions failover;
   LivenessTiming liveness;
   // After this long without a leader, /readyz mentions quorum recovery.
   Nanos long_outage = std::chrono::minutes(1);
@@ -62,6 +64,7 @@ class Membership {
   Leadership& leadership() { return leadership_; }
   Balancer& balancer() { return controller_.balancer(); }
   const Balancer& balancer() const { return controller_.balancer(); }
+  const Failover& failover() const { return failover_; }
   // Returns the time since the member's last heartbeat. Meaningful only on the leader.
   Nanos heartbeat_age(const std::string& node) const {
     return leadership_.liveness.heartbeat_age(node, env_.clock.mono());
@@ -97,6 +100,7 @@ class Membership {
   MembershipService service_;
   Heartbeater heartbeater_;
   Controller controller_;
+  Failover failover_;
   std::optional<Nanos> leaderless_since_;
   TaskGroup tasks_;
 };

@@ -186,6 +186,7 @@ Task<HeartbeatOutcome> MembershipService::heartbeat(wire::HeartbeatRequest reque
     }
     answer.index = std::max(answer.index, row.value().stamp);
   }
+  leadership_.rejoining.erase(id);
   answer.term = raft.term;
   answer.leader = node_;
   const auto time = leadership_.clocks.reached(raft.configuration.members(), env_.clock.boot());
@@ -229,6 +230,7 @@ Task<Result<>> MembershipService::admit(const wire::MemberInfo& info) {
   NARAD_LOG_INFO(env_.log, "member admitted as a non-voter", {"node", info.id},
                  {"replica", to_hex16(info.replica.value())},
                  {"replaces", old == nullptr ? std::string() : to_hex16(old->replica.value())});
+  if (old != nullptr) leadership_.rejoining.insert(info.id);
   auto changed = co_await consensus_.propose_change(std::move(change));
   // The WAL status reported from the former disk does not apply to this one, which may have a
   // backlog.
@@ -266,6 +268,7 @@ Task<JoinOutcome> MembershipService::join(wire::JoinRequest request) {
     if (auto removed = refuse_removed(info.id)) co_return *removed;
     co_return refusal_of(row.error());
   }
+  leadership_.rejoining.erase(info.id);
   leadership_.liveness.heard(info.id, env_.clock.mono());
   co_return wire::JoinAnswer{request.cluster_id, node_, row.value().stamp};
 }

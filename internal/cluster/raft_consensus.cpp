@@ -16,10 +16,14 @@ RaftView RaftConsensus::raft() const {
   view.configuration = std::move(status.configuration);
   if (!status.is_leader) return view;
   view.reachable.insert(status.replica);
+  view.contacts[view.leader] = {.responds = true, .caught_up = true};
   for (const auto& [replica, follower] : status.followers) {
+    const bool near = follower.match.value() + kCaughtUpEntries >= status.commit.value();
+    // A new leader takes every replica for active, but knows a match only from a response.
+    const bool responds = follower.active && follower.match.value() > 0;
+    view.contacts[follower.node] = {responds, near, follower.exited, follower.silence};
     if (!follower.active) continue;
     view.reachable.insert(replica);
-    const bool near = follower.match.value() + kCaughtUpEntries >= status.commit.value();
     if (follower.role == raft::MemberRole::learner && near) view.caught_up.push_back(replica);
   }
   return view;

@@ -33,6 +33,7 @@ cluster::MembershipOptions membership_options(const Config& config) {
   options.liveness.absent_after = timing.dead_after / 2;
   options.controller.look = timing.dead_after / 30;
   options.controller.balancer = balancer_options(config);
+  options.failover.timing.down_after = config.replication.failover_after;
   options.long_outage = timing.dead_after * 2;
   options.formation.every = timing.join_retry;
   options.formation.probe_deadline = timing.join_retry * 3 / 4;
