@@ -18,6 +18,7 @@ inline constexpr std::size_t kMovesShownMax = 1'000;  // ended moves per respons
 
 class Backlogs;
 class Disks;
+class Replicas;
 
 struct Options {
   std::uint32_t default_partitions = 3;
@@ -26,6 +27,7 @@ struct Options {
   std::int64_t default_visibility_timeout_ms = 30'000;
   std::int64_t default_max_in_flight = 1024;
   std::int64_t default_max_acked_ahead = 1024;
+  std::uint32_t default_replication_factor = 1;
   Nanos max_consume_wait = std::chrono::seconds(10);  // 0: kWaitCeiling
   std::uint64_t max_batch_bytes = std::uint64_t{16} << 20;
   std::uint64_t response_bytes_max = std::uint64_t{256} << 20;  // total for all unsent responses
@@ -41,6 +43,7 @@ struct Options {
   std::uint32_t max_produces_in_flight = 0;
   Disks* disks = nullptr;        // outlives the Api; null: the disk routes respond 503
   Backlogs* backlogs = nullptr;  // outlives the Api; null: /v1/backlog responds 503
+  Replicas* replicas = nullptr;  // outlives the Api; null on a node without peers
 };
 
 inline constexpr Nanos kWaitCeiling = std::chrono::seconds(30);

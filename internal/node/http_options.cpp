@@ -32,6 +32,7 @@ api::Options api_options(const Config& config, const NodeOptions& node) {
   options.default_visibility_timeout_ms = config.topic.default_visibility_timeout_ms;
   options.default_max_in_flight = config.topic.default_max_in_flight_per_partition;
   options.default_max_acked_ahead = config.topic.default_max_acked_ahead_per_partition;
+  options.default_replication_factor = config.topic.default_replication_factor;
   options.max_consume_wait = config.http.max_consume_wait;
   options.max_batch_bytes = config.http.max_batch_bytes;
   options.trusted_origins = config.http.trusted_origins;

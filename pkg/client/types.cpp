@@ -41,6 +41,12 @@ Result<std::vector<T>> read_list(json::Fields& r, std::string_view name,
   return out;
 }
 
+void read_names(json::Fields& r, std::string_view name, std::vector<std::string>& out) {
+  r.each(name, SIZE_MAX, [&](json::Value item) {
+    if (item.is(json::Kind::string)) out.emplace_back(item.as_string());
+  });
+}
+
 Result<PartitionCopy> read_copy(json::Value value) {
   PartitionCopy copy;
   json::Fields r(value, kResponse);
@@ -60,7 +66,9 @@ Result<PartitionStats> read_stats(json::Value value) {
   std::string status = "ok";
   r.field("status", status).field("owner_liveness", s.owner_liveness);
   if (status != "ok" && s.owner_liveness.empty()) s.owner_liveness = "unknown";
-  r.field("committed_offset", s.committed_offset);
+  r.field("committed_offset", s.committed_offset).field("owner_epoch", s.owner_epoch);
+  read_names(r, "replica_nodes", s.replica_nodes);
+  read_names(r, "in_sync_nodes", s.in_sync_nodes);
   NARAD_TRY(s.copies, read_list(r, "copies", read_copy));
   return s;
 }
@@ -82,9 +90,8 @@ Result<TopicInfo> read_topic(json::Value value) {
   r.field("partial", t.partial).field("redelivery_backoff_ms", t.redelivery_backoff_ms);
   r.field("max_deliveries", t.max_deliveries).field("dead_letter_topic", t.dead_letter_topic);
   r.field("dead_letter_topic_deleted", t.dead_letter_topic_deleted);
-  r.each("children", SIZE_MAX, [&](json::Value child) {
-    if (child.is(json::Kind::string)) t.children.emplace_back(child.as_string());
-  });
+  r.field("replication_factor", t.replication_factor).field("min_in_sync", t.min_in_sync);
+  read_names(r, "children", t.children);
   NARAD_TRY(t.stats, read_list(r, "partition_stats", read_stats));
   return t;
 }
@@ -217,6 +224,8 @@ std::string encode_new_topic(const NewTopic& topic) {
   }
   if (topic.max_deliveries != 0) w.member("max_deliveries", topic.max_deliveries);
   if (!topic.dead_letter_topic.empty()) w.member("dead_letter_topic", topic.dead_letter_topic);
+  if (topic.replication_factor != 0) w.member("replication_factor", topic.replication_factor);
+  if (topic.min_in_sync != 0) w.member("min_in_sync", topic.min_in_sync);
   w.end_object();
   return w.take();
 }
@@ -250,6 +259,7 @@ std::string encode_topic_change(const TopicChange& change) {
     w.member("redelivery_backoff_ms", *change.redelivery_backoff_ms);
   if (change.max_deliveries) w.member("max_deliveries", *change.max_deliveries);
   if (change.dead_letter_topic) w.member("dead_letter_topic", *change.dead_letter_topic);
+  if (change.min_in_sync != 0) w.member("min_in_sync", change.min_in_sync);
   w.end_object();
   return w.take();
 }
@@ -353,6 +363,8 @@ Result<std::vector<MemberInfo>> decode_members(std::string text) {
     item.field("id", m.id).field("addr", m.addr).field("status", m.status);
     item.field("draining", m.draining).field("owned_partitions", m.owned_partitions);
     item.field("outbound_moves", m.outbound_moves);
+    item.field("followed_partitions", m.followed_partitions);
+    item.field("out_of_sync_partitions", m.out_of_sync_partitions);
     NARAD_TRY(item.finish());
     members.push_back(std::move(m));
   }

@@ -36,6 +36,10 @@ struct PartitionStats {
   std::string owner_liveness{};
   // Every message below this offset is acked. Not set if the server does not report it.
   std::optional<Offset> committed_offset{};
+  // These three are empty or 0 for a partition with one copy.
+  std::vector<std::string> replica_nodes{};  // in order of preference
+  std::vector<std::string> in_sync_nodes{};
+  std::uint64_t owner_epoch = 0;
 
   bool available() const { return owner_liveness.empty(); }
 };
@@ -63,6 +67,8 @@ struct TopicInfo {
   std::uint32_t max_deliveries = 0;  // 0 = no limit
   std::string dead_letter_topic{};
   bool dead_letter_topic_deleted = false;
+  std::uint32_t replication_factor = 1;
+  std::uint32_t min_in_sync = 1;
 };
 
 struct SchemaVersion {
@@ -105,6 +111,8 @@ struct NewTopic {
   std::int64_t redelivery_backoff_ms = 0;
   std::uint32_t max_deliveries = 0;  // set this and `dead_letter_topic`, or neither
   std::string dead_letter_topic{};
+  std::uint32_t replication_factor = 0;
+  std::uint32_t min_in_sync = 0;
 };
 
 // 0 and empty mean "unchanged".
@@ -121,6 +129,7 @@ struct TopicChange {
   std::optional<std::int64_t> redelivery_backoff_ms{};
   std::optional<std::uint32_t> max_deliveries{};
   std::optional<std::string> dead_letter_topic{};
+  std::uint32_t min_in_sync = 0;
 };
 
 struct Received {
@@ -171,6 +180,8 @@ struct MemberInfo {
   bool draining = false;
   std::int64_t owned_partitions = 0;
   std::int64_t outbound_moves = 0;
+  std::int64_t followed_partitions = 0;     // replicas of partitions that other members own
+  std::int64_t out_of_sync_partitions = 0;  // those of them that are not in sync
 };
 
 // ---- bodies (pure; used by Client and by tests) -----------------------------------------------

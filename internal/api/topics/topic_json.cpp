@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/api/cluster/replica_json.h"
 #include "internal/metastore/rules/fanout_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
@@ -33,6 +34,9 @@ void write_fields(json::Writer& w, const Topic& t) {
       .member("max_acked_ahead_per_partition", t.max_acked_ahead_per_partition)
       .member("created_at", t.created_at_s);
   write_retry_fields(w, t);
+  if (t.replication_factor > 1) {
+    w.member("replication_factor", t.replication_factor).member("min_in_sync", t.min_in_sync);
+  }
   if (!t.owner.empty()) w.member("owner", t.owner);
   w.member("role", to_string(t.role));
   if (!t.children.empty()) {
@@ -120,6 +124,12 @@ Result<std::int64_t> resolve(std::string_view field, std::int64_t given, std::in
   return given == 0 ? fallback : given;
 }
 
+// Validates a number of copies, of which 0 selects the default.
+Result<std::uint32_t> resolve_copies(std::string_view field, std::int64_t given) {
+  if (given >= 0 && given <= kReplicationFactorMax) return static_cast<std::uint32_t>(given);
+  return bad_input(cat(field, " must be between 1 and ", kReplicationFactorMax));
+}
+
 Error bad_partitions(const Options& options) {
   return bad_input(cat("partitions must be between 1 and ", options.max_partitions));
 }
@@ -190,6 +200,9 @@ std::string topic_body(const metastore::State& state, const metastore::TopicRow&
   for (const PartitionStat& s : stats) {
     w.begin_object();
     write_stat_fields(w, s);
+    if (s.index.value() < row.assignments.size()) {
+      write_replica_fields(w, state, row.assignments[s.index.value()]);
+    }
     if (!copies.empty()) write_copies(w, copies, s.index, lags);
     w.end_object();
   }
@@ -244,6 +257,8 @@ Result<NewTopic> read_create(std::string body, bool contract_3) {
       .field("fanout_delay_ms", out.fanout_delay_ms)
       .field("from", out.from)
       .field("replica", out.replica)
+      .field("replication_factor", out.replication_factor)
+      .field("min_in_sync", out.min_in_sync)
       .field("owner", owner_ignored);
   read_retry_fields(d, out.retries);
   NARAD_TRY(d.finish());
@@ -278,6 +293,16 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
             resolve("max_acked_ahead_per_partition", body.max_acked_ahead_per_partition,
                     options.default_max_acked_ahead));
   NARAD_TRY(spec.retries, resolve_new_retries(std::move(body.retries)));
+  NARAD_TRY(spec.replication_factor, resolve_copies("replication_factor", body.replication_factor));
+  // A replica child is itself the further copy, so the server's default does not multiply it.
+  if (spec.replication_factor == 0) {
+    spec.replication_factor = body.replica ? 1 : options.default_replication_factor;
+  }
+  NARAD_TRY(spec.min_in_sync, resolve_copies("min_in_sync", body.min_in_sync));
+  if (spec.min_in_sync > spec.replication_factor) {
+    return bad_input(
+        cat("min_in_sync must not exceed replication_factor, which is ", spec.replication_factor));
+  }
   return metastore::ChildSpec{std::move(spec), std::move(link), body.replica};
 }
 
@@ -300,12 +325,12 @@ Result<Attachment> parse_attach(std::string parent, std::string body) {
 bool TopicChange::has_settings() const {
   return settings.retention_ms || settings.visibility_timeout_ms ||
          settings.max_in_flight_per_partition || settings.max_acked_ahead_per_partition ||
-         !settings.retries.empty();
+         !settings.retries.empty() || settings.min_in_sync;
 }
 
 Result<TopicChange> parse_change(std::string body, const Options& options, bool contract_3) {
   std::int64_t partitions = 0;
-  std::optional<std::int64_t> retention, visibility, in_flight, acked_ahead;
+  std::optional<std::int64_t> retention, visibility, in_flight, acked_ahead, factor, min_in_sync;
   bool reset_retention = false;
   RetryFields retries;
   TopicChange change;
@@ -317,10 +342,15 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
       .field("visibility_timeout_ms", visibility)
       .field("max_in_flight_per_partition", in_flight)
       .field("max_acked_ahead_per_partition", acked_ahead)
+      .field("replication_factor", factor)
+      .field("min_in_sync", min_in_sync)
       .raw("schema", change.schema)
       .field("schema_base_version", change.schema_base_version);
   read_retry_fields(d, retries);
   NARAD_TRY(d.finish());
+  if (factor) {
+    return bad_input("replication_factor cannot be changed: create a new topic with that factor");
+  }
   if (change.schema_base_version && !change.schema)
     return bad_input("schema_base_version needs schema");
   if (reset_retention && retention) return bad_input("give either retention_ms or reset_retention");
@@ -344,11 +374,14 @@ Result<TopicChange> parse_change(std::string body, const Options& options, bool 
         resolve("max_acked_ahead_per_partition", *acked_ahead, options.default_max_acked_ahead));
   }
   NARAD_TRY(change.settings.retries, resolve_retry_change(std::move(retries)));
+  if (min_in_sync) {
+    NARAD_TRY(change.settings.min_in_sync, resolve_copies("min_in_sync", *min_in_sync));
+  }
   if (!change.has_settings() && !change.growth.partitions && !change.schema) {
     return bad_input(
         "nothing to change: give partitions, retention_ms, visibility_timeout_ms, "
         "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
-        "max_deliveries, dead_letter_topic or schema");
+        "max_deliveries, dead_letter_topic, min_in_sync or schema");
   }
   return change;
 }

@@ -42,13 +42,14 @@ struct NewTopic {
   std::optional<std::string> from;
   bool replica = false;
   RetryFields retries;
+  std::int64_t replication_factor = 0, min_in_sync = 0;
 };
 // A `retention_ms` of 0 selects the default under contract 2, and means for ever under contract 3.
 Result<NewTopic> read_create(std::string body, bool contract_3);
 // Validates the request and fills in the defaults. Does not compile the schema. Returns
 // invalid_argument for the first problem, checking in this order: name, parent, fan-out delay,
-// partitions, retention, visibility timeout, per-partition limits. The result's link names no
-// parent if the request named none.
+// partitions, retention, visibility timeout, per-partition limits, retries, replication. The
+// result's link names no parent if the request named none.
 Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options, bool contract_3);
 
 struct Attachment {
@@ -61,7 +62,7 @@ Result<Attachment> parse_attach(std::string parent, std::string body);
 // A topic change, split into the three steps in which it is applied. A step that was not requested
 // is empty.
 struct TopicChange {
-  metastore::TopicPatch settings;  // retention, visibility, caps, retries
+  metastore::TopicPatch settings;  // retention, visibility, caps, retries, min_in_sync
   metastore::TopicPatch growth;    // partitions
   std::optional<std::string> schema;
   std::optional<std::int64_t> schema_base_version;

@@ -94,6 +94,10 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   if (auto refusal = co_await refuse_retries(context, call, settings.retries)) {
     co_return std::move(*refusal);
   }
+  if (settings.replication_factor > 1) {
+    auto refusal = co_await refuse_below_level(context, kReplicationFeatureLevel);
+    if (refusal) co_return std::move(*refusal);
+  }
   if (auto refusal = co_await refuse_new_topic(context, call, settings, contract_3)) {
     co_return std::move(*refusal);
   }
@@ -185,6 +189,11 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
   const metastore::TopicRow* old = before->topics.find(name);
   if (old == nullptr) co_return topic_not_found_response();
+  if (change.settings.min_in_sync > old->topic.replication_factor) {
+    co_return http::error_response(400,
+                                   cat("min_in_sync must not exceed replication_factor, which is ",
+                                       old->topic.replication_factor));
+  }
   if (change.growth.partitions > old->topic.partitions) {
     const Result<void> allowed = metastore::check_a_member_stays(*before);
     if (!allowed) co_return fail(context.env.log, "alter topic", allowed.error());

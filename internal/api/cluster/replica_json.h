@@ -1,0 +1,17 @@
+#pragma once
+// The replicas of a partition as the API shows them. Pure functions.
+#include "internal/metastore/state.h"
+#include "pkg/json/writer.h"
+
+namespace narad::api {
+
+// Whether the replica holds every committed record. A member of the in-sync set whose disk is lost
+// does not: it stays listed only until another replica takes its place.
+bool shown_in_sync(const metastore::State& state, const Assignment& row,
+                   const PartitionReplica& replica);
+
+// Adds replica_nodes, in_sync_nodes and owner_epoch to an open object, if the partition is
+// replicated.
+void write_replica_fields(json::Writer& w, const metastore::State& state, const Assignment& row);
+
+}  // namespace narad::api
