@@ -56,6 +56,7 @@ struct Delivery::Impl {
         saved(env),
         history_lock(env),
         history_changed(env),
+        state_changed(env),
         call_ended(env),
         tasks(env) {}
 
@@ -104,6 +105,9 @@ struct Delivery::Impl {
   bool history_failing = false;
   bool history_closed = false;
 
+  StateChanges changes;
+  Event state_changed;
+
   std::uint64_t offered = 0;  // ready records for which a waiter has already been woken
 
   bool closing = false;
@@ -149,7 +153,12 @@ struct Delivery::Impl {
     }
     note_unsaved();
   }
+  void note_change() {
+    ++changes.consumers;
+    state_changed.notify_all();
+  }
   void note_unsaved() {
+    note_change();
     if (unsaved) return;
     unsaved = true;
     changed.notify_all();
@@ -563,6 +572,15 @@ DeliveryHistory Delivery::history(LiveLeases live) const {
   return impl_->table.history(impl_->now(), live);
 }
 
+StateChanges Delivery::changes() const { return impl_->changes; }
+
+Event& Delivery::state_changed() { return impl_->state_changed; }
+
+void Delivery::note_cursor_stored() {
+  ++impl_->changes.cursors;
+  impl_->state_changed.notify_all();
+}
+
 DeliveryStats Delivery::stats() {
   Impl& me = *impl_;
   me.table.expire(me.now());
@@ -702,6 +720,7 @@ void Delivery::Impl::adopt(const LoadedHistory& loaded) {
 
 void Delivery::Impl::note_history() {
   history_version = table.history_version();
+  note_change();
   if (!std::exchange(history_unsaved, true)) history_changed.notify_all();
   if (table.exhausted_total() == exhausted_total) return;
   exhausted_total = table.exhausted_total();

@@ -103,6 +103,13 @@ struct DeliveryStats {
   std::uint64_t unsaved_acks = 0;            // settled in memory, not on disk yet
 };
 
+// Counters that grow when state changes that the partition's followers keep a copy of.
+struct StateChanges {
+  std::uint64_t consumers = 0;  // positions() or history()
+  std::uint64_t cursors = 0;    // the fan-out cursors in the same directory
+  friend bool operator==(const StateChanges&, const StateChanges&) = default;
+};
+
 class Delivery : public std::enable_shared_from_this<Delivery> {
  public:
   // Loads the stored state and clamps it to the high watermark (see ConsumerFiles::open). Fails
@@ -150,6 +157,11 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   ConsumerPositions positions() const;
   DeliveryHistory history(LiveLeases live) const;
   DeliveryStats stats();
+  StateChanges changes() const;
+  // Notified when changes() grows.
+  Event& state_changed();
+  // Call after a fan-out cursor of this partition has been stored.
+  void note_cursor_stored();
 
   // Refuses new calls, waits for running ones, and writes a final snapshot. Idempotent. Returns the
   // result of the last write. The delivery is closed even if that failed, and records whose acks

@@ -339,6 +339,9 @@ Task<Result<void>> Cursor::store(Offset next) {
     NARAD_CO_TRY(co_await blocking(env_, "fan-out: install a cursor", std::move(install)));
   }
   sequence_ = cursor.sequence;
+  if (const auto open = shared_.partitions.find_open(spec_.parent.id)) {
+    open->delivery->note_cursor_stored();
+  }
   co_return ok();
 }
 
