@@ -28,6 +28,7 @@
 #include "internal/node/move_parts.h"
 #include "internal/plans/service.h"
 #include "internal/quarantine/service.h"
+#include "internal/replication/service.h"
 #include "internal/restore/missing_wal.h"
 #include "internal/restore/restore_watch.h"
 #include "internal/security/security.h"
@@ -64,6 +65,7 @@ struct Node::Impl {
   Task<void> start_clock();
   Task<Result<void>> open_parts();
   Task<Result<void>> start_http(Endpoint at);
+  void open_replication();
   void open_monitor();
   Task<void> start_upkeep();
   void open_plans();
@@ -121,6 +123,7 @@ struct Node::Impl {
   std::unique_ptr<cluster::SingleNode> alone;  // null on a node with peers
   std::unique_ptr<MoveParts> moves;            // outlives the partitions, which use its gates
   std::unique_ptr<storage::Partitions> partitions;
+  std::unique_ptr<replication::Service> replicas;  // null on a node without peers
   std::unique_ptr<storage::StorageWatch> storage;
   std::unique_ptr<monitor::Monitor> monitor;
   std::unique_ptr<admin::Disks> disks;
@@ -422,6 +425,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   };
   partitions =
       std::make_unique<storage::Partitions>(env, std::move(partition_options), *data, *metastore);
+  if (plane) open_replication();
   storage = std::make_unique<storage::StorageWatch>(env, *data, *partitions, *metastore);
   open_monitor();
   disks = std::make_unique<admin::Disks>(env, *data, *metastore, *partitions, peers());
@@ -487,6 +491,15 @@ Task<Result<void>> Node::Impl::open_parts() {
       env, node_id, deadletter::Service::Uses{*metastore, *local, *broker, registry},
       options.wrap_dead_letter_target);
   co_return ok();
+}
+
+void Node::Impl::open_replication() {
+  const replication::Options how{config.replication.failover_after,
+                                 config.moves.max_bytes_per_second};
+  replicas =
+      std::make_unique<replication::Service>(env, how, *metastore, *partitions, plane->caller());
+  replicas->add_routes(plane->server());
+  replicas->start();
 }
 
 void Node::Impl::open_monitor() {
@@ -804,6 +817,7 @@ Task<void> Node::Impl::close_parts() {
   if (restore) co_await restore->stop();
   if (notifier) co_await notifier->stop();
   if (drain) co_await drain->stop();
+  if (replicas) co_await replicas->stop();
   if (plane) co_await plane->stop(kPeerGrace);
   if (disks) co_await disks->stop();
   if (moves) co_await moves->stop();
@@ -839,6 +853,7 @@ Task<void> Node::Impl::close_parts() {
   monitor.reset();
   storage.reset();
   partitions.reset();
+  replicas.reset();
   moves.reset();
   alone.reset();
   clock.reset();

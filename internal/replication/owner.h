@@ -1,0 +1,113 @@
+#pragma once
+// Owner runs one open, replicated partition on the node that owns it. It begins each epoch, sends
+// the log and the consumer state to the followers, advances the high watermark, and proposes
+// changes of the in-sync set. The decisions are made in divergence.h and in_sync.h. It stores
+// nothing but the markers. Runs on the node's loop. See docs/internals/replication.md.
+//
+// owner.cpp has the epochs and the proposals, and owner_sending.cpp the calls to the followers.
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "internal/replication/consumer_copy.h"
+#include "internal/replication/context.h"
+#include "internal/replication/in_sync.h"
+#include "pkg/async/task_group.h"
+
+namespace narad::replication {
+
+class Owner final : public storage::ReplicaRole, private WriteObserver {
+ public:
+  // `reopen` has the partition closed, which ends this object. It must not wait for that.
+  Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& opened,
+        std::function<void()> reopen);
+
+  Task<Result<void>> wait_until_shared() override;
+  bool busy() const override;
+  Task<void> stop() override;
+
+  // Call after each new view.
+  void view_changed();
+  // Returns why commits are refused, or an empty string.
+  const std::string& why_waiting() const { return refusal_; }
+
+ private:
+  // The calls to one follower.
+  struct Link {
+    std::optional<seglog::Position> end;  // of its log; nullopt until it has answered
+    bool needs_new_log = false;
+    Offset committed{0};             // as last sent
+    std::uint64_t consumers = 0;     // the version of the copy that it has taken
+    std::optional<Nanos> called_at;  // while a call that is not throttled is in flight
+  };
+  // The state of the epoch in which this node is writing.
+  struct Epoch {
+    Epoch(Env& env, const Row& row);
+    const RaftIndex number;
+    InSync in_sync;
+    std::vector<Link> links;  // in the order of InSync::followers()
+    TaskGroup senders;
+  };
+
+  void batch_queued() override;
+  void written(seglog::Chunk frames) override;
+  void write_failed(const Error& why) override;
+
+  // Returns an empty row once this ownership has ended.
+  Row current() const;
+  ReplicaState own_state() const { return state_of(*log_->view(), log_->known_committed()); }
+
+  Task<void> run();
+  // Returns true if this node now writes in the row's epoch, and false if it should look again.
+  Task<Result<bool>> begin_epoch(Row row);
+  Task<Result<bool>> compare_logs(Row row);
+  Task<void> lead();
+  Task<void> change_in_sync(Row row, std::vector<PartitionReplica> members);
+  Task<void> recover_from(Error failure);
+  // Applies what has become known: commits records, and lets new ones in or not.
+  void update();
+  void refuse(std::string why);
+  // Notices calls, writes and commits that take too long.
+  Task<void> watch();
+  bool check_delays(Nanos awake_since);
+  Task<void> resign_while_hung();
+
+  Task<void> send_to(std::size_t follower);
+  Task<void> wait_for_news(const Link& link);
+  Task<Result<void>> send_once(std::size_t follower);
+  Task<Result<seglog::Chunk>> read_older(seglog::Position from, std::uint64_t bytes_max);
+  std::optional<seglog::Chunk> recent_from(seglog::Position from) const;
+  Result<void> take_answer(std::size_t follower, const ReplicaState& state,
+                           seglog::Position own_end);
+  Task<void> capture_consumers();
+
+  Context& context_;
+  const TopicPartition id_;
+  const Incarnation incarnation_;
+  const RaftIndex ownership_;  // Assignment::owned_by_move
+  const std::shared_ptr<Partition> log_;
+  const std::function<void()> reopen_;
+
+  std::unique_ptr<Epoch> epoch_;  // null between epochs
+  std::optional<Error> failure_;  // ends the epoch
+  std::string refusal_;
+  RaftIndex seen_version_{0};
+  std::optional<Nanos> waiting_since_;  // for the epoch to begin, or the high watermark to advance
+  std::optional<Nanos> silent_since_;   // since when a comparison has found silent members
+  bool resigning_ = false;
+  bool stopped_ = false;
+  std::deque<seglog::Chunk> recent_;  // the writes that are not committed yet
+
+  ConsumerCapture capture_;
+  std::string consumers_;
+  std::uint64_t consumers_version_ = 0;
+
+  Event decide_;    // wakes run()
+  Event news_;      // wakes the senders
+  Event activity_;  // wakes watch()
+  Event progress_;  // wakes wait_until_shared()
+  TaskGroup tasks_;
+};
+
+}  // namespace narad::replication
