@@ -1,0 +1,282 @@
+// One partition with three replicas, on whole nodes. Records are committed at the owner directly,
+// so that no ingress WAL can supply what a replica has lost.
+#include <gtest/gtest.h>
+
+#include "internal/nodetest/traffic_for_test.h"
+#include "internal/replication/follower.h"
+#include "internal/storage/partitions.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+
+Task<Result<CommitOutcome>> commit_at_owner(storage::Partitions& partitions, Topic topic,
+                                            int number) {
+  const TopicPartition id{topic.name, PartitionId(0)};
+  NARAD_CO_TRY(const storage::Pin pin,
+               co_await partitions.open(id, topic.incarnation, storage::OpenFor::commit));
+  CommitBatch batch{topic.incarnation, RaftIndex(0), OriginId(77), false, {}};
+  batch.records.push_back({Sequence(static_cast<std::uint64_t>(number)),
+                           message_for(topic, id.partition, cat(number, std::string(500, '.')))});
+  co_return co_await pin->log->commit(std::move(batch));
+}
+
+class ThreeReplicas : public ::testing::Test, public Cluster {
+ protected:
+  using Files = std::map<std::string, Bytes>;
+
+  ThreeReplicas() : Cluster(35) {}
+
+  void SetUp() override {
+    ASSERT_TRUE(start_three(*this, with_small_segments()));
+    ASSERT_TRUE(sim.run_until(
+        [&] { return broker(1).view()->feature_level >= kReplicationFeatureLevel; }, 1min));
+    metastore::TopicSpec spec = topic_spec("orders", 1);
+    spec.replication_factor = 3;
+    topic = on(1, broker(1).create_topic(spec)).value();
+    sim.run_for(1s);
+    first = owner();
+    second = first % 3 + 1;
+    third = second % 3 + 1;
+    commit(20);
+  }
+
+  // The newest assignment that a running node has.
+  Assignment row() {
+    Assignment newest;
+    for (int i = 1; i <= 3; ++i) {
+      if (!machine(i).up() || !running(i).outcome) continue;
+      const Assignment* seen = broker(i).view()->assignment(id.topic, id.partition);
+      if (seen != nullptr && seen->changed_at > newest.changed_at) newest = *seen;
+    }
+    return newest;
+  }
+  int owner() { return row().owner_node.back() - '0'; }
+  storage::Partitions& partitions(int i) { return running(i).node.partitions(); }
+  Result<CommitOutcome> try_commit(int node, int number) {
+    return on(node, commit_at_owner(partitions(node), topic, number));
+  }
+
+  void commit(int count) {
+    for (const int last = committed + count; committed < last; ++committed) {
+      for (int tries = 0; !machine(owner()).up() || !try_commit(owner(), committed + 1); ++tries) {
+        ASSERT_LT(tries, 100);
+        sim.run_for(200ms);
+      }
+    }
+  }
+
+  Files files(int node, std::string_view suffix = ".log") {
+    Files found;
+    for (const std::string& path : machine(node).disk().all_paths()) {
+      if (path.find("/orders/") == std::string::npos || !path.ends_with(suffix) ||
+          path.ends_with('/'))
+        continue;
+      found[path] = machine(node).disk().seen_bytes(path).value_or(Bytes());
+    }
+    return found;
+  }
+
+  // Replaces the partition's files on a stopped node.
+  void restore(int node, const Files& earlier) {
+    sim::SimFs& disk = machine(node).disk();
+    for (const auto& [path, content] : files(node, "")) {
+      if (!path.ends_with("incarnation")) ASSERT_TRUE(disk.remove(path));
+    }
+    for (const auto& [path, content] : earlier) ASSERT_TRUE(replace_file(disk, path, content));
+  }
+
+  void kill(int node) { machine(node).kill(sim::Machine::Kill::process_exit); }
+
+  void expect_healed() {
+    const auto level = [&] {
+      const Assignment now = row();
+      return now.in_sync.size() == 3 && std::ranges::is_permutation(now.in_sync, now.replicas) &&
+             files(1) == files(2) && files(2) == files(3);
+    };
+    sim.run_for(5s);
+    for (int seconds = 0; seconds < 90 && !level(); ++seconds) sim.run_for(1s);
+    EXPECT_TRUE(level());
+  }
+
+  void expect_all_delivered() {
+    commit(1);
+    EXPECT_EQ(consume_all(*this, owner(), topic).size(), static_cast<std::size_t>(committed));
+  }
+
+  const TopicPartition id{"orders", PartitionId(0)};
+  Topic topic;
+  int first = 0, second = 0, third = 0;  // the first owner, and its followers
+  int committed = 0;
+};
+
+TEST_F(ThreeReplicas, Commit_IsDurableOnEveryReplica) {
+  const Files owners = files(first);
+  ASSERT_GT(owners.size(), 1u);
+  for (const auto& [path, content] : owners) {
+    EXPECT_EQ(machine(second).disk().durable_bytes(path), content);
+    EXPECT_EQ(machine(third).disk().durable_bytes(path), content);
+  }
+}
+
+TEST_F(ThreeReplicas, OwnerKilled_SuccessorDeliversWhatWasNotAcked) {
+  ASSERT_EQ(consume_all(*this, first, topic).size(), 20u);
+  sim.run_for(300ms);
+  commit(5);
+  kill(first);
+  commit(1);
+  EXPECT_EQ(consume_all(*this, second, topic).size(), 6u);
+  machine(first).boot();
+  expect_healed();
+}
+
+TEST_F(ThreeReplicas, OwnersDiskEmptied_NodeCopiesTheLogAgain) {
+  kill(first);
+  machine(first).disk().wipe();
+  machine(first).boot();
+  commit(5);
+  expect_healed();
+  expect_all_delivered();
+}
+
+TEST_F(ThreeReplicas, OwnerCutOff_CommitsNothingAndItsTailIsCut) {
+  net.partition({machine(first).id()});
+  const auto waiting = std::make_shared<std::optional<Result<CommitOutcome>>>();
+  running(first).tasks.spawn("commit",
+                             keep(commit_at_owner(partitions(first), topic, 999), waiting));
+  sim.run_for(100ms);
+  EXPECT_FALSE(try_commit(first, 999));  // a duplicate of a record that is not committed
+  ASSERT_TRUE(sim.run_until([&] { return waiting->has_value(); }, 10s));
+  EXPECT_EQ(waiting->value().error().code(), Errc::unknown_outcome);
+  EXPECT_EQ(partitions(first).find_open(id)->log->hwm(), Offset(20));
+
+  ASSERT_TRUE(sim.run_until([&] { return owner() != first; }, 10s));
+  commit(3);
+  net.heal();
+  expect_healed();
+  EXPECT_FALSE(files(first, ".cut").empty());
+  expect_all_delivered();
+}
+
+TEST_F(ThreeReplicas, TooFewReplicas_CommitsWaitAndSayWhy) {
+  kill(second);
+  commit(1);
+  kill(third);
+  (void)try_commit(first, committed + 1);
+  const auto refused = try_commit(first, committed + 1);
+  ASSERT_FALSE(refused);
+  EXPECT_NE(refused.error().text().find(cat("the replica on n", third)), std::string::npos);
+  machine(second).boot();
+  expect_all_delivered();
+}
+
+TEST_F(ThreeReplicas, OwnerRolledBackWhileAllWereDown_HandsOverAndLosesNothing) {
+  const Files earlier = files(first, "");
+  commit(10);
+  for (int i = 1; i <= 3; ++i) kill(i);
+  restore(first, earlier);
+  for (int i = 1; i <= 3; ++i) machine(i).boot();
+  ASSERT_TRUE(sim.run_until([&] { return all_ready(); }, 1min));
+  ASSERT_EQ(owner(), first);
+  expect_all_delivered();
+  expect_healed();
+}
+
+TEST_F(ThreeReplicas, OwnerRestarts_WritesOnlyInANewEpoch) {
+  const RaftIndex before = row().owner_epoch;
+  for (int i = 1; i <= 3; ++i) kill(i);
+  for (int i = 1; i <= 3; ++i) machine(i).boot();
+  ASSERT_TRUE(sim.run_until([&] { return all_ready(); }, 1min));
+  ASSERT_EQ(owner(), first);
+  EXPECT_TRUE(try_commit(first, 21));
+  EXPECT_GT(row().owner_epoch, before);
+}
+
+TEST_F(ThreeReplicas, PartitionReopened_ContinuesItsEpoch) {
+  sim.run_for(1s);
+  const RaftIndex before = row().owner_epoch;
+  for (int i = 1; i <= 3; ++i) {
+    running(i).tasks.spawn("close", partitions(i).close_vanished(partitions(i).find_replica(id)));
+  }
+  sim.run_for(1s);
+  expect_all_delivered();
+  EXPECT_EQ(row().owner_epoch, before);
+}
+
+TEST_F(ThreeReplicas, OwnersFilesRemoved_FollowerTakesOver) {
+  for (int i = 1; i <= 3; ++i) kill(i);
+  restore(first, {});
+  for (int i = 1; i <= 3; ++i) machine(i).boot();
+  sim.run_for(5s);
+  expect_all_delivered();
+  expect_healed();
+}
+
+TEST_F(ThreeReplicas, OwnersSyncsFail_FollowerTakesOver) {
+  machine(first).disk().fail_call(sim::FsCall::sync, 1, true, EIO, "/orders/");
+  commit(3);
+  EXPECT_NE(owner(), first);
+  machine(first).disk().clear_failures();
+  expect_all_delivered();
+  expect_healed();
+}
+
+TEST_F(ThreeReplicas, FollowerBehindRetention_BeginsAgainAtTheOldestSegment) {
+  kill(second);
+  commit(30);
+  const seglog::RetentionRule everything{UnixMillis(4'000'000'000'000), 1, true};
+  ASSERT_GT(
+      on(first, partitions(first).find_open(id)->log->apply_retention(everything)).value().oldest,
+      Offset(20));
+  commit(1);
+  machine(second).boot();
+  expect_healed();
+}
+
+TEST_F(ThreeReplicas, ClosedPartition_IsOpenedForAThrottledCatchUpThatNoCommitWaitsFor) {
+  kill(second);
+  commit(60);  // over 30 KB
+  ASSERT_TRUE(on(first, running(first).node.metastore().propose(metastore::SetMoveRate{1024})));
+  running(first).tasks.spawn("close",
+                             partitions(first).close_vanished(partitions(first).find_open(id)));
+  machine(second).boot();
+  sim.run_for(10s);
+  EXPECT_NE(partitions(first).find_open(id), nullptr);
+  EXPECT_TRUE(try_commit(first, committed + 1));
+  EXPECT_EQ(row().in_sync.size(), 2u);
+  expect_healed();
+}
+
+struct NoPeers final : peer::Caller {
+  Task<Result<http::Response>> call(std::string, peer::Lane, peer::Call, Nanos) override {
+    std::abort();
+  }
+  bool tell(const std::string&, peer::Lane, std::string_view, std::string_view) override {
+    return false;
+  }
+  Task<Result<peer::Answer>> call_address(Endpoint, peer::Lane, peer::Call, Nanos) override {
+    std::abort();
+  }
+};
+
+TEST_F(ThreeReplicas, Follower_AnswersOnlyTheCurrentEpochAndOnlyAfterABarrier) {
+  NoPeers peers;
+  replication::Context context(machine(second).env(), {}, running(second).node.metastore(),
+                               partitions(second), peers);
+  replication::Followers followers(context);
+  const auto ask = [&](std::uint64_t epoch, const std::string& disk) {
+    return on(second,
+              followers.state(cat("n", first), {id, topic.incarnation, disk, RaftIndex(epoch)}));
+  };
+  const std::uint64_t epoch = row().owner_epoch.value();
+  const std::string disk = row().replica_on(cat("n", second))->disk;
+  EXPECT_FALSE(ask(epoch, disk));
+  running(second).tasks.spawn("barrier", context.pass_first_barrier());
+  EXPECT_EQ(ask(epoch, disk).value().end.offset, Offset(20));
+  EXPECT_FALSE(ask(epoch - 1, disk));
+  EXPECT_FALSE(ask(epoch, "an earlier disk"));
+}
+
+}  // namespace
+}  // namespace narad::node

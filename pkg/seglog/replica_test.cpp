@@ -1,0 +1,193 @@
+#include "pkg/seglog/replica.h"
+
+#include <gtest/gtest.h>
+
+#include "pkg/seglog/test_log.h"
+
+namespace narad::seglog {
+namespace {
+
+struct ReplicaLog {
+  explicit ReplicaLog(std::unique_ptr<sim::SimFs> disk = testing::new_disk())
+      : fs(std::move(disk)) {}
+
+  Result<void> open() {
+    log.reset();
+    SegmentedLog::OpenOptions how = testing::options(testing::small());
+    how.replicated = true;
+    NARAD_TRY(log, SegmentedLog::open(*fs, how));
+    log->check_invariants();
+    return ok();
+  }
+
+  // Copies what `owner` has and this log lacks.
+  Result<void> copy_from(const ReplicaLog& owner) {
+    const LogViewPtr view = owner.log->view();
+    if (!log) {
+      NARAD_TRY(const Chunk first, read_chunk(*owner.fs, testing::kDir, *view, view->start(), 200));
+      NARAD_TRY(create_replica(*fs, testing::kDir, view->log, first));
+      NARAD_TRY(open());
+    }
+    while (log->view()->end() < view->end()) {
+      NARAD_TRY(const Chunk next,
+                read_chunk(*owner.fs, testing::kDir, *view, log->view()->end(), 700));
+      NARAD_TRY(log->append_chunk(next));
+    }
+    return ok();
+  }
+
+  std::map<std::string, Bytes> files(std::string_view suffix = kSegmentSuffix) const {
+    std::map<std::string, Bytes> found;
+    for (const std::string& path : fs->all_paths()) {
+      if (path.ends_with(suffix)) found[path] = fs->durable_bytes(path).value_or(Bytes());
+    }
+    return found;
+  }
+
+  std::unique_ptr<sim::SimFs> fs;
+  std::unique_ptr<SegmentedLog> log;
+};
+
+// An owner with three segments and two epochs, of which the second begins in the last segment.
+class ReplicatedLog : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(owner.open());
+    ASSERT_TRUE(owner.log->append_marker(RaftIndex(5)));
+    records = testing::fill(*owner.log, 3);
+    ASSERT_TRUE(owner.log->append_marker(RaftIndex(9)));
+    second_epoch = owner.log->view()->markers->back().at;
+    ASSERT_TRUE(testing::append(*owner.log, testing::recs(2, 1, 3)));
+    ASSERT_TRUE(testing::append(*owner.log, testing::recs(2, 4, 6)));
+  }
+
+  void store_committed(Offset end) {
+    owner.log->set_committed(end);
+    ASSERT_TRUE(owner.log->persist_hwm());
+  }
+
+  void damage(std::uint64_t byte) {
+    ASSERT_TRUE(owner.fs->corrupt(testing::file_path(second_epoch.segment), byte, std::byte{1}));
+  }
+
+  ReplicaLog owner;
+  std::vector<testing::Rec> records;  // of the first epoch
+  Position second_epoch;
+};
+
+TEST_F(ReplicatedLog, Copy_HasTheSameBytesMarkersAndOrigins) {
+  ReplicaLog follower;
+  ASSERT_TRUE(follower.copy_from(owner));
+  EXPECT_EQ(follower.files(), owner.files());
+  for (int opening = 0; opening < 2; ++opening) {
+    EXPECT_EQ(*follower.log->view()->markers, *owner.log->view()->markers);
+    EXPECT_EQ(follower.log->origins().entries(), owner.log->origins().entries());
+    ASSERT_TRUE(follower.open());
+  }
+}
+
+TEST_F(ReplicatedLog, PowerCutAtAnyStepOfACopy_CopyContinuesToTheSameBytes) {
+  for (std::uint64_t n = 1;; ++n) {
+    ReplicaLog follower(testing::new_disk(n));
+    follower.fs->cut_power_at(follower.fs->ops() + n, {}, sim::SimFs::Cut::during_call);
+    if (follower.copy_from(owner) && !follower.fs->frozen()) break;
+    follower.log.reset();
+    follower.fs->power_cycle();
+    if (!follower.files().empty()) ASSERT_TRUE(follower.open()) << n;
+    ASSERT_TRUE(follower.copy_from(owner)) << n;
+    ASSERT_EQ(follower.files(), owner.files()) << n;
+  }
+}
+
+TEST_F(ReplicatedLog, ChunkThatIsDamagedOrOutOfPlace_IsRefused) {
+  ReplicaLog follower;
+  ASSERT_TRUE(follower.copy_from(owner));
+  ASSERT_TRUE(testing::append(*owner.log, testing::recs(2, 7, 8)));
+  const Chunk chunk = owner.log->take_published();
+  Chunk damaged = chunk;
+  damaged.bytes.back() ^= std::byte{1};
+  EXPECT_EQ(follower.log->append_chunk(damaged).error().code(), Errc::invalid_argument);
+  EXPECT_TRUE(follower.log->append_chunk(chunk));
+  EXPECT_EQ(follower.log->append_chunk(chunk).error().code(), Errc::conflict);
+}
+
+TEST_F(ReplicatedLog, MarkerOfAnEarlierEpoch_IsRefused) {
+  EXPECT_EQ(owner.log->append_marker(RaftIndex(9)).error().code(), Errc::conflict);
+}
+
+TEST_F(ReplicatedLog, Opening_CommitsNothing) {
+  store_committed(Offset(5));
+  ASSERT_TRUE(owner.log->close());
+  ASSERT_TRUE(owner.open());
+  EXPECT_EQ(owner.log->committed(), Offset(5));
+  EXPECT_EQ(owner.log->hwm(), Offset(records.size() + 6));
+}
+
+TEST_F(ReplicatedLog, Cut_RollsBackOriginsAndMarkersAndKeepsTheBytes) {
+  store_committed(owner.log->hwm());
+  const Position first = owner.log->view()->markers->front().at;
+  const Chunk kept = read_chunk(*owner.fs, testing::kDir, *owner.log->view(), first, 300).value();
+  const auto size_of = [](const std::map<std::string, Bytes>& files) {
+    std::size_t bytes = 0;
+    for (const auto& [path, content] : files) bytes += content.size();
+    return bytes;
+  };
+  const std::size_t before = size_of(owner.files());
+  ASSERT_TRUE(owner.log->close());
+  ASSERT_TRUE(cut_log(*owner.fs, testing::kDir, kept.to()));
+  ASSERT_TRUE(owner.open());
+  EXPECT_EQ(owner.log->view()->end(), kept.to());
+  EXPECT_EQ(owner.log->committed(), kept.end);
+  EXPECT_EQ(owner.log->view()->markers->size(), 1u);
+  EXPECT_FALSE(owner.log->origins().known(OriginId(2), Sequence(1)));
+  EXPECT_EQ(size_of(owner.files()) + size_of(owner.files(kCutSuffix)), before);
+}
+
+TEST_F(ReplicatedLog, DamageAboveTheWatermark_IsCutAlthoughASyncHeadFollows) {
+  store_committed(second_epoch.offset);
+  damage(second_epoch.byte + 70);
+  ASSERT_TRUE(owner.open());
+  EXPECT_EQ(owner.log->view()->end(), second_epoch);
+}
+
+TEST_F(ReplicatedLog, DamagedMarkerBelowTheWatermark_StaysInPlaceAndIsReported) {
+  store_committed(owner.log->hwm());
+  const Position end = owner.log->view()->end();
+  damage(second_epoch.byte + 70);
+  ASSERT_TRUE(owner.open());
+  EXPECT_EQ(owner.log->view()->end(), end);
+  EXPECT_TRUE(owner.log->view()->may_lack_markers);
+}
+
+TEST_F(ReplicatedLog, DamagedEndBelowTheWatermark_IsCutAndRememberedAsMissing) {
+  const Position end = owner.log->view()->end();
+  store_committed(end.offset);
+  damage(end.byte - 1);
+  for (int opening = 0; opening < 2; ++opening) {
+    ASSERT_TRUE(owner.open());
+    EXPECT_EQ(owner.log->hwm().plus(3), end.offset);
+    EXPECT_EQ(owner.log->committed(), end.offset);
+    EXPECT_EQ(owner.log->view()->segments(), 3u);
+  }
+}
+
+TEST_F(ReplicatedLog, Retention_KeepsUncommittedRecords) {
+  RetentionRule rule{UnixMillis(4'000'000'000'000), 1, true, false, true};
+  store_committed(Offset(1));
+  EXPECT_EQ(owner.log->retain(rule).value().segments, 0u);
+  EXPECT_EQ(retain_cold(*owner.fs, testing::kDir, rule).value().segments, 0u);
+  store_committed(owner.log->hwm());
+  EXPECT_EQ(owner.log->retain(rule).value().segments, 2u);
+}
+
+TEST_F(ReplicatedLog, BatchThatKeepsTheMark_SkipsDuplicatesAndHidesNoEarlierRecord) {
+  const std::vector<testing::Rec> later{testing::rec(2, 6), testing::rec(2, 9)};
+  AppendBatch batch = testing::batch_of(later);
+  batch.keeps_mark = true;
+  EXPECT_EQ(owner.log->stage({batch}, UnixMillis(0)).value().front().appended, 1u);
+  owner.log->publish();
+  EXPECT_EQ(testing::append(*owner.log, testing::recs(2, 7, 8)).value().appended, 2u);
+}
+
+}  // namespace
+}  // namespace narad::seglog
