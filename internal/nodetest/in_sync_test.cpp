@@ -222,6 +222,17 @@ TEST_F(ThreeReplicas, OwnersSyncsFail_FollowerTakesOver) {
   expect_healed();
 }
 
+TEST_F(ThreeReplicas, OwnersDiskHangs_FollowerTakesOver) {
+  machine(first).disk().faults.sync_latency = 20s;
+  const auto waiting = std::make_shared<std::optional<Result<CommitOutcome>>>();
+  running(first).tasks.spawn("commit", keep(commit_at_owner(partitions(first), topic, 21), waiting));
+  ASSERT_TRUE(sim.run_until([&] { return owner() != first; }, 10s));
+  commit(3);
+  machine(first).disk().faults.sync_latency = 0s;
+  expect_healed();
+  expect_all_delivered();
+}
+
 TEST_F(ThreeReplicas, FollowerBehindRetention_BeginsAgainAtTheOldestSegment) {
   kill(second);
   commit(30);

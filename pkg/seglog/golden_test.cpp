@@ -87,6 +87,26 @@ TEST(GoldenFiles, OfTheFirstRelease_AreReadWhole) {
   EXPECT_EQ(sum->digests, direct.digests());
 }
 
+TEST(GoldenFiles, ReplicatedLog_IsWrittenTheSameAndReadWhole) {
+  auto fs = new_disk();
+  SegmentedLog::OpenOptions replicated = options();
+  replicated.replicated = true;
+  auto log = SegmentedLog::open(*fs, replicated).value();
+  ASSERT_TRUE(log->append_marker(RaftIndex(5)));
+  ASSERT_TRUE(append(*log, recs(0x0101, 1, 3), kGoldenTime));
+  ASSERT_TRUE(log->append_marker(RaftIndex(9)));
+  log->set_committed(Offset(7));  // it lacks four committed records
+  ASSERT_TRUE(log->close());
+  expect_golden("segment-replicated.v1.log", *fs->seen_bytes(file_path(Offset(0))));
+  expect_golden("hwm-replicated.v1", *fs->seen_bytes("/p/hwm"));
+
+  log = SegmentedLog::open(*fs, replicated).value();
+  EXPECT_EQ(log->hwm(), Offset(3));
+  EXPECT_EQ(log->committed(), Offset(7));
+  ASSERT_EQ(log->view()->markers->size(), 2u);
+  EXPECT_EQ(log->view()->markers->back().epoch, RaftIndex(9));
+}
+
 // What zstd writes may differ between its versions; what it wrote once must be read for ever.
 TEST(GoldenFiles, CompressedSegment_IsReadWhole) {
   if (std::getenv("NARAD_WRITE_GOLDEN") != nullptr) {
