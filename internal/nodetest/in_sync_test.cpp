@@ -225,7 +225,8 @@ TEST_F(ThreeReplicas, OwnersSyncsFail_FollowerTakesOver) {
 TEST_F(ThreeReplicas, OwnersDiskHangs_FollowerTakesOver) {
   machine(first).disk().faults.sync_latency = 20s;
   const auto waiting = std::make_shared<std::optional<Result<CommitOutcome>>>();
-  running(first).tasks.spawn("commit", keep(commit_at_owner(partitions(first), topic, 21), waiting));
+  running(first).tasks.spawn("commit",
+                             keep(commit_at_owner(partitions(first), topic, 21), waiting));
   ASSERT_TRUE(sim.run_until([&] { return owner() != first; }, 10s));
   commit(3);
   machine(first).disk().faults.sync_latency = 0s;
