@@ -9,6 +9,7 @@
 //   narad-sim --scenario plans ...         plans are executed, retargeted, cancelled and reverted
 //   narad-sim --scenario fanout ...        parent and child topics are linked and moved
 //   narad-sim --scenario retries ...       consumers fail, and messages become dead letters
+//   narad-sim --scenario replication ...   replicated topics lose disks, and must lose no message
 //   narad-sim --scenario walk --every K    one move, with a fault at each important step and at
 //                                          every K-th other step (docs/internals/simulation.md)
 //   narad-sim --seed-list FILE             run the scenario's seeds in FILE on all processors;
@@ -140,9 +141,9 @@ Arguments parse(int argc, char** argv) {
     } else if (word == "--defects") {
       for (const auto& info : simtest::all_defects()) {
         if (a.scenario == simtest::kMovesScenario && !info.of_moves) continue;
-        const bool has_own_checks = a.scenario == simtest::kRecoveryScenario ||
-                                    a.scenario == simtest::kFanoutScenario ||
-                                    a.scenario == simtest::kRetriesScenario;
+        const bool has_own_checks =
+            a.scenario == simtest::kRecoveryScenario || a.scenario == simtest::kFanoutScenario ||
+            a.scenario == simtest::kRetriesScenario || a.scenario == simtest::kReplicationScenario;
         if (has_own_checks && (info.violation.empty() || info.scenario != a.scenario)) continue;
         std::printf("%s\n", std::string(info.name).c_str());
       }

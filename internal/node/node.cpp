@@ -123,6 +123,7 @@ struct Node::Impl {
   std::unique_ptr<cluster::SingleNode> alone;  // null on a node with peers
   std::unique_ptr<MoveParts> moves;            // outlives the partitions, which use its gates
   std::unique_ptr<storage::Partitions> partitions;
+  std::unique_ptr<metastore::Proposer> wrapped_metastore;
   std::unique_ptr<replication::Service> replicas;  // null on a node without peers
   std::unique_ptr<storage::StorageWatch> storage;
   std::unique_ptr<monitor::Monitor> monitor;
@@ -496,8 +497,11 @@ Task<Result<void>> Node::Impl::open_parts() {
 void Node::Impl::open_replication() {
   const replication::Options how{config.replication.failover_after,
                                  config.moves.max_bytes_per_second};
+  if (options.wrap_replica_metastore)
+    wrapped_metastore = options.wrap_replica_metastore(*metastore);
+  metastore::Proposer& proposer = wrapped_metastore ? *wrapped_metastore : *metastore;
   replicas =
-      std::make_unique<replication::Service>(env, how, *metastore, *partitions, plane->caller());
+      std::make_unique<replication::Service>(env, how, proposer, *partitions, plane->caller());
   replicas->add_routes(plane->server());
   replicas->start();
 }

@@ -66,6 +66,8 @@ struct NodeOptions {
   // For simulation: like wrap_target, for the commits to dead-letter topics.
   std::function<std::unique_ptr<dispatch::CommitTarget>(dispatch::CommitTarget&)>
       wrap_dead_letter_target;
+  // For simulation: wraps the metastore as owners and followers use it. Empty: no wrapper.
+  std::function<std::unique_ptr<metastore::Proposer>(metastore::Proposer&)> wrap_replica_metastore;
   // Like the node's Env, but with a TLS network. They must outlive the node. Null: the node's Env.
   Env* http_env = nullptr;
   Env* cluster_env = nullptr;

@@ -59,6 +59,9 @@ App::App(Env& env, World& world, int index)
               options.fanout = world.fanout_hooks_of(index);
               options.wrap_dead_letter_target =
                   std::bind_front(plant_in_dead_letters, world.defect_);
+              if (world.replicas_) {
+                options.wrap_replica_metastore = std::bind_front(&App::as_replicas_see, this);
+              }
               if (const auto n = world.plan_.option("snapshot_entries", 0); n > 0) {
                 options.raft_snapshot_entries = static_cast<std::uint64_t>(n);
               }
@@ -111,6 +114,8 @@ Task<void> App::main() {
       clients_.spawn("fan-out operator", fanout_operator(i));
   } else if (world_.retries_) {
     if (index_ == 0) clients_.spawn("make topics", make_retry_topics());
+  } else if (world_.replicas_) {
+    if (index_ == 0) clients_.spawn("replication operator", replication_operator());
   } else if (index_ < 2) {
     clients_.spawn("administrator", administrator());
   }
@@ -411,6 +416,7 @@ const char* App::draw_topic(Rng& random) const {
   if (world_.knobs_.under_load) return kTopics[0];
   if (world_.knobs_.fanout) return kFanoutTopics[random.below(kFanoutClientTopics)];
   if (world_.retries_) return kRetryTopics[random.below(kRetryClientTopics)];
+  if (world_.replicas_) return kReplicationTopics[random.below(kReplicationClientTopics)];
   return kTopics[random.below(world_.knobs_.recovery ? kRecoveryTopics : std::size(kTopics))];
 }
 
@@ -511,7 +517,9 @@ void App::each_owned(
       if (!a.used || a.owner_node != node_.node_id()) continue;
       const LogName log{{row->topic.name, PartitionId(p)}, row->topic.incarnation};
       const auto open = node_.partitions().find_open(log.partition);
-      if (open == nullptr || open->incarnation != log.incarnation) {
+      // The owner of a replicated partition knows its high watermark once it takes commits.
+      if (open == nullptr || open->incarnation != log.incarnation ||
+          (a.replicated() && !open->log->accepts_commits())) {
         look(log, nullptr);
         continue;
       }
@@ -556,8 +564,7 @@ Task<void> App::read_everything() {
     for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
       if (!row->assignments[p].used || row->assignments[p].owner_node != node_.node_id()) continue;
       const LogName log{{row->topic.name, PartitionId(p)}, row->topic.incarnation};
-      auto pin =
-          co_await node_.partitions().open(log.partition, log.incarnation, storage::OpenFor::read);
+      auto pin = co_await open_to_read(log);
       world_.look();
       if (world_.owner_of(log) != index_) continue;
       if (!pin) {
@@ -569,6 +576,18 @@ Task<void> App::read_everything() {
     }
   }
   ++world_.read_backs_done_;
+}
+
+// A replicated partition shows all of its records only once its epoch has begun.
+Task<Result<storage::Pin>> App::open_to_read(LogName log) {
+  for (;; co_await sleep_for(env_, 100ms)) {
+    auto pin =
+        co_await node_.partitions().open(log.partition, log.incarnation, storage::OpenFor::read);
+    if (!world_.replicas_) co_return pin;
+    world_.look();
+    if (world_.owner_of(log) != index_ || (pin && pin.value()->log->accepts_commits()))
+      co_return pin;
+  }
 }
 
 Task<void> App::read_log(LogName name, Partition& log) {
@@ -622,6 +641,9 @@ std::string App::describe() {
   const auto wal = node_.ingress().stats();
   text += cat("; ingress: ", ingress::to_string(wal.state), " ", wal.reason);
   for (const auto& partition : node_.partitions().open_now()) {
+    if (partition->log->replicated() && !partition->log->accepts_commits()) {
+      text += cat("; ", to_string(partition->id), " takes no commits");
+    }
     if (partition->log->latched()) {
       text += cat("; ", to_string(partition->id), " latched: ", partition->log->latched_text());
     }

@@ -163,6 +163,16 @@ const std::vector<DefectInfo>& all_defects() {
       {Defect::dead_letter_acked_unsent, "dead_letter_acked_unsent", false,
        "neither acked nor dead-lettered", "retries"},
       {Defect::dead_letter_key_lost, "dead_letter_key_lost", false, "has another key", "retries"},
+      {Defect::mirrors_emptied, "mirrors_emptied", false, "is never committed", "replication"},
+      {Defect::commit_before_sync, "replica_not_synced", false, "the in-sync replica on",
+       "replication"},
+      {Defect::admitted_unchecked, "admitted_unchecked", false, "the in-sync replica on",
+       "replication"},
+      {Defect::all_rolled_back, "all_rolled_back", false, "has committed other bytes",
+       "replication"},
+      {Defect::never_admitted, "never_admitted", false, "is not in sync", "replication"},
+      {Defect::copy_left_out, "replicated_copy_left_out", false, "never reaches feed",
+       "replication"},
   };
   return all;
 }

@@ -57,6 +57,11 @@ enum class Defect : std::uint8_t {
   dead_letter_left_out,      // the last record of a batch is acked but not committed
   dead_letter_acked_unsent,  // a failed commit counts as done
   dead_letter_key_lost,      // a record is committed without its key
+  // Replication:
+  mirrors_emptied,     // a lost disk takes the mirrored records of all nodes with it
+  admitted_unchecked,  // an admission also admits the followers that have not caught up
+  never_admitted,      // every admission fails
+  all_rolled_back,     // every replica is rolled back at once
 };
 
 struct DefectInfo {

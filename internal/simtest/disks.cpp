@@ -296,7 +296,14 @@ void World::check_restore_errors() {
       "this node has lost data that it had stored; it was probably restored from a snapshot or "
       "backup",
       "a partition has lost committed records"};
+  constexpr const char* kBrokenPromises[] = {
+      "committed records are lost: no in-sync replica has them",
+      "the owner lacks committed records of this replica; they move to a .cut file"};
   for (const auto& machine : machines_) {
+    for (const char* message : kBrokenPromises) {
+      const auto* line = machine->log().last(message);
+      if (line != nullptr) oracle_.violation(cat(machine->host(), " says: ", line->text));
+    }
     for (const char* message : kErrors) {
       if (machine->log().count(message) == 0 || damaged_.contains(machine->id())) continue;
       const auto* line = machine->log().last(message);

@@ -3,6 +3,7 @@
 
 #include "internal/simtest/fanout_watch.h"
 #include "internal/simtest/parts.h"
+#include "internal/simtest/replica_watch.h"
 #include "internal/simtest/retry_oracle.h"
 #include "pkg/base/assert.h"
 
@@ -22,6 +23,7 @@ void World::went_down(int node) {
   went_down_at_[at] = sim_.now();
   sim::Machine& machine = *machines_[at];
   if (fanout_) fanout_->went_down(machine);
+  if (replicas_) replicas_->check_all();
   if (stopped_cleanly_.erase(node) == 0 && retries_) retries_->crashed();
   if (const auto& exit = machine.last_exit(); exit && exit->code == kExitSyncFailed) {
     reach_.hit("exit after a failed sync");
@@ -94,7 +96,7 @@ void World::apply(const sim::Fault& fault) {
   } else if (fault.kind.starts_with(kAtSource)) {
     aim_at_source({fault.at_ms, fault.kind.substr(kAtSource.size()), fault.node, fault.number},
                   400);
-  } else {
+  } else if (!replicas_ || !apply_to_replicas(fault)) {
     apply_to_network(fault);
   }
 }

@@ -128,6 +128,10 @@ void FsckCheck::rotted(const Node& node, const sim::SimFs& before, const std::st
   check({node}, "after bit rot");
 }
 
+void FsckCheck::replica_lost() {
+  expect({Code::partition_missing, Code::no_owner, Code::segment_corrupt, Code::segment_short});
+}
+
 fsck::Report FsckCheck::run(const std::vector<Node>& nodes) const {
   std::vector<std::unique_ptr<sim::SimFs>> images;
   std::vector<fsck::Target> targets;

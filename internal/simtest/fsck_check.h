@@ -41,6 +41,8 @@ class FsckCheck {
   void staging_rotted() { staging_rotted_ = true; }
   // A fault has caused what `codes` describe, until the operator has recovered from it.
   void expect(std::initializer_list<fsck::Code> codes) { expected_.insert(codes); }
+  // A replica was emptied, rolled back or damaged, until the cluster has healed.
+  void replica_lost();
   void recovered() { expected_.clear(); }
 
   // ---- checks

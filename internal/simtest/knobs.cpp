@@ -202,6 +202,32 @@ Knobs draw_retry_knobs(const sim::Sim& sim, bool alone) {
   return k;
 }
 
+Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan) {
+  Rng r = sim.stream("replication knobs");
+  Knobs k = draw_knobs(sim, true, false, true, static_cast<int>(plan.option("nodes", 3)));
+  k.replication_factor = static_cast<std::uint32_t>(plan.option("factor", 3));
+  k.min_in_sync = static_cast<std::uint32_t>(plan.option("min_in_sync", 2));
+  k.log.segment_bytes = r.below(2) == 0 ? 4096 : 8192;
+  k.log.frame_raw_bytes = 2048;
+  k.message_bytes_max = r.below(2) == 0 ? 100 : 600;
+  k.producers = std::min<std::uint32_t>(k.producers, 2);
+  k.consumers = 1;
+  k.dispatch.plan.batch_records_max = std::max<std::size_t>(7, k.dispatch.plan.batch_records_max);
+  k.slow_disk_max = r.below(2) == 0 ? Nanos(0) : Nanos(40ms);
+  k.config.moves.max_bytes_per_second = r.below(3) == 0 ? 50'000 : 0;
+  k.config.replication.failover_after = r.below(2) == 0 ? Nanos(700ms) : Nanos(1'500ms);
+  Config::Timing& timing = k.config.timing;
+  timing.retention_check = 1s;
+  timing.hwm_sync = r.below(2) == 0 ? Nanos(300ms) : Nanos(5s);
+  timing.dead_after = plan.option("dead_marks", 0) != 0 ? Nanos(2s) : Nanos(60s);
+  timing.heartbeat = 500ms;
+  k.text = cat("replication; segment ", k.log.segment_bytes, ", producers ", k.producers,
+               ", failover after ", format_duration(k.config.replication.failover_after),
+               ", catch-up rate ", k.config.moves.max_bytes_per_second, ", idle logs close after ",
+               k.config.storage.idle_log_eviction_ms, " ms", k.reroutes ? ", reroutes" : "");
+  return k;
+}
+
 Knobs walk_knobs(const sim::Sim& sim) {
   Knobs k = draw_load_knobs(sim);
   set_nodes(k, 3);

@@ -6,6 +6,7 @@
 #include "internal/dispatch/dispatcher.h"
 #include "internal/ingress/ingress.h"
 #include "pkg/seglog/log.h"
+#include "pkg/sim/plan.h"
 #include "pkg/sim/sim.h"
 
 namespace narad::simtest {
@@ -32,7 +33,10 @@ struct Knobs {
   bool fanout = false;    // the scenario "fanout": parents and children instead of the usual topics
   bool resets = false;    // the operator resets lost partitions instead of deleting their topics
   std::uint32_t max_deliveries = 0;  // of the topics of the scenario "retries"; otherwise 0
-  Nanos slow_disk_max{0};            // one disk call in ten takes up to this long
+  std::uint32_t replication_factor =
+      1;  // of all topics; above 1 only in the scenario "replication"
+  std::uint32_t min_in_sync = 1;
+  Nanos slow_disk_max{0};  // one disk call in ten takes up to this long
   std::string text;
 };
 
@@ -51,6 +55,9 @@ Knobs draw_recovery_knobs(const sim::Sim& sim);
 Knobs draw_fanout_knobs(const sim::Sim& sim);
 // For the scenario "retries": a single node if `alone`, and otherwise a quick cluster with moves.
 Knobs draw_retry_knobs(const sim::Sim& sim, bool alone);
+// For the scenario "replication": a quick cluster with small segments, and the plan's replica
+// counts.
+Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan);
 // For the scenario "walk": three nodes, one partition, and no randomness that could change a step.
 Knobs walk_knobs(const sim::Sim& sim);
 // Fixed settings, small enough that the script rolls segments and WAL files.

@@ -5,6 +5,7 @@
 #include "internal/metastore/rules/move_rules.h"
 #include "internal/simtest/fanout_watch.h"
 #include "internal/simtest/parts.h"
+#include "internal/simtest/replica_watch.h"
 #include "pkg/json/decode.h"
 
 namespace narad::simtest {
@@ -140,6 +141,7 @@ void World::look() {
     // Only now: an owner that was replaced may be back within the same look.
     if (newer) note_deaths(*view);
     if (newer && fanout_) fanout_->shown(view);
+    if (newer && replicas_) replicas_->shown(view);
   }
   ownership_.asked_all(sim_.now());
   if (any) check_former_owners();
@@ -195,6 +197,9 @@ void World::look_regularly() {
 void World::changed_hands(const Ownership::Change& change) {
   using metastore::MoveOutcome;
   if (change.from.empty()) return;
+  // The last acks may not have reached the successor. The former owner may still commit what its
+  // followers have confirmed.
+  if (replicas_) return oracle_.moved(change.log, Nanos(0), -1);
   ++new_owners_[change.log];
   reach_.hit(cat("partition ",
                  change.how == MoveOutcome::running ? "assigned anew" : to_string(change.how)));

@@ -95,6 +95,14 @@ void Oracle::refused(std::uint64_t id) {
   ++counts_.refused;
 }
 
+std::vector<std::uint64_t> Oracle::accepted_by(Incarnation incarnation) const {
+  std::vector<std::uint64_t> ids;
+  for (const auto& [id, m] : messages_) {
+    if (m.incarnation == incarnation && m.state == State::accepted) ids.push_back(id);
+  }
+  return ids;
+}
+
 void Oracle::seen(const LogName& log, const StoredRecord& record) {
   const auto id = id_of(record.payload);
   const auto where = [&] { return cat(name_of(log), " offset ", record.offset); };
@@ -358,7 +366,7 @@ void Oracle::check_duplicates(const Sent& m, std::uint64_t id, std::uint64_t tim
     const bool home = log.partition.partition == m.home;
     twice_at_home = twice_at_home || (home && held.at(id) > 1 + m.repeats);
   }
-  if (reroutes == Reroutes::possible && !twice_at_home) return;
+  if (reroutes == Reroutes::mirrored || (reroutes == Reroutes::possible && !twice_at_home)) return;
   violation(cat("message ", id, " of ", m.topic, " is stored ", times,
                 " times without a reroute (in ", where, ")"));
 }

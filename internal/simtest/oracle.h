@@ -48,6 +48,8 @@ class Oracle {
   void belongs_to(std::uint64_t id, PartitionId home) { messages_.at(id).home = home; }
   void accepted(std::uint64_t id, Nanos now);
   void refused(std::uint64_t id);
+  // Returns the messages that this incarnation of a topic has accepted.
+  std::vector<std::uint64_t> accepted_by(Incarnation incarnation) const;
 
   // ---- records read from a log, by replay or by a delivery
   void seen(const LogName& log, const StoredRecord& record);
@@ -139,6 +141,7 @@ class Oracle {
   enum class Reroutes : std::uint8_t {
     none,
     possible,  // the grace is short, or some node counted as dead at a time
+    mirrored,  // a mirror may also have sent it again, even to its own partition
   };
   void topic_read(const std::string& topic, Incarnation incarnation, Nanos now, Reroutes reroutes);
   // These incarnations exist at the end. Every other one that accepted a message must have had its

@@ -54,6 +54,11 @@ std::optional<std::string> Ownership::owner(const LogName& log) const {
   return known->second.owner;
 }
 
+RaftIndex Ownership::owned_since(const LogName& log) const {
+  const auto known = logs_.find(log);
+  return known == logs_.end() ? RaftIndex(0) : known->second.owned_by_move;
+}
+
 bool Ownership::changed_since(const LogName& log, std::uint64_t changes) const {
   const auto known = logs_.find(log);
   return known != logs_.end() && known->second.changed > changes;

@@ -35,6 +35,8 @@ class Ownership {
 
   // Returns the last known owner, or nullopt if there is none.
   std::optional<std::string> owner(const LogName& log) const;
+  // Returns Assignment::owned_by_move, or 0 if the log is unknown.
+  RaftIndex owned_since(const LogName& log) const;
   // changes() counts all ownership changes so far. changed_since() returns true if `log` changed
   // owner after the count was `changes`.
   std::uint64_t changes() const { return changes_; }

@@ -39,6 +39,9 @@ inline constexpr std::uint32_t kFanoutClientTopics = 3;
 inline constexpr const char* kDeadLetterTopic = "dead";
 inline constexpr const char* kRetryTopics[] = {"orders", "clicks", kDeadLetterTopic};
 inline constexpr std::uint32_t kRetryClientTopics = 2;
+// The topics of the scenario "replication": three that clients use, and a child of the first.
+inline constexpr const char* kReplicationTopics[] = {"orders", "short", "clicks", "feed"};
+inline constexpr std::uint32_t kReplicationClientTopics = 3;
 
 // The range of clock rates in runs with moves. Any two clocks differ by less than a factor of two.
 inline constexpr sim::Ppm kSlowestClock = 700'000, kFastestClock = 1'350'000;
@@ -65,6 +68,7 @@ enum class Phase { faults, calm, read_back };
 
 class App;
 class FanoutWatch;
+class ReplicaWatch;
 class RetryOracle;
 
 // Owns the machines, the network and the oracle. Survives every crash.
@@ -199,6 +203,24 @@ class World {
   // ---- retries and dead letters (retries.cpp)
   void check_dead_letters();
 
+  // ---- replicated topics (replication.cpp)
+  void watch_replicas();
+  bool await_replicas();
+
+  // ---- faults of replicated topics (replica_faults.cpp)
+  // Returns false if the fault is of another kind.
+  bool apply_to_replicas(const sim::Fault& fault);
+  void aim(const std::string& role, sim::Fault fault, int looks);
+  void within_promise(int node, bool with_raft_log, std::function<void()> lose);
+  void note_disk_lost(int node, const char* how);
+  void watch_healing();
+  void empty_disk(int node);
+  void remove_log(int node, std::uint64_t number);
+  void rot_replica(int node, std::uint64_t number);
+  void roll_back_later(int node, Nanos age, bool with_raft_log);
+  void rejoin_when_safe(int node, int looks);
+  void roll_back_all(const sim::SimFs& earlier);
+
   // ---- retention and clocks (expiry.cpp)
   // From now on, records of this incarnation may be removed once they are `after` old.
   void expires(const std::string& topic, Incarnation incarnation, Nanos after);
@@ -249,6 +271,7 @@ class World {
   std::span<const char* const> topic_names() const {
     if (knobs_.fanout) return kFanoutTopics;
     if (knobs_.max_deliveries != 0) return kRetryTopics;
+    if (replicas_) return kReplicationTopics;
     return kTopics;
   }
   bool each_node(const std::function<bool(App&)>& holds);
@@ -263,6 +286,8 @@ class World {
   // Wraps `holds` so that it runs at most once per `pause`; it costs more than a simulation step.
   std::function<bool()> every(Nanos pause, std::function<bool()> holds);
   bool settle(const char* what, const std::function<bool()>& done);
+  // Returns where each node stands, for the report of a run that stalls.
+  std::string describe_nodes();
   void read_back(const char* when);
   void collect_reach();
   void start_faults();
@@ -278,6 +303,7 @@ class World {
   void look();
   void look_regularly();
   Oracle::Reroutes reroutes() const {
+    if (replicas_ && !plan_.faults.empty()) return Oracle::Reroutes::mirrored;
     return knobs_.reroutes || deaths_ ? Oracle::Reroutes::possible : Oracle::Reroutes::none;
   }
   void note_deaths(const metastore::State& state);
@@ -306,11 +332,12 @@ class World {
   Knobs knobs_;
   Oracle oracle_;
   sim::Reach reach_;
-  std::optional<FsckCheck> fsck_;         // see runs_fsck()
-  std::shared_ptr<FanoutWatch> fanout_;   // null outside the scenario "fanout"
-  std::shared_ptr<RetryOracle> retries_;  // null outside the scenario "retries"
-  std::set<int> stopped_cleanly_;         // nodes whose process is idle after a clean stop
-  bool check_crashes_ = true;             // fsck checks each node that goes down
+  std::optional<FsckCheck> fsck_;           // see runs_fsck()
+  std::shared_ptr<FanoutWatch> fanout_;     // null outside the scenario "fanout"
+  std::shared_ptr<RetryOracle> retries_;    // null outside the scenario "retries"
+  std::shared_ptr<ReplicaWatch> replicas_;  // null outside the scenario "replication"
+  std::set<int> stopped_cleanly_;           // nodes whose process is idle after a clean stop
+  bool check_crashes_ = true;               // fsck checks each node that goes down
   Rng operator_random_;
   Phase phase_ = Phase::faults;
   bool clean_stop_ = false;
@@ -327,6 +354,9 @@ class World {
   bool gave_up_ = false;
   bool salvaging_ = false;
   bool replica_lost_ = false;     // at most once per run: Raft cannot survive losing a majority
+  std::set<int> raft_logs_lost_;  // in the scenario "replication", since the cluster last healed
+  bool had_all_voters_ = false;
+  Nanos replies_lost_until_{0};   // of the owners' proposals
   std::optional<int> unmounted_;  // the node that started without its volume
   bool mounted_again_ = false;
   std::set<int> syncs_failed_;  // nodes
@@ -405,7 +435,8 @@ class World {
   struct Moment {
     std::vector<int> boots;
     std::vector<Nanos> mono;
-    std::uint64_t changes = 0;  // of owners, so far
+    std::uint64_t changes = 0;    // of owners, so far
+    RaftIndex applied_by_all{0};  // the running nodes
   };
   Moment moment();
   // Returns true if the node has stayed up since `then`. A response can arrive after its sender has
@@ -422,6 +453,7 @@ class World {
     if (!up_since(owner, asked) || ownership_.changed_since(log, asked.changes)) return -1;
     // An owner that was replaced as dead may not know it yet, and may still respond.
     if (oracle_.contested(log) && phase_ == Phase::faults) return -1;
+    if (replicas_ && ownership_.owned_since(log) > asked.applied_by_all) return -1;
     return boot_id(owner, asked.boots[owner]);
   }
   int node_of(const std::string& id) const;
@@ -454,6 +486,7 @@ class App {
   // Returns true if the node's state may be read.
   bool started() const { return ready_ && !stopping_; }
   void propose(metastore::Command command);
+  void propose_after(Nanos delay, metastore::Command command);
   void start_aborting();
   // Resets the partition, and returns false if that is refused.
   Task<Result<bool>> reset(TopicPartition partition);
@@ -484,6 +517,8 @@ class App {
   Task<void> fanout_operator(std::uint32_t topic);
   Task<void> create_or_attach(Rng& random, std::string name);
   Task<void> change_fanout_topic(Rng& random, Topic topic);
+  Task<void> replication_operator();
+  std::unique_ptr<metastore::Proposer> as_replicas_see(metastore::Proposer& inner);
   Task<void> pause_workload();
   Task<void> pause_or_throttle(Rng& random);
   std::optional<metastore::Command> draw_pause(Rng& random);
@@ -509,6 +544,7 @@ class App {
   Task<void> give_up_lost_partitions();
   Task<void> give_up(Topic topic);
   Task<void> read_everything();
+  Task<Result<storage::Pin>> open_to_read(LogName log);
   Task<void> read_log(LogName name, Partition& log);
   Task<bool> consume_some(Rng& random, std::string name, bool drain);
   MessagePtr make_message(Rng& random, const Topic& topic, std::uint64_t& id);

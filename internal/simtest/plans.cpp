@@ -151,6 +151,23 @@ std::vector<std::string> plan_marks() {
           "plans: there and back without faults"};
 }
 
+std::vector<std::string> replication_marks() {
+  std::vector<std::string> marks{"torn writes",
+                                 "EIO",
+                                 "topic deleted",
+                                 "fault: one_way",
+                                 "fault: pause",
+                                 "log: cut a replica's log where it differs from the owner's",
+                                 "log: handing a partition over to another replica"};
+  for (const char* mark : {"new epoch", "new owner", "dropped", "admitted", "lost disk replaced",
+                           "reply lost", "disk emptied", "undispatched records lost", "log removed",
+                           "frame rotted", "disk rolled back", "all but the Raft log rolled back",
+                           "lost after healing", "two disks lost at once"}) {
+    marks.push_back(cat("replicas: ", mark));
+  }
+  return marks;
+}
+
 }  // namespace
 
 sim::Plan plan_of(std::uint64_t seed) {
@@ -353,6 +370,7 @@ const std::vector<ScenarioInfo>& scenarios() {
       {kFanoutScenario, fanout_plan_of},
       {kRetriesScenario, retries_plan_of},
       {kPlansScenario, plans_plan_of},
+      {kReplicationScenario, replication_plan_of},
       {kWalkScenario, [](std::uint64_t seed) { return walk_plan(seed); }},
   };
   return all;
@@ -381,6 +399,7 @@ std::vector<std::string> required_marks(std::string_view scenario) {
   if (scenario == kFanoutScenario) return fanout_marks();
   if (scenario == kRetriesScenario) return retry_marks();
   if (scenario == kPlansScenario) return plan_marks();
+  if (scenario == kReplicationScenario) return replication_marks();
   std::vector<std::string> marks{"power cuts",
                                  "torn writes",
                                  "dropped writes",

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/simtest/parts.h"
+#include "internal/simtest/replica_watch.h"
 #include "internal/simtest/retry_oracle.h"
 #include "pkg/base/assert.h"
 #include "pkg/sqlite/database.h"
@@ -24,6 +25,7 @@ Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
   if (plan.scenario == kRecoveryScenario) return draw_recovery_knobs(sim);
   if (plan.scenario == kFanoutScenario) return draw_fanout_knobs(sim);
   if (plan.scenario == kRetriesScenario) return draw_retry_knobs(sim, plan.option("alone", 0) != 0);
+  if (plan.scenario == kReplicationScenario) return draw_replication_knobs(sim, plan);
   const bool cluster = plan.scenario == kClusterScenario ||
                        (plan.scenario == kDisksScenario && plan.option("alone", 0) == 0);
   Knobs knobs = plan.scenario == kMembersScenario
@@ -87,11 +89,13 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
       machines_.back()->disk().faults.slow_max = knobs_.slow_disk_max;
     }
     machines_.back()->set_on_down([this, i](sim::Machine::Kill) { went_down(i); });
-    if (!walk_.on) watch_expiry(static_cast<std::size_t>(i));
+    // A follower that catches up writes a segment long after its records were committed.
+    if (!walk_.on && knobs_.replication_factor == 1) watch_expiry(static_cast<std::size_t>(i));
   }
   clocks_begin_ = machines_[0]->clock().wall() - sim_.now();
   expires_after_["short"] = short_retention();
   if (knobs_.fanout) watch_fanout();
+  if (knobs_.replication_factor > 1) watch_replicas();
   if (knobs_.max_deliveries != 0) {
     retries_ = std::make_shared<RetryOracle>(oracle_, knobs_.max_deliveries);
   }
@@ -119,7 +123,10 @@ World::Moment World::moment() {
   look();
   Moment m;
   m.changes = ownership_.changes();
+  m.applied_by_all = newest_applied();
   for (const auto& machine : machines_) {
+    const metastore::ViewPtr& view = shown_[static_cast<std::size_t>(machine->id())];
+    if (machine->up() && view) m.applied_by_all = std::min(m.applied_by_all, view->applied);
     m.boots.push_back(machine->boots());
     m.mono.push_back(mono_of(static_cast<std::size_t>(machine->id())));
   }
@@ -174,8 +181,13 @@ std::function<bool()> World::every(Nanos pause, std::function<bool()> holds) {
 
 bool World::settle(const char* what, const std::function<bool()>& done) {
   if (sim_.run_until(every(kWorldPollInterval, done), kCalmMax)) return true;
-  std::string why = cat("no progress: ", what, " does not end within ", format_duration(kCalmMax),
-                        " after all faults stopped");
+  oracle_.violation(cat("no progress: ", what, " does not end within ", format_duration(kCalmMax),
+                        " after all faults stopped", describe_nodes()));
+  return false;
+}
+
+std::string World::describe_nodes() {
+  std::string why;
   for (const auto& machine : present_) {
     if (machines_.size() > 1) why += cat("; ", machine->host(), ":");
     if (!machine->up())
@@ -187,8 +199,7 @@ bool World::settle(const char* what, const std::function<bool()>& done) {
     if (const auto& exit = machine->last_exit())
       why += cat("; last exit ", exit->code, " (", exit->why, ")");
   }
-  oracle_.violation(why);
-  return false;
+  return why;
 }
 
 void World::read_back(const char* when) {
@@ -204,6 +215,7 @@ void World::read_back(const char* when) {
     again = moment().changes != changes;
   }
   check_dead_letters();
+  if (replicas_) replicas_->check_all();
   std::set<Incarnation> incarnations;
   for (const auto& row : machines_[0]->component<App>().topics()) {
     if (const auto ms = row->topic.retention_ms; ms > 0) {
@@ -328,7 +340,7 @@ RunResult World::run() {
   if (!changes_in_calm()) join();
   for (const auto& machine : present_) {
     machine->clock().set_rate(sim::kAlways);
-    if (!machine->up()) machine->boot_after(500ms);
+    if (!machine->up() && !off_.contains(machine->id())) machine->boot_after(500ms);
   }
   // A node that was told to stop cleanly just now is started anew, as is one that could not read a
   // disk at its start.
@@ -340,7 +352,7 @@ RunResult World::run() {
     }
   }
   // Lost data comes first: a decommission waits for such partitions, and for messages to them.
-  if (give_up_lost_data() && end_decommission() && deliver_everything()) {
+  if (give_up_lost_data() && end_decommission() && await_replicas() && deliver_everything()) {
     for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }

@@ -60,6 +60,11 @@ inline constexpr const char* kDisksScenario = "disks";
 inline constexpr const char* kPlansScenario = "plans";
 sim::Plan plans_plan_of(std::uint64_t seed);
 
+// Three to five nodes with replicated topics. Disks are emptied, rolled back and damaged, but never
+// more of them than min_in_sync allows, so no message may be lost and no operator may be needed.
+inline constexpr const char* kReplicationScenario = "replication";
+sim::Plan replication_plan_of(std::uint64_t seed);
+
 // One move of the partition of "moves", with a fault at one chosen step. A step is a disk change on
 // the source, the destination or the leader, or a message between nodes. The plan names the step
 // and the fault (option "fault"). A plan without a fault only counts the steps.

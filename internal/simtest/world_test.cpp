@@ -125,6 +125,17 @@ TEST(RetriesWorld, WithoutFaults_FailingMessagesAreDeadLetteredOnce) {
   }
 }
 
+TEST(ReplicationWorld, WithoutFaults_EverythingIsStoredOnceAndNoReplicaChanges) {
+  sim::Plan plan = replication_plan_of(1);
+  plan.faults.clear();
+  plan.options["min_in_sync"] = 2;
+  const RunResult r = run(plan);
+  EXPECT_EQ(r.outcome.violation, "") << r.options;
+  EXPECT_GT(r.counts.accepted, 100u);
+  EXPECT_EQ(r.counts.accepted, r.counts.sent);
+  EXPECT_EQ(r.outcome.reach.count("replicas: admitted"), 0u);
+}
+
 TEST(DisksWorld, UnderRandomFaults_PromisesHoldAndDrainedDisksAreEmpty) {
   sim::Reach reach;
   for (std::uint64_t seed = 1; seed <= 24; ++seed) {
@@ -235,8 +246,8 @@ std::vector<DefectInfo> planted_violations() {
   return planted;
 }
 
-// Each check on fsck, salvage, recovery, fan-out and dead letters must report the violation that is
-// planted for it.
+// Each check on fsck, salvage, recovery, fan-out, dead letters and replication must report the
+// violation that is planted for it.
 class PlantedViolation : public testing::TestWithParam<DefectInfo> {};
 
 TEST_P(PlantedViolation, IsReported_ByItsCheck) {

@@ -1,0 +1,92 @@
+#pragma once
+// ReplicaWatch is the oracle for replicated logs. It remembers every frame that any replica has
+// called committed, and compares the replicas' disks with those frames. It reads the disks without
+// changing them. The World owns it, and it survives every crash of the nodes.
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "internal/metastore/state.h"
+#include "internal/simtest/oracle.h"
+#include "pkg/base/bytes.h"
+#include "pkg/sim/reach.h"
+
+namespace narad::sim {
+class Machine;
+class SimFs;
+}  // namespace narad::sim
+
+namespace narad::storage {
+struct OpenPartition;
+class Partitions;
+}  // namespace narad::storage
+
+namespace narad::simtest {
+
+class ReplicaWatch {
+ public:
+  // The references and the machines must outlive this object.
+  ReplicaWatch(Oracle& oracle, sim::Reach& reach, std::vector<sim::Machine*> machines);
+
+  // Takes a state that is newer than all before. Checks the partitions whose in-sync set changed.
+  void shown(const metastore::ViewPtr& state);
+  // Call after each step of a running node. Checks the frames that it has committed in that step.
+  void stepped(sim::Machine& machine, storage::Partitions& partitions);
+  // Checks that every in-sync replica durably holds every committed frame.
+  void check_all();
+
+  // ---- lost disks
+  // The node's disk was emptied, rolled back or damaged. Until healed(), it may lack anything.
+  void excuse(int node) { excused_.insert(node); }
+  const std::set<int>& excused() const { return excused_; }
+  void healed() { excused_.clear(); }
+  // Returns the path and position of each byte range on the node's disk that is a committed frame.
+  struct Range {
+    std::string path;
+    std::uint64_t at = 0;
+    std::uint64_t bytes = 0;
+  };
+  std::vector<Range> committed_on(int node) const;
+
+  // ---- progress. Each returns a description of the first exception, or an empty string.
+  // Every accepted message of an existing topic is committed.
+  std::string why_uncommitted() const;
+  // Every replica is in sync, holds every committed frame, and ends where the others do.
+  std::string why_out_of_sync() const;
+  // Every message that a parent has committed is committed in its children.
+  std::string why_uncopied() const;
+
+ private:
+  // The committed frames of a segment, by their position.
+  using Frames = std::map<std::uint64_t, Bytes>;
+  struct Committed {
+    std::map<Offset, Frames> segments;
+    std::set<std::uint64_t> messages;
+  };
+
+  // Returns null unless the newest state has the log, with replicas.
+  const Assignment* row_of(const LogName& log) const;
+  sim::Machine& machine_of(const PartitionReplica& replica) const;
+  // Records the frames up to the high watermark. Returns the first segment with a new one.
+  std::optional<Offset> take_frames(sim::Machine& machine, const storage::OpenPartition& open,
+                                    Offset from);
+  void check_members(const LogName& log, Offset from_segment);
+  std::string why_lacking(const LogName& log, const PartitionReplica& replica,
+                          Offset from_segment) const;
+
+  Oracle& oracle_;
+  sim::Reach& reach_;
+  const std::vector<sim::Machine*> machines_;
+  metastore::ViewPtr newest_;
+  std::map<LogName, Committed> logs_;
+  // The high watermark that each node's replica of a log showed last.
+  std::map<std::pair<int, LogName>, Offset> watermarks_;
+  std::set<int> excused_;
+  bool reported_ = false;  // a replica that lacks one frame would fail every later check too
+};
+
+}  // namespace narad::simtest
