@@ -43,6 +43,12 @@ bool view_differs(const Result<T>& result) {
   return is_not_owner(result) || (!result && result.error().code() == Errc::not_found);
 }
 
+// Whether the owner did not answer, and another replica will probably take its place.
+template <class T>
+bool awaits_failover(const metastore::TopicRow& row, const Result<T>& result) {
+  return !result && result.error().code() == Errc::unreachable && row.topic.replication_factor > 1;
+}
+
 std::uint32_t owned_by(const metastore::TopicRow& row, const std::string& node) {
   return static_cast<std::uint32_t>(
       std::ranges::count(row.assignments, node, &Assignment::owner_node));
@@ -66,7 +72,10 @@ Broker::Broker(Env& env, std::string node_id, Parts parts, std::function<Readine
       read_ranges_(std::move(parts.read_ranges)),
       barriers_(
           env, [this](Nanos deadline) { return metastore_.barrier(deadline); }, kCatchUpRound),
-      tasks_(env) {}
+      failovers_(metastore_, partitions_),
+      tasks_(env) {
+  if (remote_ != nullptr) tasks_.spawn("wake after failovers", failovers_.wake_long_polls());
+}
 
 metastore::ViewPtr Broker::view() const { return metastore_.view(); }
 
@@ -210,6 +219,7 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
   const auto count = [&](ConsumeEnd end) {
     if (on_consume_end_) on_consume_end_(request.topic, end, env_.clock.mono() - began);
   };
+  std::optional<Deadline> failover_due;  // set while no partition is available
   try {
     for (;;) {
       Unavailable unavailable;
@@ -219,7 +229,14 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
         count(ConsumeEnd::hit);
         co_return found;
       }
-      NARAD_CO_TRY(check_available(request, unavailable));
+      if (auto available = check_available(request, unavailable); !available) {
+        const bool may_wait = !waits_ended_ && !request.local_only && !deadline.passed(env_);
+        if (!may_wait || !failovers_.is_replicated(request.topic)) co_return available.error();
+        if (!failover_due) failover_due = retry_deadline();
+        if (!co_await wait_to_retry(*failover_due)) co_return available.error();
+        continue;
+      }
+      failover_due.reset();
       if (request.unavailable != nullptr) *request.unavailable = unavailable.partitions;
       if (request.local_only || waits_ended_ || deadline.passed(env_)) break;
       const Next next = co_await prepare_to_wait(request);
@@ -303,9 +320,11 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
 }
 
 Task<Result<Broker::Messages>> Broker::poll_pinned(const ConsumeRequest& request) {
-  const Deadline until = retry_deadline();
-  for (;;) {
+  Deadline until = retry_deadline();
+  for (bool first = true;; first = false) {
     auto found = co_await poll_owner(request);
+    // The wait for a hung owner may have used up the time for retries.
+    if (first && failovers_.is_replicated(request.topic)) until = retry_deadline();
     if (!found.elsewhere || request.local_only || !co_await wait_to_retry(until)) {
       co_return std::move(found.result);
     }
@@ -324,9 +343,11 @@ Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const ConsumeRequest& 
                                     request.max, nullptr, request.bytes_max);
   } else {
     wire::ConsumeCall call = consume_call(request, local_.feature_level());
-    found = co_await remote_->consume(std::move(owner.value()), std::move(call), kAskDeadline);
+    auto asked = remote_->consume(owner.value(), std::move(call), kAskDeadline);
+    found = co_await failovers_.while_owner(std::move(asked), owner.value(), request.topic,
+                                            request.partition, Errc::not_owner);
   }
-  const bool elsewhere = view_differs(found);
+  const bool elsewhere = view_differs(found) || awaits_failover(*topic.value(), found);
   co_return Answer{std::move(found), elsewhere};
 }
 
@@ -354,7 +375,9 @@ Task<Broker::Messages> Broker::poll_remote_owners(const ConsumeRequest& request,
     const Deadline soon = Deadline::after(env_, kSlowFailure);
     // Use the full deadline: a call that is cut short would leave leases that no client holds.
     std::uint32_t failed = 0;
-    auto part = co_await remote_->consume(owner, std::move(call), kAskDeadline, &failed);
+    auto asked = remote_->consume(owner, std::move(call), kAskDeadline, &failed);
+    auto part = co_await failovers_.while_owner(std::move(asked), owner, request.topic,
+                                                std::nullopt, Errc::not_owner);
     if (part && !part.value().empty()) co_return std::move(part.value());
     if (!part) unavailable.add(failed > 0 ? failed : owned_by(*topic.value(), owner), part.error());
     all_answered = all_answered && part;
@@ -406,9 +429,11 @@ Task<Broker::Next> Broker::prepare_to_wait(const ConsumeRequest& request) {
 }
 
 Task<Result<std::optional<StoredRecord>>> Broker::replay(ReplayRequest request) {
-  const Deadline until = retry_deadline();
-  for (;;) {
+  Deadline until = retry_deadline();
+  for (bool first = true;; first = false) {
     auto record = co_await replay_at_owner(request);
+    // The wait for a hung owner may have used up the time for retries.
+    if (first && failovers_.is_replicated(request.topic)) until = retry_deadline();
     if (!record.elsewhere || !co_await wait_to_retry(until)) co_return std::move(record.result);
   }
 }
@@ -425,9 +450,11 @@ Task<Broker::Routed<std::optional<StoredRecord>>> Broker::replay_at_owner(Replay
     record = co_await local_.replay(std::move(id), request.incarnation, request.offset);
   } else {
     wire::ReplayCall call{std::move(id), request.incarnation, request.offset};
-    record = co_await remote_->replay(std::move(owner.value()), std::move(call));
+    auto asked = remote_->replay(owner.value(), std::move(call));
+    record = co_await failovers_.while_owner(std::move(asked), owner.value(), request.topic,
+                                             request.partition, Errc::not_owner);
   }
-  const bool elsewhere = view_differs(record);
+  const bool elsewhere = view_differs(record) || awaits_failover(*topic.value(), record);
   co_return Answer{std::move(record), elsewhere};
 }
 
@@ -530,8 +557,10 @@ Task<std::vector<Result<void>>> Broker::settle_at(std::string owner, std::string
   if (how.mode == SettleMode::release && local_.feature_level() < kClientsFeatureLevel) {
     how.mode = SettleMode::nack;
   }
-  wire::SettleCall call{std::move(topic), incarnation, how.mode, std::move(handles), how.delay};
-  auto answer = co_await remote_->settle(std::move(owner), std::move(call));
+  wire::SettleCall call{topic, incarnation, how.mode, std::move(handles), how.delay};
+  auto asked = remote_->settle(owner, std::move(call));
+  auto answer = co_await failovers_.while_owner(std::move(asked), owner, topic, std::nullopt,
+                                                Errc::unreachable);
   if (answer) co_return std::move(answer.value());
   co_return std::vector<Result<void>>(count, Result<void>(answer.error()));
 }
@@ -574,8 +603,10 @@ Task<Result<CommitOutcome>> Broker::commit(TopicPartition partition, CommitBatch
   if (owner == node_id_) {
     co_return co_await local_.commit(std::move(partition), std::move(batch));
   }
-  wire::CommitCall call{std::move(partition), std::move(batch)};
-  co_return co_await remote_->commit(std::move(owner), std::move(call));
+  wire::CommitCall call{partition, std::move(batch)};
+  auto asked = remote_->commit(owner, std::move(call));
+  co_return co_await failovers_.while_owner(std::move(asked), owner, partition.topic,
+                                            partition.partition, Errc::unreachable);
 }
 
 Task<Result<bool>> Broker::confirm_gone(std::string topic, Incarnation incarnation) {

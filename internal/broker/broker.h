@@ -9,6 +9,7 @@
 #include <string>
 
 #include "internal/broker/drain.h"
+#include "internal/broker/failover_watch.h"
 #include "internal/broker/interface/interface.h"
 #include "internal/broker/local_broker.h"
 #include "internal/broker/long_poll_notifier.h"
@@ -158,6 +159,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   const std::function<std::string()> unfit_;
   const metastore::RangeReader read_ranges_;
   cluster::ReadIndexBatcher barriers_;  // of catch_up()
+  FailoverWatch failovers_;
   bool waits_ended_ = false;
   Rotation rotation_;  // which owner an unpinned consume polls first
   // Owners that were slow to fail an unpinned consume. They are skipped until they respond again.
