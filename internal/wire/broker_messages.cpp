@@ -13,6 +13,9 @@ namespace narad::wire {
 namespace {
 
 constexpr std::uint8_t kVersion = 1;
+// The kind of a commit, unless it is 0. A release that does not know a kind refuses the commit.
+constexpr std::uint8_t kCommitRerouted = 1;  // never raises the origin's mark either
+constexpr std::uint8_t kCommitKeepsMark = 2;
 // The byte that may follow the handles of a nack.
 constexpr std::uint8_t kNackUnseen = 1;
 constexpr std::uint8_t kNackDelayed = 2;  // followed by the delay in milliseconds
@@ -150,7 +153,7 @@ std::string encode(const CommitCall& call) {
   out.u64(call.batch.incarnation.value());
   out.number(call.batch.assignment_index.value());
   out.u64(call.batch.origin.value());
-  out.u8(call.batch.rerouted ? 1 : 0);
+  out.u8(call.batch.rerouted ? kCommitRerouted : call.batch.keeps_mark ? kCommitKeepsMark : 0);
   out.number(call.batch.records.size());
   for (const CommitRecord& r : call.batch.records) {
     out.number(r.sequence.value());
@@ -170,7 +173,10 @@ Result<CommitCall> decode_commit(std::string_view body) {
   call.batch.incarnation = Incarnation(in.u64());
   call.batch.assignment_index = RaftIndex(in.number());
   call.batch.origin = OriginId(in.u64());
-  call.batch.rerouted = in.flag();
+  const std::uint8_t kind = in.u8();
+  if (kind > kCommitKeepsMark) in.fail();
+  call.batch.rerouted = kind == kCommitRerouted;
+  call.batch.keeps_mark = kind == kCommitKeepsMark;
   const std::size_t count = in.count(12);
   call.batch.records.reserve(count);
   Sequence previous{0};

@@ -101,6 +101,16 @@ TEST(BrokerMessages, Commit_ComesBackWhole) {
   }
 }
 
+TEST(BrokerMessages, CommitThatKeepsTheMark_IsNotTakenForARerouteOrAPlainCommit) {
+  CommitCall call = commit_call();
+  call.batch.rerouted = false;
+  EXPECT_FALSE(decode_commit(encode(call)).value().batch.keeps_mark);
+  call.batch.keeps_mark = true;
+  const CommitBatch read = decode_commit(encode(call)).value().batch;
+  EXPECT_TRUE(read.keeps_mark);
+  EXPECT_FALSE(read.rerouted);
+}
+
 TEST(BrokerMessages, Answers_ComeBackWhole) {
   const ReceiptHandle handle{PartitionId(2), Offset(1000), 0x8000000000000001u};
   const std::string payload("\xff\x00\n{", 4);
