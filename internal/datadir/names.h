@@ -8,6 +8,7 @@ namespace narad::datadir {
 // On the first disk only.
 inline constexpr const char* kIdentityName = "node.json";
 inline constexpr const char* kIngressName = "ingress";
+inline constexpr const char* kMirrorName = "mirror";
 inline constexpr const char* kMetastoreName = "metastore";
 inline constexpr const char* kClockName = "clock";
 inline constexpr const char* kDrainingName = "draining";
@@ -42,7 +43,7 @@ inline bool is_top_level_name(std::string_view name) {
       kLockName,           kIdentityName,      kIngressName, kMetastoreName, kClockName,
       kDrainingName,       kAuditName,         kDiskIdName,  kTopicsName,    kStagingName,
       kQuarantineName,     kDeletedName,       kReserveName, kRepairingName, kUndoName,
-      kBeforeRecoveryName, kAdminPasswordName, "lost+found"};
+      kBeforeRecoveryName, kAdminPasswordName, kMirrorName,  "lost+found"};
   return std::ranges::find(kNames, name) != std::end(kNames);
 }
 

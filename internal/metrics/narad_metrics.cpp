@@ -162,6 +162,19 @@ std::vector<Family> narad_families() {
   add("narad_ingress_append_duration_seconds", histogram,
       "Time to write and sync a group of records to the ingress WAL.", {}, kDiskSeconds);
   add("narad_ingress_refused_total", counter, "Records that the ingress WAL refused.");
+  add("narad_mirror_bytes", gauge,
+      "Size of the files in which this node mirrors the ingress WALs of other nodes.");
+  add("narad_mirror_records", gauge, "Records of other nodes in those files.");
+  add("narad_mirror_refused_total", counter,
+      "Writes that this node refused as a mirror, because it is full, draining or cannot write.");
+  add("narad_mirror_dispatched_total", counter,
+      "Mirrored records that this node sent to their partitions in place of the node that accepted "
+      "them. The partitions skip most of those that they already have.");
+  add("narad_mirror_extra_writes_total", counter,
+      "Writes that this node sent to a further mirror because one was slow or failed.");
+  add("narad_mirror_unconfirmed_records_total", counter,
+      "Records in this node's ingress WAL that too few mirrors confirmed. Their producers got "
+      "503.");
   add("narad_dispatch_unsettled_records", gauge,
       "Records in the ingress WAL that are not yet committed to their partitions.");
   add("narad_dispatch_rerouted_total", counter,
