@@ -42,11 +42,13 @@ class ThreeReplicas : public ::testing::Test, public Cluster {
     commit(20);
   }
 
+  bool started(int node) { return machine(node).up() && running(node).outcome; }
+
   // The newest assignment that a running node has.
   Assignment row() {
     Assignment newest;
     for (int i = 1; i <= 3; ++i) {
-      if (!machine(i).up() || !running(i).outcome) continue;
+      if (!started(i)) continue;
       const Assignment* seen = broker(i).view()->assignment(id.topic, id.partition);
       if (seen != nullptr && seen->changed_at > newest.changed_at) newest = *seen;
     }
@@ -60,7 +62,7 @@ class ThreeReplicas : public ::testing::Test, public Cluster {
 
   void commit(int count) {
     for (const int last = committed + count; committed < last; ++committed) {
-      for (int tries = 0; !machine(owner()).up() || !try_commit(owner(), committed + 1); ++tries) {
+      for (int tries = 0; !started(owner()) || !try_commit(owner(), committed + 1); ++tries) {
         ASSERT_LT(tries, 100);
         sim.run_for(200ms);
       }
