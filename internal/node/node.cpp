@@ -28,6 +28,7 @@
 #include "internal/node/move_parts.h"
 #include "internal/plans/service.h"
 #include "internal/quarantine/service.h"
+#include "internal/replication/repair/scrub.h"
 #include "internal/replication/service.h"
 #include "internal/restore/missing_wal.h"
 #include "internal/restore/restore_watch.h"
@@ -124,7 +125,9 @@ struct Node::Impl {
   std::unique_ptr<MoveParts> moves;            // outlives the partitions, which use its gates
   std::unique_ptr<storage::Partitions> partitions;
   std::unique_ptr<metastore::Proposer> wrapped_metastore;
-  std::unique_ptr<replication::Service> replicas;  // null on a node without peers
+  std::unique_ptr<replication::Service> replicas;      // null on a node without peers
+  std::unique_ptr<replica_repair::Repairer> repairer;  // likewise
+  std::unique_ptr<replica_repair::Scrub> scrub;        // likewise
   std::unique_ptr<storage::StorageWatch> storage;
   std::unique_ptr<monitor::Monitor> monitor;
   std::unique_ptr<admin::Disks> disks;
@@ -424,6 +427,11 @@ Task<Result<void>> Node::Impl::open_parts() {
   partition_options.gate = [this](const TopicPartition& id, const Assignment& row) {
     return moves->gate(id, row);
   };
+  if (plane) {
+    partition_options.repair = [this](const TopicPartition& id, Offset segment) {
+      return repairer->repair(id, segment);
+    };
+  }
   partitions =
       std::make_unique<storage::Partitions>(env, std::move(partition_options), *data, *metastore);
   if (plane) open_replication();
@@ -504,6 +512,11 @@ void Node::Impl::open_replication() {
       std::make_unique<replication::Service>(env, how, proposer, *partitions, plane->caller());
   replicas->add_routes(plane->server());
   replicas->start();
+  repairer =
+      std::make_unique<replica_repair::Repairer>(env, *metastore, *partitions, plane->caller());
+  repairer->add_route(plane->server());
+  scrub = std::make_unique<replica_repair::Scrub>(env, config.replication.scrub_bytes_per_second,
+                                                  *metastore, *partitions, *repairer);
 }
 
 void Node::Impl::open_monitor() {
@@ -821,6 +834,7 @@ Task<void> Node::Impl::close_parts() {
   if (restore) co_await restore->stop();
   if (notifier) co_await notifier->stop();
   if (drain) co_await drain->stop();
+  if (scrub) co_await scrub->stop();
   if (replicas) co_await replicas->stop();
   if (plane) co_await plane->stop(kPeerGrace);
   if (disks) co_await disks->stop();
@@ -857,6 +871,8 @@ Task<void> Node::Impl::close_parts() {
   monitor.reset();
   storage.reset();
   partitions.reset();
+  scrub.reset();
+  repairer.reset();
   replicas.reset();
   moves.reset();
   alone.reset();

@@ -22,6 +22,18 @@ Task<Result<CommitOutcome>> commit_at_owner(storage::Partitions& partitions, Top
   co_return co_await pin->log->commit(std::move(batch));
 }
 
+Task<Result<ReadBatch>> read_at_owner(storage::Partitions& partitions, Topic topic) {
+  const TopicPartition id{topic.name, PartitionId(0)};
+  NARAD_CO_TRY(const storage::Pin pin,
+               co_await partitions.open(id, topic.incarnation, storage::OpenFor::read));
+  co_return co_await pin->log->read(Offset(0), 1000, 1u << 20);
+}
+
+Task<bool> close_replica(storage::Partitions& partitions, TopicPartition id) {
+  co_await partitions.close_vanished(partitions.find_replica(id));
+  co_return true;
+}
+
 class ThreeReplicas : public ::testing::Test, public Cluster {
  protected:
   using Files = std::map<std::string, Bytes>;
@@ -290,6 +302,102 @@ TEST_F(ThreeReplicas, Follower_AnswersOnlyTheCurrentEpochAndOnlyAfterABarrier) {
   EXPECT_EQ(ask(epoch, disk).value().end.offset, Offset(20));
   EXPECT_FALSE(ask(epoch - 1, disk));
   EXPECT_FALSE(ask(epoch, "an earlier disk"));
+}
+
+// ---- repair of damage --------------------------------------------------------------------------
+
+class DamagedReplicas : public ThreeReplicas {
+ protected:
+  void SetUp() override {
+    ThreeReplicas::SetUp();
+    commit(10);
+    sim.run_for(6s);  // every replica stores its high watermark
+    intact = files(first);
+    for (const auto& [path, content] : intact) segments.push_back(path);
+    ASSERT_GE(segments.size(), 4u);
+  }
+  void damage(int node, std::size_t segment, std::uint64_t byte) {
+    ASSERT_TRUE(machine(node).disk().corrupt(segments[segment], byte, std::byte{1}));
+  }
+  // Also empties the cache of recent records.
+  void close(int node) { on(node, close_replica(partitions(node), id)); }
+  Result<ReadBatch> read_all() { return on(first, read_at_owner(partitions(first), topic)); }
+  void expect_all_read() {
+    const auto batch = read_all();
+    ASSERT_TRUE(batch) << batch.error().text();
+    EXPECT_EQ(batch.value().records.size(), static_cast<std::size_t>(committed));
+  }
+
+  Files intact;
+  std::vector<std::string> segments;
+};
+
+TEST_F(DamagedReplicas, Read_TakesEachFrameFromAReplicaThatHasIt) {
+  close(first);
+  for (std::uint64_t byte = 700; byte < 3000; byte += 20) damage(first, 1, byte);
+  damage(second, 1, 1000);
+  damage(third, 1, 2500);
+  damage(first, segments.size() - 1, 200);
+  expect_all_read();
+  EXPECT_EQ(files(first), intact);
+}
+
+TEST_F(DamagedReplicas, SegmentsRemovedOrShortened_AreRestoredOnARead) {
+  sim::SimFs& disk = machine(first).disk();
+  close(first);
+  for (const std::size_t i : {0u, 1u}) ASSERT_TRUE(disk.remove(segments[i]));
+  ASSERT_TRUE(disk.open(segments[2], OpenMode::read_write).value()->truncate(1000));
+  expect_all_read();
+  EXPECT_EQ(files(first), intact);
+
+  close(first);
+  commit(1);
+  ASSERT_TRUE(disk.remove(segments[2]));  // while the log is open
+  expect_all_read();
+  EXPECT_EQ(files(first), files(second));
+}
+
+TEST_F(DamagedReplicas, OnlyIntactReplicaIsDown_ReadWaitsForIt) {
+  close(first);
+  for (const int node : {first, second}) damage(node, 0, 1000);
+  kill(third);
+  const auto waiting = read_all();
+  ASSERT_FALSE(waiting);
+  EXPECT_EQ(waiting.error().code(), Errc::unavailable);
+  machine(third).boot();
+  sim.run_for(10s);
+  expect_all_read();
+}
+
+TEST_F(DamagedReplicas, SameFrameDamagedEverywhere_OnlyItsRecordIsSkipped) {
+  close(first);
+  for (const int node : {first, second, third}) damage(node, 0, 1000);
+  damage(first, 2, 1000);
+  const auto batch = read_all();
+  ASSERT_TRUE(batch) << batch.error().text();
+  EXPECT_EQ(batch.value().records.size(), 29u);
+  EXPECT_EQ(machine(first).log().count("records are damaged, and no other replica has them"), 1u);
+}
+
+TEST_F(DamagedReplicas, Scrub_RepairsOpenAndClosedFollowersThatNobodyReads) {
+  close(third);
+  ASSERT_TRUE(machine(second).disk().corrupt_below_cache(segments[0], 1000, std::byte{1}));
+  ASSERT_TRUE(machine(second).disk().remove(segments[2]));
+  damage(third, segments.size() - 1, 200);
+  sim.run_for(65s);
+  for (const int node : {second, third}) {
+    for (const auto& [path, content] : intact)
+      EXPECT_EQ(machine(node).disk().durable_bytes(path), content) << node << path;
+  }
+}
+
+TEST_F(DamagedReplicas, Scrub_OpensAnIdlePartitionOnlyIfAFollowerLacksItsEnd) {
+  for (const int node : {first, second, third}) close(node);
+  sim.run_for(65s);
+  for (const int node : {first, second, third}) EXPECT_EQ(partitions(node).open_count(), 0u);
+  ASSERT_TRUE(machine(second).disk().remove(segments.back()));
+  sim.run_for(65s);
+  EXPECT_EQ(files(second), files(first));
 }
 
 }  // namespace

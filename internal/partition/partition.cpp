@@ -1,8 +1,9 @@
 #include "internal/partition/partition.h"
 
 #include <algorithm>
-
+#include <cerrno>
 #include <utility>
+
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -630,6 +631,39 @@ Result<DiskRead> read_run(FileSystem& fs, const std::string& directory, const se
   return out;
 }
 
+// Returns the offsets that a read found damaged, or among which it met a missing or unreadable
+// file.
+std::vector<LostRecords> unread_offsets(const Result<DiskRead>& read, const seglog::LogView& view,
+                                        const seglog::ReadRequest& request) {
+  if (read) return read.value().run->lost;
+  if (read.error().code() != Errc::not_found && read.error().os_errno() != EIO) return {};
+  Offset end = segment_of(view, request.from).end;
+  for (std::uint64_t bytes = 0; end < view.hwm && bytes < request.bytes_soft_max;) {
+    const seglog::SegmentInfo& next = segment_of(view, end);
+    bytes += next.bytes;
+    end = next.end;
+  }
+  return {{request.from, end}};
+}
+
+// Repairs the segments of these offsets until one of them differs from `view`. Returns whether one
+// does, so that reading again may find more. Another reader may have repaired it already.
+Task<Result<bool>> repair_offsets(Partition& log, seglog::LogViewPtr view,
+                                  std::vector<LostRecords> ranges) {
+  Offset next{0};
+  for (const LostRecords& range : ranges) {
+    for (next = std::max(next, range.from); next < range.to;) {
+      const seglog::SegmentInfo& segment = segment_of(*view, next);
+      NARAD_CO_TRY(const bool repaired, co_await log.repair_segment(segment.base));
+      if (repaired || segment.base < log.oldest() ||
+          segment_of(*log.view(), segment.base).generation != segment.generation)
+        co_return true;
+      next = segment.end;
+    }
+  }
+  co_return false;
+}
+
 struct Counted {
   explicit Counted(std::size_t& n) : n(n) { ++n; }
   Counted(const Counted&) = delete;
@@ -654,11 +688,12 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
       return read_run(*fs, directory, *view, request, hwm);
     };
     auto read = co_await blocking(env_, "partition.read", std::move(job));
-    if (read && !read.value().run->lost.empty() && options_.repair) {
-      const Offset damaged = segment_of(*view, read.value().run->lost.front().from).base;
-      const auto repaired = co_await repair_segment(damaged);
+    if (options_.repair) {
+      std::vector<LostRecords> unread = unread_offsets(read, *view, request);
+      const auto repaired = co_await repair_offsets(*this, view, std::move(unread));
       if (!repaired) co_return as_unavailable(repaired.error());
       if (repaired.value() && from >= oldest()) continue;
+      if (repaired.value()) read = Error(Errc::gone, "retention has removed the offset");
     }
     if (read) {
       const DiskRead& disk = read.value();
