@@ -35,6 +35,12 @@ std::vector<Command> one_of_each() {
                         "b0",      {"d1", "d2"},     UnixMillis(1'783'615'000'123)};
   const NewLink link{"bills", Incarnation(1),         0xab,
                      500,     {Offset(9), Offset(0)}, {RaftIndex(40), RaftIndex(0)}};
+  CreateTopic replicated = plain;
+  replicated.replication_factor = 3;
+  replicated.min_in_sync = 2;
+  UpdateTopic stricter = update;
+  stricter.min_in_sync = 3;
+  const PartitionReplica one{"narad-1", "d1"}, two{"narad-2", "d3"};
   return {
       BootstrapCluster{"00000000000000ab"},
       create,
@@ -96,7 +102,18 @@ std::vector<Command> one_of_each() {
       EndPlanEntries{RaftIndex(80), {0, 1}, "full", UnixMillis(5)},
       CancelPlan{RaftIndex(80), "cancelled", UnixMillis(5)},
       SetPlanRate{RaftIndex(80), 8192},
-      SetPins{"orders", Incarnation(1), {2}, true}};
+      SetPins{"orders", Incarnation(1), {2}, true},
+      replicated,
+      stricter,
+      ChangeReplicas{{{"orders",
+                       Incarnation(1),
+                       PartitionId(2),
+                       RaftIndex(90),
+                       two,
+                       {one, two},
+                       {two},
+                       true}}},
+      PromoteReplica{"orders", Incarnation(1), PartitionId(2), RaftIndex(90), "narad-2"}};
 }
 
 TEST(Command, Encoding_RoundTrips) {
