@@ -156,8 +156,9 @@ std::optional<BacklogTracker::Read> BacklogTracker::prepare_read(const TopicPart
     entry.figures.reset();
     return std::nullopt;
   }
-  return Read{id, entry.row, datadir::partition_path(*disk, id), entry.changes,
-              !entry.opening.expired()};
+  // After a failover, the partition may still be open as a follower, with acks yet to be stored.
+  const bool closing = !entry.opening.expired() || partitions_.find_replica(id) != nullptr;
+  return Read{id, entry.row, datadir::partition_path(*disk, id), entry.changes, closing};
 }
 
 Task<void> BacklogTracker::read(std::vector<Read> reads, Tail tail) {

@@ -126,7 +126,7 @@ Task<Result<Offset>> Cursor::find_start() {
   Offset limit = parent_->first_hwm();
   const auto reported = shared_.reported.find(spec_.parent.id);
   if (stored == nullptr && reported != shared_.reported.end()) {
-    limit = std::min(std::max(limit, reported->second), parent_->hwm());
+    limit = std::max(limit, std::min(reported->second, parent_->hwm()));
   }
   const Offset start = cursor_start(records, link, loaded.value().oldest, limit).next;
   if (stored != nullptr && stored->next == start) sequence_ = stored->sequence;

@@ -26,7 +26,8 @@ Result<std::string> directory_of(const storage::Partitions& partitions,
 
 Task<Result<metastore::OffsetRange>> read_range(Env& env, storage::Partitions& partitions,
                                                 OwnedPartition partition) {
-  if (!partitions.find_open(partition.id)) {
+  // A follower that has just become the owner stores its latest cursors when it is opened.
+  if (!partitions.find_replica(partition.id)) {
     NARAD_CO_TRY(std::string directory, directory_of(partitions, partition));
     auto job = [&fs = env.fs, directory, log = partition.log] {
       return read_closed_range(fs, directory, log);
@@ -46,7 +47,9 @@ void ParentLog::opened(const storage::OpenPartition& partition) {
       partition.by_move != ownership.by_move || partition.disk != ownership.disk) {
     return;
   }
-  const Offset at_opening(partition.log->hwm().value() - partition.log->stats().log.records);
+  // The end of the log, because a new owner's high watermark may lag behind its cursors at first.
+  const Offset end = partition.log->view()->hwm;
+  const Offset at_opening(end.value() - partition.log->stats().log.records);
   if (at_opening < hwm()) return retire();
   if (!first_hwm_) first_hwm_ = at_opening;
   log_ = partition.log;

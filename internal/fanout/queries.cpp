@@ -168,7 +168,14 @@ Task<Result<wire::FanoutReport>> Queries::answer(Kind kind, wire::FanoutQuery qu
     co_return Error(Errc::not_found, "the topic was deleted");
   }
   for (const OwnedPartition& partition : owned_partitions(*topic, node_id_)) {
-    NARAD_CO_TRY(const auto range, co_await read_range(env_, partitions_, partition));
+    NARAD_CO_TRY(auto range, co_await read_range(env_, partitions_, partition));
+    // A new owner learns which of its last records are committed only when its epoch has begun.
+    if (const auto open = partitions_.find_open(partition.id);
+        open && open->role && range.watermark < open->log->view()->hwm) {
+      const std::shared_ptr<storage::ReplicaRole> role = open->role;
+      NARAD_CO_TRY(co_await role->wait_until_shared());
+      range.watermark = open->log->hwm();
+    }
     engine_.reported(partition.id, range.watermark);
     report.ranges.push_back(
         {partition.id.partition, partition.ownership.by_move, range.oldest, range.watermark});

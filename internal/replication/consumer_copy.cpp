@@ -6,16 +6,11 @@
 
 #include "internal/delivery/history_file.h"
 #include "internal/fanout/cursors/link_files.h"
-#include "pkg/base/text.h"
 
 namespace narad::replication {
 namespace {
 
 constexpr Offset kAboveEveryOffset{std::numeric_limits<std::uint64_t>::max()};
-
-Error bad_consumer_copy(std::string_view part) {
-  return Error(Errc::invalid_argument, cat("the copy of the consumer state has unusable ", part));
-}
 
 Result<void> store_copied_cursor(FileSystem& fs, const std::string& directory, Incarnation parent,
                                  const fanout::FanoutCursor& cursor) {
@@ -33,58 +28,6 @@ Result<fanout::LinkRecords> stored_cursors(FileSystem& fs, const std::string& di
 
 }  // namespace
 
-std::string encode_consumer_copy(const ConsumerCopy& copy, Incarnation incarnation) {
-  Bytes bytes;
-  ByteWriter out(bytes);
-  const auto add_part = [&out](const Bytes& part) {
-    out.varint(part.size());
-    out.bytes(part);
-  };
-  add_part(delivery::encode_snapshot({incarnation.value(), 1}, copy.positions));
-  add_part(delivery::encode_history(incarnation.value(), copy.taken_at, copy.history));
-  for (const fanout::FanoutCursor& cursor : copy.cursors) {
-    Bytes part;
-    ByteWriter fields(part);
-    fields.u64(cursor.epoch);
-    fields.u64(cursor.next.value());
-    fields.bytes(as_bytes(cursor.child));
-    add_part(part);
-  }
-  return to_text(bytes);
-}
-
-Result<ConsumerCopy> decode_consumer_copy(std::string_view bytes, Incarnation incarnation) {
-  ByteReader in(as_bytes(bytes));
-  const auto next_part = [&in] { return in.bytes(in.varint()); };
-  delivery::DecodedSnapshot snapshot = delivery::decode_snapshot(next_part());
-  if (snapshot.readability != delivery::Readability::intact ||
-      snapshot.id.identity != incarnation.value()) {
-    return bad_consumer_copy("positions");
-  }
-  delivery::DecodedHistory history = delivery::decode_history(next_part());
-  if (history.readability != delivery::Readability::intact ||
-      history.identity != incarnation.value()) {
-    return bad_consumer_copy("delivery counts");
-  }
-  ConsumerCopy copy{
-      std::move(snapshot.positions), std::move(history.history), history.written_at, {}};
-  while (in.remaining() > 0) {
-    ByteReader fields(next_part());
-    fanout::FanoutCursor cursor;
-    cursor.sequence = 1;
-    cursor.epoch = fields.u64();
-    cursor.next = Offset(fields.u64());
-    cursor.child = to_text(fields.bytes(fields.remaining()));
-    // The child's name becomes part of a path.
-    if (!fields.ok() || !validate_topic_name(cursor.child) ||
-        copy.cursors.size() == wire::kSidecarsMax) {
-      return bad_consumer_copy("fan-out cursors");
-    }
-    copy.cursors.push_back(std::move(cursor));
-  }
-  return copy;
-}
-
 ConsumerCapture::ConsumerCapture(Env& env, const std::shared_ptr<storage::OpenPartition>& opened)
     : env_(env), opened_(opened) {}
 
@@ -100,12 +43,15 @@ Task<Result<std::string>> ConsumerCapture::capture() {
   delivery::Delivery& consumers = *opened->delivery;
   const std::uint64_t cursor_changes = consumers.changes().cursors;
   if (!captured_ || captured_->cursors != cursor_changes) {
+    const Offset end = opened->log->view()->hwm;
     auto job = [&fs = env_.fs, directory = opened->directory, parent = opened->incarnation] {
       return stored_cursors(fs, directory, parent);
     };
     NARAD_CO_TRY(fanout::LinkRecords stored,
                  co_await blocking(env_, "read cursors for followers", std::move(job)));
     cursors_ = std::move(stored.cursors);
+    // If the log has lost its end, other records will get the offsets above it.
+    for (fanout::FanoutCursor& cursor : cursors_) cursor.next = std::min(cursor.next, end);
   }
   ConsumerCopy copy;
   copy.history = consumers.history(delivery::LiveLeases::not_counted);
@@ -115,10 +61,6 @@ Task<Result<std::string>> ConsumerCapture::capture() {
 
   auto& runs = copy.positions.acked_ahead;
   runs.resize(std::min(runs.size(), kCopiedAckRunsMax));
-  // A cursor from an earlier ownership may be ahead of what this owner knows to be committed.
-  for (fanout::FanoutCursor& cursor : copy.cursors) {
-    cursor.next = std::min(cursor.next, opened->log->hwm());
-  }
   if (copy == ConsumerCopy{}) co_return std::string();
   if (!copy.history.counts.empty()) copy.taken_at = env_.clock.wall_millis();
   co_return encode_consumer_copy(copy, opened->incarnation);

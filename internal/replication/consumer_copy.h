@@ -3,34 +3,19 @@
 // delivery counts and delays, and the fan-out cursors. A follower stores it in the files that an
 // owner uses, so a new owner opens it like its own. A copy refers only to committed records, and an
 // outdated or missing one only causes records to be delivered again.
-//
-// A copy is a sequence of parts, each {varint length, bytes}: the content of `consumer.offset`,
-// that of `consumer.deliveries`, and then one part for each cursor: {u64 attach epoch, u64 next
-// offset, the child's name}.
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "internal/fanout/cursors/cursor_file.h"
+#include "internal/replication/consumer_codec.h"
 #include "internal/storage/partitions.h"
 
 namespace narad::replication {
 
 // A copy holds at most this many runs of acks above the frontier. The lowest are kept.
 inline constexpr std::size_t kCopiedAckRunsMax = 65'536;
-
-struct ConsumerCopy {
-  delivery::ConsumerPositions positions;
-  delivery::DeliveryHistory history;
-  UnixMillis taken_at{0};  // the delays in `history` count from this time
-  std::vector<fanout::FanoutCursor> cursors;
-  friend bool operator==(const ConsumerCopy&, const ConsumerCopy&) = default;
-};
-
-std::string encode_consumer_copy(const ConsumerCopy& copy, Incarnation incarnation);
-// Fails with invalid_argument if the bytes are damaged or belong to another incarnation.
-Result<ConsumerCopy> decode_consumer_copy(std::string_view bytes, Incarnation incarnation);
 
 // Takes copies from an owned partition. Runs on the node's loop, one call at a time.
 class ConsumerCapture {

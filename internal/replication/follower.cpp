@@ -36,7 +36,7 @@ Result<void> set_aside(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
 }  // namespace
 
 FollowerRole::FollowerRole(Env& env, const storage::OpenPartition& opened)
-    : env_(env), incarnation_(opened.incarnation), log_(opened.log), tasks_(env) {}
+    : env_(env), incarnation_(opened.incarnation), log_(opened.log), storing_(env), tasks_(env) {}
 
 void FollowerRole::keep(std::string consumers) {
   consumers_ = std::move(consumers);
@@ -52,6 +52,7 @@ Task<void> FollowerRole::store_later() {
 }
 
 Task<void> FollowerRole::store() {
+  const auto turn = co_await storing_.lock();
   if (consumers_.empty()) co_return;
   auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_,
               copy = std::exchange(consumers_, {}), now = env_.clock.wall_millis()] {
@@ -67,8 +68,9 @@ Task<void> FollowerRole::store() {
 }
 
 Task<void> FollowerRole::stop() {
-  co_await tasks_.stop();
+  // A cancelled write would go on beside the next user of the files, so this waits for it first.
   co_await store();
+  co_await tasks_.stop();
   // An append that was admitted in the last epoch ends before this node acts as the owner.
   (void)co_await log_->quiesced_view();
 }

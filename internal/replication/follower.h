@@ -35,6 +35,7 @@ class FollowerRole final : public storage::ReplicaRole {
   const std::shared_ptr<Partition> log_;
   std::string consumers_;  // empty if nothing is waiting
   bool scheduled_ = false;
+  Mutex storing_;
   TaskGroup tasks_;
 };
 
