@@ -1,4 +1,5 @@
 # End-to-end tests, which run the built binary in child processes.
-narad_directory(DEPS pkg/base EXT json gtest TEST_DEPS pkg/env/real pkg/http internal/config TEST_EXT openssl sqlite3
+narad_directory(DEPS pkg/base EXT json gtest TEST_DEPS pkg/env/real pkg/http internal/config internal/model
+  TEST_EXT openssl sqlite3
   TEST_TIMEOUT 600 TEST_LABELS e2e EXTRA_TESTS MovesMatrix.TheChosen* DelayChild.ParentWithAFullWindow*
   LONG_TESTS Upgrade.*)

@@ -4,6 +4,7 @@
 
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/manual_page_for_test.h"
+#include "internal/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -296,7 +297,8 @@ TEST(ConsumeWithAcks, AcksForOtherNodes_AreForwardedAndAnOwnerThatIsDownIsReport
     ASSERT_TRUE(soon(
         [&] {
           const auto answer = cluster.node(i).client().get("/v1/cluster/features");
-          return answer && answer->body.starts_with(R"({"feature_level":6)");
+          return answer &&
+                 answer->body.starts_with(cat(R"({"feature_level":)", kSupportedFeatureLevel));
         },
         seconds(60)));
   }
