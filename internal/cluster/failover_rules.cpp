@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "internal/model/disk_fault.h"
+#include "internal/model/holders.h"
 #include "pkg/base/assert.h"
 
 namespace narad::cluster {
@@ -222,7 +223,7 @@ std::vector<PlannedChange> plan_failover(const metastore::State& state,
       const Assignment& row = topic->assignments[p];
       if (urgent_bytes >= inputs.bytes_max) return;
       if (!row.used && other_bytes >= inputs.bytes_max) continue;
-      if (!row.replicated() || planner.is_settled(row)) continue;
+      if (!row.replicated() || awaits_promotion(row) || planner.is_settled(row)) continue;
       std::optional<PlannedChange> planned = planner.decide(topic->topic, PartitionId(p), row);
       if (!planned) continue;
       const bool is_urgent = row.used && is_failover(planned->reason);

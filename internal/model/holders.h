@@ -8,12 +8,16 @@
 
 namespace narad {
 
-// Calls `visit(node, disk)` for the owner, if there is one, and then for each follower.
+// Calls `visit(node, disk)` for the owner, if there is one, then for each follower, and then for
+// each replica that only `in_sync` names.
 template <class Visit>
 void for_each_holder(const Assignment& row, Visit visit) {
   if (!row.owner_node.empty()) visit(row.owner_node, row.owner_disk);
   for (const PartitionReplica& replica : row.replicas) {
     if (replica.node != row.owner_node) visit(replica.node, replica.disk);
+  }
+  for (const PartitionReplica& replica : row.in_sync) {
+    if (std::ranges::count(row.replicas, replica) == 0) visit(replica.node, replica.disk);
   }
 }
 
@@ -29,5 +33,13 @@ inline bool has_replica_on(const Assignment& row, std::string_view node) {
   return row.replica_on(node) != nullptr ||
          std::ranges::count(row.in_sync, node, &PartitionReplica::node) > 0;
 }
+
+// Whether it is unknown which replicas hold every committed record, as after a quorum recovery. The
+// partition then takes no commits and does not fail over, until an operator promotes a replica.
+inline bool awaits_promotion(const Assignment& row) {
+  return row.replicated() && row.in_sync.empty();
+}
+inline constexpr std::string_view kAwaitsPromotion =
+    "since a quorum recovery, no replica is known to be in sync; an operator must promote one";
 
 }  // namespace narad

@@ -66,7 +66,7 @@ std::vector<FormerMember> former_members(const State& state, const raft::Configu
   state.topics.for_each([&](const metastore::TopicRowPtr& row) {
     for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
       const Assignment& a = row->assignments[p];
-      if (!a.used) continue;
+      if (!a.used || a.replicated()) continue;
       by_id[a.owner_node].partitions.push_back(
           to_string(TopicPartition{row->topic.name, PartitionId(p)}));
     }
@@ -98,6 +98,25 @@ std::vector<metastore::Command> cancel_moves(const State& state, QuorumPlan& pla
     }
   });
   return commands;
+}
+
+// The lost members may have changed a partition's owner and in-sync set, and committed records that
+// the replicas listed here lack. So no replica counts as in sync, and every epoch becomes later
+// than any that those members can have begun.
+void forget_in_sync_sets(State& state, QuorumPlan& plan) {
+  for (const metastore::TopicRowPtr& old : state.topics.after("", state.topics.size())) {
+    if (old->topic.replication_factor == 1) continue;
+    auto row = std::make_shared<metastore::TopicRow>(*old);
+    for (Assignment& a : row->assignments) {
+      a.owner_epoch = a.changed_at = state.applied;
+      if (a.used) a.in_sync.clear();
+    }
+    if (std::ranges::any_of(row->assignments, &Assignment::used)) {
+      plan.topics_to_promote.push_back(row->topic.name);
+    }
+    state.versions.topics = state.versions.assignments = row->changed_at = state.applied;
+    state.topics.put(std::move(row));
+  }
 }
 
 Result<void> check_survivor(const State& state, const QuorumPlan& plan) {
@@ -162,6 +181,7 @@ Result<QuorumPlan> plan_quorum_recovery(State& state, const raft::StartState& lo
     const metastore::CommandResult result = metastore::apply(state, state.applied.next(), command);
     if (!result.done()) return Error(Errc::internal, result.text);
   }
+  forget_in_sync_sets(state, plan);
   state.cluster_id = to_hex16(new_cluster_id);
   // Every later member must be able to tell former members that they were replaced.
   plan.feature_level_before = state.feature_level;
@@ -200,6 +220,12 @@ std::string describe(const QuorumPlan& plan) {
   std::string other;
   for (const std::string& move : plan.cancelled_moves) {
     other += cat("  - The move of ", move, " is cancelled.\n");
+  }
+  if (!plan.topics_to_promote.empty()) {
+    other +=
+        cat("  - It is no longer known which replicas are in sync. The partitions of these\n"
+            "    topics take no commits until you promote a replica of each:\n",
+            wrapped_list(plan.topics_to_promote, "      "));
   }
   if (plan.cancels_own_drain)
     other += cat("  - The decommission of ", plan.node, " is cancelled.\n");

@@ -39,6 +39,8 @@ struct QuorumPlan {
   // Entries after `committed` that are not applied, because they would destroy messages.
   std::vector<std::string> skipped_changes;
   std::vector<std::string> cancelled_moves;  // as "topic/partition from n1 to n2"
+  // The replicated topics whose used partitions wait for an operator's promotion.
+  std::vector<std::string> topics_to_promote;
   bool cancels_own_drain = false;
   std::uint64_t feature_level_before = 0;
   std::uint64_t feature_level_after = 0;

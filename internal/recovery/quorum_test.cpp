@@ -399,6 +399,41 @@ TEST(QuorumPlan, UncommittedEntries_AreAppliedUnlessTheyWouldDeleteMessages) {
   EXPECT_TRUE(state.was_deleted("t", Incarnation(7)));
 }
 
+TEST_F(Quorum, ReplicatedPartition_WaitsForAPromotionAndThenKeepsTheLongestLog) {
+  start(3);
+  ASSERT_TRUE(until([&] { return c.broker(1).view()->feature_level == kSupportedFeatureLevel; }));
+  metastore::TopicSpec spec = node::topic_spec("copied", 1);
+  spec.replication_factor = 3;
+  const Topic copied = c.on(1, c.broker(1).create_topic(spec)).value();
+  const auto row = [&](int i) { return *c.broker(i).view()->assignment("copied", PartitionId(0)); };
+  node::produce_some(c, copied, 0, 3);
+  c.sim.run_for(5s);
+  // Node 3 misses the later records, and never learns that it is out of sync.
+  c.machine(3).kill(Kill::process_exit);
+  c.sim.run_for(10s);
+  node::produce_some(c, copied, 0, 7);  // four of the payloads are new
+  c.sim.run_for(20s);
+  c.machine(1).kill(Kill::process_exit);
+  lose(2);
+
+  EXPECT_THAT(describe(recover(3).plan), HasSubstr("promote a replica of each:\n      copied\n"));
+  const Assignment recovered = row(3);
+  EXPECT_THAT(recovered.in_sync, IsEmpty());
+  EXPECT_GT(recovered.owner_epoch.value(), kIndexGap);
+  rejoin_with_data(1);
+  boot(2);
+  c.sim.run_for(1min);
+  EXPECT_EQ(row(3), recovered);
+
+  const metastore::PromoteReplica promotion{"copied", copied.incarnation, PartitionId(0),
+                                            recovered.changed_at, "n3"};
+  ASSERT_TRUE(c.on(3, c.running(3).node.metastore().propose(promotion)).value().done());
+  c.sim.run_for(10s);
+  node::produce_some(c, copied, 0, 1);
+  c.sim.run_for(20s);
+  EXPECT_EQ(node::consume_all(c, 1, copied).size(), 7u);
+}
+
 TEST(QuorumPlan, SurvivorThatWasLeaving_Stays) {
   raft::StartState log =
       log_ending_with({metastore::DeleteTopic{"t", Incarnation(7)},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/model/holders.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -110,6 +111,10 @@ Task<void> Owner::run() {
 }
 
 Task<Result<bool>> Owner::begin_epoch(Row row) {
+  if (awaits_promotion(*row)) {
+    refuse(std::string(kAwaitsPromotion));
+    co_return Error(Errc::unavailable, std::string(kAwaitsPromotion));
+  }
   const RaftIndex number = row->owner_epoch;
   if (context_.resume_writing(id_, number, own_state())) co_return true;
   if (!context_.is_unwritten(id_, number)) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "internal/metastore/rules/fault_rules.h"
+#include "internal/model/holders.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -157,6 +158,7 @@ void place_replicas(const State& state, RaftIndex index, const Topic& topic, Ass
 Result<Assignment> changed_replicas(const State& state, RaftIndex index, const Topic& topic,
                                     const Assignment& old, const ReplicaChange& change) {
   NARAD_TRY(check_replica_version(old, change.version));
+  if (awaits_promotion(old)) return replica_conflict(std::string(kAwaitsPromotion));
   if (const std::string_view problem = change_problem(change); !problem.empty()) {
     return Error(Errc::invalid_argument, std::string(problem));
   }
@@ -203,7 +205,10 @@ Result<Assignment> promoted_replica(const State& state, RaftIndex index, const T
   if (replica == nullptr) return replica_conflict(cat(promotion.node, " has no replica of it"));
   if (!state.has_disk(*replica)) return lacks_disk(*replica);
   Assignment a = old;
-  if (!old.is_in_sync(*replica)) {
+  if (awaits_promotion(old)) {
+    // The new owner compares its log with all the others, and drops those that are behind.
+    a.in_sync = old.replicas;
+  } else if (!old.is_in_sync(*replica)) {
     std::ranges::replace(a.in_sync, old.owner(), *replica);
   } else if (*replica != old.owner() && a.in_sync.size() > topic.min_in_sync) {
     std::erase(a.in_sync, old.owner());
@@ -250,8 +255,10 @@ void check_replica_invariants(const TopicRow& row) {
       NARAD_ASSERT(a.in_sync.empty(), t.name);
       continue;
     }
-    NARAD_ASSERT(change_problem(unchanged_replicas({}, a)).empty(), t.name);
-    NARAD_ASSERT(a.in_sync.size() >= t.min_in_sync, t.name);
+    ReplicaChange same = unchanged_replicas({}, a);
+    if (awaits_promotion(a) && a.used) same.in_sync = a.replicas;
+    NARAD_ASSERT(change_problem(same).empty(), t.name);
+    NARAD_ASSERT(same.in_sync.size() >= t.min_in_sync, t.name);
     NARAD_ASSERT(a.target_node.empty() && a.owned_by_move <= a.owner_epoch, t.name);
   }
 }
