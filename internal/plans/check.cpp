@@ -10,6 +10,7 @@
 #include "internal/metastore/rules/fanout_rules.h"
 #include "internal/metastore/rules/move_rules.h"
 #include "internal/metastore/rules/plan_rules.h"
+#include "internal/metastore/rules/replica_rules.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 
@@ -123,6 +124,8 @@ class Checker {
              cat("the topic has ", topic->entry_of.size(), " partitions, numbered from 0"));
     } else if (std::exchange(topic->entry_of[p], index + 1) != 0) {
       refuse("duplicate", "an earlier entry names the same partition");
+    } else if (topic->row != nullptr && topic->row->assignments[p].replicated()) {
+      refuse("replicated", metastore::kReplicasCannotMove);
     } else if (target == nullptr) {
       refuse("no_such_member",
              cat("no member is called ", placement.to, "; narad cluster members lists them"));

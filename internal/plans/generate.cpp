@@ -113,7 +113,7 @@ class Generator {
     return Error(Errc::conflict, "no node can receive partitions; see narad cluster members");
   }
 
-  Result<std::vector<bool>> choose_topics() const {
+  Result<std::vector<bool>> choose_topics() {
     std::vector<bool> selected(layout_.topics.size(), options_.topics.empty());
     for (const std::string& name : options_.topics) {
       const std::size_t topic = topic_index(name);
@@ -121,10 +121,19 @@ class Generator {
         return Error(Errc::not_found,
                      cat("there is no topic ", quoted_name(name), "; see narad topic ls"));
       }
+      if (layout_.topics[topic].replication_factor > 1) {
+        return Error(Errc::conflict, cat("topic ", quoted_name(name),
+                                         " is replicated, and this release cannot move replicas"));
+      }
       selected[topic] = true;
       for (const std::string& child : layout_.topics[topic].replicas) {
         if (const std::size_t at = topic_index(child); at != kNowhere) selected[at] = true;
       }
+    }
+    for (std::size_t t = 0; t < selected.size(); ++t) {
+      if (!selected[t] || layout_.topics[t].replication_factor <= 1) continue;
+      selected[t] = false;
+      replicated_.push_back(layout_.topics[t].name);
     }
     return selected;
   }
@@ -372,6 +381,7 @@ class Generator {
       if (!names.empty()) out.notices.push_back(cat(what, some_of(names)));
     };
     note(stuck_, "partitions whose owner is dead cannot be copied, and are left out: ");
+    note(replicated_, "replicated topics cannot be moved, and are left out: ");
     note(pinned_, "pinned partitions stay where they are, unless you add --move-pinned: ");
     note(moved_pins, "the plan moves pinned partitions: ");
     return out;
@@ -401,7 +411,7 @@ class Generator {
   std::vector<std::size_t> first_item_;            // by topic
   std::vector<std::vector<std::size_t>> related_;  // by topic: a parent and its replica children
   std::vector<std::size_t> leaving_;
-  std::vector<std::string> stuck_, pinned_;
+  std::vector<std::string> stuck_, pinned_, replicated_;
   std::uint64_t tolerance_ = 0;  // a difference in load that is not worth a move
 };
 

@@ -213,6 +213,7 @@ void describe(C& t, F& f) {
   f.unless("parent", t.parent);
   f.unless("replica", t.replica);
   f.unless("replicas", t.replicas);
+  f.unless("replication_factor", t.replication_factor);
   f("partitions", t.partitions);
 }
 

@@ -55,6 +55,7 @@ struct LayoutTopic {
   bool replica = false;               // a replica child of `parent`
   std::vector<std::string> replicas;  // its replica children, in attach order
   std::vector<LayoutPartition> partitions;
+  std::uint64_t replication_factor = 0;  // 0 if each partition has one copy
   friend bool operator==(const LayoutTopic&, const LayoutTopic&) = default;
 };
 

@@ -82,6 +82,8 @@ class Resolver {
       const FileEntry& entry = file_.entries[i];
       const LayoutTopic* topic = find_topic(layout_, entry.partition.topic);
       if (!entry.lists_replicas || topic == nullptr) continue;
+      // Its list is a set of replicas, and names no child topics. The server refuses the entry.
+      if (topic->replication_factor > 1) continue;
       Copies& copies = topics_[topic->name];
       copies.topic = topic;
       const std::size_t count = entry.to.size();
@@ -251,13 +253,15 @@ std::map<std::string, std::string> broker_ids(const Layout& layout, const Broker
 }
 
 // Returns where the partition and each of its replicas will be, or nothing if two of them share a
-// node or one has no owner, which Kafka's form cannot express.
+// node, one has no owner or one is in a replicated topic, which Kafka's form cannot express.
 std::vector<FilePlace> places_of_copies(const Layout& layout, const TopicPartition& partition,
                                         const std::map<TopicPartition, FilePlace>& moved) {
   std::vector<std::string> topics = find_topic(layout, partition.topic)->replicas;
   topics.insert(topics.begin(), partition.topic);
   std::vector<FilePlace> places;
   for (const std::string& topic : topics) {
+    const LayoutTopic* known = find_topic(layout, topic);
+    if (known != nullptr && known->replication_factor > 1) return {};
     const TopicPartition copy{topic, partition.partition};
     FilePlace place;
     if (const auto planned = moved.find(copy); planned != moved.end()) {

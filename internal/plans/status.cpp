@@ -76,6 +76,7 @@ std::string status_of(const metastore::Member& member) {
 
 LayoutTopic topic_layout(const State& state, const metastore::TopicRow& row, bool with_sizes) {
   LayoutTopic topic{row.topic.name, row.topic.parent, row.topic.replica, {}, {}};
+  if (row.topic.replication_factor > 1) topic.replication_factor = row.topic.replication_factor;
   for (const auto* replica : replicas_of(state, row)) topic.replicas.push_back(replica->topic.name);
   for (const Assignment& a : row.assignments) {
     topic.partitions.push_back(
