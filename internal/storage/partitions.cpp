@@ -582,6 +582,12 @@ bool has_used_partition(const metastore::TopicRow& row, const std::string& node,
   });
 }
 
+// The same holds for a follower that is in sync.
+bool has_replica_in_sync(const metastore::TopicRow& row, const PartitionReplica& here) {
+  return std::ranges::any_of(row.assignments,
+                             [&](const Assignment& a) { return a.used && a.is_in_sync(here); });
+}
+
 Error damaged_incarnation_error(const datadir::Disk& disk, const metastore::TopicRow& row) {
   const std::string file =
       join_path(datadir::topic_path(disk, row.topic.name), datadir::kIncarnationName);
@@ -632,7 +638,8 @@ Task<Result<std::string>> Partitions::sweep_directory(const datadir::Disk& disk,
     if (!stored && stored.error().code() != Errc::not_found) return stored.error();
     const auto* row = view->topics.find(topic);
     if (stored && row != nullptr && stored.value() == row->topic.incarnation) return std::string();
-    if (row != nullptr && has_used_partition(*row, self, disk))
+    if (row != nullptr &&
+        (has_used_partition(*row, self, disk) || has_replica_in_sync(*row, {self, disk.id})))
       return damaged_incarnation_error(disk, *row);
     NARAD_TRY(bool there, exists(fs, datadir::topic_path(disk, topic)));
     if (!there) return std::string();

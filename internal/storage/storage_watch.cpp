@@ -80,13 +80,20 @@ std::vector<StorageWatch::Probe> StorageWatch::probes(bool closed_too) const {
   metastore_.view()->topics.for_each([&](const metastore::TopicRowPtr& topic) {
     for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
       const Assignment& row = topic->assignments[p];
-      if (!row.used || row.owner_node != data_.identity().node_id) continue;
+      const std::string* disk_id = row.disk_on(data_.identity().node_id);
+      if (!row.used || disk_id == nullptr) continue;
       Probe probe{{topic->topic.name, PartitionId(p)}, row, {}, {}, {}, {}};
-      probe.open = partitions_.find_open(probe.id);
-      // Just after a move between two disks, the directory on the old disk may still be open.
-      if (probe.open && probe.open->by_move != row.owned_by_move) probe.open = nullptr;
+      probe.open = partitions_.find_replica(probe.id);
+      if (probe.open && probe.open->follower()) {
+        disk_id = &probe.open->disk;
+      } else if (row.is_follower(data_.identity().node_id)) {
+        continue;  // its files are checked when the owner next calls it
+      } else if (probe.open && probe.open->by_move != row.owned_by_move) {
+        // Just after a move between two disks, the directory on the old disk may still be open.
+        probe.open = nullptr;
+      }
       if (!probe.open && !closed_too && !missing_.contains(probe.id)) continue;
-      if (const datadir::Disk* disk = data_.disk(row.owner_disk);
+      if (const datadir::Disk* disk = data_.disk(*disk_id);
           disk != nullptr && disk->missing.empty()) {
         probe.disk = disk->id;
         probe.directory = datadir::partition_path(*disk, probe.id);
@@ -163,20 +170,40 @@ Task<void> StorageWatch::take(Findings found, std::vector<Probe> probed) {
                 [this](const auto& item) { return !still_owns(item.first, item.second); });
   for (std::size_t i = 0; i < probed.size(); ++i) {
     const Probe& probe = probed[i];
+    const bool missing = found.missing[i] || vanished_disks_.contains(probe.disk);
+    if (probe.open && probe.open->follower()) {
+      if (missing || found.writable_again[i]) co_await close_follower(probe, missing);
+      continue;
+    }
     // It may have been moved away or deleted while the job ran.
     if (!still_owns(probe.id, probe.row)) continue;
-    if (!found.missing[i] && !vanished_disks_.contains(probe.disk)) {
+    if (!missing) {
       missing_.erase(probe.id);
       if (found.writable_again[i]) co_await partitions_.close_vanished(probe.open);
       continue;
     }
-    if (missing_.insert_or_assign(probe.id, probe.row).second) {
+    const bool is_news = missing_.insert_or_assign(probe.id, probe.row).second;
+    if (is_news) {
       NARAD_LOG_ERROR(env_.log,
                       "the files of a partition are missing; requests for it fail with 503",
                       {"partition", to_string(probe.id)}, {"directory", probe.directory});
     }
     if (probe.open) co_await partitions_.close_vanished(probe.open);
+    // An owner that fails to open its log hands the partition over to another replica.
+    if (is_news && probe.row.replicated()) {
+      (void)co_await partitions_.open(probe.id, probe.row.incarnation, OpenFor::read);
+    }
   }
+}
+
+Task<void> StorageWatch::close_follower(Probe probe, bool missing) {
+  // Its log may have been cut or replaced while the job ran.
+  if (partitions_.find_replica(probe.id) != probe.open) co_return;
+  if (missing) {
+    NARAD_LOG_WARN(env_.log, "the files of a follower are missing; they will be copied again",
+                   {"partition", to_string(probe.id)}, {"directory", probe.directory});
+  }
+  co_await partitions_.close_vanished(probe.open);
 }
 
 bool StorageWatch::still_owns(const TopicPartition& id, const Assignment& row) const {

@@ -2,7 +2,8 @@
 // Detects files that vanish under a running node: a removed or replaced data directory, an
 // unmounted disk, a deleted partition directory. Open files keep working after they are unlinked,
 // so no write would fail, and the node would go on promising durability for data that a restart
-// cannot find. Owned by the node; runs on its event loop.
+// cannot find. A follower whose files have vanished is closed, so that it confirms nothing more and
+// the partition's owner copies the log to it again. Owned by the node; runs on its event loop.
 #include <string>
 #include <vector>
 
@@ -37,6 +38,7 @@ class StorageWatch {
   struct Probe;
   std::vector<Probe> probes(bool closed_too) const;
   bool still_owns(const TopicPartition& id, const Assignment& row) const;
+  Task<void> close_follower(Probe probe, bool missing);
   Task<void> take(Findings found, std::vector<Probe> probed);
 
   Env& env_;
