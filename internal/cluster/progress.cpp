@@ -25,11 +25,18 @@ std::vector<std::string> witnesses_of(const metastore::State& state, const std::
   return alive;
 }
 
+RaftIndex progress_period(const Assignment& row) {
+  return row.replicated() ? std::max(row.reset_id, row.promoted_epoch) : row.owned_by_move;
+}
+
 const Assignment* same_ownership(const metastore::State& state, const std::string& node,
                                  const wire::PartitionProgress& progress) {
   const Assignment* row = state.assignment(progress.partition.topic, progress.partition.partition);
-  const bool same = row != nullptr && row->incarnation == progress.incarnation &&
-                    row->owner_node == node && row->owned_by_move == progress.owned_by_move;
+  if (row == nullptr) return nullptr;
+  const PartitionReplica* replica = row->replica_on(node);
+  const bool holds = replica != nullptr ? row->is_in_sync(*replica) : row->owner_node == node;
+  const bool same = holds && row->incarnation == progress.incarnation &&
+                    progress_period(*row) == progress.owned_by_move;
   return same ? row : nullptr;
 }
 

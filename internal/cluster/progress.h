@@ -6,6 +6,9 @@
 //
 // Only durable positions are reported, and they are compared only within one log and one period of
 // ownership. A crash, a move, a reset or a deleted topic therefore never counts as a loss.
+//
+// Each replica of a replicated partition reports what it knows to be committed, for as long as it
+// is in sync. That is compared with the end of its log, because opening a log commits nothing.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -22,8 +25,12 @@ inline constexpr std::size_t kWitnesses = 2;
 // Returns the live members that follow `self` in the order of their ids, wrapping around.
 std::vector<std::string> witnesses_of(const metastore::State& state, const std::string& self);
 
-// Returns the partition's assignment if `node` still has the ownership that `progress` describes,
-// and null otherwise.
+// Returns the id of the period in which the partition's progress is comparable. For a replicated
+// partition it outlasts failovers, and ends only when an operator gives up records.
+RaftIndex progress_period(const Assignment& row);
+
+// Returns the partition's assignment if `node` still owns it, or is in sync, in the period that
+// `progress` describes, and null otherwise.
 const Assignment* same_ownership(const metastore::State& state, const std::string& node,
                                  const wire::PartitionProgress& progress);
 

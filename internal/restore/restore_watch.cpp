@@ -17,8 +17,24 @@ constexpr int kRecallRoundsMax = 5;
 // With the longest topic names, a report stays below the default limit on a request's body.
 constexpr std::size_t kPartitionsPerReport = 2000;
 
-wire::PartitionProgress progress_of(const storage::OpenPartition& p) {
-  return {p.id, p.incarnation, p.by_move, p.log->id(), p.log->hwm()};
+// Returns null unless the partition is replicated.
+const Assignment* replicated_row(const metastore::State& state, const TopicPartition& id) {
+  const Assignment* row = state.assignment(id.topic, id.partition);
+  return row != nullptr && row->replicated() ? row : nullptr;
+}
+
+// Returns what the log holds, committed or not.
+wire::PartitionProgress stored_by(const metastore::State& state, const storage::OpenPartition& p) {
+  const Assignment* row = replicated_row(state, p.id);
+  if (row == nullptr) return {p.id, p.incarnation, p.by_move, p.log->id(), p.log->hwm()};
+  return {p.id, p.incarnation, cluster::progress_period(*row), p.log->id(), p.log->view()->hwm};
+}
+
+wire::PartitionProgress progress_of(const metastore::State& state,
+                                    const storage::OpenPartition& p) {
+  wire::PartitionProgress progress = stored_by(state, p);
+  progress.hwm = std::min(progress.hwm, p.log->hwm());
+  return progress;
 }
 
 // Whether the partition's `hwm` file shows that its log reaches `before`. The file may lag behind
@@ -58,7 +74,7 @@ wire::NodeProgress RestoreWatch::node_progress() const {
 }
 
 void RestoreWatch::on_opened(const storage::OpenPartition& partition) {
-  if (!checked_) found_.try_emplace(partition.id, progress_of(partition));
+  if (!checked_) found_.try_emplace(partition.id, stored_by(*parts_.metastore.view(), partition));
 }
 
 Task<void> RestoreWatch::run() {
@@ -125,8 +141,13 @@ Task<void> RestoreWatch::check(wire::Progress before) {
   for (const wire::PartitionProgress& had : before.partitions) {
     const auto found = co_await find(had);
     if (found) {
-      own_.update(
-          found.value());  // so that the witnesses also remember partitions that stay closed
+      // The witnesses must also remember partitions that stay closed. What a replica holds beyond
+      // its last report may be uncommitted.
+      wire::PartitionProgress kept = found.value();
+      if (replicated_row(*parts_.metastore.view(), had.partition) != nullptr) {
+        kept.hwm = std::min(kept.hwm, had.hwm);
+      }
+      own_.update(kept);
       if (auto records = cluster::lost_records(had, found.value())) {
         lost.partitions.push_back(std::move(*records));
       }
@@ -146,6 +167,8 @@ Task<void> RestoreWatch::check(wire::Progress before) {
                   "snapshot or backup",
                   {"lost", summary});
   for (const cluster::LostProgress::Records& records : lost.partitions) {
+    // The other replicas supply the records, and the owner reports it if none has them.
+    if (replicated_row(*parts_.metastore.view(), records.partition) != nullptr) continue;
     NARAD_LOG_ERROR(env_.log, "a partition has lost committed records",
                     {"partition", to_string(records.partition)}, {"first_offset", records.from},
                     {"last_offset", records.to.value() - 1});
@@ -157,7 +180,7 @@ Task<Result<wire::PartitionProgress>> RestoreWatch::find(wire::PartitionProgress
   const Assignment* row = cluster::same_ownership(*view, self(), before);
   if (row == nullptr) co_return Error(Errc::not_found, "this node no longer owns the partition");
   const TopicPartition& id = before.partition;
-  const datadir::Disk* disk = parts_.data.disk(row->owner_disk);
+  const datadir::Disk* disk = parts_.data.disk(*row->disk_on(self()));
   if (disk == nullptr || !disk->missing.empty()) {
     co_return Error(Errc::unavailable, "its disk is missing");
   }
@@ -171,9 +194,11 @@ Task<Result<wire::PartitionProgress>> RestoreWatch::find(wire::PartitionProgress
     if (reaches && !found_.contains(id)) co_return before;
   }
   if (!found_.contains(id)) {
-    const auto opened =
-        co_await parts_.partitions.open(id, before.incarnation, storage::OpenFor::read);
+    const auto purpose =
+        row->is_follower(self()) ? storage::OpenFor::follow : storage::OpenFor::read;
+    const auto opened = co_await parts_.partitions.open(id, before.incarnation, purpose);
     if (!opened) co_return opened.error();
+    on_opened(*opened.value().shared());  // a follower is not announced
   }
   co_return found_.at(id);
 }
@@ -182,10 +207,12 @@ Task<Result<wire::PartitionProgress>> RestoreWatch::find(wire::PartitionProgress
 
 Task<void> RestoreWatch::report() {
   const metastore::ViewPtr view = parts_.metastore.view();
-  for (const auto& partition : parts_.partitions.open_now()) {
-    // An open partition may have moved away and not be closed yet.
-    const wire::PartitionProgress progress = progress_of(*partition);
-    if (cluster::same_ownership(*view, self(), progress) != nullptr) own_.update(progress);
+  for (const auto& list : {parts_.partitions.open_now(), parts_.partitions.followed_now()}) {
+    for (const auto& partition : list) {
+      // An open partition may have moved away and not be closed yet.
+      const wire::PartitionProgress progress = progress_of(*view, *partition);
+      if (cluster::same_ownership(*view, self(), progress) != nullptr) own_.update(progress);
+    }
   }
   if (std::exchange(pruned_at_, view->versions) != view->versions) own_.prune(*view, self());
   own_.update(node_progress(), view->versions);
