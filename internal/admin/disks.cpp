@@ -6,6 +6,7 @@
 
 #include "internal/datadir/disk_contents.h"
 #include "internal/metastore/rules/disk_rules.h"
+#include "internal/model/holders.h"
 #include "internal/moves/host/remote_source.h"
 #include "internal/peer/server.h"
 #include "internal/storage/own_disks.h"
@@ -54,7 +55,8 @@ Result<void> measure(FileSystem& fs, const datadir::Disk& disk, const metastore:
   std::uint64_t served = 0;
   for (const TopicPartition& partition : contents.partitions) {
     const Assignment* a = state.assignment(partition.topic, partition.partition);
-    if (a != nullptr && a->owner_node == self && a->owner_disk == disk.id) {
+    if (a != nullptr && ((a->owner_node == self && a->owner_disk == disk.id) ||
+                         has_replica_on(*a, self, disk.id))) {
       ++served;
     } else if (a != nullptr && a->target_node == self && a->target_disk == disk.id) {
       ++report.staged;

@@ -6,6 +6,7 @@
 #include "internal/datadir/quarantine.h"
 #include "internal/metastore/move_requests.h"
 #include "internal/metastore/rules/reset_rules.h"
+#include "internal/model/holders.h"
 #include "internal/moves/destination/staging_directories.h"
 #include "internal/moves/host/remote_source.h"
 #include "internal/wire/data_missing.h"
@@ -35,6 +36,7 @@ Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk, const std:
   for (std::uint32_t p = 0; p < row.assignments.size(); ++p) {
     const Assignment& a = row.assignments[p];
     if (!a.used || (a.owner_node == self && a.owner_disk == disk.id)) continue;
+    if (has_replica_on(a, self, disk.id)) continue;
     const TopicPartition id{row.topic.name, PartitionId(p)};
     QuarantinedCopy copy;
     copy.topic = id.topic;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/cluster/targets.h"
+#include "internal/model/holders.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -33,6 +34,7 @@ class DrainCheck {
     check_inbound();
     check_messages();
     check_copies();
+    check_replicas();
     check_leadership();
     check_voters();
     return std::move(verdict_);
@@ -49,6 +51,12 @@ class DrainCheck {
     state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
       for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
         const Assignment& a = row->assignments[p];
+        if (has_replica_on(a, id())) {
+          if (replicas_++ == 0) {
+            first_replica_ = to_string(TopicPartition{row->topic.name, PartitionId(p)});
+          }
+          continue;
+        }
         if (a.used && !a.target_node.empty() && occupies_move_slot(state_, a)) ++in_flight_;
         if (state_.paused(a)) ++(a.owner_node == id() ? paused_ : paused_elsewhere_);
         if (a.owner_node == id()) count_owned(*row, a, p);
@@ -79,6 +87,16 @@ class DrainCheck {
       first =
           cat(to_string(TopicPartition{row.topic.name, PartitionId(p)}), " from ", a.owner_node);
     }
+  }
+
+  void check_replicas() {
+    if (replicas_ == 0) return;
+    add_reason(DrainRule::no_receiver,
+               cat(id(), " holds ", counted(replicas_, "replica"), " (", first_replica_,
+                   replicas_ > 1 ? " and more" : "",
+                   "), and this release cannot move replicas. To replace the machine, start a node "
+                   "with the same id and an empty data directory"),
+               true);
   }
 
   void check_partitions() {
@@ -331,7 +349,8 @@ class DrainCheck {
   std::uint64_t outbound_ = 0, rescues_ = 0;
   std::uint64_t paused_ = 0, paused_elsewhere_ = 0, in_flight_ = 0;
   std::uint64_t stranded_ = 0;  // partitions with messages, on disks that the member is missing
-  std::string first_stranded_;
+  std::uint64_t replicas_ = 0;
+  std::string first_stranded_, first_replica_;
   std::string first_used_, first_unused_, first_inbound_, first_rescue_;
   DrainVerdict verdict_;
 };

@@ -10,6 +10,7 @@
 #include "internal/metastore/rules/disk_rules.h"
 #include "internal/metastore/rules/fault_rules.h"
 #include "internal/metastore/rules/plan_rules.h"
+#include "internal/metastore/rules/replica_rules.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -94,6 +95,8 @@ std::string decision_text(const State& state, const MovePlan& plan, const Explai
       return cat(why,
                  ", but no eligible member has enough free space for the partition. Free some disk "
                  "space, or add a node");
+    case Verdict::replicated:
+      return std::string(metastore::kReplicasCannotMove);
     case Verdict::unassigned:
       return "the partition has no owner yet: it is assigned as soon as a live member can take it";
   }
@@ -109,6 +112,7 @@ const std::string& final_node(const State& state, const Explained& e) {
 // Returns why the partition ends up on one node with a copy of it, or "" if it does not.
 std::string colocation_text(const State& state, const MovePlan& plan, const Explained& e,
                             const Explanation& out) {
+  if (e.verdict == Verdict::replicated) return {};
   const std::string& node = final_node(state, e);
   std::set<std::string> taken{node};
   std::string names;

@@ -121,6 +121,8 @@ class Planner {
       Verdict& verdict = plan_.explained.back().verdict;
       if (a.owner_node.empty()) {
         verdict = Verdict::unassigned;
+      } else if (a.replicated()) {
+        verdict = Verdict::replicated;
       } else if (!a.target_node.empty()) {
         verdict = Verdict::in_flight;
         if (occupies_move_slot(state_, a)) ++in_flight_;
@@ -493,6 +495,8 @@ std::string_view to_string(Verdict verdict) {
       return "no_room";
     case Verdict::unassigned:
       return "unassigned";
+    case Verdict::replicated:
+      return "replicated";
   }
   return "";
 }

@@ -1,5 +1,6 @@
 #include "internal/cluster/safe_stop.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "internal/cluster/replicas.h"
@@ -39,6 +40,7 @@ class StopCheck {
     check_moves();
     check_messages();
     check_votes();
+    check_replicas();
     const Member& own = *state_.members.find(node_);
     if (own.held() && verdict_.safe()) verdict_.held_until = own.held_until();
     return std::move(verdict_);
@@ -64,6 +66,10 @@ class StopCheck {
       for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
         const Assignment& a = row->assignments[p];
         const std::string name = to_string(TopicPartition{row->topic.name, PartitionId(p)});
+        if (a.replicated()) {
+          if (is_needed(row->topic, a)) needed_.add(name);
+          continue;
+        }
         const bool moves = !a.target_node.empty();
         // An unused partition is reassigned once its owner is marked dead.
         if (a.owner_node == node_ && a.used) owned_.add(name);
@@ -73,6 +79,27 @@ class StopCheck {
         if (is_dead(a.owner_node)) rescues_.add(cat(name, " from ", a.owner_node));
       }
     });
+  }
+
+  // Whether the node is in sync, and too few of the other replicas in sync can be counted on.
+  bool is_needed(const Topic& topic, const Assignment& a) const {
+    const PartitionReplica* own = a.replica_on(node_);
+    if (own == nullptr || !a.is_in_sync(*own)) return false;
+    const auto others = std::ranges::count_if(a.in_sync, [&](const PartitionReplica& r) {
+      return r.node != node_ && trouble_with(r.node).empty() &&
+             state_.members.find(r.node)->can_read(r.disk);
+    });
+    return others < topic.min_in_sync;
+  }
+
+  void check_replicas() {
+    if (needed_.count == 0) return;
+    add_reason(StopRule::min_in_sync,
+               cat("without ", node_, ", ", counted(needed_.count, "replicated partition"), " ",
+                   needed_.example(),
+                   " would have fewer working replicas in sync than min_in_sync, and would take no "
+                   "commits. If another replica is down or catching up, wait until narad topic "
+                   "info shows it in sync"));
   }
 
   void check_partitions() {
@@ -137,7 +164,7 @@ class StopCheck {
             "restarts"));
   }
 
-  // Returns why the voter cannot be counted on, or "" if it can.
+  // Returns why the member cannot be counted on, or "" if it can.
   std::string_view trouble_with(const std::string& id) const {
     if (is_held(id)) return "is about to stop";
     const wire::MemberFacts* f = facts_.find(id);
@@ -176,7 +203,7 @@ class StopCheck {
   const raft::Configuration& configuration_;
   const wire::LeaderFacts& facts_;
   const std::set<std::string>& absent_;
-  Tally owned_, sources_, inbound_, rescues_;
+  Tally owned_, needed_, sources_, inbound_, rescues_;
   StopVerdict verdict_;
 };
 

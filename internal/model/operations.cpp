@@ -62,6 +62,8 @@ std::string_view to_string(StopRule rule) {
   switch (rule) {
     case StopRule::owns_partitions:
       return "owns_partitions";
+    case StopRule::min_in_sync:
+      return "min_in_sync";
     case StopRule::move_source:
       return "move_source";
     case StopRule::move_target:

@@ -46,7 +46,7 @@ enum class DrainRule : std::uint8_t {
   min_voters,        // fewer than three voters would remain
   no_live_majority,  // at most half of the remaining voters would be alive
   is_leader,         // it must transfer leadership first
-  no_receiver,       // no other member can take its partitions
+  no_receiver,       // no other member can take its partitions or its replicas
   dead_owner,        // it is dead, and owns partitions that hold messages
   ingress_backlog,   // its ingress WAL holds messages that are not dispatched yet
   unreachable,       // the contents of its ingress WAL are unknown
@@ -118,10 +118,12 @@ enum class StopRule : std::uint8_t {
   ingress_backlog,   // its ingress WAL holds messages that are not dispatched yet
   no_live_majority,  // at most half of the voters would be reachable
   unreachable,       // the contents of its ingress WAL are unknown
+  min_in_sync,       // a replicated partition could not commit without it
 };
 inline constexpr std::array kStopRules{StopRule::owns_partitions,  StopRule::move_source,
                                        StopRule::move_target,      StopRule::ingress_backlog,
-                                       StopRule::no_live_majority, StopRule::unreachable};
+                                       StopRule::no_live_majority, StopRule::unreachable,
+                                       StopRule::min_in_sync};
 std::string_view to_string(StopRule rule);
 
 struct StopReason {

@@ -138,7 +138,7 @@ Result<metastore::SetDiskDraining> entry_for(const metastore::State& state,
   if (member->is_draining(request.disk)) return request;
   NARAD_TRY(request.disk, metastore::find_disk(*member, request.disk));
   if (!request.draining || member->is_draining(request.disk)) return request;
-  if (auto why = metastore::why_not_drainable(*member, request.disk)) {
+  if (auto why = metastore::why_not_drainable(state, *member, request.disk)) {
     return Error(Errc::conflict, std::move(*why));
   }
   return request;

@@ -219,7 +219,8 @@ CommandResult run(State& state, RaftIndex index, const SetDiskDraining& c) {
     if (std::ranges::find(old->disks, c.disk) == old->disks.end()) {
       return {ResultCode::conflict, cat("member ", c.node, " has no disk ", c.disk), *old};
     }
-    if (auto why = why_not_drainable(*old, c.disk)) return {ResultCode::conflict, *why, *old};
+    if (auto why = why_not_drainable(state, *old, c.disk))
+      return {ResultCode::conflict, *why, *old};
     member.draining_disks.push_back(c.disk);
   } else {
     std::erase(member.draining_disks, c.disk);

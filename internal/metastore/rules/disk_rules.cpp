@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/metastore/command.h"
+#include "internal/model/holders.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
@@ -64,17 +65,32 @@ DiskLoads disk_loads(const State& state) {
   state.topics.for_each([&](const TopicRowPtr& row) {
     for (const Assignment& a : row->assignments) {
       if (a.owner_node.empty()) continue;
-      DiskLoad& load = loads[a.owner_node][a.owner_disk];
-      ++load.partitions;
+      for_each_holder(a, [&](const std::string& node, const std::string& disk) {
+        ++loads[node][disk].partitions;
+      });
       if (a.target_node.empty()) continue;
-      ++load.outbound;
+      ++loads[a.owner_node][a.owner_disk].outbound;
       ++loads[a.target_node][a.target_disk].inbound;
     }
   });
   return loads;
 }
 
-std::optional<std::string> why_not_drainable(const Member& member, std::string_view id) {
+std::optional<std::string> why_not_drainable(const State& state, const Member& member,
+                                             std::string_view id) {
+  std::string replicated;
+  state.topics.for_each([&](const TopicRowPtr& row) {
+    const auto is_there = [&](const Assignment& a) { return has_replica_on(a, member.id, id); };
+    if (replicated.empty() && std::ranges::any_of(row->assignments, is_there)) {
+      replicated = row->topic.name;
+    }
+  });
+  if (!replicated.empty()) {
+    return cat("disk ", describe_disk(member, id), " of node ", member.id,
+               " holds replicas of topic ", replicated,
+               ", and this release cannot move replicas. To replace the disk, declare it lost once "
+               "the other replicas are in sync");
+  }
   const auto remains = [&](const std::string& disk) {
     return disk != id && !member.is_draining(disk);
   };

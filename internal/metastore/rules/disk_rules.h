@@ -35,7 +35,7 @@ std::string describe_disk(const Member& member, std::string_view id);
 
 // What the assignments place on one disk.
 struct DiskLoad {
-  std::uint64_t partitions = 0;  // that are served from it, including `outbound`
+  std::uint64_t partitions = 0;  // that are served or followed there, including `outbound`
   std::uint64_t outbound = 0;    // moves from it
   std::uint64_t inbound = 0;     // moves to it
   friend bool operator==(const DiskLoad&, const DiskLoad&) = default;
@@ -45,8 +45,9 @@ using DiskLoads = std::map<std::string, std::map<std::string, DiskLoad>>;  // by
 DiskLoads disk_loads(const State& state);
 
 // Returns why the disk cannot be drained, or nothing if it can. A member keeps at least one disk
-// that is not draining.
-std::optional<std::string> why_not_drainable(const Member& member, std::string_view id);
+// that is not draining, and replicas cannot be moved.
+std::optional<std::string> why_not_drainable(const State& state, const Member& member,
+                                             std::string_view id);
 
 inline bool has_disk(const Member& member, const std::string& disk) {
   return std::ranges::find(member.disks, disk) != member.disks.end();
