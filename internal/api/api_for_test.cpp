@@ -50,6 +50,10 @@ Task<Result<Topic>> FakeBroker::create_topic(metastore::TopicSpec spec) {
   c.check_letter_case = spec.check_letter_case;
   c.schema = spec.schema;
   c.strict_schema = spec.strict_schema;
+  if (spec.replication_factor > 1) {
+    c.replication_factor = spec.replication_factor;
+    c.min_in_sync = spec.min_in_sync;
+  }
   co_return topic_of(apply(c));
 }
 
@@ -60,6 +64,7 @@ Task<Result<Topic>> FakeBroker::alter_topic(std::string name, metastore::TopicPa
   c.name = name;
   c.incarnation = incarnation_of(name);
   c.retention_ms = patch.retention_ms;
+  if (view_->feature_level >= kReplicationFeatureLevel) c.min_in_sync = patch.min_in_sync;
   c.visibility_timeout_ms = patch.visibility_timeout_ms;
   c.max_in_flight_per_partition = patch.max_in_flight_per_partition;
   c.max_acked_ahead_per_partition = patch.max_acked_ahead_per_partition;

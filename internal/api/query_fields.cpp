@@ -246,6 +246,20 @@ Result<ResetQuery> parse_reset_query(http::Query query) {
   return out;
 }
 
+Result<PromoteReplicaQuery> parse_promote_replica_query(http::Query query) {
+  PromoteReplicaQuery out;
+  NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
+  NARAD_TRY(out.accept_loss, parse_strict_switch(query, "accept_loss"));
+  NARAD_TRY(const auto to, narrowing_param(query, "to", "promote the replica furthest ahead"));
+  out.to = to.value_or("");
+  NARAD_TRY(const auto text, narrowing_param(query, "version", "accept any version"));
+  if (!text) return out;
+  const auto version = parse_index(*text);
+  if (!version) return bad_input("version must be the number that a dry run returned");
+  out.version = RaftIndex(*version);
+  return out;
+}
+
 Result<std::uint64_t> parse_hold_query(http::Query query) {
   NARAD_TRY(const auto text, strict_param(query, "hold_ms"));
   const auto ms = text ? parse_index(*text) : std::nullopt;

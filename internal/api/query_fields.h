@@ -73,6 +73,14 @@ struct ResetQuery {
 };
 Result<ResetQuery> parse_reset_query(http::Query query);
 
+struct PromoteReplicaQuery {
+  bool dry_run = false;
+  bool accept_loss = false;
+  std::string to;                    // empty: the replica that is furthest ahead
+  std::optional<RaftIndex> version;  // of the assignment, from an earlier dry run
+};
+Result<PromoteReplicaQuery> parse_promote_replica_query(http::Query query);
+
 // Parses `detail`: whether to query the members for their disk usage.
 Result<bool> parse_members_query(http::Query query);
 // Parses `hold_ms`: how long to hold a member for a stop.

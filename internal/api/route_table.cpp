@@ -123,6 +123,8 @@ std::vector<RouteSpec> route_table(const Options& options) {
        "cluster.quarantine.remove", kRecoveryFeatureLevel},
       {"POST /v1/cluster/partitions/{topic}/{partition}/reset", reset_partition, json, Right::admin,
        "cluster.partition.reset", kRecoveryFeatureLevel},
+      {"POST /v1/cluster/partitions/{topic}/{partition}/promote", promote_replica, json,
+       Right::admin, "cluster.partition.promote", kReplicationFeatureLevel},
       {"POST /v1/cluster/members/{id}/reset-partitions", reset_member_partitions, json,
        Right::admin, "cluster.member.reset_partitions", kRecoveryFeatureLevel},
       {"GET /v1/cluster/features", get_features, json, Right::any_user},

@@ -160,6 +160,8 @@ Task<http::Response> hold_for_stop(Context& context, http::Request request);
 Task<http::Response> release_member(Context& context, http::Request request);
 Task<http::Response> rebalance(Context& context, http::Request request);
 Task<http::Response> explain(Context& context, http::Request request);
+// promote_replica.cpp
+Task<http::Response> promote_replica(Context& context, http::Request request);
 // reset.cpp
 Task<http::Response> reset_partition(Context& context, http::Request request);
 Task<http::Response> reset_member_partitions(Context& context, http::Request request);

@@ -84,7 +84,8 @@ std::vector<Family> narad_families() {
   add("narad_data_loss_events_total", counter,
       "Times that this node found stored data to be lost. The kind is partition_log (committed "
       "records were damaged or missing when a log was opened), ingress_wal (the WAL was missing at "
-      "the start) or restore (the node has less than it told the other members).",
+      "the start), restore (the node has less than it told the other members) or replica (a "
+      "replicated partition went on without committed records).",
       {"kind"});
   add("narad_event_loop_longest_pause_seconds", gauge,
       "Longest time in the last two minutes that an event loop was late. The loop is broker, or io "
@@ -148,6 +149,23 @@ std::vector<Family> narad_families() {
   add("narad_move_bytes_remaining", gauge, "Bytes that a move to this node has yet to copy.", tp);
   add("narad_moves_blocked", gauge, "Blocked moves, by the reason that narad cluster moves shows.",
       {"reason"});
+  add("narad_partitions_followed", gauge, "Partitions of which this node is a follower.");
+  add("narad_partitions_under_replicated", gauge,
+      "Partitions that this node owns and that have fewer replicas in sync than their replication "
+      "factor.");
+  add("narad_partitions_waiting_for_replicas", gauge,
+      "Partitions that this node owns and that refuse commits until more replicas respond.");
+  add("narad_partitions_offline", gauge,
+      "Replicated partitions in the cluster whose owner is marked dead or has lost its disk, and "
+      "that no follower has taken over.");
+  add("narad_replication_events_total", counter,
+      "Changes of this node's replicas. The event is epoch_begun, handed_over, follower_dropped or "
+      "follower_admitted for an owner, and log_cut or log_replaced for a follower.",
+      {"event"});
+  add("narad_replication_sent_bytes_total", counter, "Bytes of partition logs sent to followers.");
+  add("narad_replication_catch_up_bytes_total", counter,
+      "The part of narad_replication_sent_bytes_total that went to followers that were not in "
+      "sync.");
   add("narad_colocated_child_partitions", gauge,
       "Partitions of child topics that are on the same node as the parent's partition with the "
       "same number. Published by the leader.");

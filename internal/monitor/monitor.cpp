@@ -16,6 +16,7 @@
 #include "internal/monitor/balance_metrics.h"
 #include "internal/monitor/gauge_values.h"
 #include "internal/monitor/node_metrics.h"
+#include "internal/monitor/replica_metrics.h"
 #include "internal/moves/host/move_metrics.h"
 #include "internal/security/security.h"
 #include "internal/storage/clock_watch.h"
@@ -228,6 +229,9 @@ Task<void> Monitor::vitals_loop() {
     {
       const metastore::ViewPtr view = parts_.metastore.view();
       parts_.publisher.publish(*view, parts_.partitions, tracker_);
+      if (sources_.replicas != nullptr) {
+        publish_replicas(parts_.registry, *view, data_.identity().node_id, *sources_.replicas);
+      }
       const moves::Runner* runner = sources_.moves;
       move_metrics.publish(runner ? runner->stats() : moves::RunnerStats{},
                            runner ? runner->reports() : std::vector<wire::MoveReport>{}, view,

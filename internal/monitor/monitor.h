@@ -33,6 +33,9 @@ class Ingress;
 namespace narad::moves {
 class Runner;
 }
+namespace narad::replication {
+class Service;
+}
 namespace narad::security {
 class Security;
 }
@@ -74,6 +77,7 @@ class Monitor {
     std::function<cluster::BalancerReport()> balance;
     const storage::StorageWatch* storage = nullptr;
     std::function<bool()> restored;  // whether the node has found that it was restored
+    const replication::Service* replicas = nullptr;  // null on a node without peers
   };
 
   Monitor(Env& env, Parts parts, Options options);

@@ -7,6 +7,7 @@
 
 #include "internal/admin/admin.h"
 #include "internal/admin/disks.h"
+#include "internal/admin/replicas.h"
 #include "internal/admin/usage.h"
 #include "internal/api/api.h"
 #include "internal/broker/broker.h"
@@ -131,6 +132,7 @@ struct Node::Impl {
   std::unique_ptr<storage::StorageWatch> storage;
   std::unique_ptr<monitor::Monitor> monitor;
   std::unique_ptr<admin::Disks> disks;
+  std::unique_ptr<admin::Replicas> replica_admin;  // null on a node without peers
   std::unique_ptr<ingress::Ingress> ingress;
   std::unique_ptr<storage::DiskUpkeep> upkeep;
   std::unique_ptr<quarantine::Service> copies;
@@ -166,6 +168,7 @@ api::Admin& Node::admin() { return *impl_->admin; }
 plans::Service& Node::plans() { return *impl_->plans; }
 api::Backlogs& Node::backlogs() { return impl_->monitor->backlogs(); }
 api::Disks& Node::disks() { return *impl_->disks; }
+api::Replicas& Node::replicas() { return *impl_->replica_admin; }
 api::Fanout& Node::fanout_lag() { return *impl_->fanout; }
 bool Node::has_disk(const std::string& id) const {
   const datadir::Disk* disk = impl_->data->disk(id);
@@ -517,6 +520,9 @@ void Node::Impl::open_replication() {
   repairer->add_route(plane->server());
   scrub = std::make_unique<replica_repair::Scrub>(env, config.replication.scrub_bytes_per_second,
                                                   *metastore, *partitions, *repairer);
+  replica_admin =
+      std::make_unique<admin::Replicas>(env, node_id(), *metastore, *replicas, plane->caller());
+  replica_admin->add_route(plane->server());
 }
 
 void Node::Impl::open_monitor() {
@@ -609,6 +615,7 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   NARAD_CO_TRY(co_await security->start());
   api::Options how = api_options(config, options);
   how.disks = disks.get();
+  how.replicas = replica_admin.get();
   how.backlogs = &monitor->backlogs();
   if (!config.http.metrics_addr.empty()) {
     metrics_listener = std::make_unique<MetricsListener>(
@@ -683,7 +690,8 @@ void Node::Impl::start_loops() {
               storage::idle_close_loop(env, *partitions, config.timing.idle_check, count_closed));
   monitor->start({ingress.get(), dispatcher.get(), moves->runner(), clock.get(), security.get(),
                   [this] { return plane ? plane->membership().balance() : alone->balance(); },
-                  storage.get(), [this] { return restore && !restore->trouble().empty(); }});
+                  storage.get(), [this] { return restore && !restore->trouble().empty(); },
+                  replicas.get()});
 }
 
 // Makes the node ready once it is a member and has caught up with the metadata.
@@ -868,6 +876,7 @@ Task<void> Node::Impl::close_parts() {
   upkeep.reset();
   ingress.reset();
   disks.reset();
+  replica_admin.reset();
   monitor.reset();
   storage.reset();
   partitions.reset();

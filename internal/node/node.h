@@ -27,7 +27,8 @@ class IoLoops;
 
 namespace narad::api {
 class Disks;
-}
+class Replicas;
+}  // namespace narad::api
 
 namespace narad::security {
 class PasswordKeeper;
@@ -108,6 +109,7 @@ class Node {
   api::Fanout& fanout_lag();
   api::Backlogs& backlogs();
   api::Disks& disks();
+  api::Replicas& replicas();  // REQUIRES: the node has peers
   // Returns the addresses on which HTTP listens; empty if serve_http is off.
   std::vector<Endpoint> http_endpoints() const;
   const std::string& node_id() const;

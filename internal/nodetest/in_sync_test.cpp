@@ -2,6 +2,7 @@
 // so that no ingress WAL can supply what a replica has lost.
 #include <gtest/gtest.h>
 
+#include "internal/api/cluster/replicas.h"
 #include "internal/nodetest/traffic_for_test.h"
 #include "internal/replication/follower.h"
 #include "internal/storage/partitions.h"
@@ -182,6 +183,55 @@ TEST_F(ThreeReplicas, TooFewReplicas_CommitsWaitAndSayWhy) {
   ASSERT_FALSE(refused);
   EXPECT_NE(refused.error().text().find(cat("the replica on n", third)), std::string::npos);
   machine(second).boot();
+  expect_all_delivered();
+}
+
+TEST_F(ThreeReplicas, NeededFollowerStopped_SurveyAndMetricsShowIt) {
+  const auto set_min_in_sync = [&](std::uint32_t count) {
+    metastore::TopicPatch patch;
+    patch.min_in_sync = count;
+    ASSERT_TRUE(on(first, broker(first).alter_topic(topic.name, patch)));
+  };
+  const auto publishes = [&](int node, std::string_view text) {
+    return running(node).node.metrics().expose().find(text) != std::string::npos;
+  };
+  set_min_in_sync(3);
+  kill(third);
+  (void)try_commit(first, committed + 1);
+  sim.run_for(6s);
+  const api::ReplicaSurvey survey = on(second, running(second).node.replicas().survey(id, row()));
+  EXPECT_EQ(survey.log_on(cat("n", first))->committed, Offset(20));
+  EXPECT_EQ(survey.log_on(cat("n", third)), nullptr);
+  EXPECT_NE(survey.waiting.find(cat("n", third)), std::string::npos);
+  EXPECT_EQ(api::judge_promotion(row(), survey, "").rule, "owner_serves");
+  EXPECT_TRUE(publishes(first, "narad_partitions_waiting_for_replicas 1\n"));
+  EXPECT_TRUE(publishes(second, "narad_partitions_followed 1\n"));
+  set_min_in_sync(2);
+  commit(1);
+  sim.run_for(6s);
+  EXPECT_TRUE(publishes(first, "narad_partitions_waiting_for_replicas 0\n"));
+  EXPECT_TRUE(publishes(first, "narad_partitions_under_replicated 1\n"));
+}
+
+TEST_F(ThreeReplicas, InSyncLogsLost_OperatorPromotesTheReplicaThatIsBehind) {
+  kill(third);
+  commit(5);
+  for (const int node : {first, second}) {
+    kill(node);
+    restore(node, {});
+  }
+  for (const int node : {first, second, third}) machine(node).boot();
+  sim.run_for(40s);
+  api::Replicas& replicas = running(third).node.replicas();
+  const Assignment before = row();
+  const auto verdict = api::judge_promotion(before, on(third, replicas.survey(id, before)), "");
+  ASSERT_EQ(verdict.to, cat("n", third)) << verdict.detail;
+  EXPECT_EQ(verdict.end, Offset(20));
+  EXPECT_EQ(verdict.unchecked.size(), 2u);
+  ASSERT_TRUE(on(third, replicas.promote({id.topic, topic.incarnation, id.partition,
+                                          before.changed_at, verdict.to})));
+  committed = 20;
+  expect_healed();
   expect_all_delivered();
 }
 

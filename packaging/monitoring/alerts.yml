@@ -263,6 +263,33 @@ groups:
           summary: "The {{ $labels.kind }} certificate that {{ $labels.instance }} uses for HTTPS has expired or expires within 14 days."
           runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradhttpscertificateexpiring
 
+  - name: narad-replication
+    rules:
+      - alert: NaradPartitionsUnderReplicated
+        expr: narad_partitions_under_replicated > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Partitions of {{ $labels.instance }} have replicas that are not in sync."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradpartitionsunderreplicated
+      - alert: NaradCommitsWait
+        expr: narad_partitions_waiting_for_replicas > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Partitions of {{ $labels.instance }} refuse commits until more replicas respond."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradcommitswait
+      - alert: NaradPartitionsOffline
+        expr: narad_partitions_offline > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Replicated partitions have no in-sync replica that can take over."
+          runbook_url: file:///usr/share/doc/narad/docs/operate/troubleshooting.md#naradpartitionsoffline
+
   - name: narad-moves
     rules:
       - alert: NaradMoveBlocked

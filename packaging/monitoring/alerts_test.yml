@@ -306,6 +306,33 @@ tests:
         eval_time: 1m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradHttpsCertificateExpiring",alertstate="firing",severity="warning",job="narad",instance="n1",kind="leaf"}', value: 1}
+  - name: NaradPartitionsUnderReplicated
+    interval: 1m
+    input_series:
+      - {series: 'narad_partitions_under_replicated{job="narad",instance="n1"}', values: 1x17}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 16m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradPartitionsUnderReplicated",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradCommitsWait
+    interval: 1m
+    input_series:
+      - {series: 'narad_partitions_waiting_for_replicas{job="narad",instance="n1"}', values: 1x4}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradCommitsWait",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
+  - name: NaradPartitionsOffline
+    interval: 1m
+    input_series:
+      - {series: 'narad_partitions_offline{job="narad",instance="n1"}', values: 1x4}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradPartitionsOffline",alertstate="firing",severity="critical",job="narad",instance="n1"}', value: 1}
   - name: NaradMoveBlocked
     interval: 1m
     input_series:

@@ -76,6 +76,20 @@ TEST(Message, MalformedAnswers_AreDataLossAndSayWhy) {
   EXPECT_EQ(decode_received_list("{}").error().code(), Errc::data_loss);
 }
 
+TEST(Topic, Replication_IsWrittenAndRead) {
+  EXPECT_EQ(encode_new_topic({.name = "t", .replication_factor = 3, .min_in_sync = 1}),
+            R"({"name":"t","replication_factor":3,"min_in_sync":1})");
+  EXPECT_EQ(encode_topic_change({.min_in_sync = 2}), R"({"min_in_sync":2})");
+  EXPECT_EQ(decode_topic("{}").value().replication_factor, 1u);
+  const TopicInfo t = decode_topic(R"({"min_in_sync":2,"partition_stats":[
+    {"replica_nodes":["a","b"],"in_sync_nodes":["b"],"owner_epoch":7}]})")
+                          .value();
+  EXPECT_EQ(t.min_in_sync, 2u);
+  EXPECT_EQ(t.stats.at(0).replica_nodes.size(), 2u);
+  EXPECT_EQ(t.stats.at(0).in_sync_nodes, std::vector<std::string>{"b"});
+  EXPECT_EQ(t.stats.at(0).owner_epoch, 7u);
+}
+
 TEST(Topic, PartitionStats_AreRead) {
   auto t = decode_topic(
       R"({"name":"orders","partitions":3,"retention_ms":1,"created_at":9,"role":"parent",)"

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cmd/narad/cluster/quarantine_view.h"
+#include "cmd/narad/cluster/replica_view.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/moves/moves_view.h"
@@ -145,6 +146,23 @@ std::string drain_paragraph(const MemberView& m) {
   return out;
 }
 
+std::string dead_owner_notes(const MemberView& m) {
+  std::string out;
+  if (m.owned > m.owned_replicated) {
+    out += cat("\n", m.id, " is dead and owns ", partitions_text(m.owned - m.owned_replicated),
+               m.owned_replicated > 0 ? " with one copy" : "",
+               ": no other node takes over. Restart it with its disks. "
+               "If they are lost for good, see narad cluster reset-partition\n");
+  }
+  if (m.owned_replicated > 0) {
+    out +=
+        cat("\n", m.id, " is dead and owns ", counted(m.owned_replicated, "replicated partition"),
+            " that no in-sync replica has taken over. Restart it or another in-sync node. "
+            "If those are lost for good, see narad cluster promote-replica\n");
+  }
+  return out;
+}
+
 std::string reasons_of(const DrainView& d, bool hopeless) {
   std::string out;
   for (const DrainReasonView& r : d.reasons) {
@@ -157,6 +175,7 @@ std::string reasons_of(const DrainView& d, bool hopeless) {
 std::string member_line(const MemberView& m) {
   std::string out = cat(m.id, ": ", m.status, ", ", m.role, ", ", partitions_text(m.owned));
   if (m.outbound > 0) out += cat(", ", counted(m.outbound, "outgoing move", "outgoing moves"));
+  if (m.out_of_sync > 0) out += ", has replicas out of sync";
   if (m.held_until != 0) out += ", held for a stop";
   if (!m.draining) return out;
   out += m.drain && m.drain->leaving ? "; is leaving the cluster" : "; is being decommissioned";
@@ -214,6 +233,9 @@ Result<std::vector<MemberView>> read_members(std::string body) {
     m.version = f.text("version");
     m.data_missing = f.count("partitions_data_missing");
     m.fault = f.text("fault");
+    m.owned_replicated = std::min(m.owned, f.count("owned_replicated_partitions"));
+    m.followed = f.count("followed_partitions");
+    m.out_of_sync = f.count("out_of_sync_partitions");
     if (const auto drain = f.object("drain")) m.drain = read_drain(*drain);
     out.push_back(std::move(m));
   }
@@ -223,6 +245,8 @@ Result<std::vector<MemberView>> read_members(std::string body) {
 std::string members_table(const std::vector<MemberView>& members) {
   std::vector<Column> columns{{"NODE"},     {"ADDRESS"},          {"STATUS"},         {"ROLE"},
                               {"DRAINING"}, {"PARTITIONS", true}, {"MOVES OUT", true}};
+  const bool replicas = std::ranges::any_of(members, [](const auto& m) { return m.followed > 0; });
+  if (replicas) columns.insert(columns.end(), {{"FOLLOWS", true}, {"OUT OF SYNC", true}});
   const bool detail = std::ranges::any_of(members, [](const auto& m) { return m.disk_total > 0; });
   if (detail) columns.insert(columns.end(), {{"IN", true}, {"DATA", true}, {"DISK FREE", true}});
   const bool versions =
@@ -233,6 +257,7 @@ std::string members_table(const std::vector<MemberView>& members) {
   for (const MemberView& m : members) {
     rows.push_back({m.id, or_dash(m.addr), or_dash(m.status), or_dash(m.role),
                     m.draining ? "yes" : "no", cat(m.owned), cat(m.outbound)});
+    if (replicas) rows.back().insert(rows.back().end(), {cat(m.followed), cat(m.out_of_sync)});
     const bool reported = m.disk_total > 0;
     const std::string free = cat(short_bytes(m.disk_available), " of ", short_bytes(m.disk_total));
     if (detail) {
@@ -258,10 +283,7 @@ std::string members_table(const std::vector<MemberView>& members) {
             "If they are lost for good, see narad cluster reset-partition\n");
   }
   for (const MemberView& m : members) {
-    if (m.status != "dead" || m.owned == 0) continue;
-    out += cat("\n", m.id, " is dead and owns ", partitions_text(m.owned),
-               ": no other node takes over. Restart it with its disks. "
-               "If they are lost for good, see narad cluster reset-partition\n");
+    if (m.status == "dead") out += dead_owner_notes(m);
   }
   return out;
 }
@@ -562,6 +584,7 @@ Result<ExplanationView> read_explanation(std::string body) {
   e.pinned = f.flag("pinned");
   e.copies = read_partition_copies(f);
   e.colocated = f.text("colocated");
+  e.replication = replication_lines(f);
   if (const auto queued = f.object("queued")) {
     e.queued_plan = queued->count("plan");
     e.queued_to = queued->text("to");
@@ -596,7 +619,7 @@ std::string explanation_page(const ExplanationView& e) {
   if (!e.copies.empty()) out += cat("copies: ", copies_text(e.copies, e.partition), "\n");
   if (!e.colocated.empty()) out += cat("colocated: ", e.colocated, "\n");
   if (e.budget > 0) out += cat(slower_than_writes(name, e.budget, e.written), "\n");
-  out += "\n";
+  out += e.replication + "\n";
   std::vector<Row> rows;
   for (const ShareView& m : e.members) {
     rows.push_back({m.node, cat(m.owned), cat(m.share),

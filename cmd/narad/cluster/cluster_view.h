@@ -39,6 +39,7 @@ struct MemberView {
   std::string version = {};        // empty if unknown
   std::uint64_t data_missing = 0;  // partitions whose files it cannot find
   std::string fault = {};          // why none of its disks receives partitions
+  std::uint64_t owned_replicated = 0, followed = 0, out_of_sync = 0;
 };
 Result<std::vector<MemberView>> read_members(std::string body);
 // Returns one line per member, followed by notes on members that are draining, held, missing data,
@@ -160,7 +161,8 @@ struct ExplanationView {
   std::uint64_t queued_plan = 0;  // 0 if no plan is waiting to move it
   std::string queued_to = {}, queued_disk = {};
   std::vector<PartitionCopyView> copies = {};
-  std::string colocated = {};  // why it shares a node with a copy
+  std::string colocated = {};    // why it shares a node with a copy
+  std::string replication = {};  // lines about its replicas
 };
 Result<ExplanationView> read_explanation(std::string body);
 std::string explanation_page(const ExplanationView& explanation);

@@ -72,6 +72,7 @@ CommandSpec cluster_group() {
        .run = cluster_rebalance},
       quarantine_command(),
       reset_partition_command(),
+      promote_replica_command(),
       {.name = "explain",
        .operands = "TOPIC PARTITION",
        .operands_min = 2,
@@ -80,7 +81,9 @@ CommandSpec cluster_group() {
        .details = "Shows the owner of the partition, whether the leader would move it and why, and "
                   "each node's partition count beside its fair share. These are the planner's "
                   "counts: a moving partition counts at its destination, and one that must stay "
-                  "where it is may be left out.",
+                  "where it is may be left out.\n\n"
+                  "For a replicated partition, it also shows what each replica holds, and why "
+                  "commits wait if they do.",
        .flags = {kOutput},
        .connects = true,
        .exit_style = ExitCodeStyle::operators,

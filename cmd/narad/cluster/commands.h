@@ -11,6 +11,7 @@ CommandSpec safe_to_stop_command();
 CommandSpec disks_command();
 CommandSpec features_group();
 CommandSpec quarantine_command();
+CommandSpec promote_replica_command();
 CommandSpec reset_partition_command();
 
 }  // namespace narad::cli

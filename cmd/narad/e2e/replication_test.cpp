@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
+
 #include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/manual_page_for_test.h"
 #include "cmd/narad/e2e/replicas.h"
@@ -87,6 +89,49 @@ TEST_F(ReplicatedCluster, EachNodeCutOffInTurnUnderLoad_LosesNothing) {
   lose_each_node(
       cluster, [&](std::size_t i) { cluster.relay().cut_off(i); },
       [&](std::size_t) { cluster.relay().heal(); });
+}
+
+TEST(ReplicationCommands, InSyncLogsAreLost_OperatorSeesItAndPromotesAReplica) {
+  using ::testing::HasSubstr;
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  const auto narad = [&](std::vector<std::string> args) {
+    ChildOptions options;
+    options.env = {{"NARAD_ADDR", cat("http://127.0.0.1:", cluster.node(0).port())},
+                   {"NARAD_CONFIG_DIR", cluster.directory() + "/config"}};
+    args.insert(args.begin(), narad_binary());
+    return run(std::move(args), std::move(options));
+  };
+  const auto succeeds = [&](const std::vector<std::string>& args) {
+    return soon([&] { return narad(args).exit.code == 0; }, 60s, 100ms);
+  };
+  ASSERT_TRUE(succeeds(
+      {"topic", "add", "t", "--partitions=1", "--replication-factor=3", "--min-in-sync=3"}));
+  EXPECT_THAT(narad({"topic", "add", "one"}).err, HasSubstr("has one copy"));
+  ASSERT_TRUE(succeeds({"topic", "edit", "t", "--min-in-sync=2"}));
+  ASSERT_TRUE(succeeds({"pub", "t", "kept"}));
+  ASSERT_TRUE(await_records(cluster.node(0).port(), "t", 1, 20s));
+  EXPECT_THAT(narad({"cluster", "promote-replica", "t", "0", "--accept-loss"}).err,
+              HasSubstr("serves the partition"));
+
+  ASSERT_TRUE(soon([&] { return can_lose_a_node(cluster, "t"); }, 60s, 50ms));
+  cluster.node(2).kill9();
+  ASSERT_TRUE(soon([&] { return has_in_sync(cluster.node(0), "t", 2); }, 60s, 50ms));
+  EXPECT_THAT(narad({"topic", "info", "t"}).err, HasSubstr("n2 is out of sync"));
+  for (const std::size_t i : {0u, 1u}) cluster.node(i).kill9();
+  for (const auto& entry : std::filesystem::directory_iterator(cluster.directory())) {
+    if (entry.path().filename() != "n2")
+      std::filesystem::remove_all(entry.path() / "topics/t/p00000");
+  }
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  ASSERT_TRUE(succeeds({"cluster", "promote-replica", "t", "0", "--to=n2", "--dry-run"}));
+  EXPECT_THAT(narad({"cluster", "explain", "t", "0", "-o", "text"}).out, HasSubstr("commits wait"));
+  const Ran preview = narad({"cluster", "promote-replica", "t", "0", "-o", "text"});
+  EXPECT_EQ(preview.exit.code, 1);
+  EXPECT_THAT(preview.out,
+              HasSubstr("n2 would become the owner, with the messages below offset 1"));
+  ASSERT_TRUE(succeeds({"cluster", "promote-replica", "t", "0", "--accept-loss"}));
+  EXPECT_THAT(narad({"sub", "t", "--count=1"}).out, HasSubstr("kept"));
 }
 
 TEST(ReplicationPage, EveryCommand_Works) {

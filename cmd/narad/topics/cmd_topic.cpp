@@ -4,6 +4,7 @@
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
+#include "cmd/narad/topics/replication_notes.h"
 #include "internal/model/topic.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
@@ -124,6 +125,9 @@ Task<Result<int>> add_topic(Session& s) {
   }
   write_schema_and_retries(w, s.args, schema);
   write_partition_limits(w, s.args);
+  const std::int64_t factor = s.args.integer("replication-factor");
+  if (factor > 0) w.member("replication_factor", factor);
+  if (s.args.integer("min-in-sync") > 0) w.member("min_in_sync", s.args.integer("min-in-sync"));
   std::string parent = s.args.text("parent");
   if (!parent.empty()) w.member("parent", parent);
   const std::int64_t delay_ms = delay_millis(s.args);
@@ -142,6 +146,7 @@ Task<Result<int>> add_topic(Session& s) {
                co_await s.client.call(client::kCreated, Method::post, std::move(target),
                                       std::move(body), "application/json"));
   print_json(s.terminal, answer.body);
+  if (factor == 0) s.terminal.err(co_await one_copy_note(s.client, answer.body));
   if (s.args.flag("replica") && s.args.text("from") != "earliest") {
     s.terminal.err(late_replica_note(std::move(answer.body)));
   }
@@ -207,6 +212,7 @@ Task<Result<int>> info(Session& s) {
   for (const client::PartitionStats& p : topic.stats) {
     if (!p.available()) complain(s.terminal, unavailable_text(topic.name, p));
   }
+  s.terminal.err(out_of_sync_note(topic));
   if (topic.dead_letter_topic_deleted) {
     complain(s.terminal,
              cat("the dead-letter topic ", topic.dead_letter_topic,
@@ -246,6 +252,7 @@ std::string edit_body(const Arguments& args, std::string_view schema, DefaultRet
     w.member("visibility_timeout_ms", millis(args.duration("visibility")));
   }
   write_partition_limits(w, args);
+  if (args.given("min-in-sync")) w.member("min_in_sync", args.integer("min-in-sync"));
   write_schema_and_retries(w, args, schema);
   if (args.given("schema-base-version")) {
     w.member("schema_base_version", args.integer("schema-base-version"));
@@ -373,6 +380,15 @@ constexpr FlagSpec kVisibility = {"visibility",
                                   "DURATION",
                                   "how long a consumer has to ack a message before it is delivered "
                                   "again, such as 30s (0 = the server's default)"};
+constexpr FlagSpec kMinInSync = {
+    "min-in-sync",
+    0,
+    FlagKind::integer,
+    "0",
+    "N",
+    "how many nodes must have a message before it is accepted (0 = 2, or 1 with one copy)",
+    0,
+    kReplicationFactorMax};
 constexpr FlagSpec kDelay = {
     "delay",
     0,
@@ -399,6 +415,8 @@ CommandSpec topic_add_command() {
       .details =
           "Prints the new topic as JSON. Settings that you omit take the server's defaults.\n\n"
           "  narad topic add orders --partitions 6 --retention 7d\n\n"
+          "In a cluster, give --replication-factor 3 so that the topic survives a lost disk. The "
+          "factor cannot be changed later.\n\n"
           "With --parent, the topic is a fan-out child: it gets a copy of every message that the "
           "parent commits from now on. It has the parent's partition count unless you give "
           "another, "
@@ -408,6 +426,10 @@ CommandSpec topic_add_command() {
       .flags =
           {{"partitions", 0, integer, "0", "N", "number of partitions (0 = the server's default)",
             0, kPartitionMax},
+           {"replication-factor", 0, integer, "0", "N",
+            "number of copies of each partition, each on its own node (0 = the server's default)",
+            0, kReplicationFactorMax},
+           kMinInSync,
            kRetention,
            kVisibility,
            kSchema,
@@ -456,9 +478,29 @@ CommandSpec topic_edit_command() {
             "with --schema, fail unless the topic's current schema is version N"},
            kMaxDeliveries,
            kDeadLetterTopic,
-           kRedeliveryBackoff},
+           kRedeliveryBackoff,
+           kMinInSync},
       .connects = true,
       .run = topic_edit};
+}
+
+CommandSpec topic_info_command() {
+  return {.name = "info",
+          .operands = "NAME",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Show the settings and partitions of a topic as JSON",
+          .details =
+              "The settings include the schema version and any retry settings. A partition "
+              "whose owner is down has the status owner_unavailable and zeros for its figures, "
+              "and is also named on standard error.\n\n"
+              "In a replicated topic, each partition lists its replica_nodes and "
+              "in_sync_nodes. Nodes that are out of sync are named on standard error.\n\n"
+              "If the topic has replica children or is one, each partition lists its copies "
+              "with their "
+              "nodes and lag.",
+          .connects = true,
+          .run = topic_info};
 }
 
 CommandSpec topic_schema_command() {
@@ -487,18 +529,7 @@ CommandSpec topic_group() {
        .flags = {{"json", 0, boolean, "false", "", "print the list as one line of JSON"}},
        .connects = true,
        .run = topic_ls},
-      {.name = "info",
-       .operands = "NAME",
-       .operands_min = 1,
-       .operands_max = 1,
-       .summary = "Show the settings and partitions of a topic as JSON",
-       .details = "The settings include the schema version and any retry settings. A partition "
-                  "whose owner is down has the status owner_unavailable and zeros for its figures, "
-                  "and is also named on standard error.\n\n"
-                  "If the topic has replicas or is one, each partition lists its copies with their "
-                  "nodes and lag.",
-       .connects = true,
-       .run = topic_info},
+      topic_info_command(),
       topic_edit_command(),
       topic_schema_command(),
       topic_redrive_command(),

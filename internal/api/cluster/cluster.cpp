@@ -4,6 +4,7 @@
 
 #include "internal/api/cluster/node_status.h"
 #include "internal/api/cluster/operation_json.h"
+#include "internal/api/cluster/replica_json.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
 #include "internal/api/status.h"
@@ -91,6 +92,33 @@ void write_disk_of(json::Writer& w, const std::string& node, const ReportsByNode
   w.member("disk_total_bytes", disk.total);
 }
 
+// Counts of a member's partitions.
+struct MemberLoad {
+  std::uint64_t owned = 0, outbound = 0, inbound = 0;
+  std::uint64_t owned_replicated = 0, followed = 0, out_of_sync = 0;
+};
+
+// The keys point into `state`.
+std::map<std::string_view, MemberLoad> member_loads(const metastore::State& state) {
+  std::map<std::string_view, MemberLoad> loads;
+  state.topics.for_each([&](const metastore::TopicRowPtr& row) {
+    for (const Assignment& a : row->assignments) {
+      if (a.owner_node.empty()) continue;
+      for (const PartitionReplica& replica : a.replicas) {
+        MemberLoad& holder = loads[replica.node];
+        ++(replica.node == a.owner_node ? holder.owned_replicated : holder.followed);
+        if (!shown_in_sync(state, a, replica)) ++holder.out_of_sync;
+      }
+      MemberLoad& load = loads[a.owner_node];
+      ++load.owned;
+      if (a.target_node.empty()) continue;
+      ++load.outbound;
+      ++loads[a.target_node].inbound;
+    }
+  });
+  return loads;
+}
+
 }  // namespace
 
 Task<http::Response> list_members(Context& context, http::Request request) {
@@ -102,20 +130,7 @@ Task<http::Response> list_members(Context& context, http::Request request) {
   const bool contract_3 = uses_contract_3(context, request);
   const UnixMillis now = context.env.clock.wall_millis();
   const metastore::ViewPtr view = context.broker.view();
-  struct Load {
-    std::uint64_t owned = 0, outbound = 0, inbound = 0;
-  };
-  std::map<std::string_view, Load> loads;
-  view->topics.for_each([&](const metastore::TopicRowPtr& row) {
-    for (const Assignment& a : row->assignments) {
-      if (a.owner_node.empty()) continue;
-      Load& load = loads[a.owner_node];
-      ++load.owned;
-      if (a.target_node.empty()) continue;
-      ++load.outbound;
-      ++loads[a.target_node].inbound;
-    }
-  });
+  std::map<std::string_view, MemberLoad> loads = member_loads(*view);
   const ClusterInfo info = context.admin.cluster_info();
   const auto role_of = [&](const std::string& id) {
     const auto at = info.roles.find(id);
@@ -124,7 +139,7 @@ Task<http::Response> list_members(Context& context, http::Request request) {
   json::Writer w;
   w.begin_object().key("members").begin_array();
   view->members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
-    const Load load = loads[m->id];
+    const MemberLoad load = loads[m->id];
     w.begin_object()
         .member("id", m->id)
         .member("addr", m->http_addr)
@@ -138,6 +153,11 @@ Task<http::Response> list_members(Context& context, http::Request request) {
         .member("voter", info.is_voter(m->id))
         .member("leader", m->id == info.leader)
         .member("heartbeat_age_seconds", heartbeat_age_seconds(*view, *m, now));
+    if (load.owned_replicated + load.followed > 0) {
+      w.member("owned_replicated_partitions", load.owned_replicated);
+      w.member("followed_partitions", load.followed)
+          .member("out_of_sync_partitions", load.out_of_sync);
+    }
     if (m->held()) w.member("held_until", m->held_until().value() / 1000);
     if (m->faulty()) w.member("fault", metastore::why_faulty(*m, ""));
     if (detail.value()) w.member("inbound_moves", load.inbound);

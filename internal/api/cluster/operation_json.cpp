@@ -205,9 +205,7 @@ std::string rebalance_body(const RebalanceOutcome& outcome, bool dry_run) {
   return w.take() + "\n";
 }
 
-std::string explanation_body(const Explanation& e, const std::optional<TooSlow>& slow) {
-  json::Writer w;
-  w.begin_object();
+void write_explanation(json::Writer& w, const Explanation& e, const std::optional<TooSlow>& slow) {
   write_partition(w, e.partition);
   w.member("owner", e.place.owner).member("owner_disk", e.place.owner_disk).member("used", e.used);
   w.member("target", e.place.target).member("target_disk", e.place.target_disk);
@@ -226,8 +224,7 @@ std::string explanation_body(const Explanation& e, const std::optional<TooSlow>&
     w.begin_object().member("node", m.node).member("standing", m.standing);
     w.member("owned", m.owned).member("share", m.share).end_object();
   }
-  w.end_array().end_object();
-  return w.take() + "\n";
+  w.end_array();
 }
 
 }  // namespace narad::api

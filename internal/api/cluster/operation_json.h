@@ -40,6 +40,8 @@ std::string quarantine_body(const QuarantineByNode& quarantined);
 void write_outlook(json::Writer& w, const DrainOutlook& outlook);
 std::string rebalance_body(const RebalanceOutcome& outcome, bool dry_run);
 // `slow` describes the partition's running move, or the move that the planner would start.
-std::string explanation_body(const Explanation& explanation, const std::optional<TooSlow>& slow);
+// Adds the fields to an open object.
+void write_explanation(json::Writer& w, const Explanation& explanation,
+                       const std::optional<TooSlow>& slow);
 
 }  // namespace narad::api

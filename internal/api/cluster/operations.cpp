@@ -1,6 +1,8 @@
 // Handlers for decommission, forget, safe-to-stop, rebalance and explain.
 #include "internal/api/cluster/convergence.h"
 #include "internal/api/cluster/operation_json.h"
+#include "internal/api/cluster/replica_json.h"
+#include "internal/api/cluster/replicas.h"
 #include "internal/api/gate.h"
 #include "internal/api/query_fields.h"
 #include "internal/api/routes.h"
@@ -132,9 +134,19 @@ Task<http::Response> explain(Context& context, http::Request request) {
   if (move.target_node.empty()) move.target_node = e.would_go_to;
   std::optional<TooSlow> slow;
   if (!move.owner_node.empty() && !move.target_node.empty()) {
-    slow = co_await too_slow(context, std::move(partition), std::move(move));
+    slow = co_await too_slow(context, partition, std::move(move));
   }
-  co_return http::json_response(200, explanation_body(e, slow));
+  json::Writer w;
+  w.begin_object();
+  write_explanation(w, e, slow);
+  const metastore::ViewPtr view = context.broker.view();
+  const Assignment* row = view->assignment(partition.topic, partition.partition);
+  if (row != nullptr && row->replicated() && context.options.replicas != nullptr) {
+    const ReplicaSurvey survey = co_await context.options.replicas->survey(partition, *row);
+    write_replication(w, *view, partition, survey);
+  }
+  w.end_object();
+  co_return http::json_response(200, w.take() + "\n");
 }
 
 }  // namespace narad::api

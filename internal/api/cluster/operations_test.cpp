@@ -548,6 +548,14 @@ TEST(Explain, SaysWhereAndWhy) {
 
 // ---- the document -----------------------------------------------------------------------------
 
+std::string explanation_of(const Explanation& e, const std::optional<TooSlow>& slow) {
+  json::Writer w;
+  w.begin_object();
+  write_explanation(w, e, slow);
+  w.end_object();
+  return w.take() + "\n";
+}
+
 TEST(OperationAnswers, NameTheCopiesThePinAndTheQueuedMove) {
   const std::vector<PartitionCopy> copies{{"copy", "n2", true}};
   const std::string copies_json = R"("copies":[{"topic":"copy","node":"n2","alive":true}])";
@@ -568,7 +576,7 @@ TEST(OperationAnswers, NameTheCopiesThePinAndTheQueuedMove) {
   e.queued_to = "n4";
   e.copies = copies;
   e.colocated = "why";
-  const std::string body = explanation_body(e, std::nullopt);
+  const std::string body = explanation_of(e, std::nullopt);
   EXPECT_NE(body.find(cat(R"("pinned":true,"queued":{"plan":12,"to":"n4","to_disk":""},)",
                           copies_json, R"(,"colocated":"why")")),
             std::string::npos)
@@ -587,8 +595,8 @@ TEST(OperationAnswers, FitTheirSchemas) {
   e.place.target = "n4";
   e.place.move_id = RaftIndex(7);
   e.members = {{"n1", "", 6, 5}};
-  expect_fits("Explanation", explanation_body(e, std::nullopt));
-  expect_fits("Explanation", explanation_body(e, TooSlow{6'000, 5'000}));
+  expect_fits("Explanation", explanation_of(e, std::nullopt));
+  expect_fits("Explanation", explanation_of(e, TooSlow{6'000, 5'000}));
   Fixture f;
   f.broker.apply(metastore::SetDraining{"n1", true});
   DrainVerdict drains = hopeless_n3();

@@ -1,5 +1,7 @@
 #include "internal/api/cluster/replica_json.h"
 
+#include "internal/api/cluster/replica_verdicts.h"
+
 namespace narad::api {
 
 bool shown_in_sync(const metastore::State& state, const Assignment& row,
@@ -16,6 +18,35 @@ void write_replica_fields(json::Writer& w, const metastore::State& state, const 
     if (shown_in_sync(state, row, replica)) w.value(replica.node);
   }
   w.end_array().member("owner_epoch", row.owner_epoch);
+}
+
+void write_replica_logs(json::Writer& w, const metastore::State& state, const Assignment& row,
+                        const ReplicaSurvey& survey) {
+  w.key("replicas").begin_array();
+  for (const PartitionReplica& replica : row.replicas) {
+    w.begin_object().member("node", replica.node).member("disk", replica.disk);
+    w.member("in_sync", shown_in_sync(state, row, replica));
+    if (const ReplicaLog* log = survey.log_on(replica.node)) {
+      w.member("last_epoch", log->last_epoch).member("next_offset", log->end);
+      w.member("high_watermark", log->committed);
+      if (log->failing) w.member("failing", true);
+    } else if (const auto at = survey.logs.find(replica.node); at != survey.logs.end()) {
+      w.member("error", at->second.error().text());
+    }
+    w.end_object();
+  }
+  w.end_array();
+}
+
+void write_replication(json::Writer& w, const metastore::State& state, const TopicPartition& id,
+                       const ReplicaSurvey& survey) {
+  const Assignment& row = *state.assignment(id.topic, id.partition);
+  const std::uint32_t min_in_sync = state.topics.find(id.topic)->topic.min_in_sync;
+  write_replica_fields(w, state, row);
+  w.member("min_in_sync", min_in_sync);
+  const std::string why = why_commits_wait(row, min_in_sync, survey);
+  if (!why.empty()) w.member("commits_wait", why);
+  write_replica_logs(w, state, row, survey);
 }
 
 }  // namespace narad::api

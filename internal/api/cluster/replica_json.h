@@ -5,6 +5,8 @@
 
 namespace narad::api {
 
+struct ReplicaSurvey;
+
 // Whether the replica holds every committed record. A member of the in-sync set whose disk is lost
 // does not: it stays listed only until another replica takes its place.
 bool shown_in_sync(const metastore::State& state, const Assignment& row,
@@ -13,5 +15,13 @@ bool shown_in_sync(const metastore::State& state, const Assignment& row,
 // Adds replica_nodes, in_sync_nodes and owner_epoch to an open object, if the partition is
 // replicated.
 void write_replica_fields(json::Writer& w, const metastore::State& state, const Assignment& row);
+
+// Adds `replicas`, which lists what each replica holds, to an open object.
+void write_replica_logs(json::Writer& w, const metastore::State& state, const Assignment& row,
+                        const ReplicaSurvey& survey);
+
+// Adds the fields that an explanation has for a replicated partition. REQUIRES: `state` has it.
+void write_replication(json::Writer& w, const metastore::State& state, const TopicPartition& id,
+                       const ReplicaSurvey& survey);
 
 }  // namespace narad::api

@@ -1,0 +1,45 @@
+#pragma once
+// Replicas implements api::Replicas. It asks the replicas of a partition what they hold, asks the
+// owner why commits wait, and proposes an operator's promotion. Owned by a node with peers; runs on
+// its event loop.
+#include <string>
+
+#include "internal/api/cluster/replicas.h"
+#include "internal/metastore/metastore.h"
+
+namespace narad::peer {
+class Caller;
+class Server;
+}  // namespace narad::peer
+
+namespace narad::replication {
+class Service;
+}
+
+namespace narad::admin {
+
+class Replicas final : public api::Replicas {
+ public:
+  // The references outlive this.
+  Replicas(Env& env, std::string node_id, metastore::Proposer& metastore,
+           replication::Service& service, peer::Caller& peers);
+
+  // REQUIRES: `server` is not listening yet.
+  void add_route(peer::Server& server);
+
+  Task<api::ReplicaSurvey> survey(TopicPartition id, Assignment row) override;
+  Task<Result<>> promote(metastore::PromoteReplica entry) override;
+
+ private:
+  Task<Result<api::ReplicaLog>> log_of(PartitionReplica replica, TopicPartition id,
+                                       Incarnation incarnation);
+  Task<std::string> waiting_at(std::string owner, TopicPartition id);
+
+  Env& env_;
+  const std::string self_;
+  metastore::Proposer& metastore_;
+  replication::Service& service_;
+  peer::Caller& peers_;
+};
+
+}  // namespace narad::admin

@@ -1,0 +1,23 @@
+#pragma once
+// Replicas is the interface through which the HTTP handlers inspect the replicas of a partition and
+// promote one. internal/admin implements it. All calls are made on the node's event loop, on any
+// node.
+#include "internal/api/cluster/replica_verdicts.h"
+#include "internal/metastore/replica_commands.h"
+#include "pkg/async/task.h"
+
+namespace narad::api {
+
+class Replicas {
+ public:
+  virtual ~Replicas() = default;
+
+  // Queries all replicas of `row` in parallel, and returns within 2 s. They open their logs.
+  virtual Task<ReplicaSurvey> survey(TopicPartition id, Assignment row) = 0;
+
+  // Commits the entry to the metastore. Errors: not_found, conflict (the assignment has changed),
+  // unavailable, unknown_outcome.
+  virtual Task<Result<>> promote(metastore::PromoteReplica entry) = 0;
+};
+
+}  // namespace narad::api
