@@ -4,6 +4,7 @@
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <cstring>
 #include <deque>
+#include <map>
 #include <utility>
 
 #include "internal/ingress/compaction.h"
@@ -60,6 +61,8 @@ struct Group {
   std::vector<MessagePtr> messages;
   std::vector<Parking::Ticket> waiters;
   std::optional<Result<Sequence>> outcome;  // the sequence of the first message
+  Sequence first{0};                        // the same, known once the write has begun
+  std::shared_ptr<GroupCopies> copies;      // null if no message is mirrored
 };
 using GroupPtr = std::shared_ptr<Group>;
 
@@ -92,6 +95,25 @@ Result<Opened> open_files(FileSystem& fs, const WalOptions& options, OriginId or
       std::make_shared<CheckpointFile>(fs, options.directory, inspection.checkpoint_slot + 1);
   Bytes().swap(inspection.last);
   return Opened{std::move(inspection), std::move(writer), std::move(file)};
+}
+
+OriginId random_origin(Env& env) {
+  OriginId origin{0};
+  while (origin.value() == 0) origin = OriginId(env.random.next());
+  return origin;
+}
+
+// Returns the outcome for `count` messages of a written group that has copies, from `index` on.
+Task<Result<Sequence>> outcome_with_copies(GroupPtr group, std::size_t index, std::size_t count) {
+  const Sequence first = group->first.plus(index);
+  if (*group->outcome) {
+    NARAD_CO_TRY(co_await group->copies->confirmed(first, count));
+    co_return first;
+  }
+  const Error& error = group->outcome->error();
+  if (!group->copies->any_sent(first, count)) co_return error;
+  co_return Error(Errc::unknown_outcome,
+                  cat(error.text(), "; a mirror may still deliver the message"), error.os_errno());
 }
 
 // Returns whether retrying cannot fix `error`. An error from the disk itself always has an errno.
@@ -198,6 +220,11 @@ struct Ingress::Impl {
   bool ended = false;  // a sync failed
   std::shared_ptr<WalWriter> writer;
   std::shared_ptr<CheckpointFile> checkpoint_file;
+
+  OriginId writing_origin{0};  // of the next group
+  // The earlier origins of this process, each with the sequence at which it ends.
+  std::map<OriginId, Sequence> ended_origins;
+  std::optional<Sequence> unreadable;  // a read from here has failed
 
   GroupPtr open_group;     // staged, not yet being written
   std::size_t flying = 0;  // bytes being written
@@ -339,6 +366,7 @@ Task<Result<Sequence>> Ingress::accept(MessagePtr message) {
   self->stage(message, bytes);
   self->work.notify_all();
   while (!group->outcome) co_await self->wait_for(*group);
+  if (group->copies) co_return co_await outcome_with_copies(group, index, 1);
   if (!*group->outcome) co_return group->outcome->error();
   co_return group->outcome->value().plus(index);
 }
@@ -365,6 +393,7 @@ Task<Result<Sequence>> Ingress::accept_batch(std::vector<MessagePtr> messages) {
   messages.clear();
   self->work.notify_all();
   while (!group->outcome) co_await self->wait_for(*group);
+  if (group->copies) co_return co_await outcome_with_copies(group, index, sizes.size());
   if (!*group->outcome) co_return group->outcome->error();
   co_return group->outcome->value().plus(index);
 }
@@ -416,7 +445,11 @@ Task<void> Ingress::Impl::write_group() {
     Result<Sequence> first;
     WriterState writer;
   };
-  auto job = [w = writer, group]() -> Done {
+  group->first = durable_end;
+  if (o.mirrors != nullptr)
+    group->copies = o.mirrors->send(writing_origin, durable_end, group->messages);
+  auto job = [w = writer, group, origin = writing_origin]() -> Done {
+    w->use_origin(origin);
     Result<Sequence> first = w->append(group->frames.bytes(), group->messages.size());
     return Done{std::move(first), state_of(*w)};
   };
@@ -485,6 +518,14 @@ void Ingress::Impl::group_failed(Group& group, const Error& error) {
   const Errc code =
       error.code() == Errc::unknown_outcome ? Errc::unknown_outcome : Errc::unavailable;
   group.outcome.emplace(Error(code, error.text(), error.os_errno()));
+  if (group.copies) {
+    // The next group gets the same sequences, under which a mirror may hold these records.
+    if (active.origin == writing_origin) {
+      ended_origins.emplace(writing_origin, durable_end);
+      origins.push_back(writing_origin);
+    }
+    writing_origin = random_origin(env);
+  }
   stats.reason = error.text();
   if (state != State::open) return;
   state = State::refusing;
@@ -547,8 +588,7 @@ Task<void> Ingress::Impl::shrink() {
 // ---- opening --------------------------------------------------------------------------------
 
 Task<Result<void>> Ingress::Impl::open_wal() {
-  OriginId origin{0};
-  while (origin.value() == 0) origin = OriginId(env.random.next());
+  const OriginId origin = random_origin(env);
   auto job = [fs = &env.fs, options = wal, origin]() { return open_files(*fs, options, origin); };
   Result<Opened> files = co_await blocking(env, "wal open", std::move(job));
   if (!files) co_return files.error();
@@ -575,6 +615,7 @@ void Ingress::Impl::opened(Opened files) {
   writer = std::move(files.writer);
   checkpoint_file = std::move(files.checkpoint_file);
   active = writer->segment();
+  writing_origin = active.origin;
   checkpoint = stored = found.checkpoint.lowest;
   durable_end = found.next;
   was_opened = true;
@@ -744,7 +785,13 @@ Task<Result<WalRange>> Ingress::Impl::read_from_disk(Sequence from, std::size_t 
     return read_records(*fs, directory, segment, from, segment.end, records_max, bytes_max,
                         position);
   };
-  NARAD_CO_TRY(ReadResult result, co_await blocking(env, "wal read", std::move(job)));
+  Result<ReadResult> read = co_await blocking(env, "wal read", std::move(job));
+  if (!read) {
+    unreadable = std::min(from, unreadable.value_or(from));
+    co_return read.error();
+  }
+  ReadResult& result = read.value();
+  if (unreadable && from <= *unreadable && *unreadable < result.next.sequence) unreadable.reset();
   read_position = result.next;
   co_return WalRange{from, result.next.sequence, std::move(result.records)};
 }
@@ -810,6 +857,19 @@ DispatchedRecords Ingress::dispatched() const {
   if (impl_->was_opened) out.origins.push_back(impl_->active.origin);
   out.below = impl_->checkpoint;
   return out;
+}
+
+bool Ingress::vouches_for(OriginId origin) const {
+  return origin == impl_->writing_origin || impl_->ended_origins.contains(origin);
+}
+
+Claim Ingress::claim(OriginId origin) const {
+  const Impl& self = *impl_;
+  if (!self.was_opened || !vouches_for(origin)) return {};
+  Sequence end = origin == self.writing_origin ? self.durable_end : self.ended_origins.at(origin);
+  // The dispatcher does not get past a record that it cannot read.
+  if (self.unreadable && *self.unreadable >= self.checkpoint) end = std::min(end, *self.unreadable);
+  return {end, self.checkpoint, *self.backlog};
 }
 
 Sequence Ingress::checkpoint() const { return impl_->checkpoint; }

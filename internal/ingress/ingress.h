@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/ingress/mirroring.h"
 #include "internal/model/backlog.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task.h"
@@ -42,6 +43,9 @@ struct Options {
   Nanos checkpoint_interval = std::chrono::seconds(1);
   // Receives, on the loop, how long each group took to write and sync. May be empty.
   std::function<void(Nanos)> timed = {};
+  // Copies records to other nodes. May be null. No write waits for it, only the accept() of a
+  // record that it copies.
+  Mirrors* mirrors = nullptr;
 };
 
 enum class State : std::uint8_t {
@@ -95,10 +99,12 @@ class Ingress {
   // opening is retried every Options::open_retry.
   Task<Result<void>> start();
 
-  // Makes the message durable and returns its sequence after the sync. Once the record is staged,
-  // cancelling the caller does not end the wait, so the true outcome is always returned. Errors:
+  // Makes the message durable, here and on its mirrors, and returns its sequence. Once the record
+  // is staged, cancelling the caller does not end the wait for the local sync. Errors:
   //   unavailable                  certainly not accepted
-  //   unknown_outcome              a failed write could not be rolled back; may still be delivered
+  //   unknown_outcome              a failed write could not be rolled back, or a mirror may have
+  //   the
+  //                                record, or too few mirrors have it; may still be delivered
   //   too_large, invalid_argument  the message can never be accepted
   Task<Result<Sequence>> accept(MessagePtr message);
   // Accepts all of the messages or none, with one sync. Returns the first one's sequence; the
@@ -114,6 +120,11 @@ class Ingress {
 
   // Returns the records that this node knows to be dispatched.
   DispatchedRecords dispatched() const;
+
+  // Returns whether this process began the origin. Only then is it certain that none of its records
+  // is missing: a WAL that was repaired looks like one that was compacted.
+  bool vouches_for(OriginId origin) const;
+  Claim claim(OriginId origin) const;
 
   // ---- for the dispatcher; documented in internal/dispatch/source.h ---------------------------
   Sequence checkpoint() const;

@@ -43,33 +43,36 @@ Error with_final_name(const Error& error, const std::string& path) {
 // ---- WalWriter ------------------------------------------------------------------------------
 
 WalWriter::WalWriter(FileSystem& fs, WalOptions options, OriginId origin)
-    : fs_(fs), options_(std::move(options)), origin_(origin) {}
+    : fs_(fs), options_(std::move(options)), origin_(origin), next_origin_(origin) {}
 
 Result<std::unique_ptr<WalWriter>> WalWriter::create(FileSystem& fs, WalOptions options,
                                                      OriginId origin, Sequence first) {
   NARAD_ASSERT(origin.value() != 0);
   NARAD_ASSERT(first.value() != 0);
   std::unique_ptr<WalWriter> writer(new WalWriter(fs, std::move(options), origin));
-  NARAD_TRY(writer->begin(first));
+  NARAD_TRY(writer->begin(first, origin));
   return writer;
 }
 
 // The name appears only once the header is durable, so a header that does not verify is damage.
-Result<void> WalWriter::begin(Sequence first) {
+Result<void> WalWriter::begin(Sequence first, OriginId origin) {
   const std::string path = segment_path(options_.directory, first);
   const std::string temporary = path + ".tmp";
   NARAD_TRY(bool taken, exists(fs_, path));
-  if (taken) return Error(Errc::internal, cat(path, " exists already; it is left alone"));
+  // Proof that the current segment may be replaced: it has this name only while it has no record.
+  if (taken && path != path_)
+    return Error(Errc::internal, cat(path, " exists already; it is left alone"));
   // Proof: it was never renamed, so nothing in it was acknowledged.
   if (auto r = fs_.remove(temporary); !r && r.error().code() != Errc::not_found) return r.error();
   NARAD_TRY(auto file, fs_.open(temporary, OpenMode::create_new));
-  const auto header = encode_header(SegmentHeader{origin_, first});
+  const auto header = encode_header(SegmentHeader{origin, first});
   NARAD_TRY(write_all(*file, header, 0));
   if (auto r = file->datasync(); !r) return sync_failed(r.error(), temporary);
   NARAD_TRY(fs_.rename(temporary, path));
   if (auto r = fs_.sync_dir(options_.directory); !r) return sync_failed(r.error(), path);
   file_ = std::move(file);
   path_ = path;
+  origin_ = origin;
   first_ = next_ = first;
   end_ = reserved_ = kSegmentHeaderBytes;
   return ok();
@@ -120,6 +123,9 @@ Result<Sequence> WalWriter::append(std::span<std::byte> frames, std::uint64_t co
   if (health_ == Health::torn) {
     NARAD_TRY(cut());
   }
+  if (next_origin_ != origin_) {
+    NARAD_TRY(begin_next(next_origin_));
+  }
   if (end_ > kSegmentHeaderBytes && end_ + frames.size() > options_.segment_bytes_max) {
     NARAD_TRY(roll());
   }
@@ -160,12 +166,16 @@ Result<void> WalWriter::roll() {
     return Error(Errc::unavailable, cat(path_, " must be repaired first"));
   }
   if (first_ == next_) return ok();
+  return begin_next(origin_);
+}
+
+Result<void> WalWriter::begin_next(OriginId origin) {
   if (reserved_ != end_) {
     NARAD_TRY(cut());
   }
   const SegmentInfo sealed = segment();
-  NARAD_TRY(begin(next_));
-  sealed_.push_back(sealed);
+  NARAD_TRY(begin(next_, origin));
+  if (sealed.first != sealed.end) sealed_.push_back(sealed);
   return ok();
 }
 

@@ -97,6 +97,8 @@ class WalWriter {
   // unknown_outcome, or if health() is sync_failed, the group may survive a crash. After any other
   // error none of it is in the file, and the next group reuses its sequences.
   Result<Sequence> append(std::span<std::byte> frames, std::uint64_t count);
+  // Sets the origin of later groups. If it differs, the next append begins a segment.
+  void use_origin(OriginId origin) { next_origin_ = origin; }
   // Truncates the remains of a failed append, and reserves the space that the last append needed.
   Result<void> repair();
   // Begins a new segment unless this one is empty.
@@ -115,14 +117,16 @@ class WalWriter {
 
  private:
   WalWriter(FileSystem& fs, WalOptions options, OriginId origin);
-  Result<void> begin(Sequence first);
+  Result<void> begin(Sequence first, OriginId origin);
+  Result<void> begin_next(OriginId origin);
   Result<void> reserve(std::uint64_t end);
   Result<void> cut();
   Result<void> sync_failed(const Error& error, std::string_view what);
 
   FileSystem& fs_;
   WalOptions options_;
-  OriginId origin_;
+  OriginId origin_;  // of the current segment
+  OriginId next_origin_;
   std::unique_ptr<File> file_;
   std::string path_;
   Sequence first_{0};           // of the current segment
