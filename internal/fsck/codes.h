@@ -33,7 +33,7 @@ namespace narad::fsck {
   X(raft_log_damaged) X(state_damaged) X(snapshot_damaged)                                         \
   /* The metastore against the directories. */                                                     \
   X(partition_missing) X(no_owner) X(two_owners) X(removed_node) X(topic_unknown) X(topic_deleted) \
-  X(nodes_not_given) X(clusters_differ)                                                            \
+  X(nodes_not_given) X(clusters_differ) X(replica_missing) X(replicas_differ)                                         \
   /* Copies. These say nothing about damage; see is_about_copy(). */                               \
   X(copy_empty) X(copy_redundant) X(copy_salvaged) X(copy_stranded) X(copy_unproven)               \
   X(copy_unfinished) X(move_staged) X(move_half_installed) X(stale_copy) X(stale_copy_ahead)

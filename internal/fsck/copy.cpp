@@ -31,6 +31,7 @@ std::string describe_identity(const Copy& copy) {
   if (copy.partition) add(cat("partition ", *copy.partition));
   if (copy.incarnation) add(cat("incarnation ", to_hex16(copy.incarnation->value())));
   if (copy.log) add(cat("log ", to_hex16(copy.log->value())));
+  if (copy.replicated) add("replicated");
   if (!copy.node.empty()) add(cat("on node ", copy.node));
   return text;
 }
@@ -181,6 +182,7 @@ void write_json(json::Writer& out, const Copy& copy) {
   if (copy.partition) out.member("partition", *copy.partition);
   if (copy.incarnation) out.member("incarnation", to_hex16(copy.incarnation->value()));
   if (copy.log) out.member("log", to_hex16(copy.log->value()));
+  if (copy.replicated) out.member("replicated", true);
   text("why", copy.why);
   if (copy.quarantined_at) out.member("quarantined_at", format_rfc3339(*copy.quarantined_at));
   if (copy.consumer_position) {

@@ -75,6 +75,7 @@ struct Copy {
   std::optional<PartitionId> partition;
   std::optional<Incarnation> incarnation;
   std::optional<LogId> log;
+  bool replicated = false;  // its log has epoch markers, or a metastore lists it as a replica
 
   std::string why;  // it was quarantined
   std::optional<UnixMillis> quarantined_at;

@@ -37,16 +37,22 @@ bool is_on(const Unit& unit, const std::string& node, const std::string& disk) {
   return unit.disk.empty() || unit.disk == (disk.empty() ? unit.node->disks.front().id : disk);
 }
 
-bool is_owner(const State& state, const Unit& unit) {
+// Whether the unit is the copy of the partition's owner or of a follower.
+bool is_assigned(const State& state, const Unit& unit) {
   const Assignment* row = assignment_of(state, unit);
-  if (row == nullptr || !is_on(unit, row->owner_node, row->owner_disk)) return false;
+  const std::string* disk = row != nullptr ? row->disk_on(unit.node->id()) : nullptr;
+  if (disk == nullptr || !is_on(unit, unit.node->id(), *disk)) return false;
   // After a reset, a directory with another log holds records that were given up.
   return row->log == LogId(0) || unit.copy.log.value_or(row->log) == row->log;
 }
 
-// Whether a move or a reset explains why the unit is not the owner's copy.
+bool is_owner(const State& state, const Unit& unit) {
+  return is_assigned(state, unit) && assignment_of(state, unit)->owner_node == unit.node->id();
+}
+
+// Whether a move, a reset or a change of replicas explains why the unit is not assigned.
 bool was_left_behind(const State& state, const Assignment& row, const Unit& unit) {
-  if (row.reset_id != RaftIndex(0)) return true;
+  if (row.reset_id != RaftIndex(0) || row.replicated()) return true;
   if (row.owned_by_move == RaftIndex(0)) return false;
   if (unit.copy.marker && unit.copy.marker->destination == unit.node->id()) return true;
   bool found = state.moves.size() >= metastore::kMovesKept ||
@@ -139,6 +145,7 @@ class Cluster {
     if (states_.empty()) return;
     for (const auto& [partition, units] : copies_) {
       for (Unit* unit : units) check_directory(*unit);
+      compare_in_sync(units);
     }
     latest().topics.for_each([&](const metastore::TopicRowPtr& topic) {
       for (std::uint32_t n = 0; n < topic->assignments.size(); ++n) {
@@ -165,7 +172,8 @@ class Cluster {
     const Assignment* row = assignment_of(latest(), unit);
     if (row == nullptr) return report_unknown_topic(unit);
     unit.owned = is_owner(latest(), unit);
-    if (unit.owned) {
+    if (is_assigned(latest(), unit)) {
+      unit.copy.replicated |= row->replicated();
       unit.topic = &latest().topics.find(unit.copy.topic)->topic;
       return;
     }
@@ -199,6 +207,26 @@ class Cluster {
           "of its records";
     } else {
       report_second_owner(unit, *row);
+    }
+  }
+
+  // Compares each in-sync replica of a partition with the owner's, or else with the first.
+  void compare_in_sync(std::vector<Unit*> units) const {
+    std::erase_if(units, [&](const Unit* unit) {
+      return !unit->copy.log || !always([&](const State& state) {
+        const Assignment* row = assignment_of(state, *unit);
+        const PartitionReplica* replica =
+            row != nullptr ? row->replica_on(unit->node->id()) : nullptr;
+        return replica != nullptr && row->used && row->is_in_sync(*replica) &&
+               is_assigned(state, *unit);
+      });
+    });
+    if (units.empty()) return;
+    const auto owner = std::ranges::find_if(units, &Unit::owned);
+    const Unit& reference = owner != units.end() ? **owner : *units.front();
+    const bool promoted = assignment_of(latest(), reference)->promoted_epoch != RaftIndex(0);
+    for (Unit* unit : units) {
+      if (unit != &reference) compare_replicas(*unit, reference, promoted);
     }
   }
 
@@ -265,6 +293,7 @@ class Cluster {
       });
       if (!removed) continue;
       const bool owner = role == &Assignment::owner_node;
+      if (owner && row.replicated()) continue;  // the leader gives it to an in-sync follower
       newest_->report
           .problem(Code::removed_node, metastore,
                    cat("names node ", row.*role, " as the ", owner ? "owner" : "move target",
@@ -276,11 +305,13 @@ class Cluster {
     }
     for (NodeData* node : nodes_) {
       const bool missing = unchanged([&](const State& state, const Assignment& then) {
-        return then.used && then.owner_node == node->id() &&
-               !has_name(node->absent_disks, then.owner_disk) &&
-               std::ranges::none_of(copies_of(partition), [&](const Unit* unit) {
-                 return unit->has_log && is_owner(state, *unit);
-               });
+        const std::string* disk = then.disk_on(node->id());
+        if (!then.used || disk == nullptr || has_name(node->absent_disks, *disk)) return false;
+        // A follower that is out of sync may not have received anything yet.
+        if (then.replicated() && !then.is_in_sync({node->id(), *disk})) return false;
+        return std::ranges::none_of(copies_of(partition), [&](const Unit* unit) {
+          return unit->node == node && unit->has_log && is_assigned(state, *unit);
+        });
       });
       if (missing) report_missing(*node, partition, row);
     }
@@ -298,20 +329,31 @@ class Cluster {
     // The directory may be among those that could not be listed.
     const bool blind = node.report.count(Kind::unchecked) > node.absent_disks.size();
     if (blind || !node.identity) return;
-    auto disk = std::ranges::find(node.disks, row.owner_disk, &datadir::Disk::id);
+    const std::string& disk_id = *row.disk_on(node.id());
+    auto disk = std::ranges::find(node.disks, disk_id, &datadir::Disk::id);
     std::string what =
-        cat("holds no log, so ", to_string(partition),
-            " has no owner that can serve it: the metastore assigns it to this node");
+        row.replicated()
+            ? cat("holds no log, but the metastore lists an in-sync replica of ",
+                  to_string(partition), " on this node")
+            : cat("holds no log, so ", to_string(partition),
+                  " has no owner that can serve it: the metastore assigns it to this node");
     if (disk == node.disks.end()) {
       disk = node.disks.begin();
-      what += cat(", on disk ", row.owner_disk, ", which the node does not have");
+      what += cat(", on disk ", disk_id, ", which the node does not have");
     }
     for (const Unit* unit : copies_of(partition)) {
       if (unit->copy.records > 0) what += cat("; there is a copy in ", unit->copy.path);
     }
-    node.report.problem(Code::partition_missing, datadir::partition_path(*disk, partition), what)
-        .remedy = cat("reattach the disk, or restore the directory from a backup. Otherwise, ",
-                      reset_advice(partition));
+    const std::string path = datadir::partition_path(*disk, partition);
+    if (row.replicated()) {
+      node.report.problem(Code::replica_missing, path, what).remedy =
+          "check that the right disk is mounted, and start the node: the running cluster copies "
+          "the partition from another replica";
+      return;
+    }
+    node.report.problem(Code::partition_missing, path, what).remedy =
+        cat("reattach the disk, or restore the directory from a backup. Otherwise, ",
+            reset_advice(partition));
   }
 
   void check_members() {

@@ -157,7 +157,9 @@ class PartitionCheck {
         if (std::ranges::binary_search(names_, seglog::segment_name(*sum))) continue;
         in_.report.note(Code::leftover, path, "holds digests of a segment that is gone");
       } else if (seglog::parse_log_file_name(name, seglog::kCutSuffix)) {
-        note_cut_file(path, "holds bytes that start-up recovery cut from the log");
+        note_cut_file(
+            path,
+            "holds bytes that were cut from the log, by start-up recovery or after a failover");
       } else if (seglog::parse_log_file_name(name, seglog::kFreshSuffix)) {
         in_.report.note(Code::temporary_file, path,
                         "is an unfinished copy; the next start removes it");
@@ -229,6 +231,7 @@ class PartitionCheck {
         return false;
       }
       found = check.control.log;
+      copy_.replicated |= check.replicated;
     }
     if (!found) {
       if (in_.fs.first_error()) return false;  // an unreadable file may have it
@@ -372,7 +375,8 @@ class PartitionCheck {
     const Offset persisted = std::max(known, acked_end_);
     seglog::ScanOptions options = scan_options(segment, log_);
     options.verify_from = in_.options.payloads ? Offset(0) : persisted;
-    seglog::Recovery recovery(segment.base, persisted, seglog::OriginTable(), UnixMillis(0));
+    seglog::Recovery recovery(segment.base, persisted, seglog::OriginTable(), UnixMillis(0),
+                              copy_.replicated);
     std::vector<Damage> found;
     auto outcome = reader.read(segment, std::move(options), [&](const seglog::ScanItem& item) {
       const Span bytes{item.at, item.at + item.bytes};
@@ -385,7 +389,7 @@ class PartitionCheck {
     });
     if (outcome.whole && !found.empty()) {
       const seglog::RecoveryPlan plan = recovery.finish(segment.bytes());
-      report_active_damage(segment, plan, found);
+      report_active_damage(segment, plan, found, persisted);
       outcome.end = plan.end;
       outcome.records = plan.end.minus(segment.base);
       for (const seglog::LostRange& hole : plan.holes) {
@@ -415,11 +419,14 @@ class PartitionCheck {
   }
 
   void report_active_damage(const Segment& segment, const seglog::RecoveryPlan& plan,
-                            const std::vector<Damage>& found) {
+                            const std::vector<Damage>& found, Offset persisted) {
+    bool torn = plan.cut_at.has_value();
     for (const Damage& damage : found) {
       // The control frame was synced before the file got its name, so it is never a torn write.
       const bool control = damage.bytes.from == 0;
-      const bool cut = plan.cut_at && damage.bytes.from >= *plan.cut_at;
+      bool cut = plan.cut_at && damage.bytes.from >= *plan.cut_at;
+      // A replica also cuts committed records, if no intact frame follows their damage.
+      if (cut && copy_.replicated && damage.offsets.from < persisted.value()) cut = torn = false;
       if (cut && !control) continue;
       Finding& f = in_.report.problem(Code::segment_corrupt, segment.path,
                                       "has corrupt bytes in data that had been synced");
@@ -430,17 +437,18 @@ class PartitionCheck {
         f.remedy = kNothingLost;
       } else if (!damage.open_ended) {
         f.offsets = damage.offsets;
-      } else if (damage.offsets.from < plan.hwm.value()) {
-        f.offsets = Span{damage.offsets.from, plan.hwm.value()};
+      } else if (const Offset end = std::max(plan.hwm, persisted);
+                 damage.offsets.from < end.value()) {
+        f.offsets = Span{damage.offsets.from, end.value()};
       }
     }
-    if (!plan.cut_at) return;
+    if (plan.cut_at) copy_.cut_bytes += segment.bytes() - *plan.cut_at;
+    if (!torn) return;
     in_.report
         .note(Code::torn_tail, segment.path,
               "ends with a write that never completed (normal after a power cut); nothing in it "
               "was acknowledged, and the next start moves it to a .cut file")
         .bytes = Span{*plan.cut_at, segment.bytes()};
-    copy_.cut_bytes += segment.bytes() - *plan.cut_at;
   }
 
   Context& in_;

@@ -1,4 +1,5 @@
-// Adds `narad fsck --repair` to the remedies of the findings that it can repair.
+// Adds `narad fsck --repair` to the remedies of the findings that it can repair, and refers damage
+// in the log of a replica to the running cluster.
 #include <algorithm>
 
 #include "internal/fsck/survey.h"
@@ -30,6 +31,22 @@ constexpr Code kRepairable[] = {Code::node_json_missing,
                                 Code::current_damaged,
                                 Code::raft_log_damaged,
                                 Code::state_damaged};
+
+constexpr Code kRepairedByReplicas[] = {Code::log_missing,           Code::log_id_unknown,
+                                        Code::log_id_mixed,          Code::segment_corrupt,
+                                        Code::segment_short,         Code::segments_missing,
+                                        Code::acked_records_lost,    Code::hwm_damaged,
+                                        Code::consumer_ahead_of_log, Code::cursor_ahead_of_log};
+
+void refer_to_replicas(Report& report) {
+  report.edit([](Finding& finding) {
+    if (finding.kind != Kind::problem || std::ranges::count(kRepairedByReplicas, finding.code) == 0)
+      return;
+    finding.remedy =
+        "check the disk, and start the node: the running cluster restores this replica from the "
+        "others. Do not edit its files";
+  });
+}
 
 void suggest(Report& report, const std::string& operands) {
   const std::string command = cat("narad fsck --repair ", operands);
@@ -66,6 +83,8 @@ void suggest_repairs(Survey& survey) {
   for (Unit& unit : survey.units) {
     if (unit.node != nullptr) suggest(unit.report, operands_of(*unit.node));
     if (!unit.data_dir.empty()) suggest(unit.report, shell_path(unit.data_dir));
+    if (unit.copy.replicated && unit.copy.kind == CopyKind::partition)
+      refer_to_replicas(unit.report);
   }
 }
 

@@ -46,8 +46,9 @@ struct Unit {
   // Results.
   bool checked = false;
   bool has_log = false;
-  bool owned = false;            // a metastore says that this is the owner's copy
-  const Topic* topic = nullptr;  // of an owned copy; points into a NodeData::view
+  bool owned = false;  // a metastore says that this is the owner's copy
+  // Of the owner's or a follower's copy; points into a NodeData::view.
+  const Topic* topic = nullptr;
   Report report;
 };
 
@@ -109,11 +110,15 @@ std::optional<Incarnation> check_incarnation(Context& in, const std::string& top
 // Compares each node's files with each other, and the metastores with the directories. Sets
 // Unit::owned, and the kinds of stale and installed copies (ownership.cpp).
 void check_ownership(Survey& survey, const CheckOptions& options);
+// Adds a finding to `unit` if its committed frames differ from those of `other`. Both are in-sync
+// replicas of one partition. It is only a note after an operator's promotion (replicas.cpp).
+void compare_replicas(Unit& unit, const Unit& other, bool after_promotion);
 // Reports logs that lack their oldest segments, and targets that hold nothing (absent.cpp).
 void report_absent_data(Survey& survey, const CheckOptions& options);
 // Says what each staged, stale and quarantined copy means for the operator (copies.cpp).
 void judge_copies(Survey& survey);
-// Names `narad fsck --repair` in the remedies of the findings that it repairs (remedies.cpp).
+// Names `narad fsck --repair`, or the other replicas, in the remedies of the findings that they
+// repair (remedies.cpp).
 void suggest_repairs(Survey& survey);
 
 }  // namespace narad::fsck

@@ -98,9 +98,12 @@ Identity rebuild_identity(const Survey& survey, const Member& member) {
   // A disk that was missing at the last start is known only from the partitions on it.
   state.topics.for_each([&](const auto& row) {
     for (const Assignment& a : row->assignments) {
-      if (a.used && a.owner_node == member.id && !lists(identity.disk_ids, a.owner_disk)) {
-        identity.disk_ids.push_back(a.owner_disk);
-      }
+      const std::string* disk = a.disk_on(member.id);
+      // A replica stays listed for a while after its disk has been replaced.
+      if (!a.used || disk == nullptr ||
+          (a.replicated() && !metastore::is_disk_of(state, member.id, *disk)))
+        continue;
+      if (!lists(identity.disk_ids, *disk)) identity.disk_ids.push_back(*disk);
     }
   });
   identity.expected_disk_ids.assign(identity.disk_ids.begin() + 1, identity.disk_ids.end());
@@ -178,13 +181,13 @@ std::optional<Identity> plan_identity(const Survey& survey, Plan& plan) {
 
 // ---- disk.id ------------------------------------------------------------------------------------
 
-// Returns the disks of `node` that may hold a directory of a partition that the node owns. Besides
-// the partition's own disk, those are the ends of its moves between the node's disks.
+// Returns the disks of `node` that may hold a directory of a partition that the node owns or
+// follows. Besides its own disk, those are the ends of its moves between the node's disks.
 std::set<std::string> disks_of(const State& state, const std::string& node,
                                const TopicPartition& partition) {
   const Assignment* a = state.assignment(partition.topic, partition.partition);
-  if (a == nullptr || a->owner_node != node) return {};
-  std::set<std::string> disks{a->owner_disk};
+  if (a == nullptr || a->disk_on(node) == nullptr) return {};
+  std::set<std::string> disks{*a->disk_on(node)};
   if (a->target_node == node) disks.insert(a->target_disk);
   if (a->owned_by_move == RaftIndex(0)) return disks;
   state.moves.for_each([&](const auto& move) {

@@ -1,5 +1,6 @@
 // Plans the repair of topic.incarnation, high watermarks, misplaced segments and consumer state.
 // Corrupt frames need no repair: a node skips them, and rewriting a segment would recover nothing.
+// The segments of a replica are never changed, because they must equal those of the others.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -29,7 +30,10 @@ class TopicPlanner {
       // Other copies are evidence for moves and salvage, and stay as they are.
       if (partition.newer || (node_.state != nullptr && owned(partition) == nullptr)) continue;
       if (node_.state != nullptr && owned(partition)->incarnation != incarnation) continue;
-      if (plan_log(partition, owners) && incarnation) plan_consumer(partition, *incarnation);
+      const bool replica =
+          node_.state != nullptr ? owned(partition)->replicated() : partition.replicated;
+      const bool opens = replica ? plan_replica_log(partition) : plan_log(partition, owners);
+      if (opens && incarnation) plan_consumer(partition, *incarnation);
     }
   }
 
@@ -44,13 +48,12 @@ class TopicPlanner {
     return full_path(survey_, file(partition_directory_name(partition.id)));
   }
 
-  // Returns the assignment, if it says that the node serves the partition from this disk.
+  // Returns the assignment, if it says that the node owns or follows the partition on this disk.
   const Assignment* owned(const PartitionFacts& partition) const {
     if (node_.state == nullptr) return nullptr;
     const Assignment* a = node_.state->assignment(topic_.name, partition.id);
-    const bool here = a != nullptr && a->used && a->owner_node == node_.node_id &&
-                      a->owner_disk == node_.disk_ids[disk_];
-    return here ? a : nullptr;
+    const std::string* disk = a != nullptr && a->used ? a->disk_on(node_.node_id) : nullptr;
+    return disk != nullptr && *disk == node_.disk_ids[disk_] ? a : nullptr;
   }
 
   // Returns the incarnation that the directory has after the repair. A wrong one could get the
@@ -58,9 +61,13 @@ class TopicPlanner {
   std::optional<Incarnation> plan_incarnation() {
     const Stored<Incarnation>& stored = topic_.incarnation;
     std::optional<Incarnation> assigned;
+    bool only_replicas = false;
     std::set<Incarnation> written_for;
     for (const PartitionFacts& partition : topic_.partitions) {
-      if (const Assignment* a = owned(partition)) assigned = a->incarnation;
+      if (const Assignment* a = owned(partition)) {
+        assigned = a->incarnation;
+        only_replicas = a->replicated();
+      }
       written_for.insert(partition.consumer.written_for.begin(),
                          partition.consumer.written_for.end());
     }
@@ -90,9 +97,12 @@ class TopicPlanner {
     } else if (assigned) {
       plan_.obstacles.push_back(
           {cat(problem, ", and the directory may belong to an earlier topic of that name"),
-           "restore the topic's directory from a backup. Otherwise move it away, give up its "
-           "partitions with `narad cluster reset-partition`, and read it with `narad fsck "
-           "salvage`"});
+           only_replicas
+               ? "move the topic's directory away and start the node, which copies its partitions "
+                 "from the other replicas"
+               : "restore the topic's directory from a backup. Otherwise move it away, give up its "
+                 "partitions with `narad cluster reset-partition`, and read it with `narad fsck "
+                 "salvage`"});
     } else if (stored.health == Health::damaged) {
       plan_.steps.push_back({problem,
                              "set it aside; the node serves no partition from this directory, and "
@@ -114,6 +124,41 @@ class TopicPlanner {
     return false;
   }
 
+  void plan_hwm_version(const PartitionFacts& partition) {
+    if (!partition.hwm.corrected) return;
+    const FileRef hwm_file = file(partition, seglog::kHwmName);
+    plan_.steps.push_back({describe_file(survey_, hwm_file, partition.hwm.health),
+                           "correct its version field, which is all that is damaged",
+                           {},
+                           {write_file(hwm_file, *partition.hwm.corrected)}});
+  }
+
+  // Like plan_log(). The node quarantines a replica that it cannot open, and fetches it again.
+  bool plan_replica_log(const PartitionFacts& partition) {
+    plan_hwm_version(partition);
+    std::set<LogId> logs;
+    if (partition.hwm.value) logs.insert(*partition.hwm.value);
+    for (const SegmentFacts& segment : partition.segments) {
+      if (segment.log) logs.insert(*segment.log);
+    }
+    std::string_view problem;
+    if (partition.segments.empty()) {
+      if (partition.hwm.health == Health::missing) return false;  // it is about to be copied
+      problem = "has lost all its segments";
+    } else if (logs.size() != 1) {
+      problem = logs.empty() ? "has no readable log id" : "mixes the files of several logs";
+    } else if (!partition.hwm.value && partition.hwm.health == Health::damaged) {
+      problem = "has a damaged high watermark file";
+    } else {
+      return true;
+    }
+    plan_.obstacles.push_back(
+        {cat(directory(partition), " is a replica that ", problem),
+         "start the node. The running cluster restores the replica from the others, and "
+         "quarantines the files that it cannot use"});
+    return !partition.segments.empty() && logs.size() == 1;
+  }
+
   // Returns whether the log can be opened after the repair.
   bool plan_log(const PartitionFacts& partition, const LogOwners& owners) {
     const Stored<LogId>& hwm = partition.hwm;
@@ -127,12 +172,7 @@ class TopicPlanner {
     }
     const FileRef hwm_file = file(partition, seglog::kHwmName);
     if (hwm.value && (logs.empty() || logs.contains(*hwm.value))) {
-      if (hwm.corrected) {
-        plan_.steps.push_back({describe_file(survey_, hwm_file, hwm.health),
-                               "correct its version field, which is all that is damaged",
-                               {},
-                               {write_file(hwm_file, *hwm.corrected)}});
-      }
+      plan_hwm_version(partition);
       plan_foreign_segments(partition, *hwm.value);
       return true;
     }

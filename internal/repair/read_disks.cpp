@@ -138,6 +138,7 @@ Result<PartitionFacts> read_partition(FileSystem& fs, const std::string& directo
     segment.has_digests =
         std::ranges::binary_search(names, seglog::log_file_name(*base, seglog::kSumSuffix));
     partition.newer |= check.status == seglog::HeaderStatus::unsupported;
+    partition.replicated |= check.replicated;
   }
   NARAD_TRY(const auto hwm,
             read_if_present(fs, join_path(directory, seglog::kHwmName), kSmallFileBytesMax));

@@ -54,7 +54,8 @@ struct PartitionFacts {
   Stored<LogId> hwm;
   std::vector<SegmentFacts> segments;  // ascending
   ConsumerFacts consumer;
-  bool newer = false;  // a newer release wrote one of its files
+  bool newer = false;       // a newer release wrote one of its files
+  bool replicated = false;  // its log has epoch markers
 };
 
 struct TopicFacts {

@@ -83,6 +83,7 @@ class Describer {
       const auto check = seglog::read_control(fs_, file.path);
       if (check && check.value().status == seglog::HeaderStatus::good) {
         file.log = check.value().control.log;
+        copy_.replicated |= check.value().replicated;
       }
       files_.push_back(std::move(file));
     }
@@ -313,11 +314,13 @@ class Describer {
     copy_.end = durable_end(last);
     copy_.end_known = last.bytes == 0;
     if (copy_.log == LogId(0)) return;
-    seglog::Recovery recovery(last.base, copy_.end, seglog::OriginTable(), UnixMillis(0));
+    seglog::Recovery recovery(last.base, copy_.end, seglog::OriginTable(), UnixMillis(0),
+                              copy_.replicated);
     const auto refused = [&](const ScanItem& item) { return !recovery.feed(item, copy_.log); };
     const bool whole = !scan(last, copy_.log, Offset(0), refused).value_or(true);
     const seglog::RecoveryPlan plan = recovery.finish(last.bytes);
-    copy_.end = plan.hwm;
+    copy_.end = std::max(copy_.end, plan.hwm);
+    copy_.markers = plan.markers;
     copy_.end_known = whole && !read_failed_;
     if (!whole || !plan.cut_at) return;
     copy_.detached.insert(copy_.detached.begin(), {Detached::Kind::tail, last.path,

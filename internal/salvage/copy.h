@@ -12,6 +12,7 @@
 #include "internal/salvage/log_ends.h"
 #include "internal/salvage/record.h"
 #include "pkg/env/fs.h"
+#include "pkg/seglog/marker.h"
 
 namespace narad::salvage {
 
@@ -54,6 +55,8 @@ struct Copy {
   std::optional<MissingStart> missing_start;
   bool missing_end = false;
   std::optional<Offset> stored_hwm;  // from a valid `hwm` file of this log
+  bool replicated = false;           // the log has epoch markers
+  seglog::Markers markers;           // the latest, as far as the last segment shows them
   // For an unfinished copy of a move (it has staging.json and no `hwm`), the highest high watermark
   // that the source reported.
   std::optional<Offset> source_hwm;

@@ -64,8 +64,15 @@ class Dumper {
     summary.id("log", copy.log.value()).number("first_offset", copy.first.value());
     summary.number("end_offset", copy.end.value()).number("bytes", copy.bytes());
     if (copy.source_hwm) summary.number("source_hwm", copy.source_hwm->value());
+    summary.flag("replicated", copy.replicated);
     if (copy.acks) summary.number("frontier", copy.acks->frontier.value());
     emit(summary);
+    for (const seglog::Marker& marker : copy.markers) {
+      DumpLine epoch = line("epoch");
+      epoch.number("owner_epoch", marker.epoch.value()).number("offset", marker.at.offset.value());
+      emit(
+          epoch.text("file", seglog::segment_name(marker.at.segment)).number("at", marker.at.byte));
+    }
     if (const auto note = datadir::read_quarantine_note(fs_, copy.directory); !note.why.empty()) {
       emit(line("quarantine_note").time("since", note.since).text("why", note.why));
     }
@@ -99,6 +106,7 @@ class Dumper {
       if (!value) return;
       DumpLine hwm = line("hwm");
       hwm.number("hwm", value->hwm.value()).id("log", value->log.value());
+      if (value->reached != Offset(0)) hwm.number("reached", value->reached.value());
       emit(hwm.raw("clean", value->clean ? "true" : "false"));
     } else if (name == wire::kMoveMarkerFileName) {
       if (!wire::decode_marker_file(as_chars(bytes))) return;
@@ -186,6 +194,7 @@ class Dumper {
       out.id("origin", header.origin.value()).number("last_sequence", header.last_sequence.value());
     }
     out.flag("control", header.is_control()).flag("sync_head", header.is_sync_head());
+    out.flag("epoch_marker", header.is_control() && at > 0);
     emit(out.flag("rerouted", header.is_rerouted()));
   }
 

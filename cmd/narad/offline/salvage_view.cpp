@@ -26,6 +26,10 @@ std::string copy_text(std::string_view name, const Copy& copy) {
   if (copy.source_hwm) {
     text += cat("   an unfinished copy; the source had reached offset ", *copy.source_hwm, "\n");
   }
+  if (copy.replicated && copy.stored_hwm.value_or(copy.first) < copy.end) {
+    text += cat("   a replica; its records from offset ", copy.stored_hwm.value_or(copy.first),
+                " on may never have been committed\n");
+  }
   for (const salvage::Detached& file : copy.detached) {
     text += cat("   not compared: ", format_bytes(file.bytes.count()), " outside the log, in ",
                 printable(file.path, false), "\n");
