@@ -129,7 +129,8 @@ void FsckCheck::rotted(const Node& node, const sim::SimFs& before, const std::st
 }
 
 void FsckCheck::replica_lost() {
-  expect({Code::partition_missing, Code::no_owner, Code::segment_corrupt, Code::segment_short});
+  expect({Code::partition_missing, Code::replica_missing, Code::no_owner, Code::segment_corrupt,
+          Code::segment_short});
 }
 
 fsck::Report FsckCheck::run(const std::vector<Node>& nodes) const {
