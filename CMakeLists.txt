@@ -132,7 +132,8 @@ foreach(dir
     internal/wire internal/metastore/sim_test internal/peer internal/spread internal/plans internal/cluster internal/datadir
     internal/fanout/cursors internal/transfer internal/moves
     internal/dispatch internal/security internal/ui internal/broker/interface internal/api
-    internal/storage internal/replication internal/replication/repair internal/broker internal/moves/host
+    internal/storage internal/replication internal/replication/repair internal/replication/mirror
+    internal/broker internal/moves/host
     internal/fanout internal/deadletter internal/salvage internal/quarantine
     internal/backlog internal/restore internal/admin internal/monitor internal/node internal/nodetest
     internal/fsck internal/repair internal/recovery

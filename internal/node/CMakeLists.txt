@@ -3,5 +3,5 @@ narad_directory(
     internal/raftnode internal/metastore internal/ingress internal/wire internal/peer internal/plans
     internal/cluster internal/datadir internal/moves internal/dispatch internal/security
     internal/api internal/storage internal/broker internal/moves/host internal/fanout
-    internal/deadletter internal/replication internal/replication/repair
+    internal/deadletter internal/replication internal/replication/repair internal/replication/mirror
     internal/quarantine internal/restore internal/admin internal/monitor)

@@ -29,6 +29,7 @@
 #include "internal/node/move_parts.h"
 #include "internal/plans/service.h"
 #include "internal/quarantine/service.h"
+#include "internal/replication/mirror/service.h"
 #include "internal/replication/repair/scrub.h"
 #include "internal/replication/service.h"
 #include "internal/restore/missing_wal.h"
@@ -68,6 +69,8 @@ struct Node::Impl {
   Task<Result<void>> open_parts();
   Task<Result<void>> start_http(Endpoint at);
   void open_replication();
+  Task<Result<void>> open_ingress();
+  Result<void> may_mirror();
   void open_monitor();
   Task<void> start_upkeep();
   void open_plans();
@@ -133,6 +136,7 @@ struct Node::Impl {
   std::unique_ptr<monitor::Monitor> monitor;
   std::unique_ptr<admin::Disks> disks;
   std::unique_ptr<admin::Replicas> replica_admin;  // null on a node without peers
+  std::unique_ptr<mirror::Service> mirrors;        // null on a node without peers
   std::unique_ptr<ingress::Ingress> ingress;
   std::unique_ptr<storage::DiskUpkeep> upkeep;
   std::unique_ptr<quarantine::Service> copies;
@@ -323,6 +327,8 @@ Task<Result<void>> Node::Impl::open_metastore() {
   if (plane) {
     plane->attach(*metastore, [this] {
       wire::DrainStatus status = drain ? drain->status() : wire::DrainStatus{};
+      // A node leaves only when it mirrors nothing. A stop loses no mirrored record.
+      if (status.drain_id != RaftIndex(0)) status.wal_records += mirrors->records();
       status.unchecked_copies = moves && moves->has_unchecked_copies(status.drain_id);
       status.disk_missing = data->disks_missing() > 0;
       return status;
@@ -451,19 +457,7 @@ Task<Result<void>> Node::Impl::open_parts() {
     tasks.spawn("directory sweep", cleanup->sweep_until_done(*partitions));
   }
 
-  ingress::Options ingress_options = options.ingress;
-  ingress_options.directory = data->ingress_path();
-  ingress_options.max_backlog_bytes = config.ingress.max_backlog_bytes;
-  ingress_options.timed = [this](Nanos took) {
-    publisher.wal_written(took);
-    moves->on_commit(took);
-  };
-  ingress_options.refusal_retry = config.timing.ingress_retry;
-  if (co_await restore::report_missing_wal(env, *metastore, node_id, ingress_options.directory)) {
-    publisher.losses(monitor::DataLoss::ingress_wal).add();
-  }
-  ingress = std::make_unique<ingress::Ingress>(env, std::move(ingress_options));
-  NARAD_CO_TRY(co_await ingress->start());
+  NARAD_CO_TRY(co_await open_ingress());
   co_await start_upkeep();
 
   copies = std::make_unique<quarantine::Service>(env, *data, *metastore, moves->source(), peers());
@@ -523,6 +517,39 @@ void Node::Impl::open_replication() {
   replica_admin =
       std::make_unique<admin::Replicas>(env, node_id(), *metastore, *replicas, plane->caller());
   replica_admin->add_route(plane->server());
+}
+
+Task<Result<void>> Node::Impl::open_ingress() {
+  ingress::Options ingress_options = options.ingress;
+  ingress_options.directory = data->ingress_path();
+  ingress_options.max_backlog_bytes = config.ingress.max_backlog_bytes;
+  ingress_options.timed = [this](Nanos took) {
+    publisher.wal_written(took);
+    moves->on_commit(took);
+  };
+  ingress_options.refusal_retry = config.timing.ingress_retry;
+  if (co_await restore::report_missing_wal(env, *metastore, node_id(), ingress_options.directory)) {
+    publisher.losses(monitor::DataLoss::ingress_wal).add();
+  }
+  if (plane) {
+    mirror::StoreOptions store{join_path(data->root(), datadir::kMirrorName),
+                               config.replication.mirror_max_bytes};
+    mirrors = std::make_unique<mirror::Service>(
+        env, node_id(), std::move(store),
+        mirror::Service::Uses{*metastore, plane->caller(), registry});
+    ingress_options.mirrors = &mirrors->sender();
+  }
+  ingress = std::make_unique<ingress::Ingress>(env, std::move(ingress_options));
+  if (mirrors) mirrors->add_routes(plane->server(), *ingress, [this] { return may_mirror(); });
+  co_return co_await ingress->start();
+}
+
+// A node takes the records of other nodes only while it would take those of a producer.
+Result<void> Node::Impl::may_mirror() {
+  if (!drain) return Error(Errc::unavailable, "it is starting");
+  if (std::string why = why_unfit(); !why.empty()) return Error(Errc::unavailable, std::move(why));
+  NARAD_TRY(const broker::Drain::Admitted admitted, drain->admit());
+  return ok();
 }
 
 void Node::Impl::open_monitor() {
@@ -605,7 +632,9 @@ void Node::Impl::start_dispatching() {
   dispatch_options.plan.grace = config.timing.dispatch_grace;
   if (options.wrap_target) wrapped_target = options.wrap_target(*broker);
   dispatch::CommitTarget& target = wrapped_target ? *wrapped_target : *broker;
-  dispatcher = std::make_unique<dispatch::Dispatcher>(env, dispatch_options, *source, target);
+  dispatch::CommitTarget& own =
+      mirrors ? mirrors->start(*ingress, target, dispatch_options) : target;
+  dispatcher = std::make_unique<dispatch::Dispatcher>(env, dispatch_options, *source, own);
   dispatcher->start();
 }
 
@@ -834,6 +863,7 @@ Task<void> Node::Impl::close_parts() {
   if (moves) co_await moves->stop_working();
   if (copies) co_await copies->stop();
   if (dispatcher) co_await dispatcher->stop();
+  if (mirrors) co_await mirrors->stop();
   if (dead_letters) co_await dead_letters->stop();
   if (fanout) co_await fanout->stop();
   if (broker) co_await broker->stop();
@@ -875,6 +905,7 @@ Task<void> Node::Impl::close_parts() {
   restore.reset();
   upkeep.reset();
   ingress.reset();
+  mirrors.reset();
   disks.reset();
   replica_admin.reset();
   monitor.reset();

@@ -1,0 +1,79 @@
+#include "internal/replication/mirror/rules.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace narad::mirror {
+
+bool is_dispatched(const ingress::Claim& claim, Sequence sequence,
+                   const ingress::MessageView& message) {
+  if (sequence >= claim.end) return false;
+  return sequence < claim.checkpoint || claim.backlog.dispatched(sequence, message);
+}
+
+void Contents::add(const ingress::Frame& frame) {
+  const ingress::MessageView& m = frame.message;
+  auto home = homes_.find(std::tuple(m.incarnation, m.partition, m.topic));
+  if (home == homes_.end()) {
+    home =
+        homes_.try_emplace(Backlog::Home{m.incarnation, m.partition, std::string(m.topic)}).first;
+  }
+  home->second.highest = std::max(home->second.highest, frame.sequence);
+  home->second.bytes += frame.bytes;
+  highest_ = std::max(highest_, frame.sequence);
+  ++records_;
+}
+
+void Contents::add(const Contents& other) {
+  for (const auto& [home, added] : other.homes_) {
+    Share& share = homes_[home];
+    share.highest = std::max(share.highest, added.highest);
+    share.bytes += added.bytes;
+  }
+  highest_ = std::max(highest_, other.highest_);
+  records_ += other.records_;
+}
+
+Contents::Verdict Contents::judge(const ingress::Claim& claim) const {
+  std::uint64_t dispatched = 0;
+  std::uint64_t waiting = 0;
+  bool stalled = false;
+  for (const auto& [home, share] : homes_) {
+    ingress::MessageView m;
+    std::tie(m.incarnation, m.partition, m.topic) = home;
+    // A home's records are dispatched in order, so its newest one speaks for all.
+    if (is_dispatched(claim, share.highest, m)) {
+      dispatched += share.bytes;
+      continue;
+    }
+    waiting += share.bytes;
+    const Backlog::Waiting* backlog = claim.backlog.find(m);
+    stalled = stalled || (backlog != nullptr && backlog->stalled);
+  }
+  if (waiting == 0) return Verdict::drop;
+  return stalled && dispatched > waiting ? Verdict::compact : Verdict::keep;
+}
+
+bool ClaimWatch::abandoned(const ingress::Claim& answer, Sequence highest,
+                           std::chrono::nanoseconds now) {
+  if (awaited_ == Sequence(0) || awaited_ > highest) awaited_ = highest;
+  if (answer.end > awaited_) {
+    awaited_ = highest;
+    since_ = now;
+  }
+  return now - since_ >= kUnclaimedMax;
+}
+
+std::vector<std::string> order_mirrors(std::vector<Candidate> members, const std::string& self) {
+  const auto rank = [&](const Candidate& c) {
+    return std::tuple(c.unfit, c.failed_at, c.node < self, std::string_view(c.node));
+  };
+  std::ranges::sort(members, [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  std::vector<std::string> order;
+  for (Candidate& member : members) {
+    if (member.node != self) order.push_back(std::move(member.node));
+  }
+  return order;
+}
+
+}  // namespace narad::mirror

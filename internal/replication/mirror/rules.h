@@ -1,0 +1,69 @@
+#pragma once
+// The decisions of a mirror and of its source: which nodes get a write, which records may be
+// dropped, and when a mirror dispatches records itself. No I/O.
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "internal/ingress/mirroring.h"
+#include "internal/ingress/wal_format.h"
+
+namespace narad::mirror {
+
+// Returns whether the claim proves that the record of its origin is dispatched.
+bool is_dispatched(const ingress::Claim& claim, Sequence sequence,
+                   const ingress::MessageView& message);
+
+// A summary of the records in one file.
+class Contents {
+ public:
+  void add(const ingress::Frame& frame);
+  void add(const Contents& other);
+  std::uint64_t records() const { return records_; }
+  Sequence highest() const { return highest_; }
+
+  enum class Verdict : std::uint8_t {
+    keep,
+    drop,     // every record is dispatched
+    compact,  // most are, and the rest wait for a stalled partition
+  };
+  Verdict judge(const ingress::Claim& claim) const;
+
+ private:
+  struct Share {
+    Sequence highest{0};
+    std::uint64_t bytes = 0;
+  };
+  std::uint64_t records_ = 0;
+  Sequence highest_{0};
+  std::map<Backlog::Home, Share, std::less<>> homes_;
+};
+
+// Tells when some record of an origin has had no claim for kUnclaimedMax.
+class ClaimWatch {
+ public:
+  static constexpr std::chrono::nanoseconds kUnclaimedMax = std::chrono::seconds(3);
+  explicit ClaimWatch(std::chrono::nanoseconds now) : since_(now) {}
+  // Reports the source's answer, which is the default claim if there was none. Returns whether the
+  // mirror must dispatch its records. `highest` is the highest sequence that it holds.
+  bool abandoned(const ingress::Claim& answer, Sequence highest, std::chrono::nanoseconds now);
+
+ private:
+  // A claim counts only if it covers this record, the newest at the last claim that counted. Newer
+  // records may still be on their way to the source's own disk.
+  Sequence awaited_{0};
+  std::chrono::nanoseconds since_;
+};
+
+struct Candidate {
+  std::string node;
+  bool unfit = false;                                   // marked dead, draining, or about to stop
+  std::optional<std::chrono::nanoseconds> failed_at{};  // it was slow or failed recently
+};
+// Returns the nodes in the order in which to try them, each once and without `self`. Those without
+// trouble come first, beginning after `self`, so that each node of a cluster mirrors another.
+std::vector<std::string> order_mirrors(std::vector<Candidate> members, const std::string& self);
+
+}  // namespace narad::mirror

@@ -1,0 +1,189 @@
+#include "internal/replication/mirror/sender.h"
+
+#include <algorithm>
+#include <set>
+
+#include "internal/replication/mirror/format.h"
+#include "internal/replication/mirror/rules.h"
+#include "internal/wire/broker_messages.h"
+#include "pkg/async/timeout.h"
+#include "pkg/base/text.h"
+#include "pkg/base/words.h"
+
+namespace narad::mirror {
+namespace {
+
+// A write also goes to the next node if it is not confirmed within this time.
+constexpr Nanos kSlowAfter = std::chrono::milliseconds(80);
+constexpr Nanos kWriteDeadline = std::chrono::seconds(5);
+// Nodes that refuse a write, or cannot be reached, are tried again for this long.
+constexpr Nanos kRetryFor = std::chrono::seconds(1);
+constexpr Nanos kFailureRemembered = std::chrono::seconds(30);
+// With one more record of the largest size, a write still fits the replica lane.
+constexpr std::size_t kPartBytesMax = 8u << 20;
+
+}  // namespace
+
+// Records of one group that go into one write. They need the same number of mirrors.
+struct Sender::Part {
+  Part(Env& env, std::uint32_t mirrors)
+      : needed(mirrors), deadline(Deadline::after(env, kWriteDeadline)), answered(env) {}
+  bool is_confirmed() const { return confirmed.size() >= needed; }
+
+  const std::size_t needed;
+  const Deadline deadline;
+  std::string body;
+  std::size_t records = 0;
+  // Each node is in at most one of these, so it counts once.
+  std::set<std::string> confirmed, writing, failed;
+  std::string last_error = "no other node has answered";
+  bool given_up = false;
+  Event answered;
+};
+
+class Sender::Copies final : public ingress::GroupCopies {
+ public:
+  Copies(Env& env, Sequence first, std::size_t count) : env_(env), first_(first), part_of_(count) {}
+  void assign(std::size_t index, const std::shared_ptr<Part>& part) {
+    if (part->records++ == 0) parts.push_back(part);
+    part_of_[index] = part.get();
+  }
+
+  bool any_sent(Sequence first, std::size_t count) const override {
+    return std::ranges::any_of(parts_of(first, count), [](const Part* p) { return p != nullptr; });
+  }
+
+  Task<Result<void>> confirmed(Sequence first, std::size_t count) override {
+    for (Part* part : parts_of(first, count)) {
+      while (part != nullptr && !part->is_confirmed()) {
+        if (part->given_up || part->deadline.passed(env_)) {
+          co_return Error(
+              Errc::unknown_outcome,
+              cat("the topic's min_in_sync needs the message on ",
+                  counted(part->needed, "other node"), ", but ", part->confirmed.size(),
+                  " confirmed it (", part->last_error,
+                  "). This node has it and may still deliver it; send it again to be sure"));
+        }
+        (void)co_await part->answered.wait_for(part->deadline.left(env_));
+      }
+    }
+    co_return ok();
+  }
+
+  std::vector<std::shared_ptr<Part>> parts;
+
+ private:
+  std::span<Part* const> parts_of(Sequence first, std::size_t count) const {
+    return std::span(part_of_).subspan(first.minus(first_), count);
+  }
+  Env& env_;
+  const Sequence first_;
+  std::vector<Part*> part_of_;  // by position in the group; null if the record is not mirrored
+};
+
+std::uint32_t mirrors_needed(const metastore::State& state, const std::string& topic,
+                             Incarnation incarnation) {
+  const metastore::TopicRow* row = state.topics.find(topic);
+  return row != nullptr && row->topic.incarnation == incarnation ? row->topic.min_in_sync - 1 : 0;
+}
+
+Sender::Sender(Env& env, std::string node_id, metastore::Proposer& metastore, peer::Caller& caller,
+               metrics::Registry& registry)
+    : env_(env),
+      node_id_(std::move(node_id)),
+      metastore_(metastore),
+      caller_(caller),
+      extra_writes_(registry.counter("narad_mirror_extra_writes_total")),
+      unconfirmed_(registry.counter("narad_mirror_unconfirmed_records_total")),
+      tasks_(env) {}
+
+std::shared_ptr<ingress::GroupCopies> Sender::send(OriginId origin, Sequence first,
+                                                   std::span<const MessagePtr> messages) {
+  const metastore::ViewPtr view = metastore_.view();
+  std::shared_ptr<Copies> copies;
+  std::map<std::uint32_t, std::shared_ptr<Part>> filling;  // by the number of mirrors
+  std::uint32_t needed = 0;
+  for (std::size_t i = 0; i < messages.size(); ++i) {
+    const Message& m = *messages[i];
+    if (i == 0 || m.incarnation != messages[i - 1]->incarnation ||
+        m.topic != messages[i - 1]->topic) {
+      needed = mirrors_needed(*view, m.topic, m.incarnation);
+    }
+    if (needed == 0) continue;
+    if (!copies) copies = std::make_shared<Copies>(env_, first, messages.size());
+    std::shared_ptr<Part>& part = filling[needed];
+    if (!part || part->body.size() >= kPartBytesMax) part = std::make_shared<Part>(env_, needed);
+    add_to_write(part->body, origin, first.plus(i), m);
+    copies->assign(i, part);
+  }
+  if (!copies) return nullptr;
+  for (const auto& part : copies->parts) tasks_.spawn("mirror: deliver", deliver(part));
+  return copies;
+}
+
+std::vector<std::string> Sender::candidates() {
+  const Nanos now = env_.clock.mono();
+  std::erase_if(failed_at_, [&](const auto& f) { return now - f.second > kFailureRemembered; });
+  std::vector<Candidate> members;
+  const metastore::ViewPtr view = metastore_.view();
+  view->members.for_each([&](const auto& m) {
+    Candidate member{m->id, m->status == metastore::MemberStatus::dead || m->draining || m->held()};
+    if (const auto f = failed_at_.find(m->id); f != failed_at_.end()) member.failed_at = f->second;
+    members.push_back(std::move(member));
+  });
+  return order_mirrors(std::move(members), node_id_);
+}
+
+void Sender::start_writes(const std::shared_ptr<Part>& part, std::size_t count) {
+  for (std::string& node : candidates()) {
+    if (count == 0) return;
+    if (part->confirmed.contains(node) || part->writing.contains(node) ||
+        part->failed.contains(node))
+      continue;
+    if (part->confirmed.size() + part->writing.size() + part->failed.size() >= part->needed)
+      extra_writes_.add();
+    part->writing.insert(node);
+    tasks_.spawn("mirror: write", write_to(part, std::move(node)));
+    --count;
+  }
+}
+
+Task<void> Sender::deliver(std::shared_ptr<Part> part) {
+  const Deadline retries = Deadline::after(env_, kRetryFor);
+  Deadline slow = Deadline::after(env_, kSlowAfter);
+  while (!part->is_confirmed() && !part->deadline.passed(env_)) {
+    const std::size_t missing = part->needed - part->confirmed.size();
+    if (slow.passed(env_)) {
+      if (part->writing.empty() && retries.passed(env_)) break;
+      for (const std::string& node : part->writing) failed_at_[node] = env_.clock.mono();
+      start_writes(part, missing);
+      // The nodes that were not tried yet had their turn first.
+      if (!retries.passed(env_)) part->failed.clear();
+      slow = Deadline::after(env_, kSlowAfter);
+    }
+    if (part->writing.size() < missing) start_writes(part, missing - part->writing.size());
+    (void)co_await part->answered.wait_for(slow.left(env_));
+  }
+  if (part->is_confirmed()) co_return;
+  part->given_up = true;
+  unconfirmed_.add(static_cast<double>(part->records));
+  part->answered.notify_all();
+}
+
+Task<void> Sender::write_to(std::shared_ptr<Part> part, std::string node) {
+  peer::Call call(http::Method::post, std::string(kWritePath), part->body);
+  const auto answer =
+      co_await caller_.call(node, peer::Lane::replica, std::move(call), part->deadline.left(env_));
+  part->writing.erase(node);
+  if (answer && answer.value().status == 204) {
+    part->confirmed.insert(node);
+  } else {
+    const Error why = answer ? wire::decode_error(answer.value().body) : answer.error();
+    part->last_error = cat(node, ": ", why.text());
+    part->failed.insert(node);
+    failed_at_[node] = env_.clock.mono();
+  }
+  part->answered.notify_all();
+}
+
+}  // namespace narad::mirror

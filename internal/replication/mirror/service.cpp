@@ -1,0 +1,211 @@
+#include "internal/replication/mirror/service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "internal/replication/mirror/format.h"
+#include "internal/wire/broker_messages.h"
+#include "internal/wire/status.h"
+#include "pkg/base/text.h"
+
+namespace narad::mirror {
+namespace {
+
+constexpr Nanos kClaimInterval = std::chrono::milliseconds(250);
+constexpr Nanos kClaimDeadline = std::chrono::seconds(1);
+constexpr Nanos kListRetry = std::chrono::seconds(10);
+// A file that still takes writes is removed only after this long without one, because the first
+// write to a new file costs more syncs.
+constexpr Nanos kIdleAfter = std::chrono::seconds(1);
+constexpr std::uint64_t kTakeoverBytesMax = 16u << 20;  // of messages in memory
+
+http::Response refusal_of(const Error& error) {
+  return http::json_response(wire::status_of(error.code()), wire::encode_error(error));
+}
+
+Task<http::Response> serve_claim(const ingress::Ingress* wal, std::string body) {
+  const Result<OriginId> origin = decode_question(body);
+  if (!origin) co_return refusal_of(origin.error());
+  http::Response response;
+  response.body = encode_claim(wal->claim(origin.value()));
+  response.content_type = "application/octet-stream";
+  co_return response;
+}
+
+Sequence highest_in(const Store::Stream& stream) {
+  Sequence highest{0};
+  for (const StoredFilePtr& file : stream.files) {
+    if (file->contents) highest = std::max(highest, file->contents->highest());
+  }
+  return highest;
+}
+
+}  // namespace
+
+Service::Service(Env& env, std::string node_id, StoreOptions options, Uses uses)
+    : env_(env),
+      uses_(uses),
+      sender_(env, std::move(node_id), uses.metastore, uses.caller, uses.registry),
+      store_(
+          env, std::move(options),
+          [this](Store::Stream& stream) { tasks_.spawn("mirror: watch", watch_stream(stream)); }),
+      tasks_(env) {
+  uses_.registry.counter("narad_mirror_refused_total");
+  uses_.registry.counter("narad_mirror_dispatched_total");
+}
+
+void Service::add_routes(peer::Server& server, const ingress::Ingress& wal,
+                         std::function<Result<void>()> admit) {
+  admit_ = std::move(admit);
+  server.route(cat("POST ", kWritePath), peer::Lane::replica,
+               [this](peer::Sender from, http::Request request) {
+                 return serve_write(std::move(from.node_id), std::move(request.body));
+               },
+               {.body_bytes_max = peer::call_bytes_max(peer::Lane::replica)});
+  server.route(cat("POST ", kClaimPath), peer::Lane::replica,
+               [&wal](const peer::Sender&, http::Request request) {
+                 return serve_claim(&wal, std::move(request.body));
+               });
+}
+
+dispatch::CommitTarget& Service::start(const ingress::Ingress& wal, dispatch::CommitTarget& target,
+                                       dispatch::Options dispatch) {
+  target_ = &target;
+  dispatch_ = dispatch;
+  dispatch_.plan.loaded_bytes_max = std::min(dispatch_.plan.loaded_bytes_max, kTakeoverBytesMax);
+  tasks_.spawn("mirror: open", open_store());
+  const auto keep_mark = [this, &wal](const TopicPartition& to, CommitBatch& batch) {
+    batch.keeps_mark = !wal.vouches_for(batch.origin) &&
+                       mirrors_needed(*uses_.metastore.view(), to.topic, batch.incarnation) > 0;
+  };
+  own_target_ = std::make_unique<EditingTarget>(target, keep_mark);
+  return *own_target_;
+}
+
+Task<void> Service::stop() {
+  co_await tasks_.stop();
+  for (auto& [origin, watch] : watches_) {
+    if (watch.takeover) co_await watch.takeover->stop();
+  }
+  co_await store_.stop();
+  co_await sender_.stop();
+}
+
+Task<http::Response> Service::serve_write(std::string source, std::string body) {
+  // Nothing suspends between this check and the moment from which records() counts the write.
+  Result<void> written = admit_();
+  if (written) written = co_await store_.write(std::move(source), std::move(body));
+  if (!written) {
+    uses_.registry.counter("narad_mirror_refused_total").add();
+    co_return refusal_of(written.error());
+  }
+  http::Response response;
+  response.status = 204;
+  co_return response;
+}
+
+Task<void> Service::open_store() {
+  for (bool logged = false;; logged = true) {
+    const Result<void> opened = co_await store_.open();
+    if (opened) break;
+    if (!logged) {
+      NARAD_LOG_ERROR(env_.log, "cannot list the mirrored records; trying again",
+                      {"error", opened.error()});
+    }
+    co_await sleep_for(env_, kListRetry);
+  }
+  publish();
+}
+
+void Service::publish() {
+  uses_.registry.gauge("narad_mirror_bytes").set(static_cast<double>(store_.bytes()));
+  uses_.registry.gauge("narad_mirror_records").set(static_cast<double>(store_.records()));
+}
+
+void Service::note(Watch& watch, const StoredFile& file, const Result<void>& result) {
+  if (result || !watch.trouble.empty()) return;
+  watch.trouble = result.error().text();
+  NARAD_LOG_WARN(env_.log, "cannot read, compact or remove a mirror file; trying again",
+                 {"file", file.path}, {"error", result.error()});
+}
+
+Task<void> Service::watch_stream(Store::Stream& stream) {
+  const OriginId origin = stream.origin;
+  Watch& watch = watches_.try_emplace(origin, env_.clock.mono()).first->second;
+  do {
+    co_await sleep_for(env_, kClaimInterval);
+    const std::vector<StoredFilePtr> files = stream.files;
+    for (const StoredFilePtr& file : files) {
+      if (!file->contents) note(watch, *file, co_await store_.index(stream, file));
+    }
+    ingress::Claim answer = co_await ask_source(stream);
+    const bool abandoned = watch.claims.abandoned(answer, highest_in(stream), env_.clock.mono());
+    if (answer.end != Sequence(0))
+      watch.report = std::make_shared<const ingress::Claim>(std::move(answer));
+    if (watch.takeover) co_await follow_takeover(stream, watch, abandoned);
+    if (!watch.takeover) co_await drop_reported(stream, watch);
+    if (!watch.takeover && abandoned) begin_takeover(stream, watch);
+    publish();
+  } while (watch.takeover || !store_.forget(stream));
+  watches_.erase(origin);
+}
+
+Task<ingress::Claim> Service::ask_source(const Store::Stream& stream) {
+  if (stream.source.empty()) co_return ingress::Claim{};
+  peer::Call call(http::Method::post, std::string(kClaimPath), encode_question(stream.origin));
+  const auto answer = co_await uses_.caller.call(stream.source, peer::Lane::replica,
+                                                 std::move(call), kClaimDeadline);
+  if (!answer || answer.value().status != 200) co_return ingress::Claim{};
+  Result<ingress::Claim> claim = decode_claim(answer.value().body);
+  if (!claim) co_return ingress::Claim{};
+  co_return std::move(claim).value();
+}
+
+Task<void> Service::drop_reported(Store::Stream& stream, Watch& watch) {
+  const std::vector<StoredFilePtr> files = stream.files;
+  bool compacted = false;  // one file a round, so that the next claim is not delayed
+  for (const StoredFilePtr& file : files) {
+    if (!file->contents || file->writing) continue;
+    if (!file->sealed && env_.clock.mono() - file->written_at < kIdleAfter) continue;
+    const Contents::Verdict verdict = file->contents->judge(*watch.report);
+    if (verdict == Contents::Verdict::drop && file->seal()) {
+      // Proof: the source has reported each record that this node confirmed as dispatched.
+      note(watch, *file, co_await store_.remove(stream, file));
+    } else if (verdict == Contents::Verdict::compact && !compacted && file->seal()) {
+      compacted = true;
+      note(watch, *file, co_await store_.compact(stream, file, watch.report));
+    }
+  }
+}
+
+void Service::begin_takeover(Store::Stream& stream, Watch& watch) {
+  std::vector<StoredFilePtr> files;
+  for (const StoredFilePtr& file : stream.files) {
+    if (file->seal() && file->contents->records() != 0) files.push_back(file);
+  }
+  if (files.empty()) return;
+  NARAD_LOG_INFO(env_.log, "dispatching mirrored records that their node no longer claims",
+                 {"source", stream.source}, {"origin", to_hex16(stream.origin.value())},
+                 {"files", files.size()});
+  watch.takeover = std::make_unique<Takeover>(env_, stream.origin, std::move(files), watch.report,
+                                              *target_, dispatch_);
+}
+
+Task<void> Service::follow_takeover(Store::Stream& stream, Watch& watch, bool abandoned) {
+  Takeover& takeover = *watch.takeover;
+  if (!abandoned) co_await takeover.stop();
+  const std::vector<StoredFilePtr> finished = takeover.take_finished();
+  uses_.registry.counter("narad_mirror_dispatched_total")
+      .add(static_cast<double>(takeover.take_sent()));
+  for (const StoredFilePtr& file : finished) {
+    // Proof: this node has dispatched each record that the source had not. Without contents, the
+    // file is not dispatched again if its removal fails.
+    file->contents.emplace();
+    note(watch, *file, co_await store_.remove(stream, file));
+  }
+  if (abandoned && !takeover.finished()) co_return;
+  co_await takeover.stop();
+  watch.takeover.reset();
+}
+
+}  // namespace narad::mirror

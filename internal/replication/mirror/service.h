@@ -1,0 +1,74 @@
+#pragma once
+// Service is one node's part in the mirroring of ingress WALs. As a source, it copies its records
+// and answers requests for claims. As a mirror, it stores the records of other nodes until their
+// source reports them dispatched, and dispatches those that nobody claims. Owned by the node; runs
+// on its loop. See docs/internals/wal-mirrors.md.
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "internal/ingress/ingress.h"
+#include "internal/peer/server.h"
+#include "internal/replication/mirror/sender.h"
+#include "internal/replication/mirror/takeover.h"
+
+namespace narad::mirror {
+
+class Service {
+ public:
+  // These must outlive the service.
+  struct Uses {
+    metastore::Proposer& metastore;
+    peer::Caller& caller;
+    metrics::Registry& registry;
+  };
+  Service(Env& env, std::string node_id, StoreOptions options, Uses uses);
+
+  ingress::Mirrors& sender() { return sender_; }
+  // `admit` returns an error while this node must take no writes as a mirror.
+  void add_routes(peer::Server& server, const ingress::Ingress& wal,
+                  std::function<Result<void>()> admit);
+  // Opens the store. Returns the target for the dispatcher of `wal`, which differs from `target` in
+  // that mirrored records of an earlier process do not raise their origin's mark.
+  dispatch::CommitTarget& start(const ingress::Ingress& wal, dispatch::CommitTarget& target,
+                                dispatch::Options dispatch);
+  Task<void> stop();
+
+  // Returns 0 only if this node mirrors nothing.
+  std::uint64_t records() const { return store_.records(); }
+
+ private:
+  // What the service knows about one stream of the store.
+  struct Watch {
+    explicit Watch(Nanos now) : claims(now) {}
+    ClaimWatch claims;
+    // The last claim that vouched for anything. What it reports as dispatched stays so.
+    std::shared_ptr<const ingress::Claim> report = std::make_shared<const ingress::Claim>();
+    std::unique_ptr<Takeover> takeover;
+    std::string trouble;  // the last error that was logged
+  };
+
+  Task<http::Response> serve_write(std::string source, std::string body);
+  Task<void> open_store();
+  Task<void> watch_stream(Store::Stream& stream);
+  Task<ingress::Claim> ask_source(const Store::Stream& stream);
+  Task<void> drop_reported(Store::Stream& stream, Watch& watch);
+  void begin_takeover(Store::Stream& stream, Watch& watch);
+  Task<void> follow_takeover(Store::Stream& stream, Watch& watch, bool abandoned);
+  void note(Watch& watch, const StoredFile& file, const Result<void>& result);
+  void publish();
+
+  Env& env_;
+  const Uses uses_;
+  Sender sender_;
+  Store store_;
+  std::function<Result<void>()> admit_;
+  dispatch::CommitTarget* target_ = nullptr;
+  dispatch::Options dispatch_;
+  std::unique_ptr<EditingTarget> own_target_;
+  std::map<OriginId, Watch> watches_;
+  TaskGroup tasks_;
+};
+
+}  // namespace narad::mirror
