@@ -117,6 +117,18 @@ TEST_F(WalMirrors, TooFewMirrors_OnlyTheTopicThatNeedsThemFails) {
   EXPECT_TRUE(produce(plain, "a"));
 }
 
+TEST_F(WalMirrors, MirrorDrains_ItTakesNoWritesAndKeepsWhatItHas) {
+  source_stuck = true;
+  ASSERT_TRUE(produce(topic, "a"));
+  ASSERT_TRUE(on(1, running(1).node.metastore().propose(metastore::SetDraining{"n2", true})));
+  sim.run_for(12s);
+  const auto verdict = on(1, admin(1).drain_verdict("n2", false));
+  EXPECT_TRUE(verdict.value().has(DrainRule::ingress_backlog));
+  machine(3).kill(sim::Machine::Kill::process_exit);
+  EXPECT_EQ(produce(topic, "b").error().code(), Errc::unknown_outcome);
+  EXPECT_TRUE(holds_any(2));
+}
+
 TEST_F(WalMirrors, LocalWriteFails_TheNextRecordDoesNotHideTheMirroredOne) {
   Payloads sent;
   // The first failure leaves an empty segment, and the second one a segment with a record.
